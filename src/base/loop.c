@@ -45,7 +45,10 @@ static void *loop_run(void *arg)
         set_timer(loop, loop->step(loop->arg));
         fds[2].fd = loop->fd;
         fds[2].events = loop->events;
-        if (poll(fds, 3, -1) <= 0)
+        atomic_store(&loop->asleep, true);
+        int ready = poll(fds, 3, -1);
+        atomic_store(&loop->asleep, false);
+        if (ready <= 0)
             continue;
         if (fds[0].revents != 0)
             drain(loop->wake_fd);
@@ -89,6 +92,14 @@ void hf__loop_wake(hf__loop *loop)
     if (loop->wake_fd >= 0)
         while (write(loop->wake_fd, &one, sizeof one) < 0 && errno == EINTR)
             ;
+}
+
+void hf__loop_wake_at(hf__loop *loop, int64_t at_us)
+{
+    if (at_us > hf__now_us() && atomic_load(&loop->asleep))
+        set_timer(loop, at_us);
+    else
+        hf__loop_wake(loop);
 }
 
 void hf__loop_stop(hf__loop *loop)

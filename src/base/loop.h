@@ -21,6 +21,7 @@ typedef struct hf__loop {
     pthread_t    thread;
     bool         started;
     atomic_bool  stop;
+    atomic_bool  asleep; /* the thread has set its timer, and does not set it again before its next step */
     int          wake_fd, timer_fd;
     int          fd;     /* set by the step function, which also runs when fd is ready; -1: none */
     short        events; /* to poll fd for. Readiness is only a hint: another thread may close fd */
@@ -33,6 +34,10 @@ int hf__loop_start(hf__loop *loop, const char *name);
 
 /* Requests a step. May be called from any thread, even before the start. */
 void hf__loop_wake(hf__loop *loop);
+
+/* Brings the next step forward to at_us, if possible without waking the thread before then. The caller holds a mutex
+ * that the step function takes, and any earlier step must return at_us at the latest. */
+void hf__loop_wake_at(hf__loop *loop, int64_t at_us);
 
 /* Stops and joins the thread, if it was started. Waking a stopped loop is harmless. */
 void hf__loop_stop(hf__loop *loop);

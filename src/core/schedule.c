@@ -14,7 +14,7 @@ void hf__schedule_step(hf__renewer *renewer, int64_t at_us)
     if (at_us >= renewer->next_us)
         return;
     renewer->next_us = at_us;
-    hf__loop_wake(&renewer->loop);
+    hf__loop_wake_at(&renewer->loop, at_us);
 }
 
 bool hf__schedule_reserve_renewal(hf_client *client)

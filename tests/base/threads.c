@@ -249,6 +249,22 @@ static void a_loop_steps_in_time_and_when_woken(void **state)
     hf__loop_finish(&woken.loop);
 }
 
+static void a_step_that_is_brought_forward_does_not_run_early(void **state)
+{
+    stepper s = {.pause_us = HF_NEVER_US};
+
+    (void)state;
+    hf__loop_init(&s.loop, count_step, &s);
+    assert_int_equal(hf__loop_start(&s.loop, "forward"), 0);
+    while (!atomic_load(&s.loop.asleep))
+        usleep(1000);
+    int64_t at_us = hf__after_ms(hf__now_us(), 50);
+    hf__loop_wake_at(&s.loop, at_us);
+    await_steps(&s, 2);
+    assert_true(hf__now_us() >= at_us);
+    hf__loop_finish(&s.loop);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -258,6 +274,7 @@ int main(void)
         cmocka_unit_test(a_fair_mutex_excludes),
         cmocka_unit_test(a_fair_mutex_is_fifo_and_times_out),
         cmocka_unit_test(a_loop_steps_in_time_and_when_woken),
+        cmocka_unit_test(a_step_that_is_brought_forward_does_not_run_early),
         cmocka_unit_test(a_loop_steps_when_its_descriptor_is_ready),
     };
 
