@@ -115,12 +115,64 @@ static void an_old_posted_grant_is_confirmed_by_an_attempt(void **state)
     hf_free(holder);
 }
 
+/* A step of the server's clock dates the grant before the attempt, or in the future. */
+static void a_posted_grant_with_an_impossible_time_is_confirmed_by_an_attempt(void **state)
+{
+    const int64_t ages_ms[] = {POSTED_MS + 1, -1};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof ages_ms / sizeof *ages_ms; i++) {
+        enter_by_post(ages_ms[i]);
+        assert_int_equal(attempts, 2);
+        hf_free(holder);
+    }
+}
+
+static void withhold_reply(hf_request *request)
+{
+    hooked_execute(request);
+    hooked.pending = request;
+}
+
+static void a_hung_renewal_of_another_lock_does_not_lose_a_posted_grant(void **state)
+{
+    hf_lock *other = must_mutex(hooked.client, "other", NULL);
+    int64_t  lease_ms = must_acquire(other, HF_NOWAIT).lease_ms;
+
+    (void)state;
+    hooked.hook = withhold_reply;
+    hooked_pass(lease_ms / 3);
+    hf_request *renewal = hooked.pending;
+    assert_non_null(renewal);
+    enter_by_post(10);
+    hooked_pass(2 * POSTED_MS);
+    assert_true(hf_left(holder) > POSTED_MS);
+    hooked.pending = NULL;
+    renewal->done(renewal);
+    hf_free(holder);
+    hf_free(other);
+}
+
+static void a_short_renewal_does_not_put_off_the_watchdog(void **state)
+{
+    (void)state;
+    enter_by_post(10);
+    assert_status(HF_OK, hf_renew(holder, 2 * POSTED_MS, NULL));
+    assert_int_equal(hf_left(holder), 2 * POSTED_MS);
+    hooked_pass(3 * POSTED_MS);
+    assert_true(hf_left(holder) > POSTED_MS);
+    hf_free(holder);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         HOOKED_TEST(every_sixteenth_hand_over_yields),
         HOOKED_TEST(a_posted_grant_needs_no_attempt),
         HOOKED_TEST(an_old_posted_grant_is_confirmed_by_an_attempt),
+        HOOKED_TEST(a_posted_grant_with_an_impossible_time_is_confirmed_by_an_attempt),
+        HOOKED_TEST(a_hung_renewal_of_another_lock_does_not_lose_a_posted_grant),
+        HOOKED_TEST(a_short_renewal_does_not_put_off_the_watchdog),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

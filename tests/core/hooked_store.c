@@ -37,7 +37,8 @@ static void hooked_begin(hf_store *base, hf_request *request)
     store = base;
     hooked.env = base->env;
     hooked.hook(request);
-    request->done(request);
+    if (request != hooked.pending)
+        request->done(request);
 }
 
 void hooked_pass(int64_t ms)

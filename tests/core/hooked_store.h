@@ -15,6 +15,7 @@ typedef struct hooked_state {
     hf_client *other;                  /* reaches the same locks without the hook */
     void (*hook)(hf_request *request); /* initially hooked_execute() */
     const hf_store_env *env;
+    hf_request         *pending; /* a hook stores its request here if the test will call done() */
 } hooked_state;
 
 extern hooked_state hooked;
