@@ -45,7 +45,8 @@
  *
  *  15 An attempt is answered HF_MARKED if the mark is done or has another digest. So is an attempt that would be
  *     granted, if once->tries is above 0 and other claims have used that many. The store calls request->marked() first.
- *     It removes the claim as a release would, so the next waiter is notified.
+ *     It removes the claim as a release would, so the next waiter is notified. If a copy that the store itself sent
+ *     may still arrive, the store sets `unanswered`, and the core releases the claim.
  *  16 If once->counted, a new grant writes the mark before it is reported: one more try, and the claim's id, digest and
  *     holder. That mark lasts for the lease plus keep_ms. A repeated attempt does not count again.
  *  17 A release with `complete` removes the claim and makes the mark done for keep_ms, in one atomic step, and only if
@@ -165,7 +166,7 @@ struct hf_request {
 
     hf_claim *claim;      /* attempt, release, detach, attach */
     bool      queue;      /* attempt: queue the claim if it is refused */
-    bool      unanswered; /* release: an attempt of this claim has not been answered */
+    bool      unanswered; /* release: an attempt of this claim has not been answered; attempt: contract 15 */
     bool      to_shared;  /* release: contract 12 */
     int64_t   keep_ms;    /* release: keep the name taken this long, unrenewed, even if the holder dies */
 

@@ -291,7 +291,7 @@ static int on_refused(hf__acquire *a, int64_t now_us)
 /* The store has removed the claim (contract 15). Only an attempt that is still on its way could bring it back. */
 static int on_marked(hf__acquire *a, int64_t now_us)
 {
-    a->needs_undo = a->held->not_after_us != 0;
+    a->needs_undo = a->held->not_after_us != 0 || a->request.unanswered;
     a->status = hf__mark_report(&a->mark, a->lock, &a->err);
     hf__local_queue_dissolve(a);
     return give_up(a, now_us);

@@ -188,6 +188,8 @@ static void parse_marked(hf__operation *op, const redisReply *reply)
     }
     mark.result_len = result->len;
     request->verdict.answer = HF_MARKED;
+    write_mark(op, 0);
+    request->unanswered = (hf__mark_read(request->claim) & HF__MARK_REPEATED) != 0;
     request->marked(request, &mark, digest, result->str);
     if (request->claim->fair)
         hf__fair_entries_remove(&op->store->fair_entries, &request->claim->id);
@@ -345,11 +347,10 @@ static void add_extra_args(hf__operation *op, enum extra extra, const hf__script
     hf__client_info_write(&op->store->client_info, &op->text, "", claim->note);
 }
 
-/* Whether ARGV[5] to ARGV[7] of a mutex's attempt can be left out. */
-static bool has_defaults(const hf__operation *op, int64_t fair_wait_ms)
+/* Whether ARGV[5] and ARGV[6] of a mutex's attempt can be left out. */
+static bool has_defaults(const hf__operation *op)
 {
-    return hf__redis_keep_ms(op->store) == HF__FENCE_KEEP_MS && !op->store->config.cluster && own_note(op)[0] == '\0' &&
-           fair_wait_ms == HF__FAIR_WAIT_MS;
+    return hf__redis_keep_ms(op->store) == HF__FENCE_KEEP_MS && !op->store->config.cluster && own_note(op)[0] == '\0';
 }
 
 static void compose_mutex(hf__operation *op)
@@ -358,7 +359,7 @@ static void compose_mutex(hf__operation *op)
     const hf__script *script = claim->fair ? &hf__script_attempt_fair : &hf__script_attempt_mutex;
     int64_t    wait_ms = claim->fair ? hf__redis_fair_entry_ms(op->store, claim) : op->store->config.fair_wait_ms;
     enum extra extra = extra_of(op);
-    bool       brief = extra == EXTRA_NONE && has_defaults(op, wait_ms);
+    bool       brief = extra == EXTRA_NONE && has_defaults(op) && wait_ms == HF__FAIR_WAIT_MS;
 
     begin_with_extra(op, extra, script, 8, brief ? 4 : 7);
     hf__operation_lock_key(op);
@@ -422,10 +423,11 @@ static void compose_permits(hf__operation *op)
 static void compose_plain(hf__operation *op)
 {
     enum extra extra = extra_of(op);
+    bool       brief = extra == EXTRA_NONE && has_defaults(op);
     char       token[HF__TOKEN_TEXT];
 
     hf__plain_token(op->store, op->request->claim, token);
-    begin_with_extra(op, extra, &hf__script_attempt_plain, 6, 7);
+    begin_with_extra(op, extra, &hf__script_attempt_plain, 6, brief ? 5 : 7);
     hf__operation_lock_key(op);
     hf__operation_key(op, HF__TOKEN_PLAIN);
     hf__operation_tombstone_key(op);
@@ -435,7 +437,8 @@ static void compose_plain(hf__operation *op)
     add_extra_keys(op, extra);
     hf__resp_text(&op->text, token);
     add_common_args(op, wake_list_mode(op));
-    add_keep_and_note(op);
+    if (!brief)
+        add_keep_and_note(op);
     hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
     add_extra_args(op, extra, &hf__script_attempt_plain);
 }

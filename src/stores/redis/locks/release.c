@@ -88,9 +88,10 @@ static void add_last_args(hf__operation *op, const hf__script *script)
 static void compose_mutex(hf__operation *op)
 {
     int64_t wait_ms = hf__redis_fair_entry_ms(op->store, op->request->claim);
-    bool    brief = has_defaults(op) && wait_ms == HF__FAIR_WAIT_MS;
+    bool    brief = has_defaults(op);
+    bool    with_wait = !brief || wait_ms != HF__FAIR_WAIT_MS || op->store->config.cluster;
 
-    begin_mutex(op, &hf__script_release_mutex, brief ? 7 : 8, brief ? 2 : 6);
+    begin_mutex(op, &hf__script_release_mutex, brief ? 7 : 8, 2 + (with_wait ? 1U : 0U) + (brief ? 0U : 3U));
     hf__operation_lock_key(op);
     hf__operation_key(op, HF__WAKE);
     hf__operation_key(op, HF__QUEUE);
@@ -99,10 +100,10 @@ static void compose_mutex(hf__operation *op)
     add_last_keys(op, brief);
     hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
     hf__operation_channel(op, HF__CHANNEL_MUTEX);
-    if (brief)
-        return;
-    hf__resp_number(&op->text, wait_ms);
-    add_last_args(op, &hf__script_release_mutex);
+    if (with_wait)
+        hf__resp_number(&op->text, wait_ms);
+    if (!brief)
+        add_last_args(op, &hf__script_release_mutex);
 }
 
 static void compose_rw(hf__operation *op)

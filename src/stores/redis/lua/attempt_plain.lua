@@ -16,9 +16,14 @@
 --          6 the claim's note, or ''
 --          7 owner
 --          8 with KEYS[7]: the client's own time before it sent this request (us)
+--          ARGV[5] and ARGV[6] are left out if they are a day and no note, and no argument follows the owner.
 -- Writes   The fence, the lock with its TTL, and the wake list.
 -- Returns  As attempt_mutex.lua. Subscription 1 means that the holder is foreign and will not publish its release.
 --#include part_deadline.lua
+local fence_keep, note, owner = ARGV[5], ARGV[6], ARGV[7]
+if not owner then
+  fence_keep, note, owner = nil, '', ARGV[5]
+end
 local contended = redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[4]) > 0
 if contended then
   if redis.call('EXISTS', KEYS[3]) == 1 then
@@ -46,13 +51,13 @@ if contended then
   end
 
   local first = not held and ARGV[4] == '2' and redis.call('ZRANGE', KEYS[4], '0', '0')[1]
-  if held or (first and first ~= ARGV[7]) then
+  if held or (first and first ~= owner) then
     local holder = first or (string.sub(held, 1, 9) == 'holdfast:' and string.sub(held, 10) or '')
     local left = first and 100 or redis.call('PTTL', KEYS[1])
     local subscription = holder == '' and 1 or 0
     if ARGV[4] ~= '0' then
       --#include part_terms.lua
-      join_wake_list(KEYS[4], KEYS[7], ARGV[7], left)
+      join_wake_list(KEYS[4], KEYS[7], owner, left)
       subscription = ARGV[4] == '3' and subscription or with_poll_flag(subscription)
     end
     return {0, left, holder, client_info(holder), 0, subscription, redis.call('HGET', KEYS[5], holder) or '',
@@ -60,14 +65,14 @@ if contended then
   end
 end
 
-local fence_key, fence_keep = KEYS[2], ARGV[5]
+local fence_key = KEYS[2]
 --#include part_fence.lua
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
-if ARGV[6] ~= '' then
+if note ~= '' then
   --#include part_sole_note.lua
-  set_sole_note(KEYS[5], string.sub(ARGV[1], 10), ARGV[6], ARGV[2])
+  set_sole_note(KEYS[5], string.sub(ARGV[1], 10), note, ARGV[2])
 end
-if contended and redis.call('ZREM', KEYS[4], ARGV[7]) == 1 and KEYS[7] then
-  redis.call('HDEL', KEYS[7], ARGV[7])
+if contended and redis.call('ZREM', KEYS[4], owner) == 1 and KEYS[7] then
+  redis.call('HDEL', KEYS[7], owner)
 end
 return fence

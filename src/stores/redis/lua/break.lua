@@ -1,6 +1,7 @@
 -- SPDX-License-Identifier: MIT
 -- Forcibly removes one claim, or all grants and the mark of a name, and wakes waiters. A removed waiter gets a
--- tombstone and a notification, so that it stops waiting.
+-- tombstone and a notification, so that it stops waiting. A mutex's grant that is removed by its id gets a tombstone
+-- too, because it may have been handed over to a waiter that has not entered yet.
 --
 -- KEYS     The keys of one name, as listed in part_inspect.lua, and then its mark.
 -- ARGV     1 the claim's id in hexadecimal, or '' for all grants
@@ -34,11 +35,21 @@ local function notify_redisson(prefix, text)
   publish(ARGV[5] .. channel(KEYS, prefix), text)
 end
 
+-- A removed waiter finds its tombstone at its next attempt: when it is notified, or after a third of its lease. The
+-- wake list's TTL is at least that lease, so the tombstone lives long enough.
+local ttl = string.format('%.0f', math.max(60000, redis.call('PTTL', wake)))
+local function set_waiter_tombstone()
+  redis.pcall('SET', 'holdfast_dead' .. wake:sub(#'holdfast_wake' + 1) .. ':' .. id, '1', 'PX', ttl)
+end
+
 local function break_mutex(fields)
   for _, field in ipairs(fields) do
     if is_target(field.owner) then
       removed = removed + redis.call('HDEL', lock, field.owner)
       redis.pcall('HDEL', holders, field.owner)
+      if id ~= '' and is_holdfast(field.owner) then
+        set_waiter_tombstone()
+      end
     end
   end
   if redis.call('EXISTS', lock) == 0 then
@@ -94,19 +105,15 @@ local function break_token(token)
   if id == '' or token_id(token) == id then
     removed = removed + redis.call('DEL', lock)
     redis.pcall('DEL', holders)
+    if id ~= '' and token:find('^holdfast:') then
+      set_waiter_tombstone()
+    end
   end
 end
 
 -- Returns true if the string looks like the counter of an idle semaphore.
 local function is_count(key)
   return redis.call('STRLEN', key) < 16 and redis.call('GET', key):match('^%-?%d+$') ~= nil
-end
-
--- A removed waiter finds its tombstone at its next attempt: when it is notified, or after a third of its lease. The
--- wake list's TTL is at least that lease, so the tombstone lives long enough.
-local ttl = string.format('%.0f', math.max(60000, redis.call('PTTL', wake)))
-local function set_waiter_tombstone()
-  redis.pcall('SET', 'holdfast_dead' .. wake:sub(#'holdfast_wake' + 1) .. ':' .. id, '1', 'PX', ttl)
 end
 
 -- Removes at most one waiter, and notifies it so that it stops waiting.

@@ -1,5 +1,5 @@
 -- SPDX-License-Identifier: MIT
--- Grants a mutex that was just released to the head of the wake list. Needs part_wake_list.lua.
+-- Grants a mutex to the head of the wake list. The lock's key must not exist. Needs part_wake_list.lua.
 --
 -- A waiter that accepts this has recorded its terms (part_terms.lua):
 --   <server time of its attempt> <ms until it retries> <its own time of that attempt> <owner or token> <lease>
@@ -9,7 +9,8 @@ local FIRST_LEASE = '4000' -- ms; a waiter that is stopped or misses the message
 
 local function retries_within_first_lease(terms, waiter, now)
   local asked, left = string.match(redis.call('HGET', terms, waiter) or '', '^(%d+) (%d+) ')
-  return asked and asked + left * 1000 <= now + FIRST_LEASE * 1000
+  return asked and asked + left * 1000 <= now + FIRST_LEASE * 1000 and
+         redis.call('PUBSUB', 'NUMSUB', 'holdfast_news:' .. string.sub(waiter, 1, 36))[2] > 0
 end
 
 -- Returns true if the lock has a new holder. `plain` is the layout. A published grant is final even if it had no
@@ -23,11 +24,11 @@ local function hand_over(lock, wake, fence_key, terms, holders, plain)
   end
   redis.call('HDEL', terms, first)
   local channel = 'holdfast_news:' .. string.sub(first, 1, 36)
-  if redis.call('PUBSUB', 'NUMSUB', channel)[2] == 0 or redis.call('EXISTS', lock) == 1 then
+  if redis.call('PUBSUB', 'NUMSUB', channel)[2] == 0 then
     return false
   end
   --#include part_clock.lua
-  lease = lease + 0 < FIRST_LEASE + 0 and lease or FIRST_LEASE
+  lease = #lease <= #FIRST_LEASE and lease + 0 < FIRST_LEASE + 0 and lease or FIRST_LEASE
   --#include part_fence.lua
   if plain then
     redis.call('SET', lock, holder, 'PX', lease)
@@ -42,7 +43,8 @@ local function hand_over(lock, wake, fence_key, terms, holders, plain)
   if second and not retries_within_first_lease(terms, second, now) then
     wake_first(wake) -- its attempt tells it when the first lease ends
   end
-  redis.call('PUBLISH', channel, table.concat({'g' .. string.sub(first, 38), fence, lease, sent, asked, now}, ' '))
+  redis.call('PUBLISH', channel,
+             'g' .. string.sub(first, 38) .. ' ' .. fence .. ' ' .. lease .. ' ' .. sent .. ' ' .. asked .. ' ' .. now)
   return true
 end
 

@@ -17,10 +17,10 @@
 --          4 deadline of an attempt that got no reply (server time, us), or '0'
 --          5 time for which the lock is to be kept (ms), or '0'
 --          6 '1' to only wake the next waiter, because an attempt of this client follows
---          KEYS[8] and ARGV[3] to ARGV[6] are left out if those arguments have their defaults: 5 s, and then '0'.
+--          KEYS[8] and ARGV[4] to ARGV[6] are left out if those arguments are '0'. Outside a cluster, ARGV[3] is then
+--          left out too if it is 5 s.
 -- Writes   The tombstone, and the next holder's grant. A kept lock gets the new TTL, even if that is shorter.
 -- Returns  1 if the claim was granted or waiting, otherwise 0.
---#include part_publish.lua
 local late_until, keep = ARGV[4] or '0', ARGV[5] or '0'
 local kept = keep ~= '0' and redis.pcall('HEXISTS', KEYS[1], ARGV[1]) == 1
 local found = kept and 1 or redis.pcall('HDEL', KEYS[1], ARGV[1])
@@ -39,13 +39,20 @@ if kept or late_until ~= '0' then
   end
   set_tombstone(KEYS[8], late_until, kept and keep + 1000 or 0)
 end
-local foreign_waiters = found == 1 and publish(ARGV[2], '0')
+local foreign_waiters
+if found == 1 and ARGV[3] then
+  --#include part_publish.lua
+  foreign_waiters = publish(ARGV[2], '0')
+elseif found == 1 then
+  local receivers = redis.pcall('PUBLISH', ARGV[2], '0')
+  foreign_waiters = receivers ~= 0 and type(receivers) == 'number'
+end
 if redis.call('EXISTS', KEYS[2], KEYS[3]) == 0 then
   return found
 end
 
 --#include part_wake_list.lua
-if found == 1 and redis.call('EXISTS', KEYS[3]) == 0 then
+if found == 1 and redis.call('EXISTS', KEYS[1], KEYS[3]) == 0 then
   if foreign_waiters or ARGV[6] == '1' then -- those claims are in no list, so they get the lock only if it becomes free
     wake_first(KEYS[2])
     return found
@@ -55,6 +62,7 @@ if found == 1 and redis.call('EXISTS', KEYS[3]) == 0 then
   return found
 end
 --#include part_common.lua
+--#include part_publish.lua
 --#include part_queue.lua
 --#include part_wake_queue.lua
 local wait = tonumber(ARGV[3] or 5000)

@@ -17,13 +17,10 @@
 -- Writes   The tombstone, and the next holder's grant. A kept lock gets the new TTL, even if that is shorter.
 -- Returns  1 if the claim was granted or waiting, otherwise 0.
 local held = redis.pcall('GET', KEYS[1])
-if type(held) == 'table' then
-  if not string.find(held.err, 'wrong kind') then
-    return held
-  end
-  held = false -- the key now has another type
-end
 local found = held == ARGV[1] and 1 or 0
+if found == 0 and type(held) == 'table' and not string.find(held.err, 'wrong kind') then
+  return held
+end
 local late_until, keep = ARGV[3] or '0', ARGV[4] or '0'
 local kept = found == 1 and keep ~= '0'
 if found == 1 and not kept then
@@ -43,7 +40,7 @@ if redis.call('EXISTS', KEYS[2]) == 0 then
 end
 
 --#include part_wake_list.lua
-if found == 1 and ARGV[5] == '1' then
+if kept or (found == 1 and ARGV[5] == '1') then
   wake_first(KEYS[2])
   return found
 elseif found == 1 then

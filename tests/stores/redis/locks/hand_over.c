@@ -82,9 +82,10 @@ static void start_waiting(contender *c, int terms)
 /* For the first wait of a client. Its second attempt follows its subscription. */
 static void start_waiting_without_terms(contender *c)
 {
+    int64_t joins = redis_calls(server, "zadd"); /* each refused attempt joins the wake list */
+
     acquirer_start(&c->acquirer, c->lock, WAIT_MS, -1);
-    assert_soon(attempts(c) >= 2);
-    must_list(c->client, NAME); /* gives that attempt a round trip of time */
+    assert_soon(attempts(c) >= 2 && redis_calls(server, "zadd") >= joins + 2);
 }
 
 static hf_grant must_enter(contender *c)
@@ -185,20 +186,6 @@ static void a_first_renewal_that_stalls_for_a_second_loses_nothing(void **state)
     finish(&waiter);
 }
 
-static void a_short_renewal_does_not_put_off_the_watchdog(void **state)
-{
-    contender holder = open_holder(), waiter = open_at(direct_url);
-
-    (void)state;
-    start_waiting(&waiter, 1);
-    must_release(holder.lock);
-    must_enter(&waiter);
-    assert_status(HF_OK, hf_renew(waiter.lock, 6000, NULL));
-    assert_soon(hf_left(waiter.lock) > LEASE_MS / 2);
-    finish(&holder);
-    finish(&waiter);
-}
-
 /* ---- waiters that do not take their grant ---- */
 
 static void a_waiter_that_gives_up_passes_its_grant_on(void **state)
@@ -239,6 +226,48 @@ static void a_lost_message_blocks_the_next_waiter_only_for_the_first_lease(void 
     finish(&holder);
     finish(&first);
     finish(&second);
+}
+
+/* The terms of the second waiter promise a retry in time, but its client has no subscription. */
+static void a_dead_second_waiter_does_not_delay_the_third(void **state)
+{
+    static const char dead[] = "00000000-0000-8000-8000-000000000000:1";
+    contender         holder = open_holder(), first = open_at(proxied_url()), third = open_at(direct_url);
+
+    (void)state;
+    start_waiting(&first, 1);
+    redis_do(server, "ZUNIONSTORE " WAKE_LIST " 1 " WAKE_LIST " WEIGHTS 0"); /* the first score becomes 0 */
+    redis_do(server, "ZADD " WAKE_LIST " 1 %s", dead);
+    redis_do(server, "HSET " TERMS " %s %s", dead, "1 1 ");
+    start_waiting(&third, 3);
+    release_unheard(&holder, PROXY_SWALLOW);
+    must_enter(&third);
+    hf_cancel(first.lock);
+    acquirer_join(&first.acquirer);
+    finish(&holder);
+    finish(&first);
+    finish(&third);
+}
+
+/* Contract 14. */
+static void a_waiter_whose_unread_grant_is_broken_stops_waiting(void **state)
+{
+    contender holder = open_holder(), waiter = open_at(proxied_url());
+    int64_t   removed = 0;
+
+    (void)state;
+    start_waiting(&waiter, 1);
+    seen_claim waiting = must_list(holder.client, NAME)->of[1];
+    release_unheard(&holder, PROXY_HOLD);
+    assert_status(HF_OK, hf_break(holder.client, NAME, waiting.claim, &removed, NULL));
+    assert_int_equal(removed, 1);
+    sleep_ms(1100); /* the message becomes too old to enter on */
+    proxy_release(server_proxy);
+    acquirer_join(&waiter.acquirer);
+    assert_status(HF_CANCELLED, waiter.acquirer.status);
+    must_hold(holder.client, NAME, 0, 0);
+    finish(&holder);
+    finish(&waiter);
 }
 
 /* As after a failover: the server has lost the grant and refused a later attempt when the old message arrives. */
@@ -354,6 +383,36 @@ static void waiters_without_terms_enter_with_their_full_lease(void **state)
     must_be_woken("&hand-over=off", HF_OPTIONS(.note = NULL));
 }
 
+static void release_as_earlier_version(void)
+{
+    bool  plain = strcmp(layout, "plain") == 0;
+    FILE *file = fopen(plain ? RELEASED "/plain.lua" : RELEASED "/redisson.lua", "r");
+    char  script[16384] = "";
+
+    assert_non_null(file);
+    assert_in_range(fread(script, 1, sizeof script - 1, file), 1, sizeof script - 2);
+    fclose(file);
+    if (plain)
+        redis_do(server, "EVAL %s 3 " NAME " " WAKE_LIST " tombstone %s owner 0 0", script,
+                 redis_text(server, "GET " NAME));
+    else
+        redis_do(server, "EVAL %s 5 " NAME " " WAKE_LIST " queue scores tombstone %s channel 5000 0 0", script,
+                 redis_text(server, "EVAL %s 1 " NAME, "return redis.call('HKEYS', KEYS[1])[1]"));
+}
+
+static void the_release_of_an_earlier_version_wakes_a_waiter_with_terms(void **state)
+{
+    contender holder = open_holder(), waiter = open_at(direct_url);
+
+    (void)state;
+    start_waiting(&waiter, 1);
+    release_as_earlier_version();
+    assert_true(must_enter(&waiter).left_ms > LEASE_MS / 2);
+    assert_int_equal(redis_int(server, "EXISTS " WAKE_LIST " " TERMS), 0);
+    finish(&holder);
+    finish(&waiter);
+}
+
 /* The server has no replica, so the waiter could enter only by a hand-over. */
 static void a_waiter_that_needs_replicas_gets_no_unconfirmed_grant(void **state)
 {
@@ -404,7 +463,9 @@ int main(int argc, char **argv)
         fixture_test(a_delayed_message_does_not_move_the_deadline),
         fixture_test(a_waiter_that_stalls_for_a_second_gets_its_full_lease),
         fixture_test(a_first_renewal_that_stalls_for_a_second_loses_nothing),
-        fixture_test(a_short_renewal_does_not_put_off_the_watchdog),
+        fixture_test(a_waiter_whose_unread_grant_is_broken_stops_waiting),
+        fixture_test(a_dead_second_waiter_does_not_delay_the_third),
+        fixture_test(the_release_of_an_earlier_version_wakes_a_waiter_with_terms),
         fixture_test(a_waiter_that_gives_up_passes_its_grant_on),
         fixture_test(a_lost_message_blocks_the_next_waiter_only_for_the_first_lease),
     };

@@ -86,6 +86,32 @@ static void lost_replies_change_no_outcome(void **state)
     must_close(client);
 }
 
+/* Contract 3. The mark answers the repeated attempt, and is gone when the first copy arrives. */
+static void a_late_copy_of_an_attempt_that_found_the_mark_takes_nothing(void **state)
+{
+    hf_client *client = must_connect(proxied_url(), 30000, 0);
+    hf_lock   *lock = must_once(client, "done");
+    acquirer   late;
+
+    (void)state;
+    must_do(client, "done");
+    int rule =
+        proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "EVALSHA", .times = 1});
+    acquirer_start(&late, lock, HF_NOWAIT, -1);
+    assert_true(proxy_await(server_proxy, rule, 1, SOON_MS));
+    proxy_drop_clients(server_proxy, PROXY_RST);
+    acquirer_join(&late);
+    assert_status_err(HF_DONE, late.status, &late.err);
+
+    assert_status(HF_OK, hf_break(client, "done", NULL, NULL, NULL));
+    int64_t before = scripts_run(server);
+    proxy_release(server_proxy);
+    assert_soon(scripts_run(server) > before);
+    must_do(client, "done"); /* the lock is free, and its only try is unused */
+    hf_free(lock);
+    must_close(client);
+}
+
 static bool copy_entry(const hf_entry *entry, void *arg)
 {
     *(hf_entry *)arg = *entry;
@@ -142,6 +168,7 @@ int main(void)
         fixture_test(names_that_share_their_other_keys_have_separate_marks),
         fixture_test(each_step_of_once_is_one_script),
         fixture_test(lost_replies_change_no_outcome),
+        fixture_test(a_late_copy_of_an_attempt_that_found_the_mark_takes_nothing),
         fixture_test(a_detached_grant_is_described_after_its_client_info_has_expired),
     };
     return cmocka_run_group_tests_name("redis, once and tokens", tests, fixture_start, fixture_stop);

@@ -98,6 +98,18 @@ class Nesting:
         return self.conn.run(self.outer or name, keys + self.keys, args + nested + self.args)
 
 
+class Brief:
+    """Stands in for a connection. It leaves out the keys and arguments that have defaults."""
+
+    def __init__(self, conn):
+        self.conn = conn
+
+    def run(self, name, keys, args):
+        if name.startswith("release"):
+            return self.conn.run(name, keys[:-1], args[:2])
+        return self.conn.run(name, keys, args[:4] + (args[6:] if name == "attempt_plain" else []))
+
+
 def attempt(conn, kind, owner, lease_ms=30000, note="a note"):
     terms = [lease_ms, FAR_US, 1, DAY_MS, note]
     if kind in ("mutex", "fair"):
@@ -144,6 +156,14 @@ def refresh_entries(conn, kind, owner):
     return conn.run("fair_entries", [QUEUE, SCORES, NAME], [5000, "", owner])
 
 
+def attempt_briefly(conn, kind, owner):
+    return attempt(Brief(conn), kind, owner)
+
+
+def release_briefly(conn, kind, owner):
+    return release(Brief(conn), kind, owner)
+
+
 def attempt_with_terms(conn, kind, owner):
     return attempt(Nesting(conn, None, [TERMS], [1]), kind, owner)
 
@@ -183,11 +203,17 @@ STEPS = {
     "found done": ([(attempt_once, TWO, {}), (attempt_once, ONE, {}), (complete, TWO, {})], attempt_once, {}),
     "detached": ([(attempt, ONE, {"note": ""})], detach, {}),
 }
+BRIEF_STEPS = {
+    "granted, brief": ([], attempt_briefly, {}),
+    "waits, brief": ([(attempt, TWO, {})], attempt_briefly, {}),
+    "released, brief": ([(attempt, ONE, {}), (attempt_with_terms, SUBSCRIBED, {})], release_briefly, {}),
+}
+STEPS.update(BRIEF_STEPS)
 ONLY = {"downgraded": ("writer",), "entries refreshed": ("fair",),
         **dict.fromkeys(("waits with terms", "handed over"), ("mutex", "plain")),
-        **dict.fromkeys(("granted once", "completed", "found done"), ("mutex", "fair", "plain"))}
+        **dict.fromkeys(("granted once", "completed", "found done", *BRIEF_STEPS), ("mutex", "fair", "plain"))}
 DENIALS = "can't run this command|ACL failure|NOPERM"  # the wording depends on the version
-NEEDS_MEMORY = {"granted", "granted once", "granted after waiting"}  # all other steps must succeed without memory
+NEEDS_MEMORY = {"granted", "granted, brief", "granted once", "granted after waiting"}  # no other step may need it
 
 
 class Runner:
