@@ -582,13 +582,14 @@ static void a_kazoo_permit_is_recovered_or_removed_after_a_lost_reply(void **sta
                          &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = permit_of("k-recovered")});
         acquirer_start(&a, lock, i == 0 ? 20000 : HF_NOWAIT, -1);
         assert_true(proxy_await(server_proxy, rule, 1, 10000));
-        raw_count(raw, folder_of("k-recovered"), child, sizeof child);
-        assert_int_equal(raw_owner(raw, child, &czxid), raw_session_of(client));
-        if (i == 1)
+        if (i == 1) { /* the dropped reply named the new permit, which the client may already have removed */
             acquirer_join(&a);
-        net_heal_and_reset(server_proxy);
-        if (i == 1)
+            net_heal_and_reset(server_proxy);
             break;
+        }
+        assert_eventually(raw_count(raw, folder_of("k-recovered"), child, sizeof child) == 1);
+        assert_int_equal(raw_owner(raw, child, &czxid), raw_session_of(client));
+        net_heal_and_reset(server_proxy);
         acquirer_join(&a);
         assert_status(HF_OK, a.status);
         assert_int_equal(a.grant.fence, czxid);
