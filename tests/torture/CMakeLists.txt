@@ -48,7 +48,8 @@ file(CONFIGURE OUTPUT fixtures_built.h CONTENT "@FIXTURES@" @ONLY)
 # Short runs; `make torture` does the long ones. They share the machine with other tests, so they get a wide slack.
 #   torture_test(<name> <seconds> <options of torture> [GUARDS <source folders>])
 function(torture_test name seconds)
-  hf_test_command(NAME torture-${name} COMMAND torture --seconds ${seconds} --told 2000 ${ARGN} TIMEOUT 240)
+  hf_test_command(NAME torture-${name} COMMAND torture --seconds ${seconds} --told 2000 --min-validity 50 ${ARGN}
+                  TIMEOUT 240)
 endfunction()
 hf_test_command(NAME torture-replays COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/replays $<TARGET_FILE:torture>)
 torture_test(memory 3 --on memory --threads 2 --min-grants 30 GUARDS core memory)

@@ -88,7 +88,7 @@ static bool has_enough_data(const run *r)
         return v.overlaps >= CONTROL_OVERLAPS;
     if (r->must_break && v.excused == 0)
         return false;
-    return (int64_t)v.grants >= r->min_grants && v.median_validity >= MIN_MEDIAN_VALIDITY;
+    return (int64_t)v.grants >= r->min_grants && v.median_validity >= r->min_validity;
 }
 
 /* The main phase of the run. Returns false if the nemesis failed. */

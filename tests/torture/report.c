@@ -31,7 +31,7 @@ bool report_passed(const run *r, const findings *f)
         return f->v.overlaps > 0 && f->updates_lost > 0 && f->crashed == 0;
     if (r->must_break && f->v.excused == 0)
         return false;
-    return report_violations(r, f) == 0 && f->v.median_validity >= MIN_MEDIAN_VALIDITY &&
+    return report_violations(r, f) == 0 && f->v.median_validity >= r->min_validity &&
            (int64_t)f->v.grants >= r->min_grants;
 }
 
@@ -116,7 +116,8 @@ static void print_verdicts(const run *r, const findings *f)
     row("  fences that did not rise", v->fences_excused, "");
     if (v->excused > 0)
         row("  updates lost", (uint64_t)f->updates_lost, "");
-    printf("  %-58s %10.3f   must be >= 0.8\n", "median of validity at grant / lease", v->median_validity);
+    printf("  %-58s %10.3f   must be >= %g\n", "median of validity at grant / lease", v->median_validity,
+           r->min_validity);
 }
 
 void report_print(const run *r, const findings *f)

@@ -20,7 +20,6 @@
 #define FAULTS_MAX 64
 #define SERVER_TIMEOUT_MS 2000 /* of the workers' clients: the library's own default */
 #define NOTIFY_SLACK_MS 250
-#define MIN_MEDIAN_VALIDITY 0.8
 #define MAX_EXTENSIONS 4 /* how often a run with too little data is extended by its duration */
 
 enum nemesis_state {
@@ -68,7 +67,8 @@ typedef struct run {
     int64_t           seconds;
     int64_t           lease_ms;
     int64_t           min_grants;
-    int64_t           slack_ms; /* overrides the slack for loss notifications, unless 0 */
+    double            min_validity; /* of the median grant; slow replies lower it */
+    int64_t           slack_ms;     /* overrides the slack for loss notifications, unless 0 */
     uint64_t          seed;
     bool              control; /* run without locking */
     bool              busy;    /* hold very briefly, so that stops hit the store's transactions */

@@ -39,6 +39,7 @@ static void usage(FILE *out)
                  "  --control         run without locking; succeeds only if the checks fail\n"
                  "  --must-break      succeed only if grants overlap outside the guarantee, and never inside it\n"
                  "  --min-grants N    fail with fewer grants (1)\n"
+                 "  --min-validity N  fail if the median grant begins with less than N percent of its lease (80)\n"
                  "  --told MS         slack for a busy machine: how long after the next grant a loss may be reported\n"
                  "                    (250), and how long a call may exceed its limit (at least 1000)\n"
                  "  --skew MODULE    module that steps the servers' clocks (libtest_skew.so)\n"
@@ -138,6 +139,9 @@ static bool number_read(run *r, int c)
     case 'd':
         r->slack_ms = number("--told", optarg, 1, 3600000);
         return true;
+    case 'V':
+        r->min_validity = (double)number("--min-validity", optarg, 0, 100) / 100;
+        return true;
     case 'g':
         r->min_grants = number("--min-grants", optarg, 0, INT64_C(1) << 40);
         return true;
@@ -181,12 +185,14 @@ static void text_read(run *r, int c)
 }
 
 static const struct option known[] = {
-    {"on", 1, NULL, 'o'},      {"variant", 1, NULL, 'v'},    {"store", 1, NULL, 'u'},   {"query", 1, NULL, 'q'},
-    {"seconds", 1, NULL, 's'}, {"seed", 1, NULL, 'r'},       {"threads", 1, NULL, 't'}, {"processes", 1, NULL, 'p'},
-    {"lease", 1, NULL, 'l'},   {"only", 1, NULL, 'f'},       {"calm", 0, NULL, 'c'},    {"busy", 0, NULL, 'b'},
-    {"control", 0, NULL, 'x'}, {"must-break", 0, NULL, 'm'}, {"skew", 1, NULL, 'w'},    {"min-grants", 1, NULL, 'g'},
-    {"plan", 0, NULL, 'P'},    {"json", 0, NULL, 'j'},       {"keep", 0, NULL, 'k'},    {"list", 0, NULL, 'L'},
-    {"help", 0, NULL, 'h'},    {"told", 1, NULL, 'd'},       {NULL, 0, NULL, 0},
+    {"on", 1, NULL, 'o'},         {"variant", 1, NULL, 'v'},      {"store", 1, NULL, 'u'},
+    {"query", 1, NULL, 'q'},      {"seconds", 1, NULL, 's'},      {"seed", 1, NULL, 'r'},
+    {"threads", 1, NULL, 't'},    {"processes", 1, NULL, 'p'},    {"lease", 1, NULL, 'l'},
+    {"only", 1, NULL, 'f'},       {"calm", 0, NULL, 'c'},         {"busy", 0, NULL, 'b'},
+    {"control", 0, NULL, 'x'},    {"must-break", 0, NULL, 'm'},   {"skew", 1, NULL, 'w'},
+    {"min-grants", 1, NULL, 'g'}, {"plan", 0, NULL, 'P'},         {"json", 0, NULL, 'j'},
+    {"keep", 0, NULL, 'k'},       {"list", 0, NULL, 'L'},         {"help", 0, NULL, 'h'},
+    {"told", 1, NULL, 'd'},       {"min-validity", 1, NULL, 'V'}, {NULL, 0, NULL, 0},
 };
 
 static void variant_check(const char *words, const char *word)
@@ -248,7 +254,7 @@ static void names_make_unique(const run *r)
 
 int main(int argc, char **argv)
 {
-    run r = {.seconds = 10, .processes = 6, .threads = 1, .lease_ms = 1000, .min_grants = 1};
+    run r = {.seconds = 10, .processes = 6, .threads = 1, .lease_ms = 1000, .min_grants = 1, .min_validity = 0.8};
 
     r.config = (fixture_config){.query = "", .variant = ""};
     r.process_faults = process_faults;
