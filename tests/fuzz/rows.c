@@ -282,6 +282,12 @@ static void conn_rollback(void *arg)
     ((connection *)arg)->begun = false;
 }
 
+static int conn_sync(void *arg, hf_error *err)
+{
+    NEED(!((connection *)arg)->begun);
+    return maybe_fail(err);
+}
+
 static int conn_now(void *arg, int64_t *now, hf_error *err)
 {
     NEED(((connection *)arg)->begun);
@@ -323,6 +329,7 @@ static const hf__txn_conn_ops conn_ops = {
     .begin = conn_begin,
     .commit = conn_commit,
     .rollback = conn_rollback,
+    .sync = conn_sync,
     .now = conn_now,
     .ticket = conn_ticket,
     .run = conn_run,
