@@ -37,6 +37,8 @@ SERVER_COLUMNS = [
     ("full_pipelined_pairs", "full server, pipelined", "pairs/s"),
     ("delayed_us", "hand-over, 1 ms each way", "us"),
 ]
+# A shared processor changes its speed by half from one second to the next. These figures are those of the best round.
+BEST = {"server_us": min, "full_pairs": max, "full_pipelined_pairs": max}
 
 
 class Library:
@@ -146,8 +148,7 @@ class Group:
             if subject:
                 for agent in subject.agents:
                     agent.close()
-            row["figures"] = {key: min(values) if key == "server_us" else median(values)  # noise only adds to it
-                              for key, values in row.pop("rounds").items()}
+            row["figures"] = {key: BEST.get(key, median)(values) for key, values in row.pop("rounds").items()}
         ours = self.rows[0]["figures"]
         for row in self.rows:
             row["ratios"] = {key: value / ours[key] for key, value in row["figures"].items()

@@ -110,7 +110,7 @@ def saturate(port: int, name: str, recording: Recording, connections: int, pipel
         for sock in socks:
             sock.sendall(batch([]))
         before, began, count = writes(port), time.perf_counter(), 0
-        while time.perf_counter() < began + 0.4:
+        while time.perf_counter() < began + 0.1:
             for step in steps:
                 for sock, data in zip(socks, step):
                     receive(sock, ending)

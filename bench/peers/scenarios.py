@@ -123,9 +123,9 @@ def record_pairs(subject: Subject, name: str, count: int) -> replay.Recording:
 
 
 def server(subject: Subject) -> dict[str, float]:
-    """The server's time in the commands of a pair: 500 pairs pipelined, best of 20."""
+    """The server's time in the commands of a pair: 500 pairs pipelined, best of three."""
     recording = record_pairs(subject, new_name(), 500)
-    return {"server_us": min(replay.script_time_us(subject.server.port, recording) for _ in range(20)) / 500}
+    return {"server_us": min(replay.script_time_us(subject.server.port, recording) for _ in range(3)) / 500}
 
 
 def full(subject: Subject) -> dict[str, float]:

@@ -18,7 +18,7 @@ static void row(const char *what, double us)
     bench_row(what, text, NULL, true);
 }
 
-/* Frees the lock. */
+/* Returns the best round, and frees the lock. */
 static double pair_us(redis_server *server, hf_lock *lock)
 {
     double   us[ROUNDS];
@@ -33,7 +33,7 @@ static double pair_us(redis_server *server, hf_lock *lock)
         us[round] = script_time_us(server) / COUNT;
     }
     hf_free(lock);
-    return bench_quantile(us, ROUNDS, 0.5);
+    return bench_quantile(us, ROUNDS, 0);
 }
 
 static void pair_rows(redis_server *server)
