@@ -74,6 +74,20 @@ static int write_guard(hf__etcd_op *op, hf__etcd_session session)
     return HF_OK;
 }
 
+/* A member may accept every keepalive and fail every read. Once the grants are lost, the client abandons the lease,
+ * because more keepalives would only block their names. */
+static int read_after_keepalive(hf__etcd_op *op)
+{
+    hf__etcd_session session = hf__etcd_session_now(op->etcd);
+    int              status;
+
+    hf__etcd_get(&op->call.request, HF__THEN, op->etcd->guard_key.text);
+    status = hf__etcd_commit(op);
+    if (status != HF_OK && hf__etcd_session_validity_ms(&session, session.lease.id) == 0)
+        replace(op->etcd, session.lease.id, (hf__etcd_session){0});
+    return status;
+}
+
 /*
  * A keepalive does not go through Raft. A deposed leader may confirm it while the new leader lets the lease expire.
  * So its answer counts only if the term is the same before it, in it, and in a linearizable read after it. A leader
@@ -90,8 +104,7 @@ static int keep_alive(hf__etcd_op *op, hf__etcd_session session)
         if ((status = hf__etcd_lease_keep_alive(op, session.lease.id, &alive)) != HF_OK)
             return status;
         same_term = hf__etcd_term(op->call.reply) == etcd->term;
-        hf__etcd_get(&op->call.request, HF__THEN, etcd->guard_key.text);
-        if ((status = hf__etcd_commit(op)) != HF_OK)
+        if ((status = read_after_keepalive(op)) != HF_OK)
             return status;
         same_term &= hf__etcd_term(op->call.reply) == etcd->term;
         etcd->term = hf__etcd_term(op->call.reply);
@@ -140,9 +153,6 @@ int hf__etcd_session_renew(hf__etcd_op *op, bool force)
     session = hf__etcd_session_now(op->etcd);
     if (session.lease.id != 0 && (force || hf__now_us() >= hf__etcd_session_due_us(&session)))
         status = keep_alive(op, session);
-    /* A server may accept the keepalives and refuse the reads. Then the lost grants must be left to expire. */
-    if (status != HF_OK && status != HF_EUNREACHABLE && hf__etcd_session_validity_ms(&session, session.lease.id) == 0)
-        replace(op->etcd, session.lease.id, (hf__etcd_session){0});
     hf__fair_mutex_unlock(&op->etcd->session_update);
     return status;
 }
