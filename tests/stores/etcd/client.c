@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* A healthy server: URLs, the number of requests, the order of waiters, and keys that are no locks. */
+#include <inttypes.h>
 #include <stdio.h>
 
 #include <holdfast/store.h>
@@ -156,6 +157,29 @@ static void the_list_shows_the_fence_of_a_former_waiter(void **state)
     WAIT_UNTIL(must_list(client, "shown")->of[0].fence == waiter.grant.fence);
 }
 
+/* More waiters enter at once than one renewal rewrites. */
+static void the_list_shows_the_fences_of_many_former_waiters(void **state)
+{
+    enum { WAITERS = 60 };
+    static acquirer waiters[WAITERS];
+    hf_client      *holder = open_quiet(), *client = open_quiet();
+    char            name[32];
+
+    (void)state;
+    held_mutex(holder, "session");
+    for (int i = 0; i < WAITERS; i++) {
+        snprintf(name, sizeof name, "crowd-%d", i);
+        held_mutex(holder, name);
+        acquirer_start(&waiters[i], mutex_of(client, name), 2 * WAIT_MS, -1);
+    }
+    WAIT_UNTIL(must_list(client, NULL)->waiting == WAITERS);
+    assert_non_null(etcdctl(&server, "lease revoke %" PRIx64, lease_below(&server, "session/")));
+    for (int i = 0; i < WAITERS; i++)
+        assert_enters(&waiters[i]);
+    for (int i = 0; i < WAITERS; i++)
+        WAIT_UNTIL(must_list(client, hf_name(waiters[i].lock))->of[0].fence == waiters[i].grant.fence);
+}
+
 static void waiters_that_time_out_leave_no_key(void **state)
 {
     hf_client *client = open_quiet();
@@ -220,6 +244,7 @@ int main(void)
         CASE(once_takes_two_requests_and_a_done_name_one),
         CASE(a_release_wakes_only_the_next_waiter),
         CASE(the_list_shows_the_fence_of_a_former_waiter),
+        CASE(the_list_shows_the_fences_of_many_former_waiters),
         CASE(waiters_that_time_out_leave_no_key),
         CASE(plain_and_nested_keys_are_no_locks),
         CASE(closing_removes_the_session),

@@ -141,12 +141,33 @@ static bool promote_first_member(void)
     return false;
 }
 
+/* Sends members[0] a write, which blocks it on a frozen disk, and a keepalive. Returns whether another member leads. */
+static bool depose_first_member(int64_t lease)
+{
+    hf__buffer txn = {0};
+
+    hf__etcd_delete(&txn, HF__THEN, "nothing");
+    raw_call(&members[0], "KV/Txn", &txn, 200);
+    keepalive_is_confirmed(&members[0], lease);
+    return etcd_leads(&members[1]) || etcd_leads(&members[2]);
+}
+
+/* Returns whether members[0] is deposed and does not know it. An election just before the freeze prevents that. */
+static bool stall_leader(int64_t lease)
+{
+    loop_disk_thaw(&disk);
+    WAIT_UNTIL(promote_first_member());
+    /* A hash makes the database commit its batch, so that the freeze hits only the write-ahead log. */
+    assert_true(raw_call(leader, "Maintenance/Hash", &(hf__buffer){0}, WAIT_MS).len > 0);
+    assert_true(loop_disk_freeze(&disk));
+    WAIT_UNTIL(depose_first_member(lease));
+    return etcd_leads(leader);
+}
+
 /* The holder knows only the stalled leader. As the control, the test sends that leader bare keepalives for the same
  * lease, as Go's client does. */
 static void a_stalled_leader_cannot_prolong_a_grant(void **state)
 {
-    bool confirmed;
-
     (void)state;
     heal();
     WAIT_UNTIL(promote_first_member());
@@ -154,18 +175,20 @@ static void a_stalled_leader_cannot_prolong_a_grant(void **state)
     hf_lock   *live = held_mutex(open_url(WAIT_MS, "etcd://%s" SHORT_SESSION, follower->address), "live");
     hf_client *client = open_url(WAIT_MS, "etcd://%s" QUIET, follower->address);
     hf_lock   *next = mutex_of(client, "stalled");
-    int64_t    lease = lease_below(follower, "stalled/"), fence = hf_fence(live);
+    int64_t    lease = lease_below(leader, "stalled/"), fence = hf_fence(live);
+    bool       defective = etcd_has_stale_leader_defect(leader);
     acquirer   waiter;
 
-    sleep_ms(500); /* the database commits its batch, so that the freeze hits the write-ahead log */
-    assert_true(loop_disk_freeze(&disk));
+    WAIT_UNTIL(stall_leader(lease));
     acquirer_start(&waiter, next, WAIT_MS, -1);
     for (int64_t until_ms = now_ms() + WAIT_MS; hf_left(next) == 0 && now_ms() < until_ms; sleep_ms(50))
         keepalive_is_confirmed(leader, lease);
     assert_enters(&waiter);
     assert_int_equal(hf_left(holder), 0);
-    confirmed = keepalive_is_confirmed(leader, lease);
-    print_message("the stalled leader %s the lease that is gone\n", confirmed ? "still renews" : "does not renew");
+    if (defective)
+        WAIT_UNTIL(keepalive_is_confirmed(leader, lease)); /* the control: that client would be a second holder */
+    else
+        assert_false(keepalive_is_confirmed(leader, lease));
 
     /* On a defective version the thawed leader revokes the live lease. Its holder must then learn of that. */
     heal();
@@ -174,7 +197,6 @@ static void a_stalled_leader_cannot_prolong_a_grant(void **state)
     bool revoked = hf_acquire(next, HF_NOWAIT, NULL, NULL) == HF_OK;
     print_message("the thawed leader %s the live lease\n", revoked ? "has revoked" : "has spared");
     assert_true(!revoked || (hf_renew(live, 0, NULL) == HF_LOST && hf_fence(next) > fence));
-    assert_true(!confirmed || etcd_has_stale_leader_defect(leader));
 }
 
 /* With the argument "disk" it runs the case that needs a loop device, and otherwise the rest. */

@@ -8,6 +8,8 @@
 #include "fixture.h"
 #include "lib/server.h"
 
+#define GUARD "/clients/" /* a part of each guard's key */
+
 enum { FRAME_HEADER = 9, FRAME_DATA = 0, GRPC_PREFIX = 5 };
 
 static etcd_server server;
@@ -37,13 +39,18 @@ static void record_request(void *arg, int way, const char *bytes, size_t len)
     pthread_mutex_unlock(&recorded.mutex);
 }
 
-/* The next request with this text gets no reply, and does not reach the server yet. */
-static void delay_request(const char *text)
+static void record_next(const char *text)
 {
     pthread_mutex_lock(&recorded.mutex);
     recorded.wanted = text;
     recorded.request.len = 0;
     pthread_mutex_unlock(&recorded.mutex);
+}
+
+/* The next request with this text gets no reply, and does not reach the server yet. */
+static void delay_request(const char *text)
+{
+    record_next(text);
     proxy_add(front, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .match = text, .times = 1});
 }
 
@@ -56,7 +63,7 @@ static void deliver_txn(bool with_guard)
     pthread_mutex_lock(&recorded.mutex);
     for (int field = 1; field <= HF__ELSE; field++)
         for (hf__bytes rest = {recorded.request.bytes, recorded.request.len}; hf__pb_next(&rest, field, &part);)
-            if (with_guard || memmem(part.at, part.len, "/clients/", 9) == NULL)
+            if (with_guard || memmem(part.at, part.len, GUARD, strlen(GUARD)) == NULL)
                 hf__pb_add_bytes(&txn, field, part);
     pthread_mutex_unlock(&recorded.mutex);
     assert_true(txn.len > 0);
@@ -107,6 +114,7 @@ static void a_late_release_spares_the_next_grant(void **state)
     hf_lock *lock = held_mutex(open_proxied(), "again");
 
     (void)state;
+    assert_status(HF_OK, hf_renew(lock, 2 * HOUR_MS, NULL)); /* after a write, the release is always a plain delete */
     delay_request("again/");
     must_release(lock);
     must_acquire(lock, HF_NOWAIT);
@@ -175,6 +183,72 @@ static void lost_replies_change_no_outcome(void **state)
     assert_status(HF_OK, hf_once(&lock, client, "deaf", NULL, NULL, NULL));
     must_acquire(owned(lock), HF_NOWAIT);
     assert_status(HF_OK, with_lost_reply(call_complete, lock, 0));
+}
+
+/* Returns a rule whose hits are the requests that name a guard. */
+static int count_guard_requests(void)
+{
+    return proxy_add(front, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = GUARD});
+}
+
+static void a_lost_attempt_deletes_the_guard_only_once(void **state)
+{
+    hf_lock *lock = mutex_of(open_proxied(), "doubted");
+
+    (void)state;
+    delay_request("doubted/");
+    must_acquire(lock, WAIT_MS);
+    int guard = count_guard_requests();
+    assert_status(HF_OK, hf_renew(lock, 2 * HOUR_MS, NULL)); /* the longer lease rewrites the key */
+    int deletes = proxy_hits(front, guard);
+    assert_true(deletes > 0);
+    must_release(lock);
+    assert_int_equal(proxy_hits(front, guard), deletes);
+}
+
+static void a_lost_read_spares_the_guard(void **state)
+{
+    hf_lock *holder = held_mutex(open_direct(), "unread"), *lock = mutex_of(open_proxied(), "unread");
+    int      guard = count_guard_requests(); /* the older rule, so the join passes */
+    int      cut = proxy_add(front, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .match = "unread/", .times = 2});
+    acquirer waiter;
+
+    (void)state;
+    acquirer_start(&waiter, lock, 2 * WAIT_MS, 0);
+    assert_true(proxy_await(front, cut, 2, WAIT_MS)); /* the watch, and the read after it */
+    bool join_was_repeated = proxy_hits(front, guard) > 1;
+    must_release(holder);
+    assert_enters(&waiter);
+    assert_true(join_was_repeated || proxy_hits(front, guard) == 1);
+}
+
+/* A follower with a stalled disk behaves like this: it forwards keepalives, and answers no read. */
+static void a_session_whose_reads_are_lost_expires(void **state)
+{
+    (void)state;
+    proxy_clear(front);
+    hf_lock *lock = held_mutex(open_url(1000, "etcd://127.0.0.1:%d?session=3", proxy_port(front)), "unconfirmed");
+    proxy_add(front, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .match = GUARD});
+    held_mutex(open_direct(), "unconfirmed");
+    assert_int_equal(hf_left(lock), 0);
+}
+
+static bool grant_outlasts_a_hung_host(void)
+{
+    close_all(NULL);
+    proxy_clear(front);
+    hf_client *client = open_url(WAIT_MS, "etcd://127.0.0.1:%d,%s?session=3", proxy_port(front), server.address);
+    hf_lock   *lock = held_mutex(client, "hung");
+    int        hang = proxy_add(front, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW});
+    sleep_ms(3000);
+    return proxy_hits(front, hang) > 0 && hf_left(lock) > 0;
+}
+
+/* A stall of the machine may end so short a session. But with the usual first try of 2 s, no round can succeed. */
+static void a_short_session_moves_to_the_next_host_in_time(void **state)
+{
+    (void)state;
+    WAIT_UNTIL(grant_outlasts_a_hung_host());
 }
 
 static void a_release_and_a_compaction_before_the_watch_wake_the_waiter(void **state)
@@ -292,6 +366,40 @@ static void calls_to_a_stopped_server_end_in_time(void **state)
     held_mutex(observer, "stopped");
 }
 
+static void set_space_alarm(bool raised)
+{
+    enum { ACTION = 1, MEMBER_ID = 2, ALARM = 3, ACTIVATE = 1, DEACTIVATE = 2, NOSPACE = 1 };
+    hf__buffer request = {0};
+
+    hf__pb_add_int(&request, ACTION, raised ? ACTIVATE : DEACTIVATE);
+    hf__pb_add_int(&request, MEMBER_ID, 1);
+    hf__pb_add_int(&request, ALARM, NOSPACE);
+    assert_true(raw_call(&server, "Maintenance/Alarm", &request, WAIT_MS).len > 0);
+}
+
+/* etcd both executes and refuses a transaction that crosses its quota. Here it executes a copy, and refuses the
+ * original. */
+static void an_attempt_that_fills_the_database_leaves_no_key(void **state)
+{
+    hf_lock *lock = mutex_of(open_proxied(), "crossing");
+    int      join = proxy_add(front, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "crossing/"});
+    acquirer attempt;
+
+    (void)state;
+    record_next("crossing/");
+    acquirer_start(&attempt, lock, HF_NOWAIT, 0);
+    assert_true(proxy_await(front, join, 1, WAIT_MS));
+    deliver_txn(true);
+    assert_true(lease_below(&server, "crossing/") != 0);
+    set_space_alarm(true);
+    proxy_clear(front);
+    proxy_release(front);
+    acquirer_join(&attempt);
+    set_space_alarm(false);
+    assert_status(HF_EEXHAUSTED, attempt.status);
+    held_mutex(open_direct(), "crossing");
+}
+
 static void a_full_database_still_renews_and_releases(void **state)
 {
     hf_lock *lock = held_mutex(open_direct(), "full");
@@ -316,12 +424,17 @@ int main(void)
         CASE(a_late_release_spares_the_next_grant),
         CASE(a_late_write_does_not_undo_a_detach),
         CASE(lost_replies_change_no_outcome),
+        CASE(a_lost_attempt_deletes_the_guard_only_once),
+        CASE(a_lost_read_spares_the_guard),
+        CASE(a_session_whose_reads_are_lost_expires),
+        CASE(a_short_session_moves_to_the_next_host_in_time),
         CASE(a_release_and_a_compaction_before_the_watch_wake_the_waiter),
         CASE(a_waiter_whose_lease_ended_queues_again),
         CASE(holders_and_waiters_survive_a_restart),
         CASE(a_restore_ends_the_session),
         CASE(a_claim_does_not_inherit_a_restored_place),
         CASE(calls_to_a_stopped_server_end_in_time),
+        CASE(an_attempt_that_fills_the_database_leaves_no_key),
         CASE(a_full_database_still_renews_and_releases),
     };
     int failed = 2;

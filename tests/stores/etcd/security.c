@@ -109,6 +109,23 @@ static void an_expired_token_loses_nothing(void **state)
     hand_over(lock, client);
 }
 
+static void permit(const char *access, const char *prefix)
+{
+    WAIT_UNTIL(etcdctl(&plain, "--user=root:root role grant-permission --prefix locks %s %s", access, prefix) != NULL);
+}
+
+/* The server still accepts the holder's keepalives. */
+static void a_session_whose_reads_are_refused_expires(void **state)
+{
+    (void)state;
+    require_passwords();
+    permit("readwrite", "denied/");
+    hf_lock *lock = held_mutex(open_url(WAIT_MS, "etcd://locker:secret@%s/denied?session=3", plain.address), "job");
+    permit("write", "denied/");
+    held_mutex(open_url(WAIT_MS, "etcd://root:root@%s/denied?session=9", plain.address), "job");
+    assert_int_equal(hf_left(lock), 0);
+}
+
 static void a_password_file_is_read_for_each_login(void **state)
 {
     (void)state;
@@ -117,7 +134,7 @@ static void a_password_file_is_read_for_each_login(void **state)
     hf_lock *lock = held_mutex(
         open_url(WAIT_MS, "etcd://locker@%s/locks" QUIET "&password-file=%s/password", plain.address, plain.folder),
         "rotated");
-    assert_true(etcd_set_password(&plain, "locker", "changed"));
+    WAIT_UNTIL(etcd_set_password(&plain, "locker", "changed")); /* etcdctl's own token may expire */
     assert_status(HF_EREFUSED, hf_renew(lock, 0, NULL));
     assert_true(server_write_file(plain.folder, "password", "changed\n"));
     must_release(lock);
@@ -145,6 +162,7 @@ int main(void)
         CASE(a_lock_survives_the_start_of_authentication),
         CASE(refusals_say_what_is_missing),
         CASE(an_expired_token_loses_nothing),
+        CASE(a_session_whose_reads_are_refused_expires),
         CASE(a_password_file_is_read_for_each_login),
     };
     int failed = start_servers() ? cmocka_run_group_tests(tests, NULL, NULL) : 2;
