@@ -36,11 +36,19 @@ static struct lock *search(struct lock *locks, size_t count, const char *name)
     return count > 0 ? bsearch(&(struct lock){.name = (char *)name}, locks, count, sizeof(*locks), by_name) : NULL;
 }
 
+/* Unlike strndup(), it does not treat the bytes as a string: a listed name has no NUL. */
+static char *copy_name(const char *bytes, size_t length)
+{
+    char *name = calloc(1, length + 1);
+
+    return name != NULL ? memcpy(name, bytes, length) : NULL;
+}
+
 /* Finds or appends the lock of a name. A name's claims arrive together. Returns NULL if out of memory. */
 static struct lock *lock_for(struct listing *listing, const char *bytes, size_t length)
 {
     struct inventory *inventory = listing->inventory;
-    char             *name = strndup(bytes, length);
+    char             *name = copy_name(bytes, length);
 
     if (name == NULL)
         return NULL;
