@@ -22,7 +22,8 @@ foreach(part ${parts})
 endforeach()
 
 # Several hosts and a server. The test suite has Redis. The target check-hosts has each check-hosts-<store>.
-if(NOT HF_SANITIZE) # a sanitizer's library would have to be preloaded first
+# A sanitizer's library would have to be preloaded first, and a static program preloads nothing.
+if(NOT HF_SANITIZE AND NOT HF_STATIC)
   list(APPEND env HF_SKEW_LIBRARY=$<TARGET_FILE:test_skew>)
 endif()
 set(hosts ${env} ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_hosts.py)
