@@ -86,12 +86,14 @@ static int ignore_unavailable(const hf__slot *slot, int status, hf_error *err)
 
 int hf__db_remove_mark(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request)
 {
-    hf__reply reply = {.changed = &request->verdict.removed, .capacity = 1};
+    int64_t   changed = 0;
+    hf__reply reply = {.changed = &changed, .capacity = 1};
     int       status;
 
     hf__batch_clear(batch);
     hf__batch_add(batch, HF__DB_DELETE_MARK, &HF__BYTES(request->name, request->name_len), 1);
     status = hf__db_round_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
+    request->verdict.removed = changed > 0;
     return ignore_unavailable(slot, status, &request->err);
 }
 
