@@ -13,14 +13,14 @@ void hf__batch_init(hf__batch *batch, const hf__dialect *dialect, bool ascii)
     memset(batch, 0, sizeof *batch);
     batch->dialect = dialect;
     batch->ascii = ascii;
-    strcpy(batch->undo, "ROLLBACK");
+    strcpy(batch->undo, batch->dialect->rollback);
 }
 
 void hf__batch_clear(hf__batch *batch)
 {
     batch->len = batch->count = 0;
     batch->failed = false;
-    strcpy(batch->undo, "ROLLBACK");
+    strcpy(batch->undo, batch->dialect->rollback);
 }
 
 void hf__batch_free(hf__batch *batch)

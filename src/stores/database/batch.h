@@ -16,6 +16,7 @@ typedef struct hf__dialect {
     bool               has_idle_column;            /* the fast path uses holdfast_lock.idle */
     bool               has_writable_cte;           /* HF__DB_MARK_DONE is a whole completion */
     const char        *view;                       /* creates the view for operators */
+    const char        *rollback;                   /* follows a failed batch */
     const char        *bytes_before, *bytes_after; /* enclose a hex literal of bytes */
     const char        *text_before, *text_after;   /* enclose a hex literal of UTF-8 text */
     const char        *row_before, *row_after;     /* enclose the values of a row in a set */

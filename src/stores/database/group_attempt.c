@@ -130,7 +130,7 @@ static void add_statements(hf__db_group *group)
     hf__group_add(group, HF__DB_SET_COUNT_TRIES, queued & counted_claims(group), hf__group_outcome_row);
     if (has_once(group))
         hf__batch_add(&group->batch, HF__DB_PROVE_RIGHTS, NULL, 0);
-    hf__batch_add(&group->batch, HF__DB_COMMIT, NULL, 0);
+    hf__batch_add(&group->batch, HF__DB_COMMIT_GROUP, NULL, 0);
     hf__group_add(group, HF__DB_SET_QUEUES, all, hf__group_key_row);
     hf__group_add(group, HF__DB_SET_MARKS, has_once(group) ? all : 0, hf__group_key_row);
 }

@@ -47,7 +47,7 @@ void hf__db_unlock_on_undo(hf__batch *batch, const hf_id *id)
     hf__batch undo;
 
     hf__batch_init(&undo, batch->dialect, batch->ascii);
-    hf__batch_add_text(&undo, "ROLLBACK");
+    hf__batch_add_text(&undo, batch->dialect->rollback);
     add_unlock(&undo, id);
     if (!undo.failed && undo.len < sizeof batch->undo)
         strcpy(batch->undo, undo.text);

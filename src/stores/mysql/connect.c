@@ -53,8 +53,9 @@ static const char set_up[] =
     "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED;"
     "SET SESSION TRANSACTION READ WRITE;"
     "SET SESSION autocommit=1,completion_type=0,time_zone='+00:00',sql_mode='STRICT_ALL_TABLES',sql_safe_updates=0,"
-    "sql_select_limit=18446744073709551615,innodb_lock_wait_timeout=1,lock_wait_timeout=1,wait_timeout=31536000,"
-    "interactive_timeout=31536000;"
+    "sql_select_limit=18446744073709551615,innodb_lock_wait_timeout=1,lock_wait_timeout=1,"
+    "wait_timeout=" HF__MY_IDLE_S ",interactive_timeout=" HF__MY_IDLE_S
+    " /*M!100300 ,idle_transaction_timeout=" HF__MY_IDLE_IN_TRANSACTION_S " */;"
     "SELECT @@autocommit";
 
 static bool on_autocommit_row(void *arg, const hf__sql_value *columns, int count)

@@ -270,7 +270,8 @@ static const char *const statements[HF__DB_STATEMENTS] = {
                             "DELETE FROM holdfast_claim WHERE FALSE",
     [HF__DB_CREATE_MARKS] = MARK_TABLE,
 
-    [HF__DB_BEGIN_GROUP] = "START TRANSACTION;SELECT " NOW ",0,0",
+    [HF__DB_BEGIN_GROUP] = "SET wait_timeout=" HF__MY_IDLE_IN_TRANSACTION_S ";START TRANSACTION;SELECT " NOW ",0,0",
+    [HF__DB_COMMIT_GROUP] = "COMMIT;SET wait_timeout=" HF__MY_IDLE_S,
     [HF__DB_SET_CREATE_ROWS] = SET_CREATE_ROWS(KEYS, ""),
     [HF__DB_SET_CREATE_ROWS_ONCE] = SET_CREATE_ROWS(TRIES, SET_UNMARKED),
     [HF__DB_SET_TICKETS] = SET_TICKETS(KEYS, ""),
@@ -301,6 +302,7 @@ const hf__dialect hf__mysql_dialect = {
     .statements = statements,
     .schema = schema,
     .view = view,
+    .rollback = "ROLLBACK;SET wait_timeout=" HF__MY_IDLE_S,
     .bytes_before = "X'",
     .bytes_after = "'",
     .text_before = "_utf8mb4 X'",

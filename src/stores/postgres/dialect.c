@@ -290,6 +290,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
                             " FROM pg_class WHERE oid='holdfast_lock'::regclass;" MARK_TABLE ";COMMIT",
 
     [HF__DB_BEGIN_GROUP] = "BEGIN;SELECT " NOW ",set_config('lock_timeout','200ms',true),0",
+    [HF__DB_COMMIT_GROUP] = "COMMIT",
     [HF__DB_SET_CREATE_ROWS] = SET_CREATE_ROWS(KEYS, ""),
     [HF__DB_SET_CREATE_ROWS_ONCE] = SET_CREATE_ROWS(TRIES, SET_UNMARKED),
     [HF__DB_SET_TICKETS] = SET_TICKETS(KEYS, ""),
@@ -332,6 +333,7 @@ const hf__dialect hf__postgres_dialect = {
     .has_idle_column = true,
     .has_writable_cte = true,
     .view = view,
+    .rollback = "ROLLBACK",
     .bytes_before = "'\\x",
     .bytes_after = "'::bytea",
     .text_before = "convert_from('\\x",

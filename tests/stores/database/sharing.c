@@ -595,6 +595,45 @@ static void a_failing_member_fails_alone(void **state)
     close_party(&p);
 }
 
+/* The client never learns of the failure, as if it had been stopped. So it sends no ROLLBACK. */
+static void fail_unnoticed(const char *prefix, int count)
+{
+    party p;
+    int   held;
+
+    open_party(&p, 1);
+    for (int i = 0; i < count; i++)
+        p.calls[i].lock = must_mutex(p.client, name_of(prefix, i), HF_OPTIONS(.note = i == 0 ? "refused" : ""));
+    db_do("ALTER TABLE holdfast_claim ADD CONSTRAINT refusal CHECK (note<>'refused')");
+    held = proxy_add(relay, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD, .match = "refusal"});
+    if (count > 1)
+        take_conns(&p);
+    for (int i = 0; i < count; i++)
+        start_acquire(&p.calls[i], 0);
+    if (count > 1)
+        return_conns(&p, (size_t)count);
+    assert_true(proxy_await(relay, held, 1, PATIENCE_MS));
+    for (int i = 0; i < count; i++) {
+        hf_lock *lock = must_mutex(observer, name_of(prefix, i), NULL);
+        must_acquire(lock, 0);
+        hf_free(lock);
+    }
+    proxy_clear(relay);
+    proxy_release(relay);
+    expect(&p, 0, 1, HF_EREFUSED);
+    expect(&p, 1, count, HF_OK);
+    db_do("ALTER TABLE holdfast_claim DROP CONSTRAINT refusal");
+    close_party(&p);
+}
+
+static void a_failed_transaction_does_not_wait_for_its_client(void **state)
+{
+    (void)state;
+    fail_unnoticed("unnoticed/group", CALLS);
+    if (getenv("HF_MYSQLD") == NULL) /* MySQL has the limit for groups only */
+        fail_unnoticed("unnoticed/alone", 1);
+}
+
 /* The proxy delivers both groups at once. */
 static void two_clients_with_crossed_names_do_not_deadlock(void **state)
 {
@@ -873,6 +912,7 @@ static int run_cases(void)
         cmocka_unit_test(a_claim_that_was_broken_is_reported_as_lost),
         cmocka_unit_test(a_blocked_name_holds_up_no_other),
         cmocka_unit_test(a_failing_member_fails_alone),
+        cmocka_unit_test(a_failed_transaction_does_not_wait_for_its_client),
         cmocka_unit_test(two_clients_with_crossed_names_do_not_deadlock),
         cmocka_unit_test(a_lost_reply_grants_each_claim_once),
         cmocka_unit_test(a_lost_reply_to_releases_reports_no_loss),
