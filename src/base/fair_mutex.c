@@ -10,7 +10,7 @@
 typedef struct hf__fair_mutex_waiter {
     struct hf__fair_mutex_waiter *prev, *next;
     pthread_cond_t                cond;
-    bool                          acquired;
+    bool                          urgent, acquired;
 } hf__fair_mutex_waiter;
 
 void hf__fair_mutex_init(hf__fair_mutex *lock)
@@ -26,13 +26,22 @@ void hf__fair_mutex_finish(hf__fair_mutex *lock)
     pthread_mutex_destroy(&lock->mutex);
 }
 
-/* Under lock->mutex. The unlocking thread removes the waiter that it picks from the list. */
-static bool wait_in_queue(hf__fair_mutex *lock, int64_t until_us)
+static void enqueue(hf__fair_mutex *lock, hf__fair_mutex_waiter *waiter)
 {
-    hf__fair_mutex_waiter waiter = {.acquired = false};
+    hf__fair_mutex_waiter *behind = waiter->urgent ? lock->waiters : NULL;
+
+    while (behind != NULL && behind->urgent)
+        behind = behind->next;
+    DL_PREPEND_ELEM(lock->waiters, behind, waiter); /* appends if that is NULL */
+}
+
+/* Under lock->mutex. The unlocking thread removes the waiter that it picks from the list. */
+static bool wait_in_queue(hf__fair_mutex *lock, bool urgent, int64_t until_us)
+{
+    hf__fair_mutex_waiter waiter = {.urgent = urgent};
 
     hf__cond_init(&waiter.cond);
-    DL_APPEND(lock->waiters, &waiter);
+    enqueue(lock, &waiter);
     lock->waiting++;
     while (!waiter.acquired && hf__now_us() < until_us)
         hf__cond_wait_until(&waiter.cond, &lock->mutex, until_us);
@@ -43,17 +52,27 @@ static bool wait_in_queue(hf__fair_mutex *lock, int64_t until_us)
     return waiter.acquired;
 }
 
-bool hf__fair_mutex_lock(hf__fair_mutex *lock, int64_t until_us)
+static bool take(hf__fair_mutex *lock, bool urgent, int64_t until_us)
 {
     bool acquired = true;
 
     pthread_mutex_lock(&lock->mutex);
     if (lock->taken)
-        acquired = wait_in_queue(lock, until_us);
+        acquired = wait_in_queue(lock, urgent, until_us);
     else
         lock->taken = true;
     pthread_mutex_unlock(&lock->mutex);
     return acquired;
+}
+
+bool hf__fair_mutex_lock(hf__fair_mutex *lock, int64_t until_us)
+{
+    return take(lock, false, until_us);
+}
+
+bool hf__fair_mutex_lock_urgent(hf__fair_mutex *lock, int64_t until_us)
+{
+    return take(lock, true, until_us);
 }
 
 void hf__fair_mutex_unlock(hf__fair_mutex *lock)

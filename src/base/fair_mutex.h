@@ -25,6 +25,10 @@ void hf__fair_mutex_finish(hf__fair_mutex *lock);
 
 /* Returns false on a timeout at until_us (hf__now_us). A free mutex is locked even if that time has passed. */
 bool hf__fair_mutex_lock(hf__fair_mutex *lock, int64_t until_us);
+
+/* The same, but ahead of all waiters that are not urgent. */
+bool hf__fair_mutex_lock_urgent(hf__fair_mutex *lock, int64_t until_us);
+
 void hf__fair_mutex_unlock(hf__fair_mutex *lock);
 
 #endif

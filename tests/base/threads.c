@@ -135,12 +135,17 @@ static void a_fair_mutex_excludes(void **state)
     hf__fair_mutex_finish(&c.lock);
 }
 
+static bool is_urgent(int arrival)
+{
+    return arrival == 2 || arrival == 5;
+}
+
 static void *take_in_order(void *arg)
 {
     contenders *c = arg;
     int         me = atomic_fetch_add(&c->arrived, 1);
 
-    if (hf__fair_mutex_lock(&c->lock, HF_NEVER_US)) {
+    if ((is_urgent(me) ? hf__fair_mutex_lock_urgent : hf__fair_mutex_lock)(&c->lock, HF_NEVER_US)) {
         c->order[c->left++] = me;
         hf__fair_mutex_unlock(&c->lock);
     }
@@ -157,7 +162,7 @@ static bool has_waiters(contenders *c, unsigned count)
     return all;
 }
 
-static void a_fair_mutex_is_fifo_and_times_out(void **state)
+static void a_fair_mutex_is_fifo_by_urgency_and_times_out(void **state)
 {
     contenders c = {0};
     pthread_t  threads[8];
@@ -177,8 +182,7 @@ static void a_fair_mutex_is_fifo_and_times_out(void **state)
     hf__fair_mutex_unlock(&c.lock);
     for (int i = 0; i < 8; i++)
         pthread_join(threads[i], NULL);
-    for (int i = 0; i < 8; i++)
-        assert_int_equal(c.order[i], i);
+    assert_memory_equal(c.order, ((int[]){2, 5, 0, 1, 3, 4, 6, 7}), 8 * sizeof(int));
     hf__fair_mutex_finish(&c.lock);
 }
 
@@ -287,7 +291,7 @@ int main(void)
         cmocka_unit_test(fork_is_noticed_in_the_child_only),
         cmocka_unit_test(fork_is_noticed_where_no_page_is_wiped),
         cmocka_unit_test(a_fair_mutex_excludes),
-        cmocka_unit_test(a_fair_mutex_is_fifo_and_times_out),
+        cmocka_unit_test(a_fair_mutex_is_fifo_by_urgency_and_times_out),
         cmocka_unit_test(a_loop_steps_in_time_and_when_woken),
         cmocka_unit_test(a_step_that_is_brought_forward_does_not_run_early),
         cmocka_unit_test(a_loop_steps_when_its_descriptor_is_ready),

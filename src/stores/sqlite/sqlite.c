@@ -73,14 +73,26 @@ static const hf__txn_hooks hooks = {hook_alive, hook_add_waiter, hook_remove_wai
 
 /* ---- The connection's mutex -------------------------------------------------------------------------------------- */
 
-static int lock_until(sqlite_store *store, int64_t deadline_us, hf_error *err)
+static int fail_in_queue(const sqlite_store *store, hf_error *err)
 {
-    if (hf__fair_mutex_lock(&store->mutex, deadline_us))
-        return HF_OK;
     return hf__fail(err, HF_EUNREACHABLE,
                     "the lock database %s: timed out in this client's own queue, behind earlier calls; they are too "
                     "many, or another process holds the file's write lock and is stopped",
                     store->path.text);
+}
+
+static int lock_until(sqlite_store *store, int64_t deadline_us, hf_error *err)
+{
+    return hf__fair_mutex_lock(&store->mutex, deadline_us) ? HF_OK : fail_in_queue(store, err);
+}
+
+/* Renewals and releases go first. That also keeps the table of claims small, so that a commit writes fewer pages. */
+static int lock_for(sqlite_store *store, hf_request *request)
+{
+    if (request->verb != HF_VERB_RENEW && request->verb != HF_VERB_RELEASE)
+        return lock_until(store, request->deadline_us, &request->err);
+    return hf__fair_mutex_lock_urgent(&store->mutex, request->deadline_us) ? HF_OK
+                                                                           : fail_in_queue(store, &request->err);
 }
 
 /* ---- Waking waiters ---------------------------------------------------------------------------------------------- */
@@ -160,7 +172,7 @@ static void run_and_wake(sqlite_store *store, hf_request                        
 {
     hf__txn_wakes wakes = {.count = 0};
 
-    request->status = lock_until(store, request->deadline_us, &request->err);
+    request->status = lock_for(store, request);
     if (request->status != HF_OK)
         return;
     request->status = operation(&store->txn, request, &wakes);
@@ -177,7 +189,7 @@ static void do_renew(sqlite_store *store, hf_request *request)
 {
     for (size_t i = 0; i < request->count; i++)
         request->renewals[i].answer = HF_RENEWAL_UNKNOWN;
-    request->status = lock_until(store, request->deadline_us, &request->err);
+    request->status = lock_for(store, request);
     if (request->status != HF_OK)
         return;
     request->status = hf__txn_renew(&store->txn, request);
@@ -191,7 +203,7 @@ static void do_list(sqlite_store *store, hf_request *request)
 
     hf__sql_page_init(&page, request);
     do {
-        request->status = lock_until(store, request->deadline_us, &request->err);
+        request->status = lock_for(store, request);
         if (request->status != HF_OK)
             return;
         request->status = hf__txn_list(&store->txn, request, &page, &listing);
@@ -204,7 +216,7 @@ static void do_check(sqlite_store *store, hf_request *request)
 {
     hf__sqlite_findings findings;
 
-    request->status = lock_until(store, request->deadline_us, &request->err);
+    request->status = lock_for(store, request);
     if (request->status != HF_OK)
         return;
     request->status = hf__sqlite_check(&store->conn, &store->fifos, request->deadline_us, &findings, &request->err);
