@@ -72,6 +72,8 @@ class Database(Store):
         first, last = numbers[0], numbers[-1]
         if self.parts.scheme == "mysql":
             rows, text, cast = f"seq_{first}_to_{last}", "CHAR", ""
+            if last > 100000:  # with the tests' 32 MB, a million inserts in random order take a quarter of an hour
+                self.query(f"SET GLOBAL innodb_buffer_pool_size={1 << 30}")
         else:
             rows, text, cast = f"generate_series({first}::bigint, {last}) seq", "text", "::bytea"
         name = (f"CONCAT('payments/', LPAD(CAST(seq * {SCRAMBLE} % {10**10} AS {text}), 10, '0'), '-0000-4000-',"
