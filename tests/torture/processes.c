@@ -41,7 +41,7 @@ static void worker_start(int i)
         if (getppid() != parent)
             _exit(0);
         atomic_store(&current->shared->pid[i], getpid());
-        setpgid(0, 0); /* a stopped process gets SIGHUP if its group is orphaned, as when the run's shell exits */
+        setsid(); /* its own share of the processors; and a stopped worker gets no SIGHUP when the run's shell exits */
         close(log_fd);
         _exit(worker_process(current, i, seed));
     }
