@@ -27,15 +27,20 @@ static int64_t soon(void)
     return hf__after_ms(hf__now_us(), PATIENCE_MS);
 }
 
-static int open_client(void **state)
+static void open_at(const char *text)
 {
     hf_url url;
 
-    (void)state;
-    assert_int_equal(hf__url_parse(&url, store_url, &err), HF_OK);
+    assert_int_equal(hf__url_parse(&url, text, &err), HF_OK);
     if (hf__kube_client_open(&client, &url, NULL, &err) != HF_OK)
         fail_msg("%s", err.text);
     hf__url_finish(&url);
+}
+
+static int open_client(void **state)
+{
+    (void)state;
+    open_at(store_url);
     return 0;
 }
 
@@ -102,7 +107,6 @@ static void a_request_past_its_deadline_is_not_sent(void **state)
     assert_int_equal(send_request("POST", "kept"), 201);
     assert_int_equal(hf__kube_call(client, &(hf__kube_request){"DELETE", "kept", .deadline_us = 1}, &reply, &err),
                      HF_EUNREACHABLE);
-    assert_false(reply.may_have_run);
     assert_int_equal(send_request("GET", "kept"), 200);
 }
 
@@ -127,14 +131,14 @@ static void threads_share_a_client(void **state)
     assert_int_equal(sum, 201 + (THREADS - 1) * 409);
 }
 
-static void *cancel_later(void *watch)
+static void *stop_later(void *stopped)
 {
     usleep(50000);
-    hf__kube_watch_cancel(watch);
+    hf__kube_client_stop(stopped);
     return NULL;
 }
 
-static void a_watch_streams_until_it_is_cancelled(void **state)
+static void a_watch_streams_until_its_client_stops(void **state)
 {
     hf__kube_watch *watch = hf__kube_watch_new(client, "fieldSelector=metadata.name%3Dseen");
     json_t         *event;
@@ -147,8 +151,49 @@ static void a_watch_streams_until_it_is_cancelled(void **state)
     assert_null(event);
     assert_int_equal(send_request("DELETE", "seen"), 200);
     expect_event(watch, "DELETED");
-    assert_int_equal(pthread_create(&thread, NULL, cancel_later, watch), 0);
-    assert_int_equal(hf__kube_watch_next(watch, soon(), &event, &err), HF_CANCELLED);
+    assert_int_equal(pthread_create(&thread, NULL, stop_later, client), 0);
+    assert_int_equal(hf__kube_watch_next(watch, soon(), &event, &err), HF_EUNREACHABLE);
+    assert_non_null(strstr(err.text, "the client was closed"));
+    pthread_join(thread, NULL);
+    hf__kube_watch_free(watch);
+}
+
+/* The first run of its plugin prints a wrong token, and each later run hangs. */
+static void reopen_with_a_plugin(void)
+{
+    const char *script = "[ ! -e ran ] || exec sleep 600; touch ran; echo '{\"kind\":\"ExecCredential\","
+                         "\"apiVersion\":\"client.authentication.k8s.io/v1\",\"status\":{\"token\":\"wrong\"}}'";
+    json_t     *config =
+        json_pack("{ss s[{ss s{ss ss}}] s[{ss s{ss sb}}] s[{ss s{s{ss ss s[ss]}}}]}", "current-context", "a",
+                  "contexts", "name", "a", "context", "cluster", "a", "user", "a", "clusters", "name", "a", "cluster",
+                  "server", hf__kube_server(client), "insecure-skip-tls-verify", true, "users", "name", "a", "user",
+                  "exec", "apiVersion", "client.authentication.k8s.io/v1", "command", "sh", "args", "-c", script);
+
+    unlink("ran");
+    assert_int_equal(json_dump_file(config, "kubeconfig", 0), 0);
+    json_decref(config);
+    hf__kube_client_close(client);
+    open_at("kubernetes:?kubeconfig=kubeconfig");
+}
+
+/* A watch gives its login 10 s. */
+static void a_stop_ends_the_login_of_a_watch(void **state)
+{
+    hf__kube_watch *watch;
+    json_t         *event;
+    pthread_t       thread;
+    int64_t         began_us;
+
+    (void)state;
+    reopen_with_a_plugin();
+    watch = hf__kube_watch_new(client, "");
+    assert_int_equal(hf__kube_watch_next(watch, soon(), &event, &err), HF_EREFUSED);
+    hf__kube_watch_free(watch);
+    watch = hf__kube_watch_new(client, "");
+    began_us = hf__now_us();
+    assert_int_equal(pthread_create(&thread, NULL, stop_later, client), 0);
+    assert_int_equal(hf__kube_watch_next(watch, soon(), &event, &err), HF_EUNREACHABLE);
+    assert_true(hf__now_us() < hf__after_ms(began_us, 9000));
     pthread_join(thread, NULL);
     hf__kube_watch_free(watch);
 }
@@ -202,7 +247,8 @@ int main(int argc, char **argv)
         CASE(a_reply_has_a_code_a_body_and_a_date),
         CASE(a_request_past_its_deadline_is_not_sent),
         CASE(threads_share_a_client),
-        CASE(a_watch_streams_until_it_is_cancelled),
+        CASE(a_watch_streams_until_its_client_stops),
+        CASE(a_stop_ends_the_login_of_a_watch),
         CASE(an_old_version_is_an_error_event),
         CASE(a_stopped_client_fails_each_call),
         CASE(each_descriptor_closes_on_exec),

@@ -200,6 +200,12 @@ def test_the_servers_certificate_is_verified(user: User, namespace: Namespace) -
     user.locks("kubernetes:?tls-verify=ca")
 
 
+def test_a_tls_error_names_the_option_that_caused_it(user: User, namespace: Namespace) -> None:
+    user.use(namespace.kubeconfig())
+    assert "check the CA in the store URL's ca=" in user.refusal(f"kubernetes:?ca={CERTIFICATES / 'other.pem'}")
+    assert "the store URL's cert= is unusable" in user.refusal(f"kubernetes:?cert={CA}&key={CERTIFICATES}/client.key")
+
+
 def test_doctor_notes_a_kubeconfig_without_verification(user: User, namespace: Namespace) -> None:
     user.use(namespace.kubeconfig(cluster={"insecure-skip-tls-verify": True}))
     assert "insecure-skip-tls-verify" in user.holdfast("doctor", "--store", "kubernetes:").stdout

@@ -94,9 +94,9 @@ void hf__kube_note_pause(hf__kube_client *client, int64_t *resume_us, const hf__
     pthread_mutex_unlock(&client->mutex);
 }
 
-int hf__kube_await_resume(hf__kube_client *client, const int64_t *resume_us, int cancel_fd, int64_t until_us)
+int hf__kube_await_resume(hf__kube_client *client, const int64_t *resume_us, int64_t until_us)
 {
-    struct pollfd stops[2] = {{.fd = client->stopped.fd, .events = POLLIN}, {.fd = cancel_fd, .events = POLLIN}};
+    struct pollfd stop = {.fd = client->stopped.fd, .events = POLLIN};
 
     for (;;) {
         int64_t now_us = hf__now_us(), end_us;
@@ -104,7 +104,7 @@ int hf__kube_await_resume(hf__kube_client *client, const int64_t *resume_us, int
         pthread_mutex_lock(&client->mutex);
         end_us = *resume_us;
         pthread_mutex_unlock(&client->mutex);
-        if (hf__poll(stops, 2, MIN(MIN(end_us, until_us) - now_us, HF_US_PER_S)) > 0)
+        if (hf__poll(&stop, 1, MIN(MIN(end_us, until_us) - now_us, HF_US_PER_S)) > 0)
             return HF_CANCELLED;
         if (now_us >= end_us || now_us >= until_us)
             return now_us >= end_us ? HF_OK : HF_BUSY;
@@ -153,14 +153,13 @@ typedef struct call {
 
 static int exchange(const call *c, hf__kube_http *http, const hf__kube_credential *credential)
 {
-    const int stop_fds[2] = {c->client->stopped.fd, -1};
-    int       status = hf__kube_http_begin(http, c->method, c->path, c->body, credential, c->err);
+    int status = hf__kube_http_begin(http, c->method, c->path, c->body, credential, c->err);
 
     while (status == HF_OK && !http->is_done) {
         if (hf__now_us() >= c->deadline_us)
             return hf__fail(c->err, HF_EUNREACHABLE, "the API server %s did not reply in time",
                             c->client->target.server);
-        status = hf__kube_http_step(http, stop_fds, c->deadline_us, c->err);
+        status = hf__kube_http_step(http, c->client->stopped.fd, c->deadline_us, c->err);
     }
     return status == HF_CANCELLED ? hf__kube_fail_stopped(c->err) : status;
 }
@@ -196,8 +195,6 @@ static int send_with(const call *c, const hf__kube_credential *credential)
         return status;
     if ((status = exchange(c, http, credential)) == HF_OK)
         status = read_reply(c, http);
-    if (http->copies > 1 || (http->copies == 1 && (!http->is_done || http->code / 100 != 4 || http->code == 408)))
-        c->reply->may_have_run = true;
     if (http->code == 401)
         hf__kube_login_reject(&c->client->login, credential);
     hf__kube_note_pause(c->client, &c->client->resume_us, http);
@@ -209,7 +206,7 @@ static int send_once(const call *c)
 {
     hf__kube_client    *client = c->client;
     hf__kube_credential credential;
-    int                 status = hf__kube_await_resume(client, &client->resume_us, -1, c->deadline_us);
+    int                 status = hf__kube_await_resume(client, &client->resume_us, c->deadline_us);
 
     c->reply->code = 0;
     if (status != HF_OK)

@@ -21,7 +21,7 @@ typedef struct hf__kube_client hf__kube_client;
  */
 int hf__kube_client_open(hf__kube_client **client, const hf_url *url, const hf__option_group *more, hf_error *err);
 
-/* Makes all running and later calls fail at once with HF_EUNREACHABLE. Any thread may call it. */
+/* Makes all running and later calls and watches fail at once with HF_EUNREACHABLE. Any thread may call it. */
 void hf__kube_client_stop(hf__kube_client *client);
 
 /* No call may be running, and no watch open. NULL is allowed. */
@@ -43,7 +43,6 @@ typedef struct hf__kube_reply {
     json_t *body;                 /* an object after HF_OK, which the caller owns; else NULL */
     int64_t date_s;               /* the header Date, in seconds since 1970; 0: none */
     int64_t sent_us, received_us; /* the server read its clock between these times of hf__now_us() */
-    bool    may_have_run;         /* after a failure: the server may have carried out the request, or may yet do so */
 } hf__kube_reply;
 
 /*
@@ -60,24 +59,22 @@ int hf__kube_call(hf__kube_client *client, const hf__kube_request *request, hf__
 /* Reports the findings of hf_check() about the server's version, TLS, the login, its rights and the namespace. */
 int hf__kube_check(hf__kube_client *client, hf_finding_fn *finding, void *arg, int64_t deadline_us, hf_error *err);
 
-/* ---- A stream of changes. One thread uses it; any thread may cancel it. ---- */
+/* ---- A stream of changes. One thread uses it. ---- */
 
 typedef struct hf__kube_watch hf__kube_watch;
 
 /* Sends nothing yet. `query` is like "fieldSelector=metadata.name%3Dx&resourceVersion=7"; "watch=1" is added. Returns
- * NULL if memory or descriptors have run out. */
+ * NULL if memory has run out. */
 hf__kube_watch *hf__kube_watch_new(hf__kube_client *client, const char *query);
 
 /*
  * Waits for the next event, {"type": ..., "object": ...}, which the caller then owns. The first call connects. Returns
  * HF_OK, with *event NULL if until_us has come; the stream then goes on. Any other result ends the stream for good:
- * HF_CANCELLED, HF_EUNREACHABLE (also after a regular end), HF_EREFUSED or HF_EEXHAUSTED. A version that is too old
- * arrives as an event of the type ERROR.
+ * HF_EUNREACHABLE (also after a regular end), HF_EREFUSED or HF_EEXHAUSTED. A version that is too old arrives as
+ * an event of the type ERROR.
  */
 int hf__kube_watch_next(hf__kube_watch *watch, int64_t until_us, json_t **event, hf_error *err);
 
-/* Makes the running or the next hf__kube_watch_next() return HF_CANCELLED. It may be called with any lock held. */
-void hf__kube_watch_cancel(hf__kube_watch *watch);
 void hf__kube_watch_free(hf__kube_watch *watch); /* NULL is allowed */
 
 #endif

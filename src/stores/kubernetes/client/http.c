@@ -88,7 +88,7 @@ static int note_sending(void *arg, char *remote, char *local, int remote_port, i
     hf__kube_http *http = arg;
 
     (void)remote, (void)local, (void)remote_port, (void)local_port;
-    if (http->copies++ == 0)
+    if (http->sent_us == 0)
         http->sent_us = hf__now_us();
     return CURL_PREREQFUNC_OK;
 }
@@ -297,7 +297,7 @@ int hf__kube_http_begin(hf__kube_http *http, const char *method, const char *pat
     hf__kube_fork_gate_leave();
     hf__buffer_finish(&http->body);
     http->body = (hf__buffer){0};
-    http->code = http->copies = 0;
+    http->code = 0;
     http->is_done = false;
     http->sent_us = http->date_s = http->retry_after_s = 0;
     if (set_url(http, path) && set_headers(http, credential->token) &&
@@ -321,11 +321,14 @@ static int explain(const hf__kube_http *http, CURLcode result, hf_error *err)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a reply of the API server %s", t->server);
     case CURLE_PEER_FAILED_VERIFICATION:
         return hf__fail(err, HF_EREFUSED, "the certificate of the API server %s is not trusted: %s; check the CA in %s",
-                        t->server, problem, t->source);
+                        t->server, problem, t->ca_source);
     case CURLE_SSL_CERTPROBLEM:
+        return hf__fail(err, HF_EREFUSED, "the certificate or key of %s is unusable: %s", t->login_source, problem);
     case CURLE_SSL_CACERT_BADFILE:
+        return hf__fail(err, HF_EREFUSED, "the CA in %s is unusable: %s", t->ca_source, problem);
     case CURLE_URL_MALFORMAT:
-        return hf__fail(err, HF_EREFUSED, "a certificate, key or name of %s is unusable: %s", t->source, problem);
+        return hf__fail(err, HF_EREFUSED, "the address or TLS name of the API server %s is unusable: %s", t->server,
+                        problem);
     case CURLE_COULDNT_CONNECT: /* its text would name server.invalid */
         return hf__fail(err, HF_EUNREACHABLE, "cannot connect to the API server %s", t->server);
     default:
@@ -333,16 +336,16 @@ static int explain(const hf__kube_http *http, CURLcode result, hf_error *err)
     }
 }
 
-int hf__kube_http_step(hf__kube_http *http, const int stop_fds[2], int64_t until_us, hf_error *err)
+int hf__kube_http_step(hf__kube_http *http, int stop_fd, int64_t until_us, hf_error *err)
 {
-    struct curl_waitfd stops[2] = {{stop_fds[0], CURL_WAIT_POLLIN, 0}, {stop_fds[1], CURL_WAIT_POLLIN, 0}};
+    struct curl_waitfd stop = {stop_fd, CURL_WAIT_POLLIN, 0};
     int                wait_ms = (int)MIN(hf__ms_until(until_us, hf__now_us()), SLICE_MS) + 1, count;
     const CURLMsg     *message;
     CURLMcode          code;
 
-    if (curl_multi_poll(http->multi, stops, stop_fds[1] >= 0 ? 2 : 1, wait_ms, NULL) != CURLM_OK)
+    if (curl_multi_poll(http->multi, &stop, 1, wait_ms, NULL) != CURLM_OK)
         return hf__kube_no_memory(err);
-    if (stops[0].revents != 0 || stops[1].revents != 0)
+    if (stop.revents != 0)
         return HF_CANCELLED;
     hf__kube_fork_gate_enter();
     code = curl_multi_perform(http->multi, &count);

@@ -13,8 +13,7 @@ typedef struct hf__kube_http {
     int        code;    /* 0 until the headers are complete */
     bool       is_done; /* the whole body has come */
     hf__buffer body;    /* the caller may remove bytes */
-    int        copies;  /* of the request that began to leave: libcurl repeats it if a reused connection is dead */
-    int64_t    sent_us; /* when the first did */
+    int64_t    sent_us; /* when the first copy began to leave: libcurl repeats it if a reused connection is dead */
     int64_t    date_s, retry_after_s; /* 0: there is no such header */
 
     struct hf__kube_http *next; /* for the owner's use */
@@ -36,9 +35,9 @@ int hf__kube_http_begin(hf__kube_http *http, const char *method, const char *pat
                         const hf__kube_credential *credential, hf_error *err);
 
 /*
- * Waits for the socket until until_us at most, and then does the I/O that is possible. Returns HF_CANCELLED if one of
- * stop_fds is readable (-1: none). After any result but HF_OK, only closing is left.
+ * Waits for the socket until until_us at most, and then does the I/O that is possible. Returns HF_CANCELLED if stop_fd
+ * is readable. After any result but HF_OK, only closing is left.
  */
-int hf__kube_http_step(hf__kube_http *http, const int stop_fds[2], int64_t until_us, hf_error *err);
+int hf__kube_http_step(hf__kube_http *http, int stop_fd, int64_t until_us, hf_error *err);
 
 #endif

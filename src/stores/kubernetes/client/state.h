@@ -25,9 +25,8 @@ char *hf__kube_lease_path(const hf__kube_client *client, const char *name, const
 /* If the reply asks for a pause, moves *resume_us, which is one of the client's. */
 void hf__kube_note_pause(hf__kube_client *client, int64_t *resume_us, const hf__kube_http *http);
 
-/* Sleeps until *resume_us. Returns HF_OK; HF_BUSY at until_us; HF_CANCELLED if the client has stopped or cancel_fd (-1:
- * none) is readable. */
-int hf__kube_await_resume(hf__kube_client *client, const int64_t *resume_us, int cancel_fd, int64_t until_us);
+/* Sleeps until *resume_us. Returns HF_OK; HF_BUSY at until_us; HF_CANCELLED if the client has stopped. */
+int hf__kube_await_resume(hf__kube_client *client, const int64_t *resume_us, int64_t until_us);
 
 int hf__kube_fail_stopped(hf_error *err);
 

@@ -140,6 +140,7 @@ static bool override(hf__kube_target *t, const settings *s)
     t->verify = tls->verify != 0 ? tls->verify : is_insecure ? HF__VERIFY_NONE : HF__VERIFY_FULL;
     if (tls->ca_file != NULL)
         json_object_del(t->cluster, "certificate-authority-data");
+    t->ca_source = tls->ca_file != NULL ? "the store URL's ca=" : t->source;
     t->login_source = t->source;
     if (s->token_file != NULL || tls->cert_file != NULL) {
         t->login_source = s->token_file != NULL ? "the store URL's token-file=" : "the store URL's cert=";

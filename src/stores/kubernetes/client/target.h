@@ -20,6 +20,7 @@ typedef struct hf__kube_target {
     int            verify;       /* enum hf__tls_verify */
     char           source[200];  /* for messages */
     const char    *login_source; /* likewise: `source`, or the option that replaces its login */
+    const char    *ca_source;    /* and its CA */
 } hf__kube_target;
 
 /* `target` starts zeroed. Call hf__kube_target_finish() after a failure too. */

@@ -6,7 +6,6 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/os/poll.h"
 #include "stores/kubernetes/client/document.h"
 #include "stores/kubernetes/client/errors.h"
 #include "stores/kubernetes/client/state.h"
@@ -17,7 +16,6 @@
 struct hf__kube_watch {
     hf__kube_client    *client;
     char               *path;
-    hf__wakeup          cancelled;
     hf__kube_http      *http; /* NULL before the first call */
     hf__kube_credential credential;
     int64_t             started_us;
@@ -32,7 +30,7 @@ hf__kube_watch *hf__kube_watch_new(hf__kube_client *client, const char *query)
     if (watch == NULL)
         return NULL;
     watch->client = client;
-    if (hf__wakeup_open(&watch->cancelled) && asprintf(&whole, "%s&watch=1&timeoutSeconds=%d", query, LIFE_S) >= 0) {
+    if (asprintf(&whole, "%s&watch=1&timeoutSeconds=%d", query, LIFE_S) >= 0) {
         watch->path = hf__kube_lease_path(client, NULL, whole);
         free(whole);
     }
@@ -42,18 +40,12 @@ hf__kube_watch *hf__kube_watch_new(hf__kube_client *client, const char *query)
     return NULL;
 }
 
-void hf__kube_watch_cancel(hf__kube_watch *watch)
-{
-    hf__wakeup_set(&watch->cancelled);
-}
-
 void hf__kube_watch_free(hf__kube_watch *watch)
 {
     if (watch == NULL)
         return;
     hf__kube_http_close(watch->http);
     hf__kube_credential_finish(&watch->credential);
-    hf__wakeup_close(&watch->cancelled);
     free(watch->path);
     free(watch);
 }
@@ -62,16 +54,16 @@ void hf__kube_watch_free(hf__kube_watch *watch)
 static int start(hf__kube_watch *watch, int64_t until_us, hf_error *err)
 {
     hf__kube_client *client = watch->client;
-    int              cancel_fd = watch->cancelled.fd, status;
+    int              stop_fd = client->stopped.fd, status;
     int64_t          deadline_us;
 
-    if ((status = hf__kube_await_resume(client, &client->watch_resume_us, cancel_fd, until_us)) != HF_OK ||
-        (status = hf__kube_await_resume(client, &client->resume_us, cancel_fd, until_us)) != HF_OK)
+    if ((status = hf__kube_await_resume(client, &client->watch_resume_us, until_us)) != HF_OK ||
+        (status = hf__kube_await_resume(client, &client->resume_us, until_us)) != HF_OK)
         return status;
     watch->started_us = hf__now_us();
     deadline_us = hf__after_ms(watch->started_us, START_MS);
-    if ((status = hf__kube_login_get(&client->login, cancel_fd, deadline_us, &watch->credential, err)) != HF_OK ||
-        (status = hf__kube_http_open(&watch->http, &client->target, cancel_fd, deadline_us, err)) != HF_OK)
+    if ((status = hf__kube_login_get(&client->login, stop_fd, deadline_us, &watch->credential, err)) != HF_OK ||
+        (status = hf__kube_http_open(&watch->http, &client->target, stop_fd, deadline_us, err)) != HF_OK)
         return status;
     return hf__kube_http_begin(watch->http, "GET", watch->path, NULL, &watch->credential, err);
 }
@@ -112,7 +104,6 @@ static int explain_end(hf__kube_watch *watch, json_t **event, hf_error *err)
 
 static int receive(hf__kube_watch *watch, int64_t until_us, json_t **event, hf_error *err)
 {
-    const int      stop_fds[2] = {watch->client->stopped.fd, watch->cancelled.fd};
     hf__kube_http *http = watch->http;
 
     for (bool is_first = true;; is_first = false) {
@@ -128,26 +119,19 @@ static int receive(hf__kube_watch *watch, int64_t until_us, json_t **event, hf_e
             return hf__fail(err, HF_EUNREACHABLE, "a watch on %s has fallen silent", watch->client->target.server);
         if (!is_first && hf__now_us() >= until_us)
             return HF_BUSY;
-        if ((status = hf__kube_http_step(http, stop_fds, MIN(until_us, limit_us), err)) != HF_OK)
+        if ((status = hf__kube_http_step(http, watch->client->stopped.fd, MIN(until_us, limit_us), err)) != HF_OK)
             return status;
     }
 }
 
-static bool is_set(const hf__wakeup *wakeup)
-{
-    return hf__poll(&(struct pollfd){.fd = wakeup->fd, .events = POLLIN}, 1, 0) > 0;
-}
-
 static int advance(hf__kube_watch *watch, int64_t until_us, json_t **event, hf_error *err)
 {
-    int status = is_set(&watch->cancelled) ? HF_CANCELLED : watch->http == NULL ? start(watch, until_us, err) : HF_OK;
+    int status = watch->http == NULL ? start(watch, until_us, err) : HF_OK;
 
     if (status == HF_OK)
         status = receive(watch, until_us, event, err);
     if (status == HF_OK || status == HF_BUSY)
         return HF_OK;
-    if (is_set(&watch->cancelled))
-        return hf__fail(err, HF_CANCELLED, "the watch was cancelled");
     return status == HF_CANCELLED ? hf__kube_fail_stopped(err) : status;
 }
 
