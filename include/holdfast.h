@@ -449,9 +449,10 @@ typedef struct hf_period {
 
 #define HF_JOB_NAME_MAX 960
 
-/* A job uses further names, which listings report. Each is the job's name, one of these, and possibly more text. */
-#define HF_PERIOD_INFIX "#holdfast-period-" /* the claims and the mark of a period */
-#define HF_JOB_INFIX "#holdfast-job"        /* the marks that hf_list_jobs() reads */
+/* A job uses further names, which listings report. */
+#define HF_PERIOD_INFIX "#holdfast-period-" /* follows the job's name in the claims and the mark of a period */
+#define HF_JOB_INFIX "#holdfast-job"        /* is in the names of the marks that hf_list_jobs() reads */
+#define HF_JOB_PREFIX HF_JOB_INFIX ":"      /* precedes the job's name in the mark of its last run */
 
 /* Gives the period of the handle's grant, or else of its last acquire, or else the current one. Sends no request.
  * Returns HF_OK, or HF_EINVALID for a handle without `every`. */
@@ -537,7 +538,7 @@ typedef bool hf_progress_fn(int64_t examined, void *arg);
 typedef struct hf_scan_options {
     uint32_t        size;     /* set by HF_SCAN_OPTIONS */
     const char     *prefix;   /* only the names that begin with this; NULL: all */
-    const char     *name;     /* instead of a prefix: only this name and, if it is a job's, the job's further names */
+    const char     *name;     /* instead of a prefix: only this name and, if it is a job's, the names of its periods */
     hf_progress_fn *progress; /* called like `each`, between two pages; may be NULL */
 } hf_scan_options;
 

@@ -76,9 +76,21 @@ static int find_period(struct breaking *breaking, struct targets *targets)
     return hf_list_marks(breaking->client, job.begun.name, add_mark, targets, &breaking->err);
 }
 
+/* A job's name plus HF_JOB_INFIX stands for the mark of its last run. */
+static const char *name_of_mark(const char *name, char record[HF_NAME_MAX + 1])
+{
+    size_t length = strlen(name), infix = strlen(HF_JOB_INFIX);
+
+    if (length <= infix || strcmp(name + length - infix, HF_JOB_INFIX) != 0)
+        return name;
+    snprintf(record, HF_NAME_MAX + 1, HF_JOB_PREFIX "%.*s", (int)(length - infix), name);
+    return record;
+}
+
 static int find_targets(struct breaking *breaking, struct targets *targets)
 {
     const struct admin_options *options = breaking->options;
+    char                        record[HF_NAME_MAX + 1];
 
     *targets = (struct targets){.claim = options->claim};
     int status = hf_list(breaking->client, options->operand, add_claim, targets, &breaking->err);
@@ -90,7 +102,7 @@ static int find_targets(struct breaking *breaking, struct targets *targets)
     }
     if (status != HF_OK || options->claim != NULL || options->polite)
         return status;
-    status = hf_list_marks(breaking->client, options->operand, add_mark, targets, &breaking->err);
+    status = hf_list_marks(breaking->client, name_of_mark(options->operand, record), add_mark, targets, &breaking->err);
     return status == HF_EREFUSED ? HF_OK : status;
 }
 

@@ -7,13 +7,11 @@
 
 #include <holdfast.h>
 
-/* Returns the length of the job's name inside one of its further names, and `length` for any other name. */
+/* Returns the length of the job's name inside the name of a period, and `length` for any other name. */
 static inline size_t job_name_length(const char *name, size_t length)
 {
     const char *infix = memmem(name, length, HF_PERIOD_INFIX, strlen(HF_PERIOD_INFIX));
 
-    if (infix == NULL)
-        infix = memmem(name, length, HF_JOB_INFIX, strlen(HF_JOB_INFIX));
     return infix != NULL && infix != name ? (size_t)(infix - name) : length;
 }
 
@@ -24,10 +22,10 @@ static inline bool job_has_claim(const char *job, size_t length, const hf_entry 
            memcmp(entry->name, job, length) == 0;
 }
 
-/* A record stands for no work. hf_list_jobs() reads it. */
-static inline bool job_is_record(const hf_mark *mark)
+/* Such a mark stands for no work, and such a claim only writes it. hf_list_jobs() reads the mark. */
+static inline bool job_is_record(const char *name, size_t length)
 {
-    return memmem(mark->name, mark->name_len, HF_JOB_INFIX, strlen(HF_JOB_INFIX)) != NULL;
+    return memmem(name, length, HF_JOB_INFIX, strlen(HF_JOB_INFIX)) != NULL;
 }
 
 #endif

@@ -77,8 +77,8 @@
  *
  *  A listing without a name may be long. A store may ignore the members that help with that.
  *
- *  24 The store reports every name that begins with `prefix` and contains `infix`, and may report others. Between two
- *     pages it may call next_page(), whose result replaces the request's deadline.
+ *  24 The store reports every name that begins with `prefix`, and may report others. Between two pages it may
+ *     call next_page(), whose result replaces the request's deadline.
  */
 
 #include <holdfast.h>
@@ -232,8 +232,8 @@ struct hf_request {
 
     int try_end; /* release: enum hf_try_end */
 
-    /* List, list marks: contract 24. Each may be NULL. The two texts have at most HF_NAME_MAX bytes. */
-    const char *prefix, *infix;
+    /* List, list marks: contract 24. Each of the two may be NULL. The prefix has at most HF_NAME_MAX bytes. */
+    const char *prefix;
 
     /* Takes the number of keys or rows that the last page covered. Returns the deadline of the next page, or 0 if the
      * store should complete the request now, with HF_OK. Called like `each`. */

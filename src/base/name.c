@@ -25,11 +25,9 @@ int hf__name_compare(const char *a, size_t a_len, const char *b, size_t b_len)
     return order != 0 ? order : (a_len > b_len) - (a_len < b_len);
 }
 
-bool hf__name_matches(const char *name, size_t len, const char *prefix, const char *infix)
+bool hf__name_has_prefix(const char *name, size_t len, const char *prefix)
 {
-    if (prefix != NULL && (strlen(prefix) > len || memcmp(name, prefix, strlen(prefix)) != 0))
-        return false;
-    return infix == NULL || memmem(name, len, infix, strlen(infix)) != NULL;
+    return prefix == NULL || (strlen(prefix) <= len && memcmp(name, prefix, strlen(prefix)) == 0);
 }
 
 const char *hf__name_show(const char *name, size_t len, char *text, size_t size)

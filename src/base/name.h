@@ -11,8 +11,8 @@ int hf__name_check(const char *name, size_t len, hf_error *err);
 /* The order of listings: byte by byte, like strcmp(). */
 int hf__name_compare(const char *a, size_t a_len, const char *b, size_t b_len);
 
-/* Whether the name begins with `prefix` and contains `infix`. Each may be NULL. */
-bool hf__name_matches(const char *name, size_t len, const char *prefix, const char *infix);
+/* Every name has the prefix NULL. */
+bool hf__name_has_prefix(const char *name, size_t len, const char *prefix);
 
 /* Writes the name to `text` as printable ASCII, with other bytes as \xNN. Truncates a long name with "...". */
 const char *hf__name_show(const char *name, size_t len, char *text, size_t size);

@@ -37,9 +37,9 @@ void hf__job_describe_period(hf_period *described, const char *job, const hf__pe
              period->every, period->label);
 }
 
-const char *hf__job_record_name(char name[HF_NAME_MAX + 1], const char *job, const char *suffix)
+const char *hf__job_record_name(char name[HF_NAME_MAX + 1], const char *job, const char *prefix)
 {
-    snprintf(name, HF_NAME_MAX + 1, "%.*s%s", HF_JOB_NAME_MAX, job, suffix);
+    snprintf(name, HF_NAME_MAX + 1, "%s%.*s", prefix, HF_JOB_NAME_MAX, job);
     return name;
 }
 

@@ -14,8 +14,6 @@
 #include "core/client.h"
 #include "core/job.h"
 
-#define COMMON_INFIX "#holdfast-" /* begins HF_PERIOD_INFIX and HF_JOB_INFIX */
-
 typedef struct series {
     hf_client *client;
     int64_t    deadline_us; /* 0: each request has its own */
@@ -65,13 +63,13 @@ static hf_mark read_mark(series *s, const char *name)
     return mark;
 }
 
-static bool read_record(series *s, const char *job, const char *suffix, record *found)
+static bool read_record(series *s, const char *job, const char *prefix, record *found)
 {
     char name[HF_NAME_MAX + 1];
 
     if (strlen(job) > HF_JOB_NAME_MAX)
         return false;
-    found->mark = read_mark(s, hf__job_record_name(name, job, suffix));
+    found->mark = read_mark(s, hf__job_record_name(name, job, prefix));
     return hf__job_note_parse(&found->period, found->mark.holder.note);
 }
 
@@ -97,9 +95,9 @@ static bool select_name(selection *selected, const char *name, size_t len)
 }
 
 /* Each page has its own deadline, so a shared one begins anew afterwards. */
-static void select_marks(series *s, const char *prefix, const char *infix, hf_mark_fn *choose, selection *selected)
+static void select_marks(series *s, const char *prefix, hf_mark_fn *choose, selection *selected)
 {
-    hf__scan scan = {.client = s->client, .prefix = prefix, .infix = infix, .each_mark = choose, .arg = selected};
+    hf__scan scan = {.client = s->client, .prefix = prefix, .each_mark = choose, .arg = selected};
 
     if (s->status == HF_OK)
         s->status = hf__scan_run(&scan, NULL, &s->err);
@@ -107,16 +105,6 @@ static void select_marks(series *s, const char *prefix, const char *infix, hf_ma
         s->status = hf__fail(&s->err, HF_EEXHAUSTED, "out of memory for a list of marks");
     if (s->deadline_us != 0)
         s->deadline_us = hf__after_ms(hf__now_us(), s->client->server_timeout_ms);
-}
-
-/* Returns the length of the job's name if `name` is its record of the last run, and otherwise 0. */
-static size_t job_len(const char *name, size_t len)
-{
-    size_t suffix_len = strlen(HF_JOB_BEGUN);
-
-    if (len <= suffix_len || len - suffix_len > HF_JOB_NAME_MAX)
-        return 0;
-    return memcmp(name + len - suffix_len, HF_JOB_BEGUN, suffix_len) == 0 ? len - suffix_len : 0;
 }
 
 /* ------------------------------------------------------------------ listing ----------------------------------- */
@@ -160,9 +148,9 @@ static bool report_job(series *s, const char *name, hf_job_fn *each, void *arg)
 
 static bool choose_job(const hf_mark *mark, void *selected)
 {
-    size_t len = job_len(mark->name, mark->name_len);
+    size_t skipped = strlen(HF_JOB_BEGUN);
 
-    return len == 0 || select_name(selected, mark->name, len);
+    return mark->name_len == skipped || select_name(selected, mark->name + skipped, mark->name_len - skipped);
 }
 
 int hf__job_list(hf_client *client, const char *name, hf_job_fn *each, void *arg, hf_error *err)
@@ -173,7 +161,7 @@ int hf__job_list(hf_client *client, const char *name, hf_job_fn *each, void *arg
     if (name != NULL)
         report_job(&s, name, each, arg);
     else
-        select_marks(&s, NULL, HF_JOB_BEGUN, choose_job, &jobs);
+        select_marks(&s, HF_JOB_BEGUN, choose_job, &jobs);
     for (size_t at = 0; at < jobs.names.len && report_job(&s, jobs.names.bytes + at, each, arg);)
         at += strlen(jobs.names.bytes + at) + 1;
     hf__buffer_finish(&jobs.names);
@@ -195,16 +183,17 @@ static bool may_be_job(series *s, const char *name)
     return recorded || s->status == HF_EREFUSED;
 }
 
-int hf__job_scan_further_names(hf__scan *scan, const char *name, hf_error *err)
+int hf__job_scan_periods(hf__scan *scan, const char *name, hf_error *err)
 {
     series   s = {.client = scan->client};
-    hf__scan further = *scan;
+    hf__scan periods = *scan;
     char     prefix[HF_NAME_MAX + 1];
 
     if (!may_be_job(&s, name))
         return finish(&s, err);
-    further.prefix = hf__job_record_name(prefix, name, COMMON_INFIX);
-    return hf__scan_run(&further, NULL, err);
+    snprintf(prefix, sizeof prefix, "%s" HF_PERIOD_INFIX, name);
+    periods.prefix = prefix;
+    return hf__scan_run(&periods, NULL, err);
 }
 
 /* ------------------------------------------------------------------ breaking ---------------------------------- */
@@ -234,7 +223,7 @@ static void break_later_periods(series *s, const hf_period *after)
     char      prefix[HF_NAME_MAX + 1];
 
     snprintf(prefix, sizeof prefix, "%.*s", (int)(strlen(after->name) - strlen(after->label)), after->name);
-    select_marks(s, prefix, NULL, choose_later_period, &later);
+    select_marks(s, prefix, choose_later_period, &later);
     for (size_t at = 0; at < later.names.len; at += strlen(later.names.bytes + at) + 1)
         s->removed += break_name(s, later.names.bytes + at, NULL);
     hf__buffer_finish(&later.names);
@@ -272,10 +261,22 @@ static void break_job(series *s, const char *name, const char *claim, const hf__
         break_later_periods(s, &period);
 }
 
+/* Acts only on a job's name plus HF_JOB_INFIX. */
+static void forget_job(series *s, const char *name, const char *claim)
+{
+    size_t len = strlen(name), infix_len = strlen(HF_JOB_INFIX);
+    char   job[HF_JOB_NAME_MAX + 1] = "", record_name[HF_NAME_MAX + 1];
+
+    if (len <= infix_len || len - infix_len > HF_JOB_NAME_MAX || strcmp(name + len - infix_len, HF_JOB_INFIX) != 0)
+        return;
+    memcpy(job, name, len - infix_len);
+    s->removed += break_name(s, hf__job_record_name(record_name, job, HF_JOB_BEGUN), claim);
+    break_name(s, hf__job_record_name(record_name, job, HF_JOB_DONE), claim);
+}
+
 int hf__job_break(hf_client *client, const char *name, const char *claim, int64_t *removed, hf_error *err)
 {
     series s = {.client = client, .deadline_us = hf__after_ms(hf__now_us(), client->server_timeout_ms)};
-    char   job[HF_JOB_NAME_MAX + 1] = "", done[HF_NAME_MAX + 1];
     record begun;
     bool   is_job = read_record(&s, name, HF_JOB_BEGUN, &begun);
 
@@ -285,9 +286,7 @@ int hf__job_break(hf_client *client, const char *name, const char *claim, int64_
         break_job(&s, name, claim, &begun.period);
     else
         s.removed = break_name(&s, name, claim);
-    memcpy(job, name, job_len(name, strlen(name)));
-    if (job[0] != '\0')
-        break_name(&s, hf__job_record_name(done, job, HF_JOB_DONE), claim);
+    forget_job(&s, name, claim);
     if (removed != NULL)
         *removed = s.removed;
     return finish(&s, err);

@@ -9,7 +9,7 @@
 int hf__job_list(hf_client *client, const char *name, hf_job_fn *each, void *arg, hf_error *err);
 int hf__job_break(hf_client *client, const char *name, const char *claim, int64_t *removed, hf_error *err);
 
-/* Runs the scan on the further names of `name` (job.h). It reports nothing if the name is not a job's. */
-int hf__job_scan_further_names(hf__scan *scan, const char *name, hf_error *err);
+/* Runs the scan on the periods of `name` (job.h). It reports nothing if the name is not a job's. */
+int hf__job_scan_periods(hf__scan *scan, const char *name, hf_error *err);
 
 #endif

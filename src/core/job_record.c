@@ -28,7 +28,7 @@ static void ignore_mark(hf_request *request, const hf_mark *mark, const unsigned
     (void)request, (void)mark, (void)digest, (void)result;
 }
 
-hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *suffix, const hf__period *period, hf_request *request,
+hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *prefix, const hf__period *period, hf_request *request,
                                      int64_t deadline_us)
 {
     hf_once_terms   terms = {.keep_ms = keep_ms(lock->calendar), .counted = true};
@@ -39,7 +39,7 @@ hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *suffix, const hf
     if (now_us >= deadline_us)
         return NULL;
     hf__job_note_format(note, period);
-    record = hf__held_grant_new_derived(lock, hf__job_record_name(name, lock->name, suffix), &terms, note);
+    record = hf__held_grant_new_derived(lock, hf__job_record_name(name, lock->name, prefix), &terms, note);
     if (record == NULL)
         return NULL;
     record->claim.fair = false;

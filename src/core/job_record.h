@@ -12,7 +12,7 @@
 #include "base/calendar.h"
 #include "core/held_grant.h"
 
-hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *suffix, const hf__period *period, hf_request *request,
+hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *prefix, const hf__period *period, hf_request *request,
                                      int64_t deadline_us);
 hf__held_grant *hf__job_record_on_reply(hf__held_grant *record, hf_request *request);
 

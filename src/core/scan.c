@@ -17,7 +17,7 @@ static bool report_entry(const hf_entry *entry, void *arg)
     hf__scan *scan = arg;
     hf_entry  copy = {.detached = false};
 
-    if (!hf__name_matches(entry->name, entry->name_len, scan->prefix, scan->infix))
+    if (!hf__name_has_prefix(entry->name, entry->name_len, scan->prefix))
         return true;
     memcpy(&copy, entry, hf__client_can(scan->client, HF_CAP_DETACH) ? sizeof copy : offsetof(hf_entry, detached));
     copy.fence = hf__fence_in_epoch(copy.fence, scan->client->epoch);
@@ -30,10 +30,10 @@ static bool report_mark(const hf_mark *mark, void *arg)
     hf__scan *scan = arg;
     hf_mark   copy = *mark;
 
-    if (!hf__name_matches(mark->name, mark->name_len, scan->prefix, scan->infix))
+    if (!hf__name_has_prefix(mark->name, mark->name_len, scan->prefix))
         return true;
     copy.fence = hf__fence_in_epoch(copy.fence, scan->client->epoch);
-    if (hf__name_matches(mark->name, mark->name_len, NULL, HF_PERIOD_INFIX))
+    if (memmem(mark->name, mark->name_len, HF_PERIOD_INFIX, strlen(HF_PERIOD_INFIX)) != NULL)
         copy.fence = 0; /* the work had the fence of the job's own name */
     scan->stopped = !scan->each_mark(&copy, scan->arg);
     return !scan->stopped;
@@ -61,7 +61,6 @@ int hf__scan_run(hf__scan *scan, const char *name, hf_error *err)
                           .each_mark = report_mark,
                           .each_arg = scan,
                           .prefix = scan->prefix,
-                          .infix = scan->infix,
                           .next_page = name == NULL ? next_page : NULL};
     int        status = hf__call_admin(scan->client, &request, err);
 

@@ -8,8 +8,8 @@
 /* One scan may serve several requests. */
 typedef struct hf__scan {
     hf_client      *client;
-    const char     *prefix, *infix; /* contract 24 */
-    hf_entry_fn    *each;           /* NULL: the scan lists marks */
+    const char     *prefix; /* contract 24 */
+    hf_entry_fn    *each;   /* NULL: the scan lists marks */
     hf_mark_fn     *each_mark;
     hf_progress_fn *progress; /* may be NULL */
     void           *arg;

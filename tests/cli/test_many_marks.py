@@ -126,16 +126,17 @@ if STORE:
 
 
 if KIND == "mysql":
-    def test_the_server_reads_few_rows_for_one_name(filled: Filled) -> None:
-        """One command in twenty may sweep, which reads more."""
+    @pytest.mark.parametrize("view, most", [(("ls", name_of(7)), MARKS // 10), (("metrics",), MARKS)])
+    def test_the_server_reads_few_rows(filled: Filled, view: tuple[str, ...], most: int) -> None:
+        """One command in twenty may sweep, which reads more. The check of `metrics` counts up to 1,000 marks."""
         def rows_read() -> int:
             return sum(map(int, store_at(STORE).query("SHOW GLOBAL STATUS LIKE 'Handler_read%'").split()[1::2]))
 
         def cost() -> int:
             before = rows_read()
-            filled.output("ls", name_of(7))
+            filled.output(*view)
             return rows_read() - before
-        assert any(cost() < MARKS / 10 for _ in range(5))
+        assert any(cost() < most for _ in range(5))
 
 
 if KIND in ("mysql", "postgresql"):

@@ -44,7 +44,7 @@ def test_a_missed_period_shows_until_the_job_is_forgotten(sandbox):
     assert sandbox.code("once", "--every", "100ms", "report", "true") == 0
     until(lambda: b"MISSED" in sandbox.run("show", "report").out, "a period is missed")
     assert scrape(sandbox).by("name", DUE)["report"] < time.time()
-    assert sandbox.code("break", "--yes", "report#holdfast-job") == 0
+    assert b"the mark and 0 claims removed" in sandbox.run("break", "--yes", "report#holdfast-job").out
     assert not scrape(sandbox).by("name", DUE)
 
 

@@ -59,7 +59,7 @@ static int run_scan(hf__scan *scan, const hf_scan_options *given, hf_error *err)
     status = run_listing(scan, options.name, err);
     if (status != HF_OK || options.name == NULL || scan->stopped)
         return status;
-    return hf__job_scan_further_names(scan, options.name, err);
+    return hf__job_scan_periods(scan, options.name, err);
 }
 
 int hf_scan(hf_client *client, const hf_scan_options *options, hf_entry_fn *each, void *arg, hf_error *err)

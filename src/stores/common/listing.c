@@ -143,7 +143,7 @@ int hf__listing_deliver(hf__listing *listing, hf_request *request, int status)
 
 bool hf__listing_wants(const hf_request *request, const char *name, size_t len)
 {
-    return hf__name_matches(name, len, request->prefix, request->infix);
+    return hf__name_has_prefix(name, len, request->prefix);
 }
 
 bool hf__listing_next_page(hf__listing *listing, hf_request *request, size_t examined)

@@ -26,7 +26,7 @@ static int round_trip(reading *r, hf__reply *reply)
 /* Leaves the batch with the statement that reads the request's name, or else the current page. */
 static int add_select(reading *r, int of_name, int find_end, int of_range)
 {
-    hf__sql_value args[HF__SQL_RANGE_ARGS];
+    hf__sql_value args[HF__SQL_BOUNDS_ARGS];
     int           status;
 
     if (r->request->name != NULL) {
@@ -34,7 +34,7 @@ static int add_select(reading *r, int of_name, int find_end, int of_range)
         return HF_OK;
     }
     hf__sql_page_bounds(&r->page, args);
-    hf__batch_add(&r->batch, find_end, args, HF__SQL_RANGE_ARGS);
+    hf__batch_add(&r->batch, find_end, args, HF__SQL_BOUNDS_ARGS);
     status = round_trip(r, &(hf__reply){.row = hf__sql_page_end_at, .arg = &r->page});
     hf__sql_page_range(&r->page, args);
     hf__batch_clear(&r->batch);

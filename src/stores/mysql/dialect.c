@@ -253,7 +253,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_TICKET_ONCE] = "UPDATE holdfast_lock SET tail=GREATEST(tail+1," NOW ") WHERE name=?1" UNMARKED,
     [HF__DB_MARK] = "SELECT " MARK ",result FROM holdfast_mark WHERE name=?1 AND expires_us>" NOW,
     [HF__DB_MARKS_END] = "SELECT name FROM holdfast_mark WHERE name>=?1 AND name<?2 ORDER BY name LIMIT 1 OFFSET ?3",
-    [HF__DB_MARKS] = "SELECT " MARK " FROM holdfast_mark WHERE name>=?1 AND name<?2 AND POSITION(?3 IN name)>0"
+    [HF__DB_MARKS] = "SELECT " MARK " FROM holdfast_mark WHERE name>=?1 AND name<?2"
                      " AND expires_us>" NOW " ORDER BY name",
     [HF__DB_KEEP_TRY] = "UPDATE holdfast_mark SET expires_us=" NOW "+?5 WHERE " OWN_TRY,
     [HF__DB_UNCOUNT_TRY] = "UPDATE holdfast_mark SET expires_us=CASE WHEN tries>1 THEN expires_us ELSE 0 END,"

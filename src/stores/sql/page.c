@@ -32,16 +32,15 @@ void hf__sql_page_init(hf__sql_page *page, const hf_request *request)
 {
     const char *prefix = request->prefix != NULL ? request->prefix : "";
 
-    *page = (hf__sql_page){.from.len = strnlen(prefix, HF_NAME_MAX), .infix = request->infix ? request->infix : ""};
+    *page = (hf__sql_page){.from.len = strnlen(prefix, HF_NAME_MAX)};
     memcpy(page->from.bytes, prefix, page->from.len);
     page->to = page->end = end_of(page->from);
 }
 
-void hf__sql_page_bounds(const hf__sql_page *page, hf__sql_value args[HF__SQL_RANGE_ARGS])
+void hf__sql_page_bounds(const hf__sql_page *page, hf__sql_value args[HF__SQL_BOUNDS_ARGS])
 {
-    args[0] = value_of(&page->from);
-    args[1] = value_of(&page->to);
-    args[2] = HF__NUMBER(HF__SQL_PAGE_ROWS - 1);
+    hf__sql_page_range(page, args);
+    args[HF__SQL_RANGE_ARGS] = HF__NUMBER(HF__SQL_PAGE_ROWS - 1);
 }
 
 /* A row that would not bring the listing forward is ignored. */
@@ -63,7 +62,6 @@ void hf__sql_page_range(const hf__sql_page *page, hf__sql_value args[HF__SQL_RAN
 {
     args[0] = value_of(&page->from);
     args[1] = value_of(&page->to);
-    args[2] = HF__BYTES(page->infix, strlen(page->infix));
 }
 
 bool hf__sql_page_next(hf__sql_page *page, hf__listing *listing, hf_request *request)

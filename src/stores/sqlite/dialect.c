@@ -52,7 +52,7 @@ const char *const hf__sqlite_schema =
 #define MARK_COLUMNS "name, id, digest, done, tries, fence, expires_us - ?1, length(result), " HOLDER_COLUMNS
 #define OWN_TRY "name = ?1 AND id = ?2 AND done = 0 AND expires_us > ?7"
 #define PAGE_END(table) "SELECT name FROM " table " WHERE name >= ?1 AND name < ?2 ORDER BY name LIMIT 1 OFFSET ?3"
-#define IN_RANGE "name >= ?2 AND name < ?3 AND (length(?4) = 0 OR instr(name, ?4) > 0)"
+#define IN_RANGE "name >= ?2 AND name < ?3"
 
 const char *const hf__sqlite_statements[HF__SQL_STATEMENTS] = {
     [HF__SQL_QUEUE] = "SELECT " PLACE_COLUMNS " FROM holdfast_claim WHERE name = ?1 ORDER BY ticket",

@@ -40,11 +40,11 @@ static bool on_end_row(void *arg, const hf__sql_value *columns, int count)
 
 static int read_page(reading *r, int find_end, int of_range, int64_t now_us, hf__sql_row_fn *row)
 {
-    hf__sql_value args[1 + HF__SQL_RANGE_ARGS] = {HF__NUMBER(now_us)};
+    hf__sql_value args[1 + HF__SQL_BOUNDS_ARGS] = {HF__NUMBER(now_us)};
     int           status;
 
     hf__sql_page_bounds(r->page, args + 1);
-    status = run(r, find_end, args + 1, HF__SQL_RANGE_ARGS, on_end_row);
+    status = run(r, find_end, args + 1, HF__SQL_BOUNDS_ARGS, on_end_row);
     hf__sql_page_range(r->page, args + 1);
     return status == HF_OK ? run(r, of_range, args, 1 + HF__SQL_RANGE_ARGS, row) : status;
 }
