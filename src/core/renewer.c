@@ -173,6 +173,12 @@ static bool prepare_renewal(hf_client *client, int64_t now_us)
     return true;
 }
 
+/* A job's broken period may have been granted anew, with another fence, while the renewal was in flight. */
+static bool is_outdated(const hf_renewal *renewal, const hf__held_grant *held)
+{
+    return renewal->answer == HF_RENEWAL_GONE && renewal->claim->fence != held->claim.fence;
+}
+
 /* Under the mutex. Skips grants that were released meanwhile. If the request failed, all results are unknown. */
 static void handle_reply(hf_client *client, int64_t now_us)
 {
@@ -183,7 +189,7 @@ static void handle_reply(hf_client *client, int64_t now_us)
         client->stats.server_errors++;
     for (size_t i = 0; i < renewer->request.count; i++) {
         hf_renewal *renewal = &renewer->request.renewals[i];
-        if (failed)
+        if (failed || is_outdated(renewal, renewer->batch[i]))
             renewal->answer = HF_RENEWAL_UNKNOWN;
         hf__held_grant_renewed(renewer->batch[i], renewal, renewer->sent_us, now_us);
         abandon_if_orphan(renewer->batch[i]);

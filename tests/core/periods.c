@@ -222,6 +222,42 @@ static void an_unnoticed_loss_of_the_name_marks_nothing(void **state)
     hf_free(lock);
 }
 
+static void delay_the_reply_to_a_renewal(hf_request *request)
+{
+    hooked_execute(request);
+    if (request->verb == HF_VERB_RENEW)
+        hooked.pending = request;
+}
+
+static void a_late_report_of_a_break_spares_the_period_that_was_taken_again(void **state)
+{
+    (void)state;
+    hf_lock    *plain = must_mutex(hooked.other, "n", LONG_LEASE), *lock;
+    hf_request *renewal;
+    hf_period   period;
+
+    next_minute();
+    lock = must_job(hooked.client, NULL);
+    must_acquire(plain, HF_NOWAIT);
+    start(lock, HF_FOREVER);
+    hooked.hook = delay_the_reply_to_a_renewal;
+    assert_status(HF_OK, hf_once_period(lock, &period));
+    assert_status(HF_OK, hf_break(hooked.other, period.name, NULL, NULL, NULL));
+    for (int i = 0; i < 200 && hooked.pending == NULL; i++)
+        hooked_pass(100);
+    assert_non_null(renewal = hooked.pending);
+    assert_int_equal(renewal->renewals[0].answer, HF_RENEWAL_GONE);
+    hooked.hook = hooked_execute;
+    hf_free(plain);
+    hooked_pass(0);
+    assert_status(HF_OK, outcome);
+    hooked.pending = NULL;
+    renewal->done(renewal);
+    hooked_pass(2000);
+    assert_status(HF_OK, hf_complete(lock, NULL, 0, NULL));
+    hf_free(lock);
+}
+
 static void closing_releases_both_claims(void **state)
 {
     (void)state;
@@ -289,6 +325,7 @@ int main(void)
         HOOKED_TEST(a_waiter_that_outlasts_the_mark_does_not_run),
         HOOKED_TEST(a_fixed_lease_begins_with_the_grant),
         HOOKED_TEST(an_unnoticed_loss_of_the_name_marks_nothing),
+        HOOKED_TEST(a_late_report_of_a_break_spares_the_period_that_was_taken_again),
         HOOKED_TEST(closing_releases_both_claims),
         HOOKED_TEST(the_tolerance_is_five_seconds),
         HOOKED_TEST(marks_expire_and_the_last_success_stays),
