@@ -79,10 +79,23 @@ static int read_rows(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply, s
     return status;
 }
 
+/* The library also returns its value for "no more results" if the connection ends among a result's columns. So call
+ * this only if the server has announced another result. */
+static int next_result(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply, hf_error *err)
+{
+    int failed;
+
+    conn->has_unread = false;
+    if (!HF__MY_FINISHED(conn, mysql_next_result_start(&failed, conn->mysql), deadline_us,
+                         mysql_next_result_cont(&failed, conn->mysql, ready_)))
+        return hf__my_timed_out(conn, reply, err);
+    return failed ? hf__my_fail(conn, reply, err) : HF_OK;
+}
+
 static int read_results(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply, hf_error *err)
 {
     size_t bytes = 0;
-    int    more, status;
+    int    status;
 
     for (;;) {
         if (mysql_field_count(conn->mysql) > 0) {
@@ -96,16 +109,10 @@ static int read_results(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply
         }
         reply->count++;
         conn->has_unread = mysql_more_results(conn->mysql);
-        if (conn->has_unread && reply->count == reply->read_limit)
+        if (!conn->has_unread || reply->count == reply->read_limit)
             return HF_OK;
-        conn->has_unread = false;
-        if (!HF__MY_FINISHED(conn, mysql_next_result_start(&more, conn->mysql), deadline_us,
-                             mysql_next_result_cont(&more, conn->mysql, ready_)))
-            return hf__my_timed_out(conn, reply, err);
-        if (more > 0)
-            return hf__my_fail(conn, reply, err);
-        if (more < 0)
-            return HF_OK;
+        if ((status = next_result(conn, deadline_us, reply, err)) != HF_OK)
+            return status;
     }
 }
 
@@ -135,13 +142,9 @@ int hf__my_exchange(void *arg, const char *text, size_t len, int64_t deadline_us
 static bool drain_results(hf__my_conn *conn, int64_t deadline_us)
 {
     hf__reply reply = {.row = NULL};
-    int       more;
 
-    conn->has_unread = false;
-    if (!HF__MY_FINISHED(conn, mysql_next_result_start(&more, conn->mysql), deadline_us,
-                         mysql_next_result_cont(&more, conn->mysql, ready_)))
-        return false;
-    return more < 0 || (more == 0 && read_results(conn, deadline_us, &reply, NULL) == HF_OK);
+    return next_result(conn, deadline_us, &reply, NULL) == HF_OK &&
+           read_results(conn, deadline_us, &reply, NULL) == HF_OK;
 }
 
 /* The server sends nothing unrequested, so a readable socket means that it has closed the connection. */

@@ -306,6 +306,57 @@ static void a_truncated_reply_fails_the_request(void **state)
     must_close(other);
 }
 
+/* Repeats the call, and closes the connection at ever later points of its first reply. */
+static void cut_everywhere(void (*call)(hf_client *client), hf_client *client)
+{
+    int64_t before, bytes;
+
+    call(client); /* sets up the session */
+    before = proxy_get_stats(relay).bytes[PROXY_DOWN];
+    call(client);
+    bytes = proxy_get_stats(relay).bytes[PROXY_DOWN] - before;
+    for (int64_t missing = bytes; missing > 0; missing = missing * 2 / 3) {
+        proxy_add(relay, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .bytes = bytes - missing, .times = 1});
+        call(client);
+        proxy_clear(relay);
+        call(client);
+    }
+}
+
+static void must_be_done(hf_client *client)
+{
+    hf_lock *lock;
+    hf_error err;
+
+    assert_status(HF_OK, hf_once(&lock, client, "cut/done", NULL, NULL, NULL));
+    assert_status_err(HF_DONE, hf_acquire(lock, 20000, NULL, &err), &err);
+    hf_free(lock);
+}
+
+static void must_list_the_holder(hf_client *client)
+{
+    assert_in_range(must_list(client, "cut/held")->of[0].left_ms, 1, LONG_LEASE_MS);
+}
+
+/* MariaDB's client library reports a connection that ends among the columns of a later result as "no more results". */
+static void a_reply_that_is_cut_off_is_not_taken_for_whole(void **state)
+{
+    hf_client *client = open_via_proxy(DB_TIMEOUT_MS, LONG_LEASE_MS), *other = db_open(direct_url());
+    hf_lock   *held = must_mutex(other, "cut/held", HF_OPTIONS(.lease_ms = LONG_LEASE_MS)), *done;
+
+    (void)state;
+    assert_status(HF_OK, hf_once(&done, other, "cut/done", NULL, NULL, NULL));
+    must_acquire(done, 20000);
+    assert_status(HF_OK, hf_complete(done, NULL, 0, NULL));
+    must_acquire(held, 20000);
+    cut_everywhere(must_be_done, client);
+    cut_everywhere(must_list_the_holder, client);
+    hf_free(done);
+    hf_free(held);
+    must_close(client);
+    must_close(other);
+}
+
 /* Clusters roll transactions back with error codes of their own. The client retries those too. */
 static void a_transaction_that_was_rolled_back_is_tried_again(void **state)
 {
@@ -338,6 +389,7 @@ static int run_cases(void)
         cmocka_unit_test(a_renewal_behind_long_requests_ends_in_time),
         cmocka_unit_test(a_kept_claim_survives_a_lost_reply),
         cmocka_unit_test(a_truncated_reply_fails_the_request),
+        cmocka_unit_test(a_reply_that_is_cut_off_is_not_taken_for_whole),
         cmocka_unit_test(a_transaction_that_was_rolled_back_is_tried_again),
     };
 
