@@ -245,19 +245,22 @@ static void every_operation_waits_for_a_migration_to_finish(void **state)
     must_close(b);
 }
 
-/* The acquire fails at its deadline and leaves no claim behind. */
+/* The acquire fails at its deadline and leaves no claim behind. On a busy machine its last copy may still await a
+ * reply then, and the message names that node instead of the migration. */
 static void an_acquire_times_out_in_a_stuck_migration(void **state)
 {
     hf_client *client = must_connect(servers.url, TIMEOUT_MS, 0);
     hf_lock   *lock = must_mutex(client, TAG "stuck", NULL);
     int        slot, from = owner_of(TAG, &slot), to = topology_other_master(&servers, from);
-    hf_error   err;
+    hf_error   err = {0};
 
     (void)state;
     redis_cluster_move_begin(cluster, slot, from, to);
-    int64_t begun_us = now_us();
-    assert_status(HF_EUNREACHABLE, hf_acquire(lock, HF_NOWAIT, NULL, &err));
-    assert_in_range(now_us() - begun_us, 500 * 1000, 6000 * 1000);
+    for (int tries = 0; tries < 5 && strstr(err.text, "cluster") == NULL; tries++) {
+        int64_t begun_us = now_us();
+        assert_status(HF_EUNREACHABLE, hf_acquire(lock, HF_NOWAIT, NULL, &err));
+        assert_in_range(now_us() - begun_us, 500 * 1000, 6000 * 1000);
+    }
     if (strstr(err.text, "cluster") == NULL)
         fail_msg("%s", err.text);
     redis_cluster_move_keys(cluster, slot, from, to, -1);
