@@ -17,6 +17,9 @@
 #define BUSY 200
 #define KILLED 20 /* of the BUSY processes */
 
+/* All processes have one test's share of the processors. Beside other tests, a turn can take half a minute to come. */
+#define PATIENT HF_CLIENT_OPTIONS(.server_timeout_ms = 100000, .watchdog_ms = 600000)
+
 static void many_processes_exclude_each_other(void **state)
 {
     shared_page *page;
@@ -55,7 +58,7 @@ static int run_busy_client(busy_page *page, int number)
     hf_client *client;
     hf_lock   *lock;
     char       name[32];
-    int        status = hf_open(&client, PROCESS_URL, HF_CLIENT_OPTIONS(.server_timeout_ms = 20000), NULL);
+    int        status = hf_open(&client, PROCESS_URL, PATIENT, NULL);
 
     snprintf(name, sizeof name, "busy:%d", (int)getpid());
     if (status == HF_OK)
