@@ -150,7 +150,7 @@ static bool add_entry(const hf_entry *entry, void *arg)
 {
     struct listing *listing = arg;
 
-    if (job_is_record(entry->name, entry->name_len))
+    if (job_writes_record(entry))
         return true;
     if (job_has_claim(listing->name, listing->name_len, entry)) {
         listing->waiting += !entry->held;
@@ -175,7 +175,7 @@ static bool add_mark(const hf_mark *mark, void *arg)
 {
     struct listing *listing = arg;
 
-    if (job_is_record(mark->name, mark->name_len) || !begin_name(listing, mark->name, mark->name_len))
+    if (job_is_record(mark) || !begin_name(listing, mark->name, mark->name_len))
         return true;
     if (listing->options->names)
         print_name(listing);

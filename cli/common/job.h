@@ -22,10 +22,16 @@ static inline bool job_has_claim(const char *job, size_t length, const hf_entry 
            memcmp(entry->name, job, length) == 0;
 }
 
-/* Such a mark stands for no work, and such a claim only writes it. hf_list_jobs() reads the mark. */
-static inline bool job_is_record(const char *name, size_t length)
+/* A record stands for no work. hf_list_jobs() reads it. */
+static inline bool job_is_record(const hf_mark *mark)
 {
-    return memmem(name, length, HF_JOB_INFIX, strlen(HF_JOB_INFIX)) != NULL;
+    return memmem(mark->name, mark->name_len, HF_JOB_INFIX, strlen(HF_JOB_INFIX)) != NULL;
+}
+
+/* Such a claim lasts for two requests, and is no user's lock. */
+static inline bool job_writes_record(const hf_entry *entry)
+{
+    return entry->name_len > strlen(HF_JOB_INFIX) && memcmp(entry->name, HF_JOB_INFIX, strlen(HF_JOB_INFIX)) == 0;
 }
 
 #endif

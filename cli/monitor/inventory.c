@@ -73,7 +73,7 @@ static bool add_claim(const hf_entry *entry, void *arg)
     const char     *last = count > 0 ? listing->inventory->locks[count - 1].name : "";
     bool            of_job = job_has_claim(last, strlen(last), entry);
 
-    if (job_is_record(entry->name, entry->name_len))
+    if (job_writes_record(entry))
         return true;
     if (companion_is_name(entry->name, entry->name_len) || (of_job && entry->held))
         return true; /* its owner is already counted at the lock itself */
@@ -93,7 +93,7 @@ static bool add_mark(const hf_mark *mark, void *arg)
 {
     struct listing *listing = arg;
 
-    if (job_is_record(mark->name, mark->name_len))
+    if (job_is_record(mark))
         return true;
     struct lock *lock = lock_for(listing, mark->name, mark->name_len);
     if (lock == NULL) {

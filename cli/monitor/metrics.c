@@ -86,7 +86,7 @@ static bool add_mark(const hf_mark *mark, void *scrape)
     usage.done = mark->done;
     usage.undone = !mark->done;
     memcpy(name, mark->name, mark->name_len < HF_NAME_MAX ? mark->name_len : HF_NAME_MAX);
-    return job_is_record(mark->name, mark->name_len) || add_name(scrape, name, &usage);
+    return job_is_record(mark) || add_name(scrape, name, &usage);
 }
 
 static int list(struct scrape *scrape, hf_client *client)

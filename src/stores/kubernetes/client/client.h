@@ -70,8 +70,8 @@ hf__kube_watch *hf__kube_watch_new(hf__kube_client *client, const char *query);
 /*
  * Waits for the next event, {"type": ..., "object": ...}, which the caller then owns. The first call connects. Returns
  * HF_OK, with *event NULL if until_us has come; the stream then goes on. Any other result ends the stream for good:
- * HF_EUNREACHABLE (also after a regular end), HF_EREFUSED or HF_EEXHAUSTED. A version that is too old arrives as
- * an event of the type ERROR.
+ * HF_EUNREACHABLE (also after a regular end), HF_EREFUSED or HF_EEXHAUSTED. A version that is too old arrives as an
+ * event of the type ERROR.
  */
 int hf__kube_watch_next(hf__kube_watch *watch, int64_t until_us, json_t **event, hf_error *err);
 
