@@ -28,9 +28,10 @@ __attribute__((format(printf, 2, 3))) static bool shell(const kube_server *serve
     return system(line) == 0;
 }
 
+/* Linux shares the processors between sessions, and the server works for all tests. */
 static bool enter(const void *folder)
 {
-    return chdir(folder) == 0;
+    return chdir(folder) == 0 && setsid() >= 0;
 }
 
 void kube_launch(kube_server *server)

@@ -54,7 +54,7 @@ static void exec_server(const server_process *process, pid_t parent)
     prctl(PR_SET_PDEATHSIG, SIGKILL); /* after the change of user, which clears it */
     if (getppid() != parent)
         return;
-    setsid(); /* its own share of the processors; and a stopped server gets no SIGHUP when the run's shell exits */
+    setpgid(0, 0); /* a stopped process gets SIGHUP if its group is orphaned, as when the run's shell exits */
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     syscall(SYS_close_range, 3, ~0U, 0); /* the server must not keep the test's connections open */
