@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Lists claims and marks. The keys of claims are not in the order of their names, so all claims are read before the
- * first is reported. Marks are reported as they arrive: a scan reads their keys, and short ranges the wanted values.
+ * first is reported. Marks are reported as they arrive: a scan reads their keys, and short ranges their values.
  */
 #include <stdio.h>
 
@@ -18,7 +18,7 @@ typedef struct reading {
     const char  *prefix; /* the part of a key before the name */
     hf__listing  listing;
 
-    /* A run is adjacent keys of wanted marks. */
+    /* A run is adjacent keys of marks. */
     hf__buffer runs;     /* for each run of the page, its first and its last key, each with a NUL */
     size_t     run_keys; /* in the last run; 0: it has ended */
     size_t     last_at;  /* the offset of that run's last key */
@@ -144,8 +144,7 @@ static bool on_mark_key(const hf__etcd_kv *kv, void *arg)
     reading  *r = arg;
     hf__bytes name = kv->key;
 
-    if (!cut_prefix(r, &name) || memchr(name.at, '\0', name.len) != NULL ||
-        !hf__listing_wants(r->request, name.at, name.len)) {
+    if (!cut_prefix(r, &name) || memchr(name.at, '\0', name.len) != NULL) {
         r->run_keys = 0;
         return true;
     }
