@@ -72,7 +72,7 @@ class Database(Store):
         first, last = numbers[0], numbers[-1]
         if self.parts.scheme == "mysql":
             rows, text, cast = f"seq_{first}_to_{last}", "CHAR", ""
-            if last > 100000:  # with the tests' 32 MB, a million inserts in random order take a quarter of an hour
+            if last > 100000:  # with the tests' 32 MB, a million inserts in random order take many minutes
                 self.query(f"SET GLOBAL innodb_buffer_pool_size={1 << 30}")
         else:
             rows, text, cast = f"generate_series({first}::bigint, {last}) seq", "text", "::bytea"

@@ -17,7 +17,7 @@
 #define BUSY 200
 #define KILLED 20 /* of the BUSY processes */
 
-/* All processes have one test's share of the processors. Beside other tests, a turn can take half a minute to come. */
+/* All processes have one test's share of the processors. Beside other tests, a turn may be long in coming. */
 #define PATIENT HF_CLIENT_OPTIONS(.server_timeout_ms = 100000, .watchdog_ms = 600000)
 
 static void many_processes_exclude_each_other(void **state)
