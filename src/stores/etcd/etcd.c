@@ -15,7 +15,8 @@
 #include "stores/etcd/session/timer.h"
 #include "stores/etcd/session/watches.h"
 
-#define CONCURRENCY 12 /* of requests that no caller drives */
+#define CONCURRENCY 12     /* of requests that no caller drives */
+#define WAITERS_AT_ONCE 64 /* further attempts of waiters that their callers drive */
 #define PATIENCE_MIN_MS 600
 
 typedef struct etcd_store {
@@ -23,6 +24,8 @@ typedef struct etcd_store {
     hf__etcd         etcd;
     hf__etcd_watches watches;
     hf__executor     executor;
+    pthread_cond_t   attempt_ended;
+    int              attempting_waiters; /* guarded by etcd.mutex */
 } etcd_store;
 
 static int run_operation(hf_store *base, hf_request *request)
@@ -55,6 +58,7 @@ static void finish(etcd_store *store)
     hf__etcd_config_finish(&etcd->config);
     hf__fair_mutex_finish(&etcd->clock_update);
     hf__fair_mutex_finish(&etcd->session_update);
+    pthread_cond_destroy(&store->attempt_ended);
     pthread_cond_destroy(&etcd->claim_returned);
     pthread_mutex_destroy(&etcd->mutex);
 }
@@ -100,6 +104,7 @@ static int init(etcd_store *store, hf_error *err)
     atomic_init(&etcd->batch_size, HF__ETCD_TXN_OPS_MAX);
     pthread_mutex_init(&etcd->mutex, NULL);
     hf__cond_init(&etcd->claim_returned);
+    hf__cond_init(&store->attempt_ended);
     hf__fair_mutex_init(&etcd->clock_update);
     hf__fair_mutex_init(&etcd->session_update);
     hf__loop_init(&etcd->timer, hf__etcd_timer_step, etcd);
@@ -140,9 +145,34 @@ static void etcd_begin(hf_store *base, hf_request *request)
     hf__executor_begin(&((etcd_store *)base)->executor, request);
 }
 
+/* A waiter's further attempts do not wait in the core's window, and each reads the name's whole queue. Hundreds of them
+ * at once would keep the server from releases and keepalives. After its deadline, an attempt fails unsent. */
+static void drive_waiter(etcd_store *store, hf_request *request)
+{
+    pthread_mutex_t *mutex = &store->etcd.mutex;
+
+    pthread_mutex_lock(mutex);
+    while (store->attempting_waiters >= WAITERS_AT_ONCE && hf__now_us() < request->deadline_us)
+        hf__cond_wait_until(&store->attempt_ended, mutex, request->deadline_us);
+    store->attempting_waiters++;
+    pthread_mutex_unlock(mutex);
+
+    hf__executor_drive(&store->executor, request);
+
+    pthread_mutex_lock(mutex);
+    store->attempting_waiters--;
+    pthread_cond_signal(&store->attempt_ended);
+    pthread_mutex_unlock(mutex);
+}
+
 static void etcd_drive(hf_store *base, hf_request *request)
 {
-    hf__executor_drive(&((etcd_store *)base)->executor, request);
+    etcd_store *store = (etcd_store *)base;
+
+    if (request->driven && request->verb == HF_VERB_ATTEMPT && request->place_until_us != 0)
+        drive_waiter(store, request);
+    else
+        hf__executor_drive(&store->executor, request);
 }
 
 static void etcd_watch(hf_store *base, hf_claim *requested, bool dozes)

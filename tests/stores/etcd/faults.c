@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/clock.h"
 #include "fixture.h"
 #include "lib/server.h"
 
@@ -444,6 +445,44 @@ static void non_blocking_calls_do_not_wait_for_each_other(void **state)
     WAIT_UNTIL(hf_dispatch(client) >= 0 && granted == calls);
 }
 
+/* Each copy of a request adds to the load of a busy server, until it answers none in time. */
+static void a_request_is_not_repeated_while_replies_are_slow(void **state)
+{
+    hf_client *client = open_proxied();
+    proxy_rule slow = {.way = PROXY_UP, .what = PROXY_DELAY, .match = "slow-one/", .delay_ms = 2400};
+
+    (void)state;
+    proxy_add(front, &slow);
+    held_mutex(client, "slow-one");
+    slow.match = "slow-two/";
+    int copies = proxy_add(front, &slow);
+    held_mutex(client, "slow-two");
+    assert_int_equal(proxy_hits(front, copies), 1);
+    proxy_clear(front);
+}
+
+/* The thread that reads for all calls may reach its own deadline amid a long reply. */
+static void a_reader_that_times_out_spares_the_connection(void **state)
+{
+    static const char value[100000];
+    hf__buffer        txn = {0}, reply = {0};
+    hf__grpc_stream   stream;
+    int               code = HF__GRPC_TIMEOUT;
+
+    (void)state;
+    hf__buffer_add(&txn, value, sizeof value);
+    hf__etcd_put(&txn, "large", 0, 0);
+    for (int i = 0; i < 10; i++)
+        hf__etcd_get(&txn, HF__THEN, "large");
+    raw_send(&stream, &server, "KV/Txn", &txn);
+    for (int64_t until_ms = now_ms() + WAIT_MS; code == HF__GRPC_TIMEOUT && now_ms() < until_ms; sleep_ms(2))
+        code = hf__grpc_receive(&stream, &reply, hf__now_us() + 5);
+    hf__grpc_end(&stream);
+    assert_int_equal(code, HF__GRPC_OK);
+    assert_true(reply.len > 10 * sizeof value);
+    hf__buffer_finish(&reply);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -456,6 +495,8 @@ int main(void)
         CASE(a_lost_read_spares_the_guard),
         CASE(a_session_whose_reads_are_lost_expires),
         CASE(non_blocking_calls_do_not_wait_for_each_other),
+        CASE(a_request_is_not_repeated_while_replies_are_slow),
+        CASE(a_reader_that_times_out_spares_the_connection),
         CASE(a_short_session_moves_to_the_next_host_in_time),
         CASE(a_release_and_a_compaction_before_the_watch_wake_the_waiter),
         CASE(a_waiter_whose_lease_ended_queues_again),

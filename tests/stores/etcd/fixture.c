@@ -4,8 +4,6 @@
 
 #include <stdio.h>
 
-#include "stores/etcd/net/grpc.h"
-
 #define TEXT_SIZE 8192
 
 static hf_client *clients[16];
@@ -112,24 +110,30 @@ const char *findings_of(hf_client *client)
     return text;
 }
 
-hf__bytes raw_call(const etcd_server *server, const char *method, hf__buffer *request, int64_t timeout_ms)
+void raw_send(hf__grpc_stream *stream, const etcd_server *server, const char *method, hf__buffer *request)
 {
-    static hf__buffer reply;
     char              name[] = "127.0.0.1", port[12], path[80];
     hf__etcd_endpoint endpoint = {.host = &(hf__host_port){name, port}, .stop_fd = -1, .resolve_by_us = INT64_MAX};
-    hf__grpc_stream   stream;
     hf__grpc         *grpc;
     hf_error          err;
 
     snprintf(port, sizeof port, "%d", server->port);
     snprintf(path, sizeof path, "/etcdserverpb.%s", method);
     assert_status_err(HF_OK, hf__grpc_open(&grpc, &endpoint, now_us() + WAIT_MS * 1000, &err), &err);
-    hf__grpc_start(&stream, grpc, path, NULL, true);
-    hf__grpc_send(&stream, request);
-    int code = hf__grpc_receive(&stream, &reply, now_us() + timeout_ms * 1000);
-    hf__grpc_end(&stream);
+    hf__grpc_start(stream, grpc, path, NULL, true);
+    hf__grpc_send(stream, request);
     hf__grpc_unref(grpc);
     hf__buffer_finish(request);
+}
+
+hf__bytes raw_call(const etcd_server *server, const char *method, hf__buffer *request, int64_t timeout_ms)
+{
+    static hf__buffer reply;
+    hf__grpc_stream   stream;
+
+    raw_send(&stream, server, method, request);
+    int code = hf__grpc_receive(&stream, &reply, now_us() + timeout_ms * 1000);
+    hf__grpc_end(&stream);
     return (hf__bytes){reply.bytes, code == HF__GRPC_OK ? reply.len : 0};
 }
 

@@ -5,6 +5,7 @@
 
 #include "lib/apitest.h"
 #include "lib/etcd_server.h"
+#include "stores/etcd/net/grpc.h"
 #include "stores/etcd/protocol/txn.h"
 
 #define WAIT_MS 30000 /* the limit for an event that must happen */
@@ -49,6 +50,9 @@ const char *findings_of(hf_client *client);
 /* One call on a new connection, without the store's precautions. It frees the request. The reply is valid until the
  * next call, and is empty after a failure. */
 hf__bytes raw_call(const etcd_server *server, const char *method, hf__buffer *request, int64_t timeout_ms);
+
+/* The first half of raw_call(). The caller ends the stream. */
+void raw_send(hf__grpc_stream *stream, const etcd_server *server, const char *method, hf__buffer *request);
 
 /* The lease of the first key with this prefix. */
 int64_t lease_below(const etcd_server *server, const char *prefix);

@@ -12,6 +12,8 @@
 #include "stores/etcd/net/errors.h"
 
 #define FIRST_TRY_MAX_MS 2000 /* a request that a dying leader has swallowed is never answered */
+#define SLOW_TRY_FACTOR 3     /* a try may last this many times as long as the slowest recent call */
+#define SLOWEST_DECAY 16      /* each reply takes this fraction off that call's time */
 #define PAUSE_STEP_MS 20
 #define PAUSE_MAX_MS 200
 #define LOGINS_MAX 8         /* per call; each change to users or roles may invalidate a token */
@@ -34,6 +36,7 @@ int hf__etcd_channel_init(hf__etcd_channel *channel, const hf__etcd_config *conf
 {
     *channel = (hf__etcd_channel){.config = config,
                                   .try_ms = MIN(timeout_ms / 3 + 1, FIRST_TRY_MAX_MS),
+                                  .slow_try_ms = timeout_ms / 3,
                                   .login_ms = FIRST_LOGIN_MS,
                                   .needs_login = config->login.user != NULL};
     pthread_mutex_init(&channel->mutex, NULL);
@@ -113,11 +116,22 @@ static bool is_silent(hf__etcd_channel *channel, int64_t sent_us)
 
 static void note_reply(hf__etcd_channel *channel, int64_t sent_us)
 {
-    atomic_store(&channel->replied_us, hf__now_us());
+    int64_t now_us = hf__now_us(), slowest_us = atomic_load(&channel->slowest_us);
+
+    atomic_store(&channel->replied_us, now_us);
     atomic_store(&channel->replied_sent_us, sent_us);
+    atomic_store(&channel->slowest_us, MAX(now_us - sent_us, slowest_us - slowest_us / SLOWEST_DECAY));
 }
 
-/* The member is still answering calls of about the same age. A second copy would only add to its backlog. */
+/* A busy member answers reads in any order, and recent calls have taken about as long. */
+static bool is_usual_wait(hf__etcd_channel *channel, int64_t sent_us)
+{
+    int64_t usual_ms = SLOW_TRY_FACTOR * atomic_load(&channel->slowest_us) / HF_US_PER_MS;
+
+    return hf__now_us() < hf__after_ms(sent_us, MIN(usual_ms, channel->slow_try_ms));
+}
+
+/* The member is still answering calls of about the same age. */
 static bool is_in_backlog(hf__etcd_channel *channel, int64_t sent_us)
 {
     int64_t margin_ms = channel->try_ms / 4;
@@ -147,7 +161,8 @@ static int conclude(tries *t, hf__grpc_stream *stream, int code, int64_t sent_us
     return status;
 }
 
-/* Completes a unary call on a stream that has been started. */
+/* Completes a unary call on a stream that has been started. The try goes on while the member seems only busy, because
+ * a second copy would add to its backlog. */
 static int round_trip(tries *t, hf__grpc_stream *stream, const hf__buffer *request)
 {
     int64_t sent_us = hf__now_us(), until_us = try_deadline(t, sent_us);
@@ -155,7 +170,8 @@ static int round_trip(tries *t, hf__grpc_stream *stream, const hf__buffer *reque
 
     hf__grpc_send(stream, request);
     while ((code = hf__grpc_receive(stream, &t->call->reply_buffer, until_us)) == HF__GRPC_TIMEOUT &&
-           until_us < t->call->deadline_us && is_in_backlog(t->channel, sent_us))
+           until_us < t->call->deadline_us &&
+           (is_in_backlog(t->channel, sent_us) || is_usual_wait(t->channel, sent_us)))
         until_us = MIN(hf__after_ms(hf__now_us(), t->channel->try_ms / 4), t->call->deadline_us);
     return conclude(t, stream, code, sent_us);
 }

@@ -21,10 +21,12 @@
 
 typedef struct hf__etcd_channel {
     const hf__etcd_config *config;
-    int64_t                try_ms; /* the time for a call's first try; it doubles with each timeout */
+    int64_t                try_ms;      /* the time for a call's first try; it doubles with each timeout */
+    int64_t                slow_try_ms; /* the most time for that try while replies are slow */
     hf__wakeup             stopped;
     _Atomic int64_t        replied_us;      /* when a call last succeeded */
     _Atomic int64_t        replied_sent_us; /* when that call was sent */
+    _Atomic int64_t        slowest_us;      /* the time that the slowest recent call took */
     hf__fair_mutex         setup;           /* held while connecting and logging in */
     atomic_size_t          turn;            /* counts connects */
 

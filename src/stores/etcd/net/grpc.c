@@ -28,7 +28,8 @@ struct hf__grpc {
     nghttp2_session    *session;
     hf__grpc_stream    *streams;
     bool                has_settings, has_reader;
-    hf_error            failure; /* its status is HF_OK while the connection works */
+    bool                has_input; /* the last read was full, so TLS may hold more than the socket shows */
+    hf_error            failure;   /* its status is HF_OK while the connection works */
 };
 
 static void consume(hf__buffer *buffer, size_t len)
@@ -166,29 +167,30 @@ static void flush(hf__grpc *grpc)
         fail(grpc, "HTTP/2 cannot continue");
 }
 
+/* At its deadline, the reader leaves the rest to its successor. */
 static void read_input(hf__grpc *grpc, int64_t until_us)
 {
-    char    bytes[16384];
-    int64_t got = sizeof bytes;
+    char bytes[16384];
 
-    while (got == sizeof bytes && !has_failed(grpc)) {
-        got = hf__etcd_connection_read(&grpc->connection, bytes, sizeof bytes, &grpc->failure);
+    while (!has_failed(grpc)) {
+        int64_t got = hf__etcd_connection_read(&grpc->connection, bytes, sizeof bytes, &grpc->failure);
         if (got < 0 || nghttp2_session_mem_recv(grpc->session, (const uint8_t *)bytes, (size_t)got) < 0)
             fail(grpc, "a reply is malformed or does not fit in memory");
-        else if (got == sizeof bytes && hf__now_us() >= until_us)
-            fail(grpc, "a large reply took too long");
+        grpc->has_input = got == sizeof bytes;
+        if (!grpc->has_input || hf__now_us() >= until_us)
+            return;
     }
 }
 
 /* Waits for the socket once. If another thread is the reader, this one only sends. */
 static void exchange(hf__grpc *grpc, int64_t until_us)
 {
-    bool  reads = !grpc->has_reader, running;
+    bool  reads = !grpc->has_reader, waits = !reads || !grpc->has_input, running;
     short events = (short)((reads ? POLLIN : 0) | (grpc->connection.unsent.len > 0 ? POLLOUT : 0));
 
     grpc->has_reader = true;
     pthread_mutex_unlock(&grpc->mutex);
-    running = hf__etcd_connection_wait(&grpc->connection, events, until_us);
+    running = hf__etcd_connection_wait(&grpc->connection, events, waits ? until_us : 0);
     pthread_mutex_lock(&grpc->mutex);
     if (!running)
         fail(grpc, "the client was closed");
