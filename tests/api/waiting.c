@@ -317,6 +317,16 @@ static void dispatch_until(hf_client *client, int *counts, int total)
     assert_int_equal(counts[0] + counts[1] + counts[2] + counts[3], total);
 }
 
+/* A client sends new acquires in their order of arrival. */
+static void await_first_attempts(hf_client *client)
+{
+    hf_lock *last = must_mutex(client, "last-in-line", NULL);
+
+    must_acquire(last, HF_FOREVER);
+    must_release(last);
+    hf_free(last);
+}
+
 static void waits_for_many_names_leak_nothing(void **state)
 {
     (void)state;
@@ -331,13 +341,18 @@ static void waits_for_many_names_leak_nothing(void **state)
         held[i] = must_mutex(client, name, NULL);
         waits[i] = must_mutex(other, name, NULL);
         must_acquire(held[i], HF_NOWAIT);
-        assert_status(HF_OK, hf_acquire_start(waits[i], i % 3 == 1 ? 1 : HF_FOREVER, done_count, counts));
+        if (i % 3 == 1)
+            assert_status(HF_OK, hf_acquire_start(waits[i], 1, done_count, counts));
     }
+    /* The endless waits begin last. On MySQL most of them poll, which would slow each acquire above. */
     for (int i = 0; i < N; i++)
-        if (i % 3 == 0)
-            must_release(held[i]);
-        else if (i % 3 == 2)
-            assert_status(HF_OK, hf_cancel(waits[i]));
+        if (i % 3 != 1)
+            assert_status(HF_OK, hf_acquire_start(waits[i], HF_FOREVER, done_count, counts));
+    await_first_attempts(other);
+    for (int i = 2; i < N; i += 3)
+        assert_status(HF_OK, hf_cancel(waits[i]));
+    for (int i = 0; i < N; i += 3)
+        must_release(held[i]);
     dispatch_until(other, counts, N);
     assert_int_equal(counts[0], (N + 2) / 3);
     assert_int_equal(counts[1], (N + 1) / 3);
