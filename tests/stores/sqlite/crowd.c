@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* Many processes on one SQLite file: exclusion holds, fences rise, and no process starves. */
+#include <semaphore.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -16,6 +18,7 @@
 #define CROWD 16
 #define BUSY 200
 #define KILLED 20 /* of the BUSY processes */
+#define OPEN_S 60 /* the limit for the next process to have opened the file */
 
 /* All processes have one test's share of the processors. Beside other tests, a turn may be long in coming. */
 #define PATIENT HF_CLIENT_OPTIONS(.server_timeout_ms = 100000, .watchdog_ms = 600000)
@@ -46,8 +49,8 @@ static void many_processes_exclude_each_other(void **state)
 
 /* Shared by the busy processes. */
 typedef struct busy_page {
-    atomic_int  opened;
-    atomic_bool started, stopped;
+    sem_t       opened, started;
+    atomic_bool stopped;
     atomic_long calls;
     long        overtaken[BUSY]; /* the most calls of others during one call of this process */
 } busy_page;
@@ -63,8 +66,8 @@ static int run_busy_client(busy_page *page, int number)
     snprintf(name, sizeof name, "busy:%d", (int)getpid());
     if (status == HF_OK)
         status = hf_mutex(&lock, client, name, NULL, NULL);
-    for (page->opened++; !page->started;)
-        sleep_ms(100);
+    sem_post(&page->opened);
+    sem_wait(&page->started);
     for (bool held = false; status == HF_OK && !page->stopped; held = !held) {
         long before = page->calls;
         status = held ? hf_release(lock, NULL) : hf_acquire(lock, HF_NOWAIT, NULL, NULL);
@@ -79,9 +82,10 @@ static int run_busy_client(busy_page *page, int number)
 static busy_page *start_busy_clients(pid_t *pids, int count)
 {
     busy_page *page = mmap(NULL, sizeof *page, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    int64_t    until_us = hf__after_ms(hf__now_us(), 60000);
 
     assert_true(page != MAP_FAILED);
+    sem_init(&page->opened, 1, 0);
+    sem_init(&page->started, 1, 0);
     for (int i = 0; i < count; i++) {
         pids[i] = fork();
         assert_true(pids[i] >= 0);
@@ -90,9 +94,10 @@ static busy_page *start_busy_clients(pid_t *pids, int count)
             _exit(run_busy_client(page, i));
         }
     }
-    for (; page->opened < count; sleep_ms(10))
-        assert_true(hf__now_us() < until_us);
-    page->started = true;
+    for (int i = 0; i < count; i++)
+        assert_int_equal(sem_timedwait(&page->opened, &(struct timespec){.tv_sec = time(NULL) + OPEN_S}), 0);
+    for (int i = 0; i < count; i++)
+        sem_post(&page->started);
     return page;
 }
 
