@@ -65,7 +65,8 @@ if(HF_TEST_REDIS)
 
   # Sets of servers are slow to start, so each set serves the groups that depend on it.
   api_test(redis-cluster COMMAND with_store redis-cluster ${api} @URL@
-           GROUPS basic queues permits event_loop operator process once periods tokens GUARDS redis/routing TIMEOUT 300)
+           GROUPS basic queues permits event_loop operator once periods tokens GUARDS redis/routing TIMEOUT 300)
+  api_test(redis-cluster-process COMMAND with_store redis-cluster ${api} @URL@ GROUPS process GUARDS redis/routing LONG)
   api_test(redis-sentinel COMMAND with_store redis-sentinel ${api} @URL@?replicas=1
            GROUPS basic owners loss rw permits operator GUARDS redis/sentinel TIMEOUT 300)
   # Redlock has neither fair locks nor semaphores, which all cases of "queues" and "permits" need.

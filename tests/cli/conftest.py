@@ -161,14 +161,15 @@ class Sandbox:
         for pid in filter(str.isdigit, os.listdir("/proc")):
             try:
                 with open(f"/proc/{pid}/environ", "rb") as file:
-                    environ = file.read()
+                    if wanted not in file.read().split(b"\0"):
+                        continue
                 with open(f"/proc/{pid}/cmdline", "rb") as file:
                     line = file.read().replace(b"\0", b" ").decode(errors="replace")
                 with open(f"/proc/{pid}/stat", "rb") as file:
                     state = file.read().rsplit(b")", 1)[1].split()[0]
             except OSError:
                 continue
-            if wanted in environ.split(b"\0") and state not in (b"Z", b"X"):
+            if state not in (b"Z", b"X"):
                 found[int(pid)] = line.strip()
         return found
 

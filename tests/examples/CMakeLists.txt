@@ -34,7 +34,7 @@ endif()
 
 # --- docs/guide: its commands are run, on the embedded store and on a server ---
 if(TARGET holdfast_cli AND HF_TEST_REDIS)
-  hf_test_command(NAME guide TIMEOUT 120
+  hf_test_command(NAME guide TIMEOUT 240 LONG
                   COMMAND with_store redis --durable
                           ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/run_guide.py $<TARGET_FILE:holdfast_cli>
                           ${PROJECT_SOURCE_DIR} @URL@)

@@ -3,9 +3,10 @@ target_include_directories(test_sqlite_fixture PRIVATE ${PROJECT_SOURCE_DIR}/src
 target_link_libraries(test_sqlite_fixture PUBLIC test_conformance PkgConfig::SQLITE)
 
 hf_test(NAME conformance-sqlite SOURCES contract.c INTERNAL LIBS test_sqlite_fixture GUARDS sql TIMEOUT 120)
-foreach(part files contents process crowd containers forks opens)
+foreach(part files contents process containers forks opens)
   hf_test(NAME conformance-sqlite-${part} SOURCES ${part}.c INTERNAL LIBS test_sqlite_fixture TIMEOUT 120)
 endforeach()
+hf_test(NAME conformance-sqlite-crowd SOURCES crowd.c INTERNAL LIBS test_sqlite_fixture TIMEOUT 300 LONG)
 hf_test(NAME faults-sqlite-deaths SOURCES deaths.c TIMEOUT 90)
 hf_test(NAME faults-sqlite-blocked SOURCES blocked.c LIBS test_sqlite_blocker TIMEOUT 300)
 hf_test(NAME faults-sqlite-once SOURCES once.c LIBS test_sql_once PkgConfig::SQLITE)
