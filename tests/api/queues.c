@@ -154,6 +154,7 @@ static void every_waiter_gets_its_turn_after_an_expiry(void **state)
             assert_true(then->entered_us >= deadline_us);
         }
     }
+    must_reach(clients[0], "expiries", 0, 0); /* the store may end the last grant later than its client does */
     for (int i = 0; i < N; i++) {
         hf_free(locks[i]);
         must_close(clients[i]);
