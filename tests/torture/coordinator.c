@@ -98,7 +98,7 @@ static bool inject_faults(run *r, int log, injector *s)
     int64_t    recover_us = until_us - r->fixture->recovery_ms * 1000;
     bool       recovering = false;
     wall_clock w = {0};
-    int        extensions = MAX_EXTENSIONS + (r->must_break || r->control ? 0 : CALM_EXTENSIONS);
+    int        extensions = r->must_break ? BREAK_EXTENSIONS : MAX_EXTENSIONS + (r->control ? 0 : CALM_EXTENSIONS);
 
     s->begun_ms = now_ms();
     while (now_us() < until_us) {

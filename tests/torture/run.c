@@ -79,7 +79,8 @@ static void schedule_stalls(const run *r, int64_t end_ms, schedule *stalls)
 void run_schedules(const run *r, schedule *processes, schedule *servers)
 {
     static fault_type own[8];
-    int64_t           end_ms = r->seconds * 1000 * (r->plan_only && !r->must_break ? 1 : 1 + MAX_EXTENSIONS);
+    int               extensions = r->must_break ? BREAK_EXTENSIONS : r->plan_only ? 0 : MAX_EXTENSIONS;
+    int64_t           end_ms = r->seconds * 1000 * (1 + extensions);
     schedule_setup    setup = {.faults = own, .seed = r->seed, .from_ms = 200, .until_ms = end_ms, .interval_ms = 250};
 
     *servers = (schedule){0};

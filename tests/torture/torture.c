@@ -27,7 +27,7 @@ static void usage(FILE *out)
                  "  --store URL       use an existing store, with faults only in the client processes; the lock\n"
                  "                    names begin with holdfast-torture/\n"
                  "  --query TEXT      append parameters to the fixture's URL (\"replicas=1\")\n"
-                 "  --seconds N       duration (10); up to five times as long if the run has too few grants or too\n"
+                 "  --seconds N       duration (10); several times as long if the run has too few grants or too\n"
                  "                    low a median validity, or lacks the overlaps for --control or --must-break\n"
                  "  --seed N          seed of the fault schedule and of the workers' choices (the time)\n"
                  "  --processes N     client processes (6)\n"
