@@ -154,7 +154,11 @@ static void every_waiter_gets_its_turn_after_an_expiry(void **state)
             assert_true(then->entered_us >= deadline_us);
         }
     }
-    must_reach(clients[0], "expiries", 0, 0); /* the store may end the last grant later than its client does */
+    /* On Kubernetes, new clients would list the last grant for seconds, unless another one replaces it. */
+    hf_lock *last = must_mutex(clients[0], "expiries", HF_OPTIONS(.fair = true));
+    must_acquire(last, WAIT_MS);
+    must_release(last);
+    hf_free(last);
     for (int i = 0; i < N; i++) {
         hf_free(locks[i]);
         must_close(clients[i]);
