@@ -2,6 +2,7 @@
 /* See probe.h. */
 #include "stores/zookeeper/net/probe.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -26,10 +27,11 @@ static bool await(int fd, short events, int64_t until_us)
 static int probe_socket(int fd, int64_t until_us)
 {
     int64_t quiet_us;
+    int     sys = await(fd, POLLOUT, until_us) ? hf__socket_connected(fd) : ETIMEDOUT;
     char    byte;
 
-    if (!await(fd, POLLOUT, until_us) || hf__socket_connected(fd) != 0)
-        return HF__ZK_PORT_CLOSED;
+    if (sys != 0) /* a server may accept and reset the connection before this thread runs again */
+        return sys == ECONNRESET || sys == EPIPE ? HF__ZK_PORT_REJECTS : HF__ZK_PORT_CLOSED;
     quiet_us = hf__after_ms(hf__now_us(), QUIET_MS);
     if (!await(fd, POLLIN, MIN(quiet_us, until_us)))
         return HF__ZK_PORT_ACCEPTS;
