@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/clock.h"
 #include "fixture.h"
 #include "lib/server.h"
 
@@ -476,7 +475,7 @@ static void a_reader_that_times_out_spares_the_connection(void **state)
         hf__etcd_get(&txn, HF__THEN, "large");
     raw_send(&stream, &server, "KV/Txn", &txn);
     for (int64_t until_ms = now_ms() + WAIT_MS; code == HF__GRPC_TIMEOUT && now_ms() < until_ms; sleep_ms(2))
-        code = hf__grpc_receive(&stream, &reply, hf__now_us() + 5);
+        code = hf__grpc_receive(&stream, &reply, now_us() + 5);
     hf__grpc_end(&stream);
     assert_int_equal(code, HF__GRPC_OK);
     assert_true(reply.len > 10 * sizeof value);
