@@ -162,13 +162,14 @@ typedef struct hf_client_options {
     uint32_t    size;              /* set by HF_CLIENT_OPTIONS */
     const char *note;              /* shown to clients that find a name busy; at most 95 bytes are kept */
     int64_t     watchdog_ms;       /* the default lease, renewed every third of it; 0: 30,000. 100 ms to 366 days */
-    int64_t     server_timeout_ms; /* the longest wait for a reply; 0: 2,000. 10 to 600,000 */
+    int64_t     server_timeout_ms; /* the longest wait for a reply; 0: the URL's, or 2,000. 10 to 600,000 */
+    int64_t     grace_ms;          /* holders stop this long before their deadline, so leases are renewed earlier */
 } hf_client_options;
 
 #define HF_CLIENT_OPTIONS(...) (&(hf_client_options){.size = sizeof(hf_client_options), __VA_ARGS__})
 #define HF_CLIENT_OPTIONS_INIT                                                                                         \
     {                                                                                                                  \
-        sizeof(hf_client_options), NULL, 0, 0                                                                          \
+        sizeof(hf_client_options), NULL, 0, 0, 0                                                                       \
     }
 
 /*

@@ -54,6 +54,8 @@ static void put_command_options(void)
 static void put_last_options(void)
 {
     put("      --store URL         where the lock is kept\n"
+        "      --server-timeout TIME\n"
+        "                          how long the store may take for each reply (default: the URL's, or 2s)\n"
         "      --verbose           report the wait and its outcome\n"
         "      --help\n"
         "\n"

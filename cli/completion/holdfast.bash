@@ -15,7 +15,8 @@ _holdfast_takes_value()
         -w | -E | -c | --wait | --timeout | --conflict-exit-code | --command | --permits | --weight | --at-least | \
             --max-hold | --lease | --watchdog | --on-loss | --on-end | --grace | --note | --store | --claim | --threads | \
             --seconds | --queue | --keep | --tries | --request | --request-file | --request-text | --metrics-dir | \
-            --sort | --interval | --output | --top | --depth | --separators | --label | --every | --zone | --offset) ;;
+            --sort | --interval | --output | --top | --depth | --separators | --label | --every | --zone | --offset | \
+            --server-timeout) ;;
         --stamp) [[ $subcommand == guard ]] ;;
         *) return 1 ;;
     esac
@@ -66,7 +67,7 @@ _holdfast()
     esac
     _holdfast_takes_value "$prev" && return
 
-    local waiting='--nonblock --wait --queue --fair --conflict-exit-code --quiet --lease --note --verbose'
+    local waiting='--nonblock --wait --queue --fair --conflict-exit-code --quiet --lease --note --verbose --server-timeout'
     local kinds='--shared --exclusive --permits --weight'
     local running='--command --max-hold --watchdog --on-loss --on-end --grace --revocable --heed --metrics-dir'
     local options='--help --store'

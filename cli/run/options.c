@@ -21,10 +21,12 @@
 #define WATCHDOG_MS 30000   /* the library's default for --watchdog */
 #define SESSION_MIN_MS 5000 /* a shorter session could end before a short --lease on a busy machine */
 #define DEFAULT_GRACE_MS 5000
+#define SERVER_TIMEOUT_MIN_MS 10
 #define QUEUE_MAX 1000 /* each place costs a request */
 
 enum {
     OPTION_STORE = 256,
+    OPTION_SERVER_TIMEOUT,
     OPTION_FAIR,
     OPTION_REVOCABLE,
     OPTION_AT_LEAST,
@@ -71,6 +73,7 @@ static const struct {
     {{"quiet", no_argument, NULL, 'q'}, ALL},
     {{"verbose", no_argument, NULL, OPTION_VERBOSE}, ALL},
     {{"store", required_argument, NULL, OPTION_STORE}, ALL},
+    {{"server-timeout", required_argument, NULL, OPTION_SERVER_TIMEOUT}, ALL},
     {{"fair", no_argument, NULL, OPTION_FAIR}, ALL},
     {{"revocable", no_argument, NULL, OPTION_REVOCABLE}, RUN | ONCE},
     {{"heed", no_argument, NULL, OPTION_REVOCABLE}, RUN | ONCE},
@@ -102,6 +105,7 @@ static const struct {
     /* Abbreviations that scripts may use, and that newer options would make ambiguous. */
     {{"q", no_argument, NULL, 'q'}, RUN},
     {{"qu", no_argument, NULL, 'q'}, RUN},
+    {{"s", required_argument, NULL, OPTION_STORE}, ONCE},
     {{"st", required_argument, NULL, OPTION_STORE}, RUN},
     {{"m", required_argument, NULL, OPTION_MAX_HOLD}, RUN},
     {{"o", required_argument, NULL, OPTION_ON_LOSS}, RUN},
@@ -289,6 +293,8 @@ static bool parse_option(struct run_options *options, int option)
     case OPTION_VERBOSE:
         options->verbose = true;
         return true;
+    case OPTION_SERVER_TIMEOUT:
+        return read_duration("--server-timeout", SERVER_TIMEOUT_MIN_MS, &options->server_timeout_ms);
     case OPTION_FAIR:
         options->fair = true;
         return true;

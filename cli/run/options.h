@@ -32,8 +32,9 @@ struct run_options {
     int64_t           queue; /* -1: no limit */
     int64_t           permits;
     int64_t           weight;
-    int64_t           wait_ms;     /* may be HF_NOWAIT or HF_FOREVER */
-    int64_t           min_hold_ms; /* --at-least */
+    int64_t           wait_ms;           /* may be HF_NOWAIT or HF_FOREVER */
+    int64_t           server_timeout_ms; /* 0: the URL's, or the library's default */
+    int64_t           min_hold_ms;       /* --at-least */
     int64_t           max_hold_ms;
     int64_t           lease_ms;    /* 0: the lease is renewed */
     int64_t           watchdog_ms; /* 0: the library's default */

@@ -16,7 +16,7 @@
  *  drive() or unwatch() take. The request and the memory it points to are valid only until done() is called.
  *
  *  The store completes each request by request->deadline_us, if necessary with HF_EUNREACHABLE. That status means that
- *  the outcome is unknown.
+ *  the outcome is unknown. Contracts 25 and 26 allow some requests more time.
  *
  *
  * THE CONTRACT (tests/conformance tests each rule; comments cite them as "contract N")
@@ -79,6 +79,14 @@
  *
  *  24 The store reports every name that begins with `prefix`, and may report others. Between two pages it may
  *     call next_page(), whose result replaces the request's deadline.
+ *
+ *  A server that answers is not unreachable. A store may ignore these two rules, but then fails far from its server.
+ *
+ *  25 open(), a listing, a break and a check go on while replies arrive. After each whole reply, the store may move
+ *     their deadline to one server timeout from then. The number of such replies must be bounded.
+ *  26 A renewal may run past its deadline until useful_until_us, as long as none of its claims has an answer. The store
+ *     must not rely on one silent connection meanwhile: from deadline_us on it tries another, or completes the request
+ *     so that the core does. close() does not wait for such a renewal.
  */
 
 #include <holdfast.h>
@@ -238,6 +246,8 @@ struct hf_request {
     /* Takes the number of keys or rows that the last page covered. Returns the deadline of the next page, or 0 if the
      * store should complete the request now, with HF_OK. Called like `each`. */
     int64_t (*next_page)(void *each_arg, int64_t examined);
+
+    int64_t useful_until_us; /* renew: contract 26; if it is not after deadline_us, only that applies */
 };
 
 /* The core's services to a store. Valid until close() returns. */
@@ -264,6 +274,7 @@ typedef struct hf_store_env {
                        int64_t since_us);
 
     int64_t watchdog_ms; /* the client's default lease; 0: unknown */
+    int64_t renew_ms;    /* the time between renewals of that lease, at most a third of it; 0: unknown */
 } hf_store_env;
 
 enum hf_capability {
@@ -300,7 +311,7 @@ typedef struct hf_store_ops {
     size_t      size;   /* of the store's state; the core allocates it zeroed and fills in the hf_store */
     unsigned    caps;   /* enum hf_capability */
 
-    /* Connects. May block for env->server_timeout_ms. On failure nothing is left to close. */
+    /* Connects. May wait env->server_timeout_ms for each reply (contract 25). On failure nothing is left to close. */
     int (*open)(hf_store *store, const struct hf_url *url, hf_error *err);
 
     /* Completes all requests and stops the store's threads. The store must not post after it returns. */

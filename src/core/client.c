@@ -4,11 +4,15 @@
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/fork.h"
 #include "base/id.h"
+
+#define RENEWALS_PER_LEASE 3
+#define GRACE_DIVISOR 3 /* the grace takes at most this fraction of a lease */
 
 bool *hf__client_locked(void)
 {
@@ -24,6 +28,11 @@ void hf__client_free(hf_client *client)
     pthread_mutex_destroy(&client->mutex);
     free(client->url);
     free(client);
+}
+
+int64_t hf__client_renew_ms(const hf_client *client, int64_t lease_ms)
+{
+    return (lease_ms - MIN(client->grace_ms, lease_ms / GRACE_DIVISOR)) / RENEWALS_PER_LEASE;
 }
 
 bool hf__client_new_id(hf_client *client, hf_id *id)

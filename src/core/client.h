@@ -65,6 +65,7 @@ struct hf_client {
     int64_t         epoch;
     int64_t         watchdog_ms;
     int64_t         server_timeout_ms;
+    int64_t         grace_ms;
     bool            manual;      /* no threads: a test steps the client */
     bool            polls_store; /* blocked threads wait in the store's doze() */
 
@@ -73,6 +74,9 @@ struct hf_client {
 
 /* Frees the memory of a client whose threads and store have been stopped. */
 void hf__client_free(hf_client *client);
+
+/* Returns the time between two renewals of a lease: a third of what the holder can use of it. */
+int64_t hf__client_renew_ms(const hf_client *client, int64_t lease_ms);
 
 /* Under the mutex. Draws a random id. Returns false if the system has no random bytes. */
 bool hf__client_new_id(hf_client *client, hf_id *id);

@@ -22,7 +22,6 @@
 #define RETRY_DIVISOR 30 /* an unanswered renewal is retried after this fraction of the lease */
 #define RETRY_MIN_MS 20
 #define RETRY_MAX_MS 1000
-#define RENEWALS_PER_LEASE 3
 
 static size_t make_key(char *key, uint64_t owner, const char *name, size_t name_len)
 {
@@ -143,7 +142,7 @@ int64_t hf__held_grant_deadline(const hf__held_grant *held, int64_t lease_ms, in
     return deadline_us < held->hold_until_us ? deadline_us : held->hold_until_us;
 }
 
-/* A renewal is due a third of the lease after the last successful request was sent. */
+/* The time until the next renewal counts from when the last successful request was sent. */
 static int64_t regular_renewal_us(const hf__held_grant *held, int64_t sent_us)
 {
     int64_t lease_ms = held->claim.lease_ms;
@@ -152,7 +151,7 @@ static int64_t regular_renewal_us(const hf__held_grant *held, int64_t sent_us)
         lease_ms = held->client->watchdog_ms;
     if (held->store_lease_ms < lease_ms)
         lease_ms = held->store_lease_ms;
-    return hf__after_ms(sent_us, lease_ms / RENEWALS_PER_LEASE);
+    return hf__after_ms(sent_us, hf__client_renew_ms(held->client, lease_ms));
 }
 
 /* The store may request an earlier renewal through again_ms. */

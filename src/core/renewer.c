@@ -129,7 +129,7 @@ static void fill_batch(hf__renewer *renewer, hf__held_grant *list, int64_t now_u
         held->notified = false;
         renewal->lease_ms = hf__held_grant_renewal_ms(held, now_us);
         renewal->left_ms = hf__ms_until(held->deadline_us, now_us);
-        hf__held_grant_note_request(held, renewal->lease_ms, renewer->request.deadline_us);
+        hf__held_grant_note_request(held, renewal->lease_ms, renewer->request.useful_until_us);
         hf__heap_set(&renewer->renewals, &held->renewal_timer, held->deadline_us);
     }
     renewer->request.count = i;
@@ -164,6 +164,7 @@ static bool prepare_renewal(hf_client *client, int64_t now_us)
     }
     renewer->request.verb = HF_VERB_RENEW;
     renewer->request.deadline_us = deadline_us < bound_us ? deadline_us : bound_us;
+    renewer->request.useful_until_us = bound_us;
     renewer->request.owner = client;
     renewer->request.done = renewal_done;
     fill_batch(renewer, list, now_us);

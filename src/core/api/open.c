@@ -20,6 +20,7 @@
 #include "base/os/system.h"
 #include "base/thread.h"
 #include "base/url.h"
+#include "base/url_options.h"
 #include "base/url_paste.h"
 #include "core/acquire.h"
 #include "core/callbacks.h"
@@ -80,7 +81,26 @@ static int check_options(const hf_client_options *options, hf_error *err)
         (options->server_timeout_ms < TIMEOUT_MIN_MS || options->server_timeout_ms > TIMEOUT_MAX_MS))
         return hf__fail(err, HF_EINVALID, "a server timeout of %" PRId64 " ms is out of range: %d to %d",
                         options->server_timeout_ms, TIMEOUT_MIN_MS, TIMEOUT_MAX_MS);
+    if (options->grace_ms < 0)
+        return hf__fail(err, HF_EINVALID, "a grace of %" PRId64 " ms is negative", options->grace_ms);
     return HF_OK;
+}
+
+/* Removes server-timeout= from the URL. It applies unless the program has chosen a time. */
+static int take_server_timeout(hf_client *client, hf_url *url, bool is_chosen, hf_error *err)
+{
+    static const hf__url_option table[] = {
+        {"server-timeout", HF__OPTION_TIME, .min = TIMEOUT_MIN_MS, .max = TIMEOUT_MAX_MS, .bare_ms = 1000}, {NULL}};
+    int64_t                timeout_ms = client->server_timeout_ms;
+    const hf__option_group groups[] = {{table, &timeout_ms, NULL}, {hf__other_options, NULL, NULL}, {NULL}};
+    int                    status = hf__url_options_read(url, groups, "", err);
+
+    for (size_t i = url->param_count; i > 0; i--)
+        if (hf__url_option_find(table, &url->params[i - 1]) != NULL)
+            hf__url_remove_param(url, url->params[i - 1].key);
+    if (!is_chosen)
+        client->server_timeout_ms = client->env.server_timeout_ms = timeout_ms;
+    return status;
 }
 
 static void fill_client_info(hf_holder *info, const char *note)
@@ -106,6 +126,7 @@ static hf_client *client_new(const hf_client_options *options, bool manual)
     client->manual = manual;
     client->watchdog_ms = options->watchdog_ms != 0 ? options->watchdog_ms : WATCHDOG_MS;
     client->server_timeout_ms = options->server_timeout_ms != 0 ? options->server_timeout_ms : SERVER_TIMEOUT_MS;
+    client->grace_ms = options->grace_ms;
     fill_client_info(&client->info, options->note);
     client->env = (hf_store_env){
         .core = client,
@@ -118,6 +139,7 @@ static hf_client *client_new(const hf_client_options *options, bool manual)
         .pid = client->info.pid,
         .server_timeout_ms = client->server_timeout_ms,
         .watchdog_ms = client->watchdog_ms,
+        .renew_ms = hf__client_renew_ms(client, client->watchdog_ms),
     };
     client->guard = hf__fork_guard_new();
     if (client->guard == NULL || !hf__id_random(&client->env.client)) {
@@ -197,7 +219,7 @@ static int hide_cause(int status, hf_error *err)
 }
 
 /* After a failure the caller cleans up with client_stop(). */
-static int client_start(hf_client *client, hf_url *url, hf_error *err)
+static int client_start(hf_client *client, hf_url *url, const hf_client_options *options, hf_error *err)
 {
     const hf_store_ops *ops;
     const char         *problem;
@@ -218,6 +240,8 @@ static int client_start(hf_client *client, hf_url *url, hf_error *err)
     hf__url_review_make(&client->url_review, url, hf__store_is_built_in(ops));
     has_stray_password = hf__store_is_built_in(ops) && hf__url_has_stray_password(url);
     if ((status = hf__epoch_take(&client->epoch, url, err)) != HF_OK ||
+        (hf__store_is_built_in(ops) &&
+         (status = take_server_timeout(client, url, options->server_timeout_ms != 0, err)) != HF_OK) ||
         (status = store_open(client, ops, url, err)) != HF_OK)
         return has_stray_password ? hide_cause(status, err) : status;
     if (client->manual || (result = hf__loop_start(&client->renewer.loop, "hf-renewer")) == 0)
@@ -256,7 +280,7 @@ int hf__client_open(hf_client **client, const char *text, const hf_client_option
         hf__url_finish(&url);
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
     }
-    status = client_start(*client, &url, err);
+    status = client_start(*client, &url, &options, err);
     hf__url_finish(&url);
     if (status != HF_OK) {
         client_stop(*client);
