@@ -35,18 +35,24 @@ endforeach()
 set(core_groups input owners callbacks local_queue all process)
 set(many_rounds soak children)
 
-# To run all groups on a database: with_store mysql test_api @URL@
+# api_tests_on_database(<store> <guards> FIRST <groups> SECOND <groups>): all other groups are long tests.
+function(api_tests_on_database store guards)
+  cmake_parse_arguments(PARSE_ARGV 2 D "" "" "FIRST;SECOND")
+  set(on_store COMMAND with_store ${store} ${api} @URL@ GUARDS ${guards} database TIMEOUT 400)
+  set(others ${groups})
+  list(REMOVE_ITEM others ${D_FIRST} ${D_SECOND} ${many_rounds})
+  api_test(${store}-1 ${on_store} GROUPS ${D_FIRST})
+  api_test(${store}-2 ${on_store} GROUPS ${D_SECOND})
+  api_test(${store}-long ${on_store} GROUPS ${others} LONG)
+  api_test(${store}-rounds ${on_store} GROUPS ${many_rounds} LONG)
+endfunction()
+
 if(MARIADB_FOUND)
-  set(on_mysql COMMAND with_store mysql ${api} @URL@ GUARDS mysql database TIMEOUT 400)
-  api_test(mysql-1 ${on_mysql} GROUPS basic rw permits names once periods tokens)
-  api_test(mysql-2 ${on_mysql} GROUPS loss waiting queues operator)
-  api_test(mysql-long ${on_mysql} GROUPS input all soak children LONG)
+  api_tests_on_database(mysql mysql FIRST basic rw permits names once periods tokens SECOND loss waiting queues operator)
 endif()
 if(POSTGRES_FOUND)
-  set(on_postgresql COMMAND with_store postgresql ${api} @URL@ GUARDS postgres postgresql database TIMEOUT 400)
-  api_test(postgresql-1 ${on_postgresql} GROUPS leases rw permits names once periods tokens)
-  api_test(postgresql-2 ${on_postgresql} GROUPS basic loss waiting queues operator event_loop)
-  api_test(postgresql-long ${on_postgresql} GROUPS input all soak LONG)
+  api_tests_on_database(postgresql "postgres;postgresql" FIRST leases rw permits names once periods tokens
+                        SECOND basic loss waiting queues operator event_loop)
 endif()
 
 if(HF_TEST_REDIS)

@@ -4,6 +4,7 @@
 import asyncio
 import os
 import pickle
+import tempfile
 import threading
 import time
 from datetime import datetime
@@ -13,6 +14,8 @@ from freezegun import freeze_time
 
 import holdfast
 from support import PATIENCE
+
+NOBODY = 65534
 
 
 @holdfast.once("made at import")
@@ -36,11 +39,23 @@ def test_existing_locks_follow_the_default_store(holdfast_store, reentrant):
         assert holdfast_store.lock("a", reentrant=reentrant).acquire(False) == reentrant
 
 
-def test_an_empty_variable_warns(monkeypatch, tmp_path):
-    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+@pytest.fixture
+def state_folder(monkeypatch):
+    """Move the default file. That of root cannot be moved, so root acts as another user."""
+    user = os.geteuid()
+    os.seteuid(user or NOBODY)
+    try:
+        with tempfile.TemporaryDirectory(dir="/tmp") as folder:
+            monkeypatch.setenv("XDG_STATE_HOME", folder)
+            yield folder
+    finally:
+        os.seteuid(user)
+
+
+def test_an_empty_variable_warns(monkeypatch, state_folder):
     monkeypatch.setenv("HOLDFAST_STORE", "")
     with pytest.warns(RuntimeWarning, match="HOLDFAST_STORE is set but empty"), holdfast.Store() as store:
-        assert store.lock("a").acquire(False)
+        assert store.lock("a").acquire(False) and state_folder in store.url
     holdfast.Store("memory:").close()
     monkeypatch.delenv("HOLDFAST_STORE")
     holdfast.Store().close()
