@@ -17,10 +17,12 @@
  *    On etcd and ZooKeeper it blocks them until its client's session ends instead, whatever the lease. Unless the URL
  *    has session=, that is watchdog_ms on etcd (2 to 900 s) and 4/3 of it on ZooKeeper (at least 4 s), within the
  *    server's limits. An election restarts that time.
+ *  - A waiter that dies blocks others for watchdog_ms at most, or for that session, however long its lease is.
  *  - Only the owner releases. A late release never touches the next owner's lock, and returns HF_LOST.
  *  - Without a fixed lease, a lease of 30 s is renewed every 10 s while the owning thread lives (the "watchdog").
  *  - When a grant is lost, the holder is notified by its local deadline at the latest.
- *  - Each blocking call returns within its wait plus one server timeout, whatever the server does.
+ *  - Each blocking call returns within its wait plus one server timeout, whatever the server does. Only hf_open(), the
+ *    listings, hf_break() and hf_check() go on for as long as each reply comes within that timeout.
  *
  *
  * CAVEATS, AND WHAT TO DO ABOUT THEM
@@ -314,6 +316,10 @@ HF_API int hf_release(hf_lock *lock, hf_error *err);
 /* Returns the milliseconds until the local deadline of the calling owner's grant, or 0 if there is no grant or it is
  * lost. Sends no request. */
 HF_API int64_t hf_left(hf_lock *lock);
+
+/* Like hf_left(), but until the end of a fixed lease or of max_hold_ms; HF_FOREVER if the grant has neither. On etcd and
+ * ZooKeeper that may be later than the deadline, which follows the session. Only hf_left() is a guarantee. */
+HF_API int64_t hf_left_at_most(hf_lock *lock);
 
 /* Returns the fence of the calling owner's grant, or 0 if there is no grant or no fence. Sends no request. */
 HF_API int64_t hf_fence(hf_lock *lock);

@@ -87,6 +87,11 @@
  *  26 A renewal may run past its deadline until useful_until_us, as long as none of its claims has an answer. The store
  *     must not rely on one silent connection meanwhile: from deadline_us on it tries another, or completes the request
  *     so that the core does. close() does not wait for such a renewal.
+ *
+ *  With HF_CAP_LEASED_PLACE, only the end of its lease removes a dead waiter from the queue.
+ *
+ *  27 The core queues a claim for the watchdog's lease at most. Once the claim is granted, a repeated attempt asks for
+ *     the whole lease, and the store extends the grant to it.
  */
 
 #include <holdfast.h>
@@ -291,7 +296,9 @@ enum hf_capability {
     HF_CAP_ONCE = 1 << 10,      /* marks: contracts 15 to 18 */
     HF_CAP_DETACH = 1 << 11,    /* tokens: contracts 19 and 20. Without it the core ignores hf_entry.detached */
     HF_CAP_TRIES = 1 << 12,     /* contracts 22 and 23; only with HF_CAP_ONCE */
-    HF_CAP_PREFIX = 1 << 13     /* a listing with a prefix costs the same whatever else is stored */
+    HF_CAP_PREFIX = 1 << 13,    /* a listing with a prefix costs the same whatever else is stored */
+
+    HF_CAP_LEASED_PLACE = 1 << 14 /* contract 27 */
 };
 
 struct hf_url;

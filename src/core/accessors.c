@@ -3,6 +3,7 @@
 #include "core/accessors.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/error.h"
@@ -30,7 +31,7 @@ hf__held_grant *hf__caller_grant(hf_lock *lock)
     return held != NULL ? held : of_thread;
 }
 
-int64_t hf__caller_left_ms(hf_lock *lock)
+int64_t hf__caller_left_ms(hf_lock *lock, hf__left_fn *left)
 {
     hf__held_grant *held;
     int64_t         now_us = hf__now_us();
@@ -39,7 +40,7 @@ int64_t hf__caller_left_ms(hf_lock *lock)
     hf__client_lock(lock->client);
     held = hf__caller_grant(lock);
     if (held != NULL && !hf__held_grant_is_lost(held, now_us))
-        left_ms = hf__held_grant_left_ms(held, now_us);
+        left_ms = left(held, now_us);
     hf__client_unlock(lock->client);
     return left_ms;
 }
@@ -51,6 +52,7 @@ typedef struct renew_call {
     hf_renewal      renewals[2];
     hf_request      request;
     int64_t         sent_us;
+    int64_t         end_us; /* of the requested lease; a store with a session may report less */
 } renew_call;
 
 /* Under the mutex. */
@@ -88,6 +90,7 @@ static int renew_begin(renew_call *renew, hf_lock *lock, int64_t lease_ms, int64
         renew->request.deadline_us = bound_us;
     renew->sent_us = now_us;
     renew_add(renew, held, lease_ms);
+    renew->end_us = hf__held_grant_deadline(held, renew->renewals[0].lease_ms, now_us);
     if (held->partner != NULL)
         renew_add(renew, held->partner, lease_ms);
     lock->client->stats.renewals++;
@@ -109,12 +112,15 @@ static int renew_finish(renew_call *renew, hf_error *err)
     }
     if (status != HF_OK) {
         held->client->stats.server_errors++;
+        hf__client_name_timeout(held->client, renew->sent_us, &renew->request.err);
         if (err != NULL)
             *err = renew->request.err;
     } else if (held->state != HF__GRANT_HELD) {
         status = hf__fail(err, HF_LOST, "the grant has ended");
     } else if (unknown) {
         status = hf__fail(err, HF_EUNREACHABLE, "the store did not reply to the renewal");
+    } else {
+        held->fixed_end_us = MAX(held->fixed_end_us, renew->end_us);
     }
     for (size_t i = 0; i < renew->request.count; i++)
         hf__held_grant_unref(renew->grants[i]);

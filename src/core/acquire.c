@@ -5,6 +5,7 @@
  *  - The notification counter is read before the attempt is sent (contract 6).
  *  - A grant's deadline counts from just before the attempt that got it was sent.
  *  - A claim that may remain in the store is released before the acquire ends, or becomes a pending release.
+ *  - A waiter that dies leaves no claim with a lease above the watchdog's (contract 27, and a job's period).
  *  - The last request ends by budget_us: the wait plus one server timeout.
  */
 #include "core/acquire.h"
@@ -149,13 +150,20 @@ static void copy_mark(hf_request *request, const hf_mark *mark, const unsigned c
     hf__mark_copy(&a->mark, &a->lock->terms, mark, digest, result);
 }
 
+static bool may_queue(const hf__acquire *a)
+{
+    const hf_client *client = a->lock->client;
+
+    return a->held->claim.lease_ms <= client->watchdog_ms || !hf__client_can(client, HF_CAP_LEASED_PLACE);
+}
+
 static int send_attempt(hf__acquire *a, int64_t now_us)
 {
     a->phase = HF__PHASE_ATTEMPT;
     a->seen = a->waiter.count;
     hf__held_grant_fill_attempt(a->held, &a->request, request_deadline(a, now_us), now_us);
     a->request.marked = copy_mark;
-    a->request.queue = a->until_us > now_us;
+    a->request.queue = a->until_us > now_us && may_queue(a);
     a->request.yield = a->yields || now_us < a->yields_until_us;
     a->yields = a->handed_over = false;
     a->request.place_until_us = a->place_until_us;
@@ -191,6 +199,7 @@ static int give_up(hf__acquire *a, int64_t now_us)
         a->held = hf__job_acquire_drop(&a->job, now_us);
     }
     a->phase = HF__PHASE_UNDO;
+    a->sent_us = now_us;
     hf__held_grant_fill_release(a->held, &a->request, request_deadline(a, now_us));
     return HF__NEXT_SEND;
 }
@@ -225,10 +234,17 @@ static int wait_until(hf__acquire *a, int64_t wake_us, int phase)
     return HF__NEXT_SLEEP;
 }
 
-/* A bounded try is counted by a second attempt, after the first has shown that replies arrive (contract 22). */
+static bool lease_is_short(const hf__acquire *a)
+{
+    return a->held->claim.lease_ms < hf__lock_lease_ms(a->lock);
+}
+
+/* A bounded try is counted by a second attempt, after the first has shown that replies arrive (contract 22). So is a
+ * try that gets its whole lease only then, because its mark must outlast that lease. */
 static void defer_count(hf__acquire *a)
 {
-    if (a->held->once != NULL && a->lock->terms.tries > 0 && hf__client_can(a->lock->client, HF_CAP_TRIES))
+    if (a->held->once != NULL && (a->lock->terms.tries > 0 || lease_is_short(a)) &&
+        hf__client_can(a->lock->client, HF_CAP_TRIES))
         a->held->once->terms.counted = false;
 }
 
@@ -324,6 +340,7 @@ static int on_undo_reply(hf__acquire *a, int64_t now_us)
         if (a->status == HF_BUSY && a->request.err.status != HF_OK) { /* the failure is newer than the refusal */
             a->err = a->request.err;
             a->status = a->request.status;
+            hf__client_name_timeout(a->lock->client, a->sent_us, &a->err);
         }
     }
     drop_claim(a);
@@ -333,22 +350,28 @@ static int on_undo_reply(hf__acquire *a, int64_t now_us)
     return new_claim(a, now_us);
 }
 
-static bool count_is_due(const hf__acquire *a)
+/* A granted claim needs another attempt, which counts its try or extends its lease. */
+static bool is_provisional(const hf__acquire *a)
 {
-    return a->lock->terms.counted && !a->held->derived && !a->held->once->terms.counted;
+    if (a->held->derived)
+        return false;
+    return lease_is_short(a) || (a->held->once != NULL && a->held->once->terms.counted != a->lock->terms.counted);
 }
 
 static int out_of_time(hf__acquire *a, int64_t now_us)
 {
-    a->status = hf__fail(&a->err, HF_EUNREACHABLE, "the store's reply came too late to count the try");
+    a->status = hf__fail(&a->err, HF_EUNREACHABLE, "the store's replies came too late to finish the acquire");
+    hf__client_name_timeout(a->lock->client, a->begun_us, &a->err);
     return give_up(a, now_us);
 }
 
-static int send_count(hf__acquire *a, int64_t now_us)
+static int send_final_attempt(hf__acquire *a, int64_t now_us)
 {
     if (now_us >= a->budget_us)
         return out_of_time(a, now_us);
-    a->held->once->terms.counted = true;
+    if (a->held->once != NULL)
+        a->held->once->terms.counted = a->lock->terms.counted;
+    a->held->claim.lease_ms = hf__lock_lease_ms(a->lock);
     a->place_until_us = 0;
     return send_attempt(a, now_us);
 }
@@ -443,12 +466,22 @@ static int on_granted(hf__acquire *a, int64_t now_us)
         return on_closed(a, now_us);
     if (period_is_stale(a, now_us))
         return give_up(a, now_us);
+    if (is_provisional(a))
+        return send_final_attempt(a, now_us);
     if (holds_period(a)) {
         a->job.verdict = a->request.verdict;
         a->place_until_us = 0;
         return continue_job(a, now_us);
     }
-    return count_is_due(a) ? send_count(a, now_us) : activate(a, &a->request.verdict, now_us);
+    return activate(a, &a->request.verdict, now_us);
+}
+
+/* The first attempt asked for the whole lease, so that a free name costs one request. */
+static int queue_with_short_lease(hf__acquire *a, int64_t now_us)
+{
+    a->held->claim.lease_ms = a->lock->client->watchdog_ms;
+    defer_count(a);
+    return send_attempt(a, now_us);
 }
 
 static int on_refused(hf__acquire *a, int64_t now_us)
@@ -467,6 +500,8 @@ static int on_refused(hf__acquire *a, int64_t now_us)
     hf__local_queue_save_status(a, now_us);
     if (is_over(a, now_us) || period_is_stale(a, now_us))
         return give_up(a, now_us);
+    if (!may_queue(a))
+        return queue_with_short_lease(a, now_us);
     if (a->held->derived && verdict->again_ms > HF_JOB_LOOK_MS)
         wake_us = hf__after_ms(now_us, HF_JOB_LOOK_MS);
     if (a->request.yield && a->sent_us >= a->yields_until_us)
@@ -499,6 +534,7 @@ static int on_failed(hf__acquire *a, int64_t now_us)
     a->lock->client->stats.server_errors++;
     a->status = a->request.status;
     a->err = a->request.err;
+    hf__client_name_timeout(a->lock->client, a->sent_us, &a->err);
     if (is_transient(a->status))
         hf__local_queue_save_status(a, now_us);
     if (a->request.late && a->failures == 1 && is_transient(a->status) && now_us < a->budget_us)

@@ -14,6 +14,7 @@
 #include "core/acquire.h"
 #include "core/acquire_blocking.h"
 #include "core/client.h"
+#include "core/held_grant.h"
 #include "core/lock.h"
 #include "core/release.h"
 
@@ -140,7 +141,7 @@ static int try_rounds(hf_lock *lock, int64_t until_us, const hf__bounds *bounds,
         granted_us = hf__now_us();
         if (status == HF_OK)
             status = try_others(all, &blocking_member, bounds, err);
-        if (status == HF_OK && hf__all_left(lock) == 0) {
+        if (status == HF_OK && hf__all_left(lock, hf__held_grant_left_ms) == 0) {
             release_range(all, 0, all->count, bounds->until_us, NULL);
             status = hf__fail(err, HF_BUSY, "a member's lease ended while the other members were being acquired");
         }
@@ -176,7 +177,7 @@ static void leave(hf__all *all, int status)
 static void fill_grant(hf_lock *lock, int64_t begun_us, hf_grant *grant)
 {
     memset(grant, 0, sizeof *grant);
-    grant->left_ms = grant->lease_ms = hf__all_left(lock);
+    grant->left_ms = grant->lease_ms = hf__all_left(lock, hf__held_grant_left_ms);
     grant->waited_us = hf__now_us() - begun_us;
     grant->level = 1;
 }
@@ -218,12 +219,12 @@ int hf__all_release(hf_lock *lock, hf_error *err)
     return status;
 }
 
-int64_t hf__all_left(hf_lock *lock)
+int64_t hf__all_left(hf_lock *lock, hf__left_fn *left)
 {
     int64_t min_ms = INT64_MAX;
 
     for (size_t i = 0; i < lock->all->count; i++) {
-        int64_t left_ms = hf__caller_left_ms(lock->all->members[i]);
+        int64_t left_ms = hf__caller_left_ms(lock->all->members[i], left);
         if (left_ms < min_ms)
             min_ms = left_ms;
     }

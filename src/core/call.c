@@ -67,7 +67,8 @@ void hf__call(hf_client *client, hf_request *request, hf_request *next)
 
 int hf__call_admin(hf_client *client, hf_request *request, hf_error *err)
 {
-    int status;
+    int64_t begun_us = hf__now_us();
+    int     status;
 
     if (request->verb == HF_VERB_LIST_MARKS && !hf__client_can(client, HF_CAP_ONCE))
         return HF_OK;
@@ -77,10 +78,11 @@ int hf__call_admin(hf_client *client, hf_request *request, hf_error *err)
     hf__client_unlock(client);
     if (status != HF_OK)
         return status;
-    if (request->deadline_us == 0)
-        request->deadline_us = hf__after_ms(hf__now_us(), client->server_timeout_ms);
+    request->deadline_us = hf__after_ms(begun_us, client->server_timeout_ms);
     hf__call(client, request, NULL);
     status = request->status;
+    if (status != HF_OK)
+        hf__client_name_timeout(client, begun_us, &request->err);
     if (status != HF_OK && err != NULL)
         *err = request->err;
     hf__client_lock(client);

@@ -32,7 +32,7 @@ static inline void hf__call_note_done(hf_request *request)
  * `request` and is not waited for. Call without the client's mutex. */
 void hf__call(hf_client *client, hf_request *request, hf_request *next);
 
-/* The same for a list, break or check, whose name ends with NUL. A deadline of 0 is one server timeout from now.
+/* The same for a list, break or check, whose name ends with NUL. It sets the deadline: one server timeout from now.
  * Returns the request's status, or HF_ECLOSED. */
 int hf__call_admin(hf_client *client, hf_request *request, hf_error *err);
 

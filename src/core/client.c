@@ -2,17 +2,22 @@
 /* A client's reference count, calls in progress and pool of ids. */
 #include "core/client.h"
 
+#include <inttypes.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "base/clock.h"
+#include "base/duration.h"
 #include "base/error.h"
 #include "base/fork.h"
 #include "base/id.h"
 
 #define RENEWALS_PER_LEASE 3
-#define GRACE_DIVISOR 3 /* the grace takes at most this fraction of a lease */
+#define WAITED_DIVISOR 5 /* a call has waited if it took this fraction of the server timeout */
+#define GRACE_DIVISOR 3  /* the grace takes at most this fraction of a lease */
 
 bool *hf__client_locked(void)
 {
@@ -60,6 +65,23 @@ void hf__client_unref(hf_client *client)
     hf__client_unlock(client);
     if (refs == 0)
         hf__client_free(client);
+}
+
+/* A refused connection fails at once, and no timeout cures it. A store may give up before its deadline. */
+void hf__client_name_timeout(const hf_client *client, int64_t begun_us, hf_error *err)
+{
+    const hf__time_unit *unit = hf__duration_unit(client->server_timeout_ms);
+    size_t               used;
+    char                 hint[100];
+
+    if (err == NULL || (err->status != HF_EUNREACHABLE && err->status != HF_ENOQUORUM) ||
+        hf__now_us() < hf__after_ms(begun_us, client->server_timeout_ms / WAITED_DIVISOR))
+        return;
+    snprintf(hint, sizeof hint, " (the server timeout is %" PRId64 "%s%s)", client->server_timeout_ms / unit->ms,
+             unit->symbol, client->has_own_timeout ? "" : "; server-timeout= in the URL changes it");
+    used = strlen(err->text);
+    if (used + strlen(hint) < sizeof err->text)
+        strcpy(err->text + used, hint);
 }
 
 int hf__client_check_fork(const hf_client *client, hf_error *err)

@@ -66,8 +66,9 @@ struct hf_client {
     int64_t         watchdog_ms;
     int64_t         server_timeout_ms;
     int64_t         grace_ms;
-    bool            manual;      /* no threads: a test steps the client */
-    bool            polls_store; /* blocked threads wait in the store's doze() */
+    bool            has_own_timeout; /* the program chose server_timeout_ms, so the URL's does not apply */
+    bool            manual;          /* no threads: a test steps the client */
+    bool            polls_store;     /* blocked threads wait in the store's doze() */
 
     hf__url_review url_review;
 };
@@ -91,6 +92,9 @@ void hf__client_leave(hf_client *client);
 
 /* Returns HF_EUNSUPPORTED, with the store's reason for lacking `what`. */
 int hf__client_unsupported(const hf_client *client, const char *what, hf_error *err);
+
+/* Adds the server timeout to the message of a failure, if the call that began at begun_us has waited for the store. */
+void hf__client_name_timeout(const hf_client *client, int64_t begun_us, hf_error *err);
 
 /* Returns HF_EFORKED in a forked child, otherwise HF_OK. */
 int hf__client_check_fork(const hf_client *client, hf_error *err);

@@ -27,6 +27,7 @@ static int fail_lost(const hf_lock *lock, hf_error *err)
 static int ask_store(const hf_lock *lock, hf_request *request, hf_error *err)
 {
     hf_client *client = lock->client;
+    int64_t    begun_us = hf__now_us();
 
     hf__client_unlock(client);
     hf__call(client, request, NULL);
@@ -34,6 +35,7 @@ static int ask_store(const hf_lock *lock, hf_request *request, hf_error *err)
     if (request->status == HF_OK)
         return request->verdict.found ? HF_OK : fail_lost(lock, err);
     client->stats.server_errors++;
+    hf__client_name_timeout(client, begun_us, &request->err);
     if (err != NULL)
         *err = request->err;
     return request->status;

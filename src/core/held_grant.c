@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/assert.h"
 #include "base/clock.h"
@@ -28,13 +29,6 @@ static size_t make_key(char *key, uint64_t owner, const char *name, size_t name_
     memcpy(key, &owner, sizeof owner);
     memcpy(key + sizeof owner, name, name_len);
     return sizeof owner + name_len;
-}
-
-static int64_t first_lease_ms(const hf_lock *lock)
-{
-    int64_t lease_ms = lock->lease_ms > 0 ? lock->lease_ms : lock->client->watchdog_ms;
-
-    return lock->max_hold_ms > 0 && lock->max_hold_ms < lease_ms ? lock->max_hold_ms : lease_ms;
 }
 
 /* Returns false if out of memory. */
@@ -73,7 +67,7 @@ static hf__held_grant *claim_new(const hf_lock *lock, uint64_t owner, const char
     held->claim.fair = lock->fair;
     held->claim.limit = lock->limit;
     held->claim.weight = lock->weight;
-    held->claim.lease_ms = first_lease_ms(lock);
+    held->claim.lease_ms = hf__lock_lease_ms(lock);
     return held;
 }
 
@@ -264,6 +258,7 @@ bool hf__held_grant_activate(hf__held_grant *held, const hf_verdict *verdict, in
     if (!held->derived)
         give_to_owner(held, now_us);
     held->deadline_us = hf__held_grant_deadline(held, lease_ms, sent_us);
+    held->fixed_end_us = hf__held_grant_deadline(held, held->attached ? lease_ms : held->claim.lease_ms, sent_us);
     hf__held_grant_drop_note(held);
     schedule_renewal(held, next_renewal_us(held, verdict->again_ms, sent_us, now_us));
     return true;
@@ -441,6 +436,15 @@ static int64_t joint_deadline_us(const hf__held_grant *held)
 int64_t hf__held_grant_left_ms(const hf__held_grant *held, int64_t now_us)
 {
     return held->state == HF__GRANT_HELD ? hf__ms_until(joint_deadline_us(held), now_us) : 0;
+}
+
+int64_t hf__held_grant_left_at_most_ms(const hf__held_grant *held, int64_t now_us)
+{
+    int64_t end_us = held->fixed ? MAX(held->fixed_end_us, held->deadline_us) : held->hold_until_us;
+
+    if (held->state != HF__GRANT_HELD)
+        return 0;
+    return end_us != HF_NEVER_US ? hf__ms_until(end_us, now_us) : HF_FOREVER;
 }
 
 bool hf__held_grant_is_lost(hf__held_grant *held, int64_t now_us)

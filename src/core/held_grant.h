@@ -56,6 +56,7 @@ typedef struct hf__held_grant {
     int64_t                granted_us;
     int64_t                deadline_us;   /* local: counted from before the request was sent */
     int64_t                hold_until_us; /* max_hold_ms; HF_NEVER_US: no bound */
+    int64_t                fixed_end_us;  /* the deadline if the store gives the whole lease that was asked for */
     int64_t                min_hold_ms;
     int64_t                store_lease_ms;  /* the longest lease that the store gives at a time */
     int64_t                not_after_us;    /* store time until which an unanswered attempt may arrive; 0: none */
@@ -98,6 +99,9 @@ void hf__held_grant_fill_release(hf__held_grant *held, hf_request *request, int6
 
 /* Returns the time until the local deadline, or 0 if the grant is not held. */
 int64_t hf__held_grant_left_ms(const hf__held_grant *held, int64_t now_us);
+
+/* The same, until the end of a fixed lease or of max_hold_ms. Returns HF_FOREVER without either. */
+int64_t hf__held_grant_left_at_most_ms(const hf__held_grant *held, int64_t now_us);
 
 /* Call when the claim may outlive the handle that owns its note. The store has the note by then. */
 void hf__held_grant_drop_note(hf__held_grant *held);

@@ -2,8 +2,11 @@
 /* The claim on a period, from the start of an acquire until the caller has the grant. */
 #include "core/job_acquire.h"
 
+#include <sys/param.h>
+
 #include "base/clock.h"
 #include "base/error.h"
+#include "core/client.h"
 #include "core/job.h"
 #include "core/job_record.h"
 #include "core/lock.h"
@@ -15,17 +18,22 @@ void hf__job_acquire_init(hf__job_acquire *job, hf_lock *lock, int64_t now_us)
     job->undone_us = INT64_MIN; /* the period may have ended before this host booted */
 }
 
+/* The claim is held while the caller waits for the name. So it gets a long lease only with the confirmation. */
 hf__held_grant *hf__job_acquire_claim(const hf__job_acquire *job, int64_t now_us)
 {
-    hf_lock      *lock = job->lock;
-    hf_once_terms terms = lock->terms;
-    int64_t       keep_ms = hf__ms_until(job->end_us, now_us) + hf__job_grace_ms(lock->calendar);
-    hf_period     period;
+    hf_lock        *lock = job->lock;
+    hf_once_terms   terms = lock->terms;
+    int64_t         keep_ms = hf__ms_until(job->end_us, now_us) + hf__job_grace_ms(lock->calendar);
+    hf_period       period;
+    hf__held_grant *held;
 
     if (terms.keep_ms < keep_ms)
         terms.keep_ms = keep_ms;
     hf__job_describe_period(&period, lock->name, &job->period);
-    return hf__held_grant_new_derived(lock, period.name, &terms, lock->note);
+    held = hf__held_grant_new_derived(lock, period.name, &terms, lock->note);
+    if (held != NULL)
+        held->claim.lease_ms = MIN(held->claim.lease_ms, lock->client->watchdog_ms);
+    return held;
 }
 
 /* The other half of the grace allows for the clocks of other hosts. */
@@ -57,6 +65,8 @@ void hf__job_acquire_confirm(hf__job_acquire *job, hf_request *request, int64_t 
 {
     hf__held_grant_fill_attempt(job->grant, request, deadline_us, now_us);
     job->claim = job->grant->claim;
+    job->claim.lease_ms = hf__lock_lease_ms(job->lock);
+    hf__held_grant_note_request(job->grant, job->claim.lease_ms, deadline_us);
     job->sent_us = now_us;
     request->claim = &job->claim;
 }
@@ -67,7 +77,7 @@ bool hf__job_acquire_confirmed(hf__job_acquire *job, const hf_request *request, 
     hf__held_grant   *grant = job->grant;
     hf_renewal        renewal = {
                .answer = verdict->answer == HF_GRANTED ? HF_RENEWAL_RENEWED : HF_RENEWAL_GONE,
-               .lease_ms = verdict->lease_ms < grant->claim.lease_ms ? verdict->lease_ms : grant->claim.lease_ms,
+               .lease_ms = MIN(verdict->lease_ms, job->claim.lease_ms),
                .again_ms = verdict->again_ms,
     };
 
@@ -77,8 +87,10 @@ bool hf__job_acquire_confirmed(hf__job_acquire *job, const hf_request *request, 
             grant->not_after_us = request->not_after_us;
         return false;
     }
-    if (verdict->answer == HF_GRANTED)
+    if (verdict->answer == HF_GRANTED) {
         grant->claim.fence = verdict->fence;
+        grant->claim.lease_ms = job->claim.lease_ms;
+    }
     hf__held_grant_renewed(grant, &renewal, job->sent_us, now_us);
     return grant->state == HF__GRANT_HELD;
 }

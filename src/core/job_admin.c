@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Each call is a series of requests. After the first failure, the others are not sent. */
+/* Each call is a series of requests, each with its own timeout. After the first failure, the others are not sent. */
 #include "core/job_admin.h"
 
 #include <stddef.h>
@@ -16,7 +16,6 @@
 
 typedef struct series {
     hf_client *client;
-    int64_t    deadline_us; /* 0: each request has its own */
     int64_t    removed;
     int        status;
     hf_error   err;
@@ -35,7 +34,6 @@ typedef struct selection {
 
 static bool run(series *s, hf_request *request)
 {
-    request->deadline_us = s->deadline_us;
     if (s->status == HF_OK)
         s->status = hf__call_admin(s->client, request, &s->err);
     return s->status == HF_OK;
@@ -94,7 +92,6 @@ static bool select_name(selection *selected, const char *name, size_t len)
     return hf__buffer_add(&selected->names, name, len) && hf__buffer_add(&selected->names, "", 1);
 }
 
-/* Each page has its own deadline, so a shared one begins anew afterwards. */
 static void select_marks(series *s, const char *prefix, hf_mark_fn *choose, selection *selected)
 {
     hf__scan scan = {.client = s->client, .prefix = prefix, .each_mark = choose, .arg = selected};
@@ -103,8 +100,6 @@ static void select_marks(series *s, const char *prefix, hf_mark_fn *choose, sele
         s->status = hf__scan_run(&scan, NULL, &s->err);
     if (s->status == HF_OK && selected->names.failed)
         s->status = hf__fail(&s->err, HF_EEXHAUSTED, "out of memory for a list of marks");
-    if (s->deadline_us != 0)
-        s->deadline_us = hf__after_ms(hf__now_us(), s->client->server_timeout_ms);
 }
 
 /* ------------------------------------------------------------------ listing ----------------------------------- */
@@ -276,7 +271,7 @@ static void forget_job(series *s, const char *name, const char *claim)
 
 int hf__job_break(hf_client *client, const char *name, const char *claim, int64_t *removed, hf_error *err)
 {
-    series s = {.client = client, .deadline_us = hf__after_ms(hf__now_us(), client->server_timeout_ms)};
+    series s = {.client = client};
     record begun;
     bool   is_job = read_record(&s, name, HF_JOB_BEGUN, &begun);
 

@@ -5,6 +5,7 @@
 #include <utlist.h>
 
 #include "core/acquire.h"
+#include "core/client.h"
 
 void hf__lock_wake_acquires(hf_lock *lock)
 {
@@ -39,4 +40,11 @@ void hf__lock_lost_clear(hf_lock *lock)
         return;
     lock->lost_orphaned = false;
     hf__wakeup_clear(&lock->has_lost);
+}
+
+int64_t hf__lock_lease_ms(const hf_lock *lock)
+{
+    int64_t lease_ms = lock->lease_ms > 0 ? lock->lease_ms : lock->client->watchdog_ms;
+
+    return lock->max_hold_ms > 0 && lock->max_hold_ms < lease_ms ? lock->max_hold_ms : lease_ms;
 }

@@ -64,4 +64,7 @@ void hf__lock_lost_remove(hf_lock *lock);
 void hf__lock_lost_orphan(hf_lock *lock);
 void hf__lock_lost_clear(hf_lock *lock);
 
+/* Returns the lease with which a grant begins. */
+int64_t hf__lock_lease_ms(const hf_lock *lock);
+
 #endif

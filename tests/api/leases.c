@@ -473,9 +473,37 @@ static void every_claim_always_has_an_expiry(void **state)
     must_close(watcher);
 }
 
+/* A store may queue the claim with the watchdog's lease, which would end while it is held here. */
+static void a_waiter_gets_a_long_lease_in_full(void **state)
+{
+    (void)state;
+    hf_client *client = open_client(), *other = must_open_with(SHORT_WATCHDOG);
+    hf_lock   *holder = must_mutex(client, "long", NULL);
+    hf_lock   *lock = must_mutex(other, "long", HF_OPTIONS(.lease_ms = LONG_LEASE_MS, .owner = HF_OWNER_HANDLE));
+    acquirer   a;
+
+    must_acquire(holder, HF_NOWAIT);
+    assert_true(hf_left_at_most(holder) == HF_FOREVER);
+    assert_int_equal(hf_left_at_most(lock), 0);
+    acquirer_start(&a, lock, WAIT_MS, ONE_RENEWAL_MS);
+    must_wait_for_waiters(other, NULL, 1);
+    must_release(holder);
+    WAIT_UNTIL(hf_left(lock) > 0);
+    assert_in_range(hf_left_at_most(lock), LONG_LEASE_MS - WAIT_MS, LONG_LEASE_MS);
+    acquirer_join(&a);
+    assert_status_err(HF_OK, a.status, &a.err);
+    assert_int_equal(a.grant.lease_ms, LONG_LEASE_MS);
+    assert_status(HF_OK, a.released);
+    hf_free(holder);
+    hf_free(lock);
+    must_close(client);
+    must_close(other);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(leases_are_exact_to_the_millisecond),
     cmocka_unit_test(validity_counts_from_the_grant),
+    cmocka_unit_test(a_waiter_gets_a_long_lease_in_full),
     cmocka_unit_test(the_watchdog_renews),
     cmocka_unit_test(a_fixed_lease_is_never_renewed),
     cmocka_unit_test(inner_levels_do_not_change_the_lease),

@@ -199,12 +199,33 @@ static void a_broken_claim_frees_its_period(hf_client *a, hf_client *b)
     hf_free(next);
 }
 
+/* A waiter that dies must not block the period for the long lease that it wanted. */
+static void the_period_gets_a_long_lease_only_with_the_name(hf_client *a, hf_client *b)
+{
+    hf_lock  *holder = must_mutex(a, "long", NULL);
+    hf_lock  *job = must_job(b, "long", LATER, 0, HF_OPTIONS(.lease_ms = 100 * LONG_LEASE_MS));
+    hf_period period = period_of(job);
+    acquirer  waiter;
+
+    must_acquire(holder, HF_NOWAIT);
+    acquirer_start(&waiter, job, WAIT_MS, 0);
+    must_wait_for_waiters(b, "long", 1);
+    assert_true(must_list(a, period.name)->of[0].left_ms <= 2 * LONG_LEASE_MS); /* or a session's time */
+    must_release(holder);
+    acquirer_join(&waiter);
+    assert_status_err(HF_OK, waiter.status, &waiter.err);
+    assert_true(waiter.grant.left_ms > waiter.grant.lease_ms / 2 || store_is("etcd:") || store_is("zookeeper:"));
+    hf_free(holder);
+    hf_free(job);
+}
+
 static const struct CMUnitTest tests[] = {
     PAIR_CASE(neighbouring_periods_run_in_turn, probe_once),
     PAIR_CASE(each_success_replaces_the_record, probe_once),
     PAIR_CASE(a_break_lets_the_period_run_again, probe_once),
     PAIR_CASE(a_loss_of_either_claim_is_a_loss, probe_once),
     PAIR_CASE(a_period_broken_during_the_wait_is_taken_again, probe_once),
+    PAIR_CASE(the_period_gets_a_long_lease_only_with_the_name, probe_once),
     PAIR_CASE(an_earlier_start_decides_the_period, probe_once),
     PAIR_CASE(a_broken_claim_frees_its_period, probe_once),
 };

@@ -57,6 +57,9 @@ extern const api_group group_tokens;      /* lock here, unlock there */
 /* A fixed lease that a case first uses and then lets expire. */
 #define SHORT_LEASE_MS 1500
 
+/* A fixed lease above the default watchdog's, which Redlock still allows. */
+#define LONG_LEASE_MS 60000
+
 /* A renewed lease. The renewal is sent after a third of it, and may take the other two thirds. */
 #define SHORT_WATCHDOG_MS 2000
 

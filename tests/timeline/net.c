@@ -490,6 +490,11 @@ void sim_unordered(void)
     net_ops.caps &= ~(unsigned)HF_CAP_FIFO;
 }
 
+void sim_leased_places(void)
+{
+    net_ops.caps |= HF_CAP_LEASED_PLACE;
+}
+
 void net_end(void)
 {
     hf__memory_ops.close(net.observer);

@@ -3,13 +3,13 @@
  * Plays a trace file: a script of what happens when, a line "--", and the whole expected log. It fails if the logs
  * differ, and prints both. `play --print FILE` prints the log only.
  *
- *      <ms> <peer> open watchdog=<ms>
+ *      <ms> <peer> open watchdog=<ms> [grace=<ms>]
  *      <ms> <peer> acquire <kind> <name> [wait=<ms>|forever] [lease= max= min= weight= limit= keep= tries= fair]
  *      <ms> <peer> release|complete|cancel|left <kind> <name>
  *      <ms> <peer> break - <name>
  *      <ms> <peer> stop|cont|kill
  *      <ms> <peer> net [out= in= notify= lose-requests= lose-replies= lose-notifications= late= cuts=]
- *      <ms> - unordered
+ *      <ms> - unordered|leased-places
  *      <ms> - end
  *
  * A kind is mutex, once, reader, writer or semaphore. The result of a `complete` is the peer's letter.
@@ -189,8 +189,11 @@ static void play_line(const char *line)
     sim_run(at_ms);
     if (strcmp(command, "unordered") == 0)
         sim_unordered();
+    if (strcmp(command, "leased-places") == 0)
+        sim_leased_places();
     if (letter != '-')
-        run_command(sim_peer_get(letter, value_of(line, "watchdog", 3000)), command, kind, name, line);
+        run_command(sim_peer_get(letter, value_of(line, "watchdog", 3000), value_of(line, "grace", 0)), command, kind,
+                    name, line);
     sim_run(at_ms);
 }
 

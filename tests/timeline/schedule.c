@@ -318,7 +318,7 @@ static void slot_make(size_t i)
     memset(s, 0, sizeof *s);
     s->note[0] = (char)('A' + i / NAMES % PEERS);
     s->note[1] = (char)('0' + i / NAMES / PEERS);
-    s->peer = sim_peer_get(s->note[0], WATCHDOG_MS);
+    s->peer = sim_peer_get(s->note[0], WATCHDOG_MS, 0);
     s->name = (int)(i % NAMES);
     s->kind = s->name + 1;
     s->mode = s->kind == HF_KIND_MUTEX       ? HF_MODE_EXCLUSIVE
@@ -349,6 +349,8 @@ static void run_round(uint64_t round_seed, uint64_t steps, bool unordered)
     slot_count = unordered ? SLOTS : SLOTS / 2;
     if (unordered)
         sim_unordered();
+    else if (round_seed % 2 == 0)
+        sim_leased_places();
     fault_free = seed % 3 == 0;
     broken_until_ms = -1;
     memset(top_fence, 0, sizeof top_fence);

@@ -82,7 +82,7 @@ void sim_end(void)
     hf__random_replace(NULL);
 }
 
-sim_peer *sim_peer_get(char letter, int64_t watchdog_ms)
+sim_peer *sim_peer_get(char letter, int64_t watchdog_ms, int64_t grace_ms)
 {
     char      url[16];
     sim_peer *peer;
@@ -96,7 +96,8 @@ sim_peer *sim_peer_get(char letter, int64_t watchdog_ms)
     peer = &sim.peers[sim.peer_count++];
     peer->letter = letter;
     snprintf(url, sizeof url, "net:%c", letter);
-    if (hf__client_open(&peer->client, url, HF_CLIENT_OPTIONS(.watchdog_ms = watchdog_ms, .server_timeout_ms = 200),
+    if (hf__client_open(&peer->client, url,
+                        HF_CLIENT_OPTIONS(.watchdog_ms = watchdog_ms, .server_timeout_ms = 200, .grace_ms = grace_ms),
                         true, &err) != HF_OK) {
         fprintf(stderr, "%s\n", err.text);
         abort();

@@ -35,11 +35,14 @@ void sim_begin(uint64_t seed, bool quiet);
 /* Peers opened from now on see a store without HF_CAP_FIFO, so they use local queues. */
 void sim_unordered(void);
 
+/* Peers opened from now on see a store with HF_CAP_LEASED_PLACE. */
+void sim_leased_places(void);
+
 /* Ends every peer. */
 void sim_end(void);
 
 /* Returns the peer with this letter. The first call opens it with this watchdog lease. */
-sim_peer *sim_peer_get(char letter, int64_t watchdog_ms);
+sim_peer *sim_peer_get(char letter, int64_t watchdog_ms, int64_t grace_ms);
 
 /* Continues a stopped peer, which then gets the messages that arrived meanwhile. */
 void sim_continue(sim_peer *peer);

@@ -39,11 +39,21 @@ int hf_release(hf_lock *lock, hf_error *err)
     return hf__release_until(lock, HF_NEVER_US, err);
 }
 
-int64_t hf_left(hf_lock *lock)
+static int64_t left_ms(hf_lock *lock, hf__left_fn *left)
 {
     if (hf__lock_check(lock, NULL) != HF_OK)
         return 0;
-    return lock->all != NULL ? hf__all_left(lock) : hf__caller_left_ms(lock);
+    return lock->all != NULL ? hf__all_left(lock, left) : hf__caller_left_ms(lock, left);
+}
+
+int64_t hf_left(hf_lock *lock)
+{
+    return left_ms(lock, hf__held_grant_left_ms);
+}
+
+int64_t hf_left_at_most(hf_lock *lock)
+{
+    return left_ms(lock, hf__held_grant_left_at_most_ms);
 }
 
 int64_t hf_fence(hf_lock *lock)

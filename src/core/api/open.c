@@ -87,7 +87,7 @@ static int check_options(const hf_client_options *options, hf_error *err)
 }
 
 /* Removes server-timeout= from the URL. It applies unless the program has chosen a time. */
-static int take_server_timeout(hf_client *client, hf_url *url, bool is_chosen, hf_error *err)
+static int take_server_timeout(hf_client *client, hf_url *url, hf_error *err)
 {
     static const hf__url_option table[] = {
         {"server-timeout", HF__OPTION_TIME, .min = TIMEOUT_MIN_MS, .max = TIMEOUT_MAX_MS, .bare_ms = 1000}, {NULL}};
@@ -98,7 +98,7 @@ static int take_server_timeout(hf_client *client, hf_url *url, bool is_chosen, h
     for (size_t i = url->param_count; i > 0; i--)
         if (hf__url_option_find(table, &url->params[i - 1]) != NULL)
             hf__url_remove_param(url, url->params[i - 1].key);
-    if (!is_chosen)
+    if (!client->has_own_timeout)
         client->server_timeout_ms = client->env.server_timeout_ms = timeout_ms;
     return status;
 }
@@ -126,6 +126,7 @@ static hf_client *client_new(const hf_client_options *options, bool manual)
     client->manual = manual;
     client->watchdog_ms = options->watchdog_ms != 0 ? options->watchdog_ms : WATCHDOG_MS;
     client->server_timeout_ms = options->server_timeout_ms != 0 ? options->server_timeout_ms : SERVER_TIMEOUT_MS;
+    client->has_own_timeout = options->server_timeout_ms != 0;
     client->grace_ms = options->grace_ms;
     fill_client_info(&client->info, options->note);
     client->env = (hf_store_env){
@@ -178,6 +179,7 @@ static int take_store_url(hf_client *client, hf_error *err)
 static int store_open(hf_client *client, const hf_store_ops *ops, const hf_url *url, hf_error *err)
 {
     const char *trace = getenv("HOLDFAST_TRACE");
+    int64_t     begun_us = hf__now_us();
     int         status;
 
     client->store = calloc(1, ops->size);
@@ -188,6 +190,7 @@ static int store_open(hf_client *client, const hf_store_ops *ops, const hf_url *
     client->store->caps = ops->caps;
     status = ops->open(client->store, url, err);
     if (status != HF_OK) {
+        hf__client_name_timeout(client, begun_us, err);
         free(client->store);
         client->store = NULL;
         return status;
@@ -219,7 +222,7 @@ static int hide_cause(int status, hf_error *err)
 }
 
 /* After a failure the caller cleans up with client_stop(). */
-static int client_start(hf_client *client, hf_url *url, const hf_client_options *options, hf_error *err)
+static int client_start(hf_client *client, hf_url *url, hf_error *err)
 {
     const hf_store_ops *ops;
     const char         *problem;
@@ -240,8 +243,7 @@ static int client_start(hf_client *client, hf_url *url, const hf_client_options 
     hf__url_review_make(&client->url_review, url, hf__store_is_built_in(ops));
     has_stray_password = hf__store_is_built_in(ops) && hf__url_has_stray_password(url);
     if ((status = hf__epoch_take(&client->epoch, url, err)) != HF_OK ||
-        (hf__store_is_built_in(ops) &&
-         (status = take_server_timeout(client, url, options->server_timeout_ms != 0, err)) != HF_OK) ||
+        (hf__store_is_built_in(ops) && (status = take_server_timeout(client, url, err)) != HF_OK) ||
         (status = store_open(client, ops, url, err)) != HF_OK)
         return has_stray_password ? hide_cause(status, err) : status;
     if (client->manual || (result = hf__loop_start(&client->renewer.loop, "hf-renewer")) == 0)
@@ -280,7 +282,7 @@ int hf__client_open(hf_client **client, const char *text, const hf_client_option
         hf__url_finish(&url);
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
     }
-    status = client_start(*client, &url, &options, err);
+    status = client_start(*client, &url, err);
     hf__url_finish(&url);
     if (status != HF_OK) {
         client_stop(*client);
