@@ -14,6 +14,7 @@
 #include "common/secret.h"
 #include "common/store.h"
 
+#define DEFAULT_TIMEOUT_MS 5000
 #define DURATION_MAX_MS 600000
 #define COUNT_MAX 1000
 
@@ -127,7 +128,7 @@ static int parse(struct monitor_options *options, int argc, char **argv, const s
 {
     int option, code = -1;
 
-    *options = (struct monitor_options){.timeout_ms = 5000, .separators = "/:", .depth = 1, .top = 20};
+    *options = (struct monitor_options){.separators = "/:", .depth = 1, .top = 20};
     options->store = secret_take_environment();
     while (code < 0 && (option = getopt_long(argc, argv, "h", known, NULL)) != -1) {
         if (option == 'h') {
@@ -162,13 +163,24 @@ int monitor_parse_top(struct monitor_options *options, int argc, char **argv)
     return code;
 }
 
+/* The library's default is too short for a scrape, but a time in the URL counts. */
+static int64_t timeout_ms(const struct monitor_options *options)
+{
+    static const char *const spellings[] = {"server-timeout=", "server_timeout=", "servertimeout="};
+
+    for (size_t i = 0; options->store != NULL && i < sizeof(spellings) / sizeof(spellings[0]); i++)
+        if (strcasestr(options->store, spellings[i]) != NULL)
+            return options->timeout_ms;
+    return options->timeout_ms != 0 ? options->timeout_ms : DEFAULT_TIMEOUT_MS;
+}
+
 int monitor_open(hf_client **client, struct monitor_options *options)
 {
     hf_error err;
     bool     removed = secret_was_removed(options->store);
 
     store_warn_if_empty(options->store);
-    int status = hf_open(client, options->store, HF_CLIENT_OPTIONS(.server_timeout_ms = options->timeout_ms), &err);
+    int status = hf_open(client, options->store, HF_CLIENT_OPTIONS(.server_timeout_ms = timeout_ms(options)), &err);
 
     secret_wipe_environment();
     if (options->store != NULL)

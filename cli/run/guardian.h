@@ -33,6 +33,7 @@ enum loss_policy { LOSS_TERM, LOSS_KILL, LOSS_STOP, LOSS_IGNORE };
 struct guardian_page {
     _Atomic int64_t deadline_us;  /* the lock is guaranteed until then (CLOCK_BOOTTIME) */
     _Atomic int64_t term_lead_us; /* SIGTERM precedes the deadline by this much: at most the grace */
+    _Atomic int64_t end_us;       /* of --lease or --max-hold, if it lies beyond a session's deadline; else 0 */
     char            fence[40];    /* HOLDFAST_FENCE=..., written before the command starts */
     char            stamp[420];   /* HOLDFAST_STAMP=..., or HOLDFAST_NO_STAMP= and the reason */
     char            deadline[48]; /* HOLDFAST_DEADLINE=... */
@@ -112,6 +113,9 @@ void guardian_finish(struct guardian *guardian);
 /* Takes over from a dead guardian: terminates the command's group and forwards signals until the group is empty. A
  * termination signal cuts the grace period short and sets *stopped_by. Returns the command's wait status. */
 int guardian_take_over(struct guardian *guardian, const struct guardian_plan *plan, int *stopped_by);
+
+/* Returns when the guardian applies the loss policy, unless the deadline moves first. */
+int64_t guardian_due_us(const struct guardian_plan *plan, const struct guardian_page *page);
 
 /* The main loop of the guardian process. */
 _Noreturn void guardian_loop(const struct guardian_plan *plan, struct guardian_page *page, int socket);

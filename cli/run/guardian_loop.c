@@ -38,7 +38,7 @@ struct guard {
     struct job                  job;
     int                         status; /* wait status of the command */
     bool                        orphan; /* `run` has died */
-    int64_t                     kill_at_us;
+    int64_t                     grace_end_us;
 };
 
 static void report(struct guard *guard, enum guardian_message_type type, int value)
@@ -67,11 +67,19 @@ static int64_t last_us(const struct guard *guard)
     return atomic_load(&guard->page->deadline_us) - guard->plan->margin_us;
 }
 
-static void terminate_by(struct guard *guard, int64_t kill_at_us)
+/* A renewal during the grace period moves the deadline, so the command may still get all of that period. */
+static int64_t kill_at_us(const struct guard *guard)
+{
+    int64_t last = last_us(guard);
+
+    return guard->grace_end_us < last ? guard->grace_end_us : last;
+}
+
+static void terminate_by(struct guard *guard, int64_t grace_end_us)
 {
     guard->state = ENDING;
-    guard->kill_at_us = kill_at_us;
-    if (clock_now_us() >= kill_at_us)
+    guard->grace_end_us = grace_end_us;
+    if (clock_now_us() >= kill_at_us(guard))
         return; /* SIGKILL also reaches stopped processes, and they must not run again before it */
     job_signal(&guard->job, SIGTERM);
     job_terminate_adopted(&guard->job);
@@ -83,13 +91,7 @@ static void terminate_by(struct guard *guard, int64_t kill_at_us)
  * machine may have been suspended, and the next holder may already be running. */
 static void terminate_with_grace(struct guard *guard)
 {
-    int64_t now = clock_now_us(), last = last_us(guard);
-    int64_t grace_end_us = now + guard->plan->grace_us;
-
-    if (guard->plan->policy == LOSS_KILL)
-        terminate_by(guard, now);
-    else
-        terminate_by(guard, grace_end_us < last ? grace_end_us : last);
+    terminate_by(guard, clock_now_us() + (guard->plan->policy == LOSS_KILL ? 0 : guard->plan->grace_us));
 }
 
 /* With LOSS_IGNORE, only a hook that has not run yet depends on the deadline. */
@@ -206,8 +208,20 @@ static void reap_children(struct guard *guard)
     }
     if (pid < 0 && guard->state == ENDING)
         done(guard);
-    else if (guard->state == ENDING && clock_now_us() < guard->kill_at_us)
+    else if (guard->state == ENDING && clock_now_us() < kill_at_us(guard))
         job_terminate_adopted(&guard->job);
+}
+
+/* A grace period shorter than the margin must not postpone SIGKILL. */
+int64_t guardian_due_us(const struct guardian_plan *plan, const struct guardian_page *page)
+{
+    int64_t lead_us = atomic_load(&page->term_lead_us), end_us = atomic_load(&page->end_us);
+    int64_t deadline_us = atomic_load(&page->deadline_us);
+    int64_t due_us = deadline_us - (lead_us > plan->margin_us ? lead_us : plan->margin_us);
+
+    if (plan->policy != LOSS_TERM && plan->policy != LOSS_IGNORE)
+        return deadline_us - plan->margin_us;
+    return end_us != 0 && end_us - plan->grace_us < due_us ? end_us - plan->grace_us : due_us;
 }
 
 static int64_t next_us(const struct guard *guard)
@@ -218,14 +232,10 @@ static int64_t next_us(const struct guard *guard)
     case RUNNING:
         if (ignores_loss(guard))
             return NEVER_US;
-        /* A grace period shorter than the margin must not postpone SIGKILL. */
-        if ((guard->plan->policy == LOSS_TERM || guard->plan->policy == LOSS_IGNORE) &&
-            atomic_load(&guard->page->term_lead_us) > guard->plan->margin_us)
-            return atomic_load(&guard->page->deadline_us) - atomic_load(&guard->page->term_lead_us);
-        return last_us(guard);
+        return guardian_due_us(guard->plan, guard->page);
     case ENDING:
         now = clock_now_us();
-        return guard->kill_at_us > now ? guard->kill_at_us : now + RETRY_US;
+        return kill_at_us(guard) > now ? kill_at_us(guard) : now + RETRY_US;
     default:
         return NEVER_US;
     }
@@ -235,7 +245,7 @@ static void check_deadline(struct guard *guard)
 {
     if (guard->state == RUNNING && clock_now_us() >= next_us(guard))
         handle_loss(guard);
-    if (guard->state == ENDING && clock_now_us() >= guard->kill_at_us)
+    if (guard->state == ENDING && clock_now_us() >= kill_at_us(guard))
         job_signal_all(&guard->job, SIGKILL);
 }
 

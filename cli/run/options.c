@@ -353,6 +353,9 @@ static void warn_of_idle_options(const struct run_options *options)
 {
     if (options->grace_ms > 0 && options->policy == LOSS_KILL)
         log_message("warning: --grace has no effect with --on-loss kill");
+    if (options->max_hold_ms > 0 && options->min_hold_ms > options->max_hold_ms)
+        log_message("warning: --at-least is longer than --max-hold: the command is stopped in time, but the lock stays "
+                    "taken for --at-least");
     if (options->revocable && options->kind != RUN_MUTEX)
         log_message("warning: --revocable has no effect with -s, -x or --permits");
 }

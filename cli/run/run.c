@@ -123,11 +123,20 @@ static void release_lock(struct run *run, struct outcome *outcome)
         log_message("released %s", run->escaped_name);
 }
 
+/* Far from the store, the acquire may have used up much of the lease. The command would then get a short grace period,
+ * or SIGTERM before the first renewal is answered. After a failure the old deadline applies. */
+static void refresh_lease(struct run *run)
+{
+    if (run->options.lease_ms == 0 && hf_left(run->lock) < options_lease_ms(&run->options) * 2 / 3)
+        hf_renew(run->lock, 0, NULL);
+}
+
 /* Runs the command under the lock and releases it. Returns the exit code. */
 static int execute(struct run *run, struct outcome *outcome)
 {
     /* Flush first, so that these messages precede the command's output. */
     log_flush(FLUSH_MS);
+    refresh_lease(run);
     run_supervise(run, outcome);
     await_hook(run);
     if (run->options.mode == MODE_ONCE && !outcome->lost && outcome->status == 0 && outcome->stopped_by == 0)

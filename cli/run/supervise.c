@@ -17,7 +17,8 @@
 #include "run/run.h"
 
 #define POLL_MAX_MS 5000
-#define RETRY_MS 10 /* retry interval while the guardian's socket is full */
+#define END_SLACK_MS 10 /* between two readings of the same time */
+#define RETRY_MS 10     /* retry interval while the guardian's socket is full */
 
 struct supervisor {
     struct run     *run;
@@ -49,6 +50,23 @@ static void set_term_lead(struct run *run, int64_t left_ms)
     atomic_store(&run->guardian.page->term_lead_us, run->plan.grace_us < max_us ? run->plan.grace_us : max_us);
 }
 
+/* On a store with sessions, the deadline moves towards the end of a fixed lease while the command runs. */
+static void publish_end(struct run *run)
+{
+    int64_t now_us = clock_now_us(), at_most_ms = hf_left_at_most(run->lock);
+
+    if (at_most_ms != HF_FOREVER && at_most_ms > hf_left(run->lock) + END_SLACK_MS)
+        atomic_store(&run->guardian.page->end_us, now_us + at_most_ms * 1000);
+}
+
+/* A command that nothing stops at the deadline must not be told a later time. */
+static int64_t announced_deadline_us(const struct run *run)
+{
+    int64_t end_us = atomic_load(&run->guardian.page->end_us);
+
+    return end_us != 0 && run->plan.policy != LOSS_IGNORE ? end_us : atomic_load(&run->guardian.page->deadline_us);
+}
+
 /* Most commands need no stamp, so the reason for a missing one goes to the command and not to the log. */
 static void write_stamp(hf_lock *lock, struct guardian_page *page)
 {
@@ -64,7 +82,7 @@ static void write_stamp(hf_lock *lock, struct guardian_page *page)
 static void write_environment(struct run *run)
 {
     struct guardian_page *page = run->guardian.page;
-    int64_t               deadline_ms = atomic_load(&page->deadline_us) / 1000;
+    int64_t               deadline_ms = announced_deadline_us(run) / 1000;
     hf_period             period = once_period(run);
 
     snprintf(page->fence, sizeof(page->fence), "HOLDFAST_FENCE=%" PRId64, run->grant.fence);
@@ -222,13 +240,17 @@ static void handle_messages(struct supervisor *supervisor)
     }
 }
 
-/* Returns the poll timeout. The published deadline must be refreshed within an eighth of the time until it. That time
- * may be much less than the lease, if the store's session is shorter. */
+/* Returns the poll timeout. The published deadline is refreshed within an eighth of the time until the guardian acts,
+ * so that even a renewal at the last moment saves the command. */
 static int sleep_ms(const struct supervisor *supervisor)
 {
-    int64_t forced = (supervisor->force_us - clock_now_us()) / 1000 + 1;
-    int64_t span = forced / 8 > RETRY_MS ? forced / 8 : RETRY_MS;
+    const struct run *run = supervisor->run;
+    int64_t           forced = (supervisor->force_us - clock_now_us()) / 1000 + 1;
+    int64_t           due = (guardian_due_us(&run->plan, run->guardian.page) - clock_now_us()) / 1000;
+    int64_t           span = (due > 0 ? due : forced) / 8;
 
+    if (span < RETRY_MS)
+        span = RETRY_MS;
     if (span > POLL_MAX_MS || supervisor->lost)
         span = POLL_MAX_MS;
     if (supervisor->lost && !supervisor->guardian_notified)
@@ -248,6 +270,7 @@ void run_supervise(struct run *run, struct outcome *outcome)
         fds[3 + i] = (struct pollfd){hf_lost_fd(run->numbers.companions[i]), POLLIN, 0};
     signals_capture_job_control(&run->signals);
     set_term_lead(run, publish_deadline(run));
+    publish_end(run);
     write_environment(run);
     supervisor.force_us = atomic_load(&run->guardian.page->deadline_us);
     atomic_store(&run->guardian.page->foreground, terminal_prepare(&run->terminal));

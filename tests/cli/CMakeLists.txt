@@ -14,7 +14,7 @@ endif()
 
 set(pytest ${HF_PYTHON} -B -m pytest -q -rA -s -p no:cacheprovider)
 set(env HOLDFAST=$<TARGET_FILE:holdfast_cli> HF_TEST_PYTHON=${HF_PYTHON})
-set(parts exit_codes kill loss terminal admin once every tokens stamps run_options empty_store hosts)
+set(parts exit_codes kill loss terminal admin once every tokens stamps run_options times empty_store hosts)
 if(HF_TEST_REDIS)
   list(APPEND parts redis redis_failures)
 endif()
@@ -33,6 +33,15 @@ foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND 
                     COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${many_marks} LONG)
   endif()
 endforeach()
+
+# These stores have a session, which is shorter than the tests' leases.
+set(times ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_times.py TIMEOUT 240 ENV ${env})
+if(HF_TEST_ETCD)
+  hf_test_command(NAME cli-times-etcd COMMAND with_store etcd env HF_STORE=@URL@?session=6s ${times})
+endif()
+if(ZOOKEEPER_LIB)
+  hf_test_command(NAME cli-times-zookeeper COMMAND with_store zookeeper env HF_STORE=@URL@?session=8s ${times} LONG)
+endif()
 
 # Several hosts and a server. The test suite has Redis. The target check-hosts has each check-hosts-<store>.
 # A sanitizer's library would have to be preloaded first, and a static program preloads nothing.
