@@ -36,7 +36,7 @@ static void bare_call(const char *method, const hf__buffer *request)
 static void bare_open(const etcd_server *server)
 {
     char                 name[] = "127.0.0.1", port[12];
-    hf__etcd_endpoint    endpoint = {.host = &(hf__host_port){name, port}, .stop_fd = -1, .resolve_by_us = INT64_MAX};
+    hf__etcd_endpoint    endpoint = {.host = &(hf__host_port){name, port}, .stop_fd = -1, .deadline_us = INT64_MAX};
     const hf__etcd_range owner = {.prefix = "bare/", .limit = 1};
     hf__buffer           grant = {0};
     hf_error             err;

@@ -18,6 +18,8 @@
 #define CONCURRENCY 12     /* of requests that no caller drives */
 #define WAITERS_AT_ONCE 64 /* further attempts of waiters that their callers drive */
 #define PATIENCE_MIN_MS 600
+#define OPEN_REPLIES 8   /* the greeting, the login, and the session */
+#define ADMIN_REPLIES 16 /* of a check, or of a listing or a break before it knows how many it needs */
 
 typedef struct etcd_store {
     hf_store         base;
@@ -27,6 +29,11 @@ typedef struct etcd_store {
     pthread_cond_t   attempt_ended;
     int              attempting_waiters; /* guarded by etcd.mutex */
 } etcd_store;
+
+static bool is_administration(int verb)
+{
+    return verb == HF_VERB_LIST || verb == HF_VERB_LIST_MARKS || verb == HF_VERB_BREAK || verb == HF_VERB_CHECK;
+}
 
 static int run_operation(hf_store *base, hf_request *request)
 {
@@ -38,8 +45,11 @@ static int run_operation(hf_store *base, hf_request *request)
         [HF_VERB_ATTACH] = hf__etcd_attach,
     };
     hf__etcd_op op = hf__etcd_op_make(&((etcd_store *)base)->etcd, request->deadline_us, &request->err);
-    int         status = operations[request->verb](&op, request);
+    int         status;
 
+    if (is_administration(request->verb))
+        hf__etcd_op_be_patient(&op, ADMIN_REPLIES);
+    status = operations[request->verb](&op, request);
     hf__etcd_op_finish(&op);
     return status;
 }
@@ -77,8 +87,10 @@ static int start(hf__etcd *etcd, hf_error *err)
 {
     hf__etcd_op      op = hf__etcd_op_make(etcd, hf__after_ms(hf__now_us(), etcd->env->server_timeout_ms), err);
     hf__etcd_session session;
-    int              status = hf__etcd_session_ensure(&op, &session), sys;
+    int              status, sys;
 
+    hf__etcd_op_be_patient(&op, OPEN_REPLIES);
+    status = hf__etcd_session_ensure(&op, &session);
     hf__etcd_op_finish(&op);
     if (status != HF_OK && !opens_despite(etcd, err))
         return status;

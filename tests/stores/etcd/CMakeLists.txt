@@ -11,6 +11,7 @@ target_link_libraries(test_etcd_fixture PUBLIC test_support)
 foreach(name client faults cluster security interop overdue)
   hf_test(NAME etcd-${name} SOURCES ${name}.c INTERNAL LIBS test_etcd_fixture TIMEOUT 240)
 endforeach()
+hf_test(NAME etcd-distance SOURCES distance.c INTERNAL LIBS test_etcd_fixture TIMEOUT 240 LONG)
 
 execute_process(COMMAND sh -c "PATH=$PATH:/usr/sbin:/sbin; unshare -m true && test -w \"$(losetup -f)\" && mkfs.ext4 -V"
                 RESULT_VARIABLE no_loop_devices OUTPUT_QUIET ERROR_QUIET)

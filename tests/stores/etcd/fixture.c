@@ -113,7 +113,7 @@ const char *findings_of(hf_client *client)
 void raw_send(hf__grpc_stream *stream, const etcd_server *server, const char *method, hf__buffer *request)
 {
     char              name[] = "127.0.0.1", port[12], path[80];
-    hf__etcd_endpoint endpoint = {.host = &(hf__host_port){name, port}, .stop_fd = -1, .resolve_by_us = INT64_MAX};
+    hf__etcd_endpoint endpoint = {.host = &(hf__host_port){name, port}, .stop_fd = -1, .deadline_us = INT64_MAX};
     hf__grpc         *grpc;
     hf_error          err;
 

@@ -10,6 +10,7 @@ static int commit_delete(hf__etcd_op *op, hf_request *request, const char *key)
 
     hf__etcd_delete(&op->call.request, HF__THEN, key);
     op->call.in_doubt = false;
+    op->call.extensions++;
     status = hf__etcd_commit(op);
     request->verdict.removed += hf__etcd_succeeded(op->call.reply) || op->call.in_doubt;
     return status;

@@ -2,6 +2,7 @@
 /* The findings of `holdfast doctor`. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/name.h"
@@ -15,6 +16,7 @@
 #define TINY_DATABASE (1 << 19)
 #define LONG_HISTORY 100000 /* revisions */
 #define OTHER_KEYS_SHOWN 3
+#define HOST_REPLIES 6 /* the greeting, the login, and the calls of check_host() */
 
 enum { RESPONSE_HEADER = 1, HEADER_CLUSTER = 1 };
 enum { LIST_MEMBERS = 2, MEMBER_ID = 1, MEMBER_IS_LEARNER = 5 };
@@ -115,13 +117,19 @@ static void report_space(check *c, const char *host, int64_t size, int64_t repor
                severity == HF_FINE ? "" : "; compact and defragment, keep fewer marks, or raise --quota-backend-bytes");
 }
 
+static int64_t http_deadline_us(hf__etcd_channel *channel)
+{
+    return hf__after_ms(hf__now_us(),
+                        channel->timeout_ms / 2 + hf__etcd_channel_round_trips_ms(channel, HF__ETCD_HTTP_TRIPS));
+}
+
 /* Servers before 3.6 report their quota only among their metrics, which are too long to read for a tiny database. */
 static void check_space(check *c, const char *host, hf__etcd_channel *channel, const hf__etcd_call *call)
 {
     int64_t size = hf__pb_int(call->reply, STATUS_DB_SIZE), quota = hf__pb_int(call->reply, STATUS_QUOTA);
 
     if (quota <= 0 && size > TINY_DATABASE)
-        quota = hf__etcd_quota(channel, hf__now_us() / 2 + call->deadline_us / 2);
+        quota = hf__etcd_quota(channel, http_deadline_us(channel));
     report_space(c, host, size, quota);
 }
 
@@ -166,27 +174,31 @@ static void check_clock(check *c, const char *host, hf__etcd_channel *channel, i
             host);
 }
 
-/* Each host gets its own channel, and an equal share of the remaining time. */
+/* Each host gets its own channel. Silent hosts share one server timeout, unless the cluster is far away. */
 static void check_host(check *c, size_t index)
 {
-    hf__etcd_config  config = *c->config;
-    int64_t          left_ms = hf__ms_until(c->op->call.deadline_us, hf__now_us());
-    int64_t          share_ms = left_ms / (int64_t)(config.host_count - index + 1);
-    hf__etcd_call    call = {.deadline_us = hf__after_ms(hf__now_us(), share_ms), .err = c->op->call.err};
+    hf__etcd_config config = *c->config;
+    int64_t         timeout_ms = c->op->call.patience_ms;
+    int64_t         first_ms =
+        MAX(timeout_ms / (int64_t)config.host_count, hf__etcd_channel_round_trips_ms(&c->op->etcd->channel, 3));
+    hf__etcd_call    call = {.deadline_us = hf__after_ms(hf__now_us(), first_ms),
+                             .patience_ms = timeout_ms,
+                             .extensions = HOST_REPLIES,
+                             .err = c->op->call.err};
     hf__etcd_channel channel;
     char             host[80];
 
     config.hosts += index;
     config.host_count = 1;
     snprintf(host, sizeof host, "%s:%s", config.hosts->name, config.hosts->port);
-    if (hf__etcd_channel_init(&channel, &config, left_ms, call.err) == HF_OK &&
+    if (hf__etcd_channel_init(&channel, &config, timeout_ms, call.err) == HF_OK &&
         hf__etcd_channel_call(&channel, HF__ETCD_METHOD("Maintenance/Status"), &call) == HF_OK) {
         report_cluster(c, host, call.reply);
         report_version(c, host, call.reply);
         check_space(c, host, &channel, &call);
         report_alarms(c, host, call.reply);
         check_proxy(c, host, &channel, &call);
-        check_clock(c, host, &channel, call.deadline_us);
+        check_clock(c, host, &channel, http_deadline_us(&channel));
     } else {
         hf__report(&c->findings, HF_NOTABLE, "member", "the version and the alarms of %s are unknown: %s", host,
                    call.err->text);
@@ -245,8 +257,10 @@ int hf__etcd_check(hf__etcd_op *op, hf_request *request)
     check_session(&c);
     for (size_t i = 0; i < c.config->host_count; i++)
         check_host(&c, i);
+    op->call.deadline_us = hf__after_ms(hf__now_us(), op->call.patience_ms); /* the hosts have had their own time */
     check_keepalive(&c);
     check_compaction(&c);
+    op->call.extensions = 0; /* the folder may be huge, and its beginning is enough */
     if (hf__etcd_scan_run(op, &(hf__etcd_scan){.prefix = c.config->folder, .each = report_other_key, .arg = &c}) !=
         HF_OK)
         hf__report(&c.findings, HF_NOTABLE, "other keys", "the folder could not be read: %s", op->call.err->text);

@@ -201,7 +201,7 @@ static int refuse(attempt *a, const hf__etcd_entry *own, size_t place)
     if (place == 1)
         verdict->again_ms = until_overdue_ms(a->op->queue.entries, own, verdict->again_ms);
     verdict->place = (int64_t)place;
-    verdict->lease_ms = hf__etcd_claim_extend(a->claim, &a->session, lease_ms);
+    verdict->lease_ms = hf__etcd_claim_extend(a->op, a->claim, &a->session, lease_ms);
     a->claim->blocker = hf__etcd_blocker_of(a->op->queue.entries, own);
     a->claim->blocker.revision = a->revision;
     return HF_OK;
@@ -239,7 +239,7 @@ static int grant(attempt *a)
         return status != HF_OK ? status : AGAIN;
     verdict->answer = HF_GRANTED;
     verdict->fence = claim->value.fence;
-    verdict->lease_ms = hf__etcd_claim_extend(claim, &a->session, a->request->claim->lease_ms);
+    verdict->lease_ms = hf__etcd_claim_extend(a->op, claim, &a->session, a->request->claim->lease_ms);
     verdict->again_ms = claim->outdated ? PUBLISH_MS : hf__etcd_claim_again_ms(claim, &a->session);
     return HF_OK;
 }

@@ -42,9 +42,9 @@ static int add(hf__etcd_op *op, batch *b, hf_renewal *renewal)
 }
 
 /* A grant that the session limits gets more time with each keepalive, even if its lease is fixed. */
-static void extend(hf_renewal *renewal, hf__etcd_claim *claim, const hf__etcd_session *session)
+static void extend(const hf__etcd_op *op, hf_renewal *renewal, hf__etcd_claim *claim, const hf__etcd_session *session)
 {
-    int64_t valid_ms = hf__etcd_claim_extend(claim, session, renewal->lease_ms);
+    int64_t valid_ms = hf__etcd_claim_extend(op, claim, session, renewal->lease_ms);
 
     claim->outdated |= renewal->lease_ms > claim->value.lease_ms;
     if (claim->outdated)
@@ -68,7 +68,7 @@ static int check_keys(hf__etcd_op *op, batch *b)
     for (size_t i = 0; i < b->count; i++) {
         hf__etcd_kv kv = hf__etcd_next_get(&op->call.reply);
         if (kv.created != 0 && kv.created == b->claims[i]->created && b->claims[i]->lease == session.lease.id)
-            extend(b->renewals[i], b->claims[i], &session);
+            extend(op, b->renewals[i], b->claims[i], &session);
         else
             b->renewals[i]->answer = HF_RENEWAL_GONE;
     }
@@ -80,8 +80,9 @@ static int check_keys(hf__etcd_op *op, batch *b)
 static void rewrite_keys(hf__etcd_op *op, batch *b)
 {
     int64_t     now_us = hf__now_us();
+    int64_t     left_ms = MIN(hf__ms_until(op->call.deadline_us, now_us), op->etcd->env->server_timeout_ms);
     hf_error    err;
-    hf__etcd_op writes = hf__etcd_op_make(op->etcd, now_us + (op->call.deadline_us - now_us) / 4, &err);
+    hf__etcd_op writes = hf__etcd_op_make(op->etcd, hf__after_ms(now_us, left_ms / 4), &err);
     int         status = HF_OK;
     bool        found;
 
@@ -121,20 +122,25 @@ static int renew_batches(hf__etcd_op *op, hf_request *request)
         size_t size = atomic_load(&op->etcd->batch_size), count = MIN(request->count - done, size);
         int    status = renew_batch(op, request->renewals + done, count);
 
-        if (status == HF_OK)
+        if (status == HF_OK) {
             done += count;
-        else if (count > 1 && hf__etcd_too_many_ops(op->call.err))
+            op->call.deadline_us = request->deadline_us;
+        } else if (count > 1 && hf__etcd_too_many_ops(op->call.err)) {
             atomic_store(&op->etcd->batch_size, count / 2);
-        else
+        } else {
             return status;
+        }
     }
     return HF_OK;
 }
 
+/* The channel repeats a silent call on another connection, so the first answer is awaited while it is of use. */
 int hf__etcd_renew(hf__etcd_op *op, hf_request *request)
 {
-    int status = hf__etcd_session_renew(op, false);
+    int status;
 
+    op->call.deadline_us = MAX(request->deadline_us, request->useful_until_us);
+    status = hf__etcd_session_renew(op, false);
     for (size_t i = 0; i < request->count; i++)
         request->renewals[i].answer = HF_RENEWAL_UNKNOWN;
     if (status == HF_OK)

@@ -10,10 +10,13 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "stores/etcd/net/errors.h"
+#include "stores/etcd/net/race.h"
 
 #define FIRST_TRY_MAX_MS 2000 /* a request that a dying leader has swallowed is never answered */
 #define SLOW_TRY_FACTOR 3     /* a try may last this many times as long as the slowest recent call */
 #define SLOWEST_DECAY 16      /* each reply takes this fraction off that call's time */
+#define STAGGER_MS 250
+#define STAGGER_DOUBLINGS 3
 #define PAUSE_STEP_MS 20
 #define PAUSE_MAX_MS 200
 #define LOGINS_MAX 8         /* per call; each change to users or roles may invalidate a token */
@@ -28,7 +31,7 @@ typedef struct tries {
     hf__etcd_channel *channel;
     hf__etcd_call    *call;
     int64_t           try_ms;
-    size_t            refusing_hosts; /* consecutive connects that failed before their time was over */
+    bool              refused; /* the last connect failed on all hosts before its time was over */
     int               logins;
 } tries;
 
@@ -36,7 +39,7 @@ int hf__etcd_channel_init(hf__etcd_channel *channel, const hf__etcd_config *conf
 {
     *channel = (hf__etcd_channel){.config = config,
                                   .try_ms = MIN(timeout_ms / 3 + 1, FIRST_TRY_MAX_MS),
-                                  .slow_try_ms = timeout_ms / 3,
+                                  .timeout_ms = timeout_ms,
                                   .login_ms = FIRST_LOGIN_MS,
                                   .needs_login = config->login.user != NULL};
     pthread_mutex_init(&channel->mutex, NULL);
@@ -103,15 +106,43 @@ static void expire_token(hf__etcd_channel *channel, int64_t used_us)
     pthread_mutex_unlock(&channel->mutex);
 }
 
+int64_t hf__etcd_channel_round_trips_ms(hf__etcd_channel *channel, int64_t count)
+{
+    return count * atomic_load(&channel->latest_us) / HF_US_PER_MS;
+}
+
+/* A distant member always takes about as long as it did last time. */
+static int64_t expected_ms(hf__etcd_channel *channel)
+{
+    return hf__etcd_channel_round_trips_ms(channel, 3) / 2;
+}
+
 static int64_t try_deadline(const tries *t, int64_t now_us)
 {
-    return MIN(hf__after_ms(now_us, t->try_ms), t->call->deadline_us);
+    return MIN(hf__after_ms(now_us, MAX(t->try_ms, expected_ms(t->channel))), t->call->deadline_us);
+}
+
+/* A renewal may have much time. Its tries stay short enough to leave a dead connection well before the end. */
+static void lengthen_tries(tries *t)
+{
+    int64_t third_ms = hf__ms_until(t->call->deadline_us, hf__now_us()) / 3;
+
+    t->try_ms = MIN(2 * t->try_ms, MAX(t->channel->timeout_ms, MIN(2 * t->channel->timeout_ms, third_ms)));
+}
+
+static void extend_deadline(hf__etcd_call *call)
+{
+    if (call->extensions == 0)
+        return;
+    call->extensions--;
+    call->deadline_us = MAX(call->deadline_us, hf__after_ms(hf__now_us(), call->patience_ms));
 }
 
 /* A member that answers other calls is only busy. A try that its caller cut short proves nothing. */
 static bool is_silent(hf__etcd_channel *channel, int64_t sent_us)
 {
-    return atomic_load(&channel->replied_us) < sent_us && hf__now_us() >= hf__after_ms(sent_us, channel->try_ms);
+    return atomic_load(&channel->replied_us) < sent_us &&
+           hf__now_us() >= hf__after_ms(sent_us, MAX(channel->try_ms, expected_ms(channel)));
 }
 
 static void note_reply(hf__etcd_channel *channel, int64_t sent_us)
@@ -120,6 +151,8 @@ static void note_reply(hf__etcd_channel *channel, int64_t sent_us)
 
     atomic_store(&channel->replied_us, now_us);
     atomic_store(&channel->replied_sent_us, sent_us);
+    atomic_store(&channel->fruitless, 0);
+    atomic_store(&channel->latest_us, now_us - sent_us);
     atomic_store(&channel->slowest_us, MAX(now_us - sent_us, slowest_us - slowest_us / SLOWEST_DECAY));
 }
 
@@ -128,7 +161,7 @@ static bool is_usual_wait(hf__etcd_channel *channel, int64_t sent_us)
 {
     int64_t usual_ms = SLOW_TRY_FACTOR * atomic_load(&channel->slowest_us) / HF_US_PER_MS;
 
-    return hf__now_us() < hf__after_ms(sent_us, MIN(usual_ms, channel->slow_try_ms));
+    return hf__now_us() < hf__after_ms(sent_us, MIN(usual_ms, channel->timeout_ms / 3));
 }
 
 /* The member is still answering calls of about the same age. */
@@ -154,7 +187,9 @@ static int conclude(tries *t, hf__grpc_stream *stream, int code, int64_t sent_us
     else
         status = hf__etcd_error(call->err, hf__grpc_address(grpc), code, stream->reason);
     if (code == HF__GRPC_TIMEOUT)
-        t->try_ms *= 2;
+        lengthen_tries(t);
+    else if (status != HF_EUNREACHABLE)
+        extend_deadline(call);
     if (code == HF__GRPC_TIMEOUT ? is_silent(t->channel, sent_us) : status == HF_EUNREACHABLE)
         disconnect(t->channel, grpc);
     hf__grpc_unref(grpc);
@@ -176,24 +211,45 @@ static int round_trip(tries *t, hf__grpc_stream *stream, const hf__buffer *reque
     return conclude(t, stream, code, sent_us);
 }
 
+/* A near member without a leader would win every race against a distant one that works. */
+static int64_t stagger_ms(hf__etcd_channel *channel)
+{
+    return MIN(channel->try_ms / 2, STAGGER_MS) << MIN(atomic_load(&channel->fruitless), STAGGER_DOUBLINGS);
+}
+
+/* A single host gets short tries, because its name may have further addresses. */
+static hf__etcd_race plan_race(const tries *t)
+{
+    hf__etcd_channel    *channel = t->channel;
+    const hf__etcd_call *call = t->call;
+    int64_t              now_us = hf__now_us(), until_us = try_deadline(t, now_us);
+
+    if (channel->config->host_count > 1)
+        until_us = MAX(until_us, MIN(hf__after_ms(now_us, channel->timeout_ms), call->deadline_us));
+    return (hf__etcd_race){.config = channel->config,
+                           .endpoint = {.stop_fd = channel->stopped.fd,
+                                        .deadline_us = call->deadline_us,
+                                        .patience_ms = call->extensions > 0 ? call->patience_ms : 0},
+                           .until_us = until_us,
+                           .stagger_ms = stagger_ms(channel),
+                           .turn = channel->turn};
+}
+
 static int connect_next(tries *t, hf__grpc **grpc)
 {
-    hf__etcd_channel      *channel = t->channel;
-    const hf__etcd_config *config = channel->config;
-    size_t                 turn = channel->turn++;
-    int64_t                until_us = try_deadline(t, hf__now_us());
-    hf__etcd_endpoint      endpoint = {.host = &config->hosts[turn % config->host_count],
-                                       .tls = config->tls.on ? &config->tls : NULL,
-                                       .rotation = turn / config->host_count,
-                                       .stop_fd = channel->stopped.fd,
-                                       .resolve_by_us = config->host_count > 1 ? until_us : t->call->deadline_us};
-    int                    status = hf__grpc_open(grpc, &endpoint, until_us, t->call->err);
+    hf__etcd_channel *channel = t->channel;
+    hf__etcd_race     race = plan_race(t);
+    int               status = hf__etcd_race_run(&race, grpc, t->call->err);
 
-    t->refusing_hosts = status != HF_OK && hf__now_us() < until_us ? t->refusing_hosts + 1 : 0;
+    channel->turn = race.turn + 1;
+    t->refused = status != HF_OK && hf__now_us() < race.until_us;
     if (status != HF_OK) {
-        t->try_ms *= t->refusing_hosts == 0 ? 2 : 1;
+        lengthen_tries(t);
         return status;
     }
+    atomic_store(&channel->latest_us, hf__grpc_greeting_us(*grpc));
+    atomic_fetch_add(&channel->fruitless, 1);
+    extend_deadline(t->call);
     pthread_mutex_lock(&channel->mutex);
     channel->grpc = hf__grpc_ref(*grpc);
     pthread_mutex_unlock(&channel->mutex);
@@ -321,7 +377,6 @@ static int try_once(tries *t, const char *method)
     while (!hf__etcd_channel_start(t->channel, &stream, method, true))
         if ((status = set_up(t)) != HF_OK)
             return status;
-    t->refusing_hosts = 0;
     started_us = hf__now_us();
     status = round_trip(t, &stream, &t->call->request);
     t->call->in_doubt |= status == HF_EUNREACHABLE;
@@ -332,8 +387,8 @@ static int try_once(tries *t, const char *method)
 
 static bool may_retry(tries *t, int status)
 {
-    if (t->refusing_hosts > 0)
-        return t->refusing_hosts < t->channel->config->host_count;
+    if (t->refused)
+        return false;
     if (hf__etcd_refused_with(t->call->err, HF__GRPC_UNAUTHENTICATED))
         return t->channel->config->login.user != NULL && ++t->logins < LOGINS_MAX;
     return status == HF_EUNREACHABLE;

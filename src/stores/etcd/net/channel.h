@@ -21,14 +21,16 @@
 
 typedef struct hf__etcd_channel {
     const hf__etcd_config *config;
-    int64_t                try_ms;      /* the time for a call's first try; it doubles with each timeout */
-    int64_t                slow_try_ms; /* the most time for that try while replies are slow */
+    int64_t                timeout_ms; /* the time for three tries */
+    int64_t                try_ms;     /* the time for a call's first try; it doubles with each timeout */
     hf__wakeup             stopped;
     _Atomic int64_t        replied_us;      /* when a call last succeeded */
     _Atomic int64_t        replied_sent_us; /* when that call was sent */
     _Atomic int64_t        slowest_us;      /* the time that the slowest recent call took */
+    _Atomic int64_t        latest_us;       /* the time that the last call or greeting took */
     hf__fair_mutex         setup;           /* held while connecting and logging in */
-    atomic_size_t          turn;            /* counts connects */
+    atomic_size_t          turn;            /* selects the first host of the next connect */
+    atomic_uint            fruitless;       /* connections since a call last succeeded */
 
     /* Guarded by `setup`. */
     hf__grpc_stream login;
@@ -45,9 +47,11 @@ typedef struct hf__etcd_channel {
 /* A series of calls with one deadline. */
 typedef struct hf__etcd_call {
     int64_t    deadline_us;
-    hf_error  *err;     /* not NULL */
-    hf__buffer request; /* the caller fills it, and each call empties it */
-    hf__bytes  reply;   /* valid until the next call */
+    int64_t    patience_ms;
+    size_t     extensions; /* so many more replies each move the deadline to patience_ms from then (contract 25) */
+    hf_error  *err;        /* not NULL */
+    hf__buffer request;    /* the caller fills it, and each call empties it */
+    hf__bytes  reply;      /* valid until the next call */
     hf__buffer reply_buffer;
     bool       in_doubt; /* a request of the series got no definite answer, and may still be executed */
 } hf__etcd_call;
@@ -62,6 +66,9 @@ void hf__etcd_channel_stop(hf__etcd_channel *channel);
 /* Returns HF_OK, or a failure as errors.h describes it. */
 int  hf__etcd_channel_call(hf__etcd_channel *channel, const char *method, hf__etcd_call *call);
 void hf__etcd_call_finish(hf__etcd_call *call);
+
+/* The time that `count` calls in a row take, judged by the last one. */
+int64_t hf__etcd_channel_round_trips_ms(hf__etcd_channel *channel, int64_t count);
 
 /* Starts a stream on the current connection without blocking. Returns false if a call must connect or log in first. */
 bool hf__etcd_channel_start(hf__etcd_channel *channel, hf__grpc_stream *stream, const char *method, bool unary);

@@ -18,6 +18,20 @@
 
 #define CHUNK_SIZE 4096
 
+/* The times of a connection that is being opened. */
+typedef struct steps {
+    int64_t step_us, until_us, deadline_us, patience_ms;
+} steps;
+
+static void next_step(steps *s, bool replied)
+{
+    int64_t now_us = hf__now_us();
+
+    if (replied)
+        s->deadline_us = MAX(s->deadline_us, hf__after_ms(now_us, s->patience_ms));
+    s->until_us = MIN(now_us + s->step_us, s->deadline_us);
+}
+
 static int no_memory(hf_error *err)
 {
     return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection to etcd");
@@ -126,20 +140,25 @@ static int connect_any(hf__etcd_connection *c, const struct addrinfo *list, size
     return sys;
 }
 
-static int handshake(hf__etcd_connection *c, int64_t until_us, hf_error *err)
+/* The server sends one flight, or two before TLS 1.3. */
+static int handshake(hf__etcd_connection *c, steps *s, hf_error *err)
 {
-    char chunk[CHUNK_SIZE];
-    int  done;
+    char    chunk[CHUNK_SIZE];
+    int64_t got;
+    int     done;
 
-    while ((done = hf__tls_handshake(c->tls, c->address, err)) == 0) {
+    for (bool replied = false; (done = hf__tls_handshake(c->tls, c->address, err)) == 0; replied |= got > 0) {
         if (hf__etcd_connection_flush(c, err) != HF_OK)
             return err->status;
-        if (hf__now_us() >= until_us || !hf__etcd_connection_wait(c, POLLIN, until_us))
+        if (hf__now_us() >= s->until_us || !hf__etcd_connection_wait(c, POLLIN, s->until_us))
             return hf__fail(err, HF_EUNREACHABLE, "etcd at %s did not finish the TLS handshake in time", c->address);
-        if (receive(c, chunk, sizeof chunk, err) == HF_EUNREACHABLE)
+        if ((got = receive(c, chunk, sizeof chunk, err)) == HF_EUNREACHABLE)
             return hf__fail(err, HF_EUNREACHABLE, "etcd at %s ended the TLS handshake; if it has no TLS, use etcd://",
                             c->address);
+        if (got > 0 && !replied)
+            next_step(s, true);
     }
+    next_step(s, true);
     return done < 0 ? done : HF_OK;
 }
 
@@ -147,24 +166,27 @@ int hf__etcd_connection_open(hf__etcd_connection *c, const hf__etcd_endpoint *en
                              hf_error *err)
 {
     const hf__host_port *host = endpoint->host;
-    int64_t              allowed_us = *until_us - hf__now_us();
+    steps                s = {*until_us - hf__now_us(), *until_us, endpoint->deadline_us, endpoint->patience_ms};
     struct addrinfo     *list;
-    int                  sys;
+    int                  sys, status;
 
     *c = (hf__etcd_connection){.fd = -1, .stop_fd = endpoint->stop_fd};
     snprintf(c->address, sizeof c->address, strchr(host->name, ':') != NULL ? "[%s]:%s" : "%s:%s", host->name,
              host->port);
     if (endpoint->tls != NULL && hf__tls_new(&c->tls, endpoint->tls, host->name, err) != HF_OK)
         return err->status;
-    list = hf__resolve_until(host->name, host->port, c->stop_fd, endpoint->resolve_by_us, err);
+    list = hf__resolve_until(host->name, host->port, c->stop_fd, s.deadline_us, err);
     if (list == NULL)
         return err->status;
-    *until_us = MIN(hf__now_us() + allowed_us, endpoint->resolve_by_us);
-    sys = connect_any(c, list, endpoint->rotation, *until_us);
+    next_step(&s, false);
+    sys = connect_any(c, list, endpoint->rotation, s.until_us);
     freeaddrinfo(list);
     if (sys != 0)
         return hf__fail_sys(err, HF_EUNREACHABLE, sys, "cannot connect to etcd at %s", c->address);
-    return c->tls != NULL ? handshake(c, *until_us, err) : HF_OK;
+    next_step(&s, false); /* the kernel of a stopped server accepts connections too */
+    status = c->tls != NULL ? handshake(c, &s, err) : HF_OK;
+    *until_us = s.until_us;
+    return status;
 }
 
 void hf__etcd_connection_close(hf__etcd_connection *c)

@@ -9,10 +9,11 @@
 
 typedef struct hf__etcd_endpoint {
     const hf__host_port  *host;
-    const hf__tls_config *tls;           /* NULL: plaintext */
-    size_t                rotation;      /* selects which of the host's addresses is tried first */
-    int                   stop_fd;       /* every wait ends when this is readable */
-    int64_t               resolve_by_us; /* the deadline of the name lookup */
+    const hf__tls_config *tls;         /* NULL: plaintext */
+    size_t                rotation;    /* selects which of the host's addresses is tried first */
+    int                   stop_fd;     /* every wait ends when this is readable */
+    int64_t               deadline_us; /* of the name lookup and all later steps */
+    int64_t               patience_ms; /* each reply of the server moves that deadline this far from then; may be 0 */
 } hf__etcd_endpoint;
 
 typedef struct hf__etcd_connection {
@@ -23,7 +24,8 @@ typedef struct hf__etcd_connection {
     char       address[272]; /* host:port */
 } hf__etcd_connection;
 
-/* Extends *until_us by the time of the name lookup, up to resolve_by_us. Call close after a failure too. */
+/* Each step of the handshake gets as much time as the first, which ends at *until_us. Afterwards that is the end of one
+ * more step. Call close after a failure too. */
 int  hf__etcd_connection_open(hf__etcd_connection *c, const hf__etcd_endpoint *endpoint, int64_t *until_us,
                               hf_error *err);
 void hf__etcd_connection_close(hf__etcd_connection *c);

@@ -27,6 +27,7 @@ struct hf__grpc {
     hf__etcd_connection connection;
     nghttp2_session    *session;
     hf__grpc_stream    *streams;
+    int64_t             greeting_us;
     bool                has_settings, has_reader;
     bool                has_input; /* the last read was full, so TLS may hold more than the socket shows */
     hf_error            failure;   /* its status is HF_OK while the connection works */
@@ -242,6 +243,8 @@ static bool create_session(hf__grpc *grpc)
 
 static int exchange_settings(hf__grpc *grpc, int64_t until_us, hf_error *err)
 {
+    int64_t sent_us = hf__now_us();
+
     if (!create_session(grpc))
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection to etcd");
     pthread_mutex_lock(&grpc->mutex);
@@ -249,6 +252,7 @@ static int exchange_settings(hf__grpc *grpc, int64_t until_us, hf_error *err)
     while (!grpc->has_settings && !has_failed(grpc) && hf__now_us() < until_us)
         exchange(grpc, until_us);
     pthread_mutex_unlock(&grpc->mutex);
+    grpc->greeting_us = hf__now_us() - sent_us;
     if (grpc->has_settings)
         return HF_OK;
     if (!has_failed(grpc))
@@ -296,6 +300,16 @@ void hf__grpc_unref(hf__grpc *grpc)
 const char *hf__grpc_address(const hf__grpc *grpc)
 {
     return grpc->connection.address;
+}
+
+int64_t hf__grpc_greeting_us(const hf__grpc *grpc)
+{
+    return grpc->greeting_us;
+}
+
+void hf__grpc_stop_with(hf__grpc *grpc, int stop_fd)
+{
+    grpc->connection.stop_fd = stop_fd;
 }
 
 void hf__grpc_abort(hf__grpc *grpc)

@@ -43,6 +43,12 @@ hf__grpc   *hf__grpc_ref(hf__grpc *grpc);
 void        hf__grpc_unref(hf__grpc *grpc); /* NULL is allowed */
 const char *hf__grpc_address(const hf__grpc *grpc);
 
+/* How long the server took to send its settings, which is one round trip at most. */
+int64_t hf__grpc_greeting_us(const hf__grpc *grpc);
+
+/* Replaces the endpoint's stop_fd. No other thread may use the connection. */
+void hf__grpc_stop_with(hf__grpc *grpc, int stop_fd);
+
 /* Fails all streams, now and later. */
 void hf__grpc_abort(hf__grpc *grpc);
 

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/clock.h"
+#include "stores/etcd/net/race.h"
 
 #define HEADERS_MAX 2048
 #define METRICS_MAX (1 << 20)
@@ -63,19 +64,15 @@ static bool ask(hf__etcd_connection *c, const question *q, hf__buffer *reply, in
 
 static bool get(hf__etcd_channel *channel, const question *q, hf__buffer *reply, int64_t until_us)
 {
-    const hf__etcd_config *config = channel->config;
-    size_t                 turn = atomic_load(&channel->turn) - 1;
-    hf__tls_config         tls = config->tls;
-    hf__etcd_endpoint      endpoint = {.host = &config->hosts[turn % config->host_count],
-                                       .tls = config->tls.on ? &tls : NULL,
-                                       .rotation = turn / config->host_count,
-                                       .stop_fd = channel->stopped.fd,
-                                       .resolve_by_us = until_us};
-    hf__etcd_connection    connection;
-    hf_error               err;
-    bool                   answered;
+    hf__etcd_endpoint   common = {.stop_fd = channel->stopped.fd, .deadline_us = until_us};
+    hf__etcd_endpoint   endpoint = hf__etcd_endpoint_of(channel->config, atomic_load(&channel->turn) - 1, common);
+    hf__tls_config      tls = channel->config->tls;
+    hf__etcd_connection connection;
+    hf_error            err;
+    bool                answered;
 
     tls.http2 = false;
+    endpoint.tls = tls.on ? &tls : NULL;
     answered = hf__etcd_connection_open(&connection, &endpoint, &until_us, &err) == HF_OK &&
                ask(&connection, q, reply, until_us, &err);
     hf__etcd_connection_close(&connection);

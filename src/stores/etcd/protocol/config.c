@@ -10,7 +10,6 @@
 #define DEFAULT_PORT "2379"
 #define DEFAULT_SESSION_MIN_MS 2000
 #define SESSION_MAX_MS 900000 /* low enough to refuse a number that was meant as milliseconds */
-#define HOSTS_MAX 16
 
 /* A number without a unit is in seconds, like every TTL in etcd. */
 static const hf__url_option options[] = {
@@ -59,7 +58,7 @@ static int read_login(hf__login *login, const hf_url *url, hf_error *err)
 
 int hf__etcd_config_read(hf__etcd_config *config, const hf_url *url, int64_t watchdog_ms, hf_error *err)
 {
-    static const hf__host_rules rules = {.default_port = DEFAULT_PORT, .max = HOSTS_MAX};
+    static const hf__host_rules rules = {.default_port = DEFAULT_PORT, .max = HF__ETCD_HOSTS_MAX};
     const hf__option_group      groups[] = {{options, config, NULL},
                                             {hf__login_options, &config->login, NULL},
                                             {hf__tls_options, &config->tls, NULL},

@@ -8,6 +8,8 @@
 #include "base/tls_config.h"
 #include "stores/etcd/protocol/layout.h"
 
+#define HF__ETCD_HOSTS_MAX 16
+
 typedef struct hf__etcd_config {
     hf__host_port *hosts;
     size_t         host_count;

@@ -162,14 +162,19 @@ bool hf__etcd_claim_is_held(const hf__etcd_claim *claim)
     return hf__etcd_claim_is_live(claim) && claim->value.fence != 0;
 }
 
-int64_t hf__etcd_claim_extend(hf__etcd_claim *claim, const hf__etcd_session *session, int64_t lease_ms)
+int64_t hf__etcd_claim_extend(const hf__etcd_op *op, hf__etcd_claim *claim, const hf__etcd_session *session,
+                              int64_t lease_ms)
 {
-    int64_t now_us = hf__now_us(), validity_ms = hf__etcd_session_validity_ms(session, claim->lease), left_ms;
+    int64_t now_us = hf__now_us(), validity_ms = hf__etcd_session_validity_ms(session, claim->lease), left_ms, valid_ms;
 
     claim->expires_us = MAX(claim->expires_us, hf__after_ms(now_us, lease_ms));
     left_ms = hf__ms_until(claim->expires_us, now_us);
     claim->capped |= left_ms > validity_ms;
-    return MIN(left_ms, validity_ms);
+    valid_ms = MIN(left_ms, validity_ms);
+    if (valid_ms == 0)
+        return 0;
+    valid_ms += hf__ms_until(now_us, op->begun_us);
+    return lease_ms > 0 ? MIN(valid_ms, MAX(lease_ms, left_ms)) : valid_ms;
 }
 
 int64_t hf__etcd_claim_again_ms(const hf__etcd_claim *claim, const hf__etcd_session *session)

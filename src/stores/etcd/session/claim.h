@@ -59,8 +59,10 @@ void hf__etcd_claims_free(hf__etcd *etcd);
 bool hf__etcd_claim_is_live(const hf__etcd_claim *claim);
 bool hf__etcd_claim_is_held(const hf__etcd_claim *claim);
 
-/* Never shortens the lease. Returns how much of it the holder may rely on. */
-int64_t hf__etcd_claim_extend(hf__etcd_claim *claim, const hf__etcd_session *session, int64_t lease_ms);
+/* Never shortens the lease. Returns how much of it the holder may rely on, counted from the start of the operation.
+ * The core counts from no later time, so a slow reply costs the holder nothing twice. */
+int64_t hf__etcd_claim_extend(const hf__etcd_op *op, hf__etcd_claim *claim, const hf__etcd_session *session,
+                              int64_t lease_ms);
 
 /* The again_ms of a grant. All grants that the session limits are renewed together, right after its keepalive. */
 int64_t hf__etcd_claim_again_ms(const hf__etcd_claim *claim, const hf__etcd_session *session);

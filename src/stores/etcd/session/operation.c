@@ -2,19 +2,26 @@
 /* See operation.h. */
 #include "stores/etcd/session/operation.h"
 
+#include "base/clock.h"
 #include "base/error.h"
 
 enum { DELETE_KEY = 1, DELETE_COUNT = 2 };
 
 hf__etcd_op hf__etcd_op_make(hf__etcd *etcd, int64_t deadline_us, hf_error *err)
 {
-    return (hf__etcd_op){.etcd = etcd, .call = {.deadline_us = deadline_us, .err = err}};
+    return (hf__etcd_op){.etcd = etcd, .begun_us = hf__now_us(), .call = {.deadline_us = deadline_us, .err = err}};
 }
 
 void hf__etcd_op_finish(hf__etcd_op *op)
 {
     hf__etcd_call_finish(&op->call);
     hf__etcd_queue_finish(&op->queue);
+}
+
+void hf__etcd_op_be_patient(hf__etcd_op *op, size_t replies)
+{
+    op->call.patience_ms = op->etcd->env->server_timeout_ms;
+    op->call.extensions = replies;
 }
 
 int hf__etcd_no_memory(hf__etcd_op *op)

@@ -12,6 +12,7 @@ typedef struct hf__etcd_span {
 
 typedef struct hf__etcd_op {
     hf__etcd      *etcd;
+    int64_t        begun_us;
     hf__etcd_call  call;
     hf__etcd_queue queue;
     int64_t        term;    /* the Raft term in the last reply about keys or about the rest of a lease */
@@ -20,6 +21,9 @@ typedef struct hf__etcd_op {
 
 hf__etcd_op hf__etcd_op_make(hf__etcd *etcd, int64_t deadline_us, hf_error *err);
 void        hf__etcd_op_finish(hf__etcd_op *op);
+
+/* Lets the operation go on while the next `replies` replies arrive, each within the server timeout (contract 25). */
+void hf__etcd_op_be_patient(hf__etcd_op *op, size_t replies);
 
 int hf__etcd_no_memory(hf__etcd_op *op);
 int hf__etcd_blocked(hf__etcd_op *op); /* the deadline passed while another operation waited for the server */

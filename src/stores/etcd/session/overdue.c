@@ -16,14 +16,18 @@ static int64_t now_ms(void)
     return hf__now_us() / HF_US_PER_MS;
 }
 
-/* The operation keeps most of its time for its own calls. */
+/* The operation keeps half of its time for its own calls. If that is too little, a later one measures. */
 static hf__etcd_clock measure(hf__etcd_op *op)
 {
     hf__etcd_channel *channel = &op->etcd->channel;
     int64_t           sent_us = hf__now_us();
-    int64_t           allowed_ms = MIN(channel->try_ms, hf__ms_until(op->call.deadline_us, sent_us) / 3);
-    int64_t           date_ms = hf__etcd_date(channel, hf__after_ms(sent_us, allowed_ms)) * 1000;
+    int64_t           enough_ms = MAX(channel->try_ms, hf__etcd_channel_round_trips_ms(channel, HF__ETCD_HTTP_TRIPS));
+    int64_t           allowed_ms = MIN(enough_ms, hf__ms_until(op->call.deadline_us, sent_us) / 2);
+    int64_t           date_ms;
 
+    if (allowed_ms < hf__etcd_channel_round_trips_ms(channel, 2))
+        return (hf__etcd_clock){.known = false};
+    date_ms = hf__etcd_date(channel, hf__after_ms(sent_us, allowed_ms)) * 1000;
     return (hf__etcd_clock){.known = date_ms != 0,
                             .min_offset_ms = date_ms - now_ms(),
                             .max_offset_ms = date_ms + 1000 - sent_us / HF_US_PER_MS,

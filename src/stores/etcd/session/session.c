@@ -2,6 +2,8 @@
 /* See session.h. */
 #include "stores/etcd/session/session.h"
 
+#include <sys/param.h>
+
 #include "base/clock.h"
 #include "stores/etcd/session/lease.h"
 
@@ -21,7 +23,7 @@ int64_t hf__etcd_session_due_us(const hf__etcd_session *session)
 {
     const hf__etcd_lease *lease = &session->lease;
 
-    return lease->id != 0 ? hf__after_ms(lease->from_us, lease->ttl_ms / KEEPALIVES_PER_TTL) : HF_NEVER_US;
+    return lease->id != 0 ? hf__after_ms(lease->from_us, session->keepalive_ms) : HF_NEVER_US;
 }
 
 int64_t hf__etcd_session_validity_ms(const hf__etcd_session *session, int64_t lease)
@@ -49,6 +51,14 @@ static void replace(hf__etcd *etcd, int64_t old, hf__etcd_session session)
     pthread_mutex_unlock(&etcd->mutex);
 }
 
+/* As in the core's renewals, the time that holders need to stop does not count. */
+static int64_t keepalive_ms(const hf_store_env *env, int64_t ttl_ms)
+{
+    int64_t grace_ms = env->renew_ms > 0 ? env->watchdog_ms - KEEPALIVES_PER_TTL * env->renew_ms : 0;
+
+    return (ttl_ms - MIN(grace_ms, ttl_ms / 3)) / KEEPALIVES_PER_TTL;
+}
+
 static int create_lease(hf__etcd_op *op)
 {
     hf__etcd_session session = {0};
@@ -56,6 +66,7 @@ static int create_lease(hf__etcd_op *op)
 
     if (status != HF_OK)
         return status;
+    session.keepalive_ms = keepalive_ms(op->etcd->env, session.lease.ttl_ms);
     op->etcd->term = hf__etcd_term(op->call.reply);
     replace(op->etcd, 0, session);
     return HF_OK;

@@ -27,7 +27,8 @@ typedef struct hf__etcd_clock {
 /* See session.h. */
 typedef struct hf__etcd_session {
     hf__etcd_lease lease;
-    int64_t        guard; /* the revision of the guard key; 0: it must be written */
+    int64_t        keepalive_ms; /* the time between keepalives */
+    int64_t        guard;        /* the revision of the guard key; 0: it must be written */
 } hf__etcd_session;
 
 typedef struct hf__etcd {

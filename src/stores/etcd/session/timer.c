@@ -15,12 +15,26 @@
 #define SIGN_OFF_MAX_MS 5000
 #define LINGER_MS 100 /* a closing client waits for keys that expire this soon; their leases would take seconds */
 
+/* A slow keepalive counts for as long as the session lasts. */
+static int keep_session_alive(hf__etcd *etcd)
+{
+    hf__etcd_session session = hf__etcd_session_now(etcd);
+    int64_t          useful_ms = hf__etcd_session_validity_ms(&session, session.lease.id);
+    hf_error         err;
+    hf__etcd_op      op =
+        hf__etcd_op_make(etcd, hf__after_ms(hf__now_us(), MAX(etcd->env->server_timeout_ms, useful_ms)), &err);
+    int status = hf__etcd_session_renew(&op, false);
+
+    hf__etcd_op_finish(&op);
+    return status;
+}
+
 int64_t hf__etcd_timer_step(void *arg)
 {
     hf__etcd       *etcd = arg;
+    int             status = keep_session_alive(etcd);
     hf_error        err;
     hf__etcd_op     op = hf__etcd_op_make(etcd, hf__after_ms(hf__now_us(), etcd->env->server_timeout_ms), &err);
-    int             status = hf__etcd_session_renew(&op, false);
     hf__etcd_claim *claim = status == HF_OK ? hf__etcd_claim_take_expired(etcd, hf__now_us()) : NULL;
     hf__timer      *first;
     int64_t         next_us;
