@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "stores/record/erased.h"
 
 #define BYTES_MAX (2 * 1024 * 1024) /* beyond that, unused names are forgotten */
 
@@ -14,7 +15,7 @@ static void weigh(hf__record_store *store, hf__known_name *name)
     const hf__record *record = &name->record;
 
     store->bytes -= name->bytes;
-    name->bytes = sizeof *name + record->count * sizeof *record->claims + record->mark.info.result_len +
+    name->bytes = sizeof *name + (record->count + name->erased.count) * sizeof *record->claims + record->mark.info.result_len +
                   (record->envelope != NULL ? strlen(record->envelope) : 0);
     store->bytes += name->bytes;
 }
@@ -24,6 +25,7 @@ static void name_free(hf__record_store *store, hf__known_name *name)
     store->bytes -= name->bytes;
     HASH_DEL(store->names, name);
     hf__record_finish(&name->record);
+    hf__record_finish(&name->erased);
     hf__fair_mutex_finish(&name->attempts);
     hf__fair_mutex_finish(&name->gate);
     hf__fair_mutex_finish(&name->turn);
@@ -111,8 +113,11 @@ void hf__known_name_remember(hf__record_store *store, hf__known_name *name, hf__
     pthread_mutex_lock(&store->mutex);
     time = record->time.date_us != 0 ? record->time : name->record.time;
     hf__record_start_timers(record, &name->record, hf__now_us());
-    if (is_newer(record, name) && hf__record_copy(&name->record, record))
-        name->arrived_us = hf__now_us();
+    if (is_newer(record, name)) {
+        hf__erased_update(&name->erased, &name->record, record);
+        if (hf__record_copy(&name->record, record))
+            name->arrived_us = hf__now_us();
+    }
     name->record.time = time;
     weigh(store, name);
     pthread_mutex_unlock(&store->mutex);
@@ -127,6 +132,17 @@ int hf__known_name_read(hf__record_store *store, hf__known_name *name, hf__recor
     if (status == HF_OK)
         hf__known_name_remember(store, name, record);
     return status;
+}
+
+int hf__known_name_restore(hf__record_store *store, hf__known_name *name, const hf_id *waiter, hf__record *record,
+                           const hf__moment *at)
+{
+    int restored;
+
+    pthread_mutex_lock(&store->mutex);
+    restored = hf__erased_restore(&name->erased, waiter, record, at);
+    pthread_mutex_unlock(&store->mutex);
+    return restored;
 }
 
 void hf__known_names_start_timers(hf__record_store *store, hf__record *record)

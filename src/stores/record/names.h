@@ -24,6 +24,10 @@ void hf__known_name_remember(hf__record_store *store, hf__known_name *name, hf__
 /* Reads the newest version from the server, and remembers it. */
 int hf__known_name_read(hf__record_store *store, hf__known_name *name, hf__record *record, hf_request *request);
 
+/* hf__erased_restore() with what was erased of this name. */
+int hf__known_name_restore(hf__record_store *store, hf__known_name *name, const hf_id *waiter, hf__record *record,
+                           const hf__moment *at);
+
 /* Starts the timers of a listed record, without adding its name. */
 void hf__known_names_start_timers(hf__record_store *store, hf__record *record);
 

@@ -13,7 +13,7 @@
 enum hf__claim_state {
     HF__CLAIM_LIVE = 0,
     HF__CLAIM_KEPT = 1,    /* released with keep_ms: it blocks others until it expires */
-    HF__CLAIM_OUSTED = 2,  /* a foreign holder took its grant. It blocks others, as its client may not know yet */
+    HF__CLAIM_OUSTED = 2,  /* by a foreign holder or a deletion. It blocks others, as its client may not know yet */
     HF__CLAIM_BROKEN = 3,  /* a tombstone outside the queue, for contract 14 */
     HF__CLAIM_FOREIGN = 4, /* another library's holder; the backend stores it in that library's form */
 };

@@ -21,7 +21,8 @@ typedef struct hf__known_name {
     unsigned       users;
     hf__record     record;     /* the last version seen, with its timers; empty if there is none */
     int64_t        arrived_us; /* when that version did */
-    size_t         bytes;      /* roughly, of this struct and the record */
+    hf__record     erased;     /* see erased.h */
+    size_t         bytes;      /* roughly, of this struct and the records */
 
     /* These only keep the client's threads from racing each other. An attempt takes `attempts` and `turn`, so a
      * renewal never waits behind more than one attempt. Other requests take `gate` and `turn`. Attempts must pass the

@@ -143,10 +143,18 @@ static int store_change(swap *s)
     return status == HF_OK && lease_is_short(s) ? AGAIN : status;
 }
 
-static void judge_expiry(swap *s)
+/* Removes what has expired, and puts back what was erased. */
+static int bring_up_to_date(swap *s)
 {
-    s->change.at = hf__moment_now(&s->change.record.time, s->store->skew_ms);
-    s->change.write = hf__record_expire(&s->change.record, &s->change.at);
+    hf__change *change = &s->change;
+    int         restored = 0;
+
+    change->at = hf__moment_now(&change->record.time, s->store->skew_ms);
+    change->write = hf__record_expire(&change->record, &change->at);
+    if (s->request->verb == HF_VERB_ATTEMPT)
+        restored = hf__known_name_restore(s->store, s->name, &s->request->claim->id, &change->record, &change->at);
+    change->write = change->write || restored > 0;
+    return restored >= 0 ? HF_OK : hf__fail(&s->request->err, HF_EEXHAUSTED, "out of memory for a lock's record");
 }
 
 /* Nothing expires on a guess, because the server's clock may have been set back since this client has read it. Nor is a
@@ -158,8 +166,7 @@ static int guess(swap *s)
     if (!hf__known_name_recall(s->store, s->name, &change->record) || change->record.ticket == 0 ||
         hf__after_ms(change->record.time.sent_us, GUESS_MAX_AGE_MS) < hf__now_us())
         return AGAIN;
-    judge_expiry(s);
-    if (change->write || hf__change_apply(change) != HF_OK || !change->write)
+    if (bring_up_to_date(s) != HF_OK || change->write || hf__change_apply(change) != HF_OK || !change->write)
         return AGAIN;
     return store_change(s);
 }
@@ -173,8 +180,9 @@ static int play_round(swap *s)
     hf__record_finish(&s->change.record);
     s->change.record = s->next;
     s->next = (hf__record){.count = 0};
-    judge_expiry(s);
-    status = hf__change_apply(&s->change);
+    status = bring_up_to_date(s);
+    if (status == HF_OK)
+        status = hf__change_apply(&s->change);
     return status == HF_OK && s->change.write ? store_change(s) : status;
 }
 

@@ -149,6 +149,80 @@ static void a_deletion_wakes_the_waiter_and_does_not_cancel_it(void **state)
     assert_int_equal(again.verdict.answer, HF_GRANTED);
 }
 
+static void lease_replace(const char *name)
+{
+    lease_edit(name, "{'metadata': {'annotations': null}, 'spec': null}");
+}
+
+static void a_waiter_waits_for_an_erased_holder(void **state)
+{
+    static void (*const erase[])(const char *) = {lease_delete, lease_replace};
+
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        hf_claim holder = mutex_claim("erased", HOUR_MS), waiter = claim_new_id(holder);
+        int64_t  fence = must_grant(b, &holder);
+
+        must_wait(a, &waiter);
+        erase[i % 2](holder.name);
+        must_wait(a, &waiter);
+        assert_int_equal(one_shot(holder.name), HF_REFUSED);
+        assert_int_equal(renew(b, &holder, HOUR_MS), HF_RENEWAL_GONE);
+        must_wait(a, &waiter);
+        if (i < 2)
+            assert_false(release(b, &holder).found);
+        else
+            assert_int_equal(break_claims(b, holder.name, NULL), 1);
+        assert_true(must_grant(a, &waiter) > fence);
+        release(a, &waiter);
+    }
+}
+
+static void an_erased_holder_expires(void **state)
+{
+    hf_claim waiter = mutex_claim("erased-leader", HOUR_MS);
+    int64_t  earliest_us = ends_after(3000);
+
+    (void)state;
+    hold_as_client_go(waiter.name, 3, "2001");
+    attempt(a, &waiter, true);
+    lease_delete(waiter.name);
+    assert_true(enter(a, &waiter, WAIT_MS, NULL));
+    assert_true(hf__now_us() >= earliest_us);
+}
+
+static void a_newcomer_keeps_the_grant_of_an_erased_name(void **state)
+{
+    hf_claim holder = mutex_claim("newcomer", HOUR_MS), waiter = claim_new_id(holder), newcomer = claim_new_id(holder);
+
+    (void)state;
+    must_grant(b, &holder);
+    must_wait(a, &waiter);
+    lease_delete(holder.name);
+    assert_holds(a, holder.name, 0, 0);
+    must_grant(b, &newcomer);
+    must_wait(a, &waiter);
+    assert_int_equal(renew(b, &newcomer, HOUR_MS), HF_RENEWAL_RENEWED);
+    release(b, &newcomer);
+    must_wait(a, &waiter);
+    release(b, &holder);
+    must_grant(a, &waiter);
+}
+
+/* `a` last saw the holder alive. */
+static void a_release_and_the_sweep_leave_nothing_to_wait_for(void **state)
+{
+    hf_claim holder = mutex_claim("tidied", HOUR_MS), waiter = claim_new_id(holder), next = claim_new_id(holder);
+
+    (void)state;
+    must_grant(b, &holder);
+    must_wait(a, &waiter);
+    release(a, &waiter);
+    release(b, &holder);
+    lease_delete(holder.name);
+    must_grant(a, &next);
+}
+
 static void a_foreign_holder_blocks_whatever_its_clock_says(void **state)
 {
     hf_claim waiter = mutex_claim("foreign", HOUR_MS);
@@ -371,6 +445,10 @@ int main(int argc, char **argv)
         LEASE_CASE(a_deleted_lease_is_lost),
         LEASE_CASE(fences_rise_across_deletions),
         LEASE_CASE(a_deletion_wakes_the_waiter_and_does_not_cancel_it),
+        LEASE_CASE(a_waiter_waits_for_an_erased_holder),
+        LEASE_CASE(an_erased_holder_expires),
+        LEASE_CASE(a_newcomer_keeps_the_grant_of_an_erased_name),
+        LEASE_CASE(a_release_and_the_sweep_leave_nothing_to_wait_for),
         LEASE_CASE(a_foreign_holder_blocks_whatever_its_clock_says),
         LEASE_CASE(a_dead_foreign_holder_expires_for_one_shots),
         LEASE_CASE(without_managed_fields_only_a_waiter_sees_the_expiry),
