@@ -24,24 +24,24 @@ static hf__kube_client *client_of(hf_store *store)
 
 /* ---- The backend ------------------------------------------------------------------------------------------------- */
 
-static int get(hf_store *store, const char *name, hf__record *record, int64_t deadline_us, hf_error *err)
+static int get(hf_store *store, const char *name, hf__record *record, hf__record_deadline deadline, hf_error *err)
 {
-    return hf__lease_get(client_of(store), name, record, deadline_us, err);
+    return hf__lease_get(client_of(store), name, record, deadline, err);
 }
 
-static int put(hf_store *store, const hf__record *record, const hf__moment *at, hf__record *stored, int64_t deadline_us,
-               hf_error *err)
+static int put(hf_store *store, const hf__record *record, const hf__moment *at, hf__record *stored,
+               hf__record_deadline deadline, hf_error *err)
 {
-    int status = hf__lease_put(client_of(store), record, at, stored, deadline_us, err);
+    int status = hf__lease_put(client_of(store), record, at, stored, deadline, err);
 
     if (status == HF_OK && record->envelope == NULL)
-        hf__lease_sweeper_start(&((kubernetes_store *)store)->sweeper, stored->time.date_us / HF_US_PER_S);
+        hf__lease_sweeper_start(&((kubernetes_store *)store)->sweeper, &stored->time);
     return status;
 }
 
 static int list(hf_store *store, hf__record_reader *reader, hf_error *err)
 {
-    return hf__lease_list(client_of(store), "", reader, err);
+    return hf__lease_list(client_of(store), reader, store->env->server_timeout_ms, err);
 }
 
 static void *watch_open(hf_store *store, const char *name)
@@ -72,16 +72,18 @@ static int check(hf_store *store, hf_request *request)
     hf__findings     findings = hf__findings_of(request);
     hf__clock_probes probes = {.count = 0};
     hf__server_time  time;
+    int64_t          timeout_ms = store->env->server_timeout_ms, deadline_us = request->deadline_us;
 
     for (int i = 0; i < PROBES; i++) {
-        int status = hf__lease_server_time(client_of(store), &time, request->deadline_us, &request->err);
+        int status = hf__lease_server_time(client_of(store), &time, deadline_us, &request->err);
         if (status != HF_OK)
             return status;
         hf__clock_probes_add(&probes, time.sent_us, hf__moment_now(&time, 0).likely_us);
+        deadline_us = hf__after_ms(hf__now_us(), timeout_ms); /* contract 25 */
     }
     hf__report_round_trip(&findings, &probes);
     hf__report_clock(&findings, &probes, NULL);
-    return hf__kube_check(client_of(store), pass_finding, &findings, request->deadline_us, &request->err);
+    return hf__kube_check(client_of(store), pass_finding, &findings, timeout_ms, &request->err);
 }
 
 static const hf__record_backend leases = {get, put, list, watch_open, watch_next, watch_close, check};

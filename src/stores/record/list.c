@@ -83,7 +83,7 @@ static int add_name(collector *c, hf_request *request)
 
     if (name == NULL)
         return hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a name");
-    status = hf__known_name_read(c->store, name, &record, request);
+    status = hf__known_name_read(c->store, name, &record, (hf__record_deadline){request->deadline_us}, &request->err);
     if (status == HF_OK)
         add_record(c, &record);
     hf__record_finish(&record);

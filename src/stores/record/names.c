@@ -15,8 +15,8 @@ static void weigh(hf__record_store *store, hf__known_name *name)
     const hf__record *record = &name->record;
 
     store->bytes -= name->bytes;
-    name->bytes = sizeof *name + (record->count + name->erased.count) * sizeof *record->claims + record->mark.info.result_len +
-                  (record->envelope != NULL ? strlen(record->envelope) : 0);
+    name->bytes = sizeof *name + (record->count + name->erased.count) * sizeof *record->claims +
+                  record->mark.info.result_len + (record->envelope != NULL ? strlen(record->envelope) : 0);
     store->bytes += name->bytes;
 }
 
@@ -123,12 +123,13 @@ void hf__known_name_remember(hf__record_store *store, hf__known_name *name, hf__
     pthread_mutex_unlock(&store->mutex);
 }
 
-int hf__known_name_read(hf__record_store *store, hf__known_name *name, hf__record *record, hf_request *request)
+int hf__known_name_read(hf__record_store *store, hf__known_name *name, hf__record *record, hf__record_deadline deadline,
+                        hf_error *err)
 {
     int status;
 
     hf__record_finish(record);
-    status = store->backend->get(&store->base, name->text, record, request->deadline_us, &request->err);
+    status = store->backend->get(&store->base, name->text, record, deadline, err);
     if (status == HF_OK)
         hf__known_name_remember(store, name, record);
     return status;

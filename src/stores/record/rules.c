@@ -275,7 +275,8 @@ static int release(hf__change *change)
     if (request->complete)
         request->verdict.found = hf__mark_done_by(hf__record_mark(&change->record), request->claim);
     else
-        request->verdict.found = own != NULL && (own->state == HF__CLAIM_LIVE || own->state == HF__CLAIM_KEPT);
+        request->verdict.found =
+            own != NULL ? own->state == HF__CLAIM_LIVE || own->state == HF__CLAIM_KEPT : change->may_be_done;
     if (own != NULL)
         release_claim(change, own);
     if (request->unanswered && change->record.envelope != NULL)
@@ -342,6 +343,8 @@ static int break_claims(hf__change *change)
 
     if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex))
         return hf__fail(&request->err, HF_EINVALID, "invalid claim id");
+    if (change->may_be_done) /* a second break would hit the next holder */
+        return hf__fail(&request->err, HF_EUNREACHABLE, "the reply to the break was lost; look who holds the name now");
     if (request->claim_hex == NULL && record->has_mark) {
         hf__record_remove_mark(record);
         request->verdict.removed++;

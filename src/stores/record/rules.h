@@ -16,6 +16,9 @@ typedef struct hf__change {
     hf__record record; /* without what has expired */
     hf__moment at;
     bool       write; /* the answer is valid only once the record is stored. Initially: whether something has expired */
+
+    /* An earlier write of this request may have been stored, too many versions ago to tell. */
+    bool may_be_done;
 } hf__change;
 
 /* Applies the request, fills its verdict or the renewal's answer, and returns its status. With HF_MARKED, the caller

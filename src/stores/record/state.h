@@ -48,6 +48,7 @@ typedef struct hf__record_store {
     const hf__record_backend *backend;
     int64_t                   skew_ms; /* how far the clocks of the servers may differ; the backend sets it */
     hf__executor              executor;
+    atomic_llong              renewal_us; /* how long the last renewal of one name took */
 
     pthread_mutex_t    mutex; /* guards the members below */
     pthread_cond_t     closed;

@@ -13,7 +13,7 @@
 
 static int swap_claim(hf__record_store *store, hf_request *request)
 {
-    return hf__record_swap(store, request->claim->name, request->claim->name_len, request, NULL);
+    return hf__record_swap(store, request->claim->name, request->claim->name_len, request);
 }
 
 static int attempt(hf__record_store *store, hf_request *request)
@@ -33,7 +33,7 @@ static int run_operation(hf_store *base, hf_request *request)
     case HF_VERB_RENEW:
         return hf__record_renew(store, request);
     case HF_VERB_BREAK:
-        return hf__record_swap(store, request->name, request->name_len, request, NULL);
+        return hf__record_swap(store, request->name, request->name_len, request);
     case HF_VERB_LIST:
     case HF_VERB_LIST_MARKS:
         return hf__record_list(store, request);

@@ -21,16 +21,23 @@
 #define TURN_WAIT_MS 250       /* then a holder races the request ahead of it, which may hang on a dead connection */
 #define WAITER_PAUSE_MAX_MS 256
 #define HOLDER_PAUSE_MAX_MS 8
+#define BREAK_RACES_MAX 16 /* then replies no longer move the deadline of a break */
 
 typedef struct swap {
-    hf__record_store *store;
-    hf__known_name   *name;
-    hf_request       *request;
-    hf__change        change;
-    hf__record        next; /* a version that this request has got from the server, for the next round; or empty */
-    bool              has_gate, has_turn;
-    unsigned          races; /* lost so far */
+    hf__record_store   *store;
+    hf__known_name     *name;
+    hf_request         *request;
+    hf__record_deadline deadline;
+    hf__change          change;
+    hf__record          next; /* a version that this request has got from the server, for the next round; or empty */
+    bool                has_gate, has_turn;
+    unsigned            races; /* lost so far */
 } swap;
+
+static int64_t deadline_of(const swap *s)
+{
+    return s->deadline.until_us != NULL ? atomic_load(s->deadline.until_us) : s->deadline.at_us;
+}
 
 static int time_out(swap *s, const char *reason)
 {
@@ -43,7 +50,7 @@ static int time_out(swap *s, const char *reason)
 
 static void take_turn(swap *s)
 {
-    int64_t until_us = s->request->deadline_us, now_us = hf__now_us();
+    int64_t until_us = deadline_of(s), now_us = hf__now_us();
 
     if (s->request->verb != HF_VERB_ATTEMPT) {
         until_us = MIN(now_us + (until_us - now_us) / 4, hf__after_ms(now_us, TURN_WAIT_MS));
@@ -66,7 +73,7 @@ static void stand_back(swap *s)
 {
     bool    waits = s->request->verb == HF_VERB_ATTEMPT && s->request->verdict.answer != HF_GRANTED;
     int64_t most_ms = MIN(INT64_C(4) << MIN(s->races, 8), waits ? WAITER_PAUSE_MAX_MS : HOLDER_PAUSE_MAX_MS);
-    int64_t left_ms = hf__ms_until(s->request->deadline_us, hf__now_us());
+    int64_t left_ms = hf__ms_until(deadline_of(s), hf__now_us());
 
     if (s->races++ == 0)
         return;
@@ -83,6 +90,13 @@ static bool has_write(const hf__record *record, int64_t id)
     return false;
 }
 
+/* Whether so many writes have followed that `newest` no longer shows whether `written` was among them. */
+static bool is_out_of_sight(const hf__record *newest, const hf__record *written)
+{
+    return newest->writes[HF__RECORD_WRITES - 1] != 0 && !has_write(newest, written->writes[0]) &&
+           !has_write(newest, written->writes[1]);
+}
+
 /* A lease that was counted from too early a time would end too early. That takes a clock that has jumped, or stood
  * still while the machine did. */
 static bool lease_is_short(const swap *s)
@@ -93,22 +107,37 @@ static bool lease_is_short(const swap *s)
            s->next.time.date_us > now.latest_us;
 }
 
+/* Contract 25. */
+static void note_reply(swap *s)
+{
+    if (s->request->verb == HF_VERB_BREAK && s->races < BREAK_RACES_MAX)
+        s->deadline.at_us = MAX(s->deadline.at_us, hf__after_ms(hf__now_us(), s->store->base.env->server_timeout_ms));
+}
+
+static int get(swap *s)
+{
+    int status = hf__known_name_read(s->store, s->name, &s->next, s->deadline, &s->request->err);
+
+    note_reply(s);
+    return status;
+}
+
+/* After a lost race this reads the newest version, and returns the status of the write. */
 static int put(swap *s, const hf__record *record)
 {
-    hf_request *request = s->request;
-    int         status;
+    int status, read;
 
-    if (hf__now_us() >= request->deadline_us)
+    if (hf__now_us() >= deadline_of(s))
         return time_out(s, s->races > 0 ? "because other clients kept changing its record" : "before its write");
-    status =
-        s->store->backend->put(&s->store->base, record, &s->change.at, &s->next, request->deadline_us, &request->err);
+    status = s->store->backend->put(&s->store->base, record, &s->change.at, &s->next, s->deadline, &s->request->err);
     if (status == HF_OK)
         hf__known_name_remember(s->store, s->name, &s->next);
-    if (status != HF__RECORD_CHANGED)
+    if (status != HF__RECORD_CHANGED && status != HF__RECORD_REPEATED)
         return status;
+    note_reply(s);
     stand_back(s);
-    status = hf__known_name_read(s->store, s->name, &s->next, request);
-    return status == HF_OK ? AGAIN : status;
+    read = get(s);
+    return read == HF_OK ? status : read;
 }
 
 /* A record is born empty. Nothing can stop a creation that arrives late, but this one grants nothing. */
@@ -119,7 +148,7 @@ static int create(swap *s)
 
     strcpy(empty.name, s->name->text);
     status = put(s, &empty);
-    return status == HF_OK ? AGAIN : status;
+    return status == HF_OK || status == HF__RECORD_REPEATED ? AGAIN : status;
 }
 
 static int store_change(swap *s)
@@ -138,8 +167,10 @@ static int store_change(swap *s)
         return hf__fail(&s->request->err, HF_EREFUSED,
                         "the server has accepted a lock's record, but not stored it; exempt locks from policies that "
                         "change objects");
-    if (status == AGAIN && has_write(&s->next, record->writes[0]))
-        status = HF_OK; /* the write has lost against its own copy */
+    if (status == HF__RECORD_REPEATED && (s->request->verdict.found || s->request->verb == HF_VERB_BREAK))
+        s->change.may_be_done = s->change.may_be_done || is_out_of_sight(&s->next, record);
+    if (status == HF__RECORD_CHANGED || status == HF__RECORD_REPEATED)
+        status = has_write(&s->next, record->writes[0]) ? HF_OK : AGAIN; /* it may have lost against its own copy */
     return status == HF_OK && lease_is_short(s) ? AGAIN : status;
 }
 
@@ -173,7 +204,7 @@ static int guess(swap *s)
 
 static int play_round(swap *s)
 {
-    int status = s->next.time.date_us != 0 ? HF_OK : hf__known_name_read(s->store, s->name, &s->next, s->request);
+    int status = s->next.time.date_us != 0 ? HF_OK : get(s);
 
     if (status != HF_OK)
         return status;
@@ -220,17 +251,29 @@ static int run_attempt(swap *s)
     return status;
 }
 
-int hf__record_swap(hf__record_store *store, const char *name, size_t len, hf_request *request, hf_renewal *renewal)
+static int run_on(swap *s, const char *name, size_t len)
 {
-    swap s = {.store = store,
-              .name = hf__known_name_enter(store, name, len),
-              .request = request,
-              .change = {.env = store->base.env, .request = request, .renewal = renewal}};
-    int  status;
+    int status;
 
-    if (s.name == NULL)
-        return hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a name");
-    status = request->verb == HF_VERB_ATTEMPT ? run_attempt(&s) : run(&s);
-    hf__known_name_leave(store, s.name);
+    s->change.env = s->store->base.env;
+    s->change.request = s->request;
+    s->name = hf__known_name_enter(s->store, name, len);
+    if (s->name == NULL)
+        return hf__fail(&s->request->err, HF_EEXHAUSTED, "out of memory for a name");
+    status = s->request->verb == HF_VERB_ATTEMPT ? run_attempt(s) : run(s);
+    hf__known_name_leave(s->store, s->name);
     return status;
+}
+
+int hf__record_swap(hf__record_store *store, const char *name, size_t len, hf_request *request)
+{
+    return run_on(&(swap){store, .request = request, .deadline = {request->deadline_us}}, name, len);
+}
+
+int hf__record_swap_renewal(hf__record_store *store, hf_request *request, hf_renewal *renewal,
+                            hf__record_deadline deadline)
+{
+    swap s = {store, .request = request, .deadline = deadline, .change = {.renewal = renewal}};
+
+    return run_on(&s, renewal->claim->name, renewal->claim->name_len);
 }

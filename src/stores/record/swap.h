@@ -5,7 +5,9 @@
 
 #include "stores/record/state.h"
 
-/* `renewal` is one of the request's, or NULL. Returns the status. */
-int hf__record_swap(hf__record_store *store, const char *name, size_t len, hf_request *request, hf_renewal *renewal);
+/* Both return the status. `renewal` is one of the request's. */
+int hf__record_swap(hf__record_store *store, const char *name, size_t len, hf_request *request);
+int hf__record_swap_renewal(hf__record_store *store, hf_request *request, hf_renewal *renewal,
+                            hf__record_deadline deadline);
 
 #endif

@@ -18,7 +18,7 @@ if(NOT HF_SANITIZE) # see tests/api/CMakeLists.txt
   hf_test_command(NAME api-kubernetes-rounds ${api} soak children TIMEOUT 1800 LONG)
 endif()
 
-foreach(name leases swaps)
+foreach(name leases links swaps)
   hf_test(NAME kubernetes-${name} SOURCES ${name}.c lease_fixture.c INTERNAL LIBS test_conformance DB kubernetes
           TIMEOUT 400)
 endforeach()
@@ -50,5 +50,6 @@ if(HF_CLI)
   kubernetes_pytest(login)
   kubernetes_pytest(manifests)
   kubernetes_pytest(client-go)
+  kubernetes_pytest(overload LONG)
   kubernetes_pytest(takeover LONG)
 endif()

@@ -12,7 +12,7 @@ import time
 import uuid
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Optional
+from typing import Any, Callable, Optional
 
 import yaml
 from agents import Agent, Client, until
@@ -175,7 +175,8 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
         path = self.path.removeprefix("/gateway")
         is_faked = bool(self.server.fakes) and "/leases" in path
         self.server.seen.append((time.monotonic(), self.path))
-        code, text = self.server.fakes.pop(0) if is_faked else send(self.command, path, body, dict(self.headers))
+        fake = self.server.fakes.pop(0) if is_faked else self.server.intercept(self.command, path)
+        code, text = fake or send(self.command, path, body, dict(self.headers))
         self.send_response(code)
         self.send_header("Content-Length", str(len(text)))
         if code == 429 and self.server.retry_after is not None:
@@ -190,7 +191,7 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
 
 
 class Front(http.server.ThreadingHTTPServer):
-    """A gateway without watches. It answers the next requests for Leases from `fakes`."""
+    """A gateway without watches. It answers the next requests for Leases from `fakes`, and others if `intercept` does."""
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), Forwarder)
@@ -199,6 +200,7 @@ class Front(http.server.ThreadingHTTPServer):
         self.socket = tls.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
         self.port = self.server_address[1]
         self.fakes: list[tuple[int, bytes]] = []
+        self.intercept: Callable[[str, str], Optional[tuple[int, bytes]]] = lambda method, path: None
         self.retry_after: Optional[int] = None
         self.seen: list[tuple[float, str]] = []
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()

@@ -40,17 +40,17 @@ static int64_t test_wall_us(void)
     return read_us(CLOCK_REALTIME) + wall_offset_us;
 }
 
-static int count_get(hf_store *store, const char *name, hf__record *record, int64_t deadline_us, hf_error *err)
+static int count_get(hf_store *store, const char *name, hf__record *record, hf__record_deadline deadline, hf_error *err)
 {
     reads++;
-    return real->get(store, name, record, deadline_us, err);
+    return real->get(store, name, record, deadline, err);
 }
 
 static int count_put(hf_store *store, const hf__record *record, const hf__moment *at, hf__record *stored,
-                     int64_t deadline_us, hf_error *err)
+                     hf__record_deadline deadline, hf_error *err)
 {
     writes++;
-    return real->put(store, record, at, stored, deadline_us, err);
+    return real->put(store, record, at, stored, deadline, err);
 }
 
 static void *count_watch(hf_store *store, const char *name)

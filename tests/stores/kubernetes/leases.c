@@ -67,9 +67,9 @@ static void a_renewal_changes_the_spec(void **state)
 }
 
 static int put_for_ten_seconds(hf_store *store, const hf__record *record, const hf__moment *at, hf__record *stored,
-                               int64_t deadline_us, hf_error *err)
+                               hf__record_deadline deadline, hf_error *err)
 {
-    int status = real->put(store, record, at, stored, deadline_us, err);
+    int status = real->put(store, record, at, stored, deadline, err);
 
     stored->time.sent_us -= 10 * HF_US_PER_S;
     return status;
@@ -427,7 +427,7 @@ static void a_deletion_spares_a_lease_that_was_taken_meanwhile(void **state)
 
     (void)state;
     one_shot(claim.name);
-    assert_int_equal(hf__lease_get(admin, claim.name, &idle, ends_after(WAIT_MS), &err), HF_OK);
+    assert_int_equal(hf__lease_get(admin, claim.name, &idle, (hf__record_deadline){ends_after(WAIT_MS)}, &err), HF_OK);
     must_grant(a, &claim);
     assert_int_equal(hf__lease_delete(admin, &idle, ends_after(WAIT_MS), &err), HF_OK);
     assert_int_equal(renew(a, &claim, HOUR_MS), HF_RENEWAL_RENEWED);

@@ -64,7 +64,7 @@ static int rival_attempts;
 
 /* A new waiter tries to write just before each write of the holder. */
 static int put_behind_a_waiter(hf_store *store, const hf__record *record, const hf__moment *at, hf__record *stored,
-                               int64_t deadline_us, hf_error *err)
+                               hf__record_deadline deadline, hf_error *err)
 {
     hf_claim waiter = mutex_claim("crowded", HOUR_MS);
     int      status;
@@ -73,7 +73,7 @@ static int put_behind_a_waiter(hf_store *store, const hf__record *record, const 
     if (++rival_attempts == 5)
         stopped_us += (HOUR_MS / 2 + 1000) * HF_US_PER_MS;
     assert_true(rival_attempts < 10);
-    status = real->put(store, record, at, stored, deadline_us, err);
+    status = real->put(store, record, at, stored, deadline, err);
     stored->time.date_us = record->time.date_us; /* or a slow server would seem to have jumped from the stopped clock */
     return status;
 }
@@ -104,7 +104,7 @@ static struct {
 
 /* The write takes longer than a release waits for its turn. */
 static int put_slowly(hf_store *store, const hf__record *record, const hf__moment *at, hf__record *stored,
-                      int64_t deadline_us, hf_error *err)
+                      hf__record_deadline deadline, hf_error *err)
 {
     bool releases = pthread_equal(pthread_self(), slow.releaser);
 
@@ -114,7 +114,7 @@ static int put_slowly(hf_store *store, const hf__record *record, const hf__momen
     sleep_ms(slow.released ? 0 : 1500);
     if (releases)
         slow.at_last = slow.attempts;
-    return real->put(store, record, at, stored, deadline_us, err);
+    return real->put(store, record, at, stored, deadline, err);
 }
 
 static void *queue_up(void *arg)
@@ -156,13 +156,13 @@ static hf_claim successor;
 
 /* The reply is lost, and the client sends the write again. Meanwhile `successor` is granted, if there is one. */
 static int put_twice(hf_store *store, const hf__record *record, const hf__moment *at, hf__record *stored,
-                     int64_t deadline_us, hf_error *err)
+                     hf__record_deadline deadline, hf_error *err)
 {
-    real->put(store, record, at, stored, deadline_us, err);
+    real->put(store, record, at, stored, deadline, err);
     hf__record_finish(stored);
     if (successor.name != NULL)
         must_grant(b, &successor);
-    return real->put(store, record, at, stored, deadline_us, err);
+    return real->put(store, record, at, stored, deadline, err);
 }
 
 static void a_write_that_loses_against_its_copy_has_succeeded(void **state)
@@ -181,10 +181,10 @@ static void a_write_that_loses_against_its_copy_has_succeeded(void **state)
 
 /* Like an admission webhook that discards the change. */
 static int put_nothing(hf_store *store, const hf__record *record, const hf__moment *at, hf__record *stored,
-                       int64_t deadline_us, hf_error *err)
+                       hf__record_deadline deadline, hf_error *err)
 {
     (void)at;
-    return real->get(store, record->name, stored, deadline_us, err);
+    return real->get(store, record->name, stored, deadline, err);
 }
 
 static void a_write_that_the_server_discards_grants_nothing(void **state)
@@ -201,9 +201,9 @@ static hf__record delayed;
 static hf__moment delayed_at;
 
 static int put_later(hf_store *store, const hf__record *record, const hf__moment *at, hf__record *stored,
-                     int64_t deadline_us, hf_error *err)
+                     hf__record_deadline deadline, hf_error *err)
 {
-    (void)store, (void)stored, (void)deadline_us;
+    (void)store, (void)stored, (void)deadline;
     assert_true(hf__record_copy(&delayed, record));
     delayed_at = *at;
     spied.put = real->put;
@@ -223,7 +223,8 @@ static int write_after_the_release(const char *name)
     spied.put = put_later;
     must_fail(a, &claim, HF_EUNREACHABLE, "no reply");
     must_succeed(a, &undo);
-    status = real->put(party_store(a), &delayed, &delayed_at, &stored, ends_after(WAIT_MS), &err);
+    status =
+        real->put(party_store(a), &delayed, &delayed_at, &stored, (hf__record_deadline){ends_after(WAIT_MS)}, &err);
     hf__record_finish(&stored);
     hf__record_finish(&delayed);
     return status;
@@ -258,10 +259,10 @@ static void one_shots_do_not_trust_their_wall_clocks(void **state)
 
 static int64_t date_error_us;
 
-static int get_with_a_wrong_date(hf_store *store, const char *name, hf__record *record, int64_t deadline_us,
+static int get_with_a_wrong_date(hf_store *store, const char *name, hf__record *record, hf__record_deadline deadline,
                                  hf_error *err)
 {
-    int status = real->get(store, name, record, deadline_us, err);
+    int status = real->get(store, name, record, deadline, err);
 
     record->time.date_us += date_error_us;
     return status;
@@ -295,10 +296,10 @@ static void nothing_expires_by_a_remembered_time(void **state)
 }
 
 /* A stream's version has no time. It gets that of the last reply, which may be from before a deletion. */
-static int get_with_an_earlier_time(hf_store *store, const char *name, hf__record *record, int64_t deadline_us,
+static int get_with_an_earlier_time(hf_store *store, const char *name, hf__record *record, hf__record_deadline deadline,
                                     hf_error *err)
 {
-    int status = real->get(store, name, record, deadline_us, err);
+    int status = real->get(store, name, record, deadline, err);
 
     record->time.date_us -= 30 * HF_US_PER_S;
     record->time.sent_us -= 30 * HF_US_PER_S;
@@ -409,9 +410,9 @@ static hf_claim *leaving, *observer;
 
 /* The holder leaves, and the stream reports that, before the reply to the waiter's write is read. */
 static int put_with_a_slow_reply(hf_store *store, const hf__record *record, const hf__moment *at, hf__record *stored,
-                                 int64_t deadline_us, hf_error *err)
+                                 hf__record_deadline deadline, hf_error *err)
 {
-    int status = real->put(store, record, at, stored, deadline_us, err);
+    int status = real->put(store, record, at, stored, deadline, err);
 
     release(b, leaving);
     assert_true(party_await(a, observer, 0, WAIT_MS));

@@ -334,6 +334,27 @@ def test_a_role_may_name_its_leases(user: User, namespace: Namespace) -> None:
     assert "Leases is missing" in user.holdfast("run", "--store", "kubernetes:", "other", "--", "true").stdout
 
 
+def test_a_narrow_role_serves_doctor_and_listings(user: User, namespace: Namespace) -> None:
+    user.use(namespace.kubeconfig({"token": namespace.new_account("app")}))
+    user.env["HOLDFAST_STORE"] = "kubernetes:"
+    namespace.grant(namespace.user_of("app"), resourceNames=["job", "unused", "No/name?"])
+    code, said = doctor(user)
+    assert code == 0 and "only the Leases that its Role names (2," in said and not namespace.leases(), said
+    for words in ["ls"], ["ls", "job"], ["show", "job"]:
+        ended = user.holdfast("run", "job", "--", HOLDFAST, *words)
+        assert ended.returncode == 0 and "holdfast holdfast" in " ".join(ended.stdout.split()), ended.stdout
+    for words in ["doctor"], ["once", "--keep", "1d", "job", "--", "true"], ["break", "--yes", "job"]:
+        ended = user.holdfast(*words)
+        assert ended.returncode == 0, ended.stdout
+
+
+def test_a_listing_is_refused_rather_than_incomplete(user: User, namespace: Namespace) -> None:
+    user.use(namespace.kubeconfig({"token": namespace.new_account("app")}))
+    namespace.grant(namespace.user_of("app"), ["get"])
+    namespace.grant(namespace.user_of("app"), ["watch", "get"], resourceNames=["job"])
+    assert "the right to list Leases is missing" in user.holdfast("ls", "--store", "kubernetes:").stdout
+
+
 # ---- Gateways and overload ----
 
 

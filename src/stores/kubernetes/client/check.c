@@ -2,10 +2,12 @@
 /* The findings of `holdfast doctor` about the server, the login and the namespace. See client.h. */
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/tls_config.h"
 #include "stores/common/findings.h"
 #include "stores/kubernetes/client/document.h"
 #include "stores/kubernetes/client/errors.h"
+#include "stores/kubernetes/client/rights.h"
 #include "stores/kubernetes/client/state.h"
 
 enum { NOT_FOUND = 404, CONFLICT = 409 };
@@ -13,24 +15,16 @@ enum { NOT_FOUND = 404, CONFLICT = 409 };
 typedef struct check {
     hf__kube_client *client;
     hf__findings     findings;
-    int64_t          deadline_us;
+    int64_t          timeout_ms;
     hf_error        *err;
-    char             user[200]; /* for a command line */
+    char             user[200];                 /* for a command line */
+    char             lease[HF__KUBE_NAME_SIZE]; /* one that the login's Role names; empty if it covers all */
     bool             lacks_create;
 } check;
 
-/* Consumes `question`; NULL makes a GET. *answer is NULL if the server refuses. Fails only if it is unreachable. */
 static int ask(const check *c, const char *path, json_t *question, json_t **answer)
 {
-    hf__kube_request request = {question != NULL ? "POST" : "GET", .path = path, .body = question,
-                                .deadline_us = c->deadline_us};
-    hf__kube_reply   reply;
-    int              status = hf__kube_call(c->client, &request, &reply, c->err);
-
-    json_decref(question);
-    *answer = reply.code / 100 == 2 ? json_incref(reply.body) : NULL;
-    json_decref(reply.body);
-    return status == HF_EREFUSED && reply.code != 0 ? HF_OK : status;
+    return hf__kube_ask(c->client, path, question, answer, c->timeout_ms, c->err);
 }
 
 static int check_server(check *c)
@@ -70,6 +64,8 @@ static int check_login(check *c)
     return status;
 }
 
+#define RIGHTS_BY_NAME 4 /* a Role that names its Leases needs only the first rights */
+
 static const struct {
     const char *verb;
     int         severity;
@@ -94,49 +90,81 @@ static void advise(check *c)
     hf__report(&c->findings, HF_NOTABLE, "binding", "then bind it: %s", advice.binding);
 }
 
+/* The rights are then checked on the first of these names. */
+static int check_names(check *c)
+{
+    json_t *names;
+    int     status = hf__kube_named_leases(c->client, &names, c->timeout_ms, c->err);
+
+    if (names == NULL)
+        return status;
+    snprintf(c->lease, sizeof c->lease, "%s", json_object_iter_key(json_object_iter(names)));
+    hf__report(&c->findings, HF_NOTABLE, "names",
+               "the login may use only the Leases that its Role names (%zu, such as %.60s). It cannot lock other names "
+               "or run periodic jobs, and ls shows only these",
+               json_object_size(names), c->lease);
+    json_decref(names);
+    return HF_OK;
+}
+
 static int check_rights(check *c)
 {
-    const char *namespace = c->client->target.namespace;
+    bool   is_narrow = c->lease[0] != '\0';
     size_t missing = 0;
+    char   object[80] = "all Leases";
 
-    for (size_t i = 0; i < sizeof rights / sizeof rights[0]; i++) {
-        json_t *question = json_pack("{s{s{ss ss ss ss}}}", "spec", "resourceAttributes", "namespace", namespace,
-                                     "group", "coordination.k8s.io", "resource", "leases", "verb", rights[i].verb);
-        json_t *answer;
-        int     status = ask(c, "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", question, &answer);
+    if (is_narrow)
+        snprintf(object, sizeof object, "the Lease %.60s", c->lease);
+    for (size_t i = 0; i < (is_narrow ? RIGHTS_BY_NAME : sizeof rights / sizeof rights[0]); i++) {
+        int right, status = hf__kube_may(c->client, rights[i].verb, c->lease, &right, c->timeout_ms, c->err);
 
         if (status != HF_OK)
             return status;
-        if (answer == NULL) {
+        if (right == HF__KUBE_UNTOLD) {
             hf__report(&c->findings, HF_NOTABLE, "rights", "the rights are unknown: %s", c->err->text);
             return HF_OK;
         }
-        if (!json_is_true(json_object_get(json_object_get(answer, "status"), "allowed"))) {
-            hf__report(&c->findings, rights[i].severity, "rights", "without the right to %s all Leases in %s, %s",
-                       rights[i].verb, namespace, rights[i].effect);
+        if (right == HF__KUBE_DENIED) {
+            hf__report(&c->findings, rights[i].severity, "rights", "without the right to %s %s in %s, %s",
+                       rights[i].verb, object, c->client->target.namespace, rights[i].effect);
             c->lacks_create |= strcmp(rights[i].verb, "create") == 0;
             missing++;
         }
-        json_decref(answer);
     }
     if (missing > 0)
         advise(c);
     else
-        hf__report(&c->findings, HF_FINE, "rights", "the login has all rights on Leases that the store uses");
+        hf__report(&c->findings, HF_FINE, "rights", "the login has all rights on %s that the store uses",
+                   is_narrow ? object : "Leases");
     return HF_OK;
+}
+
+/* A Role can allow a creation by name only if it is a PUT. That needs a version, which the Lease then must not have. */
+static int try_creation(check *c, hf__kube_reply *reply)
+{
+    bool             is_narrow = c->lease[0] != '\0';
+    json_t          *lease = json_pack("{s{ss ss*}}", "metadata", "name", is_narrow ? c->lease : "holdfast-doctor",
+                                       "resourceVersion", is_narrow ? "1" : NULL);
+    hf__kube_request request = {is_narrow ? "PUT" : "POST",
+                                is_narrow ? c->lease : NULL,
+                                "dryRun=All",
+                                lease,
+                                hf__after_ms(hf__now_us(), c->timeout_ms),
+                                .purpose = HF__KUBE_INSPECT};
+    int status = lease != NULL ? hf__kube_call(c->client, &request, reply, c->err) : hf__kube_no_memory(c->err);
+
+    json_decref(lease);
+    json_decref(reply->body);
+    return status;
 }
 
 /* Only a creation shows that the namespace is missing, being deleted or over its quota. This one stores nothing. */
 static int check_namespace(check *c)
 {
     const char *namespace = c->client->target.namespace;
-    json_t          *lease = json_pack("{s{ss}}", "metadata", "name", "holdfast-doctor");
-    hf__kube_request request = {"POST", .query = "dryRun=All", .body = lease, .deadline_us = c->deadline_us};
-    hf__kube_reply   reply = {0};
-    int status = lease != NULL ? hf__kube_call(c->client, &request, &reply, c->err) : hf__kube_no_memory(c->err);
+    hf__kube_reply reply = {0};
+    int            status = try_creation(c, &reply);
 
-    json_decref(lease);
-    json_decref(reply.body);
     if (status != HF_OK && (status != HF_EREFUSED || reply.code == 0))
         return status;
     if (status == HF_OK && reply.code == NOT_FOUND)
@@ -150,14 +178,14 @@ static int check_namespace(check *c)
     return HF_OK;
 }
 
-int hf__kube_check(hf__kube_client *client, hf_finding_fn *finding, void *arg, int64_t deadline_us, hf_error *err)
+int hf__kube_check(hf__kube_client *client, hf_finding_fn *finding, void *arg, int64_t timeout_ms, hf_error *err)
 {
     hf_error own;
-    check    c = {client, {.each = finding, .arg = arg}, deadline_us, .err = err != NULL ? err : &own};
+    check    c = {client, {.each = finding, .arg = arg}, timeout_ms, .err = err != NULL ? err : &own};
     int      status;
 
     if ((status = check_server(&c)) != HF_OK || (status = check_login(&c)) != HF_OK ||
-        (status = check_rights(&c)) != HF_OK)
+        (status = check_names(&c)) != HF_OK || (status = check_rights(&c)) != HF_OK)
         return status;
     return c.lacks_create ? HF_OK : check_namespace(&c);
 }

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "base/clock.h"
@@ -11,10 +12,15 @@
 #include "base/os/poll.h"
 #include "stores/kubernetes/client/document.h"
 #include "stores/kubernetes/client/errors.h"
-#include "stores/kubernetes/client/state.h"
+#include "stores/kubernetes/client/exchange.h"
 
-#define IDLE_MAX 8
 #define PAUSE_MAX_S 60
+#define RENEWAL_PAUSE_DIVISOR 4 /* a renewal pauses for at most this fraction of its time */
+#define START_MS 15000          /* how long a server that starts may refuse a login */
+
+#define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyz0123456789"
+
+enum { UNAUTHORIZED = 401, FORBIDDEN = 403, TOO_MANY_REQUESTS = 429, UNAVAILABLE = 503 };
 
 int hf__kube_client_open(hf__kube_client **result, const hf_url *url, const hf__option_group *more, hf_error *err)
 {
@@ -39,20 +45,11 @@ void hf__kube_client_stop(hf__kube_client *client)
     hf__wakeup_set(&client->stopped);
 }
 
-static void close_all(hf__kube_http *list)
-{
-    while (list != NULL) {
-        hf__kube_http *next = list->next;
-        hf__kube_http_close(list);
-        list = next;
-    }
-}
-
 void hf__kube_client_close(hf__kube_client *client)
 {
     if (client == NULL)
         return;
-    close_all(client->idle);
+    hf__kube_close_idle(client);
     hf__kube_login_finish(&client->login);
     hf__kube_target_finish(&client->target);
     hf__wakeup_close(&client->stopped);
@@ -63,6 +60,18 @@ void hf__kube_client_close(hf__kube_client *client)
 const char *hf__kube_server(const hf__kube_client *client)
 {
     return client->target.server;
+}
+
+bool hf__kube_is_name(const char *name)
+{
+    for (const char *part = name;; part++) {
+        size_t len = strspn(part, ALPHANUMERIC "-");
+        if (len == 0 || part[0] == '-' || part[len - 1] == '-')
+            return false;
+        part += len;
+        if (*part != '.')
+            return *part == '\0' && part - name < HF__KUBE_NAME_SIZE;
+    }
 }
 
 char *hf__kube_lease_path(const hf__kube_client *client, const char *name, const char *query)
@@ -83,18 +92,18 @@ int hf__kube_fail_stopped(hf_error *err)
 
 /* ---- Pauses ---- */
 
-void hf__kube_note_pause(hf__kube_client *client, int64_t *resume_us, const hf__kube_http *http)
+void hf__kube_note_pause(hf__kube_client *client, int purpose, const hf__kube_http *http, int64_t latest_us)
 {
     int64_t until_us = hf__now_us() + MIN(MAX(http->retry_after_s, 1), PAUSE_MAX_S) * HF_US_PER_S;
 
-    if (http->code != 429 && (http->code != 503 || http->retry_after_s == 0))
+    if (http->code != TOO_MANY_REQUESTS && (http->code != UNAVAILABLE || http->retry_after_s == 0))
         return;
     pthread_mutex_lock(&client->mutex);
-    *resume_us = MAX(*resume_us, until_us);
+    client->resume_us[purpose] = MAX(client->resume_us[purpose], MIN(until_us, latest_us));
     pthread_mutex_unlock(&client->mutex);
 }
 
-int hf__kube_await_resume(hf__kube_client *client, const int64_t *resume_us, int64_t until_us)
+int hf__kube_await_resume(hf__kube_client *client, int purpose, int64_t until_us)
 {
     struct pollfd stop = {.fd = client->stopped.fd, .events = POLLIN};
 
@@ -102,7 +111,7 @@ int hf__kube_await_resume(hf__kube_client *client, const int64_t *resume_us, int
         int64_t now_us = hf__now_us(), end_us;
 
         pthread_mutex_lock(&client->mutex);
-        end_us = *resume_us;
+        end_us = client->resume_us[purpose];
         pthread_mutex_unlock(&client->mutex);
         if (hf__poll(&stop, 1, MIN(MIN(end_us, until_us) - now_us, HF_US_PER_S)) > 0)
             return HF_CANCELLED;
@@ -111,58 +120,13 @@ int hf__kube_await_resume(hf__kube_client *client, const int64_t *resume_us, int
     }
 }
 
-/* ---- Idle connections ---- */
-
-static int take_connection(hf__kube_client *client, hf__kube_http **http, int64_t deadline_us, hf_error *err)
-{
-    pthread_mutex_lock(&client->mutex);
-    if ((*http = client->idle) != NULL) {
-        client->idle = (*http)->next;
-        client->idle_count--;
-    }
-    pthread_mutex_unlock(&client->mutex);
-    return *http != NULL ? HF_OK : hf__kube_http_open(http, &client->target, client->stopped.fd, deadline_us, err);
-}
-
-/* What ended one connection probably affects the idle ones too: a dead route, an old address, an old certificate. */
-static void return_connection(hf__kube_client *client, hf__kube_http *http, bool is_sound)
-{
-    pthread_mutex_lock(&client->mutex);
-    http->next = is_sound && client->idle_count == IDLE_MAX ? NULL : client->idle;
-    if (!is_sound) {
-        client->idle = NULL;
-        client->idle_count = 0;
-    } else if (client->idle_count < IDLE_MAX) {
-        client->idle = http;
-        client->idle_count++;
-        http = NULL;
-    }
-    pthread_mutex_unlock(&client->mutex);
-    close_all(http);
-}
-
 /* ---- Requests ---- */
 
 typedef struct call {
-    hf__kube_client *client;
-    const char      *method, *path, *body;
-    int64_t          deadline_us;
-    hf__kube_reply  *reply;
-    hf_error        *err;
+    hf__kube_exchange exchange;
+    hf__kube_reply   *reply;
+    hf_error         *err;
 } call;
-
-static int exchange(const call *c, hf__kube_http *http, const hf__kube_credential *credential)
-{
-    int status = hf__kube_http_begin(http, c->method, c->path, c->body, credential, c->err);
-
-    while (status == HF_OK && !http->is_done) {
-        if (hf__now_us() >= c->deadline_us)
-            return hf__fail(c->err, HF_EUNREACHABLE, "the API server %s did not reply in time",
-                            c->client->target.server);
-        status = hf__kube_http_step(http, c->client->stopped.fd, c->deadline_us, c->err);
-    }
-    return status == HF_CANCELLED ? hf__kube_fail_stopped(c->err) : status;
-}
 
 static int read_reply(const call *c, const hf__kube_http *http)
 {
@@ -178,7 +142,7 @@ static int read_reply(const call *c, const hf__kube_http *http)
     body = json_loadb(http->body.bytes, http->body.len, JSON_ALLOW_NUL, &problem);
     if (body == NULL && json_error_code(&problem) == json_error_out_of_memory)
         return hf__kube_no_memory(c->err);
-    status = hf__kube_judge(&c->client->target, http->code, body, c->err);
+    status = hf__kube_judge(&c->exchange.client->target, http->code, body, c->err);
     if (status == HF_OK)
         reply->body = body;
     else
@@ -186,60 +150,153 @@ static int read_reply(const call *c, const hf__kube_http *http)
     return status;
 }
 
-static int send_with(const call *c, const hf__kube_credential *credential)
+/* A renewal that waited for as long as the server asks could lose its lock. */
+static int64_t pause_limit_us(const hf__kube_request *request)
 {
-    hf__kube_http *http;
-    int            status = take_connection(c->client, &http, c->deadline_us, c->err);
+    int64_t now_us = hf__now_us();
+
+    if (request->purpose != HF__KUBE_RENEW)
+        return HF_NEVER_US;
+    return now_us + MAX((hf__kube_deadline(request) - now_us) / RENEWAL_PAUSE_DIVISOR, HF_US_PER_S);
+}
+
+static int send_with(call *c, const hf__kube_credential *credential)
+{
+    hf__kube_client *client = c->exchange.client;
+    hf__kube_http   *http;
+    int              status = hf__kube_exchange_run(&c->exchange, credential, &http, c->err);
 
     if (status != HF_OK)
         return status;
-    if ((status = exchange(c, http, credential)) == HF_OK)
-        status = read_reply(c, http);
-    if (http->code == 401)
-        hf__kube_login_reject(&c->client->login, credential);
-    hf__kube_note_pause(c->client, &c->client->resume_us, http);
-    return_connection(c->client, http, http->is_done && http->code != 401);
+    status = read_reply(c, http);
+    if (http->code == UNAUTHORIZED)
+        hf__kube_login_reject(&client->login, credential);
+    hf__kube_note_pause(client, c->exchange.request->purpose, http, pause_limit_us(c->exchange.request));
+    hf__kube_return_connection(client, http, http->code != UNAUTHORIZED);
     return status;
 }
 
-static int send_once(const call *c)
+static int send_once(call *c)
 {
-    hf__kube_client    *client = c->client;
-    hf__kube_credential credential;
-    int                 status = hf__kube_await_resume(client, &client->resume_us, c->deadline_us);
+    hf__kube_client        *client = c->exchange.client;
+    const hf__kube_request *request = c->exchange.request;
+    hf__kube_credential     credential;
+    int                     status = hf__kube_await_resume(client, request->purpose, hf__kube_deadline(request));
 
     c->reply->code = 0;
+    if (status == HF_BUSY)
+        return hf__kube_judge(&client->target, TOO_MANY_REQUESTS, NULL, c->err);
     if (status != HF_OK)
-        return status == HF_BUSY ? hf__kube_judge(&client->target, 429, NULL, c->err) : hf__kube_fail_stopped(c->err);
-    if ((status = hf__kube_login_get(&client->login, client->stopped.fd, c->deadline_us, &credential, c->err)) == HF_OK)
+        return hf__kube_fail_stopped(c->err);
+    status = hf__kube_login_get(&client->login, client->stopped.fd, hf__kube_deadline(request), &credential, c->err);
+    if (status == HF_OK)
         status = send_with(c, &credential);
     hf__kube_credential_finish(&credential);
     return status;
 }
 
-static int send_until_answered(const call *c)
+static int send_until_answered(call *c)
 {
     for (int refusals = 0;;) {
         int status = send_once(c);
 
-        if (c->reply->code != 429 && (c->reply->code != 401 || ++refusals > 1))
+        if (c->reply->code != TOO_MANY_REQUESTS && (c->reply->code != UNAUTHORIZED || ++refusals > 1))
             return status;
     }
 }
 
-int hf__kube_call(hf__kube_client *client, const hf__kube_request *request, hf__kube_reply *reply, hf_error *err)
+static int send_request(hf__kube_client *client, const hf__kube_request *request, hf__kube_reply *reply, hf_error *err)
 {
     char *path = request->path == NULL ? hf__kube_lease_path(client, request->name, request->query) : NULL;
     char *body = request->body != NULL ? json_dumps(request->body, JSON_COMPACT) : NULL;
-    call  c = {client, request->method, path != NULL ? path : request->path, body, request->deadline_us, reply, err};
+    call  c = {{client, request, path != NULL ? path : request->path, body, reply->repeated}, reply, err};
     int   status;
 
-    *reply = (hf__kube_reply){0};
-    if (c.path == NULL || (request->body != NULL && body == NULL))
+    if (c.exchange.path == NULL || (request->body != NULL && body == NULL))
         status = hf__kube_no_memory(err);
     else
         status = send_until_answered(&c);
+    reply->repeated = c.exchange.repeated;
     free(path);
     free(body);
+    return status;
+}
+
+/* ---- A server that has just started refuses logins, until it has loaded its accounts and Roles ---- */
+
+static bool is_refusal(const hf__kube_reply *reply)
+{
+    return reply->code == UNAUTHORIZED || reply->code == FORBIDDEN;
+}
+
+static bool is_read(const hf__kube_request *request)
+{
+    return strcmp(request->method, "GET") == 0;
+}
+
+/* After a failure, the next refusal may come from a server that has started anew. */
+static void note_no_refusal(hf__kube_client *client, const hf__kube_request *request, int status)
+{
+    pthread_mutex_lock(&client->mutex);
+    client->refused_us[is_read(request)] = 0;
+    if (status != HF_OK)
+        client->refused_us[!is_read(request)] = 0;
+    else if (is_read(request))
+        snprintf(client->readable, sizeof client->readable, "%s", request->name);
+    pthread_mutex_unlock(&client->mutex);
+}
+
+static bool recall_readable(hf__kube_client *client, char name[HF__KUBE_NAME_SIZE])
+{
+    pthread_mutex_lock(&client->mutex);
+    strcpy(name, client->readable);
+    pthread_mutex_unlock(&client->mutex);
+    return name[0] != '\0';
+}
+
+static bool can_read(hf__kube_client *client, const char *name, const hf__kube_request *refused)
+{
+    hf__kube_request request = *refused;
+    hf__kube_reply   reply = {0};
+    hf_error         err;
+    int              status;
+
+    request.method = "GET";
+    request.name = name;
+    request.query = request.path = NULL;
+    request.body = NULL;
+    status = send_request(client, &request, &reply, &err);
+    json_decref(reply.body);
+    return status == HF_OK;
+}
+
+static bool may_be_starting(hf__kube_client *client, const hf__kube_request *refused)
+{
+    int64_t now_us = hf__now_us(), since_us;
+
+    pthread_mutex_lock(&client->mutex);
+    if (client->refused_us[is_read(refused)] == 0)
+        client->refused_us[is_read(refused)] = now_us;
+    since_us = client->refused_us[is_read(refused)];
+    pthread_mutex_unlock(&client->mutex);
+    return now_us < hf__after_ms(since_us, START_MS);
+}
+
+/* A refusal is final at once if it comes again after a read that the server has allowed. */
+int hf__kube_call(hf__kube_client *client, const hf__kube_request *request, hf__kube_reply *reply, hf_error *err)
+{
+    char readable[HF__KUBE_NAME_SIZE];
+    int  status;
+
+    *reply = (hf__kube_reply){0};
+    status = send_request(client, request, reply, err);
+    if (is_refusal(reply) && request->purpose != HF__KUBE_SWEEP && recall_readable(client, readable)) {
+        if (reply->code == FORBIDDEN && can_read(client, readable, request))
+            status = send_request(client, request, reply, err);
+        else if (may_be_starting(client, request))
+            return err->status = HF_EUNREACHABLE;
+    }
+    if (!is_refusal(reply) && request->name != NULL)
+        note_no_refusal(client, request, status);
     return status;
 }

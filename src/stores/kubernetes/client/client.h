@@ -7,6 +7,7 @@
 #define HF_KUBERNETES_CLIENT_CLIENT_H
 
 #include <jansson.h>
+#include <stdatomic.h>
 
 #include <holdfast/store.h>
 
@@ -29,13 +30,34 @@ void hf__kube_client_close(hf__kube_client *client);
 
 const char *hf__kube_server(const hf__kube_client *client); /* "https://host:port", for messages */
 
+#define HF__KUBE_NAME_SIZE 254
+
+/* Whether a Lease may have this name. */
+bool hf__kube_is_name(const char *name);
+
+/* The server's flow control may turn one kind of request away and serve the others. So each has its own pause. */
+enum hf__kube_purpose {
+    HF__KUBE_LOCK,
+    HF__KUBE_RENEW,
+    HF__KUBE_WATCH,
+    HF__KUBE_INSPECT,
+    HF__KUBE_SWEEP,
+    HF__KUBE_PURPOSES
+};
+
 typedef struct hf__kube_request {
     const char   *method; /* "GET", "POST", "PUT" or "DELETE" */
     const char   *name;   /* of a Lease; NULL: all Leases of the namespace */
     const char   *query;  /* without the '?', and percent-encoded; may be NULL */
     const json_t *body;   /* may be NULL */
     int64_t       deadline_us;
-    const char   *path; /* of something that is no Lease, such as "/version"; else NULL */
+    const char   *path;    /* of something that is no Lease, such as "/version"; else NULL */
+    int           purpose; /* enum hf__kube_purpose */
+
+    /* NULL, or a later deadline, which another thread may move back as far as deadline_us. Such a request is sent again
+     * on a new connection after each resend_ms of silence. */
+    const atomic_llong *until_us;
+    int64_t             resend_ms;
 } hf__kube_request;
 
 typedef struct hf__kube_reply {
@@ -43,6 +65,7 @@ typedef struct hf__kube_reply {
     json_t *body;                 /* an object after HF_OK, which the caller owns; else NULL */
     int64_t date_s;               /* the header Date, in seconds since 1970; 0: none */
     int64_t sent_us, received_us; /* the server read its clock between these times of hf__now_us() */
+    bool    repeated;             /* the server may have executed another copy of the request */
 } hf__kube_reply;
 
 /*
@@ -51,13 +74,15 @@ typedef struct hf__kube_reply {
  *
  * HF_OK: the code is 2xx, 400, 404, 409, 410, 413 or 422. Unless it is 2xx, the body is a Status, and *err quotes it.
  * HF_EREFUSED: TLS, the login or a right has failed. The text says what to do.
- * HF_EUNREACHABLE: no reply in time, 5xx, or 429 until the deadline.
+ * HF_EUNREACHABLE: no reply in time, 5xx, or 429 until the deadline. Also the first seconds in which the server refuses
+ *   a login that has worked, because it does that while it starts.
  * HF_EEXHAUSTED.
  */
 int hf__kube_call(hf__kube_client *client, const hf__kube_request *request, hf__kube_reply *reply, hf_error *err);
 
-/* Reports the findings of hf_check() about the server's version, TLS, the login, its rights and the namespace. */
-int hf__kube_check(hf__kube_client *client, hf_finding_fn *finding, void *arg, int64_t deadline_us, hf_error *err);
+/* Reports the findings of hf_check() about the server's version, TLS, the login, its rights and the namespace. Each
+ * request has timeout_ms. */
+int hf__kube_check(hf__kube_client *client, hf_finding_fn *finding, void *arg, int64_t timeout_ms, hf_error *err);
 
 /* ---- A stream of changes. One thread uses it. ---- */
 

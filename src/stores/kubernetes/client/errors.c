@@ -70,6 +70,8 @@ static int judge(const hf__kube_target *t, int code, const json_t *body, hf_erro
         return hf__fail(err, HF_EREFUSED,
                         "the API server %s refuses the login of %s: its token or certificate is wrong or has expired",
                         t->server, t->login_source);
+    if (code == 403 && strstr(message, "not yet ready to handle request") != NULL) /* from an admission plugin */
+        return hf__fail(err, HF_EUNREACHABLE, "the API server %s is still starting: %s", t->server, message);
     if (code == 403)
         return explain_forbidden(t, message, err);
     if (code == 429)

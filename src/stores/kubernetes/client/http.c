@@ -88,7 +88,7 @@ static int note_sending(void *arg, char *remote, char *local, int remote_port, i
     hf__kube_http *http = arg;
 
     (void)remote, (void)local, (void)remote_port, (void)local_port;
-    if (http->sent_us == 0)
+    if (http->sends++ == 0)
         http->sent_us = hf__now_us();
     return CURL_PREREQFUNC_OK;
 }
@@ -297,7 +297,7 @@ int hf__kube_http_begin(hf__kube_http *http, const char *method, const char *pat
     hf__kube_fork_gate_leave();
     hf__buffer_finish(&http->body);
     http->body = (hf__buffer){0};
-    http->code = 0;
+    http->code = http->sends = 0;
     http->is_done = false;
     http->sent_us = http->date_s = http->retry_after_s = 0;
     if (set_url(http, path) && set_headers(http, credential->token) &&

@@ -14,6 +14,7 @@ typedef struct hf__kube_http {
     bool       is_done; /* the whole body has come */
     hf__buffer body;    /* the caller may remove bytes */
     int64_t    sent_us; /* when the first copy began to leave: libcurl repeats it if a reused connection is dead */
+    int        sends;   /* how many copies have */
     int64_t    date_s, retry_after_s; /* 0: there is no such header */
 
     struct hf__kube_http *next; /* for the owner's use */

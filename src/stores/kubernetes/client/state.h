@@ -15,18 +15,20 @@ struct hf__kube_client {
     pthread_mutex_t mutex; /* guards the rest */
     hf__kube_http  *idle;  /* the last one used comes first */
     size_t          idle_count;
-    int64_t         resume_us;       /* the server has asked for no request before then */
-    int64_t         watch_resume_us; /* likewise for watches, whose refusal must not delay a renewal */
+    int64_t         resume_us[HF__KUBE_PURPOSES]; /* the server has asked for no such request before then */
+    char            readable[HF__KUBE_NAME_SIZE]; /* the last Lease that the login could read; empty: none */
+    int64_t         refused_us[2];                /* since when the server refuses writes, and reads; 0: it does not */
 };
 
 /* The path of the Leases, or of one, with a query. Both may be NULL. Returns NULL if memory has run out. */
 char *hf__kube_lease_path(const hf__kube_client *client, const char *name, const char *query);
 
-/* If the reply asks for a pause, moves *resume_us, which is one of the client's. */
-void hf__kube_note_pause(hf__kube_client *client, int64_t *resume_us, const hf__kube_http *http);
+/* If the reply asks for a pause, notes that for the requests of this purpose. The pause ends by latest_us. */
+void hf__kube_note_pause(hf__kube_client *client, int purpose, const hf__kube_http *http, int64_t latest_us);
 
-/* Sleeps until *resume_us. Returns HF_OK; HF_BUSY at until_us; HF_CANCELLED if the client has stopped. */
-int hf__kube_await_resume(hf__kube_client *client, const int64_t *resume_us, int64_t until_us);
+/* Sleeps until the pause of this purpose is over. Returns HF_OK; HF_BUSY at until_us; HF_CANCELLED if the client has
+ * stopped. */
+int hf__kube_await_resume(hf__kube_client *client, int purpose, int64_t until_us);
 
 int hf__kube_fail_stopped(hf_error *err);
 

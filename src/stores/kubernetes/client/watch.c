@@ -57,8 +57,8 @@ static int start(hf__kube_watch *watch, int64_t until_us, hf_error *err)
     int              stop_fd = client->stopped.fd, status;
     int64_t          deadline_us;
 
-    if ((status = hf__kube_await_resume(client, &client->watch_resume_us, until_us)) != HF_OK ||
-        (status = hf__kube_await_resume(client, &client->resume_us, until_us)) != HF_OK)
+    if ((status = hf__kube_await_resume(client, HF__KUBE_WATCH, until_us)) != HF_OK ||
+        (status = hf__kube_await_resume(client, HF__KUBE_LOCK, until_us)) != HF_OK)
         return status;
     watch->started_us = hf__now_us();
     deadline_us = hf__after_ms(watch->started_us, START_MS);
@@ -93,7 +93,7 @@ static int explain_end(hf__kube_watch *watch, json_t **event, hf_error *err)
         return hf__fail(err, HF_EUNREACHABLE, "the API server %s has ended a watch", client->target.server);
     if (http->code == 401)
         hf__kube_login_reject(&client->login, &watch->credential);
-    hf__kube_note_pause(client, &client->watch_resume_us, http);
+    hf__kube_note_pause(client, HF__KUBE_WATCH, http, HF_NEVER_US);
     body = json_loadb(http->body.bytes, http->body.len, JSON_ALLOW_NUL, NULL);
     status = hf__kube_judge(&client->target, http->code, http->code / 100 != 2 ? body : NULL, err);
     if (status == HF_OK && http->code == 410)

@@ -4,15 +4,17 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/buffer.h"
 #include "base/clock.h"
 #include "base/error.h"
+#include "stores/kubernetes/client/rights.h"
 #include "stores/kubernetes/lease/object.h"
 
 #define PAGE "limit=200"
 
-enum { NOT_FOUND = 404, CONFLICT = 409, GONE = 410, TOO_LARGE = 413, INVALID = 422 };
+enum { FORBIDDEN = 403, NOT_FOUND = 404, CONFLICT = 409, GONE = 410, TOO_LARGE = 413, INVALID = 422 };
 
 static bool succeeded(const hf__kube_reply *reply)
 {
@@ -62,14 +64,27 @@ static int read_named(hf__record *record, const json_t *lease, const char *name,
     return status;
 }
 
-int hf__lease_get(hf__kube_client *client, const char *name, hf__record *record, int64_t deadline_us, hf_error *err)
+static hf__kube_request request_on(const char *lease_name, const char *method, hf__record_deadline deadline)
 {
-    char           lease_name[HF__LEASE_NAME_SIZE];
-    hf__kube_reply reply;
-    int            status;
+    return (hf__kube_request){method,
+                              lease_name,
+                              .deadline_us = deadline.at_us,
+                              .purpose = deadline.until_us != NULL ? HF__KUBE_RENEW : HF__KUBE_LOCK,
+                              .until_us = deadline.until_us,
+                              .resend_ms = deadline.resend_ms};
+}
+
+/* A request that names no version is answered from the cluster's etcd, never from the server's cache. */
+int hf__lease_get(hf__kube_client *client, const char *name, hf__record *record, hf__record_deadline deadline,
+                  hf_error *err)
+{
+    char             lease_name[HF__LEASE_NAME_SIZE];
+    hf__kube_request request = request_on(lease_name, "GET", deadline);
+    hf__kube_reply   reply;
+    int              status;
 
     hf__lease_name(lease_name, name);
-    status = call(client, &(hf__kube_request){"GET", lease_name, .deadline_us = deadline_us}, &reply, err);
+    status = call(client, &request, &reply, err);
     if (status != HF_OK)
         return status;
     record->time = time_of(&reply);
@@ -85,7 +100,7 @@ int hf__lease_get(hf__kube_client *client, const char *name, hf__record *record,
 static int put_refused(const hf__kube_reply *reply, bool creates, hf_error *err)
 {
     if (reply->code == CONFLICT || (reply->code == NOT_FOUND && !creates))
-        return HF__RECORD_CHANGED;
+        return reply->repeated ? HF__RECORD_REPEATED : HF__RECORD_CHANGED;
     if (reply->code == NOT_FOUND)
         return refused(reply, HF_EREFUSED, "create the namespace, or name another in the store's URL: ", err);
     if (reply->code == TOO_LARGE || (reply->code == INVALID && strstr(err->text, "Too long") != NULL))
@@ -95,18 +110,20 @@ static int put_refused(const hf__kube_reply *reply, bool creates, hf_error *err)
 }
 
 int hf__lease_put(hf__kube_client *client, const hf__record *record, const hf__moment *at, hf__record *stored,
-                  int64_t deadline_us, hf_error *err)
+                  hf__record_deadline deadline, hf_error *err)
 {
-    char           lease_name[HF__LEASE_NAME_SIZE];
-    json_t        *lease = hf__lease_write(record, at);
-    hf__kube_reply reply;
-    int            status;
+    char             lease_name[HF__LEASE_NAME_SIZE];
+    json_t          *lease = hf__lease_write(record, at);
+    hf__kube_request request = request_on(lease_name, "PUT", deadline);
+    hf__kube_reply   reply;
+    int              status;
 
     if (lease == NULL)
         return out_of_memory(err);
     hf__lease_name(lease_name, record->name);
-    status = call(client, &(hf__kube_request){"PUT", lease_name, "fieldManager=holdfast", lease, deadline_us, NULL},
-                  &reply, err);
+    request.query = "fieldManager=holdfast";
+    request.body = lease;
+    status = call(client, &request, &reply, err);
     json_decref(lease);
     if (status != HF_OK)
         return status;
@@ -122,16 +139,17 @@ int hf__lease_put(hf__kube_client *client, const hf__record *record, const hf__m
 
 int hf__lease_delete(hf__kube_client *client, const hf__record *record, int64_t deadline_us, hf_error *err)
 {
-    json_t        *lease = json_loads(record->envelope, JSON_ALLOW_NUL, NULL);
-    json_t        *metadata = json_object_get(lease, "metadata");
-    json_t        *options = json_pack("{s{sO sO}}", "preconditions", "uid", json_object_get(metadata, "uid"),
-                                       "resourceVersion", json_object_get(metadata, "resourceVersion"));
-    const char    *lease_name = json_string_value(json_object_get(metadata, "name"));
-    hf__kube_reply reply;
-    int            status = options != NULL ? HF_OK : out_of_memory(err);
+    json_t          *lease = json_loads(record->envelope, JSON_ALLOW_NUL, NULL);
+    json_t          *metadata = json_object_get(lease, "metadata");
+    json_t          *options = json_pack("{s{sO sO}}", "preconditions", "uid", json_object_get(metadata, "uid"),
+                                         "resourceVersion", json_object_get(metadata, "resourceVersion"));
+    const char      *lease_name = json_string_value(json_object_get(metadata, "name"));
+    hf__kube_request request = {"DELETE", lease_name, NULL, options, deadline_us, .purpose = HF__KUBE_SWEEP};
+    hf__kube_reply   reply;
+    int              status = options != NULL ? HF_OK : out_of_memory(err);
 
     if (status == HF_OK)
-        status = call(client, &(hf__kube_request){"DELETE", lease_name, NULL, options, deadline_us, NULL}, &reply, err);
+        status = call(client, &request, &reply, err);
     if (status == HF_OK)
         json_decref(reply.body);
     json_decref(options);
@@ -160,46 +178,116 @@ static void build_query(hf__buffer *query, const char *selector, const char *tok
     }
 }
 
-/* Returns HF_CANCELLED if the reader wants no more. */
-static int read_page(const hf__kube_reply *reply, hf__record_reader *reader, hf_error *err)
-{
-    const json_t *items = json_object_get(reply->body, "items");
+typedef struct listing {
+    hf__kube_client   *client;
+    int                purpose;
+    hf__record_reader *reader;
+    int64_t            timeout_ms;
+    hf_error          *err;
+    size_t             requests;
+} listing;
 
-    if (!succeeded(reply))
-        return refused(reply, reply->code == GONE ? HF_EUNREACHABLE : HF_EREFUSED, "", err);
-    for (size_t i = 0; i < json_array_size(items); i++) {
-        hf__record record = {.time = time_of(reply)};
-        int        status = hf__lease_read(&record, json_array_get(items, i), err);
-        if (status == HF_OK && !reader->each(reader, &record))
-            status = HF_CANCELLED;
-        hf__record_finish(&record);
-        if (status != HF_OK && !(status == HF_EREFUSED && reader->skips_unreadable))
-            return status;
-    }
-    return HF_OK;
+/* Contract 25. The first request has only the reader's deadline. */
+static int fetch(listing *l, const char *lease_name, const char *query, hf__kube_reply *reply)
+{
+    int64_t          deadline_us = l->requests++ > 0 ? hf__after_ms(hf__now_us(), l->timeout_ms) : 0;
+    hf__kube_request request = {"GET", lease_name, query, .deadline_us = MAX(deadline_us, l->reader->deadline_us),
+                                .purpose = l->purpose};
+
+    return call(l->client, &request, reply, l->err);
 }
 
-int hf__lease_list(hf__kube_client *client, const char *selector, hf__record_reader *reader, hf_error *err)
+/* Returns HF_CANCELLED if the reader wants no more. */
+static int read_item(const listing *l, const hf__kube_reply *reply, const json_t *lease)
+{
+    hf__record record = {.time = time_of(reply)};
+    int        status = hf__lease_read(&record, lease, l->err);
+
+    if (status == HF_OK && !l->reader->each(l->reader, &record))
+        status = HF_CANCELLED;
+    hf__record_finish(&record);
+    return status == HF_EREFUSED && l->reader->skips_unreadable ? HF_OK : status;
+}
+
+static int read_page(const listing *l, const hf__kube_reply *reply)
+{
+    const json_t *items = json_object_get(reply->body, "items");
+    int           status = HF_OK;
+
+    if (!succeeded(reply))
+        return refused(reply, reply->code == GONE ? HF_EUNREACHABLE : HF_EREFUSED, "", l->err);
+    for (size_t i = 0; i < json_array_size(items) && status == HF_OK; i++)
+        status = read_item(l, reply, json_array_get(items, i));
+    return status;
+}
+
+static int list_pages(listing *l, const char *selector)
 {
     hf__buffer query = {.bytes = NULL};
     int        status = HF_OK;
 
     build_query(&query, selector, NULL);
     for (bool more = true; more && status == HF_OK;) {
-        hf__kube_request request = {"GET", .query = query.bytes, .deadline_us = reader->deadline_us};
-        hf__kube_reply   reply;
-        const char      *token;
+        hf__kube_reply reply;
+        const char    *token;
 
-        status = query.failed ? out_of_memory(err) : call(client, &request, &reply, err);
+        status = query.failed ? out_of_memory(l->err) : fetch(l, NULL, query.bytes, &reply);
         if (status != HF_OK)
             break;
-        status = read_page(&reply, reader, err);
+        status = read_page(l, &reply);
         token = json_string_value(json_object_get(json_object_get(reply.body, "metadata"), "continue"));
         more = token != NULL && token[0] != '\0';
         build_query(&query, selector, token);
         json_decref(reply.body);
     }
     hf__buffer_finish(&query);
+    return status;
+}
+
+static int list_one(listing *l, const char *lease_name)
+{
+    hf__kube_reply reply;
+    int            status = fetch(l, lease_name, NULL, &reply);
+
+    if (status != HF_OK)
+        return status;
+    if (succeeded(&reply))
+        status = read_item(l, &reply, reply.body);
+    else if (reply.code != NOT_FOUND)
+        status = refused(&reply, HF_EREFUSED, "", l->err);
+    json_decref(reply.body);
+    return status;
+}
+
+/* The server has forbidden the list. That refusal stands unless the login's Roles name their Leases. */
+static int list_named(listing *l)
+{
+    json_t  *names;
+    hf_error ignored;
+    int      status = HF_OK;
+
+    if (hf__kube_named_leases(l->client, &names, l->timeout_ms, &ignored) != HF_OK || names == NULL)
+        return HF_EREFUSED;
+    for (void *at = json_object_iter(names); at != NULL && status == HF_OK; at = json_object_iter_next(names, at))
+        status = list_one(l, json_object_iter_key(at));
+    json_decref(names);
+    return status;
+}
+
+int hf__lease_list(hf__kube_client *client, hf__record_reader *reader, int64_t timeout_ms, hf_error *err)
+{
+    listing l = {client, HF__KUBE_INSPECT, reader, timeout_ms, err};
+    int     status = list_pages(&l, "");
+
+    if (status == HF_EREFUSED && err->sys == FORBIDDEN)
+        status = list_named(&l);
+    return status == HF_CANCELLED ? HF_OK : status;
+}
+
+int hf__lease_select(hf__kube_client *client, const char *selector, hf__record_reader *reader, hf_error *err)
+{
+    int status = list_pages(&(listing){client, HF__KUBE_SWEEP, reader, .err = err}, selector);
+
     return status == HF_CANCELLED ? HF_OK : status;
 }
 

@@ -44,18 +44,6 @@ static hf_id hash_of(const char *text)
 
 /* ---- Names ------------------------------------------------------------------------------------------------------- */
 
-static bool is_valid_name(const char *name)
-{
-    for (const char *part = name;; part++) {
-        size_t len = strspn(part, ALPHANUMERIC "-");
-        if (len == 0 || part[0] == '-' || part[len - 1] == '-')
-            return false;
-        part += len;
-        if (*part != '.')
-            return *part == '\0' && part - name < HF__LEASE_NAME_SIZE;
-    }
-}
-
 static bool ends_like_a_hash(const char *name)
 {
     const char *last = strrchr(name, '.');
@@ -70,7 +58,7 @@ void hf__lease_name(char lease_name[HF__LEASE_NAME_SIZE], const char *name)
     size_t len = 0;
     hf_id  hash;
 
-    if (is_valid_name(name) && !ends_like_a_hash(name)) {
+    if (hf__kube_is_name(name) && !ends_like_a_hash(name)) {
         strcpy(lease_name, name);
         return;
     }
@@ -191,7 +179,7 @@ int hf__lease_read(hf__record *record, const json_t *lease, hf_error *err)
     bool          ours = text[0] != '\0' && strcmp(holder, text_at(annotations, HOLDER_KEY)) == 0;
     int           status;
 
-    if (!is_valid_name(lease_name) || !json_is_object(spec) || text_at(metadata, "uid")[0] == '\0' ||
+    if (!hf__kube_is_name(lease_name) || !json_is_object(spec) || text_at(metadata, "uid")[0] == '\0' ||
         text_at(metadata, "resourceVersion")[0] == '\0')
         return hf__fail(err, HF_EREFUSED, "the server's reply is no Lease; is it a Kubernetes API server?");
     strcpy(record->name, lease_name);

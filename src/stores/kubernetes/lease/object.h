@@ -6,11 +6,10 @@
 #ifndef HF_KUBERNETES_LEASE_OBJECT_H
 #define HF_KUBERNETES_LEASE_OBJECT_H
 
-#include <jansson.h>
-
+#include "stores/kubernetes/client/client.h"
 #include "stores/record/record.h"
 
-#define HF__LEASE_NAME_SIZE 254
+#define HF__LEASE_NAME_SIZE HF__KUBE_NAME_SIZE
 
 /* This label is on the Leases that Holdfast may delete. Its value says from when, in seconds since 1970. */
 #define HF__LEASE_IDLE_LABEL "holdfast/delete-after"

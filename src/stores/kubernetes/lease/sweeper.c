@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/thread.h"
@@ -12,7 +13,9 @@
 
 #define SWEEP_MAX_MS 60000
 #define PAUSE_MS 60000
-#define CLOSE_WAIT_MS 300
+#define CLOSE_WAIT_MIN_MS 300
+#define CLOSE_WAIT_MAX_MS 1000
+#define CLOSE_WAIT_TRIPS 3 /* a sweep needs that many before its first deletion */
 
 typedef struct sweep {
     hf__record_reader        reader;
@@ -38,8 +41,8 @@ static void *sweeper_run(void *arg)
     char     selector[sizeof HF__LEASE_IDLE_LABEL + 32];
     hf_error err;
 
-    snprintf(selector, sizeof selector, "%s%%3C%" PRId64, HF__LEASE_IDLE_LABEL, sweeper->server_s);
-    hf__lease_list(sweeper->client, selector, &s.reader, &err);
+    snprintf(selector, sizeof selector, "%s%%3C%" PRId64, HF__LEASE_IDLE_LABEL, sweeper->time.date_us / HF_US_PER_S);
+    hf__lease_select(sweeper->client, selector, &s.reader, &err);
     pthread_mutex_lock(&sweeper->mutex);
     sweeper->running = false;
     pthread_cond_broadcast(&sweeper->ended);
@@ -54,13 +57,13 @@ void hf__lease_sweeper_init(hf__lease_sweeper *sweeper, hf__kube_client *client,
     hf__cond_init(&sweeper->ended);
 }
 
-void hf__lease_sweeper_start(hf__lease_sweeper *sweeper, int64_t server_s)
+void hf__lease_sweeper_start(hf__lease_sweeper *sweeper, const hf__server_time *time)
 {
     pthread_mutex_lock(&sweeper->mutex);
     if (!sweeper->running && hf__now_us() >= sweeper->next_us) {
         if (sweeper->joinable)
             pthread_join(sweeper->thread, NULL);
-        sweeper->server_s = server_s;
+        sweeper->time = *time;
         sweeper->next_us = hf__after_ms(hf__now_us(), PAUSE_MS);
         sweeper->running = hf__thread_start(&sweeper->thread, sweeper_run, sweeper, "hf-sweeper") == 0;
         sweeper->joinable = sweeper->running;
@@ -70,9 +73,11 @@ void hf__lease_sweeper_start(hf__lease_sweeper *sweeper, int64_t server_s)
 
 void hf__lease_sweeper_wait(hf__lease_sweeper *sweeper)
 {
-    int64_t until_us = hf__after_ms(hf__now_us(), CLOSE_WAIT_MS);
+    int64_t trips_ms, until_us;
 
     pthread_mutex_lock(&sweeper->mutex);
+    trips_ms = CLOSE_WAIT_TRIPS * hf__ms_until(sweeper->time.received_us, sweeper->time.sent_us);
+    until_us = hf__after_ms(hf__now_us(), MIN(MAX(trips_ms, CLOSE_WAIT_MIN_MS), CLOSE_WAIT_MAX_MS));
     while (sweeper->running && hf__now_us() < until_us)
         hf__cond_wait_until(&sweeper->ended, &sweeper->mutex, until_us);
     pthread_mutex_unlock(&sweeper->mutex);

@@ -9,6 +9,7 @@
 #include <pthread.h>
 
 #include "stores/kubernetes/client/client.h"
+#include "stores/record/term.h"
 
 typedef struct hf__lease_sweeper {
     hf__kube_client *client;
@@ -18,14 +19,14 @@ typedef struct hf__lease_sweeper {
     pthread_cond_t  ended;
     pthread_t       thread;
     bool            running, joinable;
-    int64_t         next_us;  /* no sweep starts before this time */
-    int64_t         server_s; /* the server's time for the running sweep */
+    int64_t         next_us; /* no sweep starts before this time */
+    hf__server_time time;    /* of the creation that has started the last sweep */
 } hf__lease_sweeper;
 
 void hf__lease_sweeper_init(hf__lease_sweeper *sweeper, hf__kube_client *client, int64_t skew_ms);
 
 /* Starts a sweep, unless there has been one lately. */
-void hf__lease_sweeper_start(hf__lease_sweeper *sweeper, int64_t server_s);
+void hf__lease_sweeper_start(hf__lease_sweeper *sweeper, const hf__server_time *time);
 
 /* Gives a running sweep a moment, or a command that ends at once would never delete anything. */
 void hf__lease_sweeper_wait(hf__lease_sweeper *sweeper);
