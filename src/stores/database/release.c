@@ -35,7 +35,7 @@ typedef struct release_state {
 /* ---- Round trips ------------------------------------------------------------------------------------------------- */
 
 /* Runs the batch, followed by the notification of the waiters that it unblocks. */
-static int round_trip(release_state *op, int64_t *changed, size_t capacity, bool first, bool *in_doubt)
+static int round_trip(release_state *op, int64_t *changed, size_t capacity, bool first)
 {
     hf__reply reply = {.row = hf__db_wakes_row,
                        .arg = &op->wakes,
@@ -43,15 +43,11 @@ static int round_trip(release_state *op, int64_t *changed, size_t capacity, bool
                        .changed = changed,
                        .capacity = capacity,
                        .read_limit = op->db->has_notify ? 0 : op->batch.count - op->unlocks};
-    int       status;
 
     hf__db_wakes_restart(&op->wakes);
     reply.required = op->batch.count; /* NOTIFY may fail; the waiters then retry on their timers */
     hf__db_add_notify(op->db, &op->batch, op->name, op->len, first);
-    status = hf__db_round_trip(op->db, op->conn, &op->batch, op->request->deadline_us, &reply, &op->request->err);
-    if (in_doubt != NULL)
-        *in_doubt = reply.in_doubt;
-    return status;
+    return hf__db_round_trip(op->db, op->conn, &op->batch, op->request->deadline_us, &reply, &op->request->err);
 }
 
 static int read_queue(release_state *op, hf__db_queue *q)
@@ -79,7 +75,6 @@ static int remove_claim(release_state *op, int64_t ticket)
 {
     hf__sql_value args[] = {OWN_ARGS(op, ticket)};
     int64_t       changed[2] = {0};
-    bool          in_doubt;
     int           status;
 
     if (hf__cookie_uncontended(op->request->claim->mark)) {
@@ -90,16 +85,16 @@ static int remove_claim(release_state *op, int64_t ticket)
     hf__batch_clear(&op->batch);
     hf__batch_add(&op->batch, HF__DB_DELETE, args, 3);
     add_own_unlock(op);
-    status = round_trip(op, changed, 1, false, &in_doubt);
+    status = round_trip(op, changed, 1, false);
     if (status != HF_OK)
         return status;
-    op->request->verdict.found = changed[0] > 0 || in_doubt;
+    op->request->verdict.found = changed[0] > 0 || op->conn->in_doubt;
     if (changed[0] > 0)
         return HF_OK;
     hf__batch_clear(&op->batch);
     op->unlocks = 0;
     hf__batch_add(&op->batch, HF__DB_CLEAR, args, 3);
-    return round_trip(op, changed, 1, false, NULL);
+    return round_trip(op, changed, 1, false);
 }
 
 static bool may_come_late(const hf_request *request)
@@ -121,7 +116,7 @@ static int64_t late_until_us(const release_state *op)
 
 /* If an attempt may still be in flight (contract 3), the claim is replaced with a tombstone: a row of weight 0 with its
  * id, which stays as long as that attempt could be accepted. With `uncount`, the same transaction takes the try back.
- * It does so after the delete, which waits for an attempt that is counting. */
+ * It does so after the delete, which waits for an attempt that is counting. For a resent batch, see remove_claim(). */
 static int remove_under_row_lock(release_state *op, int64_t ticket, bool uncount)
 {
     enum { TICKET = 2, DELETED = 3, STATEMENTS = 8 };
@@ -143,8 +138,8 @@ static int remove_under_row_lock(release_state *op, int64_t ticket, bool uncount
         hf__db_add_write_mark(&op->batch, HF__DB_UNCOUNT_TRY, op->request);
     hf__batch_add(&op->batch, HF__DB_COMMIT, NULL, 0);
     add_own_unlock(op);
-    status = round_trip(op, changed, STATEMENTS, false, NULL);
-    op->request->verdict.found = changed[DELETED] > 0;
+    status = round_trip(op, changed, STATEMENTS, false);
+    op->request->verdict.found = changed[DELETED] > 0 || op->conn->in_doubt;
     if (status == HF_OK && changed[TICKET] == 0) /* a sweep deleted the row before it was locked */
         return hf__fail(&op->request->err, HF_EUNREACHABLE,
                         "the lock database %s: another client deleted the lock's row during the release", op->db->url);
@@ -161,7 +156,8 @@ static int64_t keep_us(const release_state *op)
     return late_us > keep_us ? late_us : keep_us;
 }
 
-/* Keeps or downgrades the claim. The row stays without its named lock, and its successors reread the queue. */
+/* Keeps or downgrades the claim. The row stays without its named lock, and its successors reread the queue. A
+ * short keep may have ended before the batch was resent. */
 static int keep_or_downgrade(release_state *op, int64_t ticket)
 {
     hf_request   *request = op->request;
@@ -172,8 +168,8 @@ static int keep_or_downgrade(release_state *op, int64_t ticket)
     hf__batch_clear(&op->batch);
     hf__batch_add(&op->batch, request->to_shared ? HF__DB_SHARE : HF__DB_KEEP, args, request->to_shared ? 3 : 4);
     add_own_unlock(op);
-    status = round_trip(op, changed, 1, true, NULL);
-    request->verdict.found = changed[0] > 0;
+    status = round_trip(op, changed, 1, true);
+    request->verdict.found = changed[0] > 0 || (op->conn->in_doubt && !request->to_shared);
     return status;
 }
 
@@ -204,7 +200,7 @@ static int complete(release_state *op, int64_t ticket, bool late)
     int         status;
 
     add_own_unlock(op);
-    status = round_trip(op, changed, STATEMENTS, false, NULL);
+    status = round_trip(op, changed, STATEMENTS, false);
     if (status == HF_OK && late)
         status = remove_under_row_lock(op, ticket, false);
     if (status != HF_OK)
@@ -220,7 +216,7 @@ static int release_claim(release_state *op)
     bool         late = may_come_late(request);
     hf__db_queue q = {.id = &request->claim->id};
     hf__place   *place;
-    bool         granted;
+    bool         present, granted;
     int          status;
 
     if (request->complete)
@@ -229,14 +225,17 @@ static int release_claim(release_state *op)
         return late ? remove_under_row_lock(op, ticket, false) : remove_claim(op, ticket);
     status = read_queue(op, &q);
     place = hf__queue_find(&q.queue, &request->claim->id);
-    granted = place != NULL && hf__queue_granted(&q.queue, place);
-    ticket = place != NULL ? place->ticket : 0;
+    present = place != NULL;
+    granted = present && hf__queue_granted(&q.queue, place);
+    ticket = present ? place->ticket : 0;
     hf__queue_free(&q.queue);
     if (status != HF_OK)
         return status;
     if (granted)
         return keep_or_downgrade(op, ticket);
-    return late ? remove_under_row_lock(op, ticket, false) : remove_claim(op, ticket);
+    status = late ? remove_under_row_lock(op, ticket, false) : remove_claim(op, ticket);
+    request->verdict.found = request->verdict.found && present; /* the read leaves no doubt */
+    return status;
 }
 
 /* Contract 23. A user who cannot write marks can still release. */
