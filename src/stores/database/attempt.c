@@ -181,7 +181,7 @@ static bool read_ahead(attempt_state *op, int64_t ticket)
 
     op->fresh = false;
     hf__batch_clear(&op->batch);
-    hf__batch_add(&op->batch, HF__DB_AHEAD, args, 2);
+    hf__batch_add_read(&op->batch, HF__DB_AHEAD, args, 2);
     return read_queue(op, &reply);
 }
 

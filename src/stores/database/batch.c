@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "stores/database/statements.h"
+
 void hf__batch_init(hf__batch *batch, const hf__dialect *dialect, bool ascii)
 {
     memset(batch, 0, sizeof *batch);
@@ -200,6 +202,17 @@ void hf__batch_add_set(hf__batch *batch, int statement, const hf__batch *rows, c
 void hf__batch_add(hf__batch *batch, int statement, const hf__sql_value *args, int count)
 {
     hf__batch_add_set(batch, statement, NULL, args, count);
+}
+
+void hf__batch_add_read(hf__batch *batch, int statement, const hf__sql_value *args, int count)
+{
+    bool first = batch->count == 0;
+
+    if (first)
+        hf__batch_add(batch, HF__DB_BEGIN, NULL, 0);
+    hf__batch_add(batch, statement, args, count);
+    if (first)
+        hf__batch_add(batch, HF__DB_COMMIT, NULL, 0);
 }
 
 void hf__batch_add_item(hf__batch *batch, hf__sql_value value, size_t index, size_t count)

@@ -40,6 +40,9 @@ void hf__batch_free(hf__batch *batch);
 /* Adds one statement. */
 void hf__batch_add(hf__batch *batch, int statement, const hf__sql_value *args, int count);
 
+/* Adds a read that decides something (statements.h). At the start of a batch, it gets a transaction of its own. */
+void hf__batch_add_read(hf__batch *batch, int statement, const hf__sql_value *args, int count);
+
 /* Adds one statement on a set, whose text replaces ?0. `rows` holds only what hf__batch_add_row() has added. */
 void hf__batch_add_set(hf__batch *batch, int statement, const hf__batch *rows, const hf__sql_value *args, int count);
 void hf__batch_add_row(hf__batch *rows, const hf__sql_value *values, size_t count);

@@ -58,7 +58,7 @@ static int read_mark(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request
     int       status;
 
     hf__batch_clear(batch);
-    hf__batch_add(batch, HF__DB_MARK, &name, 1);
+    hf__batch_add_read(batch, HF__DB_MARK, &name, 1);
     status = hf__db_round_trip(db, conn, batch, request->deadline_us, &reply, &request->err);
     return status == HF_OK ? hf__sql_mark_status(mark, &request->err) : status;
 }

@@ -68,7 +68,7 @@ int hf__db_read_queue(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_reques
     hf__reply reply = {.row = hf__db_queue_row, .arg = q, .restart = hf__db_queue_restart};
     int       status;
 
-    hf__batch_add(batch, HF__DB_QUEUE, &name, 1);
+    hf__batch_add_read(batch, HF__DB_QUEUE, &name, 1);
     status = hf__db_round_trip(db, conn, batch, request->deadline_us, &reply, &request->err);
     if (status == HF_OK && q->failed)
         return hf__fail(&request->err, HF_EEXHAUSTED, "out of memory while reading the claims of a name");

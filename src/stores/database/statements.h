@@ -4,13 +4,17 @@
  * microseconds. `place` and `holder` are the column groups of stores/sql/row.h; here the `device` column is 1 if the
  * claim holds a named lock. A ticket argument of 0 matches any ticket. A claim is "live" if it has neither expired
  * nor been released.
+ *
+ * A read that may be stale proves nothing. QUEUE, AHEAD, INSPECT, MARK, SET_QUEUES and SET_MARKS decide a grant, a
+ * mark, a renewal or a release. So each is sent in a batch that begins with a write or with BEGIN, which a read-only
+ * server refuses. The driver keeps a whole batch on one server, and makes a cluster's node catch up before it reads.
  */
 #ifndef HF_STORES_DATABASE_STATEMENTS_H
 #define HF_STORES_DATABASE_STATEMENTS_H
 
 enum hf__db_statement {
     HF__DB_CLOCK, /* -> now */
-    HF__DB_BEGIN, /* at READ COMMITTED */
+    HF__DB_BEGIN, /* READ WRITE, at READ COMMITTED */
     HF__DB_COMMIT,
     HF__DB_CREATE_ROW,  /* (name): creates the lock's row */
     HF__DB_TICKET,      /* (name): locks the row and draws a ticket */

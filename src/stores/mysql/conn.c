@@ -3,6 +3,9 @@
 #include "stores/mysql/conn.h"
 
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "base/error.h"
 #include "stores/mysql/errors.h"
@@ -127,13 +130,31 @@ static int run_query(hf__my_conn *conn, const char *text, size_t len, int64_t de
     return failed ? hf__my_fail(conn, reply, err) : read_results(conn, deadline_us, reply, err);
 }
 
+/* A proxy that splits reads from writes judges a packet by its first statement, and keeps a transaction on the writer.
+ * A batch that begins with SELECT writes nothing, so no caller counts its results. */
+static int run_in_transaction(hf__my_conn *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply,
+                              hf_error *err)
+{
+    char *all;
+    int   all_len = asprintf(&all, "START TRANSACTION;%.*s;COMMIT", (int)len, text), status;
+
+    if (all_len < 0)
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for the statements of a request");
+    status = run_query(conn, all, (size_t)all_len, deadline_us, reply, err);
+    free(all);
+    return status;
+}
+
 int hf__my_exchange(void *arg, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err)
 {
     hf__my_io guard;
     int       status;
 
     hf__my_io_begin(&guard);
-    status = run_query(arg, text, len, deadline_us, reply, err);
+    if (strncmp(text, "SELECT", strlen("SELECT")) == 0)
+        status = run_in_transaction(arg, text, len, deadline_us, reply, err);
+    else
+        status = run_query(arg, text, len, deadline_us, reply, err);
     hf__my_io_end(&guard);
     return status;
 }

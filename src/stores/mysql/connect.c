@@ -47,8 +47,13 @@ static void close_on_exec(MYSQL *mysql)
 
 /* ---- Connecting -------------------------------------------------------------------------------------------------- */
 
-/* Overrides the server's defaults and init_connect. A lock wait times out after a second and is retried, so a
- * statement overruns its deadline by a second at most. Idle connections do not time out. */
+/*
+ * Overrides the server's defaults and init_connect. A lock wait times out after a second and is retried, so a
+ * statement overruns its deadline by a second at most. Idle connections do not time out.
+ *
+ * The last statement makes a Galera node apply the cluster's earlier commits before each transaction. A server
+ * without Galera may refuse it.
+ */
 static const char set_up[] =
     "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED;"
     "SET SESSION TRANSACTION READ WRITE;"
@@ -56,7 +61,8 @@ static const char set_up[] =
     "sql_select_limit=18446744073709551615,innodb_lock_wait_timeout=1,lock_wait_timeout=1,"
     "wait_timeout=" HF__MY_IDLE_S ",interactive_timeout=" HF__MY_IDLE_S
     " /*M!100300 ,idle_transaction_timeout=" HF__MY_IDLE_IN_TRANSACTION_S " */;"
-    "SELECT @@autocommit";
+    "SELECT @@autocommit;"
+    "SET SESSION wsrep_sync_wait=7";
 
 static bool on_autocommit_row(void *arg, const hf__sql_value *columns, int count)
 {
@@ -68,11 +74,16 @@ static int start_session(hf__my_conn *conn, int64_t deadline_us, hf_error *err)
 {
     int64_t   autocommit = 0;
     hf__reply reply = {.row = on_autocommit_row, .arg = &autocommit};
-    int       status = hf__my_exchange(conn, set_up, sizeof set_up - 1, deadline_us, &reply, err);
+    hf_error  failure;
+    int       status = hf__my_exchange(conn, set_up, sizeof set_up - 1, deadline_us, &reply, &failure);
 
-    if (status == HF_OK && autocommit != 1)
-        status = hf__fail(err, HF_EREFUSED, "the lock database %s does not allow autocommit in this session",
-                          conn->target->url);
+    if (autocommit == 1 && (status == HF_OK || reply.error_class == HF__ERROR_REFUSED))
+        return HF_OK;
+    if (status == HF_OK)
+        return hf__fail(err, HF_EREFUSED, "the lock database %s does not allow autocommit in this session",
+                        conn->target->url);
+    if (err != NULL)
+        *err = failure;
     return status;
 }
 

@@ -194,7 +194,7 @@ static const char view[] =
 
 static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_CLOCK] = "SELECT " NOW,
-    [HF__DB_BEGIN] = "START TRANSACTION",
+    [HF__DB_BEGIN] = "START TRANSACTION READ WRITE",
     [HF__DB_COMMIT] = "COMMIT",
     [HF__DB_CREATE_ROW] = CREATE_ROW(""),
     [HF__DB_TICKET] = "UPDATE holdfast_lock SET tail=GREATEST(tail+1," NOW ") WHERE name=?1",

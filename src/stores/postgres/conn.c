@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -17,8 +18,12 @@
 
 #define BYTEA 17
 #define NO_SUCH_STATEMENT "26000"
+#define DUPLICATE_STATEMENT "42P05"
 #define NO_SUCH_FEATURE "0A000"
 #define READ_ONLY "25006"
+
+/* Pgpool-II sends a SELECT to a standby, even after a write, unless the message begins with this comment. */
+#define AT_PRIMARY "/*NO LOAD BALANCE*/"
 
 /* ---- Waiting ----------------------------------------------------------------------------------------------------- */
 
@@ -112,12 +117,26 @@ static bool begins_with(const char *text, const char *word)
     return strncmp(text, word, strlen(word)) == 0;
 }
 
+/* Sends `sql` as a simple query, or puts it into the pipeline. */
+static bool send_message(hf__pg_conn *conn, const char *sql, bool simple)
+{
+    char *message;
+    bool  sent;
+
+    if (asprintf(&message, AT_PRIMARY "%s", sql) < 0)
+        return false;
+    sent = simple ? PQsendQuery(conn->pg, message) : PQsendQueryParams(conn->pg, message, 0, NULL, NULL, NULL, NULL, 0);
+    free(message);
+    return sent;
+}
+
 /*
  * Puts each statement into the pipeline, with a sync after each one that is a transaction by itself. There is no
- * sync from BEGIN until after the statement that follows COMMIT, so the server replies to all of those at once. With
- * `single_sync`, the only sync is at the end, so that a pooler keeps the whole batch in one session.
+ * sync from BEGIN until after the statement that follows COMMIT, so the server replies to all of those at once. Behind
+ * a pooler, the only sync is at the end, so that it keeps the whole batch in one session. An added statement belongs to
+ * the one that follows it.
  */
-static bool send_all(hf__pg_conn *conn, char *text, bool single_sync, size_t *syncs)
+static bool send_all(hf__pg_conn *conn, char *text, size_t *syncs)
 {
     char *save = NULL, *at = strtok_r(text, ";", &save), *next;
     bool  open = false, after = false;
@@ -127,9 +146,9 @@ static bool send_all(hf__pg_conn *conn, char *text, bool single_sync, size_t *sy
         next = strtok_r(NULL, ";", &save);
         open = (open || begins_with(at, "BEGIN")) && !begins_with(at, "COMMIT");
         after = begins_with(at, "COMMIT");
-        if (!PQsendQueryParams(conn->pg, at, 0, NULL, NULL, NULL, NULL, 0))
+        if (!send_message(conn, at, false))
             return false;
-        if (next != NULL && (open || after || single_sync))
+        if (next != NULL && (open || after || conn->pooled || hf__pg_is_added(at)))
             continue;
         if (!PQpipelineSync(conn->pg))
             return false;
@@ -166,12 +185,12 @@ static int next_result(hf__pg_conn *conn, PGresult **result, int64_t deadline_us
     return HF_OK;
 }
 
-/* Behind a pooler each transaction begins READ WRITE (pooled.c), which a standby rejects as "not supported". */
+/* A standby rejects BEGIN READ WRITE as "not supported". A pooler may lead to one at any time. */
 static const char *state_of(const hf__pg_conn *conn, const PGresult *result)
 {
     const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
 
-    return conn->pooled && state != NULL && strcmp(state, NO_SUCH_FEATURE) == 0 ? READ_ONLY : state;
+    return (conn->pooled || conn->standby) && state != NULL && strcmp(state, NO_SUCH_FEATURE) == 0 ? READ_ONLY : state;
 }
 
 static int handle_result(hf__pg_conn *conn, const PGresult *result, hf__reply *reply, size_t *bytes, hf_error *err)
@@ -194,7 +213,7 @@ static int handle_result(hf__pg_conn *conn, const PGresult *result, hf__reply *r
         state = state_of(conn, result);
         if (state == NULL)
             return hf__pg_lost(conn, reply, err);
-        conn->unprepared = strcmp(state, NO_SUCH_STATEMENT) == 0;
+        conn->unprepared = strcmp(state, NO_SUCH_STATEMENT) == 0 || strcmp(state, DUPLICATE_STATEMENT) == 0;
         return hf__pg_fail(conn, hf__pg_classify(state), state, PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY),
                            reply, err);
     }
@@ -284,7 +303,7 @@ static int read_simple(hf__pg_conn *conn, const bool *added, int64_t deadline_us
  * of them would keep rows locked. A simple query is one message, but pipeline mode does not allow it. */
 static bool send_simple(hf__pg_conn *conn, const char *text)
 {
-    return PQexitPipelineMode(conn->pg) && PQsendQuery(conn->pg, text);
+    return PQexitPipelineMode(conn->pg) && send_message(conn, text, true);
 }
 
 /* Frees `text`. For `added`, see read_all(). */
@@ -297,7 +316,7 @@ static int send_and_read(hf__pg_conn *conn, char *text, const bool *added, int64
 
     if (text == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for the statements of a request");
-    sent = reply->one_message ? send_simple(conn, text) : send_all(conn, text, added != NULL, &syncs);
+    sent = reply->one_message ? send_simple(conn, text) : send_all(conn, text, &syncs);
     free(text);
     status = sent ? flush_all(conn, deadline_us, reply, err) : hf__pg_lost(conn, reply, err);
     if (status == HF_OK)
@@ -307,81 +326,65 @@ static int send_and_read(hf__pg_conn *conn, char *text, const bool *added, int64
     return status;
 }
 
-static int exchange_once(hf__pg_conn *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply,
-                         hf_error *err)
+/* Frees `text`, which is a batch with added statements (pooled.h). */
+static int exchange_added(hf__pg_conn *conn, char *text, int64_t deadline_us, hf__reply *reply, hf_error *err)
 {
-    return send_and_read(conn, strndup(text, len), NULL, deadline_us, reply, err);
-}
-
-static int exchange_pooled(hf__pg_conn *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply,
-                           hf_error *err)
-{
-    char  *all = hf__pg_pooled(text, len, conn->target->search_path);
     size_t count = 1;
     bool  *added;
     int    status;
 
-    for (const char *at = all; at != NULL && (at = strchr(at, ';')) != NULL; at++)
+    for (const char *at = text; at != NULL && (at = strchr(at, ';')) != NULL; at++)
         count++;
     added = calloc(count, sizeof *added);
-    if (all == NULL || added == NULL) {
-        free(all);
+    if (text == NULL || added == NULL) {
+        free(text);
         free(added);
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for the statements of a request");
     }
     count = 0;
-    for (const char *at = all; *at != '\0'; at += strcspn(at, ";") + 1)
-        added[count++] = hf__pg_pooled_added(at);
-    status = send_and_read(conn, all, added, deadline_us, reply, err);
+    for (const char *at = text; *at != '\0'; at += strcspn(at, ";") + 1)
+        added[count++] = hf__pg_is_added(at);
+    status = send_and_read(conn, text, added, deadline_us, reply, err);
     free(added);
     return status;
+}
+
+/* The first batch that needs the prepared statements brings them along. */
+static int exchange_direct(hf__pg_conn *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply,
+                           hf_error *err)
+{
+    if (conn->prepared || memmem(text, len, HF__PG_EXECUTE, strlen(HF__PG_EXECUTE)) == NULL)
+        return send_and_read(conn, strndup(text, len), NULL, deadline_us, reply, err);
+    char *all = hf__pg_with_prepare(text, len);
+    conn->prepared = all != NULL;
+    return exchange_added(conn, all, deadline_us, reply, err);
 }
 
 static void start_over(hf__pg_conn *conn, int64_t deadline_us, hf__reply *reply)
 {
     hf__reply none = {.row = NULL};
 
-    exchange_once(conn, "ROLLBACK", 8, deadline_us, &none, NULL);
-    conn->unprepared = false;
+    send_and_read(conn, strdup("ROLLBACK"), NULL, deadline_us, &none, NULL);
     reply->count = 0;
     reply->error_class = HF__ERROR_NONE;
     if (reply->restart != NULL)
         reply->restart(reply->arg);
 }
 
-/* Prepares the statements in a new session. Statements that already exist stay as they are. */
-static bool prepare(hf__pg_conn *conn, int64_t deadline_us)
-{
-    hf__reply reply = {.row = NULL};
-
-    exchange_once(conn, hf__postgres_prepare, strlen(hf__postgres_prepare), deadline_us, &reply, NULL);
-    conn->unprepared = false;
-    return reply.error_class != HF__ERROR_LOST;
-}
-
+/* If the prepared statements fail, the session may be a pooler's after all. The connection then does without them. */
 int hf__pg_exchange(void *arg, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err)
 {
     hf__pg_conn *conn = arg;
-    int          status;
 
     conn->unprepared = false;
-    if (conn->pooled)
-        return exchange_pooled(conn, text, len, deadline_us, reply, err);
-    status = exchange_once(conn, text, len, deadline_us, reply, err);
-    if (status == HF_OK || !conn->unprepared)
-        return status;
-    start_over(conn, deadline_us, reply);
-    if (!conn->prepared) {
-        if (!prepare(conn, deadline_us)) /* report the lost connection, not the first try's error */
-            return hf__pg_lost(conn, reply, err);
-        conn->prepared = true;
-        status = exchange_once(conn, text, len, deadline_us, reply, err);
+    if (!conn->pooled) {
+        int status = exchange_direct(conn, text, len, deadline_us, reply, err);
         if (status == HF_OK || !conn->unprepared)
             return status;
         start_over(conn, deadline_us, reply);
+        conn->pooled = true;
     }
-    conn->pooled = true;
-    return exchange_pooled(conn, text, len, deadline_us, reply, err);
+    return exchange_added(conn, hf__pg_pooled(text, len, conn->target->search_path), deadline_us, reply, err);
 }
 
 /* A readable socket may carry a notice or a changed setting. Only reading tells those from a closed connection. */

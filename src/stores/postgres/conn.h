@@ -16,9 +16,10 @@ typedef struct hf__pg_conn {
     const hf__pg_target *target;
     unsigned char       *scratch; /* the decoded bytea columns of one row */
     size_t               scratch_size;
-    bool                 unprepared; /* the last batch found the prepared statements missing */
+    bool                 unprepared; /* the last batch could not use the prepared statements */
     bool                 prepared;   /* this connection has prepared the statements */
     bool                 pooled;     /* a pooler may give each transaction a different session */
+    bool                 standby;    /* the server was in recovery when the session began */
     bool                 failed;     /* an exchange ended with HF__ERROR_LOST, so replies may be unread */
 } hf__pg_conn;
 

@@ -3,6 +3,7 @@
 #include "stores/postgres/connect.h"
 
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,26 +32,34 @@ int64_t hf__pg_session(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
     return hf__pg_exchange(conn, sql, sizeof sql - 1, deadline_us, &reply, err) == HF_OK ? pid : 0;
 }
 
-static int set_session(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
+static bool on_session_row(void *arg, const hf__sql_value *columns, int count)
 {
-    char     *sql = hf__pg_session_settings(conn->target->search_path);
-    hf__reply none = {.row = NULL};
-    int       status = sql != NULL ? hf__pg_exchange(conn, sql, strlen(sql), deadline_us, &none, err)
-                                   : hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection");
+    hf__pg_conn *conn = arg;
 
-    free(sql);
-    return status;
+    if (count == 2) {
+        conn->pooled = columns[0].number != PQbackendPID(conn->pg);
+        conn->standby = columns[1].number != 0;
+    }
+    return true;
 }
 
-/* Detects a pooler: the process id that it announces differs from that of the real backend. */
+/* Takes one round trip. A pooler announces another process id than that of the real backend, and its sessions get no
+ * settings. */
 static int start_session(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
 {
-    int64_t pid = hf__pg_session(conn, deadline_us, err);
+    char     *settings = hf__pg_session_settings(conn->target->search_path), *sql;
+    hf__reply reply = {.row = on_session_row, .arg = conn, .one_message = true};
+    int       len = -1, status;
 
-    if (pid == 0)
-        return HF_EUNREACHABLE;
-    conn->pooled = pid != PQbackendPID(conn->pg);
-    return conn->pooled ? HF_OK : set_session(conn, deadline_us, err);
+    if (settings != NULL)
+        len = asprintf(&sql, "SELECT pg_backend_pid(),pg_is_in_recovery()::int;%s WHERE pg_backend_pid()=%d", settings,
+                       PQbackendPID(conn->pg));
+    free(settings);
+    if (len < 0)
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection");
+    status = hf__pg_exchange(conn, sql, (size_t)len, deadline_us, &reply, err);
+    free(sql);
+    return status == HF_EREFUSED && reply.count < 2 ? HF_EUNREACHABLE : status; /* a pooler may have no server yet */
 }
 
 /* ---- The connection ---------------------------------------------------------------------------------------------- */
@@ -95,7 +104,7 @@ void hf__pg_close(void *arg)
     conn->pg = NULL;
     conn->scratch = NULL;
     conn->scratch_size = 0;
-    conn->prepared = conn->pooled = conn->failed = false;
+    conn->prepared = conn->pooled = conn->standby = conn->failed = false;
 }
 
 static void ignore_notice(void *arg, const PGresult *result)

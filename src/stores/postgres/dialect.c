@@ -220,7 +220,7 @@ const char hf__postgres_prepare[] =
 
 static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_CLOCK] = "SELECT " NOW,
-    [HF__DB_BEGIN] = "BEGIN",
+    [HF__DB_BEGIN] = "BEGIN READ WRITE",
     [HF__DB_COMMIT] = "COMMIT",
     [HF__DB_CREATE_ROW] = CREATE_ROW(""),
     [HF__DB_TICKET] = "EXECUTE hf_ticket(?1)",

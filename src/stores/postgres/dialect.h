@@ -8,6 +8,8 @@
 
 extern const hf__dialect hf__postgres_dialect;
 
+#define HF__PG_EXECUTE "EXECUTE hf_" /* begins a statement that must be prepared */
+
 /* The PREPARE commands for the statements that use EXECUTE. The tables must exist. */
 extern const char hf__postgres_prepare[];
 

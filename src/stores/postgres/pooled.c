@@ -41,7 +41,7 @@ char *hf__pg_session_settings(const char *search_path)
     return settings(false, search_path);
 }
 
-bool hf__pg_pooled_added(const char *statement)
+bool hf__pg_is_added(const char *statement)
 {
     return statement[0] == ADDED[0];
 }
@@ -96,11 +96,22 @@ static void put(FILE *to, const char *statement, bool open, const char *set_loca
 {
     if (!open)
         fprintf(to, ADDED BEGIN ADDED "%s;", set_local);
-    if (begins_with(statement, "EXECUTE hf_"))
+    if (begins_with(statement, HF__PG_EXECUTE))
         expand_execute(to, statement);
     else
         fputs(statement, to);
     fputs(open ? ";" : ";" ADDED "COMMIT;", to);
+}
+
+/* Closes a stream of open_memstream(). Returns its text, or NULL if memory has run out. */
+static char *finish_text(FILE *stream, char **text)
+{
+    bool failed = ferror(stream) != 0;
+
+    if (fclose(stream) == 0 && !failed)
+        return *text;
+    free(*text);
+    return NULL;
 }
 
 char *hf__pg_pooled(const char *text, size_t len, const char *search_path)
@@ -123,9 +134,19 @@ char *hf__pg_pooled(const char *text, size_t len, const char *search_path)
     }
     free(copy);
     free(set_local);
-    if (to != NULL && fclose(to) != 0) {
-        free(all);
-        all = NULL;
-    }
-    return all;
+    return to != NULL ? finish_text(to, &all) : NULL;
+}
+
+char *hf__pg_with_prepare(const char *text, size_t len)
+{
+    char  *all = NULL;
+    size_t size;
+    FILE  *to = open_memstream(&all, &size);
+
+    if (to == NULL)
+        return NULL;
+    for (const char *at = hf__postgres_prepare; *at != '\0'; at += strcspn(at, ";") + 1)
+        fprintf(to, ADDED "%.*s;", (int)strcspn(at, ";"), at);
+    fprintf(to, "%.*s;", (int)len, text);
+    return finish_text(to, &all);
 }
