@@ -2,12 +2,14 @@
 /* The entry points of a database store: open, close, and the dispatch of requests. See database.h. */
 #include "stores/database/database.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/error.h"
 #include "stores/database/attempt.h"
 #include "stores/database/detach.h"
 #include "stores/database/list.h"
+#include "stores/database/opening.h"
 #include "stores/database/release.h"
 #include "stores/database/renew.h"
 #include "stores/database/sharing.h"
@@ -21,7 +23,7 @@ static int check(hf__db *db, hf_request *request)
 {
     hf__db_conn *conn;
     hf__batch    batch;
-    int          status = hf__db_checkout(db, HF__POOL_ANY, request->deadline_us, &conn, &batch, &request->err);
+    int          status = hf__db_checkout_patient(db, request->deadline_us, &conn, &batch, &request->err);
 
     if (status != HF_OK)
         return status;
@@ -172,7 +174,7 @@ static int connect_and_prepare(hf__db *db, hf_error *err)
     int64_t      deadline_us = hf__db_deadline(db);
     hf__db_conn *conn;
     hf__batch    batch;
-    int          status = hf__db_checkout(db, HF__POOL_ANY, deadline_us, &conn, &batch, err);
+    int          status = hf__db_checkout_patient(db, deadline_us, &conn, &batch, err);
 
     if (status != HF_OK)
         return status;
@@ -193,9 +195,12 @@ int hf__db_open(hf__db *db, hf_error *err)
     hf__db_sweeper_init(db);
     pthread_mutex_init(&db->idle_names_mutex, NULL);
     hf__db_waiters_init(&db->waiters);
+    db->closing = HF__WAKEUP_CLOSED;
     status = hf__pool_init(&db->pool, db->driver, db->connections)
                  ? HF_OK
                  : hf__fail(err, HF_EEXHAUSTED, "out of memory for connections");
+    if (status == HF_OK && !hf__wakeup_open(&db->closing))
+        status = hf__fail_sys(err, HF_EEXHAUSTED, errno, "no descriptor for the store");
     if (status == HF_OK)
         status = connect_and_prepare(db, err);
     if (status != HF_OK)
@@ -213,13 +218,16 @@ int hf__db_start(hf__db *db, hf_error *err)
 /* Stops the threads first, because they use everything else. */
 void hf__db_close(hf__db *db)
 {
+    hf__wakeup_set(&db->closing);
     hf__loop_finish(&db->sweeper);
     hf__sharing_stop(db);
     hf__executor_finish(&db->executor);
     hf__sharing_finish(db);
     if (db->notifier != NULL)
         db->notifier->close(db);
+    hf__db_openings_finish(db);
     hf__pool_finish(&db->pool);
+    hf__wakeup_close(&db->closing);
     hf__db_waiters_finish(&db->waiters);
     hf__db_idle_names_free(db);
 }

@@ -7,6 +7,7 @@
 #define HF_STORES_DATABASE_DRIVER_H
 
 #include "stores/database/batch.h"
+#include "stores/database/patience.h"
 
 /* The class of a failure, which decides how it is handled. */
 typedef enum hf__error_class {
@@ -44,7 +45,10 @@ typedef struct hf__driver {
     const hf__dialect *dialect;
 
     /* Connects, and sets the session up. On failure nothing is left open. */
-    int (*connect)(void *conn, void *target, int64_t deadline_us, hf_error *err);
+    int (*connect)(void *conn, void *target, const hf__patience *patience, hf_error *err);
+
+    /* Makes ended() and exchange() time out as soon as stop_fd is readable; 0: never. */
+    void (*cancel_by)(void *conn, int stop_fd);
 
     /* Closes the connection at once, even if a reply is outstanding. */
     void (*close)(void *conn);

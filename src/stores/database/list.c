@@ -90,7 +90,7 @@ static int list(hf__db *db, hf_request *request, int (*read_page)(reading *))
 
     hf__sql_page_init(&r.page, request);
     do {
-        status = hf__db_checkout(db, HF__POOL_ANY, request->deadline_us, &r.conn, &r.batch, &request->err);
+        status = hf__db_checkout_patient(db, request->deadline_us, &r.conn, &r.batch, &request->err);
         if (status != HF_OK)
             return status;
         status = read_page(&r);

@@ -4,12 +4,14 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <utlist.h>
 
 #include "base/clock.h"
 #include "base/thread.h"
 
 #define BORROWED_WAIT_MS 200
+#define FAR_WAIT_MS 1000
 
 struct hf__pool_waiter {
     struct hf__pool_waiter *prev, *next;
@@ -54,6 +56,15 @@ void hf__pool_close_conn(hf__pool *pool, hf__db_conn *conn)
     pool->driver->close(conn->native);
     memset(conn->native, 0, pool->driver->size);
     conn->open = false;
+}
+
+void hf__pool_adopt(hf__pool *pool, hf__db_conn *conn, hf__db_conn *spare)
+{
+    if (conn->open || conn->opening != NULL)
+        return;
+    memcpy(conn->native, spare->native, pool->driver->size);
+    conn->open = true;
+    spare->open = false;
 }
 
 /* The caller holds the mutex. */
@@ -123,15 +134,28 @@ static hf__db_conn *take(hf__pool *pool, hf__pool_wish wish, int64_t until_us)
     return conn;
 }
 
-/* Waits only to save a new connection, and leaves most of the time for opening one. The caller holds the mutex. */
-static hf__db_conn *wait_for_borrowed(hf__pool *pool, hf__pool_wish wish, int64_t until_us)
+/* The caller holds the mutex. */
+static bool has_taken(const hf__pool *pool)
 {
+    for (int i = 0; i < pool->size; i++)
+        if (pool->conns[i].taken)
+            return true;
+    return false;
+}
+
+/* Waits only to save a new connection, and leaves most of the time for opening one. Far from the server, one caller at
+ * a time waits for any busy connection. The caller holds the mutex. */
+static hf__db_conn *wait_for_open(hf__pool *pool, hf__pool_wish wish, int64_t until_us)
+{
+    bool far = atomic_load(&pool->far) && pool->waiters == NULL && has_taken(pool);
+
+    if (!far && !pool->borrowed)
+        return NULL;
     const hf__db_conn *other = free_conn(pool, HF__POOL_ANY);
     int64_t            now_us = hf__now_us(), wait_ms = hf__ms_until(until_us, now_us) / 4;
-
     if (other == NULL || other->open)
         return NULL;
-    return wait_for_conn(pool, wish, hf__after_ms(now_us, wait_ms < BORROWED_WAIT_MS ? wait_ms : BORROWED_WAIT_MS));
+    return wait_for_conn(pool, wish, hf__after_ms(now_us, MIN(wait_ms, far ? FAR_WAIT_MS : BORROWED_WAIT_MS)));
 }
 
 hf__db_conn *hf__pool_take(hf__pool *pool, hf__pool_wish wish, int64_t until_us)
@@ -139,8 +163,8 @@ hf__db_conn *hf__pool_take(hf__pool *pool, hf__pool_wish wish, int64_t until_us)
     hf__db_conn *conn = NULL;
 
     pthread_mutex_lock(&pool->mutex);
-    if (pool->borrowed && wish.number == HF__POOL_ANY)
-        conn = wait_for_borrowed(pool, wish, until_us);
+    if (wish.number == HF__POOL_ANY)
+        conn = wait_for_open(pool, wish, until_us);
     if (conn == NULL)
         conn = take(pool, wish, until_us);
     pthread_mutex_unlock(&pool->mutex);
@@ -173,6 +197,8 @@ void hf__pool_return(hf__pool *pool, hf__db_conn *conn)
 {
     hf__pool_waiter *waiter;
 
+    conn->patient = false;
+    conn->stop_fd = 0;
     pthread_mutex_lock(&pool->mutex);
     conn->name = 0;
     DL_FOREACH (pool->waiters, waiter)

@@ -7,6 +7,7 @@
 #define HF_STORES_DATABASE_POOL_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "stores/database/driver.h"
 
@@ -22,6 +23,11 @@ typedef struct hf__db_conn {
     void           *native;      /* the driver's state */
     hf__error_class error_class; /* of the last round trip */
     bool            in_doubt;    /* the last batch was resent, and its first copy may still arrive */
+    int64_t         heard_us;    /* when the server last replied */
+    bool            patient;     /* until it is returned: each reply moves the deadline (contract 25) */
+    int             stop_fd;     /* until it is returned: becomes readable to cancel a wait; 0: none */
+
+    struct hf__db_opening *opening; /* a thread that connects (opening.h); NULL: none */
 } hf__db_conn;
 
 typedef struct hf__pool_wish {
@@ -39,6 +45,7 @@ typedef struct hf__pool {
     int                     size;
     struct hf__pool_waiter *waiters;
     bool                    borrowed; /* a borrower has the first connection, or waits for it */
+    atomic_bool             far;      /* opening a connection takes much of a request's time */
 } hf__pool;
 
 bool hf__pool_init(hf__pool *pool, const hf__driver *driver, int size);
@@ -57,6 +64,9 @@ bool hf__pool_has_free(hf__pool *pool, int number);
  * before it opens another. Only one thread may borrow. Returns NULL on timeout. */
 hf__db_conn *hf__pool_borrow(hf__pool *pool, int64_t until_us);
 void         hf__pool_return_borrowed(hf__pool *pool);
+
+/* Moves the open connection `spare`, which is not in the pool, into `conn` if that is closed. */
+void hf__pool_adopt(hf__pool *pool, hf__db_conn *conn, hf__db_conn *spare);
 
 /* Closes the connection. */
 void hf__pool_close_conn(hf__pool *pool, hf__db_conn *conn);

@@ -388,7 +388,7 @@ int hf__db_break(hf__db *db, hf_request *request)
 
     if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex))
         return hf__fail(&request->err, HF_EINVALID, "a claim id must be 32 hexadecimal digits");
-    status = hf__db_checkout(db, HF__POOL_ANY, request->deadline_us, &op.conn, &op.batch, &request->err);
+    status = hf__db_checkout_patient(db, request->deadline_us, &op.conn, &op.batch, &request->err);
     if (status != HF_OK)
         return status;
     status = read_queue(&op, &q);
@@ -401,7 +401,7 @@ int hf__db_break(hf__db *db, hf_request *request)
     number = op.conn->number;
     hf__db_checkin(db, op.conn, &op.batch);
     if (status == HF_OK) {
-        unlock_on_other_conns(db, number, &q, request->deadline_us);
+        unlock_on_other_conns(db, number, &q, hf__db_deadline(db));
         wake_broken(&op, &q);
     }
     hf__queue_free(&q.queue);

@@ -1,26 +1,49 @@
 /* SPDX-License-Identifier: MIT */
-/* The renew operation: many claims in one round trip and one commit. */
+/*
+ * The renew operation: many claims in one round trip and one commit.
+ *
+ * A slow server and a dead connection look the same (contract 26). So the first connection waits as long as a reply is
+ * useful, and from the request's deadline on, new connections repeat the batch beside it. Any reply will do, because
+ * the lease counts from before the first send. A repetition does not queue behind the row locks of the first copy: it
+ * would add a second slow commit, which would delay the next renewal.
+ */
 #include "stores/database/renew.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/os/poll.h"
 #include "stores/database/cookie.h"
+#include "stores/database/opening.h"
+#include "stores/database/race.h"
 #include "stores/database/round_trip.h"
 #include "stores/database/statements.h"
 
 #define CHUNK 200
+#define PAUSE_MS 100 /* between two new connections */
+
+/* The current chunk on one connection. */
+typedef struct chunk_try {
+    hf__db_conn *conn;
+    hf__batch    batch;
+    bool         repeats;
+    size_t       before; /* statements before those of the claims */
+    atomic_int   status;
+    hf_error     err;
+    int64_t      changed[CHUNK + 3];
+    bool         live[CHUNK]; /* for the claims that are only inspected */
+} chunk_try;
 
 typedef struct renew_state {
     hf__db      *db;
     hf_request  *request;
-    hf__db_conn *conn;
-    hf__batch    batch;
     hf_renewal **order; /* sorted by name and ticket, so that two clients cannot deadlock */
     hf_renewal **chunk;
     size_t       count; /* of the chunk */
+    chunk_try    first, second;
 } renew_state;
 
 static int by_name_and_ticket(const void *a, const void *b)
@@ -36,73 +59,182 @@ static int by_name_and_ticket(const void *a, const void *b)
     return x->mark < y->mark ? -1 : x->mark > y->mark;
 }
 
+/* ---- One chunk --------------------------------------------------------------------------------------------------- */
+
 /* HF__DB_INSPECT returns the claim's index in the chunk if the claim is live. */
 static bool on_inspect_row(void *arg, const hf__sql_value *columns, int count)
 {
-    renew_state *op = arg;
+    chunk_try *try = arg;
 
-    if (count == 1 && columns[0].number >= 0 && (size_t)columns[0].number < op->count)
-        op->chunk[columns[0].number]->answer = HF_RENEWAL_HELD;
+    if (count == 1 && columns[0].number >= 0 && columns[0].number < CHUNK)
+        try->live[columns[0].number] = true;
     return true;
 }
 
-static void reset_chunk(void *arg)
+static void discard_rows(void *arg)
 {
-    renew_state *op = arg;
+    chunk_try *try = arg;
 
-    for (size_t i = 0; i < op->count; i++)
-        op->chunk[i]->answer = HF_RENEWAL_GONE;
+    memset(try->live, 0, sizeof try->live);
 }
 
-static void add_one(renew_state *op, size_t i)
+static void add_statement(const renew_state *op, hf__batch *batch, int statement, size_t i)
 {
     const hf_renewal *renewal = op->chunk[i];
     const hf_claim   *claim = renewal->claim;
-    bool              inspect = renewal->lease_ms <= 0;
+    int64_t           fourth = statement == HF__DB_INSPECT ? (int64_t)i : hf__after_ms(0, renewal->lease_ms);
     hf__sql_value     args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__cookie_ticket(claim->mark)),
-                                HF__BYTES(claim->id.bytes, sizeof claim->id.bytes),
-                                HF__NUMBER(inspect ? (int64_t)i : hf__after_ms(0, renewal->lease_ms)), HF__NUMBER(0)};
+                                HF__BYTES(claim->id.bytes, sizeof claim->id.bytes), HF__NUMBER(fourth), HF__NUMBER(0)};
 
-    hf__batch_add(&op->batch, inspect ? HF__DB_INSPECT : HF__DB_RENEW, args, inspect ? 4 : 5);
+    hf__batch_add(batch, statement, args, 5);
 }
 
-static int renew_chunk(renew_state *op)
+static void build_batch(const renew_state *op, chunk_try *try)
 {
-    int64_t   changed[CHUNK + 2] = {0};
-    hf__reply reply = {.row = on_inspect_row,
-                       .arg = op,
-                       .restart = reset_chunk,
-                       .changed = changed,
-                       .capacity = CHUNK + 2,
-                       .one_message = op->count > 1};
-    int       status;
+    size_t renewed = 0;
 
-    reset_chunk(op);
-    hf__batch_clear(&op->batch);
-    hf__batch_add(&op->batch, HF__DB_BEGIN, NULL, 0);
+    while (renewed < op->count && op->chunk[renewed]->lease_ms <= 0)
+        renewed++;
+    hf__batch_clear(&try->batch);
+    hf__batch_add(&try->batch, HF__DB_BEGIN, NULL, 0);
+    if (try->repeats && renewed < op->count)
+        add_statement(op, &try->batch, HF__DB_LOCK_NOW, renewed);
+    try->before = try->batch.count;
     for (size_t i = 0; i < op->count; i++)
-        add_one(op, i);
-    hf__batch_add(&op->batch, HF__DB_COMMIT, NULL, 0);
-    status = hf__db_round_trip(op->db, op->conn, &op->batch, op->request->deadline_us, &reply, &op->request->err);
-    for (size_t i = 0; i < op->count && status == HF_OK; i++) {
+        add_statement(op, &try->batch, op->chunk[i]->lease_ms > 0 ? HF__DB_RENEW : HF__DB_INSPECT, i);
+    hf__batch_add(&try->batch, HF__DB_COMMIT, NULL, 0);
+}
+
+static void select_chunk(renew_state *op, size_t from)
+{
+    op->chunk = op->order + from;
+    op->count = MIN(op->request->count - from, CHUNK);
+}
+
+static int send_chunk(renew_state *op, chunk_try *try, int64_t deadline_us)
+{
+    hf__reply reply = {.row = on_inspect_row,
+                       .arg = try,
+                       .restart = discard_rows,
+                       .changed = try->changed,
+                       .capacity = CHUNK + 3,
+                       .one_message = op->count > 1,
+                       .no_retry = try->repeats};
+
+    build_batch(op, try);
+    discard_rows(try);
+    return try->status = hf__db_round_trip(op->db, try->conn, &try->batch, deadline_us, &reply, &try->err);
+}
+
+static void answer_chunk(renew_state *op, const chunk_try *try)
+{
+    for (size_t i = 0; i < op->count; i++) {
         if (op->chunk[i]->lease_ms > 0)
-            op->chunk[i]->answer = changed[i + 1] > 0 ? HF_RENEWAL_RENEWED : HF_RENEWAL_GONE;
+            op->chunk[i]->answer = try->changed[try->before + i] > 0 ? HF_RENEWAL_RENEWED : HF_RENEWAL_GONE;
+        else
+            op->chunk[i]->answer = try->live[i] ? HF_RENEWAL_HELD : HF_RENEWAL_GONE;
     }
+}
+
+/* ---- The first chunk, which may be slow -------------------------------------------------------------------------- */
+
+/* Returns false if the wait was cancelled. */
+static bool pause_unless_stopped(int stop_fd, int64_t ms)
+{
+    return hf__poll(&(struct pollfd){.fd = stop_fd, .events = POLLIN}, 1, hf__after_ms(0, ms)) == 0;
+}
+
+/* Goes on while the first connection waits. The server may be slow too, so each batch gets twice as much time as the
+ * one before. */
+static int repeat_on_new_connections(renew_state *op, int stop_fd)
+{
+    chunk_try *try = &op->second;
+    int64_t    timeout_ms = op->db->base.env->server_timeout_ms, wait_ms = timeout_ms;
+    int64_t    useful_until_us = op->request->useful_until_us;
+
+    while (op->first.status == HF_BUSY) {
+        bool locked = false;
+        if (hf__db_ensure_open(op->db, try->conn, useful_until_us, NULL) == HF_OK) {
+            int64_t until_us = hf__after_ms(hf__now_us(), wait_ms);
+            if (send_chunk(op, try, MIN(until_us, useful_until_us)) == HF_OK)
+                return HF_OK;
+            wait_ms *= hf__now_us() >= until_us ? 2 : 1;
+            locked = try->conn->error_class == HF__ERROR_RETRY;
+        }
+        if (!pause_unless_stopped(stop_fd, locked ? timeout_ms / 2 : PAUSE_MS))
+            break;
+    }
+    return HF_EUNREACHABLE;
+}
+
+static int run_try(void *arg, int index, int stop_fd)
+{
+    renew_state *op = arg;
+    hf__db_conn *conn = index == 0 ? op->first.conn : op->second.conn;
+    int          status;
+
+    conn->stop_fd = stop_fd;
+    status =
+        index == 0 ? send_chunk(op, &op->first, op->request->useful_until_us) : repeat_on_new_connections(op, stop_fd);
+    conn->stop_fd = 0;
     return status;
 }
 
+/* The second connection is not from the pool, whose other connections may be busy or dead too. If it has won, it takes
+ * the place of the first. Returns false if there is no race. */
+static bool race_chunk(renew_state *op)
+{
+    const hf_request *request = op->request;
+    hf__db_conn       spare = {.number = HF__POOL_ANY};
+    const hf__race    race = {2, request->deadline_us - hf__now_us(), op->db->closing.fd, run_try, op};
+    bool              raced;
+
+    if (request->useful_until_us <= request->deadline_us || (spare.native = calloc(1, op->db->driver->size)) == NULL)
+        return false;
+    op->second.conn = &spare;
+    op->second.repeats = true;
+    hf__batch_init(&op->second.batch, op->db->driver->dialect, op->db->ascii);
+    raced = hf__race_run(&race);
+    hf__batch_free(&op->second.batch);
+    op->second.conn = NULL;
+    if (op->second.status == HF_OK)
+        hf__pool_adopt(&op->db->pool, op->first.conn, &spare);
+    hf__pool_close_conn(&op->db->pool, &spare);
+    free(spare.native);
+    return raced;
+}
+
+static int renew_first_chunk(renew_state *op)
+{
+    op->first.status = op->second.status = HF_BUSY; /* no result yet */
+    select_chunk(op, 0);
+    if (!race_chunk(op))
+        send_chunk(op, &op->first, op->request->deadline_us);
+    if (op->first.status != HF_OK && op->second.status != HF_OK) {
+        op->request->err = op->first.err;
+        return op->first.status;
+    }
+    answer_chunk(op, op->first.status == HF_OK ? &op->first : &op->second);
+    return HF_OK;
+}
+
+/* ---- The request ------------------------------------------------------------------------------------------------- */
+
+/* If a later chunk fails, the answers so far still count. The core repeats the rest. */
 static int renew_all(renew_state *op)
 {
     size_t total = op->request->count;
-    int    status = HF_OK;
+    int    status;
 
     for (size_t i = 0; i < total; i++)
         op->order[i] = &op->request->renewals[i];
     qsort(op->order, total, sizeof op->order[0], by_name_and_ticket);
-    for (size_t from = 0; from < total && status == HF_OK; from += CHUNK) {
-        op->chunk = op->order + from;
-        op->count = total - from < CHUNK ? total - from : CHUNK;
-        status = renew_chunk(op);
+    status = renew_first_chunk(op);
+    for (size_t from = CHUNK; from < total && status == HF_OK; from += CHUNK) {
+        select_chunk(op, from);
+        if (send_chunk(op, &op->first, op->request->deadline_us) != HF_OK)
+            break;
+        answer_chunk(op, &op->first);
     }
     return status;
 }
@@ -117,13 +249,12 @@ int hf__db_renew(hf__db *db, hf_request *request)
     op.order = calloc(request->count, sizeof op.order[0]);
     if (op.order == NULL)
         return hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a renewal");
-    status = hf__db_checkout_urgent(db, HF__POOL_ANY, request->deadline_us, &op.conn, &op.batch, &request->err);
+    status =
+        hf__db_checkout_urgent(db, HF__POOL_ANY, request->deadline_us, &op.first.conn, &op.first.batch, &request->err);
     if (status == HF_OK) {
         status = renew_all(&op);
-        hf__db_checkin(db, op.conn, &op.batch);
+        hf__db_checkin(db, op.first.conn, &op.first.batch);
     }
-    for (size_t i = 0; i < request->count && status != HF_OK; i++)
-        request->renewals[i].answer = HF_RENEWAL_UNKNOWN;
     free(op.order);
     return status;
 }

@@ -7,29 +7,21 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
+#include "stores/database/opening.h"
 
 #define PAUSE_MOST_US 8000
 #define LOST_MAX 1
 
-int hf__db_ensure_open(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_error *err)
+static int64_t deadline_of(const hf__db *db, const hf__db_conn *conn, int64_t deadline_us)
 {
-    int status;
-
-    if (conn->open && db->driver->ended(conn->native, deadline_us))
-        hf__pool_close_conn(&db->pool, conn);
-    if (conn->open)
-        return HF_OK;
-    status = db->driver->connect(conn->native, db->target, deadline_us, err);
-    if (status == HF_OK)
-        conn->open = true;
-    else
-        memset(conn->native, 0, db->driver->size);
-    return status;
+    return conn->patient ? MAX(deadline_us, hf__after_ms(conn->heard_us, db->base.env->server_timeout_ms))
+                         : deadline_us;
 }
 
 /* Rolls back a partly executed batch. Closes the connection if the server does not confirm that in time. */
@@ -38,7 +30,7 @@ static void undo(hf__db *db, hf__db_conn *conn, const hf__batch *batch, int64_t 
     hf__reply reply = {.row = NULL};
     int64_t   soon_us = hf__after_ms(hf__now_us(), db->base.env->server_timeout_ms / 4);
 
-    if (soon_us < deadline_us)
+    if (soon_us < deadline_us && !atomic_load(&db->pool.far))
         deadline_us = soon_us;
     if (db->driver->exchange(conn->native, batch->undo, strlen(batch->undo), deadline_us, &reply, NULL) != HF_OK)
         hf__pool_close_conn(&db->pool, conn);
@@ -83,6 +75,7 @@ int hf__db_round_trip(hf__db *db, hf__db_conn *conn, hf__batch *batch, int64_t d
 
     conn->error_class = HF__ERROR_NONE;
     conn->in_doubt = false;
+    deadline_us = deadline_of(db, conn, deadline_us);
     for (;;) {
         if (batch->failed)
             return hf__fail(err, HF_EEXHAUSTED, "out of memory for the statements of a request");
@@ -92,13 +85,16 @@ int hf__db_round_trip(hf__db *db, hf__db_conn *conn, hf__batch *batch, int64_t d
         status = hf__db_ensure_open(db, conn, deadline_us, err);
         if (status != HF_OK)
             return status;
+        deadline_us = deadline_of(db, conn, deadline_us);
         reply->count = 0;
         reply->error_class = HF__ERROR_NONE;
         status = db->driver->exchange(conn->native, batch->text, batch->len, deadline_us, reply, err);
         conn->error_class = reply->error_class;
+        if (status != HF_EUNREACHABLE)
+            conn->heard_us = hf__now_us();
         if (status == HF_OK)
-            atomic_store_explicit(&db->answered_us, hf__now_us(), memory_order_relaxed);
-        if (status == HF_OK || !recover(db, conn, batch, deadline_us, reply, &lost))
+            atomic_store_explicit(&db->answered_us, conn->heard_us, memory_order_relaxed);
+        if (status == HF_OK || !recover(db, conn, batch, deadline_of(db, conn, deadline_us), reply, &lost))
             return status;
         if (reply->restart != NULL)
             reply->restart(reply->arg);
@@ -139,6 +135,15 @@ int hf__db_checkout_urgent(hf__db *db, int number, int64_t deadline_us, hf__db_c
                            hf_error *err)
 {
     return hf__db_checkout_for(db, (hf__pool_wish){.number = number, .urgent = true}, deadline_us, conn, batch, err);
+}
+
+int hf__db_checkout_patient(hf__db *db, int64_t deadline_us, hf__db_conn **conn, hf__batch *batch, hf_error *err)
+{
+    int status = hf__db_checkout(db, HF__POOL_ANY, deadline_us, conn, batch, err);
+
+    if (status == HF_OK)
+        (*conn)->patient = true;
+    return status;
 }
 
 void hf__db_checkin(hf__db *db, hf__db_conn *conn, hf__batch *batch)

@@ -14,11 +14,12 @@ int  hf__db_checkout_for(hf__db *db, hf__pool_wish wish, int64_t deadline_us, hf
                          hf_error *err);
 void hf__db_checkin(hf__db *db, hf__db_conn *conn, hf__batch *batch);
 
+/* For opening and administration (contract 25). Until the checkin, a round trip has at least one server timeout from
+ * the last reply, whatever its own deadline. */
+int hf__db_checkout_patient(hf__db *db, int64_t deadline_us, hf__db_conn **conn, hf__batch *batch, hf_error *err);
+
 /* Fails a request that has waited for a connection from queued_us until its deadline. The text says why. */
 int hf__db_fail_unsent(hf__db *db, int64_t queued_us, hf_error *err);
-
-/* Opens the connection if it is closed, or if the server has closed it. */
-int hf__db_ensure_open(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_error *err);
 
 /* Runs a batch. Connects if needed, and retries transient errors until the deadline. */
 int hf__db_round_trip(hf__db *db, hf__db_conn *conn, hf__batch *batch, int64_t deadline_us, hf__reply *reply,

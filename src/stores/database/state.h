@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 
 #include "base/loop.h"
+#include "base/os/wakeup.h"
 #include "stores/common/executor.h"
 #include "stores/database/pool.h"
 #include "stores/database/sharing_state.h"
@@ -49,6 +50,7 @@ typedef struct hf__db {
     pthread_mutex_t        idle_names_mutex;      /* a leaf lock */
     int (*check)(struct hf__db *db, hf__db_conn *conn, hf_request *request); /* server-specific checks */
 
+    hf__wakeup          closing; /* cancels work that close() must not wait for */
     hf__pool            pool;
     hf__db_waiters      waiters;
     atomic_int_fast64_t offset_us;   /* the server's clock minus the client's, as last seen */

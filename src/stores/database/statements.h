@@ -30,6 +30,7 @@ enum hf__db_statement {
     HF__DB_RENEW,            /* (name ticket id lease entered): extends a live claim */
     HF__DB_ENTER,            /* (name ticket id lease): extends and enters a live claim that fits */
     HF__DB_INSPECT,          /* (name ticket id number) -> number, if the claim is live */
+    HF__DB_LOCK_NOW,         /* (name ticket id) -> two unused columns; locks the claim, or fails without a wait */
     HF__DB_DELETE,           /* (name ticket id): deletes an unexpired claim */
     HF__DB_CLEAR,            /* (name ticket id): deletes a claim, expired or not */
     HF__DB_KEEP,             /* (name ticket id lease): sets the lease and clears the client */

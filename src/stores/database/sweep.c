@@ -15,6 +15,7 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "stores/database/marks.h"
+#include "stores/database/opening.h"
 #include "stores/database/round_trip.h"
 #include "stores/database/statements.h"
 
@@ -253,17 +254,35 @@ int hf__db_sweep(hf__db *db, hf__db_conn *conn, int64_t older_us, int64_t interv
     return status;
 }
 
+/* Far from the server, the sweep opens a connection of its own. It would otherwise force a request to do that. */
+static int take_conn(hf__db *db, hf__db_conn **conn, hf__batch *batch)
+{
+    bool far = atomic_load(&db->pool.far);
+    int  status = hf__db_checkout(db, far ? db->pool.size - 1 : HF__POOL_ANY, hf__db_deadline(db), conn, batch, NULL);
+
+    if (status != HF_OK || !far)
+        return status;
+    (*conn)->patient = true;
+    (*conn)->stop_fd = db->closing.fd;
+    status = hf__db_ensure_open(db, *conn, hf__db_deadline(db), NULL);
+    (*conn)->patient = false;
+    (*conn)->stop_fd = 0;
+    if (status != HF_OK)
+        hf__db_checkin(db, *conn, batch);
+    return status;
+}
+
 static int sweep_now(hf__db *db)
 {
-    int64_t      deadline_us = hf__db_deadline(db), interval_ms = db->sweep_unfinished ? 0 : SWEEP_MS;
+    int64_t      interval_ms = db->sweep_unfinished ? 0 : SWEEP_MS;
     hf_error     err;
     hf__db_conn *conn;
     hf__batch    batch;
-    int          status = hf__db_checkout(db, HF__POOL_ANY, deadline_us, &conn, &batch, &err);
+    int          status = take_conn(db, &conn, &batch);
 
     if (status != HF_OK)
         return status;
-    status = hf__db_sweep(db, conn, IDLE_MS * HF_US_PER_MS, interval_ms * HF_US_PER_MS, deadline_us, &err);
+    status = hf__db_sweep(db, conn, IDLE_MS * HF_US_PER_MS, interval_ms * HF_US_PER_MS, hf__db_deadline(db), &err);
     hf__db_checkin(db, conn, &batch);
     return status;
 }

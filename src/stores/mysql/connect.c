@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 
 #include "base/clock.h"
 #include "base/error.h"
@@ -37,12 +38,50 @@ static void init_process(void)
     mysql_library_init(0, NULL, NULL);
 }
 
-static void close_on_exec(MYSQL *mysql)
-{
-    my_socket fd = mysql_get_socket(mysql);
+/* ---- The socket -------------------------------------------------------------------------------------------------- */
 
-    if (fd >= 0)
-        fcntl(fd, F_SETFD, FD_CLOEXEC);
+/* The library makes its socket blocking once it is connected, and then reads TLS without a time limit. It may do both
+ * in one step, so the socket also gets the shortest timeout, which has the effect of O_NONBLOCK. */
+static void set_up_socket(const hf__my_conn *conn)
+{
+    const struct timeval at_once = {.tv_usec = 1};
+    my_socket            fd = mysql_get_socket(conn->mysql);
+
+    if (fd < 0)
+        return;
+    fcntl(fd, F_SETFD, FD_CLOEXEC);
+    if (!conn->target->tls.on)
+        return;
+    fcntl(fd, F_SETFL, O_NONBLOCK);
+    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &at_once, sizeof at_once);
+}
+
+/* The login that this thread runs. The library passes no argument to its callback. */
+typedef struct handshake {
+    const hf__my_conn *conn;
+    hf__patience      *patience;
+    bool               timed_out;
+} handshake;
+
+static _Thread_local handshake *this_handshake;
+
+/* The library does not return during the TLS handshake, but calls this to wait. The result is that of poll(). */
+static int wait_in_handshake(my_socket fd, my_bool reads, int timeout_ms)
+{
+    handshake *self = this_handshake;
+
+    (void)fd;
+    (void)timeout_ms;
+    if (self == NULL)
+        return 0;
+    set_up_socket(self->conn);
+    hf__db_fork_unlock();
+    self->timed_out =
+        hf__my_wait(self->conn, reads ? MYSQL_WAIT_READ : MYSQL_WAIT_WRITE, self->patience->deadline_us) == 0;
+    hf__db_fork_lock();
+    if (reads && !self->timed_out)
+        hf__patience_note_reply(self->patience);
+    return !self->timed_out;
 }
 
 /* ---- Connecting -------------------------------------------------------------------------------------------------- */
@@ -111,6 +150,7 @@ static void set_options(hf__my_conn *conn)
     mysql_options(mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &tls);
     if (!target->tls.on)
         return;
+    mysql_optionsv(mysql, MARIADB_OPT_IO_WAIT, wait_in_handshake);
     mysql_options(mysql, MYSQL_OPT_SSL_CA, target->tls.ca_file);
     mysql_options(mysql, MYSQL_OPT_SSL_CERT, target->tls.cert_file);
     mysql_options(mysql, MYSQL_OPT_SSL_KEY, target->tls.key_file);
@@ -179,18 +219,20 @@ static int connect_start(hf__my_conn *conn, const char *host, const char *passwo
     hf__db_fork_lock();
     wait = mysql_real_connect_start(made, conn->mysql, host, t->login.user, password, t->database, t->port, t->socket,
                                     CLIENT_FOUND_ROWS | CLIENT_MULTI_STATEMENTS);
-    close_on_exec(conn->mysql);
+    set_up_socket(conn);
     hf__db_fork_unlock();
     return wait;
 }
 
-static int connect_resume(hf__my_conn *conn, MYSQL **made, int ready)
+static int connect_resume(hf__my_conn *conn, hf__patience *patience, MYSQL **made, int ready)
 {
     int wait;
 
+    if (ready & MYSQL_WAIT_READ)
+        hf__patience_note_reply(patience);
     hf__db_fork_lock();
     wait = mysql_real_connect_cont(made, conn->mysql, ready);
-    close_on_exec(conn->mysql);
+    set_up_socket(conn);
     hf__db_fork_unlock();
     return wait;
 }
@@ -223,22 +265,26 @@ static void keep_alive(const hf__my_conn *conn)
  * both. It connects before its first wait and copies the name only after the server's greeting, so the buffer is
  * rewritten in between.
  */
-static int log_in(hf__my_conn *conn, const char *password, const char *address, int64_t deadline_us, hf_error *err)
+static int log_in(hf__my_conn *conn, const char *password, const char *address, hf__patience *patience, hf_error *err)
 {
-    char   host[HOST_SIZE];
-    MYSQL *made = NULL;
-    int    status, wait;
+    char      host[HOST_SIZE];
+    MYSQL    *made = NULL;
+    handshake shake = {.conn = conn, .patience = patience};
+    int       status, wait;
 
     conn->mysql = mysql_init(NULL);
     if (conn->mysql == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection");
     set_options(conn);
     snprintf(host, sizeof host, "%s", address);
+    this_handshake = &shake;
     wait = connect_start(conn, host, password, &made);
     snprintf(host, sizeof host, "%s", conn->target->host);
     if (wait != 0 && conn->target->tls.on && conn->target->tls.verify == HF__VERIFY_NONE)
-        stop_verifying(conn, deadline_us);
-    if (!HF__MY_FINISHED(conn, wait, deadline_us, connect_resume(conn, &made, ready_)))
+        stop_verifying(conn, patience->deadline_us);
+    bool finished = HF__MY_FINISHED(conn, wait, patience->deadline_us, connect_resume(conn, patience, &made, ready_));
+    this_handshake = NULL;
+    if (!finished || shake.timed_out)
         status = hf__my_timed_out(conn, NULL, err);
     else if (made == NULL)
         status = hf__my_not_connected(conn, conn->target->login.file != NULL ? hf__password_hint(password) : NULL, err);
@@ -246,7 +292,7 @@ static int log_in(hf__my_conn *conn, const char *password, const char *address, 
         status = check_tls(conn, err);
     if (status == HF_OK)
         keep_alive(conn);
-    return status == HF_OK ? start_session(conn, deadline_us, err) : status;
+    return status == HF_OK ? start_session(conn, patience->deadline_us, err) : status;
 }
 
 /* Whether the library may have verified the certificate against the address, by copying the buffer too early. */
@@ -258,49 +304,52 @@ static bool verified_wrong_name(const hf__my_conn *conn, int status, const hf_er
 }
 
 typedef struct login {
-    hf__my_conn *conn;
-    const char  *password;
+    const hf__my_target *target;
+    const char          *password;
 } login;
 
-static int connect_to(void *arg, int host, const char *address, int64_t until_us, hf_error *err)
+static int connect_to(void *new_conn, void *arg, int host, const char *address, hf__patience *patience, hf_error *err)
 {
-    login       *args = arg;
-    hf__my_conn *conn = args->conn;
-    const char  *name = conn->target->host;
-    int64_t      limit_us = hf__after_ms(hf__now_us(), conn->target->connect_timeout_ms);
+    const login *args = arg;
+    hf__my_conn *conn = new_conn;
+    const char  *name = args->target->host;
+    hf__my_io    guard;
     int          status;
 
     (void)host; /* a MySQL URL has one host */
-    if (conn->target->connect_timeout_ms > 0 && limit_us < until_us)
-        until_us = limit_us;
-    status = log_in(conn, args->password, address != NULL ? address : name, until_us, err);
+    *conn = (hf__my_conn){.target = args->target, .stop_fd = patience->stop_fd};
+    hf__patience_limit(patience, conn->target->connect_timeout_ms);
+    hf__my_io_begin(&guard);
+    status = log_in(conn, args->password, address != NULL ? address : name, patience, err);
     if (address != NULL && strcmp(address, name) != 0 && verified_wrong_name(conn, status, err)) {
         conn_close(conn);
-        status = log_in(conn, args->password, name, until_us, err);
+        status = log_in(conn, args->password, name, patience, err);
     }
+    hf__my_io_end(&guard);
     if (status != HF_OK)
         conn_close(conn);
     return status;
 }
 
-static int conn_open(void *arg, void *target, int64_t deadline_us, hf_error *err)
+static void cancel_by(void *conn, int stop_fd)
 {
-    hf__my_conn       *conn = arg;
+    ((hf__my_conn *)conn)->stop_fd = stop_fd;
+}
+
+static int conn_open(void *conn, void *target, const hf__patience *patience, hf_error *err)
+{
     hf__my_target     *t = target;
     char              *fresh = hf__login_password(&t->login);
-    login              args = {conn, t->login.password != NULL ? fresh : NULL};
+    login              args = {t, t->login.password != NULL ? fresh : NULL};
     const hf__host     host = {.name = t->host, .resolve = !t->local};
-    const hf__failover failover = {&host, 1, &t->last, conn->stop_fd, connect_to, &args};
-    hf__my_io          guard;
+    const hf__failover failover = {&host, 1, &t->last, sizeof(hf__my_conn), connect_to, conn_close, &args};
     int                status;
 
     pthread_once(&init_once, init_process);
-    conn->target = t;
     if (fresh == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a password");
-    hf__my_io_begin(&guard);
-    status = hf__failover_connect(&failover, deadline_us, err);
-    hf__my_io_end(&guard);
+    status = hf__failover_connect(&failover, conn, patience, err);
+    cancel_by(conn, patience->stop_fd);
     hf__password_wipe(fresh);
     return status;
 }
@@ -310,6 +359,7 @@ const hf__driver hf__mysql_driver = {
     .size = sizeof(hf__my_conn),
     .dialect = &hf__mysql_dialect,
     .connect = conn_open,
+    .cancel_by = cancel_by,
     .close = conn_close,
     .ended = hf__my_ended,
     .exchange = hf__my_exchange,

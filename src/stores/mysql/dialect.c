@@ -220,6 +220,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
         " AND (SELECT s.taken FROM (SELECT COALESCE(SUM(weight),0) AS taken FROM holdfast_claim"
         " WHERE name=?1 AND ticket<=?2) s)<=capacity",
     [HF__DB_INSPECT] = "SELECT ?4 FROM holdfast_claim WHERE " THIS_CLAIM " AND " IS_LIVE,
+    [HF__DB_LOCK_NOW] = "SELECT 0,0 FROM holdfast_claim WHERE " THIS_CLAIM " FOR UPDATE NOWAIT",
     [HF__DB_DELETE] = "DELETE FROM holdfast_claim WHERE " THIS_CLAIM " AND mode<>0 AND expires_us>" NOW,
     [HF__DB_CLEAR] = "DELETE FROM holdfast_claim WHERE " THIS_CLAIM " AND mode<>0",
     [HF__DB_KEEP] = "UPDATE holdfast_claim SET expires_us=" NOW "+?4,client=" NO_CLIENT ",bell=0 WHERE " THIS_CLAIM

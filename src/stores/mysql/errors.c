@@ -13,6 +13,7 @@ static hf__error_class classify_number(unsigned number)
     switch (number) {
     case 1213: /* deadlock */
     case 1205: /* lock wait timeout */
+    case 3572: /* NOWAIT met a locked row (MySQL) */
     case 1020: /* the row has changed */
     case 1062: /* duplicate key: another client created the row at the same moment */
     case 1317: /* the statement was killed */

@@ -26,7 +26,7 @@ static int check_names(hf__db *db, hf_error *err)
     hf__db_conn      *conn;
     hf__batch         batch;
     char              collations[128];
-    int               status = hf__db_checkout(db, HF__POOL_ANY, deadline_us, &conn, &batch, err);
+    int               status = hf__db_checkout_patient(db, deadline_us, &conn, &batch, err);
 
     if (status != HF_OK)
         return status;

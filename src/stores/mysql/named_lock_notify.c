@@ -35,8 +35,8 @@ static wait_result listen_for(hf__my_listener *listener, hf__my_conn *conn, cons
     int         len, status = HF_OK;
 
     if (conn->mysql == NULL) {
-        int64_t until_us = hf__after_ms(hf__now_us(), db->base.env->server_timeout_ms);
-        status = hf__mysql_driver.connect(conn, db->target, until_us, NULL);
+        hf__patience patience = hf__patience_start(db->base.env->server_timeout_ms, HF_NEVER_US, listener->stopped.fd);
+        status = hf__mysql_driver.connect(conn, db->target, &patience, NULL);
     }
     if (status != HF_OK)
         return FAILED;
@@ -108,7 +108,7 @@ static void *listener_run(void *arg)
     hf__my_listener *listener = arg;
     hf__my_notify   *notify = listener->notify;
     hf__db          *db = notify->db;
-    hf__my_conn      conn = {.stop_fd = listener->stopped.fd};
+    hf__my_conn      conn = {.mysql = NULL};
     hf__db_waiter   *waiter;
 
     pthread_mutex_lock(&db->waiters.mutex);
@@ -270,7 +270,7 @@ int hf__my_notify_probe(hf__my_notify *notify, hf__db *db, int64_t deadline_us, 
 
     notify->db = db;
     pthread_cond_init(&notify->work, NULL);
-    status = hf__db_checkout(db, HF__POOL_ANY, deadline_us, &conn, &batch, err);
+    status = hf__db_checkout_patient(db, deadline_us, &conn, &batch, err);
     if (status != HF_OK)
         return status;
     if (!((const hf__my_target *)db->target)->notifications)

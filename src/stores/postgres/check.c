@@ -93,9 +93,9 @@ static void check_waiting(hf__db_check *c)
     ready = listener->ready;
     snprintf(reason, sizeof reason, "%s", listener->reason);
     pthread_mutex_unlock(&c->db->waiters.mutex);
-    if (!ready && !listener->off) {
-        int64_t now_us = hf__now_us(), half_us = (c->request->deadline_us - now_us) / 2;
-        ready = hf__pg_listener_probe(listener, now_us + half_us, &err) == HF_OK;
+    if (!ready && !listener->off && c->status == HF_OK) {
+        ready = hf__pg_listener_probe(listener, c->db->base.env->server_timeout_ms / 2, &err) == HF_OK;
+        c->conn->heard_us = hf__now_us(); /* the probe must not use up the time of the next query */
         snprintf(reason, sizeof reason, "%.190s", err.text);
     }
     if (ready)

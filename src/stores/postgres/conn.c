@@ -20,6 +20,7 @@
 #define NO_SUCH_STATEMENT "26000"
 #define DUPLICATE_STATEMENT "42P05"
 #define NO_SUCH_FEATURE "0A000"
+#define ACTIVE_TRANSACTION "25001"
 #define READ_ONLY "25006"
 
 /* Pgpool-II sends a SELECT to a standby, even after a write, unless the message begins with this comment. */
@@ -29,16 +30,16 @@
 
 int hf__pg_wait(const hf__pg_conn *conn, short events, int64_t deadline_us)
 {
-    struct pollfd fd = {.fd = PQsocket(conn->pg), .events = events};
+    struct pollfd fds[] = {{.fd = PQsocket(conn->pg), .events = events}, {.fd = conn->stop_fd, .events = POLLIN}};
     int           ready;
 
     do {
         int64_t left_us = deadline_us - hf__now_us();
-        if (left_us <= 0 || fd.fd < 0)
+        if (left_us <= 0 || fds[0].fd < 0)
             return 0;
-        ready = hf__poll(&fd, 1, left_us);
+        ready = hf__poll(fds, conn->stop_fd > 0 ? 2 : 1, left_us);
     } while (ready == 0 || (ready < 0 && errno == EINTR));
-    return ready > 0 ? fd.revents : 0;
+    return ready > 0 && fds[1].revents == 0 ? fds[0].revents : 0;
 }
 
 /* ---- Rows -------------------------------------------------------------------------------------------------------- */
@@ -185,12 +186,15 @@ static int next_result(hf__pg_conn *conn, PGresult **result, int64_t deadline_us
     return HF_OK;
 }
 
-/* A standby rejects BEGIN READ WRITE as "not supported". A pooler may lead to one at any time. */
+/* A standby rejects BEGIN READ WRITE as "not supported", or after PREPARE as too late. A pooler may lead to one at any
+ * time. */
 static const char *state_of(const hf__pg_conn *conn, const PGresult *result)
 {
     const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
 
-    return (conn->pooled || conn->standby) && state != NULL && strcmp(state, NO_SUCH_FEATURE) == 0 ? READ_ONLY : state;
+    if (state == NULL || !(conn->pooled || conn->standby))
+        return state;
+    return strcmp(state, NO_SUCH_FEATURE) == 0 || strcmp(state, ACTIVE_TRANSACTION) == 0 ? READ_ONLY : state;
 }
 
 static int handle_result(hf__pg_conn *conn, const PGresult *result, hf__reply *reply, size_t *bytes, hf_error *err)

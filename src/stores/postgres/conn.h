@@ -14,6 +14,7 @@
 typedef struct hf__pg_conn {
     PGconn              *pg;
     const hf__pg_target *target;
+    int                  stop_fd; /* becomes readable to cancel a wait; 0: none */
     unsigned char       *scratch; /* the decoded bytea columns of one row */
     size_t               scratch_size;
     bool                 unprepared; /* the last batch could not use the prepared statements */
@@ -27,7 +28,7 @@ typedef struct hf__pg_conn {
 int  hf__pg_exchange(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err);
 bool hf__pg_ended(void *conn, int64_t deadline_us);
 
-/* Polls the socket for `events`. Returns the ready ones, or 0 on timeout. */
+/* Polls the socket for `events`. Returns the ready ones, or 0 on timeout or cancellation. */
 int hf__pg_wait(const hf__pg_conn *conn, short events, int64_t deadline_us);
 
 #endif

@@ -74,18 +74,18 @@ static int check_tls(const hf__pg_conn *conn, hf_error *err)
                     conn->target->url);
 }
 
-static int connect_by(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
+static int connect_by(hf__pg_conn *conn, hf__patience patience, hf_error *err)
 {
     PostgresPollingStatusType step = PGRES_POLLING_WRITING;
-    int64_t                   limit_us = hf__after_ms(hf__now_us(), conn->target->connect_timeout_ms);
 
-    if (conn->target->connect_timeout_ms > 0 && limit_us < deadline_us)
-        deadline_us = limit_us;
+    hf__patience_limit(&patience, conn->target->connect_timeout_ms);
     while (step != PGRES_POLLING_OK) {
         if (step == PGRES_POLLING_FAILED)
             return hf__pg_not_connected(conn, err);
-        if (hf__pg_wait(conn, step == PGRES_POLLING_READING ? POLLIN : POLLOUT, deadline_us) == 0)
+        if (hf__pg_wait(conn, step == PGRES_POLLING_READING ? POLLIN : POLLOUT, patience.deadline_us) == 0)
             return hf__pg_timed_out(conn, NULL, err);
+        if (step == PGRES_POLLING_READING)
+            hf__patience_note_reply(&patience);
         hf__db_fork_lock();
         step = PQconnectPoll(conn->pg);
         hf__db_fork_unlock();
@@ -141,33 +141,36 @@ static PGconn *start(const hf__pg_target *t, int host, const char *address)
     return pg;
 }
 
-static int connect_to(void *arg, int host, const char *address, int64_t until_us, hf_error *err)
+static int connect_to(void *arg, void *target, int host, const char *address, hf__patience *patience, hf_error *err)
 {
     hf__pg_conn *conn = arg;
     int          status;
 
+    conn->target = target;
+    conn->stop_fd = patience->stop_fd;
     conn->pg = start(conn->target, host, address);
     if (conn->pg == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection");
     PQsetNoticeReceiver(conn->pg, ignore_notice, NULL);
     PQsetErrorVerbosity(conn->pg, PQERRORS_VERBOSE); /* puts the SQLSTATE into login errors */
-    status = PQstatus(conn->pg) != CONNECTION_BAD ? connect_by(conn, until_us, err) : hf__pg_not_connected(conn, err);
+    status = PQstatus(conn->pg) != CONNECTION_BAD ? connect_by(conn, *patience, err) : hf__pg_not_connected(conn, err);
     PQsetErrorVerbosity(conn->pg, PQERRORS_DEFAULT);
     if (status == HF_OK && (PQsetnonblocking(conn->pg, 1) != 0 || PQenterPipelineMode(conn->pg) != 1))
         status = hf__pg_lost(conn, NULL, err);
+    hf__patience_note_reply(patience);
     if (status == HF_OK)
-        status = start_session(conn, until_us, err);
+        status = start_session(conn, patience->deadline_us, err);
     if (status != HF_OK)
         hf__pg_close(conn);
     return status;
 }
 
-int hf__pg_connect(void *arg, void *target, int64_t deadline_us, hf_error *err)
+int hf__pg_connect(void *conn, void *target, const hf__patience *patience, hf_error *err)
 {
-    hf__pg_conn       *conn = arg;
     hf__pg_target     *t = target;
-    const hf__failover failover = {t->hosts, t->host_count, &t->last, 0, connect_to, conn};
+    const hf__failover failover = {t->hosts, t->host_count, &t->last, sizeof(hf__pg_conn), connect_to, hf__pg_close, t};
+    int                status = hf__failover_connect(&failover, conn, patience, err);
 
-    conn->target = t;
-    return hf__failover_connect(&failover, deadline_us, err);
+    ((hf__pg_conn *)conn)->stop_fd = patience->stop_fd;
+    return status;
 }

@@ -6,7 +6,7 @@
 #include "stores/postgres/conn.h"
 
 /* As connect() and close() of hf__driver. */
-int  hf__pg_connect(void *conn, void *target, int64_t deadline_us, hf_error *err);
+int  hf__pg_connect(void *conn, void *target, const hf__patience *patience, hf_error *err);
 void hf__pg_close(void *conn);
 
 /* The process id of the backend that serves the connection now, or 0 on failure. */

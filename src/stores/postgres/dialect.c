@@ -236,6 +236,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_RENEW] = "EXECUTE hf_renew(?1,?2,?3,?4,?5)",
     [HF__DB_ENTER] = "EXECUTE hf_take(?1,?2,?3,?4)",
     [HF__DB_INSPECT] = "SELECT ?4 FROM holdfast_claim WHERE " THIS_CLAIM " AND " IS_LIVE,
+    [HF__DB_LOCK_NOW] = "SELECT 0,0 FROM holdfast_claim WHERE " THIS_CLAIM " FOR UPDATE NOWAIT",
     [HF__DB_DELETE] = "EXECUTE hf_delete(?1,?2,?3)",
     [HF__DB_CLEAR] = "DELETE FROM holdfast_claim WHERE " THIS_CLAIM " AND mode<>0",
     [HF__DB_KEEP] = "UPDATE holdfast_claim SET expires_us=" NOW "+?4,client=" NO_CLIENT " WHERE " THIS_CLAIM

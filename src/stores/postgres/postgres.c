@@ -42,7 +42,7 @@ static int read_encoding_and_schema(hf__postgres *store, hf_error *err)
     hf__db_conn      *conn;
     hf__batch         batch;
     char              text[128], *schema;
-    int               status = hf__db_checkout(db, HF__POOL_ANY, deadline_us, &conn, &batch, err);
+    int               status = hf__db_checkout_patient(db, deadline_us, &conn, &batch, err);
 
     if (status != HF_OK)
         return status;

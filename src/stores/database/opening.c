@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: MIT */
+/* See opening.h. */
+#include "stores/database/opening.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/os/poll.h"
+#include "base/thread.h"
+
+#define FAR_DIVISOR 4 /* the server is far if connecting takes more than this fraction of the server timeout */
+
+/* The thread owns conn->native until it is joined. */
+typedef struct hf__db_opening {
+    hf__db      *db;
+    hf__db_conn *conn;
+    pthread_t    thread;
+    hf__wakeup   done;
+    int          status;
+    hf_error     err;
+} hf__db_opening;
+
+static int connect_now(hf__db *db, hf__db_conn *conn, const hf__patience *patience, hf_error *err)
+{
+    int64_t began_us = hf__now_us();
+    int     status = db->driver->connect(conn->native, db->target, patience, err);
+
+    if (status == HF_OK)
+        atomic_store(&db->pool.far, hf__ms_until(hf__now_us(), began_us) > patience->timeout_ms / FAR_DIVISOR);
+    else
+        memset(conn->native, 0, db->driver->size);
+    return status;
+}
+
+/* ---- On a thread ------------------------------------------------------------------------------------------------- */
+
+static void *opening_run(void *arg)
+{
+    hf__db_opening *opening = arg;
+    hf__db         *db = opening->db;
+    hf__patience    patience = hf__patience_start(db->base.env->server_timeout_ms, HF_NEVER_US, db->closing.fd);
+
+    opening->status = connect_now(db, opening->conn, &patience, &opening->err);
+    hf__wakeup_set(&opening->done);
+    return NULL;
+}
+
+static bool start_opening(hf__db *db, hf__db_conn *conn)
+{
+    hf__db_opening *opening = calloc(1, sizeof *opening);
+
+    if (opening == NULL)
+        return false;
+    opening->db = db;
+    opening->conn = conn;
+    if (!hf__wakeup_open(&opening->done) ||
+        hf__thread_start(&opening->thread, opening_run, opening, "hf-db-connect") != 0) {
+        hf__wakeup_close(&opening->done);
+        free(opening);
+        return false;
+    }
+    conn->opening = opening;
+    return true;
+}
+
+static int finish_opening(hf__db_conn *conn, hf_error *err)
+{
+    hf__db_opening *opening = conn->opening;
+    int             status;
+
+    pthread_join(opening->thread, NULL);
+    status = opening->status;
+    if (status != HF_OK && err != NULL)
+        *err = opening->err;
+    conn->open = status == HF_OK;
+    conn->opening = NULL;
+    hf__wakeup_close(&opening->done);
+    free(opening);
+    return status;
+}
+
+/* Returns false at the deadline, or if the wait is cancelled. */
+static bool await_opening(const hf__db_conn *conn, int64_t deadline_us)
+{
+    struct pollfd fds[] = {{.fd = conn->opening->done.fd, .events = POLLIN}, {.fd = conn->stop_fd, .events = POLLIN}};
+
+    do
+        hf__poll(fds, conn->stop_fd > 0 ? 2 : 1, deadline_us == HF_NEVER_US ? HF_NEVER_US : deadline_us - hf__now_us());
+    while (fds[0].revents == 0 && fds[1].revents == 0 && hf__now_us() < deadline_us);
+    return fds[0].revents != 0;
+}
+
+void hf__db_openings_finish(hf__db *db)
+{
+    for (int i = 0; i < db->pool.size; i++)
+        if (db->pool.conns[i].opening != NULL)
+            finish_opening(&db->pool.conns[i], NULL);
+}
+
+/* ---- For a request ----------------------------------------------------------------------------------------------- */
+
+static int fail_unopened(const hf__db *db, hf_error *err)
+{
+    return hf__fail(err, HF_EUNREACHABLE, "the lock database %s did not answer in time; connecting has not finished",
+                    db->url);
+}
+
+static bool is_cancelled(const hf__db_conn *conn)
+{
+    return conn->stop_fd > 0 && hf__poll(&(struct pollfd){.fd = conn->stop_fd, .events = POLLIN}, 1, 0) > 0;
+}
+
+/* A renewal, which has a stop_fd, may be long enough for a login. */
+static int open_closed(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_error *err)
+{
+    bool         in_a_hurry = !conn->patient && conn->stop_fd == 0;
+    hf__patience patience =
+        hf__patience_start(db->base.env->server_timeout_ms, conn->patient ? HF_NEVER_US : deadline_us, conn->stop_fd);
+    int status;
+
+    if (is_cancelled(conn))
+        return fail_unopened(db, err);
+    if (in_a_hurry && atomic_load(&db->pool.far) && start_opening(db, conn))
+        return await_opening(conn, deadline_us) ? finish_opening(conn, err) : fail_unopened(db, err);
+    patience.deadline_us = MIN(patience.deadline_us, deadline_us);
+    status = connect_now(db, conn, &patience, err);
+    conn->open = status == HF_OK;
+    return status;
+}
+
+int hf__db_ensure_open(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_error *err)
+{
+    int status;
+
+    if (conn->opening != NULL) {
+        if (!await_opening(conn, conn->patient ? HF_NEVER_US : deadline_us))
+            return fail_unopened(db, err);
+        if (finish_opening(conn, NULL) == HF_OK) /* a failure may be old, so the request tries for itself */
+            conn->heard_us = hf__now_us();
+    }
+    if (conn->open) {
+        db->driver->cancel_by(conn->native, conn->stop_fd);
+        if (!db->driver->ended(conn->native, deadline_us))
+            return HF_OK;
+        hf__pool_close_conn(&db->pool, conn);
+    }
+    status = open_closed(db, conn, deadline_us, err);
+    if (status != HF_OK)
+        return status;
+    db->driver->cancel_by(conn->native, conn->stop_fd);
+    conn->heard_us = hf__now_us();
+    return HF_OK;
+}
