@@ -7,6 +7,8 @@ hf_test_program(test_database_once SOURCES once.c fixture.c LIBS test_sql_once)
 hf_test_program(test_database_lost_replies SOURCES lost_replies.c fixture.c)
 hf_test_program(test_database_sharing SOURCES sharing.c fixture.c INTERNAL)
 hf_test_program(test_database_hosts SOURCES hosts.c fixture.c LIBS ${CMAKE_DL_LIBS})
+hf_test_program(test_database_stale_reads SOURCES stale_reads.c fixture.c LIBS test_sql_once)
+hf_test_program(test_database_slow SOURCES slow.c tls.c fixture.c)
 hf_test_program(test_database_clock SOURCES clock.c fixture.c)
 
 # hf_database_tests(<scheme> [<more labels>...])
@@ -22,6 +24,8 @@ function(hf_database_tests db)
   hf_test_command(NAME faults-${db}-sharing COMMAND test_database_sharing ${db} ${guards} TIMEOUT 300)
   hf_test_command(NAME faults-${db}-hosts COMMAND test_database_hosts ${db} ${guards} TIMEOUT 180)
   hf_test_command(NAME faults-${db}-once COMMAND test_database_once ${db} ${guards} TIMEOUT 180)
+  hf_test_command(NAME faults-${db}-stale-reads COMMAND test_database_stale_reads ${db} ${guards} TIMEOUT 300 LONG)
+  hf_test_command(NAME faults-${db}-slow COMMAND test_database_slow ${db} ${guards} TIMEOUT 400 LONG)
   # No other library may be preloaded beside a sanitizer.
   if(NOT HF_SANITIZE)
     hf_test_command(NAME faults-${db}-clock COMMAND test_database_clock ${db} $<TARGET_FILE:test_skew> ${guards}

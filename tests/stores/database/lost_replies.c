@@ -124,6 +124,74 @@ static void a_release_with_a_lost_reply_wakes_the_waiter(void **state)
     must_close(other);
 }
 
+/* Cuts the connection instead of the next reply. The call then resends its request. */
+static void lose_next_reply(hf_client *client)
+{
+    must_list(client, "resent"); /* reads the rest of an earlier reply */
+    proxy_add(relay, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1, .end = PROXY_RST});
+}
+
+static void acquire_resent(hf_client *client, hf_lock *lock)
+{
+    lose_next_reply(client);
+    must_acquire(lock, 20000);
+}
+
+/* After a resent attempt, each release also leaves a tombstone. */
+static void a_resent_release_reports_no_loss(void **state)
+{
+    hf_client *client = open_via_proxy(DB_TIMEOUT_MS, LONG_LEASE_MS);
+    hf_lock   *mutex = must_mutex(client, "resent/mutex", NULL), *once, *attached;
+    char       token[HF_TOKEN_SIZE];
+
+    (void)state;
+    acquire_resent(client, mutex);
+    lose_next_reply(client);
+    must_release(mutex);
+
+    acquire_resent(client, mutex);
+    assert_status(HF_OK, hf_detach(mutex, LONG_LEASE_MS, token, NULL));
+    assert_status(HF_OK, hf_attach(&attached, client, token, NULL, NULL));
+    lose_next_reply(client);
+    must_release(attached);
+    must_hold(client, "resent/mutex", 0, 0);
+
+    assert_status(HF_OK, hf_once(&once, client, "resent/once", NULL, NULL, NULL));
+    acquire_resent(client, once);
+    lose_next_reply(client);
+    assert_status(HF_OK, hf_complete(once, NULL, 0, NULL));
+
+    proxy_clear(relay);
+    hf_free(once);
+    hf_free(attached);
+    hf_free(mutex);
+    must_close(client);
+}
+
+/* The downgrade's read finds the claim broken. The delete that follows it is sent twice. */
+static void a_resent_downgrade_hides_no_loss(void **state)
+{
+    hf_client *client = open_via_proxy(DB_TIMEOUT_MS, LONG_LEASE_MS), *other = db_open(direct_url());
+    hf_lock   *writer = must_writer(client, "resent/rw", NULL), *reader = must_reader(client, "resent/rw", NULL);
+
+    (void)state;
+    must_acquire(writer, 20000);
+    must_acquire(reader, 20000);
+    assert_status(HF_OK, hf_break(other, "resent/rw", NULL, NULL, NULL));
+    int rule =
+        proxy_add(relay, &(proxy_rule){.way = PROXY_UP,
+                                       .what = PROXY_CUT,
+                                       .match = server.postgres ? "hf_sole_leave(" : "DELETE FROM holdfast_claim",
+                                       .times = 1});
+    assert_status(HF_LOST, hf_release(writer, NULL));
+    assert_int_equal(proxy_hits(relay, rule), 1);
+    proxy_clear(relay);
+    hf_free(writer);
+    hf_free(reader);
+    must_close(client);
+    must_close(other);
+}
+
 /* An attempt's reply is lost. When the client undoes that claim, it must wake its own waiter behind it. */
 static void undoing_an_unconfirmed_claim_wakes_its_successor(void **state)
 {
@@ -384,6 +452,8 @@ static int run_cases(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_late_copy_of_an_attempt_creates_no_claim),
         cmocka_unit_test(a_release_with_a_lost_reply_wakes_the_waiter),
+        cmocka_unit_test(a_resent_release_reports_no_loss),
+        cmocka_unit_test(a_resent_downgrade_hides_no_loss),
         cmocka_unit_test(undoing_an_unconfirmed_claim_wakes_its_successor),
         cmocka_unit_test(many_readers_are_woken_together),
         cmocka_unit_test(a_renewal_behind_long_requests_ends_in_time),
