@@ -15,6 +15,7 @@
 #include "run/run.h"
 
 #define DRAIN_MS 1000     /* time to retry a release that the store did not answer */
+#define RECORD_MS 4000    /* time to write a periodic job's records to a distant store */
 #define FLUSH_STEP_MS 100 /* interval of signal checks while flushing messages */
 #define RETRY_MIN_MS 250  /* bounds of the backoff between attempts to open the store */
 #define RETRY_MAX_MS 2000
@@ -167,13 +168,20 @@ static void flush(struct run *run, bool ended)
         ended = signals_is_termination(signals_next(&run->signals));
 }
 
+static int64_t drain_ms(const struct run *run, const struct outcome *outcome)
+{
+    if (outcome->unreachable)
+        return 0;
+    return run->options.every != NULL && run->granted_us != 0 && run->taken_until_ms == 0 ? RECORD_MS : DRAIN_MS;
+}
+
 void session_close(struct run *run, const struct outcome *outcome)
 {
     char until[32];
 
     hf_free(run->lock);
     /* hf_close() makes the last attempt to deliver a failed release. */
-    if (hf_close(run->client, outcome->unreachable ? 0 : DRAIN_MS) != HF_OK && run->taken_until_ms > 0)
+    if (hf_close(run->client, drain_ms(run, outcome)) != HF_OK && run->taken_until_ms > 0)
         log_message("%s could not be released: %s; it may stay taken until %s, unless 'holdfast break' frees it",
                     run->escaped_name, run->release_error.text, holder_time(run->taken_until_ms, until, sizeof(until)));
     terminal_close(&run->terminal);

@@ -43,6 +43,8 @@
 #define RENEWALS_PER_LEASE 3 /* of a place in the store's queue */
 #define JITTER_DIVISOR 8     /* the jitter is at most this fraction of the renewal interval */
 
+#define JOB_ROUND_TRIPS 8 /* the most that a store needs for a job's record and its confirmation */
+
 #define YIELD_MS 100 /* a waiter keeps yielding this long, because it gets the same notifications as its rivals */
 
 static int fail_busy(const hf_lock *lock, const hf_holder *holder, int64_t place, hf_error *err)
@@ -429,11 +431,19 @@ static int on_period_lost(hf__acquire *a, int64_t now_us)
     return give_up(a, now_us);
 }
 
+/* Judges by the attempt that got the name whether the rest of a job's acquire fits its budget and its lease. */
+static bool time_is_short(const hf__acquire *a, int64_t now_us)
+{
+    int64_t end_us = now_us + JOB_ROUND_TRIPS * (now_us - a->sent_us);
+
+    return end_us > a->budget_us || end_us > hf__after_ms(a->sent_us, a->job.verdict.lease_ms / 2);
+}
+
 /* A job has its name. It writes its record, and then confirms its period. */
 static int continue_job(hf__acquire *a, int64_t now_us)
 {
     a->phase = HF__PHASE_JOB;
-    if (hf__job_acquire_record(&a->job, &a->request, request_deadline(a, now_us)))
+    if (hf__job_acquire_record(&a->job, &a->request, request_deadline(a, now_us), time_is_short(a, now_us)))
         return HF__NEXT_SEND;
     if (hf__held_grant_is_lost(a->job.grant, now_us))
         return on_period_lost(a, now_us);

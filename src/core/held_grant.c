@@ -229,6 +229,25 @@ void hf__held_grant_fill_release(hf__held_grant *held, hf_request *request, int6
     held->client->stats.releases++;
 }
 
+static void ignore_mark(hf_request *request, const hf_mark *mark, const unsigned char digest[HF_DIGEST_SIZE],
+                        const void *result)
+{
+    (void)request, (void)mark, (void)digest, (void)result;
+}
+
+void hf__held_grant_fill_mark(hf__held_grant *held, hf_request *request, int64_t deadline_us, int64_t now_us)
+{
+    hf__held_grant_fill_attempt(held, request, deadline_us, now_us);
+    request->marked = ignore_mark;
+}
+
+void hf__held_grant_mark_written(hf__held_grant *held, const hf_request *attempt)
+{
+    if (attempt->status != HF_OK)
+        held->not_after_us = attempt->not_after_us;
+    held->once->terms.counted = false; /* so the release leaves the mark alone */
+}
+
 static void give_to_owner(hf__held_grant *held, int64_t now_us)
 {
     hf_lock *lock = held->levels.lock;

@@ -47,6 +47,7 @@ typedef struct hf__held_grant {
     int64_t                keep_until_us;     /* the end of the pending release's keep_ms; retries do not move it */
     unsigned               retries;           /* of the pending release */
     bool                   pending_downgrade; /* the pending release is a downgrade */
+    bool                   pending_attempt;   /* an attempt precedes the pending release: a job's record */
     struct hf_client      *client;
     hf_claim               claim;
     hf__thread            *thread;  /* a reference; NULL: owned by a handle */
@@ -96,6 +97,10 @@ void hf__held_grant_pair(hf__held_grant *held, hf__held_grant *period);
 /* These prepare and count a request for the claim. The attempt does not queue, and the caller sets its `marked`. */
 void hf__held_grant_fill_attempt(hf__held_grant *held, hf_request *request, int64_t deadline_us, int64_t now_us);
 void hf__held_grant_fill_release(hf__held_grant *held, hf_request *request, int64_t deadline_us);
+
+/* For a claim whose only purpose is its mark. The first prepares its attempt, and the second takes the reply. */
+void hf__held_grant_fill_mark(hf__held_grant *held, hf_request *request, int64_t deadline_us, int64_t now_us);
+void hf__held_grant_mark_written(hf__held_grant *held, const hf_request *attempt);
 
 /* Returns the time until the local deadline, or 0 if the grant is not held. */
 int64_t hf__held_grant_left_ms(const hf__held_grant *held, int64_t now_us);

@@ -50,13 +50,14 @@ int hf__job_acquire_saw_undone(hf__job_acquire *job, int64_t sent_us, int64_t no
     return HF_OK;
 }
 
-bool hf__job_acquire_record(hf__job_acquire *job, hf_request *request, int64_t deadline_us)
+bool hf__job_acquire_record(hf__job_acquire *job, hf_request *request, int64_t deadline_us, bool later)
 {
     if (job->record != NULL) {
         job->recorded = job->recorded || (request->verb == HF_VERB_ATTEMPT && request->status == HF_OK);
         job->record = hf__job_record_on_reply(job->record, request);
     } else if (!job->recorded && job->grant->state == HF__GRANT_HELD) {
-        job->record = hf__job_record_begin(job->lock, HF_JOB_BEGUN, &job->period, request, deadline_us);
+        job->record = hf__job_record_begin(job->lock, HF_JOB_BEGUN, &job->period, request, deadline_us, later);
+        job->recorded = job->record == NULL;
     }
     return job->record != NULL;
 }

@@ -22,22 +22,14 @@ static int64_t keep_ms(const hf__calendar *calendar)
     return ms < HF_LEASE_MAX_MS ? ms : HF_LEASE_MAX_MS;
 }
 
-static void ignore_mark(hf_request *request, const hf_mark *mark, const unsigned char digest[HF_DIGEST_SIZE],
-                        const void *result)
-{
-    (void)request, (void)mark, (void)digest, (void)result;
-}
-
 hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *prefix, const hf__period *period, hf_request *request,
-                                     int64_t deadline_us)
+                                     int64_t deadline_us, bool later)
 {
     hf_once_terms   terms = {.keep_ms = keep_ms(lock->calendar), .counted = true};
     char            name[HF_NAME_MAX + 1], note[HF_JOB_NOTE_SIZE];
     int64_t         now_us = hf__now_us();
     hf__held_grant *record;
 
-    if (now_us >= deadline_us)
-        return NULL;
     hf__job_note_format(note, period);
     record = hf__held_grant_new_derived(lock, hf__job_record_name(name, lock->name, prefix), &terms, note);
     if (record == NULL)
@@ -45,8 +37,11 @@ hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *prefix, const hf
     record->claim.fair = false;
     if (record->claim.lease_ms > LEASE_MAX_MS)
         record->claim.lease_ms = LEASE_MAX_MS;
-    hf__held_grant_fill_attempt(record, request, deadline_us, now_us);
-    request->marked = ignore_mark;
+    if (later || now_us >= deadline_us) {
+        hf__pending_release_add_attempt(record, now_us);
+        return NULL;
+    }
+    hf__held_grant_fill_mark(record, request, deadline_us, now_us);
     return record;
 }
 
@@ -56,9 +51,7 @@ hf__held_grant *hf__job_record_on_reply(hf__held_grant *record, hf_request *requ
 
     record->client->stats.server_errors += request->status != HF_OK;
     if (request->verb == HF_VERB_ATTEMPT) {
-        if (request->status != HF_OK)
-            record->not_after_us = request->not_after_us;
-        record->once->terms.counted = false; /* so the release leaves the mark alone */
+        hf__held_grant_mark_written(record, request);
         hf__held_grant_fill_release(record, request, request->deadline_us);
         if (now_us < request->deadline_us)
             return record;

@@ -5,7 +5,7 @@
 #include <pthread.h>
 #include <stddef.h>
 #include <stdlib.h>
-#include <string.h>
+#include <sys/param.h>
 #include <utlist.h>
 
 #include "base/assert.h"
@@ -14,7 +14,6 @@
 #include "core/call.h"
 #include "core/client.h"
 #include "core/held_grant.h"
-#include "core/once.h"
 #include "core/renewer.h"
 #include "core/schedule.h"
 #include "core/window.h"
@@ -44,6 +43,14 @@ void hf__pending_release_add(hf__held_grant *held, const hf_request *release, in
     else
         client->renewer.pending_count++;
     schedule_retry(held, hf__after_ms(now_us, BACKOFF_MIN_MS));
+}
+
+void hf__pending_release_add_attempt(hf__held_grant *held, int64_t now_us)
+{
+    held->pending_attempt = true;
+    held->client->renewer.pending_count++;
+    hf__held_grant_note_request(held, held->claim.lease_ms, now_us);
+    schedule_retry(held, now_us);
 }
 
 /* Ends a pending release and drops its reference. */
@@ -110,7 +117,10 @@ static void handle_reply(hf_client *client, hf__release_retry *retry, int64_t no
     bool            delivered = retry->request.status == HF_OK;
     bool superseded = held->retry_timer.position != 0; /* by a newer pending release, which has its own reference */
 
-    if (delivered) {
+    if (held->pending_attempt) {
+        hf__held_grant_mark_written(held, &retry->request);
+        held->claim.mark = retry->claim.mark;
+    } else if (delivered) {
         hf__client_note_release(client, &retry->request, now_us);
         held->pending_downgrade = false;
     }
@@ -118,12 +128,15 @@ static void handle_reply(hf_client *client, hf__release_retry *retry, int64_t no
     client->renewer.retries_in_flight--;
     if (!delivered)
         client->stats.server_errors++;
-    if (delivered || superseded) {
+    if (held->pending_attempt) {
+        held->pending_attempt = false;
+        schedule_retry(held, now_us);
+    } else if (delivered || superseded) {
         remove_pending(client, held);
-        return;
+    } else {
+        held->retries++;
+        schedule_retry(held, hf__after_ms(now_us, backoff_ms(held->retries)));
     }
-    held->retries++;
-    schedule_retry(held, hf__after_ms(now_us, backoff_ms(held->retries)));
 }
 
 /* Under the mutex. */
@@ -164,25 +177,22 @@ static void prepare(hf__release_retry *retry, hf__held_grant *held, int64_t now_
 {
     hf_client  *client = held->client;
     hf_request *request = &retry->request;
-    int64_t     deadline_us = hf__after_ms(now_us, client->server_timeout_ms);
-    int64_t     bound_us = hf__schedule_first_deadline(&client->renewer);
+    int64_t     deadline_us =
+        MIN(hf__after_ms(now_us, client->server_timeout_ms), hf__schedule_first_deadline(&client->renewer));
 
-    memset(retry, 0, sizeof *retry);
+    if (held->pending_attempt) {
+        hf__held_grant_fill_mark(held, request, deadline_us, now_us);
+    } else {
+        hf__held_grant_fill_release(held, request, deadline_us);
+        request->to_shared = held->pending_downgrade;
+        request->keep_ms = hf__ms_until(held->keep_until_us, now_us);
+    }
     retry->held = held;
     retry->claim = held->claim;
-    request->verb = HF_VERB_RELEASE;
     request->claim = &retry->claim;
-    request->to_shared = held->pending_downgrade;
-    request->unanswered = held->not_after_us != 0;
-    request->not_after_us = held->not_after_us;
-    if (held->keep_until_us > 0)
-        request->keep_ms = hf__ms_until(held->keep_until_us, now_us);
-    hf__once_fill_release(held->once, request);
-    request->deadline_us = deadline_us < bound_us ? deadline_us : bound_us;
     request->owner = retry;
     request->done = retry_done;
     client->renewer.retries_in_flight++;
-    client->stats.releases++;
 }
 
 /* Under the mutex. Returns the next retry. Returns NULL if none is due, or if lack of memory postponed it. */

@@ -27,6 +27,10 @@ typedef struct hf__release_retry {
 /* Under the mutex. Schedules retries of a failed release or downgrade. Takes over the caller's reference. */
 void hf__pending_release_add(struct hf__held_grant *held, const hf_request *release, int64_t now_us);
 
+/* Under the mutex. Schedules one counted attempt of a new claim, and then its release. That writes the claim's mark.
+ * Takes over the caller's reference. */
+void hf__pending_release_add_attempt(struct hf__held_grant *held, int64_t now_us);
+
 /* Handles replies and begins the retries that are due; only one if the store blocks in begin(). Call without the
  * mutex. */
 void hf__pending_releases_step(struct hf_client *client);

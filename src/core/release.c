@@ -243,6 +243,12 @@ static void settle(hf__release *release, hf_error *err)
     apply_reply(release, hf__now_us());
 }
 
+/* A job's record takes up to three times as long as the two requests before it. */
+static bool time_is_short(const hf__release *release)
+{
+    return hf__ms_until(release->request.deadline_us, hf__now_us()) < release->lock->client->server_timeout_ms / 4 * 3;
+}
+
 /* Under the mutex. Takes a reply, and returns true if another request follows. All of them share one deadline. */
 static bool advance(hf__release *release, hf_error *err)
 {
@@ -263,7 +269,8 @@ static bool advance(hf__release *release, hf_error *err)
     }
     settle(release, err);
     if (request->complete && release->status == HF_OK && lock->calendar != NULL)
-        release->record = hf__job_record_begin(lock, HF_JOB_DONE, &lock->period, request, request->deadline_us);
+        release->record = hf__job_record_begin(lock, HF_JOB_DONE, &lock->period, request, request->deadline_us,
+                                               time_is_short(release));
     return release->record != NULL;
 }
 

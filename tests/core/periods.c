@@ -114,6 +114,36 @@ static void any_request_or_reply_may_be_lost(void **state)
     hf_free(lock);
 }
 
+/* On some stores, writing a mark takes several round trips. */
+static void answer_from_afar(hf_request *request)
+{
+    bool writes_mark =
+        request->verb == HF_VERB_ATTEMPT && request->claim->once != NULL && request->claim->once->counted;
+
+    hooked_execute(request);
+    hooked_jump(writes_mark ? 900 : 300);
+}
+
+static void a_distant_store_gets_the_records_later(void **state)
+{
+    (void)state;
+    hf_lock *lock = must_job(hooked.client, NULL);
+
+    next_minute();
+    hooked.hook = answer_from_afar;
+    int64_t begun_us = hf__now_us();
+    assert_status(HF_OK, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
+    assert_true(hf__now_us() - begun_us <= 2000 * HF_US_PER_MS); /* the server timeout, on the virtual clock */
+    assert_status(HF_OK, hf_complete(lock, NULL, 0, NULL));
+    hooked_pass(5000);
+    must_hold(hooked.other, NULL, 0, 0);
+    int marks = 0;
+    assert_status(HF_OK, hf_list_marks(hooked.other, NULL, count_mark, &marks, NULL));
+    assert_int_equal(marks, 3);
+    assert_status(HF_DONE, run_elsewhere());
+    hf_free(lock);
+}
+
 static void a_failed_acquire_uses_no_try(void **state)
 {
     (void)state;
@@ -319,6 +349,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         HOOKED_TEST(any_request_or_reply_may_be_lost),
+        HOOKED_TEST(a_distant_store_gets_the_records_later),
         HOOKED_TEST(a_failed_acquire_uses_no_try),
         HOOKED_TEST(a_wait_for_the_name_uses_no_try),
         HOOKED_TEST(a_period_that_expires_during_the_wait_is_looked_at_again),

@@ -34,12 +34,14 @@ static hf__etcd_clock measure(hf__etcd_op *op)
                             .expires_us = hf__after_ms(sent_us, date_ms != 0 ? CLOCK_VALID_MS : CLOCK_RETRY_MS)};
 }
 
+/* Another operation's measurement must not use up this one's time either. */
 static hf__etcd_clock server_clock(hf__etcd_op *op)
 {
     hf__etcd      *etcd = op->etcd;
     hf__etcd_clock clock = {.known = false};
+    int64_t        now_us = hf__now_us();
 
-    if (!hf__fair_mutex_lock(&etcd->clock_update, op->call.deadline_us))
+    if (!hf__fair_mutex_lock(&etcd->clock_update, now_us + (op->call.deadline_us - now_us) / 4))
         return clock;
     if (hf__now_us() >= etcd->clock.expires_us)
         etcd->clock = measure(op);
