@@ -333,8 +333,14 @@ int64_t options_watchdog_ms(const struct run_options *options)
     return options->lease_ms > SESSION_MIN_MS ? options->lease_ms : SESSION_MIN_MS;
 }
 
-/* The lease is renewed after a third of its length. With a longer grace period, a slightly late renewal would
- * terminate the command. */
+int64_t options_lead_ms(const struct run_options *options)
+{
+    bool uses_grace = options->policy == LOSS_TERM || options->policy == LOSS_IGNORE;
+
+    return options->mode != MODE_LOCK && uses_grace ? options->grace_ms : 0;
+}
+
+/* With a longer grace period, too little of the lease would be left to outlast an outage. */
 static int check_grace(struct run_options *options)
 {
     int64_t max = options_lease_ms(options) / 3;

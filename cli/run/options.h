@@ -68,6 +68,9 @@ int options_code(const struct run_options *options, int own);
 /* Returns how long a grant lasts without a renewal. The grace period is limited to a third of that. */
 int64_t options_lease_ms(const struct run_options *options);
 
+/* Returns how long before its deadline the lock counts as lost. The client renews earlier by a part of that. */
+int64_t options_lead_ms(const struct run_options *options);
+
 /* Returns the client's watchdog, from which etcd and ZooKeeper derive the time that a dead holder blocks others. */
 int64_t options_watchdog_ms(const struct run_options *options);
 

@@ -72,7 +72,7 @@ static int open_store(struct run *run, struct outcome *outcome)
     options.note = note_of(&run->options);
     options.watchdog_ms = options_watchdog_ms(&run->options);
     options.server_timeout_ms = run->options.server_timeout_ms;
-    options.grace_ms = run->options.policy == LOSS_TERM && run->options.grace_ms > 0 ? run->options.grace_ms : 0;
+    options.grace_ms = options_lead_ms(&run->options);
     bool removed = secret_was_removed(run->options.store);
     int  ended_by = 0, status = open_client(run, &options, &ended_by, &err);
     secret_wipe_environment();
