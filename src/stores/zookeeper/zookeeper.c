@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The hf_store_ops of the ZooKeeper store. */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include <utlist.h>
 
@@ -128,12 +129,20 @@ static bool report(hf__zk_op *op, hf_request *request)
     return false;
 }
 
+/* The deadline may move meanwhile. An operation that has finished its driver may be gone. */
+static void drive_until_deadline(hf__zk *zk, hf__zk_op *op, hf__zk_driver *driver)
+{
+    op->driver = driver;
+    do
+        hf__zk_io_drive(zk, driver, op->until_us);
+    while (!driver->finished && hf__now_us() < op->until_us);
+}
+
 static bool drive_until_ready(hf__zk *zk, hf__zk_op *op, hf_request *request)
 {
     hf__zk_driver driver = {.finished = op->ready || op->failed};
 
-    op->driver = &driver;
-    hf__zk_io_drive(zk, &driver, request->deadline_us);
+    drive_until_deadline(zk, op, &driver);
     op->driver = NULL;
     if (!op->ready && !op->failed)
         request->status = hf__zk_fail_unanswered(zk, &request->err);
@@ -151,6 +160,7 @@ static void drive_and_report(hf__zk *zk, hf__zk_op *op, hf_request *request)
         if (!more)
             break;
         op->ready = op->paused = false;
+        hf__zk_op_set_deadline(op, MAX(op->until_us, request->deadline_us));
         hf__zk_op_run(op);
     }
     hf__zk_op_detach(op);
@@ -171,8 +181,7 @@ static void zookeeper_drive(hf_store *base, hf_request *request)
         return;
     }
     if (op != NULL) {
-        op->driver = &driver;
-        hf__zk_io_drive(zk, &driver, request->deadline_us);
+        drive_until_deadline(zk, op, &driver);
         if (!driver.finished)
             hf__zk_op_expire(op);
     }

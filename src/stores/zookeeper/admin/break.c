@@ -18,16 +18,27 @@
 /* The first calls of a batch that removes the mark. */
 enum { READ_CLOCK, GET_MARK, DELETE_MARK, MARK_CALLS };
 
-static hf__zk_step on_walked, on_broken;
+static hf__zk_step on_caught_up, on_walked, on_broken;
 
+/* A server that lags or is cut off would not show the newest claims. */
 void hf__zk_break_start(hf__zk_op *op)
 {
     hf_id id;
 
-    if (op->request != NULL && op->request->claim_hex != NULL && !hf__id_parse(&id, op->request->claim_hex))
+    if (op->request != NULL && op->request->claim_hex != NULL && !hf__id_parse(&id, op->request->claim_hex)) {
         hf__zk_op_fail(op, HF_EINVALID, "invalid claim id");
-    else
+    } else if (hf__zk_batch(op, 1, on_caught_up)) {
+        hf__zk_barrier(op);
+        hf__zk_batch_sent(op);
+    }
+}
+
+static void on_caught_up(hf__zk_op *op)
+{
+    if (hf__zk_is_committed(&op->calls[0]))
         hf__zk_walk_start(op, on_walked);
+    else
+        hf__zk_op_fail_rc(op, op->calls[0].rc);
 }
 
 static bool is_selected(const hf__zk_op *op, const hf__zk_entry *e)

@@ -10,10 +10,11 @@
 #include "stores/zookeeper/admin/census.h"
 #include "stores/zookeeper/session/call.h"
 #include "stores/zookeeper/session/operation.h"
+#include "stores/zookeeper/session/session_validity.h"
 
 typedef struct check_result {
     hf__zk_census census;
-    int64_t       session_ms;
+    int64_t       session_ms, validity_ms;
     size_t        servers;   /* in the ensemble's configuration; 0: unreadable */
     size_t        addresses; /* that the URL resolves to */
     int           root_rc;
@@ -67,6 +68,7 @@ static void on_config_read(hf__zk_op *op)
         return;
     }
     result->session_ms = op->zk->session_ms;
+    result->validity_ms = hf__zk_validity_max_ms(op->zk);
     result->servers = op->calls[0].rc == ZOK ? count_servers(op->calls[0].data, op->calls[0].data_len) : 0;
     result->addresses = op->zk->hosts.count;
     result->root_rc = op->calls[1].rc;
@@ -117,7 +119,7 @@ void hf__zk_check_report(hf__zk_op *op, const hf_request *request)
     hf__report(&findings, HF_FINE, "session",
                "the session timeout is %" PRId64 " ms; a grant is valid for at most %" PRId64
                " ms without a renewal, and a dead holder's locks are freed when its session times out",
-               result->session_ms, result->session_ms - result->session_ms / 4);
+               result->session_ms, result->validity_ms);
     report_permissions(result, &findings);
     if (result->session_ms != op->zk->config.session_ms)
         hf__report(&findings, HF_NOTABLE, "session",
@@ -134,5 +136,5 @@ void hf__zk_check_report(hf__zk_op *op, const hf_request *request)
     if (op->zk->config.digest == NULL)
         hf__report(&findings, HF_NOTABLE, "access",
                    "the URL has no user and password: any client that reaches the servers can change the nodes");
-    hf__zk_census_report(&result->census, &findings, request->deadline_us);
+    hf__zk_census_report(&result->census, &findings, op->until_us);
 }

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/error.h"
@@ -98,7 +99,7 @@ void hf__zk_grant(hf__zk_op *op)
 {
     hf__zk_claim *claim = op->claim;
     hf_verdict   *verdict = &op->request->verdict;
-    int64_t       validity_ms = hf__zk_session_validity_ms(op->zk, op->leader_sent_us);
+    int64_t       validity_ms = hf__zk_validity_ms(op);
 
     if (!claim->held) {
         hf__zk_watch_leave(claim);
@@ -110,8 +111,8 @@ void hf__zk_grant(hf__zk_op *op)
     verdict->fence = claim->fence;
     verdict->lease_ms = hf__zk_claim_left_ms(claim);
     claim->lease_capped = verdict->lease_ms > validity_ms;
-    if (claim->lease_capped)
-        verdict->lease_ms = validity_ms;
+    verdict->again_ms = claim->lease_capped ? hf__zk_validity_again_ms(op, validity_ms, verdict->lease_ms) : 0;
+    verdict->lease_ms = MIN(verdict->lease_ms, validity_ms);
     hf__zk_claim_extend_validity(op->zk, claim, verdict->lease_ms);
     op->request->status = HF_OK;
     hf__zk_op_done(op);

@@ -13,7 +13,7 @@
 
 #define ROUNDS_MAX 8
 
-enum { SYNC, STAT_BUCKET, STAT_NODE, READ_CALLS = STAT_NODE + 1 + HF__ZK_MARK_READ_CALLS };
+enum { BARRIER, STAT_BUCKET, STAT_NODE, READ_CALLS = STAT_NODE + 1 + HF__ZK_MARK_READ_CALLS };
 
 /* A refusal leaves the try as it was counted, and must not keep the name taken. */
 static void release(hf__zk_op *op)
@@ -83,7 +83,7 @@ void hf__zk_end_try_start(hf__zk_op *op)
     if (op->claim == NULL && !find_claim(op)) {
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a claim");
     } else if (hf__zk_batch(op, READ_CALLS, on_read)) {
-        hf__zk_sync(op, op->claim->bucket_path);
+        hf__zk_barrier(op);
         hf__zk_exists(op, op->claim->bucket_path);
         if (op->claim->node != NULL)
             hf__zk_exists(op, op->claim->node);

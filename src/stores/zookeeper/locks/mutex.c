@@ -3,8 +3,8 @@
  * The attempt for mutexes, readers and writers.
  *
  * The first attempt creates the claim's node and lists the folder in one round trip. The server handles both in
- * order, so the list has the node and all its predecessors. A later attempt lists after a sync and finds the node by
- * its path. If the reply to the create was lost, it finds the node by the claim id in its name, and accepts it only
+ * order, so the list has the node and all its predecessors. A later attempt lists after a barrier and finds the node
+ * by its path. If the reply to the create was lost, it finds the node by the claim id in its name, and accepts it only
  * if the current session owns it.
  */
 #include <stdlib.h>
@@ -74,7 +74,7 @@ static void list_again(hf__zk_op *op)
 {
     if (!hf__zk_next_round(op) || !hf__zk_batch(op, 1 + LIST_CALLS, on_listed))
         return;
-    hf__zk_sync(op, op->claim->queue_dir);
+    hf__zk_barrier(op);
     send_with_list(op);
 }
 
@@ -293,7 +293,7 @@ static void evaluate_queue(hf__zk_op *op, hf__zk_call *children)
     hf__zk_queue_finish(&queue);
 }
 
-/* The reply to a create was lost. After a sync in the same session, the node is in the list or was never created. */
+/* The reply to a create was lost. After a barrier in the same session, the node is in the list or was never created. */
 static void recover_node(hf__zk_op *op, const hf__zk_call *children)
 {
     char *path = NULL;

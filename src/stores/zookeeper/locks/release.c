@@ -145,7 +145,7 @@ static void downgrade(hf__zk_op *op)
     if (!is_retry) {
         create_reader(op);
     } else if (hf__zk_batch(op, 2, on_downgrade_listed)) {
-        hf__zk_sync(op, op->claim->dir);
+        hf__zk_barrier(op);
         hf__zk_children(op, op->claim->dir, NULL);
         hf__zk_batch_sent(op);
     }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The renew operation. Pings keep the session alive, so a renewal only checks that the nodes still exist and
- * belong to this session. The check follows a sync, which goes through the leader. The reply thus proves that the
- * ensemble knows the session, and not just an isolated follower.
+ * belong to this session. The check follows a barrier, whose reply proves that the ensemble knows the session, and not
+ * just an isolated follower or a deposed leader.
  */
 #include <stdlib.h>
 
@@ -76,6 +76,8 @@ static size_t select_claims(hf__zk_op *op, batch *b)
         hf__zk_claim *claim = hf__zk_claim_find(op->zk, &renewal->claim->id);
         int           answer = local_answer(op->zk, claim);
         renewal->answer = answer >= 0 ? answer : HF_RENEWAL_UNKNOWN;
+        if (answer == HF_RENEWAL_GONE) /* a slow server must not hold this answer back */
+            hf__zk_op_set_deadline(op, op->request->deadline_us);
         if (answer >= 0)
             continue;
         b->claims[i] = hf__zk_claim_ref(claim);
@@ -105,6 +107,8 @@ void hf__zk_renew_start(hf__zk_op *op)
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a renewal");
         return;
     }
+    if (op->state != NULL) /* the operation was restarted */
+        batch_free(op->state);
     op->state = b;
     op->free_state = batch_free;
     calls = select_claims(op, b);
@@ -114,7 +118,7 @@ void hf__zk_renew_start(hf__zk_op *op)
     }
     if (!hf__zk_batch(op, calls + 1, on_checked))
         return;
-    hf__zk_sync(op, op->zk->config.root[0] != '\0' ? op->zk->config.root : "/");
+    hf__zk_barrier(op);
     for (size_t i = 0; i < b->count; i++) {
         const hf__zk_claim *claim = b->claims[i];
         if (claim != NULL && claim->permit_count == 0)
@@ -138,40 +142,34 @@ static int evaluate_nodes(const hf__zk_op *op, const hf__zk_call *calls, size_t 
     return HF_RENEWAL_RENEWED;
 }
 
-/* A grant lasts no longer than the session's validity. The answer reports the validity if it is less than the
- * requested lease, or less than the rest of a lease that is only checked. */
-static void extend_grant(hf__zk_op *op, hf_renewal *renewal, hf__zk_claim *claim)
+/* A grant lasts no longer than the session's validity. So a lease that is only checked is reported as renewed, if the
+ * core has not been promised all of it yet. */
+static void extend_grant(hf__zk_op *op, int64_t validity_ms, hf_renewal *renewal, hf__zk_claim *claim)
 {
-    hf__zk *zk = op->zk;
-    int64_t validity_ms = hf__zk_session_validity_ms(zk, op->leader_sent_us);
-    int64_t left_ms;
-
     if (renewal->lease_ms > 0) {
-        hf__zk_claim_extend(zk, claim, renewal->lease_ms);
-        renewal->answer = HF_RENEWAL_RENEWED;
-        claim->lease_capped = claim->lease_capped || renewal->lease_ms > validity_ms;
-        if (renewal->lease_ms > validity_ms)
-            renewal->lease_ms = validity_ms;
-        hf__zk_claim_extend_validity(zk, claim, renewal->lease_ms);
+        hf__zk_claim_extend(op->zk, claim, renewal->lease_ms);
+    } else if (claim->lease_capped) {
+        renewal->lease_ms = hf__zk_claim_left_ms(claim);
+    } else {
+        renewal->answer = HF_RENEWAL_HELD;
         return;
     }
-    left_ms = hf__zk_claim_left_ms(claim);
-    renewal->answer = HF_RENEWAL_HELD;
-    if (claim->lease_capped) {
-        renewal->answer = HF_RENEWAL_RENEWED;
-        renewal->lease_ms = left_ms < validity_ms ? left_ms : validity_ms;
-        hf__zk_claim_extend_validity(zk, claim, renewal->lease_ms);
+    if (renewal->lease_ms > validity_ms) {
+        claim->lease_capped = true;
+        renewal->again_ms = hf__zk_validity_again_ms(op, validity_ms, renewal->lease_ms);
+        renewal->lease_ms = validity_ms;
     }
+    hf__zk_claim_extend_validity(op->zk, claim, renewal->lease_ms);
 }
 
-/* The replies prove nothing unless the sync succeeded. */
 static void on_checked(hf__zk_op *op)
 {
     batch             *b = op->state;
-    const hf__zk_call *calls = op->calls + 1;
+    const hf__zk_call *barrier = &op->calls[0], *calls = op->calls + 1;
+    int64_t            validity_ms = hf__zk_validity_ms(op);
 
-    if (op->calls[0].rc != ZOK || op->session != op->zk->session) {
-        hf__zk_op_fail_rc(op, op->calls[0].rc != ZOK ? op->calls[0].rc : ZSESSIONEXPIRED);
+    if (!hf__zk_is_committed(barrier) || op->session != op->zk->session) {
+        hf__zk_op_fail_rc(op, hf__zk_is_committed(barrier) ? ZSESSIONEXPIRED : barrier->rc);
         return;
     }
     for (size_t i = 0; i < b->count; i++) {
@@ -182,7 +180,7 @@ static void on_checked(hf__zk_op *op)
         renewal->answer = claim->dead ? HF_RENEWAL_GONE : evaluate_nodes(op, calls, b->call_counts[i]);
         calls += b->call_counts[i];
         if (renewal->answer == HF_RENEWAL_RENEWED)
-            extend_grant(op, renewal, claim);
+            extend_grant(op, validity_ms, renewal, claim);
     }
     finish(op);
 }

@@ -87,12 +87,12 @@ static void create(hf__zk_op *op, bool with_parents)
     hf__zk_batch_sent(op);
 }
 
-/* calls[0] is a sync, calls[1] lists the queue, and calls[2] the permits. */
+/* calls[0] is a barrier, calls[1] lists the queue, and calls[2] the permits. */
 static void list_both(hf__zk_op *op, hf__zk_step *step)
 {
     if (!hf__zk_next_round(op) || !hf__zk_batch(op, 4, step))
         return;
-    hf__zk_sync(op, op->claim->queue_dir);
+    hf__zk_barrier(op);
     hf__zk_children(op, op->claim->queue_dir, NULL);
     hf__zk_children(op, op->claim->permit_dir, NULL);
     if (is_kazoo(op))

@@ -30,6 +30,18 @@ static bool is_reply(int rc)
     return rc == ZOK || was_rejected(rc);
 }
 
+static bool is_write(int type)
+{
+    return type != HF__ZK_EXISTS_OP && type != HF__ZK_GET_OP && type != HF__ZK_CHILDREN_OP && type != HF__ZK_SYNC_OP;
+}
+
+/* The leader reaches these verdicts on a write, and a majority logs them. A server may give others on its own. */
+bool hf__zk_is_committed(const hf__zk_call *call)
+{
+    return is_write(call->type) &&
+           (call->rc == ZOK || call->rc == ZNONODE || call->rc == ZNODEEXISTS || call->rc == ZNOAUTH);
+}
+
 /* Records a created node in its claim, even if the request has timed out. */
 static void record_created(hf__zk_call *call)
 {
@@ -80,8 +92,9 @@ void hf__zk_call_complete(hf__zk_call *call, const hf__zk_reply *reply)
     if (is_reply(call->rc) && op->session == op->zk->session) {
         op->zk->failovers = op->zk->dials = 0;
         hf__zk_record_heartbeat(op->zk, op->sent_us);
-        if (call->via_leader)
-            op->leader_sent_us = op->sent_us;
+        hf__zk_op_note_reply(op);
+        if (hf__zk_is_committed(call))
+            op->committed_us = op->sent_us;
     }
     if (call->creates)
         record_created(call);
@@ -125,17 +138,11 @@ static bool has_paths(const hf__zk_request *request)
     return request->part_count > 0 || request->path != NULL;
 }
 
-static bool is_read(int type)
-{
-    return type == HF__ZK_EXISTS_OP || type == HF__ZK_GET_OP || type == HF__ZK_CHILDREN_OP;
-}
-
 static hf__zk_call *queue(hf__zk_call *call, const hf__zk_request *request)
 {
     hf__zk *zk = call->op->zk;
 
     call->type = request->type;
-    call->via_leader = !is_read(request->type);
     if (!zk->connected)
         return fail(call, ZCLOSING);
     call->xid = hf__zk_next_xid(zk);
@@ -266,6 +273,16 @@ void hf__zk_multi(hf__zk_op *op, const hf__zk_change *changes, size_t count)
             expect_claim_node(call);
     }
     queue(call, &(hf__zk_request){.type = HF__ZK_MULTI_OP, .parts = parts, .part_count = count});
+}
+
+/* The servers commit a multi even if its check fails, for example because this user may not read the node. */
+hf__zk_call *hf__zk_barrier(hf__zk_op *op)
+{
+    hf__zk_request check = {.type = HF__ZK_CHECK_OP, .path = "/", .version = -1};
+    hf__zk_call   *call = add(op);
+
+    call->optional = true;
+    return queue(call, &(hf__zk_request){.type = HF__ZK_MULTI_OP, .parts = &check, .part_count = 1});
 }
 
 void hf__zk_call_out_of_memory(hf__zk_op *op)

@@ -18,7 +18,14 @@ hf__zk_call *hf__zk_exists(hf__zk_op *op, const char *path);
 hf__zk_call *hf__zk_get(hf__zk_op *op, const char *path, hf__zk_watch *watch);
 hf__zk_call *hf__zk_set(hf__zk_op *op, const char *path, const char *data, size_t len, int version); /* -1: any */
 hf__zk_call *hf__zk_children(hf__zk_op *op, const char *path, hf__zk_watch *watch);
+
+/* Brings a follower up to date with its leader. A leader that has been deposed answers this too, so the reads behind
+ * it may only serve as hints. */
 hf__zk_call *hf__zk_sync(hf__zk_op *op, const char *path);
+
+/* A write that changes nothing. Its reply proves that a majority still follows the leader, and that the leader knows
+ * the session. The reads behind it see all earlier writes. It needs no permission and no quota. */
+hf__zk_call *hf__zk_barrier(hf__zk_op *op);
 
 /* One part of a multi. */
 typedef struct hf__zk_change {
@@ -45,6 +52,9 @@ void hf__zk_create_parents(hf__zk_op *op, const char *path);
 
 /* Gives a call its reply, and continues the operation if that was the last one. May free the call. */
 void hf__zk_call_complete(hf__zk_call *call, const hf__zk_reply *reply);
+
+/* True if the call is a write whose outcome a majority of the servers has logged. */
+bool hf__zk_is_committed(const hf__zk_call *call);
 
 /* True if the reply to hf__zk_children() contains `name`. */
 bool hf__zk_has_child(const hf__zk_call *children, const char *name);

@@ -57,7 +57,7 @@ static void find_nodes(hf__zk_op *op)
 
     if (!removal_batch(op, 3, on_listed))
         return;
-    hf__zk_sync(op, claim->queue_dir);
+    hf__zk_barrier(op);
     hf__zk_children(op, claim->queue_dir, NULL);
     if (claim->permit_dir != NULL)
         hf__zk_children(op, claim->permit_dir, NULL);

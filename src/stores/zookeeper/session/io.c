@@ -14,7 +14,7 @@
 
 #define SLICE_US (HF__SOCKET_SLICE_MS * HF_US_PER_MS)
 #define STANDBY_US (20 * HF_US_PER_MS) /* how long the timer thread leaves the socket to drivers */
-#define PINGS 3                        /* per session timeout, on an idle connection */
+#define PINGS 16                       /* per session timeout, on an idle connection; see session_validity.h */
 
 /* Handles the messages that have arrived, even if the connection has ended behind them. */
 static void receive(hf__zk *zk)
@@ -40,7 +40,7 @@ static void receive(hf__zk *zk)
  * client moves as soon as its requests have timed out. */
 static int64_t give_up_at_us(const hf__zk *zk)
 {
-    int64_t at_us = hf__after_ms(zk->last_input_us, zk->session_ms - zk->session_ms / PINGS), failover_us;
+    int64_t at_us = hf__after_ms(zk->last_input_us, zk->session_ms - zk->session_ms / 3), failover_us;
 
     if (zk->sent_calls == NULL || zk->hosts.count < 2)
         return at_us;
@@ -49,10 +49,11 @@ static int64_t give_up_at_us(const hf__zk *zk)
     return MIN(at_us, failover_us);
 }
 
-/* Pings share one xid. So only one is in flight, and its reply is certain to be its own. */
-static int64_t ping_at_us(const hf__zk *zk)
+/* Pings share one xid. So only one is in flight, and its reply is certain to be its own. Another thread may read that
+ * reply, so a time is needed even then. */
+static int64_t ping_at_us(const hf__zk *zk, int64_t now_us)
 {
-    return zk->ping_sent_us == 0 ? hf__after_ms(zk->last_output_us, zk->session_ms / PINGS) : HF_NEVER_US;
+    return hf__after_ms(zk->ping_sent_us == 0 ? zk->last_output_us : now_us, MAX(zk->session_ms / PINGS, 1));
 }
 
 /* Pings an idle connection and drops a silent one. Returns when to call it again. */
@@ -66,14 +67,14 @@ static int64_t keep_alive(hf__zk *zk)
         zk->failovers++;
         hf__zk_disconnect(zk, ZOPERATIONTIMEOUT);
     }
-    if (zk->connected && now_us >= ping_at_us(zk)) {
+    if (zk->connected && now_us >= ping_at_us(zk, now_us)) {
         zk->ping_sent_us = zk->last_output_us = now_us;
         if (hf__zk_encode_ping(&zk->connection->out))
             hf__zk_connection_flush(zk->connection);
         else
             hf__zk_disconnect(zk, ZCONNECTIONLOSS);
     }
-    return zk->connected ? MIN(give_up_at_us(zk), ping_at_us(zk)) : HF_NEVER_US;
+    return zk->connected ? MIN(give_up_at_us(zk), ping_at_us(zk, now_us)) : HF_NEVER_US;
 }
 
 /* The connection stays open meanwhile, because hf__zk_io_take_connection() waits while driver_polling is set. */
@@ -142,6 +143,7 @@ void hf__zk_io_drive(hf__zk *zk, hf__zk_driver *driver, int64_t until_us)
     pass_io_on(zk);
     if (driver->has_waited)
         pthread_cond_destroy(&driver->wake);
+    driver->has_waited = false;
     if (--zk->driver_count == 0 && zk->closing)
         pthread_cond_broadcast(&zk->changed);
 }

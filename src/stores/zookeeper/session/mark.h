@@ -4,7 +4,7 @@
  *
  * A mark's lifetime counts from its node's mtime. ZooKeeper has no call for the time, so a reader first writes to the
  * root of the marks and takes that node's mtime. Both times come from the leader. The write also brings the reader's
- * server up to date, as a sync does.
+ * server up to date, as a barrier does.
  */
 #ifndef HF_ZOOKEEPER_SESSION_MARK_H
 #define HF_ZOOKEEPER_SESSION_MARK_H

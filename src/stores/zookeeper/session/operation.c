@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include <utlist.h>
 
@@ -13,13 +14,30 @@
 #include "base/error.h"
 #include "stores/zookeeper/session/claim.h"
 
-static void set_deadline(hf__zk *zk, hf__zk_op *op, int64_t at_us)
+/* The driver of a driven operation watches the time itself. */
+void hf__zk_op_set_deadline(hf__zk_op *op, int64_t at_us)
 {
+    hf__zk *zk = op->zk;
+
+    op->until_us = at_us;
+    if (op->driven)
+        return;
     hf__heap_set(&zk->deadlines, &op->deadline, at_us);
     if (at_us >= zk->timer_next_us)
         return;
     zk->timer_next_us = at_us;
     hf__loop_wake(&zk->timer_loop);
+}
+
+static int64_t first_deadline_us(const hf_request *request)
+{
+    return request->verb == HF_VERB_RENEW ? MAX(request->deadline_us, request->useful_until_us) : request->deadline_us;
+}
+
+void hf__zk_op_note_reply(hf__zk_op *op)
+{
+    if (op->request != NULL && (op->driven || op->request->verb == HF_VERB_BREAK))
+        hf__zk_op_set_deadline(op, hf__after_ms(hf__now_us(), op->zk->base.env->server_timeout_ms));
 }
 
 hf__zk_op *hf__zk_op_new(hf__zk *zk, hf_request *request, hf__zk_step *start, bool driven)
@@ -42,10 +60,11 @@ hf__zk_op *hf__zk_op_new(hf__zk *zk, hf_request *request, hf__zk_step *start, bo
     op->capacity = HF__ZK_INLINE_CALLS;
     DL_APPEND(zk->ops, op);
     op->driven = driven;
-    if (request != NULL)
-        request->store_data = op;
-    if (request != NULL && !driven)
-        set_deadline(zk, op, request->deadline_us);
+    if (request == NULL)
+        return op;
+    request->store_data = op;
+    op->begun_us = hf__now_us();
+    hf__zk_op_set_deadline(op, first_deadline_us(request));
     return op;
 }
 
@@ -261,15 +280,17 @@ void hf__zk_op_detach(hf__zk_op *op)
         op_free(op);
 }
 
-/* The core does not repeat a no-wait attempt. So the store restarts it on the next connection, while there is time. */
+/* The core does not repeat a no-wait attempt, and repeats a renewal only after a pause. So the store restarts both on
+ * the next connection, while there is time. */
 static bool should_retry(const hf__zk_op *op, int rc)
 {
     const hf_request *request = op->request;
 
     if (rc != ZCONNECTIONLOSS && rc != ZOPERATIONTIMEOUT && rc != ZCLOSING)
         return false;
-    return request != NULL && request->verb == HF_VERB_ATTEMPT && !request->queue && !op->zk->closing &&
-           hf__now_us() < request->deadline_us;
+    if (request == NULL || op->zk->closing || hf__now_us() >= op->until_us)
+        return false;
+    return request->verb == HF_VERB_RENEW || (request->verb == HF_VERB_ATTEMPT && !request->queue);
 }
 
 void hf__zk_op_fail_rc(hf__zk_op *op, int rc)

@@ -26,10 +26,9 @@ struct hf__zk_call {
     size_t        count;
     char         *data; /* get: the node's data */
     size_t        data_len;
-    bool          creates;    /* creates a node of the claim */
-    bool          via_leader; /* the leader takes part in the reply */
-    bool          optional;   /* a refusal does not fail the batch: a folder may exist, for example */
-    hf__zk_watch *watch;      /* the watch that the call sets */
+    bool          creates;  /* creates a node of the claim */
+    bool          optional; /* a refusal does not fail the batch: a folder may exist, for example */
+    hf__zk_watch *watch;    /* the watch that the call sets */
 };
 
 typedef void hf__zk_step(hf__zk_op *op);
@@ -50,9 +49,11 @@ struct hf__zk_op {
     hf__zk_claim      *claim;                     /* holds a reference */
     hf__zk_step       *start, *step;
     hf__timer          deadline;
-    int64_t            session;        /* in which the batch was sent */
-    int64_t            sent_us;        /* read before the batch was sent */
-    int64_t            leader_sent_us; /* sent_us of the last batch via the leader, or 0 */
+    int64_t            begun_us;     /* the core counts a lease from before this time */
+    int64_t            until_us;     /* the request's deadline, or the later one of contract 25 or 26 */
+    int64_t            session;      /* in which the batch was sent */
+    int64_t            sent_us;      /* read before the batch was sent */
+    int64_t            committed_us; /* sent_us of the last batch with a committed write, or 0 */
     hf__zk_call       *calls, inline_calls[HF__ZK_INLINE_CALLS];
     size_t             count, capacity, pending;
     bool               sending;
@@ -75,6 +76,12 @@ struct hf__zk_op {
 /* Returns NULL when out of memory. `request` is NULL for an internal operation. */
 hf__zk_op *hf__zk_op_new(hf__zk *zk, hf_request *request, hf__zk_step *start, bool driven);
 void       hf__zk_op_detach(hf__zk_op *op); /* the driver gives up a driven operation */
+
+/* Sets the time at which the operation's request fails. */
+void hf__zk_op_set_deadline(hf__zk_op *op, int64_t at_us);
+
+/* A reply gives a listing, a break or a check another server timeout (contract 25). */
+void hf__zk_op_note_reply(hf__zk_op *op);
 
 /* Starts the operation, or parks it until there is a connection. */
 void hf__zk_op_run(hf__zk_op *op);

@@ -2,10 +2,15 @@
 /* See session_validity.h. */
 #include "stores/zookeeper/session/session_validity.h"
 
+#include <sys/param.h>
+
 #include "base/clock.h"
+#include "stores/zookeeper/session/operation.h"
 
 #define HALF_TICK_DIVISOR 4 /* half a tick is at most this part of the session timeout */
-#define SPACING_DIVISOR 32  /* heartbeats closer than this part of it count as one */
+#define SPACING_DIVISOR 64  /* heartbeats closer than this part of it count as one */
+#define RENEWALS 3          /* the core's, in the part of a lease that precedes the holder's grace */
+#define GRACE_DIVISOR 3     /* the grace is at most this part of a lease */
 
 static int64_t session_fraction_us(const hf__zk *zk, int64_t divisor)
 {
@@ -32,15 +37,33 @@ void hf__zk_record_heartbeat(hf__zk *zk, int64_t from_us)
     heartbeat->until_us = hf__now_us();
 }
 
-int64_t hf__zk_session_validity_ms(const hf__zk *zk, int64_t sent_us)
+int64_t hf__zk_validity_max_ms(const hf__zk *zk)
 {
-    int64_t  forwarded_us = sent_us - session_fraction_us(zk, HALF_TICK_DIVISOR), confirmed_us = zk->connect_start_us;
-    int64_t  max_ms = zk->session_ms - zk->session_ms / HALF_TICK_DIVISOR, left_ms;
-    unsigned count = zk->heartbeat_count < HF__ZK_HEARTBEATS ? zk->heartbeat_count : HF__ZK_HEARTBEATS;
+    return zk->session_ms - zk->session_ms / HALF_TICK_DIVISOR;
+}
 
-    for (unsigned i = 0; i < count; i++)
-        if (zk->heartbeats[i].until_us <= forwarded_us && zk->heartbeats[i].from_us > confirmed_us)
-            confirmed_us = zk->heartbeats[i].from_us;
-    left_ms = hf__ms_until(hf__after_ms(confirmed_us, zk->session_ms), hf__now_us());
-    return left_ms < max_ms ? left_ms : max_ms;
+int64_t hf__zk_validity_ms(const hf__zk_op *op)
+{
+    const hf__zk *zk = op->zk;
+    int64_t       reported_us = op->committed_us - session_fraction_us(zk, HALF_TICK_DIVISOR);
+    int64_t       counted_us = zk->connect_start_us;
+
+    if (op->committed_us < zk->connect_start_us)
+        return 0;
+    for (unsigned i = 0; i < MIN(zk->heartbeat_count, HF__ZK_HEARTBEATS); i++)
+        if (zk->heartbeats[i].until_us <= reported_us)
+            counted_us = MAX(counted_us, zk->heartbeats[i].from_us);
+    return MIN(hf__ms_until(hf__after_ms(counted_us, zk->session_ms), op->begun_us), hf__zk_validity_max_ms(zk));
+}
+
+/* The renewal comes as much earlier as the validity is short, so the holder survives the same outage. */
+int64_t hf__zk_validity_again_ms(const hf__zk_op *op, int64_t validity_ms, int64_t lease_ms)
+{
+    const hf_store_env *env = op->zk->base.env;
+    int64_t             whole_ms = MIN(lease_ms, hf__zk_validity_max_ms(op->zk));
+    int64_t             grace_ms = MIN(env->watchdog_ms - RENEWALS * env->renew_ms, whole_ms / GRACE_DIVISOR);
+    int64_t             usual_ms = (whole_ms - grace_ms) / RENEWALS;
+    int64_t             after_ms = MAX(usual_ms - (whole_ms - validity_ms), usual_ms / 3);
+
+    return MAX(hf__ms_until(hf__after_ms(op->begun_us, after_ms), hf__now_us()), 1);
 }

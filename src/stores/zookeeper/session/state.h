@@ -44,7 +44,7 @@ typedef struct hf__zk_heartbeat {
     int64_t from_us, until_us;
 } hf__zk_heartbeat;
 
-#define HF__ZK_HEARTBEATS 16
+#define HF__ZK_HEARTBEATS 32
 
 /* A completion or notification that is delivered after the mutex is released. */
 typedef struct hf__zk_completion {
