@@ -11,6 +11,7 @@
 #include "stores/zookeeper/admin/admin.h"
 #include "stores/zookeeper/locks/locks.h"
 #include "stores/zookeeper/session/claim.h"
+#include "stores/zookeeper/session/folders.h"
 #include "stores/zookeeper/session/io.h"
 #include "stores/zookeeper/session/operation.h"
 #include "stores/zookeeper/session/session.h"
@@ -62,6 +63,7 @@ static void zookeeper_close_store(hf_store *base)
         hf__zk_op_expire(zk->ops);
     HASH_ITER (hh, zk->claims, claim, next)
         hf__zk_claim_drop(zk, claim);
+    hf__zk_folders_finish(zk);
     hf__zk_unlock(zk);
     hf__heap_finish(&zk->deadlines);
     hf__heap_finish(&zk->leases);

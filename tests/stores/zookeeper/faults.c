@@ -242,6 +242,51 @@ static void the_client_fails_over_from_a_silent_server(void **state)
     proxy_end(second);
 }
 
+/* The order of the servers is random, so the silent ones come first in most rounds. */
+static void open_passes_silent_servers(void **state)
+{
+    (void)state;
+    proxy *first = start_proxy(server.port), *second = start_proxy(server.port);
+    char   url[200];
+
+    net_partition(first);
+    net_partition(second);
+    snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d/faults", proxy_port(first),
+             proxy_port(second), server.port);
+    for (int i = 0; i < 3; i++) {
+        hf_client *client;
+        hf_error   err;
+        assert_status_err(HF_OK, hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 4000), &err), &err);
+        close_client(client);
+    }
+    proxy_end(first);
+    proxy_end(second);
+}
+
+/* The server has removed the node, so a second request would not find it. */
+static void a_release_whose_reply_is_lost_reports_no_loss(void **state)
+{
+    (void)state;
+    hf_client *client = open_via_proxy("session=60000");
+    hf_lock   *locks[] = {must_mutex(client, "cut-release", NULL), must_semaphore(client, "cut-permit", 2, NULL), NULL};
+    const char *folders[] = {"cut-release", "cut-permit/leases", "cut-once"};
+
+    assert_status(HF_OK, hf_once(&locks[2], client, "cut-once", HF_ONCE_OPTIONS(.tries = 3), NULL, NULL));
+    for (size_t i = 0; i < sizeof locks / sizeof locks[0]; i++) {
+        int rule;
+        must_acquire(locks[i], 20000);
+        rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1});
+        assert_int_not_equal(hf_release(locks[i], NULL), HF_LOST);
+        assert_true(proxy_await(server_proxy, rule, 1, 20000));
+        assert_eventually(stats_of(client).undelivered == 0);
+        assert_true(raw_await_count(raw, folder_of(folders[i]), 0));
+        hf_free(locks[i]);
+    }
+    net_heal(server_proxy);
+    assert_int_equal(stats_of(client).lost, 0);
+    close_client(client);
+}
+
 /* The client sends nothing but pings for longer than its session timeout. */
 static void pings_keep_an_idle_session_and_its_connection(void **state)
 {
@@ -697,6 +742,8 @@ int main(void)
         cmocka_unit_test(a_grant_lost_on_a_frozen_server_is_removed),
         cmocka_unit_test(a_grant_that_cannot_be_renewed_is_removed),
         cmocka_unit_test(the_client_fails_over_from_a_silent_server),
+        cmocka_unit_test(open_passes_silent_servers),
+        cmocka_unit_test(a_release_whose_reply_is_lost_reports_no_loss),
         cmocka_unit_test(pings_keep_an_idle_session_and_its_connection),
         cmocka_unit_test(a_close_with_replies_in_flight_ends_the_session),
         cmocka_unit_test(holder_and_waiter_survive_a_server_restart),

@@ -20,6 +20,15 @@ proxy *start_proxy(int port)
     return proxy_start(upstream);
 }
 
+proxy *start_far_proxy(int port, int64_t each_way_ms)
+{
+    proxy *p = start_proxy(port);
+
+    proxy_add(p, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .delay_ms = each_way_ms});
+    proxy_add(p, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = each_way_ms});
+    return p;
+}
+
 void net_partition(proxy *p)
 {
     proxy_add(p, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD});

@@ -27,6 +27,7 @@ extern zhandle_t *raw;
 /* Faults on a proxy. A partition holds all data back without closing a connection. Healing removes all rules and
  * delivers the held data. */
 proxy *start_proxy(int port);
+proxy *start_far_proxy(int port, int64_t each_way_ms);
 void   net_partition(proxy *way);
 void   net_drop_replies(proxy *way);
 void   net_heal(proxy *way);

@@ -72,6 +72,29 @@ static void a_grant_ends_in_time_when_its_follower_is_cut_off(void **state)
     close_client(other);
 }
 
+/* The followers may have elected another leader, and this one would not know yet. It still answers reads and syncs. */
+static void a_leader_without_a_majority_confirms_nothing(void **state)
+{
+    (void)state;
+    int        leader = find_server("Mode: leader"), renewed;
+    hf_client *client;
+    hf_lock   *lock;
+
+    assert_eventually(zk_server_stat(&servers[leader], "zk_synced_followers") == 2);
+    client = open_at(servers[leader].port, "", 0, SHORT_TIMEOUT_MS);
+    lock = must_mutex(client, "deposed", NULL);
+    must_acquire(lock, 20000);
+    for (int i = 1; i < ZK_ENSEMBLE_SIZE; i++)
+        zk_server_freeze(&servers[(leader + i) % ZK_ENSEMBLE_SIZE]);
+    sleep_ms(100); /* a process stops a moment after the signal */
+    renewed = hf_renew(lock, 0, NULL);
+    for (int i = 1; i < ZK_ENSEMBLE_SIZE; i++)
+        zk_server_thaw(&servers[(leader + i) % ZK_ENSEMBLE_SIZE]);
+    assert_status(HF_EUNREACHABLE, renewed);
+    hf_free(lock);
+    close_client(client);
+}
+
 /* The holder's session is closed from outside, and it acquires again at once through a follower that may lag. It
  * must then hold the only node, and that node must belong to its new session. */
 static void a_new_session_creates_its_own_node(void **state)
@@ -225,6 +248,7 @@ int main(void)
         cmocka_unit_test(once_leaves_no_folder_even_in_the_kazoo_layout),
         cmocka_unit_test(a_lagging_follower_shows_no_stale_mark),
         cmocka_unit_test(a_grant_ends_in_time_when_its_follower_is_cut_off),
+        cmocka_unit_test(a_leader_without_a_majority_confirms_nothing),
     };
 
     return cmocka_run_group_tests(tests, setup, teardown);

@@ -144,6 +144,47 @@ static void a_nightly_key_takes_no_more_trips_than_a_nightly_mutex(void **state)
     assert_in_range(trips_of("nightly/failed", counted, HF_OK), 2, pair);
 }
 
+/* Takes a lock and releases it. Returns the round trips of the acquire. */
+static int trips_to_acquire(hf_lock *lock, int expected)
+{
+    int trips;
+
+    batches = 0;
+    assert_status(expected, hf_acquire(lock, 20000, NULL, NULL));
+    trips = batches;
+    hf_free(lock);
+    return trips;
+}
+
+static hf_lock *once_of(hf_client *client, const char *name, const hf_once_options *once)
+{
+    hf_lock *lock;
+
+    assert_status(HF_OK, hf_once(&lock, client, name, once, NULL, NULL));
+    return lock;
+}
+
+static void a_far_client_takes_fewer_trips(void **state)
+{
+    (void)state;
+    const hf_once_options *counted = HF_ONCE_OPTIONS(.request = "r"), *twice = HF_ONCE_OPTIONS(.tries = 2);
+    proxy                 *far = start_far_proxy(server.port, 105);
+    hf_client             *client = open_at(proxy_port(far), "", 90000, 4000);
+
+    assert_int_equal(trips_to_acquire(must_mutex(client, "far/new/mutex", NULL), HF_OK), 1);
+    assert_int_equal(trips_to_acquire(must_semaphore(client, "far/new/permits", 2, NULL), HF_OK), 2);
+    assert_int_equal(trips_to_acquire(once_of(client, "far/counted", counted), HF_OK), 1);
+    assert_int_equal(trips_to_acquire(once_of(client, "far/counted", counted), HF_OK), 2);
+    assert_int_equal(listed(client, "far/counted").tries, 2);
+    assert_status(HF_OK, run_once(client, "far/counted", counted));
+    assert_int_equal(trips_to_acquire(once_of(client, "far/counted", counted), HF_DONE), 2);
+    assert_int_equal(raw_count(raw, folder_of("far/counted"), NULL, 0), 0);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(trips_to_acquire(once_of(client, "far/twice", twice), i < 2 ? HF_OK : HF_GAVE_UP), 2);
+    close_client(client);
+    proxy_end(far);
+}
+
 static void tries_on_new_folders_end_at_the_limit(void **state)
 {
     (void)state;
@@ -435,6 +476,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_free_key_takes_two_trips_and_a_done_key_one),
         cmocka_unit_test(a_nightly_key_takes_no_more_trips_than_a_nightly_mutex),
+        cmocka_unit_test(a_far_client_takes_fewer_trips),
         cmocka_unit_test(tries_on_new_folders_end_at_the_limit),
         cmocka_unit_test(a_late_try_spares_a_new_mark),
         cmocka_unit_test(marks_expire_by_the_servers_clock),

@@ -75,6 +75,36 @@ static void clients_with_and_without_tls_share_a_lock(void **state)
     close_client(plain);
 }
 
+static bool any_finding(const hf_finding *finding, void *arg)
+{
+    (void)finding;
+    (void)arg;
+    return true;
+}
+
+/* Each call takes three round trips or more, and thus longer than the server timeout (contract 25). */
+static void opening_and_administration_go_on_while_replies_arrive(void **state)
+{
+    (void)state;
+    proxy      *far = start_far_proxy(secure_port, 550);
+    hf_client  *holder = open_directly(""), *client;
+    hf_lock    *lock = must_semaphore(holder, "far", 2, NULL);
+    const char *url = url_of("alice:s3cret@localhost", proxy_port(far), "ca", "client", "");
+    hf_error    err;
+    int64_t     removed = 0;
+
+    must_acquire(lock, 20000);
+    assert_status_err(HF_OK, hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 3200), &err), &err);
+    must_hold(client, "far", 1, 0);
+    assert_status_err(HF_OK, hf_check(client, any_finding, NULL, &err), &err);
+    assert_status_err(HF_OK, hf_break(client, "far", NULL, &removed, &err), &err);
+    assert_int_equal(removed, 1);
+    hf_free(lock);
+    close_client(client);
+    close_client(holder);
+    proxy_end(far);
+}
+
 /* The list and the renewals take several TLS records. */
 static void many_grants_survive_a_reconnect(void **state)
 {
@@ -163,6 +193,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(clients_with_and_without_tls_share_a_lock),
         cmocka_unit_test(many_grants_survive_a_reconnect),
+        cmocka_unit_test(opening_and_administration_go_on_while_replies_arrive),
         cmocka_unit_test(the_server_is_verified),
         cmocka_unit_test(the_client_is_verified),
         cmocka_unit_test(the_wrong_port_is_named),

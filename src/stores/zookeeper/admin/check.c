@@ -12,12 +12,15 @@
 #include "stores/zookeeper/session/operation.h"
 #include "stores/zookeeper/session/session_validity.h"
 
+#define FOLDERS_MANY 10000 /* the servers remove this many containers a minute, by default */
+
 typedef struct check_result {
     hf__zk_census census;
     int64_t       session_ms, validity_ms;
     size_t        servers;   /* in the ensemble's configuration; 0: unreadable */
     size_t        addresses; /* that the URL resolves to */
     int           root_rc;
+    int32_t       folders; /* children of the root */
     int           create_rc, delete_rc;
 } check_result;
 
@@ -72,6 +75,7 @@ static void on_config_read(hf__zk_op *op)
     result->servers = op->calls[0].rc == ZOK ? count_servers(op->calls[0].data, op->calls[0].data_len) : 0;
     result->addresses = op->zk->hosts.count;
     result->root_rc = op->calls[1].rc;
+    result->folders = op->calls[1].stat.children;
     result->create_rc = result->delete_rc = ZOK;
     if (result->root_rc != ZOK || !hf__zk_batch(op, 2, on_probed)) {
         if (result->root_rc != ZOK)
@@ -103,12 +107,27 @@ static void report_permissions(const check_result *result, hf__findings *finding
     if (result->root_rc == ZNONODE)
         hf__report(findings, HF_FINE, "rights",
                    "the root folder of the locks does not exist yet; the first lock creates it");
+    else if (result->create_rc == ZQUOTAEXCEEDED)
+        hf__report(findings, HF_DANGER, "quota",
+                   "a hard quota on the root folder or one above it is used up, so no lock can be taken; raise it "
+                   "(listquota and setquota in zkCli.sh), or remove nodes");
     else if (result->create_rc != ZOK || result->delete_rc != ZOK)
         hf__report(findings, HF_DANGER, "rights",
                    "this user cannot create or delete nodes in the root folder, so locks cannot work; grant create, "
                    "delete, read and write there");
     else
         hf__report(findings, HF_FINE, "rights", "this user can create and delete nodes in the root folder");
+}
+
+static void report_folders(const check_result *result, int layout, hf__findings *findings)
+{
+    if (result->folders <= FOLDERS_MANY)
+        return;
+    hf__report(findings, HF_NOTABLE, "folders", "the root folder has %" PRId32 " children; %s", result->folders,
+               layout == HF__ZK_KAZOO
+                   ? "in Kazoo's layout the folder of each name stays for ever, so remove those of past names"
+                   : "if few of these names are in use, the servers remove empty containers too slowly: raise "
+                     "znode.container.maxPerMinute");
 }
 
 void hf__zk_check_report(hf__zk_op *op, const hf_request *request)
@@ -136,5 +155,6 @@ void hf__zk_check_report(hf__zk_op *op, const hf_request *request)
     if (op->zk->config.digest == NULL)
         hf__report(&findings, HF_NOTABLE, "access",
                    "the URL has no user and password: any client that reaches the servers can change the nodes");
+    report_folders(result, op->zk->config.rules.layout, &findings);
     hf__zk_census_report(&result->census, &findings, op->until_us);
 }

@@ -65,6 +65,10 @@ bool hf__zk_attempt_begin(hf__zk_op *op)
         hf__zk_refuse(op, 0);
         return false;
     }
+    if (claim->bytes == 0 && !hf__zk_claim_reserve(op->zk, claim, 1)) {
+        hf__zk_withdraw_full(op);
+        return false;
+    }
     op->node_data_len = hf__zk_node_data_write(op->zk->base.env, &op->requested, op->node_data);
     hf__zk_claim_enter_session(op->zk, claim);
     hf__zk_claim_extend(op->zk, claim, op->requested.lease_ms);
@@ -76,6 +80,10 @@ bool hf__zk_next_round(hf__zk_op *op)
 {
     if (++op->tries < ROUNDS_MAX)
         return true;
+    if (hf__zk_batch_has_rc(op, ZQUOTAEXCEEDED)) {
+        hf__zk_op_fail_rc(op, ZQUOTAEXCEEDED);
+        return false;
+    }
     hf__zk_op_fail(op, HF_EUNREACHABLE,
                    "the lock's nodes kept changing during the attempt, or its lease ended before each reply; "
                    "try again, or use a longer lease");
@@ -218,5 +226,15 @@ void hf__zk_withdraw_exhausted(hf__zk_op *op)
                           "the sequence numbers of the node \"%s\" are nearly used up; to reset them, remove the node "
                           "while the lock is unused",
                           printable);
+    hf__zk_withdraw(op, NULL);
+}
+
+void hf__zk_withdraw_full(hf__zk_op *op)
+{
+    op->status = hf__fail(&op->err, HF_EEXHAUSTED,
+                          "this client has too many locks for one ZooKeeper session: with paths of over %d bytes "
+                          "(session-bytes=) its end could stop the servers; use several clients, or shorter "
+                          "names",
+                          op->zk->config.session_bytes);
     hf__zk_withdraw(op, NULL);
 }

@@ -17,6 +17,7 @@
 #include "stores/zookeeper/protocol/queue.h"
 #include "stores/zookeeper/session/call.h"
 #include "stores/zookeeper/session/claim.h"
+#include "stores/zookeeper/session/folders.h"
 #include "stores/zookeeper/session/operation.h"
 #include "stores/zookeeper/session/watch.h"
 
@@ -50,7 +51,7 @@ static const hf__zk_call *find_create(const hf__zk_op *op)
     return NULL;
 }
 
-/* The folder is missing: creates it and its ancestors, and tries again. */
+/* The folder is missing, or may be: creates it and its ancestors first. */
 static void create_with_parents(hf__zk_op *op)
 {
     const char *dir = op->claim->queue_dir;
@@ -80,10 +81,12 @@ static void list_again(hf__zk_op *op)
 
 static void continue_attempt(hf__zk_op *op)
 {
-    if (op->claim->node == NULL && !op->claim->in_doubt)
-        create(op);
-    else
+    if (op->claim->node != NULL || op->claim->in_doubt)
         list_again(op);
+    else if (hf__zk_is_far(op->zk))
+        create_with_parents(op);
+    else
+        create(op);
 }
 
 static void on_once_created(hf__zk_op *op)
@@ -341,6 +344,7 @@ static void on_listed(hf__zk_op *op)
     const hf__zk_call *created = find_create(op);
     int                rc = hf__zk_batch_rc(op);
 
+    hf__zk_folders_note(op);
     if (rc != ZOK || op->claim->session != op->zk->session) {
         hf__zk_op_fail_rc(op, rc != ZOK ? rc : ZSESSIONEXPIRED);
     } else if (created != NULL && created->rc == ZNONODE && hf__zk_batch_forbidden_rc(op) != ZOK) {

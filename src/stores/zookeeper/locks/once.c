@@ -27,18 +27,25 @@ static char *node_path(const hf__zk_op *op, const char *number)
     return hf__zk_join(op->claim->queue_dir, child);
 }
 
-/* A multi cannot check that a node is absent, but it can create and delete it. */
-static void create_unless_marked(hf__zk_op *op, const char *stem)
+/* A multi cannot check that a node is absent, but it can create and delete it.
+ *
+ * Far from the servers the claim's node is created whatever the mark, and those two changes only test permissions. A
+ * done name then takes a second round trip, but no name takes a third. */
+static void create_node(hf__zk_op *op, const char *stem)
 {
     hf__zk_change changes[] = {
         {.type = HF__ZK_CREATE_OP, .path = op->claim->mark_path},
         {.type = HF__ZK_DELETE_OP, .path = op->claim->mark_path},
+        {.type = HF__ZK_CHECK_OP, .path = op->claim->bucket_path, .version = -1},
         {.type = HF__ZK_SET_OP, .path = op->zk->config.buckets_dir},
         {.type = HF__ZK_CREATE_OP, .path = stem, .data = op->node_data, .len = op->node_data_len, .is_claim = true},
     };
+    size_t apart = hf__zk_is_far(op->zk) ? 2 : 0;
 
+    if (apart > 0)
+        hf__zk_multi(op, changes, apart);
     hf__zk_exists(op, op->zk->config.buckets_dir); /* for hf__zk_sweep_is_due() */
-    hf__zk_multi(op, changes, 4);
+    hf__zk_multi(op, changes + apart, 5 - apart);
 }
 
 /* The servers may keep a container for ever if it has never had a child. */
@@ -69,7 +76,7 @@ void hf__zk_once_create(hf__zk_op *op)
     if (stem != NULL && first != NULL) {
         op->claim->has_mark = false;
         hf__zk_mark_create_folders(op);
-        create_unless_marked(op, stem);
+        create_node(op, stem);
         if (op->requested.once->counted) {
             hf__zk_exists(op, op->claim->bucket_path); /* for hf__zk_once_bucket_version() */
             hf__zk_mark_write_try(op, first, -1, 1);

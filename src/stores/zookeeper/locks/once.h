@@ -10,11 +10,11 @@
 
 #include "stores/zookeeper/session/mark.h"
 
-#define HF__ZK_ONCE_CREATE_CALLS (HF__ZK_MARK_FOLDER_CALLS + 6)
+#define HF__ZK_ONCE_CREATE_CALLS (HF__ZK_MARK_FOLDER_CALLS + 7)
 #define HF__ZK_ONCE_RECREATE_CALLS 4
 
-/* Adds the calls that create the claim's node only if the name has no mark. A done name thus needs no second round
- * trip to withdraw a node. Pass the reply to the create to hf__zk_once_created(). */
+/* Adds the calls that create the claim's node only if the name has no mark, unless the servers are far. A done name
+ * thus needs no second round trip to withdraw a node. Pass the reply to the create to hf__zk_once_created(). */
 void hf__zk_once_create(hf__zk_op *op);
 void hf__zk_once_created(hf__zk_op *op, const hf__zk_call *created);
 

@@ -24,6 +24,7 @@
 #include "stores/zookeeper/protocol/queue.h"
 #include "stores/zookeeper/session/call.h"
 #include "stores/zookeeper/session/claim.h"
+#include "stores/zookeeper/session/folders.h"
 #include "stores/zookeeper/session/operation.h"
 #include "stores/zookeeper/session/watch.h"
 
@@ -113,7 +114,7 @@ static void continue_attempt(hf__zk_op *op)
     else if (claim->node != NULL)
         list_both(op, on_listed);
     else
-        create(op, false);
+        create(op, hf__zk_is_far(op->zk));
 }
 
 void hf__zk_semaphore_start(hf__zk_op *op)
@@ -135,6 +136,10 @@ static void create_permits(hf__zk_op *op)
 {
     hf__zk_claim *claim = op->claim;
 
+    if (!hf__zk_claim_reserve(op->zk, claim, op->requested.weight + 1)) {
+        hf__zk_withdraw_full(op);
+        return;
+    }
     if (!hf__zk_batch(op, (size_t)op->requested.weight + 2, on_permits_created))
         return;
     for (int64_t i = 0; i < op->requested.weight; i++)
@@ -174,6 +179,7 @@ static void verify_and_grant(hf__zk_op *op)
 
     free(op->claim->node);
     op->claim->node = NULL;
+    hf__zk_claim_reserve(op->zk, op->claim, op->requested.weight);
     if (is_kazoo(op) && has_other_kind(op, folder, &role))
         withdraw_for_role(op, role);
     else if (is_kazoo(op) && (int64_t)count_permits(op, folder) > op->requested.limit)
@@ -440,6 +446,7 @@ static void on_listed(hf__zk_op *op)
         at++;
     first = at < op->count ? &op->calls[at] : NULL;
     at = first != NULL ? at : 0;
+    hf__zk_folders_note(op);
     if (rc != ZOK || op->claim->session != op->zk->session) {
         hf__zk_op_fail_rc(op, rc != ZOK ? rc : ZSESSIONEXPIRED);
     } else if (first != NULL && first->rc == ZNONODE && hf__zk_batch_forbidden_rc(op) != ZOK) {

@@ -13,9 +13,8 @@
 #include "base/error.h"
 #include "stores/transport/socket.h"
 
-#define CHUNK 16000        /* bytes per receive, which bounds the replies that one turn handles */
-#define KEPT_MAX 65536     /* an empty buffer that is larger than this is freed */
-#define CONNECT_MIN_MS 500 /* for TCP's handshake */
+#define CHUNK 16000    /* bytes per receive, which bounds the replies that one turn handles */
+#define KEPT_MAX 65536 /* an empty buffer that is larger than this is freed */
 
 static int no_memory(hf_error *err)
 {
@@ -131,90 +130,73 @@ int hf__zk_connection_receive(hf__zk_connection *connection, hf_error *err)
 
 /* ---- opening and closing ---- */
 
-/* Waits until the socket is ready. */
-static int await(const hf__zk_connection *connection, const hf__zk_dial *dial, short events, int64_t until_us,
-                 hf_error *err)
+static int fail_unconnected(const hf__zk_connection *connection, int error, hf_error *err)
 {
-    while (hf__socket_wait(connection->fd, events, until_us) == 0)
-        if (atomic_load(dial->stop) || hf__now_us() >= until_us)
-            return hf__fail(err, HF_EUNREACHABLE, "%s did not answer in time", connection->peer);
-    return HF_OK;
+    return hf__fail_sys(err, HF_EUNREACHABLE, error, "cannot connect to %s", connection->peer);
 }
 
-/* Sends the output and waits for input. A peer that keeps sending does not extend the deadline. */
-static int exchange(hf__zk_connection *connection, const hf__zk_dial *dial, hf_error *err)
-{
-    if (atomic_load(dial->stop) || hf__now_us() >= dial->until_us)
-        return hf__fail(err, HF_EUNREACHABLE, "%s did not finish the handshake in time", connection->peer);
-    hf__zk_connection_flush(connection);
-    return await(connection, dial, hf__zk_connection_events(connection), dial->until_us, err);
-}
-
-/* A dead machine takes half of the server timeout, which leaves time for the next one. */
-static int connect_socket(hf__zk_connection *connection, const hf__zk_dial *dial, hf_error *err)
-{
-    int64_t until_us = hf__after_ms(hf__now_us(), MAX(dial->server_timeout_ms / 2, CONNECT_MIN_MS));
-    int     error;
-
-    connection->fd = hf__socket_connect((const struct sockaddr *)&dial->address.socket, dial->address.len);
-    if (connection->fd >= 0 && await(connection, dial, POLLOUT, MIN(until_us, dial->until_us), err) != HF_OK)
-        return HF_EUNREACHABLE;
-    error = connection->fd >= 0 ? hf__socket_connected(connection->fd) : -connection->fd;
-    if (error != 0)
-        return hf__fail_sys(err, HF_EUNREACHABLE, error, "cannot connect to %s", connection->peer);
-    hf__socket_set_ack_timeout(connection->fd, dial->server_timeout_ms);
-    return HF_OK;
-}
-
-static int start_tls(hf__zk_connection *connection, const hf__zk_dial *dial, hf_error *err)
-{
-    int status = hf__tls_new(&connection->tls, dial->tls, dial->address.host->name, err);
-
-    while (status == HF_OK && (status = hf__tls_handshake(connection->tls, connection->peer, err)) == 0) {
-        status = exchange(connection, dial, err);
-        if (status == HF_OK)
-            status = receive_chunk(connection, err);
-        status = MIN(status, HF_OK);
-    }
-    return MIN(status, HF_OK);
-}
-
-/* The reply counts even if the connection ends behind it, as it does when the session has expired. */
-static int shake_hands(hf__zk_connection *connection, hf__zk_dial *dial, hf_error *err)
-{
-    hf__zk_input reply;
-    int          status = hf__zk_encode_handshake(&connection->out, &dial->handshake) ? HF_OK : no_memory(err);
-
-    while (!hf__zk_decode_message(&connection->unread, HF__ZK_HANDSHAKE_MAX, &reply) && !connection->unread.malformed) {
-        if (status < 0)
-            return status;
-        status = exchange(connection, dial, err);
-        if (status == HF_OK)
-            status = hf__zk_connection_receive(connection, err);
-    }
-    if (connection->unread.malformed || !hf__zk_decode_handshake(&reply, &dial->handshake))
-        return hf__fail(err, HF_EUNREACHABLE, "%s did not answer with ZooKeeper's handshake", connection->peer);
-    return HF_OK;
-}
-
-int hf__zk_connection_open(hf__zk_connection **result, hf__zk_dial *dial, hf_error *err)
+int hf__zk_connection_new(hf__zk_connection **result, const hf__zk_address *address, hf_error *err)
 {
     hf__zk_connection *connection = calloc(1, sizeof *connection);
-    int                status;
 
     if (connection == NULL)
         return no_memory(err);
-    hf__zk_address_text(&dial->address, connection->peer);
-    status = connect_socket(connection, dial, err);
-    if (status == HF_OK && dial->tls != NULL)
-        status = start_tls(connection, dial, err);
-    if (status == HF_OK)
-        status = shake_hands(connection, dial, err);
-    if (status == HF_OK)
-        *result = connection;
-    else
-        hf__zk_connection_free(connection);
-    return status;
+    hf__zk_address_text(address, connection->peer);
+    connection->fd = hf__socket_connect((const struct sockaddr *)&address->socket, address->len);
+    if (connection->fd < 0) {
+        fail_unconnected(connection, -connection->fd, err);
+        free(connection);
+        return HF_EUNREACHABLE;
+    }
+    *result = connection;
+    return HF_OK;
+}
+
+int hf__zk_connection_connect(hf__zk_connection *connection, int64_t server_timeout_ms, hf_error *err)
+{
+    int error = hf__socket_connected(connection->fd);
+
+    if (error != 0)
+        return error == EINPROGRESS ? 0 : fail_unconnected(connection, error, err);
+    hf__socket_set_ack_timeout(connection->fd, server_timeout_ms);
+    return 1;
+}
+
+int hf__zk_connection_secure(hf__zk_connection *connection, const hf__tls_config *tls, const char *host, hf_error *err)
+{
+    int result =
+        connection->tls == NULL ? hf__tls_new(&connection->tls, tls, host, err) : receive_chunk(connection, err);
+
+    if (result >= 0)
+        result = hf__tls_handshake(connection->tls, connection->peer, err);
+    if (result == 0)
+        hf__zk_connection_flush(connection);
+    return result;
+}
+
+static int fail_foreign(const hf__zk_connection *connection, hf_error *err)
+{
+    return hf__fail(err, HF_EUNREACHABLE, "%s did not answer with ZooKeeper's handshake", connection->peer);
+}
+
+/* The reply counts even if the connection ends behind it, as it does when the session has expired. */
+int hf__zk_connection_shake_hands(hf__zk_connection *connection, hf__zk_handshake *handshake, hf_error *err)
+{
+    hf__zk_handshake reply;
+    hf__zk_input     message;
+    int              got;
+
+    if (!connection->has_greeted && !hf__zk_encode_handshake(&connection->out, handshake))
+        return no_memory(err);
+    connection->has_greeted = true;
+    hf__zk_connection_flush(connection);
+    got = hf__zk_connection_receive(connection, err);
+    if (!hf__zk_decode_message(&connection->unread, HF__ZK_HANDSHAKE_MAX, &message))
+        return connection->unread.malformed ? fail_foreign(connection, err) : MIN(got, 0);
+    if (!hf__zk_decode_handshake(&message, &reply))
+        return fail_foreign(connection, err);
+    *handshake = reply;
+    return 1;
 }
 
 void hf__zk_connection_drain(hf__zk_connection *connection, int64_t until_us)
@@ -233,10 +215,8 @@ void hf__zk_connection_shut_down(const hf__zk_connection *connection)
 
 void hf__zk_connection_free(hf__zk_connection *connection)
 {
-    if (connection->fd >= 0) {
-        hf__zk_connection_shut_down(connection);
-        close(connection->fd);
-    }
+    hf__zk_connection_shut_down(connection);
+    close(connection->fd);
     hf__tls_free(connection->tls);
     hf__buffer_finish(&connection->out);
     hf__buffer_finish(&connection->encrypted);

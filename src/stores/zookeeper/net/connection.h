@@ -3,8 +3,6 @@
 #ifndef HF_ZOOKEEPER_NET_CONNECTION_H
 #define HF_ZOOKEEPER_NET_CONNECTION_H
 
-#include <stdatomic.h>
-
 #include "stores/transport/tls.h"
 #include "stores/zookeeper/net/hosts.h"
 #include "stores/zookeeper/protocol/wire.h"
@@ -15,23 +13,19 @@ typedef struct hf__zk_connection {
     hf__buffer   out;       /* messages to send; callers append to it */
     hf__buffer   encrypted; /* the next stage of `out`, with TLS */
     hf__buffer   in;
-    hf__zk_input unread; /* the end of `in` */
+    bool         has_greeted; /* the handshake has been sent */
+    hf__zk_input unread;      /* the end of `in` */
     char         peer[HF__ZK_PEER_SIZE];
 } hf__zk_connection;
 
-/* How to open a connection. */
-typedef struct hf__zk_dial {
-    hf__zk_address        address;
-    const hf__tls_config *tls; /* NULL: plain TCP */
-    int64_t               server_timeout_ms;
-    int64_t               until_us;
-    const atomic_bool    *stop;      /* ends the wait within a slice */
-    hf__zk_handshake      handshake; /* the request, and then the server's reply */
-} hf__zk_dial;
+/* Starts to connect. Returns HF_OK, HF_EUNREACHABLE or HF_EEXHAUSTED. */
+int hf__zk_connection_new(hf__zk_connection **connection, const hf__zk_address *address, hf_error *err);
 
-/* Connects and exchanges the handshake. Blocks. Returns HF_OK, HF_EUNREACHABLE, HF_EEXHAUSTED, or a failure of TLS:
- * HF_EREFUSED or HF_EINVALID. */
-int hf__zk_connection_open(hf__zk_connection **connection, hf__zk_dial *dial, hf_error *err);
+/* The steps that open a connection. None blocks. Each returns 1 when it is complete, 0 if it must be called again once
+ * the socket is ready, or a negative status. The last one replaces the handshake with the server's reply. */
+int hf__zk_connection_connect(hf__zk_connection *connection, int64_t server_timeout_ms, hf_error *err);
+int hf__zk_connection_secure(hf__zk_connection *connection, const hf__tls_config *tls, const char *host, hf_error *err);
+int hf__zk_connection_shake_hands(hf__zk_connection *connection, hf__zk_handshake *handshake, hf_error *err);
 
 /* Sends as much of `out` as the socket takes. A failure shuts the socket down, so the next receive reports it. */
 void hf__zk_connection_flush(hf__zk_connection *connection);

@@ -114,13 +114,12 @@ int hf__zk_hosts_collect(hf__zk_hosts *hosts)
     return fd;
 }
 
-hf__zk_address hf__zk_hosts_next(hf__zk_hosts *hosts)
+void hf__zk_hosts_rotate(hf__zk_hosts *hosts)
 {
     hf__zk_address first = hosts->addresses[0];
 
     memmove(hosts->addresses, hosts->addresses + 1, (hosts->count - 1) * sizeof first);
     hosts->addresses[hosts->count - 1] = first;
-    return first;
 }
 
 void hf__zk_address_text(const hf__zk_address *address, char text[HF__ZK_PEER_SIZE])

@@ -37,8 +37,8 @@ void hf__zk_hosts_refresh(hf__zk_hosts *hosts);
  * that becomes readable when another lookup finishes, or -1 if none is running. */
 int hf__zk_hosts_collect(hf__zk_hosts *hosts);
 
-/* Returns the first address, and moves it to the end. There must be one. */
-hf__zk_address hf__zk_hosts_next(hf__zk_hosts *hosts);
+/* Moves the first address to the end. There must be one. */
+void hf__zk_hosts_rotate(hf__zk_hosts *hosts);
 
 #define HF__ZK_PEER_SIZE 272
 

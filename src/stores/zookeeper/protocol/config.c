@@ -17,6 +17,7 @@
 #define DEFAULT_SESSION_MIN_MS 4000 /* the minimum of a server with default settings */
 #define SESSION_MIN_MS 100
 #define SESSION_MAX_MS 86400000
+#define DEFAULT_SESSION_BYTES 2000000 /* a server with default settings reads transactions of up to 2 MiB */
 
 /* The options that are not fields of hf__zk_config. */
 typedef struct settings {
@@ -31,6 +32,7 @@ static const hf__url_option setting_options[] = {
 };
 
 static const hf__url_option config_options[] = {
+    {"session-bytes", HF__AS_NUMBER(hf__zk_config, session_bytes, INT32_MAX)},
     {"observe", HF__AS_TEXT(hf__zk_config, observe)},
     {"break", HF__AS_EITHER(hf__zk_config, polite_break, "force polite")},
     {"revoke", HF__AS_EITHER(hf__zk_config, revocable, "ignore heed")},
@@ -139,7 +141,7 @@ int hf__zk_config_make(hf__zk_config *config, const hf_url *url, int64_t watchdo
 {
     int status;
 
-    memset(config, 0, sizeof *config);
+    *config = (hf__zk_config){.session_bytes = DEFAULT_SESSION_BYTES};
     status = read_options(config, url, watchdog_ms, err);
     if (status == HF_OK)
         status = read_hosts(config, url, err);

@@ -19,8 +19,9 @@ typedef struct hf__zk_config {
     char          *root;       /* "" or "/a/b": the prefix of every lock's path */
     char          *marks_root; /* this and the next: see mark_data.h */
     char          *buckets_dir;
-    char          *digest;     /* "user:password", or NULL. It owns the nodes, so it never changes */
-    int            session_ms; /* requested timeout; the server clamps it */
+    char          *digest;        /* "user:password", or NULL. It owns the nodes, so it never changes */
+    int            session_ms;    /* requested timeout; the server clamps it */
+    int            session_bytes; /* the most that the paths of the session's nodes may take; 0: no limit */
     hf__zk_rules   rules;
     char          *observe;
     bool           polite_break; /* break=polite: break writes Curator's __REVOKE__ */

@@ -36,7 +36,7 @@ typedef struct hf__zk_change {
     bool        is_claim; /* create: the claim's node. It must be the last create, and the multi must have a set */
 } hf__zk_change;
 
-#define HF__ZK_CHANGES_MAX 4
+#define HF__ZK_CHANGES_MAX 5
 
 /* Adds one call that makes all changes or none. Its stat is that of the last set. */
 void hf__zk_multi(hf__zk_op *op, const hf__zk_change *changes, size_t count);

@@ -4,11 +4,14 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/protocol/queue.h"
 #include "stores/zookeeper/session/watch.h"
+
+#define NODE_BYTES (4 + 1 + 9 + 10) /* the length of a path, a slash, the longest marker, and the sequence number */
 
 static void claim_free(hf__zk_claim *claim)
 {
@@ -117,6 +120,19 @@ void hf__zk_claim_enter_session(hf__zk *zk, hf__zk_claim *claim)
     hf__zk_claim_reset(claim);
     claim->in_doubt = false;
     claim->session = zk->session;
+}
+
+bool hf__zk_claim_reserve(hf__zk *zk, hf__zk_claim *claim, int64_t nodes)
+{
+    size_t  dir_len = MAX(strlen(claim->queue_dir), claim->permit_dir != NULL ? strlen(claim->permit_dir) : 0);
+    int64_t bytes = nodes * (int64_t)(dir_len + strlen(claim->prefix) + NODE_BYTES);
+    int64_t total = zk->claim_bytes - claim->bytes + bytes;
+
+    if (zk->config.session_bytes > 0 && total > zk->config.session_bytes)
+        return false;
+    zk->claim_bytes = total;
+    claim->bytes = bytes;
+    return true;
 }
 
 static int64_t expiry_us(const hf__zk_claim *claim)

@@ -38,6 +38,7 @@ struct hf__zk_claim {
     unsigned       queued_generation; /* zk->generation when it was last seen in the queue */
     char         **permits;           /* full paths */
     size_t         permit_count;
+    int64_t        bytes; /* reserved for its nodes */
     hf__zk_watch  *watch; /* the watch that it waits on */
     hf__zk_claim  *watch_prev, *watch_next;
     bool           watching, pending; /* watched by the core; notified since the last verdict */
@@ -59,6 +60,11 @@ void          hf__zk_claim_reset(hf__zk_claim *claim); /* forgets its nodes */
 
 /* Moves the claim to the current session, and forgets the nodes of an earlier one. */
 void hf__zk_claim_enter_session(hf__zk *zk, hf__zk_claim *claim);
+
+/* Reserves room in the session for this many nodes of the claim, in place of what it had. Returns false if there is
+ * none. The servers end a session with one transaction that lists the paths of all its nodes. If that is too long for
+ * them to read, they all stop, and do not start again. */
+bool hf__zk_claim_reserve(hf__zk *zk, hf__zk_claim *claim, int64_t nodes);
 
 /* Extends the lease to lease_ms from now. Never shortens it. */
 void hf__zk_claim_extend(hf__zk *zk, hf__zk_claim *claim, int64_t lease_ms);

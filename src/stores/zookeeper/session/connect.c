@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <sys/param.h>
 
 #include "base/clock.h"
@@ -45,34 +46,36 @@ static void forget_zxid_if_due(hf__zk *zk)
 }
 
 /* A silent server must leave time for another try within the session. */
-static int64_t dial_timeout_ms(const hf__zk *zk)
+static int64_t dial_patience_ms(const hf__zk *zk)
 {
-    int64_t third_ms = MAX(session_ms_of(zk) / 3, DIAL_MIN_MS);
+    int64_t min_ms = zk->key.id != 0 ? DIAL_MIN_MS : MAX(zk->base.env->server_timeout_ms, DIAL_MIN_MS);
+    int64_t third_ms = MAX(session_ms_of(zk) / 3, min_ms);
     int64_t patience_ms = hf__zk_patience_ms(zk, zk->hosts.count > 1 ? zk->base.env->server_timeout_ms : third_ms);
 
     return MIN(patience_ms, 2 * third_ms);
 }
 
-/* The pause counts from the start of a dial, so a connection that has worked for a while is replaced at once. */
-static void count_dial(hf__zk *zk, int64_t start_us)
+/* The pause counts from the start of a round, so a connection that has worked for a while is replaced at once. */
+static void count_dials(hf__zk *zk, size_t count, int64_t start_us)
 {
     int64_t max_ms = MIN(MAX(session_ms_of(zk) / PAUSE_DIVISOR, PAUSE_MIN_MS), PAUSE_MAX_MS);
-    size_t  rounds = zk->dials++ / zk->hosts.count;
+    size_t  rounds = zk->dials / zk->hosts.count;
     int64_t pause_ms = (int64_t)PAUSE_MIN_MS << MIN(rounds, 8);
 
-    if (zk->dials % zk->hosts.count == 0)
+    zk->dials += (unsigned)count;
+    if (zk->dials / zk->hosts.count > rounds)
         zk->backoff_until_us = hf__after_ms(start_us, MIN(pause_ms, max_ms));
 }
 
-static void on_dial_failed(hf__zk *zk, const hf__zk_dial *dial, const hf_error *err)
+static void on_dial_failed(hf__zk *zk, const hf__zk_dial *dial)
 {
-    hf__zk_trace(zk, "%s", err->text);
-    zk->failovers += hf__now_us() >= dial->until_us;
-    if (err->status != HF_EREFUSED && err->status != HF_EINVALID) {
+    hf__zk_trace(zk, "%s", dial->err.text);
+    zk->failovers += dial->timed_out;
+    if (dial->err.status != HF_EREFUSED && dial->err.status != HF_EINVALID) {
         zk->refused_dials = 0;
         return;
     }
-    zk->refusal = *err;
+    zk->refusal = dial->err;
     zk->refused_dials++;
     pthread_cond_broadcast(&zk->changed);
 }
@@ -106,35 +109,51 @@ static void use_connection(hf__zk *zk, hf__zk_connection *connection, const hf__
     hf__loop_wake(&zk->timer_loop);
 }
 
-/* Releases the mutex meanwhile. */
-static void dial_next(hf__zk *zk)
+/* The winner's address goes to the end, so the next round tries it last. */
+static void on_round_won(hf__zk *zk, const hf__zk_round *round, const hf__zk_dial *winner)
 {
-    int64_t            start_us = hf__now_us();
-    hf__zk_connection *connection = NULL;
-    hf_error           err;
-    int                status;
-    hf__zk_dial        dial = {
-               .address = hf__zk_hosts_next(&zk->hosts),
-               .tls = zk->config.tls.on ? &zk->config.tls : NULL,
-               .server_timeout_ms = zk->base.env->server_timeout_ms,
-               .until_us = hf__after_ms(start_us, dial_timeout_ms(zk)),
-               .stop = &zk->session_loop.stop,
-               .handshake = {.key = zk->key, .session_ms = zk->config.session_ms, .last_zxid = zk->last_zxid},
+    for (const hf__zk_dial *dial = round->dials; dial <= winner; dial++)
+        hf__zk_hosts_rotate(&zk->hosts);
+    if (has_session(zk, &round->handshake)) {
+        use_connection(zk, winner->connection, &round->handshake, winner->stage_us);
+        return;
+    }
+    hf__zk_trace(zk, "%s says that the session has expired", winner->connection->peer);
+    hf__zk_connection_free(winner->connection);
+    hf__zk_session_expire(zk);
+}
+
+/* Releases the mutex meanwhile. Only this thread changes the addresses. */
+static void dial_round(hf__zk *zk)
+{
+    int64_t      start_us = hf__now_us();
+    hf__zk_dial *winner;
+    hf__zk_round round = {
+        .addresses = zk->hosts.addresses,
+        .dials = calloc(zk->hosts.count, sizeof *round.dials),
+        .count = zk->hosts.count,
+        .tls = zk->config.tls.on ? &zk->config.tls : NULL,
+        .server_timeout_ms = zk->base.env->server_timeout_ms,
+        .patience_ms = dial_patience_ms(zk),
+        .stop = &zk->session_loop.stop,
+        .progress = &zk->progress,
+        .handshake = {.key = zk->key, .session_ms = zk->config.session_ms, .last_zxid = zk->last_zxid},
     };
 
-    count_dial(zk, start_us);
-    hf__zk_unlock(zk);
-    status = hf__zk_connection_open(&connection, &dial, &err);
-    hf__zk_lock(zk);
-    if (status != HF_OK) {
-        on_dial_failed(zk, &dial, &err);
-    } else if (has_session(zk, &dial.handshake)) {
-        use_connection(zk, connection, &dial.handshake, start_us);
-    } else {
-        hf__zk_trace(zk, "%s says that the session has expired", connection->peer);
-        hf__zk_connection_free(connection);
-        hf__zk_session_expire(zk);
+    if (round.dials == NULL) {
+        count_dials(zk, round.count, start_us);
+        return;
     }
+    hf__zk_unlock(zk);
+    winner = hf__zk_round_run(&round);
+    hf__zk_lock(zk);
+    count_dials(zk, round.begun, start_us);
+    for (const hf__zk_dial *dial = round.dials; dial < round.dials + round.begun; dial++)
+        if (dial != winner && dial->err.status != HF_OK)
+            on_dial_failed(zk, dial);
+    if (winner != NULL)
+        on_round_won(zk, &round, winner);
+    free(round.dials);
 }
 
 /* The first connection waits a little for all names, so that the quickest of them does not get every client. Later
@@ -160,7 +179,7 @@ static int64_t step(hf__zk *zk)
         return hf__after_ms(hf__now_us(), LOOKUP_CHECK_MS);
     if (hf__now_us() >= zk->backoff_until_us) {
         forget_zxid_if_due(zk);
-        dial_next(zk);
+        dial_round(zk);
     }
     return zk->connected ? HF_NEVER_US : MAX(zk->backoff_until_us, 1);
 }

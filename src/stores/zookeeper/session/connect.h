@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The session thread. It closes a broken connection, and tries the servers in turn until one resumes the session or
+ * The session thread. It closes a broken connection, and dials the servers until one resumes the session or
  * opens a new one. It opens a connection without the mutex, and shares it only after the handshake.
  */
 #ifndef HF_ZOOKEEPER_SESSION_CONNECT_H

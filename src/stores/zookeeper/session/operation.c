@@ -134,6 +134,7 @@ void hf__zk_claim_drop(hf__zk *zk, hf__zk_claim *claim)
         return;
     HASH_DEL(zk->claims, claim);
     claim->in_table = false;
+    hf__zk_claim_reserve(zk, claim, 0);
     hf__zk_claim_clear_lease(zk, claim);
     while ((op = claim->after_cleanup) != NULL) {
         hf__zk_op_unpark(op);
@@ -309,6 +310,11 @@ void hf__zk_op_fail_rc(hf__zk_op *op, int rc)
                        "ZooKeeper at %.150s: the node's access list does not allow this (%s); put its owner's user and "
                        "password in the URL: zookeeper://user:password@host",
                        hosts, hf__zk_rc_text(rc));
+    else if (rc == ZQUOTAEXCEEDED)
+        hf__zk_op_fail(op, HF_EREFUSED,
+                       "ZooKeeper at %.150s: a hard quota on the lock's folder or one above it is used up; raise it "
+                       "(listquota and setquota in zkCli.sh), or remove nodes",
+                       hosts);
     else
         hf__zk_op_fail(op, HF_EREFUSED, "ZooKeeper at %.150s refused: %s", hosts, hf__zk_rc_text(rc));
 }
@@ -327,8 +333,18 @@ int hf__zk_batch_rc(const hf__zk_op *op)
     return worst;
 }
 
+bool hf__zk_batch_has_rc(const hf__zk_op *op, int rc)
+{
+    for (size_t i = 0; i < op->count; i++)
+        if (op->calls[i].rc == rc)
+            return true;
+    return false;
+}
+
 int hf__zk_batch_forbidden_rc(const hf__zk_op *op)
 {
+    if (hf__zk_batch_has_rc(op, ZQUOTAEXCEEDED))
+        return ZQUOTAEXCEEDED;
     for (size_t i = 0; i < op->count; i++)
         if (op->calls[i].optional && (op->calls[i].rc == ZNOAUTH || op->calls[i].rc == ZNOCHILDRENFOREPHEMERALS))
             return op->calls[i].rc;

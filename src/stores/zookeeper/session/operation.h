@@ -114,7 +114,9 @@ void hf__zk_op_expire(hf__zk_op *op); /* its deadline has passed */
 /* The batch's worst error, ignoring missing and existing nodes. Connection errors come first. ZOK if there is none. */
 int hf__zk_batch_rc(const hf__zk_op *op);
 
-/* Why the claim's missing folder cannot be created: no permission, or an ephemeral parent. ZOK if it can. */
+bool hf__zk_batch_has_rc(const hf__zk_op *op, int rc);
+
+/* Why the claim's missing folder cannot be created: a quota, no permission, or an ephemeral parent. ZOK if it can. */
 int hf__zk_batch_forbidden_rc(const hf__zk_op *op);
 
 #endif

@@ -55,16 +55,25 @@ static bool has_reply(const hf__zk *zk)
     return zk->verified || zk->auth_failed || zk->auth_required || is_refused(zk);
 }
 
-static void await_reply(hf__zk *zk, int64_t until_us)
+/* One server timeout after the start, or after the last step towards a session (contract 25). */
+static int64_t open_deadline_us(const hf__zk *zk)
 {
-    while (!has_reply(zk) && hf__now_us() < until_us)
+    return hf__after_ms(atomic_load(&zk->progress.at_us), zk->base.env->server_timeout_ms);
+}
+
+/* Waits until left_ms before the deadline. */
+static void await_reply(hf__zk *zk, int64_t left_ms)
+{
+    int64_t until_us;
+
+    while (!has_reply(zk) && hf__now_us() < (until_us = open_deadline_us(zk) - left_ms * HF_US_PER_MS))
         hf__cond_wait_until(&zk->changed, &zk->mutex, until_us);
 }
 
-/* Called when half of the timeout has passed without a session. Finds out what listens on the ports. */
-static void probe_ports(hf__zk *zk, int64_t until_us)
+/* Called when half of the timeout has passed without progress. Finds out what listens on the ports. */
+static void probe_ports(hf__zk *zk)
 {
-    int64_t         min_us = hf__after_ms(hf__now_us(), PROBE_MIN_MS);
+    int64_t         until_us = open_deadline_us(zk), min_us = hf__after_ms(hf__now_us(), PROBE_MIN_MS);
     size_t          count = zk->hosts.count;
     hf__zk_address *addresses = count > 0 ? calloc(count, sizeof *addresses) : NULL;
     int             probe;
@@ -104,17 +113,17 @@ static int open_failure(const hf__zk *zk, hf_error *err)
 /* A server at its connection limit will accept the client later. The store then counts as open, and acquires wait. */
 static bool await_open(hf__zk *zk)
 {
-    int64_t now_us = hf__now_us(), until_us = hf__after_ms(now_us, zk->base.env->server_timeout_ms);
-    bool    opened;
+    bool opened;
 
     hf__zk_lock(zk);
-    await_reply(zk, now_us + (until_us - now_us) / 2);
+    await_reply(zk, zk->base.env->server_timeout_ms / 2);
     if (!has_reply(zk))
-        probe_ports(zk, until_us);
+        probe_ports(zk);
     /* A busy server may have been too slow to reject the probe. */
-    while (!has_reply(zk) && zk->probe == HF__ZK_PORT_ACCEPTS && hf__ms_until(until_us, hf__now_us()) > PROBE_MIN_MS)
-        probe_ports(zk, until_us);
-    await_reply(zk, until_us);
+    while (!has_reply(zk) && zk->probe == HF__ZK_PORT_ACCEPTS &&
+           hf__ms_until(open_deadline_us(zk), hf__now_us()) > PROBE_MIN_MS)
+        probe_ports(zk);
+    await_reply(zk, 0);
     opened = zk->verified || (!has_reply(zk) && zk->probe == HF__ZK_PORT_REJECTS);
     hf__zk_unlock(zk);
     return opened;
@@ -133,6 +142,7 @@ int hf__zk_session_open(hf__zk *zk, hf_error *err)
     int result;
 
     zk->is_traced = is_traced();
+    atomic_init(&zk->progress.at_us, hf__now_us());
     if (!hf__zk_hosts_init(&zk->hosts, zk->config.servers, zk->config.host_count))
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store");
     hf__loop_init(&zk->timer_loop, timer_step, zk);

@@ -9,7 +9,7 @@
 
 #include "stores/zookeeper/session/state.h"
 
-/* Starts the threads, and waits up to one server timeout for a session. Call without the mutex. */
+/* Starts the threads, and waits for a session while the servers answer. Call without the mutex. */
 int hf__zk_session_open(hf__zk *zk, hf_error *err);
 
 /* Closes the session and stops the threads. Call without the mutex. */

@@ -21,12 +21,14 @@ void hf__zk_record_connect(hf__zk *zk, int64_t start_us)
 {
     zk->connect_start_us = start_us;
     zk->heartbeat_count = 0;
+    zk->round_trip_us = hf__now_us() - start_us;
 }
 
 void hf__zk_record_heartbeat(hf__zk *zk, int64_t from_us)
 {
     hf__zk_heartbeat *heartbeat;
 
+    zk->round_trip_us = MIN(zk->round_trip_us, hf__now_us() - from_us);
     if (zk->heartbeat_count > 0) {
         heartbeat = &zk->heartbeats[(zk->heartbeat_count - 1) % HF__ZK_HEARTBEATS];
         if (from_us < heartbeat->from_us + session_fraction_us(zk, SPACING_DIVISOR))

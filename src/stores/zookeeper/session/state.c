@@ -8,10 +8,12 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "base/clock.h"
 #include "base/error.h"
 #include "stores/zookeeper/net/probe.h"
 
 #define DOUBLINGS_MAX 5
+#define FAR_DIVISOR 20
 
 void hf__zk_lock(hf__zk *zk)
 {
@@ -94,6 +96,11 @@ void hf__zk_disconnect(hf__zk *zk, int rc)
     zk->broken_rc = rc;
     hf__zk_connection_shut_down(zk->connection);
     hf__loop_wake(&zk->session_loop);
+}
+
+bool hf__zk_is_far(const hf__zk *zk)
+{
+    return zk->round_trip_us > zk->base.env->server_timeout_ms * HF_US_PER_MS / FAR_DIVISOR;
 }
 
 int64_t hf__zk_patience_ms(const hf__zk *zk, int64_t ms)

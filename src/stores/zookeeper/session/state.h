@@ -20,7 +20,7 @@
 #include "base/heap.h"
 #include "base/loop.h"
 #include "base/table.h"
-#include "stores/zookeeper/net/connection.h"
+#include "stores/zookeeper/net/dial.h"
 #include "stores/zookeeper/protocol/config.h"
 #include "stores/zookeeper/protocol/mark_data.h"
 
@@ -30,6 +30,7 @@ typedef struct hf__zk_op     hf__zk_op;
 typedef struct hf__zk_call   hf__zk_call;
 typedef struct hf__zk_watch  hf__zk_watch;
 typedef struct hf__zk_driver hf__zk_driver;
+typedef struct hf__zk_folder hf__zk_folder;
 
 /* A caller that waits for a reply. Lives on that caller's stack. */
 struct hf__zk_driver {
@@ -63,17 +64,18 @@ struct hf__zk {
     bool            closing;
 
     /* The search for a server. */
-    hf__zk_hosts hosts;
-    unsigned     dials;            /* since the last reply */
-    unsigned     refused_dials;    /* consecutive failures of TLS */
-    hf_error     refusal;          /* the last of them since there was a connection; else HF_OK */
-    int64_t      backoff_until_us; /* no new connection before this time */
-    unsigned     failovers;        /* consecutive servers abandoned for silence */
-    int64_t      disconnected_us;  /* when the session lost its connection; else 0 */
-    bool         verified;         /* a server has executed a request */
-    bool         auth_failed;      /* the servers have rejected the credentials */
-    bool         auth_required;    /* they demand credentials that were not given */
-    int          probe;            /* enum hf__zk_probe, if open() got no session */
+    hf__zk_hosts    hosts;
+    hf__zk_progress progress;
+    unsigned        dials;            /* since the last reply */
+    unsigned        refused_dials;    /* consecutive failures of TLS */
+    hf_error        refusal;          /* the last of them since there was a connection; else HF_OK */
+    int64_t         backoff_until_us; /* no new connection before this time */
+    unsigned        failovers;        /* consecutive servers abandoned for silence */
+    int64_t         disconnected_us;  /* when the session lost its connection; else 0 */
+    bool            verified;         /* a server has executed a request */
+    bool            auth_failed;      /* the servers have rejected the credentials */
+    bool            auth_required;    /* they demand credentials that were not given */
+    int             probe;            /* enum hf__zk_probe, if open() got no session */
 
     /* The session. */
     int64_t            session;    /* its id; 0: none yet; -1: ended */
@@ -94,12 +96,14 @@ struct hf__zk {
     int64_t            connect_start_us;              /* the leader saw the connection open after this time */
     hf__zk_heartbeat   heartbeats[HF__ZK_HEARTBEATS]; /* ring buffer */
     unsigned           heartbeat_count;
+    int64_t            round_trip_us; /* the shortest on this connection */
 
     hf__loop           timer_loop, session_loop;
     int64_t            timer_next_us; /* the timer thread's next run; 0: running */
     hf__heap           deadlines;     /* of operations */
     hf__heap           leases;        /* of claims */
     hf__zk_claim      *claims;        /* by id */
+    int64_t            claim_bytes;   /* the sum of their `bytes` */
     hf__zk_watch      *watches;       /* by path; of the current connection */
     hf__zk_op         *ops, *parked;
     bool               driver_polling; /* a driver polls the socket or handles input */
@@ -110,6 +114,8 @@ struct hf__zk {
     hf__zk_completion *deferred_completions, **deferred_tail;
     bool               bucket_exists[HF__ZK_BUCKETS]; /* as far as this client knows */
     bool               sweeping;
+    hf__zk_folder     *folders; /* that this client has created, oldest first */
+    size_t             folder_count;
 };
 
 void hf__zk_lock(hf__zk *zk);
@@ -140,6 +146,9 @@ void hf__zk_send(hf__zk *zk, int64_t now_us, bool has_driver);
 
 /* Under the mutex: gives the connection up, if it is in use. The session thread will fail its calls with `rc`. */
 void hf__zk_disconnect(hf__zk *zk, int rc);
+
+/* True if a round trip takes so much of the server timeout that an attempt should spend writes to save one. */
+bool hf__zk_is_far(const hf__zk *zk);
 
 /* How long to wait for a silent server: `ms`, doubled for each round in which all servers were silent. */
 int64_t hf__zk_patience_ms(const hf__zk *zk, int64_t ms);
