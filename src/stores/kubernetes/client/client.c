@@ -85,11 +85,6 @@ char *hf__kube_lease_path(const hf__kube_client *client, const char *name, const
     return path;
 }
 
-int hf__kube_fail_stopped(hf_error *err)
-{
-    return hf__fail(err, HF_EUNREACHABLE, "the client was closed before the API server replied");
-}
-
 /* ---- Pauses ---- */
 
 void hf__kube_note_pause(hf__kube_client *client, int purpose, const hf__kube_http *http, int64_t latest_us)

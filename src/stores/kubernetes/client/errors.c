@@ -96,3 +96,8 @@ int hf__kube_judge(const hf__kube_target *target, int code, const json_t *body, 
         err->sys = code;
     return status;
 }
+
+int hf__kube_fail_stopped(hf_error *err)
+{
+    return hf__fail(err, HF_EUNREACHABLE, "the client was closed before the API server replied");
+}

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "stores/kubernetes/client/errors.h"
 
 #define IDLE_MAX 8
 #define COPIES_MAX 5

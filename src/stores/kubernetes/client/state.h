@@ -30,6 +30,4 @@ void hf__kube_note_pause(hf__kube_client *client, int purpose, const hf__kube_ht
  * stopped. */
 int hf__kube_await_resume(hf__kube_client *client, int purpose, int64_t until_us);
 
-int hf__kube_fail_stopped(hf_error *err);
-
 #endif
