@@ -124,10 +124,15 @@ static void on_confirmed(hf__listener *listener)
     listener->failures = 0;
     listener->unsubscribed_us = 0;
     listener->was_confirmed = true;
-    if (hf__subscriptions_all_confirmed(&listener->subs)) {
-        atomic_store(&listener->unavailable, false);
-        listener->subscribe_us = 0;
-    }
+}
+
+/* Call with the mutex held, after any reply: the last one that was missing may be that of an UNSUBSCRIBE. */
+static void recover_if_confirmed(hf__listener *listener)
+{
+    if (!hf__subscriptions_all_confirmed(&listener->subs))
+        return;
+    atomic_store(&listener->unavailable, false);
+    listener->subscribe_us = 0;
 }
 
 /* The server has denied a subscription. Returns the result of set_unavailable(). The caller holds the mutex. */
@@ -500,6 +505,8 @@ static bool on_ack(hf__listener *listener, const hf__message *message)
             claims = hf__subscriptions_claims(&listener->subs, pending.sub, &count);
         }
     }
+    if (matches)
+        recover_if_confirmed(listener);
     pthread_mutex_unlock(&listener->mutex);
     post_claims(listener, claims, count);
     if (wake_all)
@@ -564,11 +571,12 @@ static int64_t connect_due_us(const hf__listener *listener)
     return listener->connect_us > listener->subscribe_us ? listener->connect_us : listener->subscribe_us;
 }
 
-/* The event loop reads only for asynchronous waiters, and only while no other thread reads. */
+/* The event loop reads for asynchronous waiters, and the replies that would otherwise seem overdue to the next
+ * waiter. It does so only while no other thread reads. */
 static bool loop_may_read(const hf__listener *listener)
 {
     return listener->conn != NULL && !listener->reading && !atomic_load(&listener->dozing) &&
-           listener->subs.async_watchers > 0;
+           (listener->subs.async_watchers > 0 || listener->queue.count > 0);
 }
 
 static short loop_events(const hf__listener *listener)

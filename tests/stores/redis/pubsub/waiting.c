@@ -47,6 +47,47 @@ static void a_release_between_attempt_and_subscribe_is_not_missed(void **state)
     }
 }
 
+static void wait_once(hf_client *client, hf_client *rival, int kind)
+{
+    hf_lock *holder = lock_of_kind(rival, kind, kind_names[kind], 0);
+    hf_lock *waiter = lock_of_kind(client, kind, kind_names[kind], 0);
+    acquirer w;
+
+    must_acquire(holder, 2000);
+    acquirer_start(&w, waiter, 20000, 0);
+    sleep_ms(200);
+    must_release(holder);
+    acquirer_join(&w);
+    assert_status_err(HF_OK, w.status, &w.err);
+    hf_free(holder);
+    hf_free(waiter);
+}
+
+static bool note_polling(const hf_finding *finding, void *polls)
+{
+    *(bool *)polls |= strcmp(finding->topic, "news") == 0 && finding->severity != HF_FINE;
+    return true;
+}
+
+/* The client leaves the writer's channel 2 s after that wait, when no thread waits. The reply is then over a second old
+ * at the last wait, and the wait in between keeps the connection open. */
+static void leaving_a_channel_between_waits_keeps_notifications_on(void **state)
+{
+    hf_client *client = must_open(), *rival = must_open();
+    bool       polls = false;
+
+    (void)state;
+    wait_once(client, rival, KIND_WRITER);
+    sleep_ms(1500);
+    wait_once(client, rival, KIND_MUTEX);
+    sleep_ms(1600);
+    wait_once(client, rival, KIND_MUTEX);
+    assert_status(HF_OK, hf_check(client, note_polling, &polls, NULL));
+    assert_false(polls);
+    must_close(client);
+    must_close(rival);
+}
+
 typedef struct contender {
     const char *url;
     int         kind;
@@ -611,6 +652,7 @@ int main(void)
         /* This test comes first because it forks, which is safest with few threads. */
         fixture_test(killed_waiters_at_the_head_of_the_queue_are_skipped),
         fixture_test(a_release_between_attempt_and_subscribe_is_not_missed),
+        fixture_test(leaving_a_channel_between_waits_keeps_notifications_on),
         fixture_test(no_handover_waits_for_a_retry),
         fixture_test(without_notifications_a_waiter_retries_when_the_lease_ends),
         fixture_test(a_release_while_pubsub_is_disconnected_is_not_missed),
