@@ -102,6 +102,12 @@ elseif ARGV[4] == '1' then
 end
 if ARGV[4] == '1' then
   subscription = with_poll_flag(subscription)
+else
+  --#include part_replica.lua
+  local stale = replica_error(KEYS[3])
+  if stale then
+    return stale
+  end
 end
 local blocker, left = holder, nil
 if holder then

@@ -77,6 +77,12 @@ if contended and (mode == '2' or redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[5])
         subscription = 1
       end
       subscription = mode == '3' and subscription or with_poll_flag(subscription)
+    else
+      --#include part_replica.lua
+      local stale = replica_error(KEYS[3])
+      if stale then
+        return stale
+      end
     end
     return {0, left, blocker, client_info(blocker), 0, subscription, redis.call('HGET', KEYS[8], blocker) or '',
             kind and redis.call('GET', KEYS[2]) or ''}

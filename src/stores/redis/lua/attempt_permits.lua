@@ -134,7 +134,9 @@ if score then
   end
   local record = redis.call('HGET', KEYS[6], first)
   --#include part_last_fence.lua
-  return {1, score - ms, tonumber(record and string.match(record, '^%S+ (%d+)') or last_fence(KEYS[3], ARGV[5]))}
+  --#include part_replica.lua
+  return replica_error(KEYS[4]) or
+      {1, score - ms, tonumber(record and string.match(record, '^%S+ (%d+)') or last_fence(KEYS[3], ARGV[5]))}
 end
 
 local set = false
@@ -208,5 +210,11 @@ if ARGV[4] ~= '0' then
     add_waiter(KEYS[5], ARGV[2], string.format('%.0f', now + lease * 1000), member)
   end
   subscription = with_poll_flag(subscription)
+else
+  --#include part_replica.lua
+  local stale = replica_error(KEYS[4])
+  if stale then
+    return stale
+  end
 end
 return {0, wait, owner or '', client_info(owner or ''), position, subscription, note or '', fence or ''}

@@ -56,6 +56,12 @@ if contended then
     if ARGV[4] ~= '0' then
       add_waiter(KEYS[4], ARGV[2], 'NX', now, owner)
       subscription = ARGV[4] == '3' and subscription or with_poll_flag(subscription)
+    else
+      --#include part_replica.lua
+      local stale = replica_error(KEYS[3])
+      if stale then
+        return stale
+      end
     end
     return {0, left, holder, client_info(holder), 0, subscription, redis.call('HGET', KEYS[5], holder) or '',
             redis.call('GET', KEYS[2]) or ''}

@@ -181,5 +181,11 @@ if ARGV[4] ~= '0' then
   end
   sweep()
   subscription = with_poll_flag(subscription)
+else
+  --#include part_replica.lua
+  local stale = replica_error(KEYS[3])
+  if stale then
+    return stale
+  end
 end
 return {0, left, holder, client_info(holder), position, subscription, redis.call('HGET', KEYS[7], holder) or '', fence}

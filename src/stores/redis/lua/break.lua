@@ -17,6 +17,7 @@
 --#include part_common.lua
 --#include part_queue.lua
 --#include part_publish.lua
+--#include part_replica.lua
 --#include part_wake_list.lua
 --#include part_wake_queue.lua
 
@@ -193,4 +194,4 @@ if was_head or removed > 0 and redis.call('EXISTS', lock) == 0 then
     wake_next()
   end
 end
-return {removed + marks, data}
+return removed == 0 and replica_error(wake) or {removed + marks, data}

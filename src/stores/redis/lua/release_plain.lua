@@ -17,6 +17,13 @@ local found = held == ARGV[1] and 1 or 0
 if found == 0 and type(held) == 'table' and not string.find(held.err, 'wrong kind') then
   return held
 end
+if found == 0 then
+  --#include part_replica.lua
+  local stale = replica_error(KEYS[2])
+  if stale then
+    return stale
+  end
+end
 local late_until, keep = ARGV[3] or '0', ARGV[4] or '0'
 local kept = found == 1 and keep ~= '0'
 if found == 1 and not kept then

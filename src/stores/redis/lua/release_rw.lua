@@ -32,7 +32,8 @@ local field = writer and ARGV[1] .. ':write' or ARGV[1]
 local held = (levels[1] or levels[2]) and 1 or 0
 if ARGV[6] == '1' then
   if not levels[2] then
-    return held == 1 and redis.call('EXISTS', KEYS[3]) or 0
+    --#include part_replica.lua
+    return replica_error(KEYS[4]) or held == 1 and redis.call('EXISTS', KEYS[3]) or 0
   end
   local left = redis.call('PTTL', KEYS[1])
   redis.call('HDEL', KEYS[1], '') -- no-op: Redis skips its OOM check once a script has written

@@ -7,14 +7,15 @@
 -- ARGV     1 owner
 --          2 lease (ms), or '0' to check without renewing
 -- Returns  1 renewed, 2 held but not renewed, 3 lost.
+--#include part_replica.lua
 local held = redis.pcall('HEXISTS', KEYS[1], ARGV[1])
 if type(held) == 'table' then
   if not string.find(held.err, 'wrong kind') then
     return held
   end
-  return 3
+  return replica_error(KEYS[2]) or 3
 end
 if held == 0 then
-  return 3
+  return replica_error(KEYS[2]) or 3
 end
 --#include part_renewed.lua

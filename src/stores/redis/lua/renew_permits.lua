@@ -10,6 +10,7 @@
 --          3 the claim's id (16 bytes), which is also the id of its first permit
 --          4 TTL of the fence (ms), or '0' for Redisson's counter
 -- Returns  1 renewed, 2 held but not renewed, 3 lost.
+--#include part_replica.lua
 local time = redis.call('TIME')
 local ms = time[1] * 1000 + math.floor(time[2] / 1000)
 local score = redis.pcall('ZSCORE', KEYS[2], ARGV[3])
@@ -17,14 +18,14 @@ if type(score) == 'table' then
   if not string.find(score.err, 'wrong kind') then
     return score
   end
-  return 3
+  return replica_error(KEYS[3]) or 3
 end
 if not score or tonumber(score) <= ms or redis.call('EXISTS', KEYS[3]) == 1 then
-  return 3
+  return replica_error(KEYS[3]) or 3
 end
 local lease = tonumber(ARGV[1])
 if lease == 0 then
-  return 2
+  return replica_error(KEYS[3]) or 2
 end
 local a, b, c, d = string.byte(ARGV[3], 13, 16)
 local base = ((a * 256 + b) * 256 + c) * 256 + d
@@ -47,5 +48,6 @@ if tonumber(score) < ms + lease then
                string.sub(ARGV[3], 1, 12) .. string.char(math.floor(sum / 16777216), math.floor(sum / 65536) % 256,
                                                          math.floor(sum / 256) % 256, sum % 256))
   end
+  return 1
 end
-return 1
+return replica_error(KEYS[3]) or 1

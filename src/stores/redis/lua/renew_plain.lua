@@ -7,14 +7,15 @@
 -- ARGV     1 token, "holdfast:<uuid>:<claim>"
 --          2 lease (ms), or '0' to check without renewing
 -- Returns  1 renewed, 2 held but not renewed, 3 lost.
+--#include part_replica.lua
 local held = redis.pcall('GET', KEYS[1])
 if type(held) == 'table' then
   if not string.find(held.err, 'wrong kind') then
     return held
   end
-  return 3
+  return replica_error(KEYS[2]) or 3
 end
 if held ~= ARGV[1] then
-  return 3
+  return replica_error(KEYS[2]) or 3
 end
 --#include part_renewed.lua

@@ -9,24 +9,26 @@
 -- ARGV     1 owner
 --          2 lease (ms), or '0' to check without renewing
 -- Returns  1 renewed, 2 held but not renewed, 3 lost.
+--#include part_replica.lua
 local levels = redis.pcall('HMGET', KEYS[1], ARGV[1], ARGV[1] .. ':write')
 if levels.err then
   if not string.find(levels.err, 'wrong kind') then
     return levels
   end
-  return 3
+  return replica_error(KEYS[2]) or 3
 end
 if not (levels[1] or levels[2]) or redis.call('EXISTS', KEYS[2]) == 1 then
-  return 3
+  return replica_error(KEYS[2]) or 3
 end
 local writer = levels[2] and true
 local own = writer and KEYS[1] or KEYS[3]
 local left, ttl = redis.call('PTTL', own), redis.call('PTTL', KEYS[1])
 if left == -2 then
-  return 3
+  return replica_error(KEYS[2]) or 3
 end
 local lease = tonumber(ARGV[2])
-if left >= 0 and left < lease then
+local extended = left >= 0 and left < lease
+if extended then
   redis.call('PEXPIRE', own, ARGV[2])
   left = lease
 end
@@ -34,8 +36,8 @@ if not writer and ttl >= 0 and ttl < left then
   redis.call('PEXPIRE', KEYS[1], left)
 end
 if lease == 0 then
-  return 2
+  return replica_error(KEYS[2]) or 2
 end
 --#include part_extend_notes.lua
 extend_notes(KEYS[4], lease)
-return 1
+return extended and 1 or replica_error(KEYS[2]) or 1

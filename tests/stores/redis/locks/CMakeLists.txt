@@ -17,3 +17,4 @@ if(TARGET test_faults-stopped-processes)
   hf_test_command(NAME faults-redis-stopped-processes
                   COMMAND with_store redis $<TARGET_FILE:test_faults-stopped-processes> @URL@?fair-wait=500ms)
 endif()
+hf_test(NAME faults-redis-demoted SOURCES demoted.c LIBS test_redis_fixture TIMEOUT 120)
