@@ -46,7 +46,7 @@ static void redis_begin(hf_store *base, hf_request *request)
         if (hf__confirm_applies(store, request))
             hf__redis_renew_confirmed(store, request);
         else
-            hf__redis_renew(store, request);
+            hf__redis_renew(store, request, NULL);
         break;
     case HF_VERB_DETACH:
     case HF_VERB_ATTACH:

@@ -69,7 +69,8 @@ static bool on_finding(const hf_finding *finding, void *arg)
 static int64_t server_deadline_us(const admin *a, int64_t now_us)
 {
     bool    late = hf__server_is_skippable(a->server, now_us);
-    int64_t deadline_us = hf__after_ms(now_us, a->store->reply_timeout_ms * (late ? 1 : 2));
+    int64_t deadline_us =
+        hf__server_deadline_us(a->server, now_us, a->store->reply_timeout_ms * HF_US_PER_MS * (late ? 1 : 2));
 
     return MIN(deadline_us, a->request->deadline_us);
 }
@@ -107,7 +108,9 @@ static bool call_server(admin *a, hf__server *server, hf_request *one)
     a->findings.label = NULL;
     hf__server_on_done(server, one->status, one->deadline_us);
     a->answered += one->status == HF_OK;
-    if (one->status != HF_OK)
+    if (one->status == HF_OK)
+        a->request->deadline_us = hf__after_ms(hf__now_us(), a->store->base.env->server_timeout_ms);
+    else
         add_error(a, one->err.text);
     if (one->status != HF_OK && one->status != HF_EUNREACHABLE) {
         a->refused++;

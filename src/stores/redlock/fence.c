@@ -83,7 +83,7 @@ static void begin_raise(fence_write *r, size_t i, int64_t fence)
     sub->server = &round->quorum.store->servers[i];
     sub->claim = round->claim;
     sub->request.claim = &sub->claim;
-    sub->request.deadline_us = hf__quorum_deadline_us(&round->quorum, now_us, false);
+    sub->request.deadline_us = hf__quorum_deadline_us(&round->quorum, sub->server, now_us, false);
     if (round->original.deadline_us < sub->request.deadline_us)
         sub->request.deadline_us = round->original.deadline_us;
     sub->request.owner = sub;

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "stores/redlock/servers.h"
 
 #define LATE_MIN_US 10000
 #define LATE_MAX_US 100000
@@ -47,14 +48,14 @@ void hf__quorum_unref(hf__quorum_request *quorum)
     quorum->destroy(quorum);
 }
 
-int64_t hf__quorum_deadline_us(const hf__quorum_request *quorum, int64_t now_us, bool late)
+int64_t hf__quorum_deadline_us(const hf__quorum_request *quorum, const hf__server *server, int64_t now_us, bool late)
 {
     int64_t took_us = now_us - quorum->started_us;
 
     if (!late)
-        return hf__after_ms(now_us, quorum->store->reply_timeout_ms);
+        return hf__server_reply_deadline_us(server, now_us);
     took_us = took_us < LATE_MIN_US ? LATE_MIN_US : took_us > LATE_MAX_US ? LATE_MAX_US : took_us;
-    return now_us + took_us;
+    return hf__server_deadline_us(server, now_us, took_us);
 }
 
 /* The caller holds the mutex. */

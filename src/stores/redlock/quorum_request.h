@@ -40,6 +40,6 @@ void hf__quorum_complete(hf__quorum_request *quorum);
 void hf__quorum_drive(hf__quorum_request *quorum, int64_t until_us);
 
 /* The deadline for one server's reply. `late`: the server has been silent. */
-int64_t hf__quorum_deadline_us(const hf__quorum_request *quorum, int64_t now_us, bool late);
+int64_t hf__quorum_deadline_us(const hf__quorum_request *quorum, const hf__server *server, int64_t now_us, bool late);
 
 #endif

@@ -11,6 +11,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/error.h"
@@ -49,7 +50,11 @@ struct quorum_renewal {
     int64_t            deadline_us;
     bool               sending, decided;
     hf__renewed      **entries;
-    server_batch       batches[];
+
+    atomic_int_least64_t
+        useful_until_us; /* until when the batches may outlast their deadlines (store.h, contract 26) */
+
+    server_batch batches[];
 };
 
 typedef struct join {
@@ -153,7 +158,7 @@ static void begin_join(hf__server *server, const hf_claim *claim, hf__renewed *e
     j->entry = entry;
     j->request.verb = HF_VERB_ATTEMPT;
     j->request.claim = &j->claim;
-    j->request.deadline_us = hf__after_ms(now_us, store->reply_timeout_ms);
+    j->request.deadline_us = hf__server_reply_deadline_us(server, now_us);
     j->request.not_after_us = hf__server_not_after_us(server, j->request.deadline_us);
     j->request.owner = j;
     j->request.done = join_done;
@@ -266,12 +271,32 @@ static void complete(quorum_renewal *r)
     hf__quorum_complete(&r->quorum);
 }
 
+/* The slow servers get no more time once a majority has answered. They get little if a new round could succeed without
+ * them, because the servers that have failed may be back by then. The caller holds the mutex. */
+static void limit_overtime(quorum_renewal *r)
+{
+    hf__redlock *store = r->quorum.store;
+    int64_t      now_us = hf__now_us(), until_us = atomic_load(&r->useful_until_us);
+    size_t       voters = 0, over = 0;
+
+    for (size_t i = 0; i < store->count; i++) {
+        voters += r->batches[i].answered && hf__server_votes(r->batches[i].server, NULL, 0);
+        over += !r->batches[i].begun || r->batches[i].ended;
+    }
+    if (voters >= store->majority)
+        atomic_store(&r->useful_until_us, 0);
+    else if (over >= store->majority && until_us > now_us)
+        atomic_store(&r->useful_until_us,
+                     MIN(hf__after_ms(now_us, store->reply_timeout_ms), now_us + (until_us - now_us) / 2));
+}
+
 /* Completes the request when all batches have ended. A silent server has a short deadline. */
 static void evaluate(quorum_renewal *r)
 {
     bool completes;
 
     pthread_mutex_lock(&r->quorum.mutex);
+    limit_overtime(r);
     completes = !r->decided && !r->sending;
     for (size_t i = 0; i < r->quorum.store->count; i++)
         completes = completes && (!r->batches[i].begun || r->batches[i].ended);
@@ -343,6 +368,7 @@ static quorum_renewal *renewal_new(hf__redlock *store, hf_request *request)
     hf__quorum_init(&r->quorum, store, request, renewal_free);
     r->count = request->count;
     r->deadline_us = request->deadline_us;
+    atomic_init(&r->useful_until_us, MAX(request->useful_until_us, request->deadline_us));
     r->entries = calloc(r->count + 1, sizeof *r->entries);
     ok = r->entries != NULL;
     for (size_t i = 0; i < store->count; i++)
@@ -361,11 +387,11 @@ static void begin_batch(quorum_renewal *r, server_batch *b)
 
     /* A server that falls silent now must not use up the time in which the other replies still count. */
     b->request.deadline_us =
-        late ? hf__quorum_deadline_us(&r->quorum, now_us, true) : now_us + (r->deadline_us - now_us) / 2;
+        late ? hf__quorum_deadline_us(&r->quorum, b->server, now_us, true) : now_us + (r->deadline_us - now_us) / 2;
     if (r->deadline_us < b->request.deadline_us)
         b->request.deadline_us = r->deadline_us;
     hf__server_on_sent(b->server, now_us);
-    hf__redis_ops.begin(b->server->redis, &b->request);
+    hf__redis_renew((hf__redis *)b->server->redis, &b->request, &r->useful_until_us);
 }
 
 static void begin_all(quorum_renewal *r, bool driven)

@@ -83,7 +83,7 @@ hf__server_request *hf__server_request_init(hf__round *round, size_t i, int verb
     sub->claim = round->claim;
     sub->request.verb = verb;
     sub->request.claim = &sub->claim;
-    sub->request.deadline_us = hf__quorum_deadline_us(&round->quorum, now_us, late);
+    sub->request.deadline_us = hf__quorum_deadline_us(&round->quorum, server, now_us, late);
     sub->request.owner = sub;
     sub->request.done = done;
     if (round->original.deadline_us < sub->request.deadline_us)

@@ -19,18 +19,50 @@
 #include "stores/redlock/votes.h"
 #include "stores/redlock/waiters.h"
 
-#define SILENT_US 50000 /* a server is silent after this long without an expected reply */
+#define SILENT_US 50000 /* a server is silent when an expected reply is this late */
+#define REQUEST_TRIPS 2 /* the second one after NOSCRIPT */
 #define PROBE_US 50000  /* interval between requests to a silent server */
 #define GRACE_MIN_US 20000
 #define GRACE_MAX_US 300000
 
 /* ---- silence ---- */
 
+static int64_t round_trip_us(const hf__server *server)
+{
+    return hf__multiplexer_round_trip_us(hf__redlock_server_mux(server->redis));
+}
+
+/* A server that is further away than a majority counts as silent, so that rounds do not wait for it. */
+static int64_t majority_round_trip_us(const hf__redlock *store)
+{
+    int64_t trips[HF__REDLOCK_SERVERS_MAX];
+
+    for (size_t i = 0; i < store->count; i++)
+        trips[i] = round_trip_us(&store->servers[i]);
+    return hf__votes_soonest(trips, store->count, store->count);
+}
+
+int64_t hf__server_deadline_us(const hf__server *server, int64_t now_us, int64_t wait_us)
+{
+    int64_t trip_us = round_trip_us(server);
+    bool    reconnects = atomic_load(&server->silent);
+
+    return now_us + wait_us + (REQUEST_TRIPS + (reconnects ? HF__OPENING_TRIPS : 0)) * trip_us;
+}
+
+int64_t hf__server_reply_deadline_us(const hf__server *server, int64_t now_us)
+{
+    return hf__server_deadline_us(server, now_us, server->store->reply_timeout_ms * HF_US_PER_MS);
+}
+
 bool hf__server_is_silent(const hf__server *server, int64_t now_us)
 {
+    int64_t late_us = now_us - atomic_load(&server->last_reply_us) - SILENT_US;
+
     if (atomic_load(&server->silent))
         return true;
-    return atomic_load(&server->pending) > 0 && now_us - atomic_load(&server->last_reply_us) > SILENT_US;
+    return atomic_load(&server->pending) > 0 && late_us > 0 &&
+           late_us > REQUEST_TRIPS * majority_round_trip_us(server->store);
 }
 
 bool hf__server_is_skippable(const hf__server *server, int64_t now_us)
@@ -264,17 +296,17 @@ static int check_duplicates(hf__redlock *store, hf_error *err)
     return HF_OK;
 }
 
-/* Waits for a majority, and then about as long again for the other servers. The caller holds the startup's mutex. */
-static void await_majority(hf__redlock *store, startup *s, int64_t deadline_us)
+/* Waits for a majority, and then about as long again for the other servers. Each PING has its own deadline. The caller
+ * holds the startup's mutex. */
+static void await_majority(hf__redlock *store, startup *s)
 {
-    int64_t started_us = hf__now_us(), grace_us;
+    int64_t started_us = hf__now_us(), grace_us, deadline_us;
 
-    while (s->replied < store->majority && s->ended < store->count && hf__now_us() < deadline_us)
-        hf__cond_wait_until(&s->cond, &s->mutex, deadline_us);
+    while (s->replied < store->majority && s->ended < store->count)
+        hf__cond_wait_until(&s->cond, &s->mutex, HF_NEVER_US);
     grace_us = hf__now_us() - started_us;
     grace_us = grace_us < GRACE_MIN_US ? GRACE_MIN_US : grace_us > GRACE_MAX_US ? GRACE_MAX_US : grace_us;
-    if (hf__now_us() + grace_us < deadline_us)
-        deadline_us = hf__now_us() + grace_us;
+    deadline_us = hf__now_us() + grace_us;
     while (s->replied >= store->majority && s->ended < store->count && hf__now_us() < deadline_us)
         hf__cond_wait_until(&s->cond, &s->mutex, deadline_us);
 }
@@ -295,13 +327,14 @@ int hf__servers_connect(hf__redlock *store, hf_error *err)
         p->command = (hf__command){.text = p->ping_text,
                                    .len = hf__resp_short(p->ping_text, HF__WORDS("PING")),
                                    .deadline_us = deadline_us,
+                                   .patient = true,
                                    .done = ping_done};
         p->command.owner = p;
         hf__fail(&p->err, HF_EUNREACHABLE, "%s did not answer in time", store->servers[i].label);
         hf__multiplexer_submit(hf__redlock_server_mux(store->servers[i].redis), &p->command, false);
     }
     pthread_mutex_lock(&s->mutex);
-    await_majority(store, s, deadline_us);
+    await_majority(store, s);
     for (size_t i = 0; i < store->count; i++)
         atomic_store(&store->servers[i].silent, !s->pings[i].replied);
     status = s->replied >= store->majority ? HF_OK : fail_no_quorum(store, s, err);

@@ -12,6 +12,12 @@ int  hf__servers_connect(hf__redlock *store, hf_error *err);
 void hf__servers_close(hf__redlock *store);
 void hf__servers_free_startup(hf__redlock *store); /* after all connections were closed */
 
+/* When to stop waiting for a request that begins now: after wait_us, and the round trips that it may need. */
+int64_t hf__server_deadline_us(const hf__server *server, int64_t now_us, int64_t wait_us);
+
+/* The same with the time that a responsive server gets. */
+int64_t hf__server_reply_deadline_us(const hf__server *server, int64_t now_us);
+
 bool hf__server_is_silent(const hf__server *server, int64_t now_us);
 
 /* Whether the server is silent while the others form a majority. No round waits for such a server. */

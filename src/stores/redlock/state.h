@@ -80,7 +80,7 @@ struct hf__redlock {
     size_t              count, majority;
     bool                durable, fenced;
     int64_t             max_lease_ms;
-    int64_t             reply_timeout_ms; /* how long to wait for a responsive server */
+    int64_t             reply_timeout_ms; /* how long to wait for a responsive server, besides its round trips */
     hf__event_loop     *loop;
     hf__event_source    source; /* wakes waiters and retries releases */
     hf__server          servers[HF__REDLOCK_SERVERS_MAX];

@@ -116,7 +116,7 @@ static void send_release(hf__server_release *release)
     memset(request, 0, sizeof *request);
     request->verb = HF_VERB_RELEASE;
     request->claim = &release->claim;
-    request->deadline_us = hf__after_ms(now_us, release->server->store->reply_timeout_ms);
+    request->deadline_us = hf__server_reply_deadline_us(release->server, now_us);
     if (release->round != NULL && release->round->original.deadline_us < request->deadline_us)
         request->deadline_us = release->round->original.deadline_us; /* still sent, but not awaited for longer */
     request->unanswered = release->undo.unanswered_until_us > now_us;

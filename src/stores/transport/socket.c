@@ -37,6 +37,11 @@ int hf__socket_connect(const struct sockaddr *address, socklen_t len)
     return -result;
 }
 
+bool hf__socket_is_exhausted(int error)
+{
+    return error == EMFILE || error == ENFILE || error == ENOMEM || error == ENOBUFS;
+}
+
 /* Errors are ignored, because a Unix socket does not have the TCP options. */
 static void configure(int fd)
 {

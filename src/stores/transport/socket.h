@@ -9,6 +9,7 @@
 #ifndef HF_TRANSPORT_SOCKET_H
 #define HF_TRANSPORT_SOCKET_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>
@@ -17,6 +18,9 @@
 
 /* Starts to connect. Returns the descriptor or a negative errno. -EAGAIN means that a Unix socket's backlog is full. */
 int hf__socket_connect(const struct sockaddr *address, socklen_t len);
+
+/* Whether this errno means that the process has run out of descriptors or memory. */
+bool hf__socket_is_exhausted(int error);
 
 /* Returns 0 if the socket is connected and ready for use, EINPROGRESS if not yet, or the errno of the failure. */
 int hf__socket_connected(int fd);

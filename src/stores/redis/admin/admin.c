@@ -75,6 +75,8 @@ static redisReply *send_text(const hf__admin *admin, const hf__buffer *text, int
         reply = hf__multiplexer_call(admin->node->mux, text->bytes, text->len, request->deadline_us, &request->err);
     while (reply == NULL && request->err.status == HF_EUNREACHABLE && --tries > 0 &&
            hf__now_us() < request->deadline_us);
+    if (reply != NULL)
+        request->deadline_us = hf__after_ms(hf__now_us(), admin->config->server_timeout_ms);
     *status = reply != NULL ? HF_OK : request->err.status;
     return reply;
 }

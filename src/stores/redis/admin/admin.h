@@ -2,7 +2,8 @@
 /*
  * The administrative operations: list, break and check. Each runs a series of commands on the caller's thread,
  * inside drive() and with no lock held, so it can call the caller's callbacks between commands. Other clients wrote
- * the data that comes back: names, owners and notes are arbitrary bytes, and numbers may have any value.
+ * the data that comes back: names, owners and notes are arbitrary bytes, and numbers may have any value. Each reply
+ * moves the request's deadline to one server timeout from then (store.h, contract 25).
  */
 #ifndef HF_REDIS_ADMIN_H
 #define HF_REDIS_ADMIN_H

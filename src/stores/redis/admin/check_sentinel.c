@@ -17,7 +17,7 @@
 #include "stores/transport/socket.h"
 
 #define SLOW_DOWN_MS 10000 /* the default lease of 30 s is renewed every 10 s */
-#define TRY_MS 1000        /* timeout for reaching one replica */
+#define TRY_MS 1000        /* how much slower than the master a replica may answer */
 
 /* ---- the Sentinels ---- */
 
@@ -93,6 +93,7 @@ static void report_times(hf__check *check, const hf__sentinel_info *info)
 static bool is_reachable(const hf__check *check, const char *host, const char *port)
 {
     const hf__host_port target = {.name = (char *)host, .port = (char *)port};
+    int64_t             trip_us = hf__multiplexer_round_trip_us(check->admin->node->mux);
     hf__endpoint        endpoint;
     hf__connection     *conn;
     struct pollfd       want;
@@ -101,7 +102,7 @@ static bool is_reachable(const hf__check *check, const char *host, const char *p
 
     if (!hf__endpoint_init(&endpoint, &target, 1))
         return false;
-    conn = hf__connection_new(check->admin->config, &endpoint, hf__after_ms(hf__now_us(), TRY_MS));
+    conn = hf__connection_new(check->admin->config, &endpoint, hf__after_ms(hf__now_us() + trip_us, TRY_MS));
     while (conn != NULL && (state = hf__connection_advance(conn, NULL)) == HF__CONNECTION_OPENING) {
         int64_t until_us = hf__connection_poll_for(conn, &want);
         hf__socket_wait(want.fd, want.events, until_us);
@@ -139,6 +140,7 @@ static redisReply *fetch_replicas(const hf__check *check, size_t which)
                              deadline_us, NULL) == HF_OK;
 
     if (ok) {
+        deadline_us += hf__connection_answered_us(conn);
         ok = hf__connection_queue(conn, text.bytes, text.len) && hf__connection_flush(conn, NULL) == HF_OK;
         while (ok && reply == NULL && hf__now_us() < deadline_us)
             ok = hf__connection_fill(conn, deadline_us, NULL) >= 0 && hf__connection_next(conn, &reply, NULL) == HF_OK;

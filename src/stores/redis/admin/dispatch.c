@@ -17,6 +17,7 @@
 #include "stores/transport/socket.h"
 
 #define PAUSE_MS 20
+#define TRIES_MIN 3 /* for one name, however far away the nodes are */
 
 static int slot_of(const hf__admin *admin, int *slot)
 {
@@ -37,6 +38,7 @@ static int slot_of(const hf__admin *admin, int *slot)
 static int run_for_name(hf__admin *admin, hf__cluster *cluster)
 {
     hf_request  *request = admin->request;
+    int64_t      give_up_us = request->deadline_us; /* a redirection is a reply, and would move it forever */
     hf__redirect redirect;
     int          slot = 0, status = slot_of(admin, &slot);
 
@@ -44,13 +46,13 @@ static int run_for_name(hf__admin *admin, hf__cluster *cluster)
         return status;
     admin->redirect = &redirect;
     admin->node = hf__cluster_node(cluster, slot);
-    for (;;) {
+    for (int tries = 1;; tries++) {
         hf__node *before = admin->node;
         redirect.type = HF__REDIRECT_NONE;
         status = request->verb == HF_VERB_BREAK ? hf__redis_break(admin) : hf__redis_list(admin);
         if (status == HF_OK || redirect.type == HF__REDIRECT_NONE)
             break;
-        if (hf__after_ms(hf__now_us(), PAUSE_MS) >= request->deadline_us) {
+        if (tries >= TRIES_MIN && hf__after_ms(hf__now_us(), PAUSE_MS) >= give_up_us) {
             status =
                 hf__fail(&request->err, HF_EUNREACHABLE, "the Redis cluster did not serve the lock's slot in time");
             break;

@@ -3,6 +3,7 @@
 #ifndef HF_REDIS_COMMAND_H
 #define HF_REDIS_COMMAND_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -24,9 +25,16 @@ struct hf__command {
     void *owner;
     bool  blocks;     /* WAIT: later commands are held back until its reply, as Valkey 9 may leave them unread */
     bool  is_release; /* also sent over a silent connection while there is no new one */
+    bool  patient;    /* its deadline moves with that of a connection that is opening (store.h, contract 25) */
     bool  maybe_sent;
 
-    hf__command *next; /* private to the multiplexer */
+    /* For a renewal (contract 26); otherwise NULL. The command outlasts its deadline until this time, which any thread
+     * may lower. If its connection falls silent, it is also sent on the next one, and the first reply counts. */
+    const atomic_int_least64_t *useful_until_us;
+
+    /* Private to the multiplexer. */
+    hf__command *next;
+    uint64_t     late_reply; /* the number of its reply on the silent connection; 0: it awaits none there */
 };
 
 #endif

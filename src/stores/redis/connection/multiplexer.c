@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "base/clock.h"
@@ -22,8 +23,10 @@
 
 #define BATCH 64
 #define WAKES 64
+#define LATE_BATCH 512
+#define LATE_CHECK_MS 100     /* how often to check whether a replaced connection is still needed */
 #define UNSENT_MAX (1u << 20) /* bytes buffered at once; a buffered command cannot be withdrawn at its deadline */
-#define STALE_MS 500          /* a reply that takes this long makes a movable endpoint stale */
+#define STALE_MS 500          /* a reply that is this late makes a movable endpoint stale */
 #define STALE_REPEAT_MS 250   /* and again at this interval */
 #define IDLE_US 500           /* a connection that was idle this long is checked before use */
 
@@ -156,35 +159,29 @@ static void forget_conn(hf__multiplexer *mux)
 
 static void drop_previous(hf__multiplexer *mux)
 {
-    hf__connection_reset(mux->previous);
-    mux->previous = NULL;
-    mux->release_sent = false;
+    hf__silent_drop(&mux->previous);
+    hf__pipeline_forget_late(&mux->queue);
 }
 
-/* Copies releases to the silent previous connection, if there is one. Their replies are not read. */
 static void send_releases_on_previous(hf__multiplexer *mux, hf__command *const *commands, size_t count)
 {
-    for (size_t i = 0; mux->previous != NULL && i < count; i++) {
-        if (!commands[i]->is_release)
-            continue;
-        mux->release_sent = hf__connection_queue(mux->previous, commands[i]->text, commands[i]->len) &&
-                            hf__connection_flush(mux->previous, NULL) == HF_OK &&
-                            !hf__connection_has_unsent(mux->previous);
-        if (!mux->release_sent) /* closed or full: further releases would only pile up */
-            drop_previous(mux);
-    }
+    for (size_t i = 0; i < count && !mux->config->is_redlock_server; i++)
+        if (commands[i]->is_release && !hf__silent_send_release(&mux->previous, commands[i]))
+            drop_previous(mux); /* further releases would only pile up */
 }
 
-/* Whether releases may use the connection after it was given up. They may arrive late, which Redlock cannot allow:
- * there a claim tries again after a round has undone its votes. */
-static bool keeps_for_releases(const hf__multiplexer *mux)
+/* Whether to keep the connection after it was given up. A release on it may arrive late, which Redlock cannot allow:
+ * there a claim tries again after a round has undone its votes. An older one that a renewal awaits will answer first. */
+static bool is_worth_keeping(const hf__multiplexer *mux)
 {
-    return mux->silent && !mux->server_moved && !mux->config->is_redlock_server;
+    if (mux->config->is_redlock_server && mux->released > mux->queue.head)
+        return false;
+    return mux->silent && !mux->server_moved && !hf__pipeline_awaits_late(&mux->queue);
 }
 
 /* The leader tears down a broken connection. Sent commands fail with an unknown outcome, and unsent ones wait for
  * the next connection. The reset comes first, so that the server does not run commands that it has not read yet. A
- * silent connection is kept for releases. */
+ * silent connection is kept. */
 static void tear_down(hf__multiplexer *mux)
 {
     hf__connection *conn = mux->conn, *to_reset = conn;
@@ -199,12 +196,14 @@ static void tear_down(hf__multiplexer *mux)
         pthread_mutex_lock(&mux->mutex);
         return;
     }
-    if (keeps_for_releases(mux)) {
-        to_reset = mux->previous;
-        mux->previous = conn;
-        mux->release_sent = false;
+    if (is_worth_keeping(mux)) {
+        to_reset = mux->previous.conn;
+        mux->previous = (hf__silent_connection){.conn = conn, .sent = mux->queue.sent - mux->queue.head};
+        hf__pipeline_await_late(&mux->queue);
+        hf__event_loop_wake(mux->loop, &mux->late_source);
     }
     forget_conn(mux);
+    mux->blocked = mux->released = 0;
     list = hf__pipeline_take_sent(&mux->queue);
     hf__connection_set_stale(conn); /* `conn` may be freed once the mutex is released */
     pthread_mutex_unlock(&mux->mutex);
@@ -221,15 +220,16 @@ static int64_t next_connect_us(const hf__multiplexer *mux)
     return mux->rate_limit_us - (CONNECT_BURST - 1) * CONNECT_INTERVAL_MS * HF_US_PER_MS;
 }
 
-/* Connecting has failed. Commands wait if a new address may be announced, and fail otherwise. */
+/* Connecting has failed. Commands wait if a new address may be announced or they await a late reply. The others fail. */
 static void pause_or_fail(hf__multiplexer *mux)
 {
     hf_error cause = mux->cause;
+    bool     may_move = mux->endpoint->describe_outage != NULL && cause.status == HF_EUNREACHABLE;
 
-    if (mux->endpoint->describe_outage != NULL && cause.status == HF_EUNREACHABLE)
+    if (may_move || hf__pipeline_awaits_late(&mux->queue))
         mux->pause_us = hf__after_ms(hf__now_us(), PAUSE_MS);
-    else
-        fail_commands(mux, hf__pipeline_take_all(&mux->queue), &cause);
+    if (!may_move)
+        fail_commands(mux, hf__pipeline_take_late(&mux->queue, 0, 0), &cause);
 }
 
 /* Called by the leader. */
@@ -282,7 +282,11 @@ static void start_connect(hf__multiplexer *mux, int64_t until_us)
 static void on_connected(hf__multiplexer *mux)
 {
     mux->opening = mux->connect_failed = false;
-    drop_previous(mux);
+    mux->previous.replaced = true;
+    if (hf__pipeline_awaits_late(&mux->queue))
+        hf__event_loop_wake(mux->loop, &mux->late_source);
+    else
+        drop_previous(mux);
     if (!mux->config->is_redlock_server)
         hf__connection_set_ack_timeout(mux->conn);
     mux->info = *hf__connection_server_info(mux->conn);
@@ -290,13 +294,33 @@ static void on_connected(hf__multiplexer *mux)
         atomic_store(&mux->offset_us, mux->info.offset_us);
     snprintf(mux->address, sizeof mux->address, "%s", hf__connection_address(mux->conn));
     mux->last_reply_us = hf__now_us();
+    mux->last_trip_us = mux->info.round_trip_us;
+    atomic_store(&mux->round_trip_us, mux->last_trip_us);
+    atomic_store(&mux->scripts_used, 0);
     atomic_fetch_add(&mux->generation, 1);
+}
+
+/* A server that is slower than the server timeout completes no handshake, but can still renew on the old connection. */
+static void resume_previous(hf__multiplexer *mux)
+{
+    if (!hf__silent_has_recovered(&mux->previous))
+        return;
+    if (!mux->previous.has_renewed && !hf__pipeline_has_renewal(&mux->queue))
+        return;
+    hf__connection_reset(mux->conn); /* it is still opening, if there is one */
+    forget_conn(mux);
+    mux->conn = mux->previous.conn;
+    mux->previous = (hf__silent_connection){.conn = NULL};
+    mux->connect_failed = false;
+    mux->pause_us = 0;
 }
 
 /* When an overdue reply or connection makes the endpoint stale, or HF_NEVER_US. */
 static int64_t stale_due_us(const hf__multiplexer *mux)
 {
-    int64_t stale_us = hf__after_ms(mux->opening ? mux->started_us : mux->last_reply_us, STALE_MS);
+    int64_t trip_us = atomic_load(&mux->round_trip_us);
+    int64_t due_us = mux->opening ? mux->started_us + HF__OPENING_TRIPS * trip_us : mux->last_reply_us + trip_us;
+    int64_t stale_us = hf__after_ms(due_us, STALE_MS);
 
     if (mux->endpoint->on_stale == NULL || (mux->queue.head == mux->queue.sent && !mux->opening))
         return HF_NEVER_US;
@@ -319,12 +343,14 @@ static void continue_connect(hf__multiplexer *mux, int64_t until_us)
     struct pollfd   want;
     bool            may_move = mux->endpoint->on_stale != NULL; /* the address may change during the wait */
     int64_t         due_us, slice_us = hf__after_ms(hf__now_us(), HF__SOCKET_SLICE_MS);
+    int64_t         before_us = hf__connection_answered_us(conn), gained_us;
     hf_error        err;
     int             state;
 
     pthread_mutex_unlock(&mux->mutex);
     state = hf__connection_advance(conn, &err);
-    if (state == HF__CONNECTION_OPENING && until_us > 0) {
+    gained_us = hf__connection_answered_us(conn) - before_us;
+    if (state == HF__CONNECTION_OPENING && until_us > 0 && gained_us == 0) {
         due_us = hf__connection_poll_for(conn, &want);
         if (may_move && slice_us < due_us)
             due_us = slice_us;
@@ -335,6 +361,8 @@ static void continue_connect(hf__multiplexer *mux, int64_t until_us)
         hf__connection_reset(conn);
     }
     pthread_mutex_lock(&mux->mutex);
+    if (gained_us > 0)
+        hf__pipeline_postpone(&mux->queue, gained_us);
     if (state == HF__CONNECTION_OPEN && !mux->broken)
         on_connected(mux);
     else if (state == HF__CONNECTION_OPENING)
@@ -355,8 +383,10 @@ static bool buffer_commands(hf__multiplexer *mux)
     hf__command *command;
     size_t       bytes = 0;
 
-    if (mux->queue.head == mux->queue.sent) /* no reply was outstanding */
+    if (mux->queue.head == mux->queue.sent) { /* no reply was outstanding */
         mux->last_reply_us = hf__now_us();
+        mux->timing = true;
+    }
     while (bytes < UNSENT_MAX && mux->queue.head >= mux->blocked &&
            (command = hf__pipeline_unsent(&mux->queue)) != NULL) {
         if (!hf__connection_queue(mux->conn, command->text, command->len))
@@ -365,6 +395,8 @@ static bool buffer_commands(hf__multiplexer *mux)
         hf__pipeline_sent(&mux->queue);
         if (command->blocks)
             mux->blocked = mux->queue.sent;
+        if (command->is_release)
+            mux->released = mux->queue.sent;
     }
     return bytes > 0;
 }
@@ -411,6 +443,19 @@ static void check_idle(hf__multiplexer *mux)
 
 /* ---- receiving ---- */
 
+/* The round trip is the lower of the last two measurements, so that one stall does not count. */
+static void note_reply(hf__multiplexer *mux)
+{
+    int64_t now_us = hf__now_us(), trip_us = now_us - mux->last_reply_us;
+
+    mux->last_reply_us = now_us;
+    if (!mux->timing)
+        return;
+    atomic_store_explicit(&mux->round_trip_us, MIN(trip_us, mux->last_trip_us), memory_order_relaxed);
+    mux->last_trip_us = trip_us;
+    mux->timing = false;
+}
+
 /* Passes up to BATCH replies to their commands. Returns true if more may be waiting. */
 static bool dispatch_replies(hf__multiplexer *mux)
 {
@@ -427,7 +472,7 @@ static bool dispatch_replies(hf__multiplexer *mux)
         count++;
     pthread_mutex_lock(&mux->mutex);
     if (count > 0) /* after a wrong length, the parser swallows all later replies */
-        mux->last_reply_us = hf__now_us();
+        note_reply(mux);
     if (mux->server_moved) { /* replies from the old server do not count */
         for (size_t i = 0; i < count; i++)
             freeReplyObject(replies[i]);
@@ -485,6 +530,7 @@ void hf__multiplexer_step(hf__multiplexer *mux, int64_t until_us, bool readable)
 {
     bool blocked;
 
+    resume_previous(mux);
     check_idle(mux);
     if (mux->conn == NULL)
         start_connect(mux, until_us);
@@ -569,6 +615,55 @@ static int64_t loop_step(void *arg, struct pollfd *poll)
     return mux->loop_due_us;
 }
 
+/* Completes the commands that await replies on the previous connection. Returns true if more may be waiting. */
+static bool dispatch_late_replies(hf__multiplexer *mux)
+{
+    redisReply  *replies[LATE_BATCH];
+    uint64_t     first = mux->previous.received + 1;
+    size_t       count;
+    bool         works = hf__silent_read(&mux->previous, replies, LATE_BATCH, &count);
+    hf__command *list = count > 0 ? hf__pipeline_take_late(&mux->queue, first, mux->previous.received) : NULL;
+
+    mux->previous.has_renewed |= list != NULL;
+    if (!works)
+        drop_previous(mux);
+    pthread_mutex_unlock(&mux->mutex);
+    while (list != NULL) {
+        hf__command *command = list;
+        redisReply  *reply = replies[command->late_reply - first];
+
+        replies[command->late_reply - first] = NULL;
+        list = command->next;
+        command->done(command, reply, NULL);
+    }
+    for (size_t i = 0; i < count; i++)
+        freeReplyObject(replies[i]);
+    pthread_mutex_lock(&mux->mutex);
+    wake_finished(mux);
+    return count == LATE_BATCH;
+}
+
+/* Only the event loop reads the previous connection. */
+static int64_t late_step(void *arg, struct pollfd *poll)
+{
+    hf__multiplexer *mux = arg;
+    int64_t          due_us = HF_NEVER_US;
+
+    pthread_mutex_lock(&mux->mutex);
+    if (hf__silent_is_readable(&mux->previous) && dispatch_late_replies(mux))
+        due_us = 0;
+    if (mux->previous.replaced && !hf__pipeline_awaits_late(&mux->queue))
+        drop_previous(mux);
+    if (hf__silent_has_recovered(&mux->previous))
+        hf__event_loop_wake(mux->loop, &mux->source);
+    if (mux->previous.replaced)
+        due_us = MIN(due_us, hf__after_ms(hf__now_us(), LATE_CHECK_MS));
+    poll->fd = hf__silent_is_readable(&mux->previous) ? hf__connection_fd(mux->previous.conn) : -1;
+    poll->events = poll->fd >= 0 && hf__connection_has_unsent(mux->previous.conn) ? POLLIN | POLLOUT : POLLIN;
+    pthread_mutex_unlock(&mux->mutex);
+    return due_us;
+}
+
 /* ---- opening and closing ---- */
 
 static hf__multiplexer *mux_new(const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env,
@@ -584,6 +679,7 @@ static hf__multiplexer *mux_new(const hf__redis_config *config, hf__endpoint *en
     mux->loop = loop;
     mux->source.step = loop_step;
     mux->source.arg = mux;
+    mux->late_source = (hf__event_source){.step = late_step, .arg = mux};
     mux->loop_due_us = HF_NEVER_US;
     pthread_mutex_init(&mux->mutex, NULL);
     hf__pipeline_init(&mux->queue);
@@ -616,6 +712,7 @@ int hf__multiplexer_new(hf__multiplexer **result, const hf__redis_config *config
     on_connected(mux);
     atomic_store(&mux->generation, 0);
     hf__event_loop_add(loop, &mux->source);
+    hf__event_loop_add(loop, &mux->late_source);
     *result = mux;
     return HF_OK;
 }
@@ -631,6 +728,7 @@ int hf__multiplexer_new_lazy(hf__multiplexer **result, const hf__redis_config *c
     if (config->path != NULL || config->host_count > 0)
         snprintf(mux->address, sizeof mux->address, "%s", config->path != NULL ? config->path : config->hosts[0].name);
     hf__event_loop_add(loop, &mux->source);
+    hf__event_loop_add(loop, &mux->late_source);
     return HF_OK;
 }
 
@@ -653,6 +751,7 @@ void hf__multiplexer_shutdown(hf__multiplexer *mux)
     if (mux == NULL || mux->closing)
         return;
     hf__event_loop_remove(mux->loop, &mux->source);
+    hf__event_loop_remove(mux->loop, &mux->late_source);
     pthread_mutex_lock(&mux->mutex);
     mux->closing = true;
     if (mux->conn != NULL && !mux->opening && mux->leading)
@@ -670,10 +769,7 @@ void hf__multiplexer_free(hf__multiplexer *mux)
         hf__connection_reset(mux->conn);
     else
         hf__connection_close(mux->conn);
-    if (mux->release_sent) /* a reset could discard that release */
-        hf__connection_close(mux->previous);
-    else
-        hf__connection_reset(mux->previous);
+    hf__silent_finish(&mux->previous);
     free_mux(mux);
 }
 
@@ -685,6 +781,7 @@ static bool enqueue(hf__multiplexer *mux, hf__command *const *commands, size_t c
         return false;
     for (size_t i = 0; i < count; i++) {
         commands[i]->maybe_sent = false;
+        commands[i]->late_reply = 0;
         hf__pipeline_add(&mux->queue, commands[i]);
     }
     return true;
@@ -761,7 +858,8 @@ static bool follow(hf__multiplexer *mux, const atomic_bool *finished, int64_t un
     return false;
 }
 
-void hf__multiplexer_drive(hf__multiplexer *mux, const atomic_bool *finished, int64_t until_us)
+/* *until_us may move while the mutex is released. */
+static void drive(hf__multiplexer *mux, const atomic_bool *finished, const int64_t *until_us)
 {
     bool unlocked = false;
 
@@ -769,7 +867,7 @@ void hf__multiplexer_drive(hf__multiplexer *mux, const atomic_bool *finished, in
     pthread_mutex_lock(&mux->mutex);
     while (!unlocked && !atomic_load(finished)) {
         int64_t now_us = hf__now_us();
-        bool    late = now_us >= until_us;
+        bool    late = now_us >= *until_us;
 
         if (late)
             hf__multiplexer_expire(mux);
@@ -782,13 +880,13 @@ void hf__multiplexer_drive(hf__multiplexer *mux, const atomic_bool *finished, in
             /* Another thread is about to call the command's done(). */
             unlocked = follow(mux, finished, now_us + RECHECK_US);
         } else if (mux->leading) {
-            unlocked = follow(mux, finished, until_us);
+            unlocked = follow(mux, finished, *until_us);
         } else {
             mux->leading = true;
             do
-                hf__multiplexer_step(mux, until_us, true);
+                hf__multiplexer_step(mux, *until_us, true);
             while (!atomic_load(finished) && mux->queue.head < mux->queue.tail && !mux->closing &&
-                   hf__now_us() < until_us);
+                   hf__now_us() < *until_us);
             mux->leading = false;
         }
     }
@@ -797,6 +895,11 @@ void hf__multiplexer_drive(hf__multiplexer *mux, const atomic_bool *finished, in
         pthread_mutex_unlock(&mux->mutex);
     }
     atomic_fetch_sub(&mux->drivers, 1);
+}
+
+void hf__multiplexer_drive(hf__multiplexer *mux, const atomic_bool *finished, int64_t until_us)
+{
+    drive(mux, finished, &until_us);
 }
 
 typedef struct blocking_call {
@@ -822,8 +925,9 @@ redisReply *hf__multiplexer_call(hf__multiplexer *mux, const char *text, size_t 
                           .err = err};
 
     call.command.owner = &call;
+    call.command.patient = true;
     hf__multiplexer_submit(mux, &call.command, true);
-    hf__multiplexer_drive(mux, &call.finished, deadline_us);
+    drive(mux, &call.finished, &call.command.deadline_us);
     return call.reply;
 }
 
@@ -857,6 +961,8 @@ void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *cause)
     pthread_mutex_lock(&mux->mutex);
     set_broken(mux, cause);
     mux->server_moved = mux->conn != NULL;
+    mux->previous.server_moved = true;
+    hf__pipeline_forget_late(&mux->queue);
     mux->rate_limit_us = mux->pause_us = 0;
     mux->info.run_id[0] = '\0'; /* the listener may reach the new server first */
     if (!mux->leading)
@@ -882,6 +988,18 @@ void hf__multiplexer_server_info(hf__multiplexer *mux, hf__server_info *info)
 uint64_t hf__multiplexer_generation(const hf__multiplexer *mux)
 {
     return atomic_load(&mux->generation);
+}
+
+int64_t hf__multiplexer_round_trip_us(const hf__multiplexer *mux)
+{
+    return atomic_load(&mux->round_trip_us);
+}
+
+bool hf__multiplexer_first_use(hf__multiplexer *mux, const hf__script *script)
+{
+    uint64_t bit = UINT64_C(1) << script->index;
+
+    return (atomic_load(&mux->scripts_used) & bit) == 0 && (atomic_fetch_or(&mux->scripts_used, bit) & bit) == 0;
 }
 
 int64_t hf__multiplexer_offset_us(const hf__multiplexer *mux)

@@ -10,7 +10,8 @@
  * stays open. The multiplexer gives up a connection only if the server is silent for a whole server timeout or sends
  * invalid RESP. It resets the connection, so that the server does not run commands that are still in transit. A
  * silent connection is kept until a new one is open: attempts may still arrive through it, so releases are sent
- * there too.
+ * there too. The server may also just be slow. So a renewal still gets its reply from there, and if no new connection
+ * opens, the old one is used again for the sake of renewals once it has answered everything.
  *
  * Locks: mux->mutex is held briefly, never during a blocking system call or done(). done() may submit commands.
  */
@@ -28,11 +29,12 @@
 #include "stores/redis/connection/command.h"
 #include "stores/redis/net/connection.h"
 #include "stores/redis/protocol/config.h"
+#include "stores/redis/protocol/script.h"
 #include "stores/transport/event_loop.h"
 
 typedef struct hf__multiplexer hf__multiplexer;
 
-/* Connects and runs the handshake, blocking until deadline_us at most. The arguments must outlive the multiplexer. */
+/* Connects and runs the handshake, as hf__connection_open() does. The arguments must outlive the multiplexer. */
 int  hf__multiplexer_new(hf__multiplexer **mux, const hf__redis_config *config, hf__endpoint *endpoint,
                          const hf_store_env *env, hf__event_loop *loop, int64_t deadline_us, hf_error *err);
 /* Like hf__multiplexer_new(), but does not block. The first command connects. */
@@ -62,7 +64,7 @@ void hf__multiplexer_drive(hf__multiplexer *mux, const atomic_bool *finished, in
 /* Whether the connection is open and not known to be broken. */
 bool hf__multiplexer_is_open(hf__multiplexer *mux);
 
-/* Submits a command, drives it and returns the reply. Returns NULL and sets `err` on failure. */
+/* Submits a patient command, drives it and returns the reply. Returns NULL and sets `err` on failure. */
 redisReply *hf__multiplexer_call(hf__multiplexer *mux, const char *text, size_t len, int64_t deadline_us,
                                  hf_error *err);
 
@@ -84,6 +86,12 @@ void hf__multiplexer_server_info(hf__multiplexer *mux, hf__server_info *info);
 
 /* Increases with each new connection. */
 uint64_t hf__multiplexer_generation(const hf__multiplexer *mux);
+
+/* The time of a round trip, or 0 before the first connection. One slow reply does not raise it. */
+int64_t hf__multiplexer_round_trip_us(const hf__multiplexer *mux);
+
+/* Returns true for the first call with this script since the connection opened, when the server may not know it. */
+bool hf__multiplexer_first_use(hf__multiplexer *mux, const hf__script *script);
 
 /* The latest estimate of the server's clock minus hf__now_us(), in microseconds. */
 int64_t hf__multiplexer_offset_us(const hf__multiplexer *mux);

@@ -16,6 +16,7 @@
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/connection/park.h"
 #include "stores/redis/connection/pipeline.h"
+#include "stores/redis/connection/silent_connection.h"
 
 /* A thread that waits for its command while another one leads. */
 typedef struct hf__follower hf__follower;
@@ -37,9 +38,10 @@ struct hf__multiplexer {
     hf__endpoint           *endpoint;
     const hf_store_env     *env;
     hf__event_loop         *loop;
-    hf__event_source        source;
-    atomic_int              drivers; /* number of threads that drive */
-    atomic_int_least64_t    offset_us;
+    hf__event_source        source, late_source; /* for `conn`, and for `previous` */
+    atomic_int              drivers;             /* number of threads that drive */
+    atomic_int_least64_t    offset_us, round_trip_us;
+    atomic_uint_least64_t   scripts_used; /* a bit for each script */
     atomic_uint_least64_t   generation;
 
     pthread_mutex_t mutex; /* guards the fields below */
@@ -58,14 +60,17 @@ struct hf__multiplexer {
     bool            unsent;         /* `conn` has buffered output */
     bool            connect_failed; /* the last connection attempt failed */
     uint64_t        blocked;        /* nothing is sent until the queue's head reaches this position */
-    hf__connection *previous;       /* a connection that fell silent, kept until a new one opens */
-    bool            release_sent;   /* a release was sent on `previous` */
+    uint64_t        released;       /* queue position after the last release that was sent */
+    bool            timing;         /* the next reply measures the round trip */
+    int64_t         last_trip_us;   /* the latest such measurement */
     int64_t         last_reply_us;  /* or when the first command went out after an idle period */
     int64_t         started_us;     /* when `conn` started to open */
     int64_t         next_stale_us;  /* earliest time to set the endpoint stale again */
     int64_t         rate_limit_us;  /* when the next connection would be due at the steady rate */
     int64_t         pause_us;       /* no connection attempt before this time; commands wait */
     hf_error        cause;          /* why there is no connection */
+
+    hf__silent_connection previous; /* kept until a new connection opens and no renewal awaits a reply on it */
 
     hf__server_info info;
     char            address[400];

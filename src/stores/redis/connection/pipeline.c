@@ -4,10 +4,12 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 
 #define INITIAL_CAPACITY 64
+#define OVERTIME_STEP_MS 100 /* how often a command past its deadline checks whether it is still useful */
 
 void hf__pipeline_init(hf__pipeline *queue)
 {
@@ -71,6 +73,51 @@ bool hf__pipeline_answered(hf__pipeline *queue, hf__command **command)
     return true;
 }
 
+void hf__pipeline_postpone(hf__pipeline *queue, int64_t by_us)
+{
+    for (uint64_t position = queue->sent; position < queue->tail; position++) {
+        hf__command *command = *cell(queue, position);
+        if (command->patient && command->deadline_us < HF_NEVER_US - by_us)
+            command->deadline_us += by_us;
+    }
+}
+
+/* ---- late replies ---- */
+
+bool hf__pipeline_has_renewal(const hf__pipeline *queue)
+{
+    for (uint64_t position = queue->sent; position < queue->tail; position++)
+        if ((*cell(queue, position))->useful_until_us != NULL)
+            return true;
+    return false;
+}
+
+void hf__pipeline_await_late(hf__pipeline *queue)
+{
+    for (uint64_t position = queue->head; position < queue->sent; position++) {
+        hf__command *command = *cell(queue, position);
+        if (command != NULL && command->useful_until_us != NULL)
+            command->late_reply = position - queue->head + 1;
+    }
+}
+
+void hf__pipeline_forget_late(hf__pipeline *queue)
+{
+    for (uint64_t position = queue->head; position < queue->tail; position++)
+        if (*cell(queue, position) != NULL)
+            (*cell(queue, position))->late_reply = 0;
+}
+
+bool hf__pipeline_awaits_late(const hf__pipeline *queue)
+{
+    for (uint64_t position = queue->head; position < queue->tail; position++)
+        if (*cell(queue, position) != NULL && (*cell(queue, position))->late_reply != 0)
+            return true;
+    return false;
+}
+
+/* ---- removing commands ---- */
+
 typedef struct list {
     hf__command *first, **end;
 } list;
@@ -83,19 +130,19 @@ static void append(list *taken, hf__command *command, bool maybe_sent)
     taken->end = &command->next;
 }
 
-hf__command *hf__pipeline_take_due(hf__pipeline *queue, int64_t now_us)
+/* Takes the commands that are due at now_us, and those whose late_reply is from `first` to `last`. */
+static hf__command *take(hf__pipeline *queue, int64_t now_us, uint64_t first, uint64_t last)
 {
     list     taken = {NULL, &taken.first};
     uint64_t kept = queue->sent;
 
-    if (now_us < queue->due_us)
-        return NULL;
     queue->due_us = HF_NEVER_US;
     for (uint64_t position = queue->head; position < queue->tail; position++) {
         hf__command *command = *cell(queue, position);
         bool         was_sent = position < queue->sent;
 
-        if (command != NULL && command->deadline_us <= now_us) {
+        if (command != NULL &&
+            (command->deadline_us <= now_us || (command->late_reply >= first && command->late_reply <= last))) {
             append(&taken, command, was_sent);
             command = NULL;
         }
@@ -110,18 +157,52 @@ hf__command *hf__pipeline_take_due(hf__pipeline *queue, int64_t now_us)
     return taken.first;
 }
 
+static void grant_overtime(hf__pipeline *queue, int64_t now_us)
+{
+    for (uint64_t position = queue->head; position < queue->tail; position++) {
+        hf__command *command = *cell(queue, position);
+        int64_t      useful_until_us;
+
+        if (command == NULL || command->useful_until_us == NULL || command->deadline_us > now_us)
+            continue;
+        useful_until_us = atomic_load(command->useful_until_us);
+        command->deadline_us = MIN(useful_until_us, hf__after_ms(now_us, OVERTIME_STEP_MS));
+    }
+}
+
+hf__command *hf__pipeline_take_due(hf__pipeline *queue, int64_t now_us)
+{
+    if (now_us < queue->due_us)
+        return NULL;
+    grant_overtime(queue, now_us);
+    return take(queue, now_us, UINT64_MAX, 0);
+}
+
 hf__command *hf__pipeline_take_all(hf__pipeline *queue)
 {
-    queue->due_us = 0;
-    return hf__pipeline_take_due(queue, HF_NEVER_US);
+    return take(queue, HF_NEVER_US, 0, UINT64_MAX);
+}
+
+hf__command *hf__pipeline_take_late(hf__pipeline *queue, uint64_t first, uint64_t last)
+{
+    return take(queue, INT64_MIN, first, last);
 }
 
 hf__command *hf__pipeline_take_sent(hf__pipeline *queue)
 {
-    list taken = {NULL, &taken.first};
+    hf__command *taken = NULL;
 
-    for (; queue->head < queue->sent; queue->head++)
-        if (*cell(queue, queue->head) != NULL)
-            append(&taken, *cell(queue, queue->head), true);
-    return taken.first;
+    for (uint64_t position = queue->sent; position > queue->head; position--) {
+        hf__command *command = *cell(queue, position - 1);
+
+        if (command != NULL && command->late_reply != 0) {
+            *cell(queue, --queue->sent) = command;
+        } else if (command != NULL) {
+            command->maybe_sent = true;
+            command->next = taken;
+            taken = command;
+        }
+    }
+    queue->head = queue->sent;
+    return taken;
 }

@@ -34,10 +34,24 @@ void         hf__pipeline_sent(hf__pipeline *queue);
  * expected. */
 bool hf__pipeline_answered(hf__pipeline *queue, hf__command **command);
 
+/* Moves the deadlines of the patient commands. */
+void hf__pipeline_postpone(hf__pipeline *queue, int64_t by_us);
+
+/* Whether an unsent command is a renewal, which may outlast its deadline. */
+bool hf__pipeline_has_renewal(const hf__pipeline *queue);
+
+/* Sets late_reply in the sent renewals, clears it in all, or looks for one. */
+void hf__pipeline_await_late(hf__pipeline *queue);
+void hf__pipeline_forget_late(hf__pipeline *queue);
+bool hf__pipeline_awaits_late(const hf__pipeline *queue);
+
 /* These remove commands, set their maybe_sent, and return them linked by `next`: those due at now_us, all commands,
- * or all sent commands together with their cells. */
+ * or those whose late_reply is from `first` to `last`. */
 hf__command *hf__pipeline_take_due(hf__pipeline *queue, int64_t now_us);
 hf__command *hf__pipeline_take_all(hf__pipeline *queue);
+hf__command *hf__pipeline_take_late(hf__pipeline *queue, uint64_t first, uint64_t last);
+
+/* The same for all sent commands, together with their cells. Those that await a late reply become unsent instead. */
 hf__command *hf__pipeline_take_sent(hf__pipeline *queue);
 
 #endif

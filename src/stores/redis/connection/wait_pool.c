@@ -5,7 +5,9 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "base/clock.h"
 #include "base/error.h"
+#include "stores/redis/protocol/resp.h"
 
 #define POOL_MAX 8
 
@@ -19,6 +21,8 @@ struct hf__wait_pool {
     hf__endpoint           *endpoint;
     const hf_store_env     *env;
     hf__event_loop         *loop;
+    hf__command             ping;
+    char                    ping_text[HF__RESP_SHORT];
     pthread_mutex_t         mutex; /* guards the fields below */
     size_t                  count;
     pool_entry              entries[POOL_MAX];
@@ -94,6 +98,28 @@ void hf__wait_pool_put(hf__wait_pool *pool, const hf__multiplexer *mux)
     for (size_t i = 0; i < pool->count; i++)
         pool->entries[i].busy -= pool->entries[i].mux == mux;
     pthread_mutex_unlock(&pool->mutex);
+}
+
+static void ping_done(hf__command *command, redisReply *reply, const hf_error *err)
+{
+    (void)command, (void)err;
+    freeReplyObject(reply);
+}
+
+/* The entry does not count as busy, or the first acquire would open a second connection. */
+void hf__wait_pool_connect(hf__wait_pool *pool)
+{
+    hf__multiplexer *mux = pool != NULL ? hf__wait_pool_get(pool) : NULL;
+
+    if (mux == NULL)
+        return;
+    hf__wait_pool_put(pool, mux);
+    pool->ping = (hf__command){.text = pool->ping_text,
+                               .len = hf__resp_short(pool->ping_text, HF__WORDS("PING")),
+                               .deadline_us = hf__after_ms(hf__now_us(), pool->config->server_timeout_ms),
+                               .patient = true,
+                               .done = ping_done};
+    hf__multiplexer_submit(mux, &pool->ping, false);
 }
 
 void hf__wait_pool_switch_server(hf__wait_pool *pool, const hf_error *cause)

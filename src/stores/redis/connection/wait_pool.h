@@ -33,4 +33,8 @@ void             hf__wait_pool_put(hf__wait_pool *pool, const hf__multiplexer *m
 /* Calls hf__multiplexer_switch_server() on each multiplexer. NULL is allowed. */
 void hf__wait_pool_switch_server(hf__wait_pool *pool, const hf_error *cause);
 
+/* Starts to open the first connection, for which an acquire has no time far from the server. Call it once at most. NULL
+ * is allowed. */
+void hf__wait_pool_connect(hf__wait_pool *pool);
+
 #endif

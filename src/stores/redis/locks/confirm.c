@@ -200,10 +200,11 @@ void hf__confirm_resend(hf__confirm *confirm)
 
 /* ---- sending ---- */
 
-/* Leaves time to release the grant if it is not confirmed. */
+/* Leaves time for the reply, and to release the grant if it is not confirmed. */
 static int64_t wait_ms(const hf__confirm *confirm)
 {
-    int64_t left_ms = hf__ms_until(confirm->op->request->deadline_us, hf__now_us()) * 3 / 4;
+    int64_t reply_us = hf__now_us() + hf__multiplexer_round_trip_us(confirm->node->mux);
+    int64_t left_ms = hf__ms_until(confirm->op->request->deadline_us, reply_us) * 3 / 4;
     int64_t max_ms = confirm->op->store->config.replicas_timeout_ms;
 
     if (left_ms > max_ms)

@@ -21,6 +21,8 @@
 #define FIXED_BYTES 160 /* header, owner and numbers */
 #define KEY_BYTES 37    /* per key, without the name */
 
+#define FAR_US (50 * HF_US_PER_MS)
+
 static hf__multiplexer *mux_of(const hf__operation *op)
 {
     return op->wait_mux != NULL ? op->wait_mux : op->routed.node->mux;
@@ -250,6 +252,14 @@ hf__command *hf__redis_client_info_due(hf__redis *store, int64_t now_us, int64_t
     return store->config.cluster ? NULL : hf__client_info_due(&store->client_info, now_us, deadline_us);
 }
 
+/* Far from the server, a NOSCRIPT reply costs more than sending the source once. */
+static bool saves_a_slow_trip(const hf__operation *op)
+{
+    hf__multiplexer *mux = op->routed.node->mux;
+
+    return hf__multiplexer_round_trip_us(mux) >= FAR_US && hf__multiplexer_first_use(mux, op->script);
+}
+
 void hf__operation_send(hf__operation *op)
 {
     hf__command *before;
@@ -257,6 +267,7 @@ void hf__operation_send(hf__operation *op)
 
     if (op->compose != NULL)
         op->compose(op);
+    op->send_source = op->send_source || saves_a_slow_trip(op);
     if (op->send_source)
         hf__resp_eval(&op->eval, &op->text, op->script);
     if (op->text.failed || op->eval.failed || (confirmed && !hf__confirm_begin(op))) {

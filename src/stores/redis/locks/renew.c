@@ -4,7 +4,7 @@
  * a failure of one does not affect the others.
  *
  * A batch is one allocation plus its command buffer. Its commands may complete on several threads, so their shared
- * state is atomic.
+ * state is atomic. They outlast their deadline until one claim has an answer (store.h, contract 26).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -41,7 +41,11 @@ struct batch {
     atomic_bool   answered; /* at least one claim got a valid reply */
     atomic_bool   failed;   /* the thread that sets this writes request->err */
     atomic_size_t left;
-    item          items[];
+
+    atomic_int_least64_t        own_useful_until_us;
+    const atomic_int_least64_t *useful_until_us; /* the above, or a Redlock's; NULL: only the deadline applies */
+
+    item items[];
 };
 
 static void batch_free(batch *b)
@@ -71,8 +75,23 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
 
 static void item_command(item *it, const char *text, size_t len)
 {
-    it->routed.command =
-        (hf__command){.text = text, .len = len, .deadline_us = it->batch->deadline_us, .done = item_done, .owner = it};
+    it->routed.command = (hf__command){.text = text,
+                                       .len = len,
+                                       .deadline_us = it->batch->deadline_us,
+                                       .useful_until_us = it->batch->useful_until_us,
+                                       .done = item_done,
+                                       .owner = it};
+}
+
+/* Makes the command carry the script's source. Returns false, and changes no command, if out of memory. */
+static bool add_source(item *it)
+{
+    hf__buffer own = {.bytes = it->batch->text.bytes + it->from, .len = it->len};
+
+    hf__resp_eval(&it->eval, &own, it->script);
+    if (!it->eval.failed)
+        item_command(it, it->eval.bytes, it->eval.len);
+    return !it->eval.failed;
 }
 
 /* Handles NOSCRIPT. The first item sends the source, and the following ones retry by SHA1. */
@@ -82,15 +101,10 @@ static bool resend_item(item *it)
 
     if (it->eval.len > 0)
         return false;
-    if (it->tries++ == 0 && atomic_exchange(&b->loaded, true)) {
+    if (it->tries++ == 0 && atomic_exchange(&b->loaded, true))
         item_command(it, b->text.bytes + it->from, it->len);
-    } else {
-        hf__buffer own = {.bytes = b->text.bytes + it->from, .len = it->len};
-        hf__resp_eval(&it->eval, &own, it->script);
-        if (it->eval.failed)
-            return false;
-        item_command(it, it->eval.bytes, it->eval.len);
-    }
+    else if (!add_source(it))
+        return false;
     hf__routed_send(&it->routed, NULL, false);
     return true;
 }
@@ -126,6 +140,7 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
     if (answer >= HF_RENEWAL_RENEWED && answer <= HF_RENEWAL_GONE) {
         it->renewal->answer = (int)answer;
         atomic_store(&b->answered, true);
+        atomic_store(&b->own_useful_until_us, 0);
     } else {
         item_fail(it, reply, reply == NULL ? err : NULL);
     }
@@ -170,7 +185,18 @@ static int64_t batch_deadline_us(const batch *b)
     return many_nodes ? deadline_us : b->request->deadline_us;
 }
 
-static batch *batch_new(hf__redis *store, hf_request *request)
+/* The core renews nothing else meanwhile. In a cluster, the grants on other nodes need the second half of the time. */
+static void allow_overtime(batch *b)
+{
+    int64_t now_us = hf__now_us(), until_us = b->request->useful_until_us;
+
+    if (until_us <= b->request->deadline_us)
+        return;
+    atomic_store(&b->own_useful_until_us, b->store->config.cluster ? now_us + (until_us - now_us) / 2 : until_us);
+    b->useful_until_us = &b->own_useful_until_us;
+}
+
+static batch *batch_new(hf__redis *store, hf_request *request, const atomic_int_least64_t *useful_until_us)
 {
     batch *b = calloc(1, sizeof *b + request->count * sizeof b->items[0]);
 
@@ -179,6 +205,8 @@ static batch *batch_new(hf__redis *store, hf_request *request)
     b->store = store;
     b->request = request;
     b->driven = request->driven && !store->config.is_redlock_server;
+    b->useful_until_us = useful_until_us;
+    allow_overtime(b);
     atomic_store(&b->left, request->count);
     for (size_t i = 0; i < request->count; i++) {
         item *it = &b->items[i];
@@ -229,8 +257,10 @@ static bool send_all(batch *b)
     if (left == NULL)
         return false;
     for (size_t i = 0; i < count; i++) {
-        item_command(&b->items[i], b->text.bytes + b->items[i].from, b->items[i].len);
-        left[i] = &b->items[i];
+        item *it = left[i] = &b->items[i];
+        item_command(it, b->text.bytes + it->from, it->len);
+        if (hf__multiplexer_first_use(it->routed.node->mux, it->script)) /* a slow server leaves no time for NOSCRIPT */
+            add_source(it);
     }
     /* The caller drives one multiplexer. The event loop handles the others. */
     while (count > 0) {
@@ -241,9 +271,9 @@ static bool send_all(batch *b)
     return true;
 }
 
-void hf__redis_renew(hf__redis *store, hf_request *request)
+void hf__redis_renew(hf__redis *store, hf_request *request, const atomic_int_least64_t *useful_until_us)
 {
-    batch *b = request->count > 0 ? batch_new(store, request) : NULL;
+    batch *b = request->count > 0 ? batch_new(store, request, useful_until_us) : NULL;
 
     request->store_data = b;
     if (b != NULL && send_all(b))

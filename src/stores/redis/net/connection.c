@@ -1,41 +1,46 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Writing, reading, closing and opening a connection. Opening goes through stages: resolve, connect, TLS, handshake.
- * If one address fails, the next is tried, and each gets a share of the remaining time. See connection.h.
+ * Writing, reading, closing and opening a connection. To open, it starts a candidate for each address. A candidate is
+ * a connection itself, and goes through stages: connect, TLS, handshake. The first to finish hands its socket over.
+ * See connection.h.
  */
 #include "stores/redis/net/connection.h"
 
 #include <errno.h>
-#include <netdb.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
+#include <utlist.h>
 
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/os/socket.h"
-#include "base/resolve.h"
+#include "stores/redis/net/addresses.h"
 #include "stores/redis/net/handshake.h"
 #include "stores/redis/protocol/reader.h"
 #include "stores/transport/socket.h"
 #include "stores/transport/tls.h"
 
 #define READ_BUFFER_SIZE 16384
-#define ADDRESS_SIZE 400
 
 #define DRAIN_STEP 16384
 #define OUT_KEEP (256u << 10) /* a larger output buffer is freed when it becomes empty */
 
-#define BACKLOG_RETRY_MS 10 /* for a Unix socket whose backlog is full */
+#define STAGGER_US (250 * HF_US_PER_MS) /* the most time between two candidates, as in RFC 8305 */
+#define STAGGERED_HOSTS 8               /* so many hosts have their turn within half the timeout */
+#define RECHECK_MS 10                   /* for the candidates that are not polled, and for a full backlog */
+
+/* TCP repeats a lost SYN after a second, which is longer than a short lease can wait at the end of an outage. A second
+ * candidate for the address halves that. */
+#define REDIAL_MS 500
 
 enum hf__connection_stage {
-    HF__STAGE_HOST = 0, /* pick the next host */
-    HF__STAGE_RESOLVE,
-    HF__STAGE_ADDRESS, /* pick the host's next address */
+    HF__STAGE_CANDIDATES = 0, /* waits for one of its candidates */
+    HF__STAGE_DIAL,
     HF__STAGE_CONNECT,
     HF__STAGE_TLS,
     HF__STAGE_HANDSHAKE,
@@ -50,26 +55,32 @@ struct hf__connection {
     int                     fd;    /* -1: none */
     hf__tls                *tls;
     hf__server_info         info;
-    char                    address[ADDRESS_SIZE];
+    hf__address             address;
 
     /* Opening. */
-    int              stage;
-    int64_t          deadline_us; /* for opening as a whole */
-    int64_t          until_us;    /* deadline for the current address or name */
-    size_t           host;        /* index of the next host */
-    hf__resolve     *resolve;
-    struct addrinfo *list, *next;  /* the host's addresses, and the next one to try */
-    bool             backlog_full; /* retry this address soon */
-    hf__handshake    handshake;
-    hf_error         cause; /* the most informative error so far */
+    int      stage;
+    int64_t  started_us;
+    int64_t  answered_us; /* the time spent in steps that got an answer */
+    hf_error cause;       /* the most informative error so far */
+
+    /* Opening, with candidates. */
+    int64_t         timeout_us;
+    hf__addresses  *addresses;
+    hf__connection *candidates;
+    int64_t         next_us; /* when the next address has its turn */
+
+    /* Opening, as a candidate. */
+    hf__connection *next;
+    int64_t         redial_us; /* HF_NEVER_US: no second candidate for this address */
+    hf__handshake   handshake;
 
     /* The write side. */
     char  *out;
     size_t out_from, out_len, out_capacity;
 
     /* The read side. */
-    hf__reader reader;
-    char       in[READ_BUFFER_SIZE];
+    hf__reader *reader;
+    char        in[READ_BUFFER_SIZE];
 };
 
 void hf__connection_set_stale(const hf__connection *conn)
@@ -77,10 +88,9 @@ void hf__connection_set_stale(const hf__connection *conn)
     hf__endpoint_set_stale(conn->endpoint, conn->hosts);
 }
 
-/* Names the peer in error messages. */
 static const char *peer_kind(const hf__connection *conn)
 {
-    return conn->config->is_sentinel ? "Sentinel" : "Redis server";
+    return hf__redis_peer_kind(conn->config);
 }
 
 int hf__connection_fd(const hf__connection *conn)
@@ -95,7 +105,7 @@ const hf__server_info *hf__connection_server_info(const hf__connection *conn)
 
 const char *hf__connection_address(const hf__connection *conn)
 {
-    return conn->address;
+    return conn->address.text;
 }
 
 void hf__connection_interrupt(hf__connection *conn)
@@ -164,7 +174,7 @@ int hf__connection_flush(hf__connection *conn, hf_error *err)
 
         if (sent < 0)
             return hf__fail_sys(err, HF_EUNREACHABLE, (int)-sent, "lost the connection to the %s %s", peer_kind(conn),
-                                conn->address);
+                                conn->address.text);
         if (sent == 0)
             return HF_OK;
         conn->out_from += (size_t)sent;
@@ -188,14 +198,15 @@ bool hf__connection_has_unsent(const hf__connection *conn)
 
 static int fail_closed(const hf__connection *conn, hf_error *err)
 {
-    return hf__fail(err, HF_EUNREACHABLE, "the %s %s closed the connection", peer_kind(conn), conn->address);
+    return hf__fail(err, HF_EUNREACHABLE, "the %s %s closed the connection", peer_kind(conn), conn->address.text);
 }
 
 static int feed(hf__connection *conn, const void *bytes, size_t len, hf_error *err)
 {
-    if (hf__reader_feed(&conn->reader, bytes, len))
+    if (hf__reader_feed(conn->reader, bytes, len))
         return HF_OK;
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a reply from the %s %s", peer_kind(conn), conn->address);
+    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a reply from the %s %s", peer_kind(conn),
+                    conn->address.text);
 }
 
 static int decrypt_and_feed(hf__connection *conn, const void *bytes, size_t len, hf_error *err)
@@ -204,8 +215,9 @@ static int decrypt_and_feed(hf__connection *conn, const void *bytes, size_t len,
     int64_t got;
 
     if (!hf__tls_feed(conn->tls, bytes, len))
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a reply from the %s %s", peer_kind(conn), conn->address);
-    while ((got = hf__tls_read(conn->tls, plain, sizeof plain, conn->address, err)) > 0)
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a reply from the %s %s", peer_kind(conn),
+                        conn->address.text);
+    while ((got = hf__tls_read(conn->tls, plain, sizeof plain, conn->address.text, err)) > 0)
         if (feed(conn, plain, (size_t)got, err) != HF_OK)
             return HF_EEXHAUSTED;
     if (got == HF__TLS_END)
@@ -230,8 +242,8 @@ int hf__connection_fill_with(hf__connection *conn, int64_t until_us, hf__fast_pa
         return fail_closed(conn, err);
     if (got < 0)
         return hf__fail_sys(err, HF_EUNREACHABLE, (int)-got, "lost the connection to the %s %s", peer_kind(conn),
-                            conn->address);
-    if (parse != NULL && conn->tls == NULL && hf__reader_is_idle(&conn->reader))
+                            conn->address.text);
+    if (parse != NULL && conn->tls == NULL && hf__reader_is_idle(conn->reader))
         taken = parse(arg, conn->in, (size_t)got);
     if (taken == (size_t)got)
         return 1;
@@ -249,9 +261,10 @@ int hf__connection_next(hf__connection *conn, redisReply **reply, hf_error *err)
 {
     const char *cause = NULL;
 
-    if (hf__reader_next(&conn->reader, reply, &cause))
+    if (hf__reader_next(conn->reader, reply, &cause))
         return HF_OK;
-    return hf__fail(err, HF_EUNREACHABLE, "%s does not answer like a %s: %s", conn->address, peer_kind(conn), cause);
+    return hf__fail(err, HF_EUNREACHABLE, "%s does not answer like a %s: %s", conn->address.text, peer_kind(conn),
+                    cause);
 }
 
 /* Tries the cheap test first. Unread data, such as a TLS alert, may precede the end of the stream. */
@@ -266,27 +279,29 @@ bool hf__connection_is_dead(const hf__connection *conn)
 
 /* ---- closing ---- */
 
-/* Closes the socket and frees its state, so that another address can be tried. */
-static void disconnect(hf__connection *conn)
+static void end_opening(hf__connection *conn)
 {
-    if (conn->fd >= 0)
-        close(conn->fd);
-    conn->fd = -1;
-    hf__tls_free(conn->tls);
-    conn->tls = NULL;
-    hf__reader_finish(&conn->reader);
+    hf__connection *candidate, *next;
+
+    LL_FOREACH_SAFE (conn->candidates, candidate, next)
+        hf__connection_close(candidate);
+    conn->candidates = NULL;
+    hf__addresses_free(conn->addresses);
+    conn->addresses = NULL;
     hf__handshake_finish(&conn->handshake);
-    conn->out_from = conn->out_len = 0;
 }
 
 void hf__connection_close(hf__connection *conn)
 {
     if (conn == NULL)
         return;
-    disconnect(conn);
-    hf__resolve_unref(conn->resolve);
-    if (conn->list != NULL)
-        freeaddrinfo(conn->list);
+    end_opening(conn);
+    if (conn->fd >= 0)
+        close(conn->fd);
+    hf__tls_free(conn->tls);
+    if (conn->reader != NULL)
+        hf__reader_finish(conn->reader);
+    free(conn->reader);
     if (conn->out != NULL)
         explicit_bzero(conn->out, conn->out_capacity);
     free(conn->out);
@@ -301,148 +316,38 @@ void hf__connection_reset(hf__connection *conn)
     hf__connection_close(conn);
 }
 
-/* ---- opening ---- */
+/* ---- a candidate ---- */
 
-/* The result of a stage. DONE: the next stage is set. BLOCKED: it waits for an event. FAILED: this address or name
- * failed, and conn->cause is set. */
+/* The result of a stage. DONE: it has made progress. BLOCKED: it waits for an event. FAILED: conn->cause is set. */
 enum outcome { STAGE_DONE, STAGE_BLOCKED, STAGE_FAILED };
-
-hf__connection *hf__connection_new(const hf__redis_config *config, hf__endpoint *endpoint, int64_t deadline_us)
-{
-    hf__connection *conn = calloc(1, sizeof *conn);
-
-    if (conn == NULL)
-        return NULL;
-    conn->config = config;
-    conn->endpoint = endpoint;
-    conn->hosts = hf__endpoint_hosts(endpoint);
-    conn->fd = -1;
-    conn->deadline_us = deadline_us;
-    conn->until_us = deadline_us;
-    conn->cause.status = HF_OK;
-    snprintf(conn->address, sizeof conn->address, "%s",
-             config->path != NULL ? config->path : conn->hosts->list[0].name);
-    return conn;
-}
-
-/* Keeps a refusal, which is more informative than a later address that is unreachable. */
-static void record_error(hf__connection *conn, const hf_error *err)
-{
-    if (conn->cause.status != HF_EREFUSED)
-        conn->cause = *err;
-}
 
 static enum outcome fail(hf__connection *conn, const hf_error *err)
 {
-    record_error(conn, err);
+    conn->cause = *err;
     return STAGE_FAILED;
 }
 
 static enum outcome fail_sys(hf__connection *conn, int sys, const char *what)
 {
-    hf_error err;
-    bool     local = sys == EMFILE || sys == ENFILE || sys == ENOMEM || sys == ENOBUFS;
-
-    hf__fail_sys(&err, local ? HF_EEXHAUSTED : HF_EUNREACHABLE, sys, "%s the %s %s", what, peer_kind(conn),
-                 conn->address);
-    return fail(conn, &err);
+    hf__fail_sys(&conn->cause, hf__socket_is_exhausted(sys) ? HF_EEXHAUSTED : HF_EUNREACHABLE, sys, "%s the %s %s",
+                 what, peer_kind(conn), conn->address.text);
+    return STAGE_FAILED;
 }
 
-/* Gives the current address an equal share of the remaining time. */
-static void set_address_deadline(hf__connection *conn)
+/* The peer has answered, and the candidate goes on to this stage. */
+static enum outcome enter_stage(hf__connection *conn, int stage)
 {
-    int64_t now_us = hf__now_us();
-    size_t  others = conn->hosts->count - conn->host;
-
-    for (struct addrinfo *a = conn->next; a != NULL; a = a->ai_next)
-        others++;
-    if (conn->config->path != NULL)
-        others = 0;
-    conn->until_us = conn->deadline_us;
-    if (others > 0 && conn->deadline_us > now_us && conn->deadline_us != HF_NEVER_US)
-        conn->until_us = now_us + (conn->deadline_us - now_us) / (int64_t)(others + 1);
-}
-
-/* ---- names and addresses ---- */
-
-static void format_address(hf__connection *conn, const struct addrinfo *addr)
-{
-    const hf__host_port *host = &conn->hosts->list[conn->host - 1];
-    char                 text[64] = "";
-
-    if (addr != NULL && getnameinfo(addr->ai_addr, addr->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST) != 0)
-        text[0] = '\0';
-    if (strchr(host->name, ':') != NULL)
-        snprintf(conn->address, sizeof conn->address, "[%.255s]:%s", host->name, host->port);
-    else if (text[0] == '\0' || strcmp(text, host->name) == 0)
-        snprintf(conn->address, sizeof conn->address, "%.255s:%s", host->name, host->port);
-    else
-        snprintf(conn->address, sizeof conn->address, "%.255s:%s (%s)", host->name, host->port, text);
-}
-
-static enum outcome try_host(hf__connection *conn)
-{
-    const hf__host_port *host;
-
-    if (conn->list != NULL)
-        freeaddrinfo(conn->list);
-    conn->list = conn->next = NULL;
-    if (conn->config->path != NULL) {
-        conn->stage = conn->host++ == 0 ? HF__STAGE_ADDRESS : HF__STAGE_FAILED;
-        return STAGE_DONE;
-    }
-    if (conn->host == conn->hosts->count) {
-        conn->stage = HF__STAGE_FAILED;
-        return STAGE_DONE;
-    }
-    host = &conn->hosts->list[conn->host++];
-    format_address(conn, NULL);
-    conn->list = conn->next = hf__resolve_numeric(host->name, host->port);
-    if (conn->list != NULL) {
-        conn->stage = HF__STAGE_ADDRESS;
-        return STAGE_DONE;
-    }
-    conn->resolve = hf__resolve_start(host->name, host->port);
-    if (conn->resolve == NULL)
-        return fail_sys(conn, errno, "cannot resolve the name of");
-    conn->stage = HF__STAGE_RESOLVE;
-    set_address_deadline(conn);
+    conn->stage = stage;
+    conn->answered_us = conn->address.lookup_us + hf__now_us() - conn->started_us;
     return STAGE_DONE;
 }
 
-static enum outcome await_name(hf__connection *conn)
+static enum outcome dial(hf__connection *conn)
 {
-    hf_error err;
-    int      error = 0;
+    int fd = hf__socket_connect((const struct sockaddr *)&conn->address.socket, conn->address.len);
 
-    if (!hf__resolve_take(conn->resolve, &conn->list, &error)) {
-        if (hf__now_us() < conn->until_us)
-            return STAGE_BLOCKED;
-        hf__fail(&err, HF_EUNREACHABLE, "the name of the %s %s was not resolved in time", peer_kind(conn),
-                 conn->address);
-        error = EAI_AGAIN;
-    } else if (error != 0) {
-        hf__fail(&err, HF_EUNREACHABLE, "cannot resolve the name of the %s %s: %s", peer_kind(conn), conn->address,
-                 error == EAI_SYSTEM ? "system error" : gai_strerror(error));
-    }
-    hf__resolve_unref(conn->resolve);
-    conn->resolve = NULL;
-    conn->next = conn->list;
-    conn->stage = HF__STAGE_ADDRESS;
-    return error != 0 ? fail(conn, &err) : STAGE_DONE;
-}
-
-/* ---- connect ---- */
-
-static enum outcome begin_connect(hf__connection *conn, const struct sockaddr *addr, socklen_t len)
-{
-    int fd = hf__socket_connect(addr, len);
-
-    conn->backlog_full = fd == -EAGAIN && addr->sa_family == AF_UNIX;
-    if (conn->backlog_full) {
-        conn->stage = HF__STAGE_CONNECT;
-        return STAGE_DONE;
-    }
+    if (fd == -EAGAIN && conn->config->path != NULL) /* the backlog is full */
+        return STAGE_BLOCKED;
     if (fd < 0)
         return fail_sys(conn, -fd, "cannot connect to");
     conn->fd = fd;
@@ -450,67 +355,23 @@ static enum outcome begin_connect(hf__connection *conn, const struct sockaddr *a
     return STAGE_DONE;
 }
 
-static enum outcome connect_socket(hf__connection *conn)
-{
-    struct sockaddr_un addr = {.sun_family = AF_UNIX};
-
-    memcpy(addr.sun_path, conn->config->path, strlen(conn->config->path) + 1); /* config.c checked the length */
-    return begin_connect(conn, (const struct sockaddr *)&addr, sizeof addr);
-}
-
-static enum outcome try_address(hf__connection *conn)
-{
-    struct addrinfo *addr = conn->next;
-
-    if (conn->config->path != NULL) {
-        if (conn->cause.status != HF_OK) { /* a Unix socket has only one address */
-            conn->stage = HF__STAGE_FAILED;
-            return STAGE_DONE;
-        }
-        set_address_deadline(conn);
-        return connect_socket(conn);
-    }
-    if (addr == NULL) {
-        conn->stage = HF__STAGE_HOST;
-        return STAGE_DONE;
-    }
-    conn->next = addr->ai_next;
-    set_address_deadline(conn);
-    format_address(conn, addr);
-    return begin_connect(conn, addr->ai_addr, addr->ai_addrlen);
-}
-
-static enum outcome fail_timeout(hf__connection *conn, const char *hint)
-{
-    hf_error err;
-
-    hf__fail(&err, HF_EUNREACHABLE, "the %s %s did not answer in time%s", peer_kind(conn), conn->address, hint);
-    return fail(conn, &err);
-}
-
 static enum outcome await_connect(hf__connection *conn)
 {
-    bool     late = hf__now_us() >= conn->until_us;
-    hf_error err;
-    int      result;
+    int result = hf__socket_connected(conn->fd);
 
-    if (conn->backlog_full && !late)
-        return connect_socket(conn);
-    result = conn->backlog_full ? EAGAIN : hf__socket_connected(conn->fd);
     if (result == EINPROGRESS)
-        return late ? fail_timeout(conn, " (no connection)") : STAGE_BLOCKED;
+        return STAGE_BLOCKED;
     if (result != 0)
         return fail_sys(conn, result, "cannot connect to");
-    if (!hf__reader_init(&conn->reader))
+    conn->redial_us = HF_NEVER_US;
+    conn->reader = malloc(sizeof *conn->reader);
+    if (conn->reader == NULL || !hf__reader_init(conn->reader))
         return fail_sys(conn, ENOMEM, "no connection to");
-    conn->stage = HF__STAGE_HANDSHAKE;
-    conn->handshake.sent = 0;
     if (!conn->config->tls.on)
-        return STAGE_DONE;
-    conn->stage = HF__STAGE_TLS;
-    if (hf__tls_new(&conn->tls, &conn->config->tls, conn->hosts->list[conn->host - 1].name, &err) != HF_OK)
-        return fail(conn, &err);
-    return STAGE_DONE;
+        return enter_stage(conn, HF__STAGE_HANDSHAKE);
+    if (hf__tls_new(&conn->tls, &conn->config->tls, conn->address.host, &conn->cause) != HF_OK)
+        return STAGE_FAILED;
+    return enter_stage(conn, HF__STAGE_TLS);
 }
 
 /* ---- TLS ---- */
@@ -533,22 +394,14 @@ static enum outcome receive_for_tls(hf__connection *conn)
 
 static enum outcome run_tls_handshake(hf__connection *conn)
 {
-    hf_error     err;
-    enum outcome outcome;
-    int          done = hf__tls_handshake(conn->tls, conn->address, &err);
+    hf_error err;
+    int      done = hf__tls_handshake(conn->tls, conn->address.text, &err);
 
     if (hf__connection_flush(conn, done < 0 ? NULL : &err) < 0 && done >= 0) /* also sends the alert after a failure */
         return fail(conn, &err);
     if (done < 0)
         return fail(conn, &err);
-    if (done == 1) {
-        conn->stage = HF__STAGE_HANDSHAKE;
-        return STAGE_DONE;
-    }
-    outcome = receive_for_tls(conn);
-    if (outcome == STAGE_BLOCKED && hf__now_us() >= conn->until_us)
-        return fail_timeout(conn, " (no answer to TLS: is it a port without TLS?)");
-    return outcome;
+    return done == 1 ? enter_stage(conn, HF__STAGE_HANDSHAKE) : receive_for_tls(conn);
 }
 
 /* ---- handshake ---- */
@@ -579,14 +432,12 @@ static enum outcome read_handshake(hf__connection *conn)
             return fail(conn, &err);
         if (reply == NULL)
             return STAGE_BLOCKED;
-        status = hf__handshake_on_reply(&conn->handshake, conn->config, reply, conn->address, &err);
+        status = hf__handshake_on_reply(&conn->handshake, conn->config, reply, conn->address.text, &err);
         freeReplyObject(reply);
         if (status != HF_OK)
             return fail(conn, &err);
     }
-    hf__handshake_finish(&conn->handshake);
-    conn->stage = HF__STAGE_OPEN;
-    return STAGE_DONE;
+    return enter_stage(conn, HF__STAGE_OPEN);
 }
 
 static enum outcome run_handshake(hf__connection *conn)
@@ -607,25 +458,17 @@ static enum outcome run_handshake(hf__connection *conn)
     if (filled < 0 && conn->handshake.received == 0 && !conn->config->tls.on && conn->config->path == NULL)
         hf__fail(&err, HF_EUNREACHABLE,
                  "the %s %s closed the connection during the handshake (if the port uses TLS, write rediss%s://)",
-                 peer_kind(conn), conn->address, conn->config->is_sentinel ? "-sentinel" : "");
+                 peer_kind(conn), conn->address.text, conn->config->is_sentinel ? "-sentinel" : "");
     if (filled < 0)
         return fail(conn, &err);
-    if (filled == 0 && hf__now_us() >= conn->until_us)
-        return fail_timeout(conn, "");
     return filled > 0 ? STAGE_DONE : STAGE_BLOCKED;
 }
-
-/* ---- running the stages ---- */
 
 static enum outcome run_stage(hf__connection *conn)
 {
     switch (conn->stage) {
-    case HF__STAGE_HOST:
-        return try_host(conn);
-    case HF__STAGE_RESOLVE:
-        return await_name(conn);
-    case HF__STAGE_ADDRESS:
-        return try_address(conn);
+    case HF__STAGE_DIAL:
+        return dial(conn);
     case HF__STAGE_CONNECT:
         return await_connect(conn);
     case HF__STAGE_TLS:
@@ -635,41 +478,227 @@ static enum outcome run_stage(hf__connection *conn)
     }
 }
 
+/* Returns STAGE_DONE if the candidate is open. */
+static enum outcome run_stages(hf__connection *conn)
+{
+    enum outcome outcome = STAGE_DONE;
+
+    while (outcome == STAGE_DONE && conn->stage != HF__STAGE_OPEN)
+        outcome = run_stage(conn);
+    return outcome;
+}
+
+static void fail_timeout(hf__connection *conn)
+{
+    const char *hint = conn->stage == HF__STAGE_CONNECT ? " (no connection)"
+                       : conn->stage == HF__STAGE_TLS   ? " (no answer to TLS: is it a port without TLS?)"
+                                                        : "";
+
+    if (conn->stage == HF__STAGE_DIAL)
+        fail_sys(conn, EAGAIN, "cannot connect to");
+    else
+        hf__fail(&conn->cause, HF_EUNREACHABLE, "the %s %s did not answer in time%s", peer_kind(conn),
+                 conn->address.text, hint);
+}
+
+/* ---- opening ---- */
+
+static hf__connection *connection_new(const hf__redis_config *config)
+{
+    hf__connection *conn = calloc(1, sizeof *conn);
+
+    if (conn == NULL)
+        return NULL;
+    conn->config = config;
+    conn->fd = -1;
+    conn->started_us = hf__now_us();
+    return conn;
+}
+
+hf__connection *hf__connection_new(const hf__redis_config *config, hf__endpoint *endpoint, int64_t deadline_us)
+{
+    hf__connection *conn = connection_new(config);
+
+    if (conn == NULL)
+        return NULL;
+    conn->endpoint = endpoint;
+    conn->hosts = hf__endpoint_hosts(endpoint);
+    conn->timeout_us = deadline_us - conn->started_us;
+    snprintf(conn->address.text, sizeof conn->address.text, "%s",
+             config->path != NULL ? config->path : conn->hosts->list[0].name);
+    conn->addresses = hf__addresses_new(config, conn->hosts);
+    if (conn->addresses != NULL)
+        return conn;
+    hf__connection_close(conn);
+    return NULL;
+}
+
+int64_t hf__connection_answered_us(const hf__connection *conn)
+{
+    return conn->answered_us;
+}
+
+static int64_t deadline_of(const hf__connection *conn)
+{
+    int64_t from_us = conn->started_us + conn->answered_us;
+
+    return conn->timeout_us < HF_NEVER_US - from_us ? from_us + conn->timeout_us : HF_NEVER_US;
+}
+
+/* Keeps a refusal, which is more informative than a later address that is unreachable. The next address has its turn
+ * at once. */
+static void record_error(hf__connection *conn, const hf_error *err)
+{
+    if (conn->cause.status != HF_EREFUSED)
+        conn->cause = *err;
+    conn->next_us = 0;
+}
+
+static void add_candidate(hf__connection *conn, const hf__address *address, int64_t redial_us)
+{
+    hf__connection *candidate = connection_new(conn->config);
+
+    if (candidate == NULL) {
+        fail_sys(conn, ENOMEM, "no connection to");
+        return;
+    }
+    candidate->address = *address;
+    candidate->stage = HF__STAGE_DIAL;
+    candidate->answered_us = address->lookup_us;
+    candidate->redial_us = redial_us;
+    LL_APPEND(conn->candidates, candidate);
+}
+
+static void add_due_candidates(hf__connection *conn)
+{
+    int64_t                 now_us = hf__now_us(), turns = (int64_t)MIN(conn->hosts->count + 1, STAGGERED_HOSTS);
+    enum hf__address_result result;
+    hf__address             address;
+    hf_error                err;
+
+    for (hf__connection *candidate = conn->candidates; candidate != NULL; candidate = candidate->next) {
+        if (candidate->redial_us > now_us)
+            continue;
+        candidate->redial_us = HF_NEVER_US;
+        if (candidate->stage == HF__STAGE_CONNECT && hf__socket_wait(candidate->fd, POLLOUT, 0) == 0)
+            add_candidate(conn, &candidate->address, HF_NEVER_US);
+    }
+    while ((result = hf__addresses_next(conn->addresses, now_us >= conn->next_us, &address, &err)) !=
+           HF__ADDRESS_NONE) {
+        conn->next_us = now_us + MIN(STAGGER_US, MAX(conn->timeout_us / 2 / turns, 1));
+        if (result == HF__ADDRESS_FOUND)
+            add_candidate(conn, &address, hf__after_ms(now_us, REDIAL_MS));
+        else if (result == HF__ADDRESS_FAILED)
+            record_error(conn, &err);
+    }
+}
+
+/* Takes over the socket of the candidate that has won, and closes the others. */
+static void adopt(hf__connection *conn, hf__connection *winner)
+{
+    conn->stage = HF__STAGE_OPEN;
+    conn->address = winner->address;
+    conn->fd = winner->fd;
+    conn->tls = winner->tls;
+    conn->reader = winner->reader;
+    winner->fd = -1;
+    winner->tls = NULL;
+    winner->reader = NULL;
+    end_opening(conn);
+}
+
+static void run_candidates(hf__connection *conn)
+{
+    hf__connection *candidate, *next;
+
+    LL_FOREACH_SAFE (conn->candidates, candidate, next) {
+        enum outcome outcome = run_stages(candidate);
+
+        conn->answered_us = MAX(conn->answered_us, candidate->answered_us);
+        if (outcome == STAGE_BLOCKED)
+            continue;
+        conn->info = candidate->info;
+        if (outcome == STAGE_DONE) {
+            adopt(conn, candidate);
+            return;
+        }
+        record_error(conn, &candidate->cause);
+        LL_DELETE(conn->candidates, candidate);
+        hf__connection_close(candidate);
+    }
+}
+
+static bool has_failed(const hf__connection *conn)
+{
+    int fd;
+
+    return hf__now_us() >= deadline_of(conn) || (conn->candidates == NULL && !hf__addresses_remain(conn->addresses) &&
+                                                 hf__addresses_lookups(conn->addresses, &fd) == 0);
+}
+
+static void give_up(hf__connection *conn)
+{
+    hf_error err;
+
+    if (hf__addresses_time_out(conn->addresses, &err))
+        record_error(conn, &err);
+    for (hf__connection *candidate = conn->candidates; candidate != NULL; candidate = candidate->next) {
+        fail_timeout(candidate);
+        record_error(conn, &candidate->cause);
+    }
+    if (conn->cause.status == HF_OK)
+        hf__fail(&conn->cause, HF_EUNREACHABLE, "the %s %s has no address", peer_kind(conn), conn->address.text);
+    conn->stage = HF__STAGE_FAILED;
+    end_opening(conn);
+}
+
 int hf__connection_advance(hf__connection *conn, hf_error *err)
 {
-    while (conn->stage < HF__STAGE_OPEN) {
-        switch (run_stage(conn)) {
-        case STAGE_DONE:
+    while (conn->stage == HF__STAGE_CANDIDATES) {
+        add_due_candidates(conn);
+        run_candidates(conn);
+        if (conn->stage == HF__STAGE_OPEN)
             break;
-        case STAGE_BLOCKED:
+        if (has_failed(conn))
+            give_up(conn);
+        else if (conn->next_us != 0 || !hf__addresses_remain(conn->addresses))
             return HF__CONNECTION_OPENING;
-        case STAGE_FAILED:
-            disconnect(conn);
-            conn->stage = hf__now_us() >= conn->deadline_us ? HF__STAGE_FAILED : HF__STAGE_ADDRESS;
-        }
     }
     if (conn->stage == HF__STAGE_OPEN)
         return HF__CONNECTION_OPEN;
-    if (conn->cause.status == HF_OK)
-        hf__fail(&conn->cause, HF_EUNREACHABLE, "the %s %s has no address", peer_kind(conn), conn->address);
     if (err != NULL)
         *err = conn->cause;
     return conn->cause.status;
 }
 
+static void poll_socket(const hf__connection *conn, struct pollfd *want)
+{
+    want->fd = conn->fd;
+    want->events = conn->stage == HF__STAGE_CONNECT ? POLLOUT : POLLIN;
+    if (hf__connection_has_unsent(conn))
+        want->events |= POLLOUT;
+}
+
+/* The caller polls one descriptor: that of the oldest candidate. A timer covers the rest. */
 int64_t hf__connection_poll_for(const hf__connection *conn, struct pollfd *want)
 {
-    want->fd = conn->stage == HF__STAGE_RESOLVE ? hf__resolve_fd(conn->resolve) : conn->fd;
-    want->events = POLLIN;
-    if (conn->stage == HF__STAGE_CONNECT)
-        want->events = POLLOUT;
-    else if (conn->stage > HF__STAGE_CONNECT && hf__connection_has_unsent(conn))
-        want->events |= POLLOUT;
-    if (conn->stage >= HF__STAGE_OPEN)
+    const hf__connection *first = conn->candidates;
+    int64_t               due_us = deadline_of(conn);
+    size_t                lookups;
+
+    poll_socket(conn, want);
+    if (conn->stage != HF__STAGE_CANDIDATES)
         return HF_NEVER_US;
-    if (conn->backlog_full && conn->stage == HF__STAGE_CONNECT)
-        return hf__now_us() + BACKLOG_RETRY_MS * HF_US_PER_MS;
-    return conn->until_us;
+    lookups = hf__addresses_lookups(conn->addresses, &want->fd);
+    if (first != NULL) {
+        poll_socket(first, want);
+        due_us = MIN(due_us, first->redial_us);
+    }
+    if (hf__addresses_remain(conn->addresses))
+        due_us = MIN(due_us, conn->next_us);
+    if (first != NULL ? lookups > 0 || first->next != NULL || first->fd < 0 : lookups > 1)
+        return MIN(due_us, hf__after_ms(hf__now_us(), RECHECK_MS));
+    return due_us;
 }
 
 int hf__connection_open(hf__connection **result, const hf__redis_config *config, hf__endpoint *endpoint,

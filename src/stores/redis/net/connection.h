@@ -3,8 +3,9 @@
  * One connection: a socket, optional TLS, the handshake and a reply reader.
  *
  * Opening does not block. hf__connection_advance() makes progress, and hf__connection_poll_for() says what to wait
- * for. A helper thread resolves names, and is abandoned if it takes too long. Hosts and addresses are tried in turn
- * within one deadline. hf__connection_open() is the blocking form.
+ * for. hf__connection_open() is the blocking form. Hosts and addresses are started one after the other, a moment
+ * apart, and the first to complete its handshake wins. The deadline moves back by the time of each step that gets an
+ * answer: the name lookup, connecting, TLS and the handshake. So only silence runs it out.
  *
  * An open connection has a write side (queue, flush, has_unsent) and a read side (fill, next). Each side allows one
  * thread at a time, and one thread may write while another reads. Opening, closing and resetting need both sides.
@@ -27,6 +28,8 @@
 
 struct pollfd;
 
+#define HF__OPENING_TRIPS 4 /* the most round trips to open: TCP, two for TLS, and the handshake */
+
 typedef struct hf__connection hf__connection;
 
 enum hf__connection_state {
@@ -48,7 +51,10 @@ int hf__connection_advance(hf__connection *conn, hf_error *err);
  * connection needs POLLIN, plus POLLOUT if it has unsent data, and returns HF_NEVER_US. */
 int64_t hf__connection_poll_for(const hf__connection *conn, struct pollfd *want);
 
-/* Opens a connection, blocking until deadline_us at most. *conn is NULL on failure. */
+/* How far the deadline has moved. */
+int64_t hf__connection_answered_us(const hf__connection *conn);
+
+/* Opens a connection and blocks meanwhile. *conn is NULL on failure. */
 int hf__connection_open(hf__connection **conn, const hf__redis_config *config, hf__endpoint *endpoint,
                         int64_t deadline_us, hf_error *err);
 
@@ -60,7 +66,7 @@ void hf__connection_set_stale(const hf__connection *conn);
 
 int                    hf__connection_fd(const hf__connection *conn);
 const hf__server_info *hf__connection_server_info(const hf__connection *conn);
-/* "host:port" or the socket path. While opening, this is the address being tried. */
+/* "host:port" or the socket path. While opening, this is the first host. */
 const char            *hf__connection_address(const hf__connection *conn);
 
 /* Makes another thread's hf__connection_fill() return an error soon. Thread-safe. */

@@ -147,7 +147,7 @@ static int parse_role(hf__server_info *info, const hf__redis_config *config, con
 static void parse_time(const hf__handshake *handshake, const redisReply *reply)
 {
     hf__server_info *info = handshake->info;
-    int64_t          now_us = hf__now_us(), s, us;
+    int64_t          s, us;
 
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2 || reply->element[0]->type != REDIS_REPLY_STRING ||
         reply->element[1]->type != REDIS_REPLY_STRING)
@@ -157,7 +157,6 @@ static void parse_time(const hf__handshake *handshake, const redisReply *reply)
     if (s < 0 || s > INT64_MAX / HF_US_PER_S / 2 || us < 0 || us >= HF_US_PER_S)
         return;
     info->has_time = true;
-    info->round_trip_us = now_us - handshake->sent_us;
     info->offset_us = s * HF_US_PER_S + us - (handshake->sent_us + info->round_trip_us / 2);
 }
 
@@ -180,27 +179,22 @@ static bool is_transient(const redisReply *reply)
     return false;
 }
 
-static const char *peer_kind(const hf__redis_config *config)
-{
-    return config->is_sentinel ? "Sentinel" : "Redis server";
-}
-
 static int auth_error(const hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply,
                       const char *address, const char *message, hf_error *err)
 {
     const char *flaw = config->login.file != NULL ? hf__password_hint(handshake->password) : NULL;
 
     if (starts_with(reply, "WRONGPASS") || starts_with(reply, "ERR invalid password"))
-        return hf__fail(err, HF_EREFUSED, "the %s %s refuses the %s: %s%s%s", peer_kind(config), address,
+        return hf__fail(err, HF_EREFUSED, "the %s %s refuses the %s: %s%s%s", hf__redis_peer_kind(config), address,
                         config->login.user != NULL ? "user or the password" : "password", message,
                         flaw != NULL ? "; " : "", flaw != NULL ? flaw : "");
     if (starts_with(reply, "ERR wrong number of arguments") && config->login.user != NULL)
         return hf__fail(err, HF_EREFUSED, "the %s %s does not support users (Redis before 6): leave the user out",
-                        peer_kind(config), address);
+                        hf__redis_peer_kind(config), address);
     if (starts_with(reply, "ERR AUTH <password> called without") || starts_with(reply, "ERR Client sent AUTH"))
         return hf__fail(err, HF_EREFUSED, "the %s %s has no password set: leave it out of the URL, or set one",
-                        peer_kind(config), address);
-    return hf__fail(err, HF_EREFUSED, "the %s %s refuses AUTH: %s", peer_kind(config), address, message);
+                        hf__redis_peer_kind(config), address);
+    return hf__fail(err, HF_EREFUSED, "the %s %s refuses AUTH: %s", hf__redis_peer_kind(config), address, message);
 }
 
 /* Makes an error reply printable. Some servers echo a command that they do not know, which must not leak the
@@ -255,6 +249,7 @@ int hf__handshake_on_reply(hf__handshake *handshake, const hf__redis_config *con
 {
     int step = handshake->steps[handshake->received++];
 
+    handshake->info->round_trip_us = hf__now_us() - handshake->sent_us;
     if (reply->type == REDIS_REPLY_ERROR)
         return classify_error(handshake, config, step, reply, address, err);
     if ((step == AUTH || step == SELECT) && (reply->type != REDIS_REPLY_STATUS || strcmp(reply->str, "OK") != 0))

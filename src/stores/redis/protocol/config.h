@@ -73,4 +73,10 @@ struct hf__redis_config {
 int  hf__redis_config_read(hf__redis_config *config, const hf_url *url, const hf_store_env *env, hf_error *err);
 void hf__redis_config_finish(hf__redis_config *config); /* wipes the password */
 
+/* Names the peer in error messages. */
+static inline const char *hf__redis_peer_kind(const hf__redis_config *config)
+{
+    return config->is_sentinel ? "Sentinel" : "Redis server";
+}
+
 #endif

@@ -13,7 +13,8 @@ typedef struct hf__script {
     const char *name;
     const char *text;
     size_t      len;
-    const char *sha; /* 40 hexadecimal digits */
+    const char *sha;   /* 40 hexadecimal digits */
+    unsigned    index; /* its place among all scripts, below 64 */
 } hf__script;
 
 extern const hf__script hf__script_attempt_mutex, hf__script_attempt_fair, hf__script_attempt_rw,

@@ -32,7 +32,7 @@
 #include "stores/redis/pubsub/messages.h"
 #include "stores/redis/pubsub/subscriptions.h"
 
-#define SILENT_MS 1000 /* waiters poll after this long without a connection or a reply to SUBSCRIBE */
+#define SILENT_MS 1000 /* waiters poll when a connection or a reply to SUBSCRIBE is this late */
 #define BACKOFF_MS 250 /* pause between connection attempts, doubled after each failure */
 #define BACKOFF_MAX_MS 5000
 #define DENIED_MS 30000 /* pause before retrying after a denial */
@@ -44,7 +44,7 @@
 
 /* In a cluster, a hung node may be replaced without any message reaching the listener. */
 #define CLUSTER_PING_MS 1500
-#define STALE_MS 500        /* a reply that takes this long makes the endpoint stale */
+#define STALE_MS 500        /* a reply that is this late makes the endpoint stale */
 #define STALE_REPEAT_MS 250 /* and again at this interval */
 
 struct hf__listener {
@@ -275,14 +275,31 @@ static bool has_elapsed(int64_t since_us, int64_t ms, int64_t now_us)
     return hf__after_ms(since_us, ms) <= now_us;
 }
 
+static int64_t round_trip_us(const hf__listener *listener)
+{
+    return listener->mux != NULL ? hf__multiplexer_round_trip_us(listener->mux) : 0;
+}
+
+/* When a healthy server would have answered. */
+static int64_t reply_due_us(const hf__listener *listener, const hf__pending_subscribe *pending)
+{
+    return pending->sent_us + round_trip_us(listener);
+}
+
+/* When it would have confirmed the first subscription of a new connection. */
+static int64_t subscription_due_us(const hf__listener *listener)
+{
+    return listener->unsubscribed_us + (HF__OPENING_TRIPS + 1) * round_trip_us(listener);
+}
+
 /* Whether waiters have been without a connection, or without a reply to SUBSCRIBE, for too long. */
 static bool is_silent(const hf__listener *listener, int64_t now_us)
 {
     const hf__pending_subscribe *oldest = hf__pending_queue_oldest(&listener->queue);
 
-    if (oldest != NULL && oldest->sub != NULL && has_elapsed(oldest->sent_us, SILENT_MS, now_us))
+    if (oldest != NULL && oldest->sub != NULL && has_elapsed(reply_due_us(listener, oldest), SILENT_MS, now_us))
         return true;
-    return listener->unsubscribed_us != 0 && has_elapsed(listener->unsubscribed_us, SILENT_MS, now_us);
+    return listener->unsubscribed_us != 0 && has_elapsed(subscription_due_us(listener), SILENT_MS, now_us);
 }
 
 static bool report_silence(hf__listener *listener)
@@ -311,10 +328,10 @@ static void retry_denied(hf__listener *listener, int64_t now_us)
 static int64_t stale_us(const hf__listener *listener)
 {
     const hf__pending_subscribe *oldest = listener->config->cluster ? hf__pending_queue_oldest(&listener->queue) : NULL;
-    int64_t                      from_us = oldest != NULL ? hf__after_ms(oldest->sent_us, STALE_MS) : HF_NEVER_US;
+    int64_t from_us = oldest != NULL ? hf__after_ms(reply_due_us(listener, oldest), STALE_MS) : HF_NEVER_US;
 
     if (listener->config->cluster && listener->conn == NULL && listener->unsubscribed_us != 0) /* still connecting */
-        from_us = hf__after_ms(listener->unsubscribed_us, STALE_MS);
+        from_us = hf__after_ms(subscription_due_us(listener), STALE_MS);
     return from_us > listener->next_stale_us ? from_us : listener->next_stale_us;
 }
 
@@ -367,7 +384,7 @@ static int64_t conn_due_us(const hf__listener *listener)
                    ? due_us
                    : sooner(due_us, hf__after_ms(listener->last_reply_us, ping_ms(listener)));
     if (oldest->sub != NULL && !atomic_load(&listener->unavailable))
-        due_us = sooner(due_us, hf__after_ms(oldest->sent_us, SILENT_MS));
+        due_us = sooner(due_us, hf__after_ms(reply_due_us(listener, oldest), SILENT_MS));
     due_us = sooner(due_us, stale_us(listener));
     return sooner(due_us, hf__after_ms(oldest->sent_us, listener->config->server_timeout_ms));
 }
@@ -379,7 +396,7 @@ static int64_t maintenance_due_us(const hf__listener *listener)
     if (listener->conn != NULL)
         due_us = conn_due_us(listener);
     if (listener->unsubscribed_us != 0 && !atomic_load(&listener->unavailable))
-        due_us = sooner(due_us, hf__after_ms(listener->unsubscribed_us, SILENT_MS));
+        due_us = sooner(due_us, hf__after_ms(subscription_due_us(listener), SILENT_MS));
     due_us = sooner(due_us, stale_us(listener));
     if (listener->subscribe_us != 0 && listener->subs.watchers != NULL)
         due_us = sooner(due_us, listener->subscribe_us);

@@ -327,13 +327,37 @@ static void ping_new_peers(hf__cluster *cluster)
         pthread_mutex_unlock(&cluster->mutex);
         if (peer == NULL)
             break;
+        hf__wait_pool_connect(peer->node.wait_pool);
         peer->ping = (hf__command){.text = peer->ping_text,
                                    .len = hf__resp_short(peer->ping_text, HF__WORDS("PING")),
                                    .deadline_us = hf__after_ms(hf__now_us(), cluster->base.config->server_timeout_ms),
+                                   .patient = true,
                                    .done = ping_done,
                                    .owner = peer};
         hf__multiplexer_submit(peer->node.mux, &peer->ping, false);
     } while (true);
+}
+
+/* Only its PING refers to a peer while the cluster opens. */
+static bool is_pinging(hf__cluster *cluster)
+{
+    bool any = false;
+
+    pthread_mutex_lock(&cluster->mutex);
+    for (hf__peer *peer = cluster->peers; peer != NULL; peer = peer->hh.next)
+        any = any || atomic_load(&peer->refs) > 0;
+    pthread_mutex_unlock(&cluster->mutex);
+    return any;
+}
+
+/* Far from the nodes, the first acquire has no time to connect. A silent node delays opening only by the round trips
+ * that a healthy one would need. */
+static void await_pings(hf__cluster *cluster)
+{
+    int64_t until_us = hf__now_us() + HF__OPENING_TRIPS * hf__multiplexer_round_trip_us(cluster->refresh.mux);
+
+    while (hf__after_ms(hf__now_us(), PAUSE_MS) < until_us && is_pinging(cluster))
+        hf__socket_wait(-1, 0, hf__after_ms(hf__now_us(), PAUSE_MS));
 }
 
 static bool is_unused(const hf__peer *peer, int64_t now_us)
@@ -716,6 +740,7 @@ int hf__cluster_open(hf__router **result, const hf__redis_config *config, const 
     hf__event_loop_add(loop, &cluster->source);
     if (status == HF_OK) {
         ping_new_peers(cluster);
+        await_pings(cluster);
         *result = &cluster->base;
         return HF_OK;
     }

@@ -29,7 +29,7 @@ static inline hf__cluster *hf__cluster_of(hf__router *router)
     return (hf__cluster *)router;
 }
 
-/* Fetches the topology from any of config->hosts, blocking until deadline_us at most. The arguments must outlive the
+/* Fetches the topology from any of config->hosts. Replies move the deadline. The arguments must outlive the
  * router. Returns HF_OK, HF_EUNREACHABLE, HF_EREFUSED (password, permissions, not a cluster) or HF_EEXHAUSTED. */
 int hf__cluster_open(hf__router **router, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
                      int64_t deadline_us, hf_error *err);

@@ -17,16 +17,18 @@ int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store
                   int64_t deadline_us, hf_error *err)
 {
     bool idle = deadline_us == 0 || node->endpoint.describe_outage != NULL;
-    int  status;
+    int  status = HF_OK;
 
-    if (idle)
+    if (config->replicas > 0)
+        status = hf__wait_pool_open(&node->wait_pool, config, &node->endpoint, env, loop, err);
+    if (deadline_us != 0)
+        hf__wait_pool_connect(node->wait_pool);
+    if (status == HF_OK && idle)
         status = hf__multiplexer_new_lazy(&node->mux, config, &node->endpoint, env, loop, err);
-    else
+    else if (status == HF_OK)
         status = hf__multiplexer_new(&node->mux, config, &node->endpoint, env, loop, deadline_us, err);
     if (status == HF_OK)
         status = hf__listener_open(&node->listener, config, &node->endpoint, env, loop, node->mux, err);
-    if (status == HF_OK && config->replicas > 0)
-        status = hf__wait_pool_open(&node->wait_pool, config, &node->endpoint, env, loop, err);
     if (status != HF_OK)
         hf__node_finish(node);
     return status;

@@ -114,8 +114,9 @@ static void on_failover(void *arg, const hf_error *cause)
 }
 
 /* Starts to follow failovers, and checks with a PING that the current master is reachable. */
-static int follow_master(hf__single *single, int64_t deadline_us, hf_error *err)
+static int follow_master(hf__single *single, hf_error *err)
 {
+    int64_t     deadline_us = hf__after_ms(hf__now_us(), single->base.config->server_timeout_ms);
     char        ping[HF__RESP_SHORT];
     redisReply *reply;
     hf_error    cause;
@@ -141,14 +142,14 @@ int hf__single_open(hf__single *single, const hf__redis_config *config, const hf
     if (status != HF_OK)
         return status;
     if (config->sentinels != NULL)
-        status = hf__sentinel_open(&single->sentinel, config, loop, &single->node.endpoint, deadline_us, err);
+        status = hf__sentinel_open(&single->sentinel, config, loop, &single->node.endpoint, err);
     if (status != HF_OK) {
         hf__node_finish(&single->node);
         return status;
     }
     status = hf__node_open(&single->node, config, env, loop, deadline_us, err);
     if (status == HF_OK && single->sentinel != NULL)
-        status = follow_master(single, deadline_us, err);
+        status = follow_master(single, err);
     if (status != HF_OK) {
         hf__sentinel_stop(single->sentinel);
         hf__sentinel_free(single->sentinel);

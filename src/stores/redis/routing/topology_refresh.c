@@ -5,21 +5,26 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/error.h"
 #include "stores/redis/connection/errors.h"
 #include "stores/transport/socket.h"
 
-#define TIMEOUT_MS 1000 /* after this, the refresh tries another node */
-#define HOSTS_MAX 32    /* hosts tried per connection */
+#define FIRST_TIMEOUT_MS 250 /* after this, the refresh tries another node */
+#define DOUBLINGS_MAX 16
+#define HOSTS_MAX 32 /* hosts tried per connection */
 #define PAUSE_MS 50
 
-/* One node may hang while the others already know its replacement, so the first timeout is short. Later ones are
- * longer, because all nodes may be far away. */
-static int64_t timeout_ms(const hf__topology_refresh *refresh)
+/* One node may hang while the others already know its replacement, so the first timeout is little more than a round
+ * trip. Later ones are longer, because the other nodes may be further away. */
+static int64_t deadline_us_of(const hf__topology_refresh *refresh)
 {
-    return TIMEOUT_MS >> (refresh->failures < 2 ? 2 - refresh->failures : 0);
+    int64_t timeout_ms = (int64_t)FIRST_TIMEOUT_MS << MIN(refresh->failures, DOUBLINGS_MAX);
+
+    return hf__after_ms(hf__now_us() + hf__multiplexer_round_trip_us(refresh->mux),
+                        MIN(timeout_ms, refresh->config.server_timeout_ms));
 }
 
 /* ---- choosing a node ---- */
@@ -95,30 +100,43 @@ static int parse_topology(hf__topology_refresh *refresh, const redisReply *reply
     return HF_OK;
 }
 
+static int fetch(hf__topology_refresh *refresh, int64_t deadline_us, hf_error *err)
+{
+    redisReply *reply = hf__multiplexer_call(refresh->mux, refresh->text, refresh->len, deadline_us, err);
+    int         status = reply != NULL ? parse_topology(refresh, reply, err) : err->status;
+
+    freeReplyObject(reply);
+    return status;
+}
+
 int hf__topology_refresh_now(hf__topology_refresh *refresh, int64_t deadline_us, hf_error *err)
 {
     hf_error cause; /* `err` may be NULL */
     hf_error previous = {.status = HF_OK};
-    int      status = HF_EUNREACHABLE;
 
     if (err == NULL)
         err = &cause;
-    while (status == HF_EUNREACHABLE) {
-        int64_t     until_us = hf__after_ms(hf__now_us(), 2 * TIMEOUT_MS);
-        redisReply *reply = hf__multiplexer_call(refresh->mux, refresh->text, refresh->len,
-                                                 until_us < deadline_us ? until_us : deadline_us, err);
-        status = reply != NULL ? parse_topology(refresh, reply, err) : err->status;
-        freeReplyObject(reply);
-        /* A retry that the deadline cut short explains less than the failure before it. */
-        if (status == HF_EUNREACHABLE && previous.status != HF_OK && hf__now_us() >= deadline_us)
-            *err = previous;
-        if (status != HF_EUNREACHABLE || hf__after_ms(hf__now_us(), PAUSE_MS) >= deadline_us)
-            break;
+    for (;;) {
+        uint64_t generation = hf__multiplexer_generation(refresh->mux);
+        int      status = fetch(refresh, deadline_us, err);
+        bool     is_late = hf__after_ms(hf__now_us(), PAUSE_MS) >= deadline_us;
+
+        if (status != HF_EUNREACHABLE)
+            return status;
+        /* One node has taken up the time after its handshake, so the others have not had theirs. */
+        if (is_late && previous.status == HF_OK && refresh->seeds->host_count > 1 &&
+            hf__multiplexer_generation(refresh->mux) != generation) {
+            deadline_us = hf__after_ms(hf__now_us(), refresh->config.server_timeout_ms);
+        } else if (is_late) {
+            /* A retry that the deadline cut short explains less than the failure before it. */
+            if (previous.status != HF_OK && hf__now_us() >= deadline_us)
+                *err = previous;
+            return status;
+        }
         previous = *err;
         hf__topology_refresh_rotate(refresh);
         hf__socket_wait(-1, 0, hf__after_ms(hf__now_us(), PAUSE_MS));
     }
-    return status;
 }
 
 static void command_done(hf__command *command, redisReply *reply, const hf_error *err)
@@ -136,7 +154,8 @@ void hf__topology_refresh_start(hf__topology_refresh *refresh)
     refresh->in_flight = true;
     refresh->command = (hf__command){.text = refresh->text,
                                      .len = refresh->len,
-                                     .deadline_us = hf__after_ms(hf__now_us(), timeout_ms(refresh)),
+                                     .deadline_us = deadline_us_of(refresh),
+                                     .patient = true,
                                      .done = command_done,
                                      .owner = refresh};
     hf__multiplexer_submit(refresh->mux, &refresh->command, false);
@@ -167,8 +186,6 @@ int hf__topology_refresh_open(hf__topology_refresh *refresh, const hf__redis_con
 
     refresh->config = *config;
     refresh->config.any_role = true;
-    if (refresh->config.server_timeout_ms > TIMEOUT_MS)
-        refresh->config.server_timeout_ms = TIMEOUT_MS;
     refresh->seeds = config;
     refresh->len = hf__resp_short(refresh->text, HF__WORDS("CLUSTER", "SLOTS"));
     refresh->loop = loop;

@@ -17,7 +17,7 @@
 #include "stores/redis/routing/slots.h"
 
 typedef struct hf__topology_refresh {
-    hf__redis_config        config; /* the store's config, with a shorter timeout and replicas allowed */
+    hf__redis_config        config; /* the store's config, with replicas allowed */
     hf__endpoint            endpoint;
     hf__multiplexer        *mux;
     hf__event_loop         *loop;
@@ -39,7 +39,7 @@ int  hf__topology_refresh_open(hf__topology_refresh *refresh, const hf__redis_co
                                hf__event_loop *loop, hf__event_source *source, hf_error *err);
 void hf__topology_refresh_close(hf__topology_refresh *refresh);
 
-/* Fetches the first topology, blocking until deadline_us at most. */
+/* Fetches the first topology, and blocks meanwhile. Replies move the deadline (store.h, contract 25). */
 int hf__topology_refresh_now(hf__topology_refresh *refresh, int64_t deadline_us, hf_error *err);
 
 /* Starts a request. Only one may be in flight. */

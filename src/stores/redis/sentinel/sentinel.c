@@ -40,7 +40,7 @@
 #define BACKOFF_MAX_MS 2000
 #define FAILURES_MAX 6
 
-#define AGREEMENT_TIMEOUT_MS 1000 /* after this long without agreement, the newest view wins */
+#define AGREEMENT_TIMEOUT_MS 1000 /* after this long without agreement, and a round trip, the newest view wins */
 
 typedef struct sentinel_peer {
     struct hf__sentinel *sentinel;
@@ -88,8 +88,9 @@ struct hf__sentinel {
     size_t            count, configured; /* all peers, and those from the URL, which come first */
     bool              use_discovered;    /* also query the Sentinels that are not in the URL */
     bool              stopped;
-    hf__sentinel_view current;      /* the adopted view */
-    int64_t           undecided_us; /* since when the Sentinels disagree, or 0 */
+    hf__sentinel_view current;       /* the adopted view */
+    int64_t           settle_us;     /* while the Sentinels disagree: when to stop waiting for them; else 0 */
+    int64_t           round_trip_us; /* of the latest query that was answered */
 };
 
 /* Any thread may call this, with any lock held. */
@@ -144,6 +145,14 @@ static bool set_master(hf__sentinel *sentinel, const hf__sentinel_view *view)
     return true;
 }
 
+static bool any_view(const hf__sentinel *sentinel)
+{
+    for (size_t i = 0; i < sentinel->count; i++)
+        if (sentinel->peers[i].view.has_master)
+            return true;
+    return false;
+}
+
 /* Returns true if the master has changed. The caller holds the mutex. */
 static bool decide(hf__sentinel *sentinel, int64_t now_us)
 {
@@ -158,14 +167,16 @@ static bool decide(hf__sentinel *sentinel, int64_t now_us)
     sentinel->use_discovered = responders < majority && !any_pending(sentinel, 0, sentinel->configured);
     for (size_t i = sentinel->configured; sentinel->use_discovered && i < sentinel->count; i++)
         hf__event_loop_wake(sentinel->loop, &sentinel->peers[i].source);
-    if (sentinel->undecided_us == 0)
-        sentinel->undecided_us = now_us;
-    may_wait = (responders >= majority || any_pending(sentinel, 0, sentinel->configured)) &&
-               now_us < hf__after_ms(sentinel->undecided_us, AGREEMENT_TIMEOUT_MS);
+    if (!any_view(sentinel)) /* the wait begins with the first view, or a distant one would win alone */
+        sentinel->settle_us = 0;
+    else if (sentinel->settle_us == 0)
+        sentinel->settle_us = hf__after_ms(now_us + sentinel->round_trip_us, AGREEMENT_TIMEOUT_MS);
+    may_wait =
+        (responders >= majority || any_pending(sentinel, 0, sentinel->configured)) && now_us < sentinel->settle_us;
     chosen = hf__sentinel_vote(views, sentinel->count, &sentinel->current, may_wait);
     if (chosen < 0)
         return false;
-    sentinel->undecided_us = 0;
+    sentinel->settle_us = 0;
     return set_master(sentinel, &views[chosen]);
 }
 
@@ -198,6 +209,7 @@ static void on_master_reported(hf__sentinel *sentinel, sentinel_peer *peer)
     changed = peer->new_view.epoch > peer->view.epoch || !hf__sentinel_same(&peer->new_view, &peer->view);
     peer->view = peer->new_view;
     peer->info = peer->new_info;
+    sentinel->round_trip_us = hf__now_us() - peer->queried_us;
     peer->pending = peer->refused = false;
     peer->reason[0] = '\0';
     if (changed && !hf__sentinel_same(&peer->view, &sentinel->current))
@@ -261,7 +273,7 @@ static int64_t resolve_disagreement(hf__sentinel *sentinel, int64_t now_us)
     int64_t due_us;
 
     pthread_mutex_lock(&sentinel->mutex);
-    due_us = sentinel->undecided_us != 0 ? hf__after_ms(sentinel->undecided_us, AGREEMENT_TIMEOUT_MS) : HF_NEVER_US;
+    due_us = sentinel->settle_us != 0 ? sentinel->settle_us : HF_NEVER_US;
     if (due_us > now_us) {
         if (due_us != HF_NEVER_US)
             query_all(sentinel, QUERY_EVENT);
@@ -691,14 +703,16 @@ hf__endpoint *hf__sentinel_endpoint(hf__sentinel *sentinel, size_t which)
 /* Whether no Sentinel has named a master and no reply is pending. The caller holds the mutex. */
 static bool all_failed(const hf__sentinel *sentinel)
 {
-    for (size_t i = 0; i < sentinel->count; i++)
-        if (sentinel->peers[i].view.has_master)
-            return false;
-    return !any_pending(sentinel, 0, sentinel->use_discovered ? sentinel->count : sentinel->configured);
+    return !any_view(sentinel) &&
+           !any_pending(sentinel, 0, sentinel->use_discovered ? sentinel->count : sentinel->configured);
 }
 
-static int await_first(hf__sentinel *sentinel, int64_t deadline_us, hf_error *err)
+/* Each peer times out by itself, and a disagreement is settled in time. The deadline only guards against a decision
+ * that fails for lack of memory. */
+static int await_first(hf__sentinel *sentinel, hf_error *err)
 {
+    int64_t deadline_us =
+        hf__after_ms(hf__now_us(), 2 * HF__OPENING_TRIPS * sentinel->config->server_timeout_ms + AGREEMENT_TIMEOUT_MS);
     bool refused = false, named;
     char text[sizeof err->text];
 
@@ -751,7 +765,7 @@ static hf__sentinel *sentinel_new(const hf__redis_config *config, hf__event_loop
 }
 
 int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__event_loop *loop, hf__endpoint *endpoint,
-                      int64_t deadline_us, hf_error *err)
+                      hf_error *err)
 {
     hf__sentinel *sentinel = sentinel_new(config, loop, endpoint);
     int           status;
@@ -764,7 +778,7 @@ int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__e
     endpoint->arg = sentinel;
     for (size_t i = 0; i < sentinel->configured; i++)
         hf__event_loop_add(sentinel->loop, &sentinel->peers[i].source);
-    status = await_first(sentinel, deadline_us, err);
+    status = await_first(sentinel, err);
     if (status == HF_OK) {
         *made = sentinel;
         return HF_OK;
