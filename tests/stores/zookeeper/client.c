@@ -593,7 +593,7 @@ static double requests_per_hand_over(int waiters)
     return (double)(after - before) / waiters;
 }
 
-/* A hand-over is one watch event, a sync, a list and a delete, however many waiters there are. */
+/* A hand-over is one watch event, a barrier, a list and a delete, however many waiters there are. */
 static void a_hand_over_costs_the_same_for_few_and_many(void **state)
 {
     (void)state;

@@ -13,19 +13,36 @@ typedef struct holder {
     int64_t    grace_ms;
 } holder;
 
-static holder hold(int port, int64_t watchdog_ms, int64_t grace_ms)
+static holder hold_at(const char *url, int64_t watchdog_ms, int64_t grace_ms)
 {
     static int count;
     holder     h = {.grace_ms = grace_ms};
     char       text[100];
 
-    snprintf(text, sizeof text, "zookeeper://127.0.0.1:%d/faults", port);
     assert_eventually(
-        hf_open(&h.client, text, HF_CLIENT_OPTIONS(.watchdog_ms = watchdog_ms, .grace_ms = grace_ms), NULL) == HF_OK);
+        hf_open(&h.client, url, HF_CLIENT_OPTIONS(.watchdog_ms = watchdog_ms, .grace_ms = grace_ms), NULL) == HF_OK);
     snprintf(text, sizeof text, "holder-%d", count++);
     h.lock = must_mutex(h.client, text, NULL);
     must_acquire(h.lock, 20000);
     return h;
+}
+
+static holder hold(int port, int64_t watchdog_ms, int64_t grace_ms)
+{
+    char url[100];
+
+    snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d/faults", port);
+    return hold_at(url, watchdog_ms, grace_ms);
+}
+
+/* All three hosts lead to the proxy. */
+static holder hold_with_three_hosts(int64_t watchdog_ms, int64_t grace_ms)
+{
+    int  port = proxy_port(server_proxy);
+    char url[100];
+
+    snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d/faults", port, port, port);
+    return hold_at(url, watchdog_ms, grace_ms);
 }
 
 static void assert_healthy_for(int64_t ms, const holder *holders, size_t count)
@@ -67,7 +84,7 @@ static void holders_survive_an_outage_of_a_third_of_the_lease(void **state)
     holder holders[HOLDERS];
 
     for (size_t i = 0; i < HOLDERS; i++) {
-        holders[i] = hold(proxy_port(server_proxy), 15000, 5000);
+        holders[i] = i % 2 == 0 ? hold(proxy_port(server_proxy), 15000, 5000) : hold_with_three_hosts(15000, 5000);
         sleep_ms(3333 / HOLDERS);
     }
     for (int round = 0; round < 2; round++) {
@@ -82,16 +99,16 @@ static void holders_survive_an_outage_of_a_third_of_the_lease(void **state)
     end_all(holders, HOLDERS);
 }
 
-/* Each reply takes longer than the server timeout (contract 26). */
+/* Each renewal takes longer than the server timeout (contract 26). */
 static void a_slow_renewal_counts(void **state)
 {
     (void)state;
-    holder h = hold(proxy_port(server_proxy), 12000, 0);
+    holder holders[] = {hold(proxy_port(server_proxy), 15000, 5000), hold_with_three_hosts(15000, 5000)};
 
-    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = 2300});
-    assert_healthy_for(16000, &h, 1);
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "holder-", .delay_ms = 2300});
+    assert_healthy_for(20000, holders, 2);
     net_heal(server_proxy);
-    end_all(&h, 1);
+    end_all(holders, 2);
 }
 
 static int setup(void **state)

@@ -9,6 +9,7 @@
 
 #include <utlist.h>
 
+#include "base/clock.h"
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/protocol/queue.h"
 #include "stores/zookeeper/session/claim.h"
@@ -91,6 +92,8 @@ void hf__zk_call_complete(hf__zk_call *call, const hf__zk_reply *reply)
     take_reply(call, reply);
     if (is_reply(call->rc) && op->session == op->zk->session) {
         op->zk->failovers = op->zk->dials = 0;
+        if (hf__now_us() < hf__after_ms(op->sent_us, op->zk->base.env->server_timeout_ms))
+            op->zk->timeouts = 0;
         hf__zk_record_heartbeat(op->zk, op->sent_us);
         hf__zk_op_note_reply(op);
         if (hf__zk_is_committed(call))

@@ -50,9 +50,9 @@ static int64_t dial_patience_ms(const hf__zk *zk)
 {
     int64_t min_ms = zk->key.id != 0 ? DIAL_MIN_MS : MAX(zk->base.env->server_timeout_ms, DIAL_MIN_MS);
     int64_t third_ms = MAX(session_ms_of(zk) / 3, min_ms);
-    int64_t patience_ms = hf__zk_patience_ms(zk, zk->hosts.count > 1 ? zk->base.env->server_timeout_ms : third_ms);
+    int64_t first_ms = zk->hosts.count > 1 ? zk->base.env->server_timeout_ms : third_ms;
 
-    return MIN(patience_ms, 2 * third_ms);
+    return MIN(hf__zk_patience_ms(first_ms, zk->failovers / zk->hosts.count), 2 * third_ms);
 }
 
 /* The pause counts from the start of a round, so a connection that has worked for a while is replaced at once. */

@@ -37,7 +37,8 @@ static void receive(hf__zk *zk)
 }
 
 /* When to give a silent server up. A third of the session is then left to find another. If another is known, the
- * client moves as soon as its requests have timed out. */
+ * client moves as soon as its requests have timed out. If that one is silent too, although it has just resumed the
+ * session, the ensemble is slow and gets more time. */
 static int64_t give_up_at_us(const hf__zk *zk)
 {
     int64_t at_us = hf__after_ms(zk->last_input_us, zk->session_ms - zk->session_ms / 3), failover_us;
@@ -45,7 +46,7 @@ static int64_t give_up_at_us(const hf__zk *zk)
     if (zk->sent_calls == NULL || zk->hosts.count < 2)
         return at_us;
     failover_us = hf__after_ms(MAX(zk->last_input_us, zk->pending_since_us),
-                               hf__zk_patience_ms(zk, zk->base.env->server_timeout_ms));
+                               hf__zk_patience_ms(zk->base.env->server_timeout_ms, zk->timeouts));
     return MIN(at_us, failover_us);
 }
 
@@ -65,6 +66,7 @@ static int64_t keep_alive(hf__zk *zk)
         receive(zk); /* this process may have been suspended */
     if (zk->connected && now_us >= give_up_at_us(zk)) {
         zk->failovers++;
+        zk->timeouts++;
         hf__zk_disconnect(zk, ZOPERATIONTIMEOUT);
     }
     if (zk->connected && now_us >= ping_at_us(zk, now_us)) {

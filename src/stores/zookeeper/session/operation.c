@@ -36,8 +36,10 @@ static int64_t first_deadline_us(const hf_request *request)
 
 void hf__zk_op_note_reply(hf__zk_op *op)
 {
+    int64_t timeout_ms = op->zk->base.env->server_timeout_ms;
+
     if (op->request != NULL && (op->driven || op->request->verb == HF_VERB_BREAK))
-        hf__zk_op_set_deadline(op, hf__after_ms(hf__now_us(), op->zk->base.env->server_timeout_ms));
+        hf__zk_op_set_deadline(op, MAX(op->until_us, hf__after_ms(hf__now_us(), timeout_ms)));
 }
 
 hf__zk_op *hf__zk_op_new(hf__zk *zk, hf_request *request, hf__zk_step *start, bool driven)

@@ -103,9 +103,9 @@ bool hf__zk_is_far(const hf__zk *zk)
     return zk->round_trip_us > zk->base.env->server_timeout_ms * HF_US_PER_MS / FAR_DIVISOR;
 }
 
-int64_t hf__zk_patience_ms(const hf__zk *zk, int64_t ms)
+int64_t hf__zk_patience_ms(int64_t ms, size_t waits)
 {
-    return ms << MIN(zk->failovers / MAX(zk->hosts.count, 1), DOUBLINGS_MAX);
+    return ms << MIN(waits, DOUBLINGS_MAX);
 }
 
 /* The text continues "ZooKeeper at HOSTS". */

@@ -71,6 +71,7 @@ struct hf__zk {
     hf_error        refusal;          /* the last of them since there was a connection; else HF_OK */
     int64_t         backoff_until_us; /* no new connection before this time */
     unsigned        failovers;        /* consecutive servers abandoned for silence */
+    unsigned        timeouts;         /* connections given up for silence, since the last prompt reply */
     int64_t         disconnected_us;  /* when the session lost its connection; else 0 */
     bool            verified;         /* a server has executed a request */
     bool            auth_failed;      /* the servers have rejected the credentials */
@@ -150,8 +151,8 @@ void hf__zk_disconnect(hf__zk *zk, int rc);
 /* True if a round trip takes so much of the server timeout that an attempt should spend writes to save one. */
 bool hf__zk_is_far(const hf__zk *zk);
 
-/* How long to wait for a silent server: `ms`, doubled for each round in which all servers were silent. */
-int64_t hf__zk_patience_ms(const hf__zk *zk, int64_t ms);
+/* How long to wait for a silent server: `ms`, doubled for each earlier wait in vain, up to a limit. */
+int64_t hf__zk_patience_ms(int64_t ms, size_t waits);
 
 /* Under the mutex: says why a request got no reply. Returns HF_EUNREACHABLE. */
 int hf__zk_fail_unanswered(const hf__zk *zk, hf_error *err);
