@@ -19,8 +19,10 @@
 #endif
 
 #define PLACEHOLDER "@URL@"
+#define ARGUMENT_OPTION "--argument="
+#define MAX_SERVER_ARGUMENTS 8
 
-static const char usage[] = "usage: with_store STORE [--durable] COMMAND [ARGUMENT...]\n"
+static const char usage[] = "usage: with_store STORE [OPTION...] COMMAND [ARGUMENT...]\n"
                             "\n"
                             "Starts the servers of STORE, runs the command, and exits as the command does.\n"
                             "In each argument, " PLACEHOLDER " becomes the store's URL.\n"
@@ -30,7 +32,8 @@ static const char usage[] = "usage: with_store STORE [--durable] COMMAND [ARGUME
                             "  redis-cluster    three masters with one replica each\n"
                             "  redlock          five independent servers\n"
                             "  kubernetes       a new namespace, on the server of an outer with_store if there is one\n"
-                            "  --durable        the servers sync each write to the disk\n";
+                            "  --durable        the servers sync each write to the disk\n"
+                            "  --argument=TEXT  one more argument for the server of mysql or postgresql\n";
 
 static char **command;
 static bool   durable;
@@ -175,11 +178,27 @@ static const struct {
 #endif
 };
 
+/* Returns the words after the options. */
+static char **parse_options(char **words)
+{
+    static const char *arguments[MAX_SERVER_ARGUMENTS + 1];
+
+    dbserver_extra_args = arguments;
+    for (int count = 0; *words != NULL; words++) {
+        if (strcmp(*words, "--durable") == 0)
+            durable = true;
+        else if (strncmp(*words, ARGUMENT_OPTION, strlen(ARGUMENT_OPTION)) == 0 && count < MAX_SERVER_ARGUMENTS)
+            arguments[count++] = *words + strlen(ARGUMENT_OPTION);
+        else
+            break;
+    }
+    return words;
+}
+
 int main(int argc, char **argv)
 {
-    durable = argc > 2 && strcmp(argv[2], "--durable") == 0;
-    command = argv + 2 + durable;
-    for (size_t i = 0; argc > 2 + durable && i < sizeof stores / sizeof stores[0]; i++)
+    command = parse_options(argv + (argc > 1 ? 2 : argc));
+    for (size_t i = 0; *command != NULL && i < sizeof stores / sizeof stores[0]; i++)
         if (strcmp(argv[1], stores[i].name) == 0)
             return stores[i].run();
     fputs(usage, stderr);
