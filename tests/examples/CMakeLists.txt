@@ -40,6 +40,31 @@ if(TARGET holdfast_cli AND HF_TEST_REDIS)
                           ${PROJECT_SOURCE_DIR} @URL@)
 endif()
 
+# --- docs/guide/recipes.md on each other store, if the variable `needs` is set ---
+function(recipes_test store needs url)
+  if(NOT TARGET holdfast_cli OR NOT ${needs})
+    return()
+  endif()
+  if(NOT store STREQUAL sqlite)
+    set(servers with_store ${store})
+  endif()
+  hf_test_command(NAME guide-recipes-${store} TIMEOUT 240 LONG
+                  COMMAND ${servers} ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/run_guide.py
+                          $<TARGET_FILE:holdfast_cli> ${PROJECT_SOURCE_DIR} ${url} recipes)
+endfunction()
+
+recipes_test(sqlite SQLITE_FOUND sqlite:recipes.db)
+recipes_test(redis-sentinel HF_TEST_REDIS @URL@)
+recipes_test(redis-cluster HF_TEST_REDIS @URL@)
+recipes_test(redlock HF_TEST_REDIS @URL@?durable=yes&fence=majority)
+recipes_test(zookeeper ZOOKEEPER_LIB @URL@)
+recipes_test(etcd HF_TEST_ETCD @URL@)
+recipes_test(mysql MARIADB_FOUND @URL@)
+recipes_test(postgresql POSTGRES_FOUND @URL@)
+set(HF_TEST_CONFIGURATION kubernetes)
+recipes_test(kubernetes KUBERNETES_FOUND @URL@)
+unset(HF_TEST_CONFIGURATION)
+
 # --- settlement ---
 if(TARGET settlement)
   hf_test(NAME settlement-databases SOURCES databases.c LIBS settlement_parts)

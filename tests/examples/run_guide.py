@@ -2,12 +2,16 @@
 """Runs every command in docs/guide and compares its output with the page.
 
   run_guide.py HOLDFAST ROOT REDIS-URL
+  run_guide.py HOLDFAST ROOT URL recipes
 
 Each page runs twice, on SQLite and on Redis, in its own directory and database. Each block starts with an empty store.
 Its output must match the ```output block that follows it, where "..." matches any text, or any lines if it stands
 alone. systemd units are checked with systemd-analyze. The commands in units, crontabs and Kubernetes YAML are run. A
 block in any other language fails, unless "<!-- not run: REASON -->" precedes it. HF_CASE selects runs by name, such as
 "recipes-redis".
+
+The second form runs the recipes on any store. It leaves out those that need a feature which, by the guide's own table,
+the store lacks.
 
 The test substitutes the host locks.example, the group lockers, /var/lib/locks, the program directories and the default
 store. "report", "mailer" and "docker" only record that they ran. "sleep" is replaced, so that load does not matter:
@@ -27,13 +31,18 @@ import time
 
 import yaml
 
-HOLDFAST, ROOT, REDIS = sys.argv[1:]
+HOLDFAST, ROOT, URL = sys.argv[1:4]
+ONLY_RECIPES = sys.argv[4:] == ["recipes"]
+SCHEME = URL.partition(":")[0]
 GUIDE = os.path.join(ROOT, "docs", "guide")
 HERE = os.environ.get("HF_TEST_DIR", os.getcwd())
 CASE = os.environ.get("HF_CASE", "")
 LIBC = ctypes.CDLL(None)
 TIMEOUT = 60  # seconds per block; generous, for a busy machine
 NOON_ZONE = f"Etc/GMT{time.gmtime().tm_hour - 12:+}"  # no day ends there while the test runs
+
+# The rows of the guide's table of features that say "no" for some store, and the commands that need them.
+FEATURES = {"semaphore": r"--permits", "`once`": r"holdfast\W+once", "tokens": r"holdfast lock"}
 
 SLEEP = """#!/bin/sh
 [ "$1" != 60 ] || exec /bin/sleep 60
@@ -87,11 +96,14 @@ def blocks_of(page):
 
 
 class Sandbox:
-    """A working directory with fake programs and a store. `redis` is the URL of a database that only this run uses."""
+    """A working directory with fake programs and a store. Only this run uses the store of `url`.
 
-    def __init__(self, name, redis, on_redis):
+    That URL stands for locks.example. With `on_url` it is the default store too, which is otherwise a file.
+    """
+
+    def __init__(self, name, url, on_url):
         self.dir = os.path.join(HERE, "guide-" + name)
-        self.redis, self.on_redis = redis, on_redis
+        self.url, self.on_url = url, on_url
         subprocess.run(["rm", "-rf", self.dir], check=True)
         os.makedirs(self.path("bin"))
         os.symlink(HOLDFAST, self.path("bin/holdfast"))
@@ -114,11 +126,16 @@ class Sandbox:
         for name in "go", "ran":
             if os.path.exists(self.path(name)):
                 os.unlink(self.path(name))
-        subprocess.run(["redis-cli", "-u", self.redis, "FLUSHDB"], check=True, stdout=subprocess.DEVNULL)
+        if SCHEME == "redis":
+            subprocess.run(["redis-cli", "-u", self.url, "FLUSHDB"], check=True, stdout=subprocess.DEVNULL)
+            return
+        for marks in "--no-marks", "--marks":
+            for name in self.run(["holdfast", "ls", "--names", marks], "emptying the store").splitlines():
+                self.run(["holdfast", "break", "--yes", name], "emptying the store")
 
     def substitute(self, text):
         group = grp.getgrgid(os.getegid()).gr_name
-        for name, value in (("redis://locks.example", self.redis), ("/var/lib/locks", self.path("shared")),
+        for name, value in (("redis://locks.example", self.url), ("/var/lib/locks", self.path("shared")),
                             ("/usr/bin/", self.path("bin/")), ("/usr/local/bin/", self.path("bin/")),
                             ("-g lockers", "-g " + group), ("group=lockers", "group=" + group),
                             ("Europe/Berlin", NOON_ZONE),
@@ -130,15 +147,18 @@ class Sandbox:
         env = {k: v for k, v in os.environ.items() if not k.startswith("HOLDFAST")}
         env.update(PATH=self.path("bin") + ":/usr/local/bin:/usr/bin:/bin", SHELL="/bin/sh", RAN=self.path("ran"),
                    LC_ALL="C.UTF-8", TZ=NOON_ZONE)
-        env["HOLDFAST_STORE"] = self.redis if self.on_redis else f"sqlite://{self.dir}/locks{self.count}.db"
+        env["HOLDFAST_STORE"] = self.url if self.on_url else f"sqlite://{self.dir}/locks{self.count}.db"
         env.update(extra_env)
         return env
 
+    def start(self, argv, extra_env):
+        return subprocess.Popen(argv, cwd=self.dir, env=self.environment(extra_env or {}), text=True,
+                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                start_new_session=True, preexec_fn=die_with_parent)
+
     def run(self, argv, where, extra_env=None):
         """Returns the command's output. The command must exit with 0 before the timeout."""
-        process = subprocess.Popen(argv, cwd=self.dir, env=self.environment(extra_env or {}), text=True,
-                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                   start_new_session=True, preexec_fn=die_with_parent)
+        process = self.start(argv, extra_env)
         try:
             output, _ = process.communicate(timeout=TIMEOUT)
         except subprocess.TimeoutExpired:
@@ -184,10 +204,25 @@ def run_python(sandbox, block):
     compare(block, sandbox.run([sys.executable, "-B", "-c", sandbox.substitute(block.text)], block.where))
 
 
+def run_beside_lingering(sandbox, where, argv, extra_env):
+    """On ZooKeeper the first machine's holdfast stays for the time of --at-least."""
+    first, deadline = sandbox.start(argv, extra_env), time.monotonic() + TIMEOUT
+    try:
+        while not sandbox.ran() and time.monotonic() < deadline:
+            time.sleep(0.05)
+        sandbox.run(argv, where, extra_env)
+    finally:
+        os.killpg(first.pid, signal.SIGKILL)
+        first.communicate(timeout=TIMEOUT)
+
+
 def run_job(sandbox, where, argv, extra_env):
     """Checks that the job runs once. Where the job promises it, a machine with a late clock starts it too."""
-    for _ in range(2 if re.search("--at-least|holdfast once", " ".join(argv)) else 1):
-        sandbox.run(argv, where, extra_env)
+    if SCHEME == "zookeeper" and "--at-least" in " ".join(argv):
+        run_beside_lingering(sandbox, where, argv, extra_env)
+    else:
+        for _ in range(2 if re.search("--at-least|holdfast once", " ".join(argv)) else 1):
+            sandbox.run(argv, where, extra_env)
     if len(sandbox.ran()) != 1:
         raise Failure(f"{where}: {' '.join(argv)} ran its command {len(sandbox.ran())} times")
 
@@ -233,13 +268,28 @@ def run_yaml(sandbox, block):
 RUNNERS = {"sh": run_sh, "python": run_python, "crontab": run_crontab, "ini": run_ini, "yaml": run_yaml}
 
 
-def case_name(page, on_redis):
-    return f"{page.removesuffix('.md')}-{'redis' if on_redis else 'embedded'}"
+def missing_features():
+    with open(os.path.join(GUIDE, "README.md")) as file:
+        table = file.read().split("Features by store:")[1].strip().split("\n\n")[0]
+    heads, *rows = ([text.strip() for text in line.split("|")] for line in table.splitlines())
+    (column,) = (number for number, head in enumerate(heads) if f"`{SCHEME}:`" in head)
+    return [feature for feature in FEATURES for row in rows if row[1].startswith(feature) and row[column] == "no"]
 
 
-def run_page(page, blocks, number, on_redis):
-    name = case_name(page, on_redis)
-    sandbox = Sandbox(name, f"{REDIS}/{number}", on_redis)
+def leave_out_unserved(blocks):
+    for feature in missing_features():
+        for block in blocks:
+            if re.search(FEATURES[feature], block.text):
+                block.skip_reason = f"{SCHEME}: has no {feature}"
+
+
+def case_name(page, on_url):
+    return f"{page.removesuffix('.md')}-{SCHEME if on_url else 'embedded'}"
+
+
+def run_page(page, blocks, number, on_url):
+    name = case_name(page, on_url)
+    sandbox = Sandbox(name, URL if ONLY_RECIPES else f"{URL}/{number}", on_url)
     failures = []
     for block in blocks:
         if block.skip_reason:
@@ -292,18 +342,21 @@ def main():
     pages = sorted(name for name in os.listdir(GUIDE) if name.endswith(".md"))
     blocks = {page: blocks_of(page) for page in pages}
     failures = list(check_texts(pages))
-    jobs = [(page, on_redis) for page in pages for on_redis in (False, True) if CASE in case_name(page, on_redis)]
+    jobs = [(page, on_url) for page in pages for on_url in (False, True) if CASE in case_name(page, on_url)]
+    if ONLY_RECIPES:
+        jobs = [("recipes.md", True)]
+        leave_out_unserved(blocks["recipes.md"])
     with concurrent.futures.ThreadPoolExecutor(2 * len(pages)) as pool:
-        running = [pool.submit(run_page, page, blocks[page], number, on_redis)
-                   for number, (page, on_redis) in enumerate(jobs)]
+        running = [pool.submit(run_page, page, blocks[page], number, on_url)
+                   for number, (page, on_url) in enumerate(jobs)]
         for one in running:
             failures += one.result()
     for failure in failures:
         print("FAILED:", failure)
-    for page, on_redis in jobs:
+    for page, on_url in jobs:
         run = [block for block in blocks[page] if not block.skip_reason]
         compared = sum(block.output is not None for block in run)
-        print(f"{case_name(page, on_redis)}: {len(run)} blocks run, {compared} outputs compared")
+        print(f"{case_name(page, on_url)}: {len(run)} blocks run, {compared} outputs compared")
         for block in blocks[page]:
             if block.skip_reason:
                 print(f"{block.where}: not run: {block.skip_reason}")
