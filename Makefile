@@ -16,6 +16,8 @@
 #   make bench-python the Python package beside redis-py
 #   make torture    injects faults into the processes and servers of every store, for a minute each
 #                   (TORTURE='--seconds 600': for longer; '--on redis': that store alone; '--help': all options)
+#   make matrix     crosses the command's options with all stores, URL options, distances and an outage, in 15 minutes
+#                   (MATRIX='--on etcd': that store alone; '--help': all options)
 #   make mutants    puts faults into the library, one at a time; the short tortures must catch each
 #   make model      checks the model of the guards with spin
 #   make year       runs a daily job through a simulated year
@@ -36,6 +38,7 @@ PREFIX    ?= /usr/local
 CONFIGURE ?=
 STORE     ?=
 TORTURE   ?=
+MATRIX    ?=
 MUSL      ?= $(BUILD)/musl
 
 # CMake runs its own make, which must not inherit the flags of this one.
@@ -46,7 +49,7 @@ one_run   = $(filter --on --on=% --store --store=% --list --help,$(TORTURE))
 with_kube = $(if $(if $(one_run),$(findstring kubernetes,$(TORTURE)),all),HF_KUBE_APISERVER=$$($(CURDIR)/scripts/kube-apiserver))
 step      = @printf '\n==> %s\n'
 
-.PHONY: all demo test test-all test-kubernetes check test-build torture mutants model year bank bank-kills
+.PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
 .PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-service bench-python install static deb wheel clean
 
 all:
@@ -98,6 +101,11 @@ torture:
 	$(step) "torture"
 	@cd $(BUILD) && $(with_kube) $(if $(one_run),,$(CURDIR)/tests/torture/all) tests/torture/torture \
 	    --skew "$$PWD/tests/lib/libtest_skew.so" $(TORTURE)
+
+matrix: test-build
+	$(step) "matrix"
+	@$(if $(if $(filter --on --on=% --cell --cell=% --list --help,$(MATRIX)),$(findstring kubernetes,$(MATRIX)),all),\
+	    HF_KUBE_APISERVER=$$(scripts/kube-apiserver)) tests/matrix/matrix.py $(BUILD) $(MATRIX)
 
 mutants: test-build
 	$(step) "mutants"
