@@ -43,7 +43,7 @@ def check_grant(trial: Trial, cell: Cell, holder: Client) -> None:
         hours = NOON_HOURS - (18 if cell["every"] == "shifted" else 0)
         day = (datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(hours=hours)).date()
         expect(holder.given["period"] == str(day), f"HOLDFAST_PERIOD is '{holder.given['period']}', not {day}")
-    if cell["term"] == "fixed":
+    if cell["term"] == "fixed" and not (cell.session and cell["on-loss"] == "ignore"):  # else it is the session's end
         deadline = float(holder.given["deadline"] or 0)
         follows = holder.launched + 0.98 * cell.lease - 0.05 <= deadline <= holder.first("start") + cell.lease + 0.02
         expect(follows, f"HOLDFAST_DEADLINE is {deadline - holder.launched:.2f} s after the launch")

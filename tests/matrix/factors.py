@@ -155,6 +155,7 @@ URL_OPTIONS = (
     ),
     Factor("votes", {"durable": "durable=yes", "aged": "max-lease=65s"}, ("redlock",)),
     Factor("session", switch("session=12s"), ("zookeeper", "etcd")),
+    Factor("session-bytes", switch("session-bytes=100000"), ("zookeeper",)),
     Factor("layout", {"curator": "", "kazoo": "layout=kazoo"}, ("zookeeper",)),
     Factor("observe", switch("observe=-other-"), ("zookeeper",)),
     Factor("polite", switch("revoke=heed&break=polite"), ("zookeeper",), JOBS),

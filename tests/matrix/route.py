@@ -21,6 +21,7 @@ def tls_context(folder: Path, label: str) -> ssl.SSLContext | None:
         return None
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(folder / ("local" if label in ("yes", "client") else "elsewhere"))
+    context.num_tickets = 0  # no client resumes a session
     context.set_alpn_protocols(["h2", "http/1.1"])
     if label == "client":
         context.verify_mode = ssl.CERT_REQUIRED
