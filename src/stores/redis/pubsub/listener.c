@@ -588,12 +588,14 @@ static int64_t connect_due_us(const hf__listener *listener)
     return listener->connect_us > listener->subscribe_us ? listener->connect_us : listener->subscribe_us;
 }
 
-/* The event loop reads for asynchronous waiters, and the replies that would otherwise seem overdue to the next
- * waiter. It does so only while no other thread reads. */
+/* The event loop reads for asynchronous waiters. Without any waiter it reads the outstanding replies, which would seem
+ * overdue to the next one. It does so only while no other thread reads. */
 static bool loop_may_read(const hf__listener *listener)
 {
+    bool is_unattended = listener->subs.watchers == NULL && listener->queue.count > 0;
+
     return listener->conn != NULL && !listener->reading && !atomic_load(&listener->dozing) &&
-           (listener->subs.async_watchers > 0 || listener->queue.count > 0);
+           (listener->subs.async_watchers > 0 || is_unattended);
 }
 
 static short loop_events(const hf__listener *listener)
