@@ -45,6 +45,13 @@ static int proxy_for(int port)
     return proxy_port(proxies[proxy_count++]);
 }
 
+static void monitor(int sentinel, int port)
+{
+    redis_do(redis_sentinels_of(sentinels, sentinel), "SENTINEL REMOVE " REDIS_SENTINELS_NAME);
+    redis_do(redis_sentinels_of(sentinels, sentinel), "SENTINEL MONITOR " REDIS_SENTINELS_NAME " 127.0.0.1 %d 2", port);
+}
+
+/* The first proxy is the master's, and the Sentinels' follow. */
 static void start_sentinels(const char *const *args, int ports[SERVERS])
 {
     int master_port;
@@ -54,10 +61,8 @@ static void start_sentinels(const char *const *args, int ports[SERVERS])
     servers[server_count++] = redis_sentinels_data(sentinels, 0);
     master_port = proxy_for(redis_tls_port(servers[0]));
     for (int i = 0; i < SERVERS; i++) {
-        redis_server *sentinel = redis_sentinels_of(sentinels, i);
-        redis_do(sentinel, "SENTINEL REMOVE " REDIS_SENTINELS_NAME);
-        redis_do(sentinel, "SENTINEL MONITOR " REDIS_SENTINELS_NAME " 127.0.0.1 %d 2", master_port);
-        ports[i] = proxy_for(redis_port(sentinel));
+        monitor(i, master_port);
+        ports[i] = proxy_for(redis_port(redis_sentinels_of(sentinels, i)));
     }
 }
 
@@ -220,6 +225,23 @@ static void silent_servers_are_reported_after_one_timeout(void **state)
     assert_in_range(now_ms() - from_ms, TIMEOUT_MS - 100, 2 * TIMEOUT_MS - 100);
 }
 
+/* One Sentinel fails at once. The first report comes over a second later, and names the wrong server. */
+static void the_first_distant_sentinel_does_not_decide_alone(void **state)
+{
+    const char *hosts = strchr(url, '@') + 1;
+    char        wider[sizeof url + 32];
+
+    (void)state;
+    if (sentinels == NULL)
+        return;
+    monitor(0, closed_port());
+    for (int i = 0; i < SERVERS; i++)
+        proxy_add(proxies[1 + i], &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = i > 0 ? 700 : 550});
+    snprintf(wider, sizeof wider, "%.*s127.0.0.1:%d,%s", (int)(hosts - url), url, closed_port(), hosts);
+    must_close(must_connect(wider, TIMEOUT_MS, 0));
+    monitor(0, proxy_port(proxies[0]));
+}
+
 /* ---- slow ---- */
 
 /* Holds a lock, and after `disturb` expects `renewals` of them to count. */
@@ -311,6 +333,7 @@ int main(int argc, char **argv)
         cmocka_unit_test_setup(a_very_distant_store_opens_and_locks, reset),
         cmocka_unit_test_setup(administration_goes_on_while_replies_arrive, reset),
         cmocka_unit_test_setup(silent_servers_are_reported_after_one_timeout, reset),
+        cmocka_unit_test_setup(the_first_distant_sentinel_does_not_decide_alone, reset),
     };
     const struct CMUnitTest slow[] = {
         cmocka_unit_test_setup(renewals_count_when_every_reply_is_slow, reset),
