@@ -588,6 +588,7 @@ int hf__db_attempt(hf__db *db, hf_request *request)
     if (op.status != HF_OK)
         return op.status;
     op.number = op.conn->number;
+    op.conn->attempts = true;
     if (claim->once != NULL)
         try_rounds_with_marks(&op);
     else

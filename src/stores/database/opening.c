@@ -29,7 +29,7 @@ static int connect_now(hf__db *db, hf__db_conn *conn, const hf__patience *patien
     int     status = db->driver->connect(conn->native, db->target, patience, err);
 
     if (status == HF_OK)
-        atomic_store(&db->pool.far, hf__ms_until(hf__now_us(), began_us) > patience->timeout_ms / FAR_DIVISOR);
+        atomic_store(&db->far, hf__ms_until(hf__now_us(), began_us) > patience->timeout_ms / FAR_DIVISOR);
     else
         memset(conn->native, 0, db->driver->size);
     return status;
@@ -102,6 +102,17 @@ void hf__db_openings_finish(hf__db *db)
 
 /* ---- For a request ----------------------------------------------------------------------------------------------- */
 
+hf__db_conn *hf__db_take(hf__db *db, hf__pool_wish wish, int64_t deadline_us)
+{
+    hf__db_conn *conn = hf__pool_take(&db->pool, wish, deadline_us);
+
+    if (conn == NULL || conn->open || wish.number != HF__POOL_ANY || !atomic_load(&db->far))
+        return conn;
+    if (conn->opening == NULL ? !start_opening(db, conn) : await_opening(conn, 0))
+        return conn;
+    return hf__pool_trade(&db->pool, conn, hf__now_us() / 2 + deadline_us / 2);
+}
+
 static int fail_unopened(const hf__db *db, hf_error *err)
 {
     return hf__fail(err, HF_EUNREACHABLE, "the lock database %s did not answer in time; connecting has not finished",
@@ -123,7 +134,7 @@ static int open_closed(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_er
 
     if (is_cancelled(conn))
         return fail_unopened(db, err);
-    if (in_a_hurry && atomic_load(&db->pool.far) && start_opening(db, conn))
+    if (in_a_hurry && atomic_load(&db->far) && start_opening(db, conn))
         return await_opening(conn, deadline_us) ? finish_opening(conn, err) : fail_unopened(db, err);
     patience.deadline_us = MIN(patience.deadline_us, deadline_us);
     status = connect_now(db, conn, &patience, err);

@@ -8,6 +8,10 @@
 
 #include "stores/database/state.h"
 
+/* As hf__pool_take(). Far from the server, a caller that gets a closed connection also waits for a busy one, while the
+ * closed one is being opened. */
+hf__db_conn *hf__db_take(hf__db *db, hf__pool_wish wish, int64_t deadline_us);
+
 /* Opens the connection if it is closed, or if the server has closed it. For a patient connection, the deadline is
  * only that of the first reply. */
 int hf__db_ensure_open(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_error *err);

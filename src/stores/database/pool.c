@@ -4,14 +4,12 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <utlist.h>
 
 #include "base/clock.h"
 #include "base/thread.h"
 
 #define BORROWED_WAIT_MS 200
-#define FAR_WAIT_MS 1000
 
 struct hf__pool_waiter {
     struct hf__pool_waiter *prev, *next;
@@ -134,28 +132,15 @@ static hf__db_conn *take(hf__pool *pool, hf__pool_wish wish, int64_t until_us)
     return conn;
 }
 
-/* The caller holds the mutex. */
-static bool has_taken(const hf__pool *pool)
+/* Waits only to save a new connection, and leaves most of the time for opening one. The caller holds the mutex. */
+static hf__db_conn *wait_for_borrowed(hf__pool *pool, hf__pool_wish wish, int64_t until_us)
 {
-    for (int i = 0; i < pool->size; i++)
-        if (pool->conns[i].taken)
-            return true;
-    return false;
-}
-
-/* Waits only to save a new connection, and leaves most of the time for opening one. Far from the server, one caller at
- * a time waits for any busy connection. The caller holds the mutex. */
-static hf__db_conn *wait_for_open(hf__pool *pool, hf__pool_wish wish, int64_t until_us)
-{
-    bool far = atomic_load(&pool->far) && pool->waiters == NULL && has_taken(pool);
-
-    if (!far && !pool->borrowed)
-        return NULL;
     const hf__db_conn *other = free_conn(pool, HF__POOL_ANY);
     int64_t            now_us = hf__now_us(), wait_ms = hf__ms_until(until_us, now_us) / 4;
+
     if (other == NULL || other->open)
         return NULL;
-    return wait_for_conn(pool, wish, hf__after_ms(now_us, MIN(wait_ms, far ? FAR_WAIT_MS : BORROWED_WAIT_MS)));
+    return wait_for_conn(pool, wish, hf__after_ms(now_us, wait_ms < BORROWED_WAIT_MS ? wait_ms : BORROWED_WAIT_MS));
 }
 
 hf__db_conn *hf__pool_take(hf__pool *pool, hf__pool_wish wish, int64_t until_us)
@@ -163,12 +148,43 @@ hf__db_conn *hf__pool_take(hf__pool *pool, hf__pool_wish wish, int64_t until_us)
     hf__db_conn *conn = NULL;
 
     pthread_mutex_lock(&pool->mutex);
-    if (wish.number == HF__POOL_ANY)
-        conn = wait_for_open(pool, wish, until_us);
+    if (pool->borrowed && wish.number == HF__POOL_ANY)
+        conn = wait_for_borrowed(pool, wish, until_us);
     if (conn == NULL)
         conn = take(pool, wish, until_us);
     pthread_mutex_unlock(&pool->mutex);
     return conn;
+}
+
+/* The caller holds the mutex. */
+static int count_taken(const hf__pool *pool)
+{
+    int count = 0;
+
+    for (int i = 0; i < pool->size; i++)
+        count += pool->conns[i].taken;
+    return count;
+}
+
+hf__db_conn *hf__pool_trade(hf__pool *pool, hf__db_conn *closed, int64_t until_us)
+{
+    hf__pool_wish any = {.number = HF__POOL_ANY, .urgent = true}; /* the caller has had its turn, and its share */
+    hf__db_conn  *other;
+
+    pthread_mutex_lock(&pool->mutex);
+    other = free_conn(pool, HF__POOL_ANY);
+    if (other != NULL && other->open)
+        other = take(pool, any, until_us);
+    else
+        other = count_taken(pool) > 1 ? wait_for_conn(pool, any, until_us) : NULL;
+    if (other != NULL)
+        other->name = closed->name;
+    pthread_mutex_unlock(&pool->mutex);
+    if (other == NULL)
+        return closed;
+    bool trades = other->open;
+    hf__pool_return(pool, trades ? closed : other);
+    return trades ? other : closed;
 }
 
 bool hf__pool_has_free(hf__pool *pool, int number)
@@ -197,7 +213,7 @@ void hf__pool_return(hf__pool *pool, hf__db_conn *conn)
 {
     hf__pool_waiter *waiter;
 
-    conn->patient = false;
+    conn->patient = conn->attempts = false;
     conn->stop_fd = 0;
     pthread_mutex_lock(&pool->mutex);
     conn->name = 0;

@@ -7,7 +7,6 @@
 #define HF_STORES_DATABASE_POOL_H
 
 #include <pthread.h>
-#include <stdatomic.h>
 
 #include "stores/database/driver.h"
 
@@ -25,6 +24,7 @@ typedef struct hf__db_conn {
     bool            in_doubt;    /* the last batch was resent, and its first copy may still arrive */
     int64_t         heard_us;    /* when the server last replied */
     bool            patient;     /* until it is returned: each reply moves the deadline (contract 25) */
+    bool            attempts;    /* until it is returned: see hf__db_last_send_us() */
     int             stop_fd;     /* until it is returned: becomes readable to cancel a wait; 0: none */
 
     struct hf__db_opening *opening; /* a thread that connects (opening.h); NULL: none */
@@ -45,7 +45,6 @@ typedef struct hf__pool {
     int                     size;
     struct hf__pool_waiter *waiters;
     bool                    borrowed; /* a borrower has the first connection, or waits for it */
-    atomic_bool             far;      /* opening a connection takes much of a request's time */
 } hf__pool;
 
 bool hf__pool_init(hf__pool *pool, const hf__driver *driver, int size);
@@ -56,6 +55,9 @@ void hf__pool_finish(hf__pool *pool);
 /* Takes a connection, preferably an open one. Returns NULL on timeout. */
 hf__db_conn *hf__pool_take(hf__pool *pool, hf__pool_wish wish, int64_t until_us);
 void         hf__pool_return(hf__pool *pool, hf__db_conn *conn);
+
+/* Gives the closed connection back for an open one, if one becomes free in time. Returns the one that the caller has. */
+hf__db_conn *hf__pool_trade(hf__pool *pool, hf__db_conn *closed, int64_t until_us);
 
 /* Whether the connection with this number, or any, is free at this moment. */
 bool hf__pool_has_free(hf__pool *pool, int number);

@@ -24,13 +24,46 @@ static int64_t deadline_of(const hf__db *db, const hf__db_conn *conn, int64_t de
                          : deadline_us;
 }
 
+int64_t hf__db_last_send_us(const hf__db *db, int64_t deadline_us)
+{
+    return deadline_us - atomic_load_explicit(&db->trip_us, memory_order_relaxed) / 4 * 5;
+}
+
+static int check_time(const hf__db *db, const hf__db_conn *conn, int64_t deadline_us, hf_error *err)
+{
+    if (hf__now_us() < (conn->attempts ? hf__db_last_send_us(db, deadline_us) : deadline_us))
+        return HF_OK;
+    return hf__fail(err, HF_EUNREACHABLE, "the lock database %s: the deadline passed before the request was sent",
+                    db->url);
+}
+
+static int exchange(hf__db *db, hf__db_conn *conn, const hf__batch *batch, int64_t deadline_us, hf__reply *reply,
+                    hf_error *err)
+{
+    int64_t sent_us = hf__now_us(), trip_us = atomic_load_explicit(&db->trip_us, memory_order_relaxed);
+    int     status;
+
+    reply->count = 0;
+    reply->error_class = HF__ERROR_NONE;
+    status = db->driver->exchange(conn->native, batch->text, batch->len, deadline_us, reply, err);
+    conn->error_class = reply->error_class;
+    if (status != HF_EUNREACHABLE)
+        conn->heard_us = hf__now_us();
+    if (status != HF_OK)
+        return status;
+    atomic_store_explicit(&db->answered_us, conn->heard_us, memory_order_relaxed);
+    if (trip_us == 0 || conn->heard_us - sent_us < trip_us)
+        atomic_store_explicit(&db->trip_us, conn->heard_us - sent_us, memory_order_relaxed);
+    return HF_OK;
+}
+
 /* Rolls back a partly executed batch. Closes the connection if the server does not confirm that in time. */
 static void undo(hf__db *db, hf__db_conn *conn, const hf__batch *batch, int64_t deadline_us)
 {
     hf__reply reply = {.row = NULL};
     int64_t   soon_us = hf__after_ms(hf__now_us(), db->base.env->server_timeout_ms / 4);
 
-    if (soon_us < deadline_us && !atomic_load(&db->pool.far))
+    if (soon_us < deadline_us && !atomic_load(&db->far))
         deadline_us = soon_us;
     if (db->driver->exchange(conn->native, batch->undo, strlen(batch->undo), deadline_us, &reply, NULL) != HF_OK)
         hf__pool_close_conn(&db->pool, conn);
@@ -79,21 +112,13 @@ int hf__db_round_trip(hf__db *db, hf__db_conn *conn, hf__batch *batch, int64_t d
     for (;;) {
         if (batch->failed)
             return hf__fail(err, HF_EEXHAUSTED, "out of memory for the statements of a request");
-        if (hf__now_us() >= deadline_us)
-            return hf__fail(err, HF_EUNREACHABLE,
-                            "the lock database %s: the deadline passed before the request was sent", db->url);
-        status = hf__db_ensure_open(db, conn, deadline_us, err);
-        if (status != HF_OK)
+        if ((status = check_time(db, conn, deadline_us, err)) != HF_OK ||
+            (status = hf__db_ensure_open(db, conn, deadline_us, err)) != HF_OK)
             return status;
         deadline_us = deadline_of(db, conn, deadline_us);
-        reply->count = 0;
-        reply->error_class = HF__ERROR_NONE;
-        status = db->driver->exchange(conn->native, batch->text, batch->len, deadline_us, reply, err);
-        conn->error_class = reply->error_class;
-        if (status != HF_EUNREACHABLE)
-            conn->heard_us = hf__now_us();
-        if (status == HF_OK)
-            atomic_store_explicit(&db->answered_us, conn->heard_us, memory_order_relaxed);
+        if (conn->attempts && (status = check_time(db, conn, deadline_us, err)) != HF_OK) /* a login takes time */
+            return status;
+        status = exchange(db, conn, batch, deadline_us, reply, err);
         if (status == HF_OK || !recover(db, conn, batch, deadline_of(db, conn, deadline_us), reply, &lost))
             return status;
         if (reply->restart != NULL)
@@ -119,7 +144,7 @@ int hf__db_checkout_for(hf__db *db, hf__pool_wish wish, int64_t deadline_us, hf_
 {
     int64_t queued_us = hf__now_us();
 
-    *conn = hf__pool_take(&db->pool, wish, deadline_us);
+    *conn = hf__db_take(db, wish, deadline_us);
     if (*conn == NULL)
         return hf__db_fail_unsent(db, queued_us, err);
     hf__batch_init(batch, db->driver->dialect, db->ascii);

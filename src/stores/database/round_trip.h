@@ -29,6 +29,10 @@ int hf__db_round_trip(hf__db *db, hf__db_conn *conn, hf__batch *batch, int64_t d
 int hf__db_query(hf__db *db, hf__db_conn *conn, const char *sql, char *text, size_t size, int64_t deadline_us,
                  hf_error *err);
 
+/* The last time to send an attempt. A later one could not be answered by its deadline, and would only cost the
+ * connection. A release is sent in any case, because it has its effect without a reply. */
+int64_t hf__db_last_send_us(const hf__db *db, int64_t deadline_us);
+
 /* A deadline of one server timeout from now. */
 int64_t hf__db_deadline(const hf__db *db);
 

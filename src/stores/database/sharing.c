@@ -12,6 +12,7 @@
 #include "stores/database/cookie.h"
 #include "stores/database/group_attempt.h"
 #include "stores/database/group_release.h"
+#include "stores/database/opening.h"
 #include "stores/database/round_trip.h"
 #include "stores/database/statements.h"
 
@@ -58,14 +59,22 @@ static void dequeue(hf__db_sharing *sharing, member *m)
     sharing->queued--;
 }
 
-/* The queued member with the earliest deadline, or NULL. */
-static member *earliest(const hf__db_sharing *sharing)
+/* When a queued member fails. */
+static int64_t due_us(const hf__db *db, const member *m)
 {
-    member *release = sharing->queues[HF__SHARING_RELEASES], *attempt = sharing->queues[HF__SHARING_ATTEMPTS];
+    const hf_request *request = m->request;
+
+    return request->verb == HF_VERB_ATTEMPT ? hf__db_last_send_us(db, request->deadline_us) : request->deadline_us;
+}
+
+/* The queued member that is due first, or NULL. */
+static member *earliest(const hf__db *db)
+{
+    member *release = db->sharing.queues[HF__SHARING_RELEASES], *attempt = db->sharing.queues[HF__SHARING_ATTEMPTS];
 
     if (release == NULL || attempt == NULL)
         return release != NULL ? release : attempt;
-    return release->request->deadline_us < attempt->request->deadline_us ? release : attempt;
+    return due_us(db, release) < due_us(db, attempt) ? release : attempt;
 }
 
 /* Under overload the oldest requests are about to time out. To send them first would make every group time out, and
@@ -183,13 +192,13 @@ static void *timeouts_run(void *arg)
 
     pthread_mutex_lock(&sharing->mutex);
     while (!sharing->closing && sharing->queued + sharing->sent > 0) {
-        member *m = earliest(sharing);
+        member *m = earliest(db);
         int64_t now_us = hf__now_us();
-        if (m != NULL && m->request->deadline_us <= now_us) {
+        if (m != NULL && due_us(db, m) <= now_us) {
             fail_queued(db, m);
             continue;
         }
-        sharing->timeouts_us = MIN(hf__after_ms(now_us, IDLE_MS), m != NULL ? m->request->deadline_us : HF_NEVER_US);
+        sharing->timeouts_us = MIN(hf__after_ms(now_us, IDLE_MS), m != NULL ? due_us(db, m) : HF_NEVER_US);
         hf__cond_wait_until(&sharing->timeouts_wake, &sharing->mutex, sharing->timeouts_us);
     }
     sharing->timeouts.running = false;
@@ -238,6 +247,16 @@ static void run_group(hf__db_group *group)
         hf__group_attempt(group);
 }
 
+/* Far from the server, the requests are left to the other connections during a login. If that has failed, a group
+ * reports why. */
+static bool is_still_opening(hf__db *db, hf__db_conn *conn)
+{
+    if (conn->open || !atomic_load(&db->far))
+        return false;
+    hf__db_ensure_open(db, conn, hf__db_deadline(db), NULL);
+    return conn->opening != NULL;
+}
+
 /* Takes the connection first, so that the group has every request that arrived meanwhile. */
 static void send_next(hf__db_sender *sender)
 {
@@ -249,6 +268,10 @@ static void send_next(hf__db_sender *sender)
 
     if (hf__db_checkout_urgent(db, number, hf__db_deadline(db), &group.conn, &group.batch, NULL) != HF_OK)
         return;
+    if (is_still_opening(db, group.conn)) {
+        hf__db_checkin(db, group.conn, &group.batch);
+        return;
+    }
     group.deadline_us = hf__db_deadline(db);
     pthread_mutex_lock(&sharing->mutex);
     if (!sharing->closing) {
@@ -407,7 +430,7 @@ void hf__sharing_stop(hf__db *db)
     pthread_cond_broadcast(&sharing->senders_wake);
     pthread_cond_signal(&sharing->timeouts_wake);
     while (sharing->queued > 0)
-        fail_queued(db, earliest(sharing));
+        fail_queued(db, earliest(db));
     pthread_mutex_unlock(&sharing->mutex);
     for (int i = 0; i < HF__POOL_SIZE_MAX; i++)
         join(&sharing->senders[i].thread);

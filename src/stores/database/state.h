@@ -55,6 +55,8 @@ typedef struct hf__db {
     hf__db_waiters      waiters;
     atomic_int_fast64_t offset_us;   /* the server's clock minus the client's, as last seen */
     atomic_int_fast64_t answered_us; /* when the last round trip succeeded */
+    atomic_int_fast64_t trip_us;     /* the shortest round trip so far; 0: none */
+    atomic_bool         far;         /* the last login took much of a request's time */
 
     hf__executor   executor;
     hf__db_sharing sharing;
