@@ -53,13 +53,18 @@ const char *db_url(const char *user, const char *database, const char *more)
     return url;
 }
 
-hf_client *db_open(const char *url)
+hf_client *db_open_with_watchdog(const char *url, int64_t watchdog_ms)
 {
     hf_client *client;
     hf_error   err;
 
-    assert_status_err(HF_OK, hf_open(&client, url, DB_OPTIONS(), &err), &err);
+    assert_status_err(HF_OK, hf_open(&client, url, DB_OPTIONS(.watchdog_ms = watchdog_ms), &err), &err);
     return client;
+}
+
+hf_client *db_open(const char *url)
+{
+    return db_open_with_watchdog(url, 0);
 }
 
 void db_must_work(const char *url, const char *name)

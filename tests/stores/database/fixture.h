@@ -28,6 +28,9 @@ const char *db_url(const char *user, const char *database, const char *more);
 /* Opens a client with a generous server timeout, or fails the test. */
 hf_client *db_open(const char *url);
 
+/* The same with this watchdog. A waiter that is not notified asks again after a third of it at the latest. */
+hf_client *db_open_with_watchdog(const char *url, int64_t watchdog_ms);
+
 /* Checks that two clients exclude each other on this name, and hand it over. */
 void db_must_work(const char *url, const char *name);
 

@@ -99,8 +99,9 @@ static void a_late_copy_of_an_attempt_creates_no_claim(void **state)
 /* The release succeeds but its reply is lost, so the retry finds no row. */
 static void a_release_with_a_lost_reply_wakes_the_waiter(void **state)
 {
-    hf_client *client = open_via_proxy(DB_TIMEOUT_MS, LONG_LEASE_MS), *other = db_open(direct_url());
-    hf_lock   *lock = must_mutex(client, "woken", NULL),
+    hf_client *client = open_via_proxy(DB_TIMEOUT_MS, LONG_LEASE_MS),
+              *other = db_open_with_watchdog(direct_url(), LONG_LEASE_MS);
+    hf_lock *lock = must_mutex(client, "woken", NULL),
             *waiting = must_mutex(other, "woken", HF_OPTIONS(.lease_ms = LONG_LEASE_MS));
     acquirer w;
     int64_t  released_us;
@@ -228,7 +229,7 @@ static void many_readers_are_woken_together(void **state)
 {
     enum { CROWD = 60 };
     static acquirer readers[CROWD];
-    hf_client      *client = db_open(direct_url());
+    hf_client      *client = db_open_with_watchdog(direct_url(), LONG_LEASE_MS);
     hf_lock        *writer = must_writer(client, "crowd", HF_OPTIONS(.lease_ms = LONG_LEASE_MS)), *handles[CROWD];
     int64_t         released_us, last_us = 0;
 

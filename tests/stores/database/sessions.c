@@ -295,20 +295,26 @@ static void a_server_that_is_gone_raises_no_sigpipe(void **state)
 }
 
 /* A waiter that is not notified asks again after a third of its lease, which is after the end of these waits. */
-#define LONG_LEASE HF_OPTIONS(.lease_ms = 600000)
+#define LONG_LEASE_MS 600000
+#define LONG_LEASE HF_OPTIONS(.lease_ms = LONG_LEASE_MS)
 #define WAIT_MS 90000
+
+static hf_client *open_long(void)
+{
+    return db_open_with_watchdog(own_url(), LONG_LEASE_MS);
+}
 
 static void thirty_waiting_clients_fit_into_forty_sessions(void **state)
 {
     enum { CLIENTS = 30 };
     static acquirer waiters[CLIENTS];
-    hf_client      *holder = db_open(own_url()), *clients[CLIENTS];
+    hf_client      *holder = open_long(), *clients[CLIENTS];
     hf_lock        *held = must_mutex(holder, "thirty", LONG_LEASE);
 
     (void)state;
     must_acquire(held, 5000);
     for (int i = 0; i < CLIENTS; i++) {
-        clients[i] = db_open(own_url());
+        clients[i] = open_long();
         acquirer_start(&waiters[i], must_mutex(clients[i], "thirty", LONG_LEASE), WAIT_MS, 0);
     }
     must_reach(holder, "thirty", 1, CLIENTS);
@@ -332,7 +338,7 @@ static void thirty_waiting_clients_fit_into_forty_sessions(void **state)
  * connection has been replaced. */
 static void a_client_that_is_busy_with_requests_is_notified(void **state)
 {
-    hf_client *holder = db_open(own_url()), *busy = db_open(own_url());
+    hf_client *holder = open_long(), *busy = open_long();
     hf_lock   *held = must_mutex(holder, "busy", LONG_LEASE);
     hf_lock   *wanted = must_mutex(busy, "busy", LONG_LEASE);
     acquirer   first, second;
@@ -369,7 +375,7 @@ static void a_client_that_is_busy_with_requests_is_notified(void **state)
 static void a_claim_that_is_granted_while_it_joins_wakes_its_successor(void **state)
 {
     enum { PERMITS = 4 };
-    hf_client *holder = db_open(own_url()), *other = db_open(own_url());
+    hf_client *holder = open_long(), *other = open_long();
     hf_lock   *all = must_semaphore(holder, "joining", PERMITS, HF_OPTIONS(.weight = PERMITS, .lease_ms = 600000));
     acquirer   joiners[PERMITS];
     uint64_t   rng = 1;

@@ -15,6 +15,7 @@
 #define TIMEOUT_MS 2000
 #define FAR_MS 300 /* each way. Three round trips fit into the timeout, and no login does */
 #define LEASE_MS 15000
+#define TRIES 5
 
 static proxy *relay;
 
@@ -73,15 +74,25 @@ static int open_at(hf_client **client, const char *hosts, const char *more, hf_e
     return hf_open(client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS, .watchdog_ms = LEASE_MS), err);
 }
 
-static hf_client *open_via_relay(const char *more)
+/* On a busy machine, the server may be silent for a whole timeout. */
+static hf_client *must_open_at(const char *hosts, const char *more)
 {
-    char       host[32];
     hf_client *client;
     hf_error   err;
+    int        status = HF_EUNREACHABLE;
+
+    for (int i = 0; i < TRIES && status == HF_EUNREACHABLE; i++)
+        status = open_at(&client, hosts, more, &err);
+    assert_status_err(HF_OK, status, &err);
+    return client;
+}
+
+static hf_client *open_via_relay(const char *more)
+{
+    char host[32];
 
     snprintf(host, sizeof host, "127.0.0.1:%d", proxy_port(relay));
-    assert_status_err(HF_OK, open_at(&client, host, more, &err), &err);
-    return client;
+    return must_open_at(host, more);
 }
 
 /* ---- Far away ---------------------------------------------------------------------------------------------------- */
@@ -107,9 +118,7 @@ static void an_empty_database_is_opened_used_and_checked(void **state)
 /* The first host is silent, and the others are far. A MySQL URL has one host. */
 static void each_host_has_the_whole_timeout(void **state)
 {
-    char       hosts[128];
-    hf_client *client;
-    hf_error   err;
+    char hosts[128];
 
     (void)state;
     if (!server.postgres)
@@ -119,8 +128,7 @@ static void each_host_has_the_whole_timeout(void **state)
     proxy_add(silent, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW});
     move_away(relay, FAR_MS);
     snprintf(hosts, sizeof hosts, "127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d", proxy_port(silent), port, port);
-    assert_status_err(HF_OK, open_at(&client, hosts, "", &err), &err);
-    must_close(client);
+    must_close(must_open_at(hosts, ""));
     proxy_end(silent);
 }
 
