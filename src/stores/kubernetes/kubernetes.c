@@ -107,6 +107,7 @@ static int kubernetes_open(hf_store *base, const hf_url *url, hf_error *err)
         hf__kube_client_close(store->client);
         return status;
     }
+    store->records.opened = time;
     hf__record_store_init(&store->records, &leases);
     hf__lease_sweeper_init(&store->sweeper, store->client, store->records.skew_ms);
     return HF_OK;

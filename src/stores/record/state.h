@@ -47,6 +47,7 @@ typedef struct hf__record_store {
     hf_store                  base;
     const hf__record_backend *backend;
     int64_t                   skew_ms; /* how far the clocks of the servers may differ; the backend sets it */
+    hf__server_time           opened;  /* the time of a reply during open(); the backend sets it */
     hf__executor              executor;
     atomic_llong              renewal_us; /* how long the last renewal of one name took */
 

@@ -21,6 +21,7 @@
 #define TURN_WAIT_MS 250       /* then a holder races the request ahead of it, which may hang on a dead connection */
 #define WAITER_PAUSE_MAX_MS 256
 #define HOLDER_PAUSE_MAX_MS 8
+#define FAR_ROUND_TRIPS 10 /* a server is far if fewer fit into a server timeout */
 #define BREAK_RACES_MAX 16 /* then replies no longer move the deadline of a break */
 
 typedef struct swap {
@@ -188,14 +189,30 @@ static int bring_up_to_date(swap *s)
     return restored >= 0 ? HF_OK : hf__fail(&s->request->err, HF_EEXHAUSTED, "out of memory for a lock's record");
 }
 
+/* The name of a `once` is mostly new. Far from the server, the read that would show this is worth saving. */
+static int guess_new_name(swap *s)
+{
+    const hf__server_time *opened = &s->store->opened;
+    int64_t                round_trip_ms = hf__ms_until(opened->received_us, opened->sent_us);
+    int                    status;
+
+    if (s->request->verb != HF_VERB_ATTEMPT || s->request->claim->once == NULL ||
+        round_trip_ms * FAR_ROUND_TRIPS < s->store->base.env->server_timeout_ms)
+        return AGAIN;
+    s->change.at = hf__moment_now(opened, s->store->skew_ms);
+    status = create(s);
+    return status == HF_EREFUSED ? AGAIN : status; /* a mark can be read without the right to write */
+}
+
 /* Nothing expires on a guess, because the server's clock may have been set back since this client has read it. Nor is a
  * record's first ticket drawn, because the remembered time may be from before the tickets of a deleted record. */
 static int guess(swap *s)
 {
     hf__change *change = &s->change;
 
-    if (!hf__known_name_recall(s->store, s->name, &change->record) || change->record.ticket == 0 ||
-        hf__after_ms(change->record.time.sent_us, GUESS_MAX_AGE_MS) < hf__now_us())
+    if (!hf__known_name_recall(s->store, s->name, &change->record))
+        return guess_new_name(s);
+    if (change->record.ticket == 0 || hf__after_ms(change->record.time.sent_us, GUESS_MAX_AGE_MS) < hf__now_us())
         return AGAIN;
     if (bring_up_to_date(s) != HF_OK || change->write || hf__change_apply(change) != HF_OK || !change->write)
         return AGAIN;

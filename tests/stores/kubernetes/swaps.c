@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "lease_fixture.h"
-#include "stores/record/record.h"
+#include "stores/record/state.h"
 
 #define HOUR_MS 3600000
 #define DAY_US (INT64_C(86400) * HF_US_PER_S)
@@ -470,6 +470,22 @@ static void requests_per_pair(void **state)
     assert_cost("a pair after another client's", 1, 3);
 }
 
+static void requests_of_a_distant_once(void **state)
+{
+    static const hf_once_terms terms = {.keep_ms = HOUR_MS};
+    hf_claim fresh = mutex_claim("distant-new", HOUR_MS), taken = mutex_claim("distant-taken", HOUR_MS);
+    hf_claim rival = claim_new_id(taken);
+
+    (void)state;
+    fresh.once = taken.once = &terms;
+    ((hf__record_store *)party_store(a))->opened.sent_us -= WAIT_MS * HF_US_PER_MS;
+    must_grant(a, &fresh);
+    assert_cost("a distant once on a new name", 0, 2);
+    must_grant(b, &rival);
+    assert_int_equal(attempt(a, &taken, false).answer, HF_REFUSED);
+    assert_cost("a distant once on a taken name", 1, 1);
+}
+
 static bool count_entry(const hf_entry *entry, void *arg)
 {
     *(int *)arg += entry->name_len > 6 && memcmp(entry->name, "batch-", 6) == 0;
@@ -544,6 +560,7 @@ int main(int argc, char **argv)
         LEASE_CASE(many_names_share_one_stream),
         LEASE_CASE(a_slow_reply_does_not_hide_a_newer_version),
         LEASE_CASE(requests_per_pair),
+        LEASE_CASE(requests_of_a_distant_once),
         LEASE_CASE(requests_of_a_batch),
         LEASE_CASE(requests_of_an_idle_waiter),
     };
