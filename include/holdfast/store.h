@@ -84,9 +84,9 @@
  *
  *  25 open(), a listing, a break and a check go on while replies arrive. After each whole reply, the store may move
  *     their deadline to one server timeout from then. The number of such replies must be bounded.
- *  26 A renewal may run past its deadline until useful_until_us, as long as none of its claims has an answer. The store
- *     must not rely on one silent connection meanwhile: from deadline_us on it tries another, or completes the request
- *     so that the core does. close() does not wait for such a renewal.
+ *  26 A renewal may run past its deadline until useful_until_us, but not long after the first of its claims has an
+ *     answer. The store must not rely on one silent connection meanwhile: from deadline_us on it tries another, or
+ *     completes the request so that the core does. Other renewals may begin beside it. close() does not wait for it.
  *
  *  With HF_CAP_LEASED_PLACE, only the end of its lease removes a dead waiter from the queue.
  *

@@ -31,24 +31,24 @@ bool hf__renewer_init(hf__renewer *renewer, hf_client *client)
     return renewer->spare_retry != NULL;
 }
 
-static void free_batch(hf__renewer *renewer)
+static void free_batch(hf__renewal_batch *batch)
 {
-    free(renewer->claims);
-    free(renewer->batch);
-    free(renewer->request.renewals);
-    renewer->claims = NULL;
-    renewer->batch = NULL;
-    renewer->request.renewals = NULL;
-    renewer->request.count = 0;
+    for (size_t i = 0; i < batch->request.count; i++)
+        hf__held_grant_unref(batch->grants[i]);
+    free(batch->claims);
+    free(batch->grants);
+    free(batch->request.renewals);
+    *batch = (hf__renewal_batch){.in_flight = false};
 }
 
 /* Closing the store has completed any renewal in flight. Its reply is discarded. */
 void hf__renewer_finish(hf__renewer *renewer)
 {
-    HF_ASSERT(renewer->in_flight == renewer->replied && renewer->pending_count == 0, "close() completes all requests");
-    for (size_t i = 0; i < renewer->request.count; i++)
-        hf__held_grant_unref(renewer->batch[i]);
-    free_batch(renewer);
+    HF_ASSERT(renewer->pending_count == 0, "close() completes all requests");
+    for (size_t i = 0; i < HF__RENEWAL_BATCHES; i++) {
+        HF_ASSERT(renewer->batches[i].in_flight == renewer->batches[i].replied, "close() completes all requests");
+        free_batch(&renewer->batches[i]);
+    }
     hf__loop_finish(&renewer->loop);
     hf__heap_finish(&renewer->renewals);
     hf__heap_finish(&renewer->deadlines);
@@ -102,12 +102,12 @@ static hf__held_grant *take_due(hf__renewer *renewer, int64_t now_us, size_t *co
     return list;
 }
 
-static bool alloc_batch(hf__renewer *renewer, size_t count)
+static bool alloc_batch(hf__renewal_batch *batch, size_t count)
 {
-    renewer->claims = calloc(count, sizeof *renewer->claims);
-    renewer->batch = calloc(count, sizeof(struct hf__held_grant *));
-    renewer->request.renewals = calloc(count, sizeof *renewer->request.renewals);
-    return renewer->claims != NULL && renewer->batch != NULL && renewer->request.renewals != NULL;
+    batch->claims = calloc(count, sizeof *batch->claims);
+    batch->grants = calloc(count, sizeof(struct hf__held_grant *));
+    batch->request.renewals = calloc(count, sizeof *batch->request.renewals);
+    return batch->claims != NULL && batch->grants != NULL && batch->request.renewals != NULL;
 }
 
 static void postpone(hf__renewer *renewer, hf__held_grant *list, int64_t at_us)
@@ -117,61 +117,74 @@ static void postpone(hf__renewer *renewer, hf__held_grant *list, int64_t at_us)
 }
 
 /* Under the mutex. Until the reply comes, each grant's renewal timer is set to its deadline. */
-static void fill_batch(hf__renewer *renewer, hf__held_grant *list, int64_t now_us)
+static void fill_batch(hf__renewal_batch *batch, hf__held_grant *list, int64_t now_us)
 {
     size_t i = 0;
 
     for (hf__held_grant *held = list; held != NULL; held = held->next_due, i++) {
-        hf_renewal *renewal = &renewer->request.renewals[i];
-        renewer->batch[i] = hf__held_grant_ref(held);
-        renewer->claims[i] = held->claim;
-        renewal->claim = &renewer->claims[i];
+        hf_renewal *renewal = &batch->request.renewals[i];
+        batch->grants[i] = hf__held_grant_ref(held);
+        batch->claims[i] = held->claim;
+        renewal->claim = &batch->claims[i];
         held->notified = false;
         renewal->lease_ms = hf__held_grant_renewal_ms(held, now_us);
         renewal->left_ms = hf__ms_until(held->deadline_us, now_us);
-        hf__held_grant_note_request(held, renewal->lease_ms, renewer->request.useful_until_us);
-        hf__heap_set(&renewer->renewals, &held->renewal_timer, held->deadline_us);
+        hf__held_grant_note_request(held, renewal->lease_ms, batch->request.useful_until_us);
+        hf__heap_set(&batch->client->renewer.renewals, &held->renewal_timer, held->deadline_us);
     }
-    renewer->request.count = i;
+    batch->request.count = i;
 }
 
 static void renewal_done(hf_request *request)
 {
-    hf_client *client = request->owner;
+    hf__renewal_batch *batch = request->owner;
+    hf_client         *client = batch->client;
 
     hf__call_note_done(request);
     hf__client_lock(client);
-    client->renewer.replied = true;
+    batch->replied = true;
     hf__schedule_step(&client->renewer, 0);
     hf__client_unlock(client);
 }
 
-/* Under the mutex. Returns true if a batch is ready to send. */
-static bool prepare_renewal(hf_client *client, int64_t now_us)
+/* Returns the time from which another batch may be sent. */
+static int64_t next_batch_us(const hf__renewer *renewer)
 {
-    hf__renewer    *renewer = &client->renewer;
-    int64_t         deadline_us = hf__after_ms(now_us, client->server_timeout_ms);
-    int64_t         bound_us = hf__schedule_first_deadline(renewer);
-    size_t          count;
-    hf__held_grant *list = renewer->in_flight ? NULL : take_due(renewer, now_us, &count);
+    const hf__renewal_batch *first = &renewer->batches[0];
+
+    if (renewer->batches[1].in_flight)
+        return HF_NEVER_US;
+    return first->in_flight ? first->overdue_us : 0;
+}
+
+/* Under the mutex. Returns a batch that is ready to send, or NULL. */
+static hf__renewal_batch *prepare_renewal(hf_client *client, int64_t now_us)
+{
+    hf__renewer       *renewer = &client->renewer;
+    hf__renewal_batch *batch = &renewer->batches[renewer->batches[0].in_flight];
+    int64_t            bound_us = hf__schedule_first_deadline(renewer);
+    size_t             count;
+    hf__held_grant    *list = now_us >= next_batch_us(renewer) ? take_due(renewer, now_us, &count) : NULL;
 
     if (list == NULL)
-        return false;
-    if (!alloc_batch(renewer, count)) {
-        free_batch(renewer);
+        return NULL;
+    if (!alloc_batch(batch, count)) {
+        free_batch(batch);
         postpone(renewer, list, hf__after_ms(now_us, NO_MEMORY_PAUSE_MS));
-        return false;
+        return NULL;
     }
-    renewer->request.verb = HF_VERB_RENEW;
-    renewer->request.deadline_us = deadline_us < bound_us ? deadline_us : bound_us;
-    renewer->request.useful_until_us = bound_us;
-    renewer->request.owner = client;
-    renewer->request.done = renewal_done;
-    fill_batch(renewer, list, now_us);
-    renewer->sent_us = now_us;
-    renewer->in_flight = true;
+    batch->client = client;
+    batch->overdue_us = MIN(hf__after_ms(now_us, client->server_timeout_ms), bound_us);
+    batch->request.verb = HF_VERB_RENEW;
+    batch->request.deadline_us = batch->overdue_us;
+    batch->request.useful_until_us = batch == renewer->batches ? bound_us : batch->overdue_us;
+    batch->request.owner = batch;
+    batch->request.done = renewal_done;
+    fill_batch(batch, list, now_us);
+    batch->sent_us = now_us;
+    batch->in_flight = true;
     client->stats.renewals++;
-    return true;
+    return batch;
 }
 
 /* A job's broken period may have been granted anew, with another fence, while the renewal was in flight. */
@@ -181,42 +194,40 @@ static bool is_outdated(const hf_renewal *renewal, const hf__held_grant *held)
 }
 
 /* Under the mutex. Skips grants that were released meanwhile. If the request failed, all results are unknown. */
-static void handle_reply(hf_client *client, int64_t now_us)
+static void handle_reply(hf__renewal_batch *batch, int64_t now_us)
 {
-    hf__renewer *renewer = &client->renewer;
-    bool         failed = renewer->request.status != HF_OK;
+    bool failed = batch->request.status != HF_OK;
 
     if (failed)
-        client->stats.server_errors++;
-    for (size_t i = 0; i < renewer->request.count; i++) {
-        hf_renewal *renewal = &renewer->request.renewals[i];
-        if (failed || is_outdated(renewal, renewer->batch[i]))
+        batch->client->stats.server_errors++;
+    for (size_t i = 0; i < batch->request.count; i++) {
+        hf_renewal *renewal = &batch->request.renewals[i];
+        if (failed || is_outdated(renewal, batch->grants[i]))
             renewal->answer = HF_RENEWAL_UNKNOWN;
-        hf__held_grant_renewed(renewer->batch[i], renewal, renewer->sent_us, now_us);
-        abandon_if_orphan(renewer->batch[i]);
-        hf__held_grant_unref(renewer->batch[i]);
+        hf__held_grant_renewed(batch->grants[i], renewal, batch->sent_us, now_us);
+        abandon_if_orphan(batch->grants[i]);
     }
-    free_batch(renewer);
-    renewer->in_flight = renewer->replied = false;
+    free_batch(batch);
 }
 
 /* Returns true if a renewal was begun. It may be complete already. */
 static bool renew_due_grants(hf_client *client)
 {
-    int64_t now_us = hf__now_us();
-    bool    begin;
+    int64_t            now_us = hf__now_us();
+    hf__renewal_batch *batch;
 
     hf__client_lock(client);
-    if (client->renewer.replied)
-        handle_reply(client, now_us);
+    for (size_t i = 0; i < HF__RENEWAL_BATCHES; i++)
+        if (client->renewer.batches[i].replied)
+            handle_reply(&client->renewer.batches[i], now_us);
     set_expired_lost(&client->renewer, now_us);
-    begin = prepare_renewal(client, now_us);
-    HF_ASSERT(!begin || client->renewer.request.deadline_us <= hf__schedule_first_deadline(&client->renewer),
+    batch = prepare_renewal(client, now_us);
+    HF_ASSERT(batch == NULL || batch->request.useful_until_us <= hf__schedule_first_deadline(&client->renewer),
               "no request of the renewer runs past the earliest local deadline");
     hf__client_unlock(client);
-    if (begin)
-        hf__call_begin(client->store, &client->renewer.request);
-    return begin;
+    if (batch != NULL)
+        hf__call_begin(client->store, &batch->request);
+    return batch != NULL;
 }
 
 /* Under the mutex. */
@@ -224,15 +235,11 @@ static int64_t next_step_us(const hf_client *client)
 {
     const hf__renewer    *renewer = &client->renewer;
     const hf__held_grant *held = next_to_renew(renewer);
-    int64_t               next_us = hf__pending_releases_next_us(client);
+    int64_t               next_us = MIN(hf__pending_releases_next_us(client), hf__schedule_first_deadline(renewer));
 
-    if (renewer->replied)
+    if (renewer->batches[0].replied || renewer->batches[1].replied)
         return 0;
-    if (hf__schedule_first_deadline(renewer) < next_us)
-        next_us = hf__schedule_first_deadline(renewer);
-    if (!renewer->in_flight && held != NULL && held->renewal_timer.at_us < next_us)
-        next_us = held->renewal_timer.at_us;
-    return next_us;
+    return held != NULL ? MIN(next_us, MAX(held->renewal_timer.at_us, next_batch_us(renewer))) : next_us;
 }
 
 /*

@@ -21,6 +21,19 @@ struct hf_client;
 struct hf__held_grant;
 struct hf__release_retry;
 
+#define HF__RENEWAL_BATCHES 2
+
+/* One request. The client's mutex guards `replied`. Only the renewer's thread uses the other fields. */
+typedef struct hf__renewal_batch {
+    hf_request              request;
+    struct hf_client       *client;
+    hf_claim               *claims; /* copies, because a release may run concurrently */
+    struct hf__held_grant **grants; /* one reference each */
+    int64_t                 sent_us;
+    int64_t                 overdue_us; /* a copy of the request's deadline, which belongs to the store meanwhile */
+    bool                    in_flight, replied;
+} hf__renewal_batch;
+
 typedef struct hf__renewer {
     hf__loop loop;
 
@@ -34,12 +47,9 @@ typedef struct hf__renewer {
     unsigned                  pending_count;
     unsigned                  retries_in_flight;
 
-    /* The renewal in flight. The mutex guards `replied`. Only the renewer's thread uses the other fields. */
-    hf_request              request;
-    hf_claim               *claims; /* copies, because a release may run concurrently */
-    struct hf__held_grant **batch;  /* one reference each */
-    int64_t                 sent_us;
-    bool                    in_flight, replied;
+    /* One batch is in flight at a time. But one that runs past its deadline (contract 26) must not hold up other grants,
+     * so a second is then sent beside it, without that privilege. */
+    hf__renewal_batch batches[HF__RENEWAL_BATCHES];
 } hf__renewer;
 
 /* Returns false if out of memory. */
