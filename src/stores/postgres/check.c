@@ -94,7 +94,7 @@ static void check_waiting(hf__db_check *c)
     snprintf(reason, sizeof reason, "%s", listener->reason);
     pthread_mutex_unlock(&c->db->waiters.mutex);
     if (!ready && !listener->off && c->status == HF_OK) {
-        ready = hf__pg_listener_probe(listener, c->db->base.env->server_timeout_ms / 2, &err) == HF_OK;
+        ready = hf__pg_listener_probe(listener, &err) == HF_OK;
         c->conn->heard_us = hf__now_us(); /* the probe must not use up the time of the next query */
         snprintf(reason, sizeof reason, "%.190s", err.text);
     }

@@ -166,35 +166,29 @@ const hf__driver hf__postgres_driver = {
 
 /* ---- Listening --------------------------------------------------------------------------------------------------- */
 
-/* In this section, `step_ms` is the time for each reply. */
-static int64_t after(int64_t step_ms)
-{
-    return hf__after_ms(hf__now_us(), step_ms);
-}
-
-static int execute(hf__pg_conn *conn, const char *sql, int64_t step_ms, hf_error *err)
+static int execute(const hf__db *db, hf__pg_conn *conn, const char *sql, hf_error *err)
 {
     hf__reply reply = {.row = NULL};
 
-    return hf__pg_exchange(conn, sql, strlen(sql), after(step_ms), &reply, err);
+    return hf__pg_exchange(conn, sql, strlen(sql), hf__db_deadline(db), &reply, err);
 }
 
 /* Whether a pooler shares or switches the sessions of the two connections. LISTEN would then receive nothing, and
  * would stay active for the session's next user. */
-static bool sessions_change(hf__pg_conn *a, hf__pg_conn *b, int64_t step_ms)
+static bool sessions_change(const hf__db *db, hf__pg_conn *a, hf__pg_conn *b)
 {
-    int64_t first = a->pooled ? hf__pg_session(a, after(step_ms), NULL) : 0;
+    int64_t first = a->pooled ? hf__pg_session(a, hf__db_deadline(db), NULL) : 0;
 
     for (int i = 0; a->pooled && i < TRIES; i++) {
-        int64_t other = first != 0 ? hf__pg_session(b, after(step_ms), NULL) : 0;
-        if (other == 0 || other == first || hf__pg_session(a, after(step_ms), NULL) != first)
+        int64_t other = first != 0 ? hf__pg_session(b, hf__db_deadline(db), NULL) : 0;
+        if (other == 0 || other == first || hf__pg_session(a, hf__db_deadline(db), NULL) != first)
             return true;
     }
     return false;
 }
 
 /* Listens on `conn`, and sends a probe over `other`. If they are the same, that takes one round trip. */
-static int listen_and_probe(const hf__db *db, hf__pg_conn *conn, hf__pg_conn *other, int64_t step_ms, hf_error *err)
+static int listen_and_probe(const hf__db *db, hf__pg_conn *conn, hf__pg_conn *other, hf_error *err)
 {
     char channel[CHANNEL_SIZE], sql[2 * CHANNEL_SIZE + 64], *probe;
     int  status;
@@ -202,21 +196,20 @@ static int listen_and_probe(const hf__db *db, hf__pg_conn *conn, hf__pg_conn *ot
     channel_of(db, channel);
     snprintf(sql, sizeof sql, "LISTEN %s;SELECT pg_notify('%s','probe')", channel, channel);
     if (conn == other)
-        return execute(conn, sql, step_ms, err);
+        return execute(db, conn, sql, err);
     probe = strchr(sql, ';');
     *probe++ = '\0';
-    status = execute(conn, sql, step_ms, err);
-    return status == HF_OK ? execute(other, probe, step_ms, err) : status;
+    status = execute(db, conn, sql, err);
+    return status == HF_OK ? execute(db, other, probe, err) : status;
 }
 
 /* Listens on `conn`, and waits for a probe that it sends over `other`. */
-static int try_channel(const hf__pg_listener *listener, hf__pg_conn *conn, hf__pg_conn *other, int64_t step_ms,
-                       hf_error *err)
+static int try_channel(const hf__pg_listener *listener, hf__pg_conn *conn, hf__pg_conn *other, hf_error *err)
 {
-    bool    arrived = false;
-    int     status = sessions_change(conn, other, step_ms) ? HF_EUNSUPPORTED
-                                                           : listen_and_probe(listener->db, conn, other, step_ms, err);
-    int64_t until_us = after(step_ms);
+    bool arrived = false;
+    int  status =
+        sessions_change(listener->db, conn, other) ? HF_EUNSUPPORTED : listen_and_probe(listener->db, conn, other, err);
+    int64_t until_us = hf__db_deadline(listener->db);
 
     while (status == HF_OK && !(arrived = deliver(listener, conn)))
         if (!consume_input(listener, conn, (int)hf__ms_until(until_us, hf__now_us())))
@@ -226,25 +219,26 @@ static int try_channel(const hf__pg_listener *listener, hf__pg_conn *conn, hf__p
     return status;
 }
 
-static int open_own(const hf__pg_listener *listener, hf__pg_conn *conn, int64_t step_ms, hf_error *err)
+static int open_own(const hf__pg_listener *listener, hf__pg_conn *conn, hf_error *err)
 {
-    hf__patience patience = hf__patience_start(step_ms, HF_NEVER_US, listener->stopped.fd);
+    hf__patience patience =
+        hf__patience_start(listener->db->base.env->server_timeout_ms, HF_NEVER_US, listener->stopped.fd);
 
     return hf__pg_connect(conn, listener->db->target, &patience, err);
 }
 
 /* Opens `conn` and listens there; on failure it is closed. The probe comes from a second connection. One on the same
  * connection would arrive with the reply, even through a pooler that drops all other notifications. */
-static int connect_and_listen(const hf__pg_listener *listener, hf__pg_conn *conn, int64_t step_ms, hf_error *err)
+static int connect_and_listen(const hf__pg_listener *listener, hf__pg_conn *conn, hf_error *err)
 {
     hf__pg_conn other = {0};
-    int         status = open_own(listener, conn, step_ms, err);
+    int         status = open_own(listener, conn, err);
 
     if (status != HF_OK)
         return status;
-    status = open_own(listener, &other, step_ms, err);
+    status = open_own(listener, &other, err);
     if (status == HF_OK) {
-        status = try_channel(listener, conn, &other, step_ms, err);
+        status = try_channel(listener, conn, &other, err);
         hf__pg_close(&other);
     }
     if (status != HF_OK)
@@ -260,10 +254,10 @@ static void attach(hf__pg_listener *listener, hf__pg_conn *conn)
 }
 
 /* The caller has the connection, which leads directly to the server. */
-static int listen_on_conn(hf__pg_listener *listener, hf__db_conn *conn, int64_t step_ms, hf_error *err)
+static int listen_on_conn(hf__pg_listener *listener, hf__db_conn *conn, hf_error *err)
 {
     shared_conn *shared = conn->native;
-    int          status = try_channel(listener, &shared->conn, &shared->conn, step_ms, err);
+    int          status = try_channel(listener, &shared->conn, &shared->conn, err);
 
     if (status == HF_OK) {
         shared->listener = listener;
@@ -279,7 +273,7 @@ static int listen_on_conn(hf__pg_listener *listener, hf__db_conn *conn, int64_t 
 static int start_listening(hf__pg_listener *listener, hf__pg_conn *own, hf_error *err)
 {
     hf__db      *db = listener->db;
-    int64_t      step_ms = db->base.env->server_timeout_ms, until_us = after(step_ms);
+    int64_t      until_us = hf__db_deadline(db);
     hf__db_conn *conn = hf__pool_borrow(&db->pool, until_us);
 
     if (conn == NULL)
@@ -287,11 +281,11 @@ static int start_listening(hf__pg_listener *listener, hf__pg_conn *own, hf_error
     int  status = hf__db_ensure_open(db, conn, until_us, err);
     bool pooled = status == HF_OK && ((shared_conn *)conn->native)->conn.pooled;
     if (status == HF_OK && !pooled)
-        status = listen_on_conn(listener, conn, step_ms, err);
+        status = listen_on_conn(listener, conn, err);
     hf__pool_return_borrowed(&db->pool);
     if (!pooled)
         return status;
-    status = connect_and_listen(listener, own, step_ms, err);
+    status = connect_and_listen(listener, own, err);
     if (status == HF_OK)
         attach(listener, own);
     return status;
@@ -345,10 +339,10 @@ static void *listener_run(void *arg)
     return NULL;
 }
 
-int hf__pg_listener_probe(hf__pg_listener *listener, int64_t step_ms, hf_error *err)
+int hf__pg_listener_probe(hf__pg_listener *listener, hf_error *err)
 {
     hf__pg_conn conn = {0};
-    int         status = connect_and_listen(listener, &conn, step_ms, err);
+    int         status = connect_and_listen(listener, &conn, err);
 
     if (status == HF_OK)
         hf__pg_close(&conn);
