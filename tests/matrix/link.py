@@ -25,6 +25,7 @@ class End(asyncio.Protocol):
         self.link, self.delay, self.change = link, delay, change
         self.loop = asyncio.get_running_loop()
         self.transport: asyncio.Transport | None = None
+        self.lost = False
         self.not_before = 0.0
         self.pieces: collections.deque[tuple[float, bytes]] = collections.deque()  # for the peer, with their times
 
@@ -39,9 +40,11 @@ class End(asyncio.Protocol):
             self.deliver()
 
     def connection_lost(self, error: Exception | None) -> None:
-        self.transport = None
-        self.peer.pieces.clear()
-        self.data_received(b"")
+        self.transport, self.lost = None, True
+        if self.peer.lost:
+            self.link.ends -= {self, self.peer}
+        else:
+            self.data_received(b"")
 
     def deliver(self) -> None:
         sink = self.peer.transport
@@ -57,8 +60,6 @@ class End(asyncio.Protocol):
                 sink.write(piece)
             else:
                 sink.close()
-        if not self.transport and not self.pieces:
-            self.link.ends.discard(self)
 
 
 class Link:

@@ -197,11 +197,11 @@ async def misuse(trial: Trial) -> None:
     process = trial.spawn(argv, trial.near.env)
     process.tell("0")
     code = await process.result(trial.patience + 21)
+    if "--at-least" in case.words:
+        await trial.command(trial.near, "break", "--yes", trial.name)
     expect(code == case.code, f"'{case.words}' exited with {code}, not {case.code}: {process.errors.strip()}")
     expect("holdfast" in process.errors, f"'{case.words}' drew no message")
     expect(("job: " in process.errors) == (code == 0), f"'{case.words}' exited with {code}, which belies its job")
-    if "--at-least" in case.words:
-        await trial.command(trial.near, "break", "--yes", trial.name)
 
 
 async def tell(trial: Trial) -> None:

@@ -62,6 +62,7 @@ class Trial:
         self.begun = now()
         self.clients: list[Client] = []
         self.processes: list[Process] = []
+        self.longest_claim = 0.0  # how long a claim of one of the clients may outlast it
         self.broken_at = math.inf  # after a break, the manual allows an overlap
         self.soon = settings.slack + cell.hand_over
         self.patience = 20 + settings.slack + 60 * cell.round_trip  # for what has no promised time
@@ -115,6 +116,7 @@ class Trial:
         mode = mode or ("-s" if cell["kind"] == "reader" else "-x")
         argv = [str(self.settings.holdfast), cell["command"], *self.words(cell, route.url, mode), *more]
         argv.append(name or self.name)
+        self.longest_claim = max(self.longest_claim, cell.dead_holder_blocks, cell.dead_waiter_blocks, cell.at_least)
         env = route.env | ({"TZ": "UTC"} if cell["every"] == "shifted" else {})
         if cell["url-in"] == "variable" or cell.is_token:
             env["HOLDFAST_STORE"] = route.url
@@ -181,7 +183,7 @@ class Trial:
         names += [f"{self.name}#holdfast-permit-{number}" for number in (0, 1)] if cell["kind"] == "permits" else []
         # A client that was killed, or that has lost the store, cannot remove its claims.
         orderly = all(client.code in (0, 1, 9, 65, 75, 80) for client in self.clients)
-        expiry = 0 if orderly else max(cell.dead_holder_blocks, cell.dead_waiter_blocks, cell.at_least)
+        expiry = 0 if orderly else self.longest_claim
         kept = max((client.first("start") + cell.at_least for client in self.clients if client.has_started), default=0)
         deadline = max(now() + expiry, kept + cell.expiry_delay) + self.soon
         for name in names:

@@ -36,8 +36,13 @@ class Worker:
 
     async def run(self, cells: list[Cell]) -> None:
         measuring = asyncio.create_task(self.pauses.measure())
-        ordered = sorted(cells, key=lambda cell: (-cell.duration, zlib.crc32(str(cell).encode())))
-        await asyncio.gather(*map(self.run_cell, ordered))
+        running = []
+        for cell in sorted(cells, key=lambda cell: (-cell.duration, zlib.crc32(str(cell).encode()))):
+            running.append(asyncio.create_task(self.run_cell(cell)))
+            await asyncio.sleep(0)
+            async with self.gate:  # only one new cell queues there, so that a repetition need not wait for all
+                pass
+        await asyncio.gather(*running)
         measuring.cancel()
 
     async def await_turn(self, cell: Cell) -> None:
