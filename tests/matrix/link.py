@@ -25,7 +25,7 @@ class End(asyncio.Protocol):
         self.link, self.delay, self.change = link, delay, change
         self.loop = asyncio.get_running_loop()
         self.transport: asyncio.Transport | None = None
-        self.lost = False
+        self.lost = self.answered = False
         self.not_before = 0.0
         self.pieces: collections.deque[tuple[float, bytes]] = collections.deque()  # for the peer, with their times
 
@@ -41,6 +41,8 @@ class End(asyncio.Protocol):
 
     def connection_lost(self, error: Exception | None) -> None:
         self.transport, self.lost = None, True
+        if not self.answered:  # else a stall would end in a flood of handshakes that nobody waits for
+            self.pieces.clear()
         if self.peer.lost:
             self.link.ends -= {self, self.peer}
         else:
@@ -58,6 +60,7 @@ class End(asyncio.Protocol):
                 continue
             if piece:
                 sink.write(piece)
+                self.peer.answered = True
             else:
                 sink.close()
 
@@ -91,12 +94,15 @@ class Link:
     def accept(self, port: int, delay: float, up: Callable[[bytes], bytes], down: Callable[[bytes], bytes]) -> End:
         client, server = End(self, delay, up), End(self, delay, down)
         client.peer, server.peer = server, client
+        server.answered = True  # what a server says before it closes must arrive
         client.not_before = client.loop.time() + 2 * delay  # TCP's handshake
         self.tasks.append(asyncio.create_task(self.connect(server, port, 3 * delay)))
         return client
 
     async def connect(self, server: End, port: int, after: float) -> None:
         await asyncio.sleep(after)
+        if server.peer.lost:
+            return server.connection_lost(None)
         try:
             await server.loop.create_connection(lambda: server, LOOPBACK, port)
         except OSError as error:
