@@ -523,10 +523,11 @@ static void a_node_name_carries_its_claim_id(void **state)
 static void a_multi_without_the_new_path_leaves_the_claim_in_doubt(void **state)
 {
     (void)state;
-    static hf__zk zk = {.session = 7};
-    hf__zk_claim *claim = calloc(1, sizeof *claim);
-    hf__zk_op     op = {.zk = &zk, .claim = claim, .session = 7, .pending = 2};
-    hf__zk_call   call = {.op = &op, .type = HF__ZK_MULTI_OP, .creates = true};
+    static const hf_store_env env = {.server_timeout_ms = 2000};
+    static hf__zk             zk = {.base.env = &env, .session = 7};
+    hf__zk_claim             *claim = calloc(1, sizeof *claim);
+    hf__zk_op                 op = {.zk = &zk, .claim = claim, .session = 7, .pending = 2};
+    hf__zk_call               call = {.op = &op, .type = HF__ZK_MULTI_OP, .creates = true};
 
     assert_non_null(claim);
     claim->session = 7;
