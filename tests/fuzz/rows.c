@@ -188,10 +188,10 @@ static bool emit_row(hf__sql_row_fn *row, void *arg, int wanted)
 
 /* ---- The mock driver --------------------------------------------------------------------------------------------- */
 
-static int stub_connect(void *conn, void *target, int64_t deadline_us, hf_error *err)
+static int stub_connect(void *conn, void *target, const hf__patience *patience, hf_error *err)
 {
     (void)target;
-    NEED(*(int *)conn == 0 && deadline_us > 0);
+    NEED(*(int *)conn == 0 && patience->deadline_us > 0);
     if (choose() > 250)
         return hf__fail(err, HF_EUNREACHABLE, "injected connect failure");
     *(int *)conn = 1;
