@@ -79,7 +79,7 @@ static int refuse_file(const char *what, const char *path, const char *advice, h
 
 static int load_files(SSL_CTX *context, const hf__tls_config *config, hf_error *err)
 {
-    if (config->ca_file == NULL && !load_system_cas(context))
+    if (config->ca_file == NULL && config->verify != HF__VERIFY_NONE && !load_system_cas(context))
         return hf__fail(err, HF_EINVALID, "cannot load the system's CA certificates: %s", openssl_error());
     if (config->ca_file != NULL && SSL_CTX_load_verify_file(context, config->ca_file) != 1)
         return refuse_file("CA certificates of", config->ca_file, "ca= must name a PEM file", err);
