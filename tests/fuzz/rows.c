@@ -198,6 +198,11 @@ static int stub_connect(void *conn, void *target, const hf__patience *patience, 
     return HF_OK;
 }
 
+static void stub_cancel_by(void *conn, int stop_fd)
+{
+    NEED(*(int *)conn == 1 && stop_fd >= 0);
+}
+
 static void stub_close(void *conn)
 {
     NEED(*(int *)conn == 1);
@@ -239,6 +244,7 @@ static hf__driver driver = {
     .name = "fuzz",
     .size = sizeof(int),
     .connect = stub_connect,
+    .cancel_by = stub_cancel_by,
     .close = stub_close,
     .ended = stub_ended,
     .exchange = stub_exchange,
