@@ -317,8 +317,8 @@ HF_API int hf_release(hf_lock *lock, hf_error *err);
  * lost. Sends no request. */
 HF_API int64_t hf_left(hf_lock *lock);
 
-/* Like hf_left(), but until the end of a fixed lease or of max_hold_ms; HF_FOREVER if the grant has neither. On etcd and
- * ZooKeeper that may be later than the deadline, which follows the session. Only hf_left() is a guarantee. */
+/* Like hf_left(), but until the end of a fixed lease or of max_hold_ms; HF_FOREVER if the grant has neither. On etcd
+ * and ZooKeeper that may be later than the deadline, which follows the session. Only hf_left() is a guarantee. */
 HF_API int64_t hf_left_at_most(hf_lock *lock);
 
 /* Returns the fence of the calling owner's grant, or 0 if there is no grant or no fence. Sends no request. */

@@ -47,8 +47,8 @@ typedef struct hf__renewer {
     unsigned                  pending_count;
     unsigned                  retries_in_flight;
 
-    /* One batch is in flight at a time. But one that runs past its deadline (contract 26) must not hold up other grants,
-     * so a second is then sent beside it, without that privilege. */
+    /* One batch is in flight at a time. But one that runs past its deadline (contract 26) must not hold up other
+     * grants, so a second is then sent beside it, without that privilege. */
     hf__renewal_batch batches[HF__RENEWAL_BATCHES];
 } hf__renewer;
 

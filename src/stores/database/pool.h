@@ -56,7 +56,7 @@ void hf__pool_finish(hf__pool *pool);
 hf__db_conn *hf__pool_take(hf__pool *pool, hf__pool_wish wish, int64_t until_us);
 void         hf__pool_return(hf__pool *pool, hf__db_conn *conn);
 
-/* Gives the closed connection back for an open one, if one becomes free in time. Returns the one that the caller has. */
+/* Gives the closed connection back for an open one, if one becomes free in time. Returns the caller's connection. */
 hf__db_conn *hf__pool_trade(hf__pool *pool, hf__db_conn *closed, int64_t until_us);
 
 /* Whether the connection with this number, or any, is free at this moment. */

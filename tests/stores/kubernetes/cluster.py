@@ -191,7 +191,7 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
 
 
 class Front(http.server.ThreadingHTTPServer):
-    """A gateway without watches. It answers the next requests for Leases from `fakes`, and others if `intercept` does."""
+    """A gateway without watches. It answers the next requests for Leases from `fakes`, and others by `intercept`."""
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), Forwarder)

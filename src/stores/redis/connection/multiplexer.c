@@ -171,7 +171,7 @@ static void send_releases_on_previous(hf__multiplexer *mux, hf__command *const *
 }
 
 /* Whether to keep the connection after it was given up. A release on it may arrive late, which Redlock cannot allow:
- * there a claim tries again after a round has undone its votes. An older one that a renewal awaits will answer first. */
+ * there a claim tries again after a round has undone its votes. An older one that a renewal awaits answers first. */
 static bool is_worth_keeping(const hf__multiplexer *mux)
 {
     if (mux->config->is_redlock_server && mux->released > mux->queue.head)
@@ -220,7 +220,7 @@ static int64_t next_connect_us(const hf__multiplexer *mux)
     return mux->rate_limit_us - (CONNECT_BURST - 1) * CONNECT_INTERVAL_MS * HF_US_PER_MS;
 }
 
-/* Connecting has failed. Commands wait if a new address may be announced or they await a late reply. The others fail. */
+/* Connecting has failed. Commands wait if a new address may be announced or they await a late reply. Others fail. */
 static void pause_or_fail(hf__multiplexer *mux)
 {
     hf_error cause = mux->cause;

@@ -27,7 +27,7 @@ void hf__redis_release(hf__redis *store, hf_request *request);
 void hf__redis_renew_confirmed(hf__redis *store, hf_request *request); /* one claim; see confirm.h */
 void hf__redis_detach(hf__redis *store, hf_request *request);          /* also attaches */
 
-/* So does this. Redlock passes the time until which a late reply is useful to it (connection/command.h); others NULL. */
+/* So does this. Redlock passes the time until which a late reply is useful (connection/command.h); others NULL. */
 void hf__redis_renew(hf__redis *store, hf_request *request, const atomic_int_least64_t *useful_until_us);
 
 /* Implements drive() for hf__redis_renew(). */
