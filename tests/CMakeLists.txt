@@ -18,8 +18,9 @@
 # LONG adds the label "long": `make test` leaves such a test to `make test-all`. If a folder sets
 # HF_TEST_CONFIGURATION, only `ctest -C <that name>` sees its tests.
 #
-# Each test runs in its own folder below the build folder (HF_TEST_DIR), and leaves files nowhere else. No test sees the
-# caller's $HOLDFAST_STORE or state directory. The default timeout is 60 s. A sanitizer multiplies each timeout by four.
+# Each test runs in its own folder below the build folder (HF_TEST_DIR), and leaves files nowhere else. Its
+# $HOLDFAST_STORE and its state directory are there too, because root's default store cannot be moved. The default timeout
+# is 60 s. A sanitizer multiplies each timeout by four.
 hf_need_module(CMOCKA cmocka libcmocka-dev)
 
 # Optimising the tests' own code takes more time than it saves. The library under test is optimised as usual.
@@ -71,7 +72,7 @@ function(hf_test_command)
     TIMEOUT ${T_TIMEOUT}
     COST ${T_TIMEOUT} # long tests start first, so that none runs alone at the end
     ENVIRONMENT "HF_TEST_DIR=${dir};XDG_STATE_HOME=${dir};${HF_SANITIZER_ENV};${T_ENV}"
-    ENVIRONMENT_MODIFICATION "HOLDFAST_STORE=unset:;HOLDFAST_TRACE=unset:")
+    ENVIRONMENT_MODIFICATION "HOLDFAST_STORE=set:sqlite://${dir}/default.db;HOLDFAST_TRACE=unset:")
 endfunction()
 
 function(hf_test_program target)
