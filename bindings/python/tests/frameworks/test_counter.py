@@ -28,7 +28,7 @@ def each_store(request, monkeypatch):
 def check_counts(run):
     counts = {}
     for way in ("new", "shared", "none"):
-        Path(way).write_text("0")
+        Path(way).write_text(f"{0:8}")  # at its final length, or a read without a lock may see it grow
         run(way)
         counts[way] = int(Path(way).read_text())
     print(counts)
