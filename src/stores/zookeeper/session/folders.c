@@ -11,7 +11,7 @@
 #include "stores/zookeeper/session/call.h"
 
 #define KEPT_MS 30000      /* a name that is used again within this time finds its folder */
-#define KEPT_MAX 8192      /* the servers remove as many in a minute */
+#define KEPT_MAX 2048      /* the servers remove as many in half a minute */
 #define FORGOTTEN_MS 60000 /* by then the servers may have removed it, and someone else may have created another */
 #define REMOVALS_MAX 2     /* for each new container */
 
