@@ -310,8 +310,8 @@ static void *acquire_loop(void *arg)
         if (hf_acquire(s->lock, 20000, NULL, NULL) != HF_OK || atomic_fetch_add(&s->inside, 1) != 0)
             atomic_fetch_add(&s->failed, 1);
         atomic_fetch_sub(&s->inside, 1);
-        atomic_fetch_add(&s->rounds, 1);
         atomic_store(&s->to_release, true);
+        atomic_fetch_add(&s->rounds, 1); /* last, or the releasing thread could end before the final grant */
     }
     return NULL;
 }
