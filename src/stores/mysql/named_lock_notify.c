@@ -143,55 +143,47 @@ static bool notifier_subscribe(hf__db *db, hf__db_waiter *waiter, bool has_named
     return waiter->wants_listener;
 }
 
-/* Stops listeners whose waiters are gone. Returns true if a listener is idle. The caller holds the waiters' mutex. */
-static bool stop_unneeded(hf__my_notify *notify)
+/* Stops listeners whose waiters are gone. The caller holds the waiters' mutex. */
+static void stop_unneeded(hf__my_notify *notify)
 {
-    bool free_one = false;
-
-    for (int i = 0; i < HF__MY_LISTENERS_MAX; i++) {
+    for (size_t i = 0; i < notify->started; i++) {
         hf__my_listener *listener = &notify->listeners[i];
         hf__db_waiter   *waiter;
-        if (!listener->started)
-            continue;
-        free_one = free_one || !listener->busy;
         if (!listener->busy)
             continue;
         waiter = hf__db_waiters_find(&notify->db->waiters, &listener->waiter);
         if (waiter == NULL || !waiter->wants_listener || !waiter->has_listener)
             hf__wakeup_set(&listener->stopped);
     }
-    return free_one;
 }
 
 /* The caller holds the waiters' mutex. */
-static void start_one(hf__my_notify *notify)
+static bool start_listener(hf__my_notify *notify)
 {
-    for (int i = 0; i < HF__MY_LISTENERS_MAX; i++) {
-        hf__my_listener *listener = &notify->listeners[i];
-        if (listener->started)
-            continue;
-        listener->notify = notify;
-        if (!hf__wakeup_open(&listener->stopped))
-            return;
-        listener->started = hf__thread_start(&listener->thread, listener_run, listener, "hf-listen") == 0;
-        if (!listener->started)
-            hf__wakeup_close(&listener->stopped);
-        return;
+    hf__my_listener *listener = &notify->listeners[notify->started];
+
+    listener->notify = notify;
+    if (!hf__wakeup_open(&listener->stopped))
+        return false;
+    if (hf__thread_start(&listener->thread, listener_run, listener, "hf-listen") != 0) {
+        hf__wakeup_close(&listener->stopped);
+        return false;
     }
+    notify->started++;
+    return true;
 }
 
+/* A listener that looks idle may not have woken up yet for an earlier waiter, so only the counts decide. */
 static void notifier_update(hf__db *db)
 {
     hf__my_notify *notify = db->notifier_state;
-    bool           free_one;
 
     pthread_mutex_lock(&db->waiters.mutex);
-    free_one = stop_unneeded(notify);
-    if (next_waiter(db) != NULL) {
-        if (!free_one)
-            start_one(notify);
+    stop_unneeded(notify);
+    while (notify->started < db->waiters.listening && start_listener(notify))
+        ;
+    if (next_waiter(db) != NULL)
         pthread_cond_signal(&notify->work);
-    }
     pthread_mutex_unlock(&db->waiters.mutex);
 }
 
@@ -201,14 +193,11 @@ static void notifier_close(hf__db *db)
 
     pthread_mutex_lock(&db->waiters.mutex);
     notify->closing = true;
-    for (int i = 0; i < HF__MY_LISTENERS_MAX; i++)
-        if (notify->listeners[i].started)
-            hf__wakeup_set(&notify->listeners[i].stopped);
+    for (size_t i = 0; i < notify->started; i++)
+        hf__wakeup_set(&notify->listeners[i].stopped);
     pthread_cond_broadcast(&notify->work);
     pthread_mutex_unlock(&db->waiters.mutex);
-    for (int i = 0; i < HF__MY_LISTENERS_MAX; i++) {
-        if (!notify->listeners[i].started)
-            continue;
+    for (size_t i = 0; i < notify->started; i++) {
         pthread_join(notify->listeners[i].thread, NULL);
         hf__wakeup_close(&notify->listeners[i].stopped);
     }

@@ -21,7 +21,6 @@ struct hf__my_notify;
 typedef struct hf__my_listener {
     struct hf__my_notify *notify;
     pthread_t             thread;
-    bool                  started;
     hf_id                 waiter; /* this and `busy` are guarded by the waiters' mutex */
     bool                  busy;
     hf__wakeup            stopped; /* cancels the current wait */
@@ -32,6 +31,7 @@ typedef struct hf__my_notify {
     pthread_cond_t  work; /* with the waiters' mutex */
     bool            closing;
     hf__my_listener listeners[HF__MY_LISTENERS_MAX];
+    size_t          started;     /* the first so many listeners have a thread */
     char            reason[200]; /* why named locks are unusable; "" if they work */
 } hf__my_notify;
 

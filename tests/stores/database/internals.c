@@ -394,6 +394,56 @@ static void renewals_go_before_queued_attempts(void **state)
     assert_true(release(a, &held).found);
 }
 
+static atomic_int queued_together;
+
+static void count_queued(hf_request *request)
+{
+    (void)request;
+    queued_together++;
+}
+
+/* The waiters are refused in one group, faster than a thread can start. MySQL needs a listener for each of them. */
+static void waiters_that_queue_together_are_all_woken(void **state)
+{
+    enum { WAITERS = 8 };
+    hf__db      *db = (hf__db *)party_store(b);
+    int64_t      deadline_us = hf__after_ms(hf__now_us(), 60000);
+    char         names[WAITERS][16];
+    hf_claim     held[WAITERS], waiting[WAITERS];
+    hf_request   attempts[WAITERS];
+    hf__db_conn *conns[HF__POOL_SIZE];
+
+    (void)state;
+    for (int i = 0; i < HF__POOL_SIZE; i++)
+        conns[i] = hf__pool_take(&db->pool, (hf__pool_wish){.number = i}, deadline_us);
+    for (int i = 0; i < WAITERS; i++) {
+        snprintf(names[i], sizeof names[i], "together:%d", i);
+        held[i] = claim_first(&kind_mutex, names[i]);
+        waiting[i] = claim_second(&kind_mutex, names[i]);
+        must_grant(a, &held[i]);
+        attempts[i] = (hf_request){.verb = HF_VERB_ATTEMPT,
+                                   .claim = &waiting[i],
+                                   .queue = true,
+                                   .deadline_us = deadline_us,
+                                   .done = count_queued};
+    }
+    for (int i = 0; i < WAITERS; i++)
+        hf__db_begin(&db->base, &attempts[i]);
+    for (int i = 0; i < HF__POOL_SIZE; i++)
+        hf__pool_return(&db->pool, conns[i]);
+    while (queued_together < WAITERS)
+        sleep_ms(1);
+    for (int i = WAITERS - 1; i >= 0; i--) {
+        unsigned seen = party_notifications(b, &waiting[i]);
+
+        assert_int_equal(attempts[i].verdict.answer, HF_REFUSED);
+        release(a, &held[i]);
+        assert_true(party_await(b, &waiting[i], seen, 10000));
+    }
+    for (int i = 0; i < WAITERS; i++)
+        release(b, &waiting[i]);
+}
+
 /* Names that differ in case, trailing spaces, encoding, or the last of 1,024 bytes are different locks. */
 static void names_are_bytes(void **state)
 {
@@ -461,6 +511,7 @@ static int close_parties(void **state)
 int db_internals_run(const hf_store_ops *ops, const char *url)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(waiters_that_queue_together_are_all_woken),
         cmocka_unit_test(an_attempt_after_its_release_is_refused),
         cmocka_unit_test(a_release_in_doubt_leaves_nothing),
         cmocka_unit_test(an_attempt_after_its_deadline_is_refused),
