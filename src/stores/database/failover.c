@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/resolve.h"
-#include "stores/database/race.h"
+#include "stores/common/race.h"
 
 #define ADDRESSES_MAX HF__RACE_MAX /* per host name */
 #define SPREAD_DIVISOR 4

@@ -16,9 +16,9 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/os/poll.h"
+#include "stores/common/race.h"
 #include "stores/database/cookie.h"
 #include "stores/database/opening.h"
-#include "stores/database/race.h"
 #include "stores/database/round_trip.h"
 #include "stores/database/statements.h"
 
@@ -123,7 +123,8 @@ static int send_chunk(renew_state *op, chunk_try *try, int64_t deadline_us)
 
     build_batch(op, try);
     discard_rows(try);
-    return try->status = hf__db_round_trip(op->db, try->conn, &try->batch, deadline_us, &reply, &try->err);
+    try->status = hf__db_round_trip(op->db, try->conn, &try->batch, deadline_us, &reply, &try->err);
+    return try->status;
 }
 
 static void answer_chunk(renew_state *op, const chunk_try *try)

@@ -1,33 +1,20 @@
 /* SPDX-License-Identifier: MIT */
-/* See race.h. A runner publishes its result through `ended`, so no lock is needed. */
+/* See race.h. */
 #include "stores/etcd/net/race.h"
-
-#include <errno.h>
-#include <poll.h>
-#include <stdatomic.h>
-#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/os/wakeup.h"
-#include "base/thread.h"
+#include "stores/common/race.h"
 
-typedef struct runner {
-    hf__etcd_endpoint endpoint;
-    int64_t           until_us;
-    const hf__wakeup *changed;
-    pthread_t         thread;
-    atomic_bool       ended;
-    hf__grpc         *grpc; /* NULL: it has failed */
-    hf_error          err;
-} runner;
+typedef struct candidate {
+    bool      tried;
+    hf__grpc *grpc; /* NULL: it has failed */
+    hf_error  err;
+} candidate;
 
 typedef struct field {
-    hf__etcd_race *race;
-    hf__wakeup     changed, over;
-    runner         runners[HF__ETCD_HOSTS_MAX];
-    size_t         started;
-    int64_t        next_us; /* when the next runner starts */
+    const hf__etcd_race *race;
+    candidate            candidates[HF__ETCD_HOSTS_MAX];
 } field;
 
 hf__etcd_endpoint hf__etcd_endpoint_of(const hf__etcd_config *config, size_t turn, hf__etcd_endpoint common)
@@ -38,117 +25,54 @@ hf__etcd_endpoint hf__etcd_endpoint_of(const hf__etcd_config *config, size_t tur
     return common;
 }
 
-static void *run(void *arg)
+/* Any failure leaves the other hosts their chance. */
+static int try_host(void *arg, int index, int stop_fd)
 {
-    runner *r = arg;
-
-    hf__grpc_open(&r->grpc, &r->endpoint, r->until_us, &r->err);
-    atomic_store(&r->ended, true);
-    hf__wakeup_set(r->changed);
-    return NULL;
-}
-
-static int start_next(field *f, hf_error *err)
-{
+    field               *f = arg;
     const hf__etcd_race *race = f->race;
-    runner              *r = &f->runners[f->started];
-    int                  sys;
+    candidate           *self = &f->candidates[index];
+    hf__etcd_endpoint    endpoint = hf__etcd_endpoint_of(race->config, race->turn + (size_t)index, race->endpoint);
 
-    r->endpoint = hf__etcd_endpoint_of(race->config, race->turn + f->started, race->endpoint);
-    r->endpoint.stop_fd = f->over.fd;
-    r->until_us = race->until_us;
-    r->changed = &f->changed;
-    if ((sys = hf__thread_start(&r->thread, run, r, "hf-etcd-connect")) != 0)
-        return hf__fail_sys(err, HF_EEXHAUSTED, sys, "cannot start a thread");
-    f->started++;
-    f->next_us = hf__after_ms(hf__now_us(), race->stagger_ms);
-    return HF_OK;
+    endpoint.stop_fd = stop_fd;
+    self->tried = index == 0 || hf__now_us() < race->until_us;
+    if (self->tried)
+        hf__grpc_open(&self->grpc, &endpoint, race->until_us, &self->err);
+    return self->grpc != NULL ? HF_OK : HF_EUNREACHABLE;
 }
 
-static runner *find_winner(field *f, size_t *failed)
+/* Returns the first host that is connected, or else the last that was tried. Closes the other connections. */
+static size_t keep_one(field *f)
 {
-    *failed = 0;
-    for (runner *r = f->runners; r < f->runners + f->started; r++) {
-        if (!atomic_load(&r->ended))
-            continue;
-        if (r->grpc != NULL)
-            return r;
-        ++*failed;
+    size_t kept = 0;
+
+    for (size_t i = 1; i < f->race->config->host_count; i++) {
+        if (f->candidates[kept].grpc != NULL)
+            hf__grpc_unref(f->candidates[i].grpc);
+        else if (f->candidates[i].tried)
+            kept = i;
     }
-    return NULL;
-}
-
-/* Returns false if the client was closed. */
-static bool await_change(field *f, int64_t until_us)
-{
-    struct pollfd fds[] = {{.fd = f->changed.fd, .events = POLLIN},
-                           {.fd = f->race->endpoint.stop_fd, .events = POLLIN}};
-
-    poll(fds, 2, (int)MIN(hf__ms_until(until_us, hf__now_us()), HF_WAIT_SLICE_MS) + 1);
-    hf__wakeup_clear(&f->changed);
-    return fds[1].revents == 0;
-}
-
-static bool next_is_due(field *f)
-{
-    return hf__now_us() >= f->next_us || atomic_load(&f->runners[f->started - 1].ended);
-}
-
-static runner *await_winner(field *f, hf_error *err)
-{
-    for (;;) {
-        size_t  failed;
-        runner *winner = find_winner(f, &failed);
-        bool    has_next = f->started < f->race->config->host_count && hf__now_us() < f->race->until_us;
-
-        if (winner != NULL)
-            return winner;
-        if (f->started == 0 || (has_next && next_is_due(f))) {
-            if (start_next(f, err) != HF_OK)
-                return NULL;
-        } else if (failed == f->started) {
-            *err = f->runners[failed - 1].err;
-            return NULL;
-        } else if (!await_change(f, has_next ? f->next_us : HF_NEVER_US)) {
-            hf__fail(err, HF_EUNREACHABLE, "the client was closed");
-            return NULL;
-        }
-    }
-}
-
-static int run_field(field *f, hf__grpc **grpc, hf_error *err)
-{
-    runner *winner = await_winner(f, err);
-
-    hf__wakeup_set(&f->over);
-    for (runner *r = f->runners; r < f->runners + f->started; r++) {
-        pthread_join(r->thread, NULL);
-        if (r != winner)
-            hf__grpc_unref(r->grpc);
-    }
-    if (winner == NULL) {
-        f->race->turn += f->started - 1;
-        return err->status;
-    }
-    f->race->turn += (size_t)(winner - f->runners);
-    hf__grpc_stop_with(winner->grpc, f->race->endpoint.stop_fd);
-    *grpc = winner->grpc;
-    return HF_OK;
+    return kept;
 }
 
 int hf__etcd_race_run(hf__etcd_race *race, hf__grpc **grpc, hf_error *err)
 {
-    hf__etcd_endpoint first = hf__etcd_endpoint_of(race->config, race->turn, race->endpoint);
-    field             f = {.race = race, .changed = HF__WAKEUP_CLOSED, .over = HF__WAKEUP_CLOSED};
-    int               status;
+    field          f = {.race = race};
+    const hf__race hosts = {.count = (int)race->config->host_count,
+                            .stagger_us = race->stagger_ms * HF_US_PER_MS,
+                            .stop_fd = race->endpoint.stop_fd,
+                            .run = try_host,
+                            .arg = &f};
+    size_t         kept;
 
-    if (race->config->host_count == 1)
-        return hf__grpc_open(grpc, &first, race->until_us, err);
-    if (hf__wakeup_open(&f.changed) && hf__wakeup_open(&f.over))
-        status = run_field(&f, grpc, err);
-    else
-        status = hf__fail_sys(err, HF_EEXHAUSTED, errno, "no descriptor left for waiting");
-    hf__wakeup_close(&f.changed);
-    hf__wakeup_close(&f.over);
-    return status;
+    if (hosts.count == 1 || !hf__race_run(&hosts))
+        try_host(&f, 0, hosts.stop_fd);
+    kept = keep_one(&f);
+    race->turn += kept;
+    if (f.candidates[kept].grpc == NULL) {
+        *err = f.candidates[kept].err;
+        return err->status;
+    }
+    *grpc = f.candidates[kept].grpc;
+    hf__grpc_stop_with(*grpc, hosts.stop_fd);
+    return HF_OK;
 }

@@ -4,8 +4,8 @@
  * stagger, or as soon as one fails with HF_EUNREACHABLE. The race ends when a runner succeeds, when all have failed,
  * or when one has failed otherwise and those before it have ended.
  */
-#ifndef HF_STORES_DATABASE_RACE_H
-#define HF_STORES_DATABASE_RACE_H
+#ifndef HF_STORES_COMMON_RACE_H
+#define HF_STORES_COMMON_RACE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* See race.h. */
-#include "stores/database/race.h"
+#include "stores/common/race.h"
 
 #include <stdatomic.h>
 
@@ -50,7 +50,7 @@ static void start_next(race_state *state)
 
     next->state = state;
     atomic_init(&next->status, RUNNING);
-    state->exhausted = hf__thread_start(&next->thread, runner_run, next, "hf-db-race") != 0;
+    state->exhausted = hf__thread_start(&next->thread, runner_run, next, "hf-race") != 0;
     state->started += !state->exhausted;
     state->started_us = hf__now_us();
 }
