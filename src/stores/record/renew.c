@@ -11,6 +11,7 @@
 
 #define THREADS_MAX 8
 #define RENEWALS_PER_THREAD 16 /* on a fast server, fewer do not pay for a thread and its connection */
+#define THREAD_BUSY_MS 100     /* a thread takes no more renewals than fit into this time */
 #define RESENDS 8              /* at least this many fit into the time that is left */
 #define RESEND_MIN_MS 500
 
@@ -73,10 +74,12 @@ static hf__record_deadline deadline_of(const hf_request *request, int64_t timeou
     return (hf__record_deadline){request->deadline_us, until_us, MIN(MAX(resend_ms, RESEND_MIN_MS), timeout_ms)};
 }
 
-/* As many as half of the server timeout has room for. */
+/* A renewal that waits for another has less time left for its own lost races. So far from the server, none waits. */
 static size_t renewals_per_thread(hf__record_store *store)
 {
-    int64_t room = store->base.env->server_timeout_ms / 2 / (atomic_load(&store->renewal_us) / HF_US_PER_MS + 1);
+    int64_t last_us = atomic_load(&store->renewal_us);
+    int64_t each_us = last_us != 0 ? last_us : store->opened.received_us - store->opened.sent_us;
+    int64_t room = THREAD_BUSY_MS / (each_us / HF_US_PER_MS + 1);
 
     return (size_t)MIN(MAX(room, 1), RENEWALS_PER_THREAD);
 }

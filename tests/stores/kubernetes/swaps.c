@@ -520,6 +520,40 @@ static void requests_of_a_batch(void **state)
     assert_int_equal(listed, NAMES);
 }
 
+enum { FAR_NAMES = 3 };
+static atomic_int writes_begun;
+
+static int put_with_the_others(hf_store *store, const hf__record *record, const hf__moment *at, hf__record *stored,
+                               hf__record_deadline deadline, hf_error *err)
+{
+    writes_begun++;
+    for (int64_t until_us = ends_after(WAIT_MS / 10); writes_begun < FAR_NAMES; sleep_ms(1))
+        if (hf__now_us() > until_us)
+            return HF_EUNREACHABLE;
+    return real->put(store, record, at, stored, deadline, err);
+}
+
+static void distant_renewals_run_side_by_side(void **state)
+{
+    static const char *const names[FAR_NAMES] = {"far-0", "far-1", "far-2"};
+    hf_claim                 claims[FAR_NAMES];
+    hf_renewal               renewals[FAR_NAMES];
+    hf_request               renewing = {.verb = HF_VERB_RENEW, .renewals = renewals, .count = FAR_NAMES};
+
+    (void)state;
+    for (int i = 0; i < FAR_NAMES; i++) {
+        claims[i] = mutex_claim(names[i], HOUR_MS);
+        renewals[i] = (hf_renewal){&claims[i], HOUR_MS};
+        must_grant(a, &claims[i]);
+    }
+    ((hf__record_store *)party_store(a))->opened.sent_us -= 300 * HF_US_PER_MS;
+    spied.put = put_with_the_others;
+    renewing.deadline_us = ends_after(WAIT_MS);
+    must_succeed(a, &renewing);
+    for (int i = 0; i < FAR_NAMES; i++)
+        assert_int_equal(renewals[i].answer, HF_RENEWAL_RENEWED);
+}
+
 static void requests_of_an_idle_waiter(void **state)
 {
     hf_claim holder = mutex_claim("idle", HOUR_MS), waiter = claim_new_id(holder);
@@ -562,6 +596,7 @@ int main(int argc, char **argv)
         LEASE_CASE(requests_per_pair),
         LEASE_CASE(requests_of_a_distant_once),
         LEASE_CASE(requests_of_a_batch),
+        LEASE_CASE(distant_renewals_run_side_by_side),
         LEASE_CASE(requests_of_an_idle_waiter),
     };
 
