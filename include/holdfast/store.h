@@ -58,7 +58,7 @@
  *  19 A detach renews a live grant for claim->lease_ms. From then on only its lease, a release or a break ends it. The
  *     store forgets its local state of the claim, and lists the claim as detached. It may change claim->mark. After a
  *     failed detach the core may still renew and release the claim as before.
- *  20 Any client may attach, renew and release a copy of a detached claim. An attach changes nothing. A detach and an
+ *  20 Any client may attach, renew and release a copy of a detached claim. An attach renews nothing. A detach and an
  *     attach set verdict.found, and verdict.lease_ms to the rest of the lease.
  *
  *  Every grant counts from before a request of the client that holds it.

@@ -315,15 +315,21 @@ static int detach(hf__change *change)
     return HF_OK;
 }
 
+/* A read proves up to two seconds less than is left. If that is most of it, a write proves the rest. */
 static int attach(hf__change *change)
 {
-    hf_request             *request = change->request;
-    const hf__record_claim *own = find_live(change, request->claim);
+    hf_request       *request = change->request;
+    hf__record_claim *own = find_live(change, request->claim);
+    int64_t           likely_ms;
 
     change->write = false;
     request->verdict.found = own != NULL && own->detached;
-    if (request->verdict.found)
-        request->verdict.lease_ms = hf__term_at_least_ms(&own->term, &change->at);
+    if (!request->verdict.found)
+        return HF_OK;
+    likely_ms = hf__term_left_ms(&own->term, &change->at);
+    request->verdict.lease_ms = hf__term_at_least_ms(&own->term, &change->at);
+    if (request->verdict.lease_ms < likely_ms / 2)
+        request->verdict.lease_ms = extend(change, own, likely_ms);
     return HF_OK;
 }
 

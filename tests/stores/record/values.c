@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "lib/apitest.h"
 #include "stores/record/format.h"
+#include "stores/record/rules.h"
 
 #define START_US (INT64_C(1800000000) * HF_US_PER_S)
 #define SKEW_MS 1000
@@ -70,6 +71,42 @@ static void no_proof_comes_early_or_very_late(void **state)
         while (hf__term_at_most_ms(&term, &at) > 0);
         assert_in_range(true_us, promised_us, promised_us + 4 * HF_US_PER_S + 3 * ROUND_TRIP_MAX_US);
     }
+    hf__clock_replace(NULL);
+}
+
+/* Returns the lease that an attach reports. The client's wall clock is right. */
+static int64_t attach(hf__record *record)
+{
+    hf_claim        claim = {.id = record->claims[0].id};
+    hf_request      request = {.verb = HF_VERB_ATTACH, .claim = &claim};
+    hf__server_time time = {true_us / HF_US_PER_S * HF_US_PER_S, hf__now_us(), hf__now_us()};
+    hf__change      change = {.request = &request, .record = *record, .at = hf__moment_now(&time, 0)};
+
+    assert_int_equal(hf__change_apply(&change), HF_OK);
+    return request.verdict.lease_ms;
+}
+
+/* The server's whole seconds prove nothing of such a lease, once the next second has begun. */
+static void a_token_of_a_second_can_be_attached_until_it_ends(void **state)
+{
+    static const hf__clock clock = {simulated_now_us, simulated_wall_us};
+    const int64_t          written_us = START_US + 900 * HF_US_PER_MS, ends_us = written_us + HF_US_PER_S;
+    hf__record_claim       token = {.weight = 1, .held = true, .detached = true};
+    hf__record             record = {.claims = &token, .count = 1};
+
+    (void)state;
+    true_us = written_us;
+    wall_error_us = 0;
+    hf__clock_replace(&clock);
+    hf__moment at = hf__moment_now(&(hf__server_time){START_US, hf__now_us(), hf__now_us()}, 0);
+    token.term = hf__term_new(1000, &at);
+    token.term.seen_us = HF_NEVER_US;
+    for (; true_us < ends_us + 2 * HF_US_PER_S; true_us += 100 * HF_US_PER_MS) {
+        int64_t left_ms = hf__ms_until(ends_us, true_us), lease_ms = attach(&record);
+        assert_in_range(lease_ms, left_ms / 2, left_ms + 1);
+        assert_true(lease_ms == 0 || token.term.expires_us >= hf__after_ms(true_us, lease_ms));
+    }
+    assert_true(token.term.expires_us <= ends_us + HF_US_PER_S);
     hf__clock_replace(NULL);
 }
 
@@ -144,6 +181,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_proof_comes_early_or_very_late),
+        cmocka_unit_test(a_token_of_a_second_can_be_attached_until_it_ends),
         cmocka_unit_test(the_format_is_stable),
         cmocka_unit_test(the_size_of_a_claim_is_not_underestimated),
         cmocka_unit_test(damaged_texts_are_refused_or_harmless),
