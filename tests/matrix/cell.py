@@ -12,6 +12,8 @@ HAND_OVER_TRIPS = 12
 RENEWAL_TRIPS = 10  # the round trips that a lease needs to be renewed reliably
 OUTAGE_TRIPS = 20  # and to survive an outage
 TOKEN_FACTOR = 3  # each command that renews a token opens the store first
+SHARED_LEASE_TRIPS = 10  # more on Kubernetes, where a renewal races the other clients' writes
+FURTHER_LOCK_TRIPS = 5  # more for each further lock, if the first one's time is limited
 OUTAGE_LEASE = 3.0
 
 
@@ -115,9 +117,13 @@ class Cell:
         return {"etcd": 4 if self.is_token else 1, "zookeeper": 0.2}.get(self.store, 0)
 
     @property
+    def further_locks(self) -> int:
+        return self.has("queue") + self.has("every") + 2 * (self["kind"] == "permits")
+
+    @property
     def hand_over(self) -> float:
         """From the end of one job to the start of the next. Each further lock takes as long, and so does an open."""
-        steps = 1 + self.has("queue") + self.has("every") + 2 * (self["kind"] == "permits") + self.is_token
+        steps = 1 + self.further_locks + self.is_token
         poll = 1 if self.chosen.get("news") == "no" else 0
         return steps * HAND_OVER_TRIPS * self.round_trip + poll
 
@@ -138,6 +144,8 @@ class Cell:
         """Why the manual promises only safety with such a round trip, or "" if it promises everything."""
         outage = self["story"] == "outage"
         trips = (OUTAGE_TRIPS if outage else RENEWAL_TRIPS) * (TOKEN_FACTOR if self.is_token else 1)
+        trips += SHARED_LEASE_TRIPS * (self.store == "kubernetes")
+        trips += FURTHER_LOCK_TRIPS * self.further_locks * (self["term"] != "renewed")
         if outage and self.validity < OUTAGE_LEASE:
             return f"an outage needs a lease of {OUTAGE_LEASE:g} s"
         if self.validity < trips * round_trip - 1e-9:
