@@ -27,6 +27,7 @@ struct hf__command {
     bool  is_release; /* also sent over a silent connection while there is no new one */
     bool  patient;    /* its deadline moves with that of a connection that is opening (store.h, contract 25) */
     bool  maybe_sent;
+    bool  copied; /* such a copy was sent, so the reply may be that of the second run */
 
     /* For a renewal (contract 26); otherwise NULL. The command outlasts its deadline until this time, which any thread
      * may lower. If its connection falls silent, it is also sent on the next one, and the first reply counts. */

@@ -27,11 +27,12 @@ bool hf__silent_has_recovered(const hf__silent_connection *silent)
     return silent->conn != NULL && !silent->server_moved && !silent->replaced && silent->received == silent->sent;
 }
 
-bool hf__silent_send_release(hf__silent_connection *silent, const hf__command *release)
+bool hf__silent_send_release(hf__silent_connection *silent, hf__command *release)
 {
     if (silent->conn == NULL || silent->replaced || hf__silent_has_recovered(silent))
         return true;
     silent->sent++;
+    release->copied = true;
     silent->release_sent = hf__connection_queue(silent->conn, release->text, release->len) &&
                            hf__connection_flush(silent->conn, NULL) == HF_OK &&
                            !hf__connection_has_unsent(silent->conn);

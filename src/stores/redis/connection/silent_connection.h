@@ -34,7 +34,7 @@ bool hf__silent_is_readable(const hf__silent_connection *silent);
 bool hf__silent_has_recovered(const hf__silent_connection *silent);
 
 /* Sends a copy of a release, unless there is a better way. Returns false if the connection is closed or full. */
-bool hf__silent_send_release(hf__silent_connection *silent, const hf__command *release);
+bool hf__silent_send_release(hf__silent_connection *silent, hf__command *release);
 
 /* Reads up to `max` replies, which the caller frees, and adds *count to `received`. Returns false if the connection is
  * broken. */

@@ -12,12 +12,13 @@ static void on_reply(hf__operation *op, const redisReply *reply)
 {
     hf_request *request = op->request;
     int64_t     found = hf__reply_number(reply, -1);
+    bool        repeated = op->routed.repeats > 0 || op->routed.command.copied;
 
     memset(&request->verdict, 0, sizeof request->verdict);
     if (found != 0 && found != 1)
         request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
     /* An earlier copy may have removed the claim. A completion finds that out from its mark. */
-    request->verdict.found = found == 1 || (found == 0 && op->routed.repeats > 0 && !request->complete);
+    request->verdict.found = found == 1 || (found == 0 && repeated && !request->complete);
 }
 
 /* Until when, on the node's clock, an attempt may still arrive; 0 if none can. The core does not know about attempts

@@ -705,6 +705,36 @@ static void calls_fail_in_time_on_a_silent_connection(void **state)
     assert_true(now_ms() - from < IN_TIME_MS);
 }
 
+static void *heal_once_free(void *name)
+{
+    for (int64_t until = now_ms() + SOON_MS; redis_int(server, "EXISTS %s", name) != 0 && now_ms() < until;)
+        sleep_ms(5);
+    proxy_clear(server_proxy);
+    proxy_release(server_proxy);
+    return NULL;
+}
+
+/* The release goes over the silent connection, and again over the new one, where it finds nothing. */
+static void a_release_that_its_own_copy_has_done_is_no_loss(void **state)
+{
+    static char name[] = "copied";
+    hf_client  *client = open_proxied();
+    hf_lock    *lock = must_mutex(client, name, HF_OPTIONS(.lease_ms = 60000));
+    pthread_t   healer;
+
+    (void)state;
+    must_acquire(lock, 2000);
+    must_release(lock); /* the server now has the script */
+    must_acquire(lock, 2000);
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD});
+    assert_status(HF_EUNREACHABLE, hf_renew(lock, 0, NULL));
+    assert_int_equal(pthread_create(&healer, NULL, heal_once_free, name), 0);
+    assert_int_not_equal(hf_release(lock, NULL), HF_LOST);
+    pthread_join(healer, NULL);
+    hf_free(lock);
+    must_close(client);
+}
+
 static void refused_connections_are_retried_without_spinning(void **state)
 {
     (void)state;
@@ -752,6 +782,7 @@ int main(void)
         fixture_test(a_lock_acquired_again_after_a_loss_is_renewed),
         fixture_test(a_delayed_renewal_revives_no_released_lock),
         fixture_test(calls_fail_in_time_on_a_silent_connection),
+        fixture_test(a_release_that_its_own_copy_has_done_is_no_loss),
         fixture_test(refused_connections_are_retried_without_spinning),
     };
     return cmocka_run_group_tests_name("redis, states of the server", tests, fixture_start, fixture_stop);
