@@ -29,8 +29,10 @@
 #define PAUSE_MS 15
 #define DOWN_PAUSE_MS 50
 #define REFRESH_INTERVAL_MS 200 /* minimum pause between topology refreshes */
-#define LINGER_MS 5000          /* how long an unused node without slots is kept */
-#define EVENT_RANGE_BITS 32     /* each node's listener numbers its events in a separate range */
+#define BURST_PAUSE_MS 3000     /* a refresh after this pause begins a new burst */
+#define ROTATE_EVERY_MAX 16
+#define LINGER_MS 5000      /* how long an unused node without slots is kept */
+#define EVENT_RANGE_BITS 32 /* each node's listener numbers its events in a separate range */
 
 typedef struct hf__peer {
     hf__node       node;
@@ -51,6 +53,7 @@ struct hf__cluster {
     hf__topology_refresh refresh;         /* event loop only */
     int64_t              next_refresh_us; /* event loop only */
     size_t               failures;        /* consecutive failed refreshes; event loop only */
+    unsigned             unchanged;       /* refreshes of this burst that found nothing new; event loop only */
     atomic_bool          closing, stale;
     atomic_int           drivers;
 
@@ -548,7 +551,17 @@ static int64_t send_due(hf__cluster *cluster, int64_t now_us)
 
 /* ---- the event source ---- */
 
-/* Applies a finished refresh. If it failed or changed nothing, the next refresh uses another node. */
+/* The node that was asked may be the last to learn of a change. But another one costs a new connection, and the
+ * handshakes of all clients would slow a slow cluster down further. So the refreshes of a burst move on ever less. */
+static bool tries_another_node(hf__cluster *cluster, int64_t now_us)
+{
+    if (now_us > hf__after_ms(cluster->next_refresh_us, BURST_PAUSE_MS))
+        cluster->unchanged = 0;
+    cluster->unchanged++;
+    return (cluster->unchanged & (cluster->unchanged - 1)) == 0 || cluster->unchanged % ROTATE_EVERY_MAX == 0;
+}
+
+/* Applies a finished refresh. */
 static void poll_refresh(hf__cluster *cluster, int64_t now_us)
 {
     hf__topology_refresh *refresh = &cluster->refresh;
@@ -558,10 +571,10 @@ static void poll_refresh(hf__cluster *cluster, int64_t now_us)
     if (result == HF__TOPOLOGY_PENDING)
         return;
     changed = result == HF__TOPOLOGY_UPDATED && apply_topology(cluster, &refresh->topology);
+    if (result == HF__TOPOLOGY_FAILED || (!changed && tries_another_node(cluster, now_us)))
+        hf__topology_refresh_rotate(refresh);
     cluster->next_refresh_us = hf__after_ms(now_us, REFRESH_INTERVAL_MS);
     cluster->failures = result == HF__TOPOLOGY_FAILED ? cluster->failures + 1 : 0;
-    if (!changed)
-        hf__topology_refresh_rotate(refresh);
     if (result == HF__TOPOLOGY_FAILED && cluster->failures <= refresh->topology.count)
         atomic_store(&cluster->stale, true);
     if (changed)

@@ -272,6 +272,37 @@ static void an_acquire_times_out_in_a_stuck_migration(void **state)
     redis_cluster_move(cluster, slot, to, from);
 }
 
+static int64_t connections_so_far(void)
+{
+    int64_t sum = 0;
+
+    for (int i = 0; i < redis_cluster_count(cluster); i++) {
+        redisReply *reply = redis_query(redis_cluster_node(cluster, i), "INFO stats");
+        sum += atoll(strchr(strstr(reply->str, "total_connections_received"), ':') + 1);
+        freeReplyObject(reply);
+    }
+    return sum;
+}
+
+/* A reply that is late makes the client ask for the topology four times a second. */
+static void a_slow_node_causes_few_connections(void **state)
+{
+    hf_client *client = open_client(servers.url);
+    hf_lock   *lock = must_mutex(client, TAG "slow", NULL);
+    int        slot, owner = owner_of(TAG, &slot);
+    int64_t    before, own;
+
+    (void)state;
+    before = connections_so_far();
+    own = connections_so_far() - before;
+    redis_do(redis_cluster_node(cluster, owner), "CLIENT PAUSE 8000 WRITE");
+    must_acquire(lock, 20000);
+    assert_in_range(connections_so_far() - before - 2 * own, 0, 20);
+    must_release(lock);
+    hf_free(lock);
+    must_close(client);
+}
+
 /* ---- seed nodes and hash tags ---- */
 
 /* One reachable node in the URL is enough, even a replica. */
@@ -487,6 +518,7 @@ int main(int argc, char **argv)
         cluster_test(holders_and_waiters_follow_a_migrating_slot),
         cluster_test(every_operation_waits_for_a_migration_to_finish),
         cluster_test(an_acquire_times_out_in_a_stuck_migration),
+        cluster_test(a_slow_node_causes_few_connections),
         cluster_test(redisson_wakes_a_waiter_by_publish_and_spublish),
         cluster_test(a_release_reaches_plain_and_sharded_subscribers),
         cluster_test(the_documented_acl_is_sufficient),
