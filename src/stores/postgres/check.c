@@ -32,6 +32,10 @@ static void check_tls(hf__db_check *c)
     if (target->weakened)
         hf__report(&c->findings, HF_DANGER, "tls",
                    "the last ssl=true or sslmode= of the URL overrides a stricter one before it; remove the last");
+    if (target->unused_option != NULL)
+        hf__report(&c->findings, HF_NOTABLE, "tls",
+                   "sslmode=disable leaves %s= unused, so the connection is in plaintext and no certificate is checked",
+                   target->unused_option);
     if (risk != NULL)
         hf__report(&c->findings, HF_NOTABLE, "verification", "%s", risk);
 }

@@ -116,6 +116,11 @@ int hf__pg_not_connected(const hf__pg_conn *conn, hf_error *err)
         return hf__fail(err, HF_EINVALID,
                         "the lock database %s: %.*s; correct that option (libpq's words are lower case)",
                         conn->target->url, (int)strcspn(text, "\n"), text);
+    if (conn->target->raised_by != NULL && strstr(text, "server does not support SSL") != NULL)
+        return hf__fail(err, HF_EREFUSED,
+                        "the lock database %s has no TLS, for which %s= asks; remove that option, or set "
+                        "sslmode=disable to connect in plaintext",
+                        conn->target->url, conn->target->raised_by);
     for (const char *line = text; *line != '\0' && error_class != HF__ERROR_LOST;) {
         size_t len = strcspn(line, "\n");
         if (line == text || strncmp(line, "connection to server", 20) == 0) {

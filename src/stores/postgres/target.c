@@ -307,14 +307,13 @@ static bool asks_for_nothing(const char *keyword, const char *value)
            strcmp(value, "allow") == 0 || (strcmp(keyword, "sslnegotiation") == 0 && strcmp(value, "postgres") == 0);
 }
 
-/* An option of the URL that has an effect only with TLS, or NULL. An empty one is usually a variable that was not set,
- * so it counts unless TLS is disabled. */
-static const char *tls_option(const hf__pg_target *target, bool disabled)
+/* An option of the URL that has an effect only with TLS, or NULL. As in libpq, an empty one is not set. */
+static const char *tls_option(const hf__pg_target *target)
 {
     for (int i = 0; i < target->count; i++) {
         const char *keyword = target->keywords[i], *value = target->values[i];
-        if (strncmp(keyword, "ssl", 3) == 0 && strcmp(keyword, "sslmode") != 0 && !asks_for_nothing(keyword, value) &&
-            !(disabled && value[0] == '\0'))
+        if (strncmp(keyword, "ssl", 3) == 0 && strcmp(keyword, "sslmode") != 0 && value[0] != '\0' &&
+            !asks_for_nothing(keyword, value))
             return keyword;
     }
     return NULL;
@@ -338,17 +337,22 @@ static int choose_tls(hf__pg_target *target, const PQconninfoOption *all, hf_err
 {
     const char *mode = value_of(target, "sslmode"), *ca = value_of(target, "sslrootcert");
     bool        disabled = mode != NULL && strcmp(mode, "disable") == 0;
-    const char *asked_by = tls_option(target, disabled);
+    const char *asked_by = tls_option(target);
     bool        optional = mode_of(option(all, "sslmode")) < REQUIRE;
 
-    target->tls = asked_by != NULL || (mode != NULL && !optional);
-    if (asked_by == NULL)
-        return HF_OK;
     if (disabled)
-        return hf__fail(err, HF_EINVALID, "sslmode=disable contradicts %s=; remove one of them", asked_by);
+        target->unused_option = asked_by;
+    if (disabled || asked_by == NULL) {
+        target->tls = mode != NULL && !optional;
+        return HF_OK;
+    }
+    target->tls = true;
     if (check_tls_files(target, err) != HF_OK)
         return HF_EREFUSED;
-    return optional ? add_keyword(target, "sslmode", ca != NULL ? "verify-ca" : "require", err) : HF_OK;
+    if (!optional)
+        return HF_OK;
+    target->raised_by = asked_by;
+    return add_keyword(target, "sslmode", ca != NULL && ca[0] != '\0' ? "verify-ca" : "require", err);
 }
 
 /* Finds what libpq will verify. With sslmode=require it verifies the chain if it finds a CA's file. */

@@ -26,6 +26,10 @@ typedef struct hf__pg_target {
     int   verify;   /* enum hf__tls_verify if TLS is required and verifies less than fully; otherwise 0 */
     bool  weakened; /* a later ssl=true or sslmode= overrides a stricter one */
 
+    /* Each is one of the keywords, or NULL. */
+    const char *raised_by;     /* TLS is required only because of this option */
+    const char *unused_option; /* sslmode=disable leaves it without effect */
+
     char     *search_path; /* schema=: only lower-case letters, digits and '_'; NULL: none */
     hf__login login;       /* its password counts only if it comes from a file */
 

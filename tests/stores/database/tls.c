@@ -293,11 +293,10 @@ static void any_tls_option_means_tls(void **state)
     must_be_refused(url_with(ca, "other.pem", ""), "certificate");
     must_be_refused(url_with(ca, "nothing.pem", server.postgres ? "&sslmode=require" : ""), "");
     must_be_refused(url_with(server.postgres ? "sslcert" : "tls_cert", "nothing.pem", ""), "");
-    assert_status(
-        HF_EINVALID,
-        hf_open(&client, url_with(ca, "ca.pem", server.postgres ? "&sslmode=disable" : "&tls=no"), NULL, NULL));
-    if (!server.postgres)
-        assert_status(HF_EINVALID, hf_open(&client, url_with("tls_key", "client.key", ""), NULL, NULL));
+    if (server.postgres) /* an explicit sslmode=disable counts; tests/stores/urls has it */
+        return;
+    assert_status(HF_EINVALID, hf_open(&client, url_with(ca, "ca.pem", "&tls=no"), NULL, NULL));
+    assert_status(HF_EINVALID, hf_open(&client, url_with("tls_key", "client.key", ""), NULL, NULL));
 }
 
 static void must_send_no_login(const char *url)
