@@ -166,12 +166,13 @@ typedef struct hf_client_options {
     int64_t     watchdog_ms;       /* the default lease, renewed every third of it; 0: 30,000. 100 ms to 366 days */
     int64_t     server_timeout_ms; /* the longest wait for a reply; 0: the URL's, or 2,000. 10 to 600,000 */
     int64_t     grace_ms;          /* holders stop this long before their deadline, so leases are renewed earlier */
+    int64_t     pipe_wait_ms;      /* the longest wait for a password file or kubeconfig that is a pipe; 0: no bound */
 } hf_client_options;
 
 #define HF_CLIENT_OPTIONS(...) (&(hf_client_options){.size = sizeof(hf_client_options), __VA_ARGS__})
 #define HF_CLIENT_OPTIONS_INIT                                                                                         \
     {                                                                                                                  \
-        sizeof(hf_client_options), NULL, 0, 0, 0                                                                       \
+        sizeof(hf_client_options), NULL, 0, 0, 0, 0                                                                    \
     }
 
 /*
@@ -261,7 +262,7 @@ typedef struct hf_options {
  *                same limit.
  * hf_all         all of `count` locks or none. The members may be of different clients. The caller still owns them, and
  *                they must outlive this handle. Only the members' options apply, so pass NULL. HF_EUNSUPPORTED
- *                refuses a lost callback, a member made by hf_once(), and any option but the note that a member lacks.
+ *                refuses a lost callback, a member made by hf_once(), and a min_hold_ms or weight that no member has.
  *                It waits only while it holds no member. Fences are read per member (hf_fence).
  *
  * Returns HF_OK, HF_EINVALID, HF_EUNSUPPORTED (with the reason), HF_EEXHAUSTED, HF_EFORKED, HF_ECLOSED.
@@ -394,16 +395,17 @@ typedef struct hf_once_options {
     int64_t     tries;       /* the most grants without a success; 0: no bound */
     const void *request;     /* binds the name to these bytes, of which the store keeps a digest; may be NULL */
     size_t      request_len; /* in bytes; 0: the request ends with NUL */
-    const char *every;       /* "minute", "hour", "day", "week", "month", or a duration such as "15m"; see hf_period */
+    const char *every;       /* "minute", "hour", "day", "week", "month", "quarter", "year", or such as "15m" */
     const char *zone;        /* "Europe/Berlin", "UTC", "+05:30"; NULL: $TZ, or else the host's zone */
     int64_t     offset_ms;   /* periods begin this much later, or earlier if negative; less than one period */
     int64_t     begun_ms;    /* since 1970: a later acquire belongs to the period of this time; 0: to its own */
+    const char *period;      /* a label of hf_period: every acquire belongs to that period; NULL: the clock decides */
 } hf_once_options;
 
 #define HF_ONCE_OPTIONS(...) (&(hf_once_options){.size = sizeof(hf_once_options), __VA_ARGS__})
 #define HF_ONCE_OPTIONS_INIT                                                                                           \
     {                                                                                                                  \
-        sizeof(hf_once_options), 0, 0, NULL, 0, NULL, NULL, 0, 0                                                       \
+        sizeof(hf_once_options), 0, 0, NULL, 0, NULL, NULL, 0, 0, NULL                                                 \
     }
 
 /*
@@ -437,7 +439,16 @@ HF_API int hf_complete_start(hf_lock *lock, const void *result, size_t result_le
 HF_API int64_t hf_result(hf_lock *lock, void *buffer, size_t size);
 
 /*
- * With `every` (100 ms to 360 days), the work is a job that is done once in each period of the calendar.
+ * Removes the mark of the handle's name or period, so that work which is done, given up or bound to another request
+ * runs again. It waits for a run in progress, as hf_acquire() would. It can end a run as hf_break() does only if the
+ * caller is paused for a whole lease just before its last request.
+ *
+ * Returns HF_OK, also if there was no mark; HF_BUSY; HF_EINVALID (not a handle of hf_once); or another failure.
+ */
+HF_API int hf_forget(hf_lock *lock, int64_t wait_ms, hf_error *err);
+
+/*
+ * With `every` (100 ms to 360 days, or a year), the work is a job that is done once in each period of the calendar.
  *
  *  - An acquire belongs to the period in which it begins, however long it waits or works. Each period has its own mark,
  *    tries, request and result. The mark outlasts its period; keep_ms can only make it last longer.
@@ -446,10 +457,12 @@ HF_API int64_t hf_result(hf_lock *lock, void *buffer, size_t size);
  *    therefore agree, if no clock is further behind than that.
  *  - Periods above an hour follow the zone's clock: a day may have 23 or 25 hours. Weeks begin on Monday. Shorter
  *    periods count elapsed time and have labels in UTC; only a zone that is given moves their start.
+ *  - `period` names any period that begins within 366 days. An old one runs again if its mark has expired. Only a run
+ *    of the current period counts for hf_list_jobs().
  *  - The name has at most HF_JOB_NAME_MAX bytes. hf_detach() returns HF_EUNSUPPORTED.
  */
 typedef struct hf_period {
-    char    label[32];             /* "2026-03", "2026-W13", "2026-03-29", "2026-03-29T06:00", "2026-03-29T01:15Z" */
+    char    label[32];             /* "2026", "2026-Q1", "2026-03", "2026-W13", "2026-03-29", "2026-03-29T01:15Z" */
     int64_t start_ms, end_ms;      /* since 1970; end_ms is the next period's start */
     char    name[HF_NAME_MAX + 1]; /* of the period's mark: a key for this job in this period */
 } hf_period;
@@ -559,7 +572,8 @@ typedef struct hf_scan_options {
 HF_API int hf_scan(hf_client *client, const hf_scan_options *options, hf_entry_fn *each, void *arg, hf_error *err);
 HF_API int hf_scan_marks(hf_client *client, const hf_scan_options *options, hf_mark_fn *each, void *arg, hf_error *err);
 
-/* A job that has run with hf_once_options.every. The store remembers it for 100 periods, but 35 to 366 days. */
+/* A job that has run with hf_once_options.every. The store remembers it for 100 periods, but 35 to 366 days,
+ * and for 3 periods in any case. */
 typedef struct hf_job {
     const char *name; /* name_len bytes, not ended by NUL; valid during the callback */
     size_t      name_len;
@@ -638,6 +652,7 @@ typedef struct hf_snapshot {
     hf_histogram held;          /* from grant to release */
     uint64_t     lingers_ms;    /* gauge: how long min_hold_ms still keeps names that hf_close() would free */
     uint64_t     unanswered;    /* gauge: acquires in progress whose last request the store did not answer */
+    uint64_t     unrecorded;    /* runs and successes of jobs that could not be recorded for hf_list_jobs() */
 } hf_snapshot;
 
 /* Fills *snapshot, whose size must be set. Cheap. */

@@ -7,8 +7,8 @@
 
 typedef struct hf__calendar {
     char     every[16]; /* the same for all spellings of a length */
-    bool     monthly;
-    int64_t  length_ms; /* of a month: 28 days */
+    int      months;    /* of a month, a quarter or a year; otherwise 0 */
+    int64_t  length_ms; /* of the shortest period */
     int64_t  offset_ms;
     hf__zone zone;
 } hf__calendar;
@@ -27,5 +27,8 @@ bool hf__calendar_is_local(const hf__calendar *calendar);
 
 /* Returns the period that contains an instant. */
 hf__period hf__calendar_period(const hf__calendar *calendar, int64_t utc_ms);
+
+/* Finds the period with this label. Returns false if there is none. */
+bool hf__calendar_find(const hf__calendar *calendar, const char *label, hf__period *period);
 
 #endif

@@ -3,7 +3,6 @@
 #include "base/password.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -13,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/error.h"
+#include "base/file.h"
 
 #define PASSWORD_MAX 4096
 
@@ -29,10 +29,10 @@ static ssize_t read_line(int fd, char *text, size_t size)
     ssize_t got = 1;
 
     while (len < size && got != 0 && memchr(text, '\n', len) == NULL) {
-        got = read(fd, text + len, size - len);
-        if (got < 0 && errno != EINTR)
+        got = hf__file_read(fd, text + len, size - len);
+        if (got < 0)
             return -1;
-        len += got > 0 ? (size_t)got : 0;
+        len += (size_t)got;
     }
     return (ssize_t)len;
 }
@@ -44,6 +44,8 @@ static int read_password(char **line, int fd, const char *path, hf_error *err)
     ssize_t len = read_line(fd, text, sizeof text - 1);
     int     status = HF_OK;
 
+    if (len < 0 && errno == ETIMEDOUT)
+        return hf__fail(err, HF_EREFUSED, "the password file %s is a pipe or terminal that gave no line in time", path);
     if (len < 0)
         return hf__fail_sys(err, HF_EINVALID, errno, "the password file %s cannot be read", path);
     text[len] = '\0';
@@ -85,7 +87,7 @@ static bool can_be_reread(const char *path, int fd)
 
 int hf__password_open(hf__password **result, const char *path, hf_error *err)
 {
-    int           fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY), status;
+    int           fd = hf__file_open(path), status;
     hf__password *password;
 
     if (fd < 0)
@@ -124,7 +126,7 @@ void hf__password_wipe(char *text)
 
 char *hf__password_get(hf__password *password)
 {
-    int   fd = password->path != NULL ? open(password->path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK) : -1;
+    int   fd = password->path != NULL ? hf__file_open(password->path) : -1;
     char *line = NULL, *copy;
 
     if (fd >= 0 && can_be_reread(password->path, fd))

@@ -23,6 +23,7 @@
 #define RETRY_DIVISOR 30 /* an unanswered renewal is retried after this fraction of the lease */
 #define RETRY_MIN_MS 20
 #define RETRY_MAX_MS 1000
+#define MARK_RETRIES 10 /* with their pauses, they outlast the lease of a writer that has died */
 
 static size_t make_key(char *key, uint64_t owner, const char *name, size_t name_len)
 {
@@ -241,11 +242,17 @@ void hf__held_grant_fill_mark(hf__held_grant *held, hf_request *request, int64_t
     request->marked = ignore_mark;
 }
 
-void hf__held_grant_mark_written(hf__held_grant *held, const hf_request *attempt)
+bool hf__held_grant_mark_is_settled(hf__held_grant *held, const hf_request *attempt)
 {
+    bool written = attempt->status == HF_OK && attempt->verdict.answer == HF_GRANTED;
+
     if (attempt->status != HF_OK)
         held->not_after_us = attempt->not_after_us;
+    if (!written && attempt->status != HF_EREFUSED && held->retries < MARK_RETRIES)
+        return false;
+    held->client->stats.unrecorded += !written;
     held->once->terms.counted = false; /* so the release leaves the mark alone */
+    return true;
 }
 
 static void give_to_owner(hf__held_grant *held, int64_t now_us)
@@ -411,7 +418,7 @@ static void set_one_lost(hf__held_grant *held)
     if (held->state != HF__GRANT_HELD)
         return;
     held->state = HF__GRANT_LOST;
-    client->stats.lost += !held->derived;
+    client->stats.lost += !held->derived && (held->levels.lock == NULL || !held->levels.lock->breaks_itself);
     hf__schedule_remove(held);
     hf__local_queue_grant_ended(held);
     for (hf__levels *levels = &held->levels; levels != NULL; levels = levels->next) {

@@ -52,6 +52,6 @@ void hf__job_note_format(char note[HF_JOB_NOTE_SIZE], const hf__period *period)
 bool hf__job_note_parse(hf__period *period, const char *note)
 {
     *period = (hf__period){0};
-    return sscanf(note, "%15[0-9a-z] %31[0-9TWZ:.-] %15" SCNd64 " %15" SCNd64 " %15" SCNd64, period->every,
+    return sscanf(note, "%15[0-9a-z] %31[0-9QTWZ:.-] %15" SCNd64 " %15" SCNd64 " %15" SCNd64, period->every,
                   period->label, &period->start_ms, &period->end_ms, &period->next_end_ms) == 5;
 }

@@ -13,9 +13,11 @@
 
 void hf__job_acquire_init(hf__job_acquire *job, hf_lock *lock, int64_t now_us)
 {
-    *job = (hf__job_acquire){.lock = lock, .period = hf__job_period(lock->calendar, lock->begun_ms)};
+    *job = (hf__job_acquire){.lock = lock, .period = hf__lock_period(lock)};
     job->end_us = now_us + (job->period.end_ms * HF_US_PER_MS - hf__wall_us());
     job->undone_us = INT64_MIN; /* the period may have ended before this host booted */
+    if (lock->named.label[0] != '\0')
+        job->undone_us = now_us; /* the caller knows that it is late */
 }
 
 /* The claim is held while the caller waits for the name. So it gets a long lease only with the confirmation. */

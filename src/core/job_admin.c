@@ -104,13 +104,27 @@ static void select_marks(series *s, const char *prefix, hf_mark_fn *choose, sele
 
 /* ------------------------------------------------------------------ listing ----------------------------------- */
 
+static bool has_same_length(const record *a, const record *b)
+{
+    return strcmp(a->period.every, b->period.every) == 0;
+}
+
+/* A success under an earlier schedule counts for the period of the new one in which it happened. */
+static int64_t due_after_change(series *s, const hf_job *job)
+{
+    int64_t before_ms = job->begun.start_ms - (job->begun.end_ms - job->begun.start_ms);
+    bool    has_time = job->success.since_ms >= before_ms || read_holder(s, job->begun.name).held;
+
+    return has_time ? job->begun.end_ms : job->begun.start_ms;
+}
+
 /* The period's own mark stands in for a record that its writer did not get to. */
 static bool read_success(series *s, const hf_job *job, const record *begun, record *done)
 {
     bool    recorded = read_record(s, job->name, HF_JOB_DONE, done);
     hf_mark mark;
 
-    if (recorded && done->period.end_ms >= begun->period.end_ms)
+    if (recorded && has_same_length(done, begun) && done->period.end_ms >= begun->period.end_ms)
         return true;
     mark = read_mark(s, job->begun.name);
     if (mark.done)
@@ -132,7 +146,7 @@ static bool report_job(series *s, const char *name, hf_job_fn *each, void *arg)
         hf__job_describe_period(&job.done, name, &done.period);
         job.success = done.mark.holder;
         job.success.note[0] = '\0';
-        job.due_ms = done.period.next_end_ms;
+        job.due_ms = has_same_length(&done, &begun) ? done.period.next_end_ms : due_after_change(s, &job);
     } else { /* otherwise a job that fails in every period would never be due */
         job.due_ms = begun.mark.tries > 1 ? begun.period.start_ms : begun.period.end_ms;
     }

@@ -2,6 +2,8 @@
 /* The two requests that write a record. */
 #include "core/job_record.h"
 
+#include <sys/param.h>
+
 #include "base/clock.h"
 #include "core/client.h"
 #include "core/job.h"
@@ -10,16 +12,21 @@
 #include "core/pending_release.h"
 
 #define KEEP_PERIODS 100
+#define KEEP_MIN_PERIODS 3 /* a success is missed only after two */
 #define KEEP_MIN_MS (35 * INT64_C(86400000))
 #define LEASE_MAX_MS 5000 /* a writer that dies blocks the record this long */
 
 static int64_t keep_ms(const hf__calendar *calendar)
 {
-    int64_t ms = KEEP_PERIODS * calendar->length_ms;
+    int64_t ms = MIN(KEEP_PERIODS * calendar->length_ms, HF_LEASE_MAX_MS);
 
-    if (ms < KEEP_MIN_MS)
-        return KEEP_MIN_MS;
-    return ms < HF_LEASE_MAX_MS ? ms : HF_LEASE_MAX_MS;
+    return MAX(ms, MAX(KEEP_MIN_MS, KEEP_MIN_PERIODS * calendar->length_ms));
+}
+
+/* A period that is made up would move the job's last success back, and a future one would silence its alert. */
+static bool is_recorded(const hf_lock *lock, const hf__period *period)
+{
+    return lock->named.label[0] == '\0' || period->start_ms == hf__job_period(lock->calendar, lock->begun_ms).start_ms;
 }
 
 hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *prefix, const hf__period *period, hf_request *request,
@@ -30,10 +37,14 @@ hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *prefix, const hf
     int64_t         now_us = hf__now_us();
     hf__held_grant *record;
 
+    if (!is_recorded(lock, period))
+        return NULL;
     hf__job_note_format(note, period);
     record = hf__held_grant_new_derived(lock, hf__job_record_name(name, lock->name, prefix), &terms, note);
-    if (record == NULL)
+    if (record == NULL) {
+        lock->client->stats.unrecorded++;
         return NULL;
+    }
     record->claim.fair = false;
     if (record->claim.lease_ms > LEASE_MAX_MS)
         record->claim.lease_ms = LEASE_MAX_MS;
@@ -51,7 +62,10 @@ hf__held_grant *hf__job_record_on_reply(hf__held_grant *record, hf_request *requ
 
     record->client->stats.server_errors += request->status != HF_OK;
     if (request->verb == HF_VERB_ATTEMPT) {
-        hf__held_grant_mark_written(record, request);
+        if (!hf__held_grant_mark_is_settled(record, request)) {
+            hf__pending_release_add_attempt(record, now_us);
+            return NULL;
+        }
         hf__held_grant_fill_release(record, request, request->deadline_us);
         if (now_us < request->deadline_us)
             return record;

@@ -2,7 +2,7 @@
 /*
  * A record is a mark that is never done. Each counted grant replaces its note atomically (contract 16), so an attempt
  * and a release write it. Only listings and hf_break() read records, so a failure to write one fails no call.
- * Nor may it use up a call's time: with `later`, the renewer writes it.
+ * Nor may it use up a call's time: the renewer repeats a failed write, and with `later` makes the first one too.
  *
  * Both functions run under the mutex. They return the record's claim if the caller must send *request and then call
  * hf__job_record_on_reply(), and otherwise NULL.

@@ -27,7 +27,8 @@ struct hf_lock {
     uint64_t    number; /* identifies the handle as an owner */
     int         kind, mode;
     bool        fair;
-    bool        by_handle; /* owner = HF_OWNER_HANDLE */
+    bool        breaks_itself; /* for hf_forget(), so its loss is not counted */
+    bool        by_handle;     /* owner = HF_OWNER_HANDLE */
 
     bool                occupied;      /* by a handle-owned acquire or grant; further acquires queue */
     bool                cancel_next;   /* hf_cancel() found no waiter */
@@ -45,6 +46,7 @@ struct hf_lock {
     struct hf__result *result;   /* of the last HF_DONE, or NULL */
     hf__calendar      *calendar; /* NULL: not a job */
     int64_t            begun_ms; /* as in hf_once_options */
+    hf__period         named;    /* by hf_once_options.period; otherwise all zero */
     hf__period         period;   /* of the last acquire that occupied the handle */
 
     struct hf__all *all; /* hf_all only */
@@ -63,6 +65,9 @@ void hf__lock_lost_remove(hf_lock *lock);
 /* A lost grant whose thread has ended is never released. The fd stays readable until the next grant clears it. */
 void hf__lock_lost_orphan(hf_lock *lock);
 void hf__lock_lost_clear(hf_lock *lock);
+
+/* Returns the period to which an acquire of a job belongs if it begins now. */
+hf__period hf__lock_period(const hf_lock *lock);
 
 /* Returns the lease with which a grant begins. */
 int64_t hf__lock_lease_ms(const hf_lock *lock);

@@ -57,6 +57,7 @@ void hf__pending_release_add_attempt(hf__held_grant *held, int64_t now_us)
 static void remove_pending(hf_client *client, hf__held_grant *held)
 {
     client->renewer.pending_count--;
+    client->stats.unrecorded += held->pending_attempt;
     hf__held_grant_unref(held);
     pthread_cond_broadcast(&client->idle);
 }
@@ -110,6 +111,28 @@ static void retry_free(hf__renewer *renewer, hf__release_retry *retry)
         free(retry);
 }
 
+static void back_off(hf__held_grant *held, int64_t now_us)
+{
+    held->retries++;
+    schedule_retry(held, hf__after_ms(now_us, backoff_ms(held->retries)));
+}
+
+/* Under the mutex. The attempt is repeated, or its release follows. */
+static void handle_attempt(const hf__release_retry *retry, int64_t now_us)
+{
+    hf__held_grant *held = retry->held;
+
+    held->claim.mark = retry->claim.mark;
+    held->pending_attempt = !hf__held_grant_mark_is_settled(held, &retry->request);
+    hf__held_grant_note_request(held, held->claim.lease_ms, now_us);
+    if (held->pending_attempt) {
+        back_off(held, now_us);
+        return;
+    }
+    held->retries = 0;
+    schedule_retry(held, now_us);
+}
+
 /* Under the mutex. */
 static void handle_reply(hf_client *client, hf__release_retry *retry, int64_t now_us)
 {
@@ -117,26 +140,21 @@ static void handle_reply(hf_client *client, hf__release_retry *retry, int64_t no
     bool            delivered = retry->request.status == HF_OK;
     bool superseded = held->retry_timer.position != 0; /* by a newer pending release, which has its own reference */
 
-    if (held->pending_attempt) {
-        hf__held_grant_mark_written(held, &retry->request);
-        held->claim.mark = retry->claim.mark;
-    } else if (delivered) {
-        hf__client_note_release(client, &retry->request, now_us);
-        held->pending_downgrade = false;
-    }
-    retry_free(&client->renewer, retry);
-    client->renewer.retries_in_flight--;
     if (!delivered)
         client->stats.server_errors++;
     if (held->pending_attempt) {
-        held->pending_attempt = false;
-        schedule_retry(held, now_us);
-    } else if (delivered || superseded) {
+        handle_attempt(retry, now_us);
+    } else if (delivered) {
+        hf__client_note_release(client, &retry->request, now_us);
+        held->pending_downgrade = false;
+        remove_pending(client, held);
+    } else if (superseded) {
         remove_pending(client, held);
     } else {
-        held->retries++;
-        schedule_retry(held, hf__after_ms(now_us, backoff_ms(held->retries)));
+        back_off(held, now_us);
     }
+    retry_free(&client->renewer, retry);
+    client->renewer.retries_in_flight--;
 }
 
 /* Under the mutex. */

@@ -27,7 +27,7 @@ typedef struct hf__release_retry {
 /* Under the mutex. Schedules retries of a failed release or downgrade. Takes over the caller's reference. */
 void hf__pending_release_add(struct hf__held_grant *held, const hf_request *release, int64_t now_us);
 
-/* Under the mutex. Schedules one counted attempt of a new claim, and then its release. That writes the claim's mark.
+/* Under the mutex. Schedules counted attempts of a claim until one has written its mark, and then its release.
  * Takes over the caller's reference. */
 void hf__pending_release_add_attempt(struct hf__held_grant *held, int64_t now_us);
 

@@ -510,23 +510,26 @@ static void a_member_that_would_wait_for_itself_is_refused(void **state)
     must_close(client);
 }
 
-static void an_option_that_a_member_lacks_is_refused(void **state)
+static void only_options_that_would_admit_too_many_are_refused(void **state)
 {
     (void)state;
     hf_client *client = open_client();
     hf_lock   *member = must_mutex(client, "options", HF_OPTIONS(.lease_ms = 5000)), *all;
     hf_error   err;
 
-    assert_status(HF_EUNSUPPORTED, hf_all(&all, &member, 1, HF_OPTIONS(.max_hold_ms = 5000), &err));
-    assert_non_null(strstr(err.text, "max_hold_ms"));
-    assert_status(HF_OK, hf_all(&all, &member, 1, HF_OPTIONS(.lease_ms = 5000), NULL));
+    assert_status(HF_EUNSUPPORTED, hf_all(&all, &member, 1, HF_OPTIONS(.min_hold_ms = 5000), &err));
+    assert_non_null(strstr(err.text, "min_hold_ms"));
+    assert_status(HF_EUNSUPPORTED, hf_all(&all, &member, 1, HF_OPTIONS(.weight = 2), &err));
+    assert_status(HF_OK, hf_all(&all, &member, 1,
+                                HF_OPTIONS(.fair = true, .owner = HF_OWNER_HANDLE, .lease_ms = 100, .max_hold_ms = 100),
+                                NULL));
     hf_free(all);
     hf_free(member);
     must_close(client);
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(an_option_that_a_member_lacks_is_refused),
+    cmocka_unit_test(only_options_that_would_admit_too_many_are_refused),
     QUEUE_CASE(free_members_are_granted_without_a_wait),
     cmocka_unit_test(one_busy_member_keeps_all_from_being_held),
     cmocka_unit_test(a_waiting_set_holds_no_member),

@@ -282,15 +282,11 @@ static void grants_of_a_handle_and_a_thread_stay_separate(void **state)
     must_close(client);
 }
 
-/* Models a program that holds a lock for days and re-enters it with a new handle for each request. */
-static void nested_handles_that_are_freed_leave_nothing(void **state)
+/* Returns whether the heap has grown by 8 bytes per handle. */
+static bool reentries_leak(hf_client *client)
 {
-    (void)state;
-    hf_client *client = open_client();
-    hf_lock   *outer = must_mutex(client, "for-days", NULL);
-    size_t     before = 0;
+    size_t before = 0;
 
-    must_acquire(outer, HF_NOWAIT);
     for (int i = 0; i < 5000; i++) {
         hf_lock *inner = must_mutex(client, "for-days", NULL);
         assert_int_equal(must_acquire(inner, HF_NOWAIT).level, 2);
@@ -299,7 +295,20 @@ static void nested_handles_that_are_freed_leave_nothing(void **state)
         if (i == 100)
             before = heap_bytes();
     }
-    assert_true(heap_bytes() < before + 40000); /* detects a leak of 8 bytes per handle */
+    return heap_bytes() >= before + 40000;
+}
+
+/* Models a program that holds a lock for days and re-enters it with a new handle for each request. A store's own
+ * threads may allocate meanwhile, as for a sweep's connection, but only a leak shows in every round. */
+static void nested_handles_that_are_freed_leave_nothing(void **state)
+{
+    (void)state;
+    hf_client *client = open_client();
+    hf_lock   *outer = must_mutex(client, "for-days", NULL);
+
+    must_acquire(outer, HF_NOWAIT);
+    for (int round = 1; reentries_leak(client); round++)
+        assert_true(round < 20);
     must_release(outer);
     assert_claims(client, "for-days", 0, 0);
     hf_free(outer);

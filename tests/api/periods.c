@@ -219,7 +219,53 @@ static void the_period_gets_a_long_lease_only_with_the_name(hf_client *a, hf_cli
     hf_free(job);
 }
 
+static hf_lock *must_name_period(hf_client *client, const char *name, const char *label)
+{
+    return must_once(client, name, HF_ONCE_OPTIONS(.every = "year", .zone = "UTC", .period = label), NULL);
+}
+
+static void a_named_period_is_made_up_once(hf_client *a, hf_client *b)
+{
+    hf_lock *current = must_name_period(a, "yearly", NULL), *old = must_name_period(a, "yearly", "2019");
+    hf_lock *again = must_name_period(b, "yearly", "2019");
+    hf_job   job;
+
+    must_do(current);
+    must_do(old);
+    assert_string_equal(period_of(old).label, "2019");
+    assert_status(HF_DONE, hf_acquire(again, WAIT_MS, NULL, NULL));
+    job = job_of(b, "yearly");
+    assert_string_equal(job.done.label, period_of(current).label);
+    assert_true(job.success.left_ms > job.due_ms - time(NULL) * INT64_C(1000)); /* or no alert could fire */
+    hf_free(current);
+    hf_free(old);
+    hf_free(again);
+}
+
+static void forgetting_a_mark_ends_no_run(hf_client *a, hf_client *b)
+{
+    hf_lock *pairs[][2] = {{must_job(a, "forgotten", EARLIER, 0, NULL), must_job(b, "forgotten", EARLIER, 0, NULL)},
+                           {must_once(a, "plain", NULL, NULL), must_once(b, "plain", NULL, NULL)}};
+    hf_error err;
+
+    for (size_t i = 0; i < 2; i++) {
+        hf_lock *first = pairs[i][0], *second = pairs[i][1];
+        must_acquire(first, WAIT_MS);
+        assert_status(HF_BUSY, hf_forget(second, HF_NOWAIT, NULL));
+        assert_status_err(HF_OK, hf_complete(first, NULL, 0, &err), &err);
+        assert_status(HF_DONE, hf_acquire(second, WAIT_MS, NULL, NULL));
+        assert_status_err(HF_OK, hf_forget(second, WAIT_MS, &err), &err);
+        must_do(second);
+        assert_status(HF_DONE, hf_acquire(first, WAIT_MS, NULL, NULL));
+        hf_free(first);
+        hf_free(second);
+    }
+    assert_int_equal(stats_of(b).lost, 0);
+}
+
 static const struct CMUnitTest tests[] = {
+    PAIR_CASE(a_named_period_is_made_up_once, probe_once),
+    PAIR_CASE(forgetting_a_mark_ends_no_run, probe_once),
     PAIR_CASE(neighbouring_periods_run_in_turn, probe_once),
     PAIR_CASE(each_success_replaces_the_record, probe_once),
     PAIR_CASE(a_break_lets_the_period_run_again, probe_once),

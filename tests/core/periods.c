@@ -345,6 +345,73 @@ static void a_slow_run_is_not_a_missed_period(void **state)
     assert_int_equal(due_in_ms(), -1000);
 }
 
+static int record_status;
+
+static hf_snapshot stats(void)
+{
+    hf_snapshot snapshot = {.size = sizeof snapshot};
+
+    assert_status(HF_OK, hf_stats(hooked.client, &snapshot));
+    return snapshot;
+}
+
+static void fail_records(hf_request *request)
+{
+    if (request->verb == HF_VERB_ATTEMPT && request->claim->name[0] == '#')
+        request->status = request->err.status = record_status;
+    else
+        hooked_execute(request);
+}
+
+static void run_with_failing_records(hf_lock *lock, int status)
+{
+    next_minute();
+    record_status = status;
+    hooked.hook = fail_records;
+    must_acquire(lock, HF_NOWAIT);
+    assert_status(HF_OK, hf_complete(lock, NULL, 0, NULL));
+}
+
+static void a_record_is_retried_and_then_counted_as_missing(void **state)
+{
+    (void)state;
+    hf_lock *lock = must_job(hooked.client, NULL);
+
+    run_with_failing_records(lock, HF_EUNREACHABLE);
+    hooked_pass(5000);
+    hooked.hook = hooked_execute;
+    hooked_pass(5000);
+    assert_int_equal(due_in_ms(), 2 * MINUTE_MS - 10000);
+    assert_int_equal(stats().unrecorded, 0);
+
+    run_with_failing_records(lock, HF_EUNREACHABLE);
+    hooked_pass(20000);
+    assert_int_equal(stats().unrecorded, 2);
+    run_with_failing_records(lock, HF_EREFUSED);
+    assert_int_equal(stats().unrecorded, 4);
+    assert_int_equal(stats().undelivered, 0);
+    hf_free(lock);
+}
+
+static void a_shorter_period_is_due_sooner(void **state)
+{
+    (void)state;
+    hf_lock *monthly, *lock = must_job(hooked.client, NULL);
+
+    assert_status(HF_OK, hf_once(&monthly, hooked.client, "n", HF_ONCE_OPTIONS(.every = "month"), NULL, NULL));
+    next_minute();
+    must_acquire(monthly, HF_NOWAIT);
+    assert_status(HF_OK, hf_complete(monthly, NULL, 0, NULL));
+    for (int minute = 1; minute <= 3; minute++) {
+        next_minute();
+        must_acquire(lock, HF_NOWAIT);
+        must_release(lock);
+        assert_int_equal(due_in_ms(), minute == 1 ? MINUTE_MS : 0);
+    }
+    hf_free(monthly);
+    hf_free(lock);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -361,6 +428,8 @@ int main(void)
         HOOKED_TEST(the_tolerance_is_five_seconds),
         HOOKED_TEST(marks_expire_and_the_last_success_stays),
         HOOKED_TEST(a_slow_run_is_not_a_missed_period),
+        HOOKED_TEST(a_record_is_retried_and_then_counted_as_missing),
+        HOOKED_TEST(a_shorter_period_is_due_sooner),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

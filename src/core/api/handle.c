@@ -207,41 +207,30 @@ static int check_members(hf_lock *const members[], size_t count, hf_error *err)
     return HF_OK;
 }
 
-/* Returns the name of an option that is set, and that the member does not have. A note changes no outcome. */
-static const char *lacked_option(const hf_lock *member, const hf_options *options)
+/* Returns the name of an option that no member has, and without which the lock would admit too many. */
+static const char *lacked_option(hf_lock *const members[], size_t count, const hf_options *options)
 {
-    const struct {
-        const char *name;
-        int64_t     wanted, actual;
-    } pairs[] = {
-        {"fair", options->fair, member->fair || hf__client_can(member->client, HF_CAP_FIFO)},
-        {"owner", options->owner, member->by_handle ? HF_OWNER_HANDLE : HF_OWNER_THREAD},
-        {"lease_ms", options->lease_ms, member->lease_ms},
-        {"max_hold_ms", options->max_hold_ms, member->max_hold_ms},
-        {"min_hold_ms", options->min_hold_ms, member->min_hold_ms},
-        {"weight", options->weight, member->weight},
-    };
+    bool keeps = options->min_hold_ms == 0, weighs = options->weight <= 1;
 
-    for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++)
-        if (pairs[i].wanted != 0 && pairs[i].wanted != pairs[i].actual)
-            return pairs[i].name;
-    return NULL;
+    for (size_t i = 0; i < count; i++) {
+        keeps = keeps || members[i]->min_hold_ms > 0;
+        weighs = weighs || members[i]->weight > 1;
+    }
+    return !keeps ? "min_hold_ms" : !weighs ? "weight" : NULL;
 }
 
 static int check_all_options(hf_lock *const members[], size_t count, const hf_options *given, hf_error *err)
 {
-    hf_options options;
+    hf_options  options;
+    const char *lacked;
 
     if (hf__options_copy(&options, sizeof options, given, "the options of hf_all", err) != HF_OK)
         return HF_EINVALID;
     if (options.lost != NULL)
         return hf__fail(err, HF_EUNSUPPORTED, "hf_all has no lost callback: give each member its own");
-    for (size_t i = 0; i < count; i++) {
-        const char *option = lacked_option(members[i], &options);
-        if (option != NULL)
-            return hf__fail(err, HF_EUNSUPPORTED, "hf_all cannot apply the option `%s`: give it to each member",
-                            option);
-    }
+    if ((lacked = lacked_option(members, count, &options)) != NULL)
+        return hf__fail(err, HF_EUNSUPPORTED,
+                        "hf_all cannot apply the option `%s`: give it to each member, and pass NULL here", lacked);
     return HF_OK;
 }
 

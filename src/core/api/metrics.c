@@ -93,6 +93,7 @@ static void put_counters(output *out, const hf_snapshot *stats)
     put(out, PREFIX "requests_total{operation=\"attempt\"} %" PRIu64 "\n", stats->attempts);
     put(out, PREFIX "requests_total{operation=\"release\"} %" PRIu64 "\n", stats->releases);
     put(out, PREFIX "requests_total{operation=\"renew\"} %" PRIu64 "\n", stats->renewals);
+    put_counter(out, "unrecorded", stats->unrecorded, "Runs and successes of jobs that could not be recorded.");
     put_counter(out, "request_errors", stats->server_errors, "Requests to the store that failed.");
     put_counter(out, "notifications", stats->news, "Notifications received from the store.");
 }

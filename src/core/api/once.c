@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* Work that is done once: hf_once(), hf_complete(), hf_result() and hf_once_period(). */
+/* Work that is done once: hf_once(), hf_complete(), hf_forget(), hf_result() and hf_once_period(). */
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/error.h"
+#include "base/name.h"
 #include "base/options.h"
 #include "base/sha256.h"
 #include "core/api/handle.h"
+#include "core/call.h"
 #include "core/client.h"
 #include "core/job.h"
 #include "core/lock.h"
@@ -13,8 +16,26 @@
 #include "core/release.h"
 #include "core/worker.h"
 
+static int name_period(hf_lock *lock, const char *label, hf_error *err)
+{
+    char shown[60];
+
+    hf__name_show(label, strlen(label), shown, sizeof shown);
+    if (!hf__calendar_find(lock->calendar, label, &lock->named))
+        return hf__fail(err, HF_EINVALID, "\"%s\" is not the label of a period of this job; the current one is %s",
+                        shown, hf__job_period(lock->calendar, 0).label);
+    if (lock->named.start_ms - hf__wall_us() / HF_US_PER_MS > HF_LEASE_MAX_MS)
+        return hf__fail(err, HF_EINVALID, "the period %s begins in more than 366 days; the current one is %s", shown,
+                        hf__job_period(lock->calendar, 0).label);
+    return HF_OK;
+}
+
 static int set_calendar(hf_lock *lock, const hf_once_options *once, hf_error *err)
 {
+    int status;
+
+    if (once->every == NULL && once->period != NULL)
+        return hf__fail(err, HF_EINVALID, "the label of a period needs its length; give `every` too");
     if (once->every == NULL && (once->zone != NULL || once->offset_ms != 0))
         return hf__fail(err, HF_EINVALID, "a time zone or an offset needs a period; give `every` too");
     if (once->begun_ms < 0 || (once->begun_ms > 0 && once->every == NULL))
@@ -25,7 +46,8 @@ static int set_calendar(hf_lock *lock, const hf_once_options *once, hf_error *er
         return hf__fail(err, HF_EINVALID, "a name with a period has at most %d bytes, this one has %zu",
                         HF_JOB_NAME_MAX, lock->name_len);
     lock->begun_ms = once->begun_ms;
-    return hf__calendar_new(&lock->calendar, once->every, once->zone, once->offset_ms, err);
+    status = hf__calendar_new(&lock->calendar, once->every, once->zone, once->offset_ms, err);
+    return status == HF_OK && once->period != NULL ? name_period(lock, once->period, err) : status;
 }
 
 static int apply_options(hf_lock *lock, const hf_once_options *given, hf_error *err)
@@ -93,6 +115,62 @@ int hf_complete_start(hf_lock *lock, const void *result, size_t result_len, hf_d
     return status == HF_OK ? hf__worker_release(lock, copy, done, arg) : status;
 }
 
+static int take_plain(hf_lock **mutex, const hf_lock *once, const char *name, int64_t until_us, hf_error *err)
+{
+    int64_t wait_ms = until_us == HF_NEVER_US ? HF_FOREVER : hf__ms_until(until_us, hf__now_us());
+    int     status = hf_mutex(mutex, once->client, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE, .note = once->note), err);
+
+    return status == HF_OK ? hf_acquire(*mutex, wait_ms, NULL, err) : status;
+}
+
+/* A store removes a mark only together with the name's grants. So the mark goes with a plain grant of this call. */
+static int break_own(hf_lock *mutex, hf_error *err)
+{
+    if (hf_left(mutex) == 0)
+        return hf__fail(err, HF_BUSY, "the name was lost before its mark was removed; call again");
+    hf__client_lock(mutex->client);
+    mutex->breaks_itself = true;
+    hf__client_unlock(mutex->client);
+    return hf__call_admin(mutex->client, &(hf_request){.verb = HF_VERB_BREAK, .name = mutex->name}, err);
+}
+
+/* A job's mark stays while a run of another period keeps the caller from running this one. */
+static int forget_period(hf_lock *lock, int64_t until_us, hf_error *err)
+{
+    hf__period current = hf__lock_period(lock);
+    hf_period  period;
+    hf_lock   *of_period = NULL, *of_name = NULL;
+    int        status;
+
+    hf__job_describe_period(&period, lock->name, &current);
+    status = take_plain(&of_period, lock, period.name, until_us, err);
+    if (status == HF_OK)
+        status = take_plain(&of_name, lock, lock->name, until_us, err);
+    if (status == HF_OK)
+        status = break_own(of_period, err);
+    hf_free(of_name);
+    hf_free(of_period);
+    return status;
+}
+
+int hf_forget(hf_lock *lock, int64_t wait_ms, hf_error *err)
+{
+    hf_lock *mutex = NULL;
+    int      status = hf__lock_check(lock, err);
+
+    if (status != HF_OK)
+        return status;
+    if (!lock->once || wait_ms < 0)
+        return hf__fail(err, HF_EINVALID, "hf_forget needs a handle of hf_once, and a wait of 0 or more");
+    if (lock->calendar != NULL)
+        return forget_period(lock, hf__after_ms(hf__now_us(), wait_ms), err);
+    status = take_plain(&mutex, lock, lock->name, hf__after_ms(hf__now_us(), wait_ms), err);
+    if (status == HF_OK)
+        status = break_own(mutex, err);
+    hf_free(mutex);
+    return status;
+}
+
 int64_t hf_result(hf_lock *lock, void *buffer, size_t size)
 {
     int64_t len;
@@ -123,7 +201,7 @@ int hf_once_period(hf_lock *lock, hf_period *period)
     found = lock->period;
     hf__client_unlock(lock->client);
     if (found.label[0] == '\0')
-        found = hf__job_period(lock->calendar, lock->begun_ms);
+        found = hf__lock_period(lock);
     hf__job_describe_period(period, lock->name, &found);
     return HF_OK;
 }

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/file.h"
 #include "base/fork.h"
 #include "base/id.h"
 #include "base/loop.h"
@@ -282,7 +283,9 @@ int hf__client_open(hf_client **client, const char *text, const hf_client_option
         hf__url_finish(&url);
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
     }
+    hf__file_set_deadline(options.pipe_wait_ms > 0 ? hf__after_ms(hf__now_us(), options.pipe_wait_ms) : 0);
     status = client_start(*client, &url, err);
+    hf__file_set_deadline(0);
     hf__url_finish(&url);
     if (status != HF_OK) {
         client_stop(*client);

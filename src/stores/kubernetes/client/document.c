@@ -3,18 +3,21 @@
 #include "stores/kubernetes/client/document.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include <yaml.h>
 
+#include "base/buffer.h"
 #include "base/error.h"
+#include "base/file.h"
 #include "base/url_options.h"
 
 /* Aliases can make a document endless, or far larger than its file. */
 #define DEPTH_MAX 32
 #define NODES_MAX 1000000
+#define REFERENCES_MAX 10000 /* anchors and aliases */
+#define BYTES_MAX (16 << 20)
 
 typedef struct converter {
     yaml_document_t yaml;
@@ -84,29 +87,65 @@ static json_t *convert(converter *c, int index, int depth)
     return node->type == YAML_SEQUENCE_NODE ? convert_sequence(c, node, depth) : convert_mapping(c, node, depth);
 }
 
-static int read_more(void *fd, unsigned char *bytes, size_t size, size_t *len)
+/* Returns +1 or -1 if the event opens or closes a collection. Counts its anchor or alias. */
+static int weigh(const yaml_event_t *event, int *references)
 {
-    ssize_t got;
-
-    do
-        got = read(*(int *)fd, bytes, size);
-    while (got < 0 && errno == EINTR);
-    *len = got > 0 ? (size_t)got : 0;
-    return got >= 0;
+    switch (event->type) {
+    case YAML_SEQUENCE_START_EVENT:
+        *references += event->data.sequence_start.anchor != NULL;
+        return 1;
+    case YAML_MAPPING_START_EVENT:
+        *references += event->data.mapping_start.anchor != NULL;
+        return 1;
+    case YAML_SEQUENCE_END_EVENT:
+    case YAML_MAPPING_END_EVENT:
+        return -1;
+    default:
+        *references +=
+            event->type == YAML_ALIAS_EVENT || (event->type == YAML_SCALAR_EVENT && event->data.scalar.anchor);
+        return 0;
+    }
 }
 
-static int parse(json_t **document, int fd, const char *path, hf_error *err)
+/* The loader's time grows with the square of the depth and of the anchors. It reports other faults itself. */
+static bool is_absurd(const hf__buffer *text)
+{
+    yaml_parser_t parser;
+    yaml_event_t  event;
+    int           depth = 0, references = 0;
+    bool          ended = false;
+
+    if (!yaml_parser_initialize(&parser))
+        return false;
+    yaml_parser_set_input_string(&parser, (const unsigned char *)text->bytes, text->len);
+    while (!ended && depth <= DEPTH_MAX + 1 && references <= REFERENCES_MAX && yaml_parser_parse(&parser, &event)) {
+        depth += weigh(&event, &references);
+        ended = event.type == YAML_DOCUMENT_END_EVENT || event.type == YAML_STREAM_END_EVENT;
+        yaml_event_delete(&event);
+    }
+    yaml_parser_delete(&parser);
+    return depth > DEPTH_MAX + 1 || references > REFERENCES_MAX;
+}
+
+static int fail_too_large(const char *path, hf_error *err)
+{
+    return hf__fail(err, HF_EINVALID, "the kubeconfig %s is too deep or too large, or has a bad merge", path);
+}
+
+static int parse(json_t **document, const hf__buffer *text, const char *path, hf_error *err)
 {
     yaml_parser_t parser;
     converter     c = {0};
     int           status = HF_OK;
 
+    if (is_absurd(text))
+        return fail_too_large(path, err);
     if (!yaml_parser_initialize(&parser))
         return hf__kube_no_memory(err);
-    yaml_parser_set_input(&parser, read_more, &fd);
+    yaml_parser_set_input_string(&parser, (const unsigned char *)text->bytes, text->len);
     if (yaml_parser_load(&parser, &c.yaml)) {
         if ((*document = convert(&c, 1, 0)) == NULL)
-            status = hf__fail(err, HF_EINVALID, "the kubeconfig %s is too deep or too large, or has a bad merge", path);
+            status = fail_too_large(path, err);
         yaml_document_delete(&c.yaml);
     } else if (parser.problem == NULL) {
         status = hf__kube_no_memory(err);
@@ -118,14 +157,36 @@ static int parse(json_t **document, int fd, const char *path, hf_error *err)
     return status;
 }
 
+/* An empty file reads as one line break, because the parser takes no NULL. */
+static int read_all(hf__buffer *text, int fd, const char *path, hf_error *err)
+{
+    char    part[4096];
+    ssize_t got;
+
+    while ((got = hf__file_read(fd, part, sizeof part)) > 0 && text->len < BYTES_MAX)
+        if (!hf__buffer_add(text, part, (size_t)got))
+            return hf__kube_no_memory(err);
+    if (got < 0 && errno == ETIMEDOUT)
+        return hf__fail(err, HF_EREFUSED, "the kubeconfig %s is a pipe or terminal that did not end in time", path);
+    if (got < 0)
+        return hf__fail_sys(err, HF_EINVALID, errno, "the kubeconfig %s cannot be read", path);
+    if (got > 0)
+        return fail_too_large(path, err);
+    return text->len > 0 || hf__buffer_add(text, "\n", 1) ? HF_OK : hf__kube_no_memory(err);
+}
+
 int hf__kube_document_read(json_t **document, const char *path, hf_error *err)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY), status;
+    hf__buffer text = {0};
+    int        fd = hf__file_open(path), status;
 
     if (fd < 0)
         return hf__fail_sys(err, HF_EINVALID, errno, "the kubeconfig %s cannot be read", path);
-    status = parse(document, fd, path, err);
+    status = read_all(&text, fd, path, err);
     close(fd);
+    if (status == HF_OK)
+        status = parse(document, &text, path, err);
+    hf__buffer_finish(&text);
     return status;
 }
 
