@@ -1,7 +1,7 @@
 # The command. It is a user of the library like any other: it includes <holdfast.h> and nothing of src/.
 #
 #   run/     run, once and lock: the subcommands that wait for a lock
-#   admin/   ls, show, break, renew, unlock, doctor and schema
+#   admin/   ls, show, break, renew, unlock, doctor, probe and schema
 #   guard/   holdfast guard
 #   bench/   holdfast bench
 #   monitor/ metrics and top
@@ -17,8 +17,10 @@ add_executable(holdfast_cli
   admin/break.c
   admin/cells.c
   admin/doctor.c
+  admin/follow.c
   admin/ls.c
   admin/marks.c
+  admin/probe.c
   admin/progress.c
   admin/schema.c
   admin/show.c
@@ -28,12 +30,14 @@ add_executable(holdfast_cli
   bench/service.c
   bench/support.c
   bench/uncontended.c
+  common/deadlock.c
   common/duration.c
   common/exit.c
   common/exposition.c
   common/help.c
   common/holder.c
   common/log.c
+  common/probe_file.c
   common/run_metrics.c
   common/secret.c
   common/companion.c
@@ -49,15 +53,19 @@ add_executable(holdfast_cli
   run/hook.c
   run/job.c
   run/lock.c
+  run/long_wait.c
   run/nested.c
   run/numbers.c
   run/once.c
   run/options.c
+  run/periodic.c
   run/relay.c
   run/request.c
+  run/result.c
   run/run.c
   run/session.c
   run/signals.c
+  run/supersede.c
   run/supervise.c
   run/terminal.c
   run/wait.c

@@ -30,6 +30,7 @@ static const struct subcommand {
     {"show", show_main, "[options] NAME", "show the holders, waiters and mark of a lock"},
     {"break", break_main, "[options] NAME", "take a lock away from its holders, and forget its mark"},
     {"doctor", doctor_main, "[options]", "check the store for settings that endanger locks"},
+    {"probe", probe_main, "[--leader] FILE [[--] COMMAND [argument...]]", "check a 'run' that leads or stands by"},
     {"top", top_main, "[options] [FILTER]", "watch the locks live"},
     {"metrics", metrics_main, "[options]", "print the state of the store for Prometheus"},
     {"bench", bench_main, "[options] [SCENARIO...]", "benchmark the store"},

@@ -32,10 +32,13 @@ static const struct option long_options[] = {
     {"fence", no_argument, NULL, 'f'},
     {"help", no_argument, NULL, 'h'},
     {"stamp", no_argument, NULL, 's'},
+    {"follow", no_argument, NULL, 'F'},
+    {"deadlocks", no_argument, NULL, 'd'},
     {"wait", required_argument, NULL, 'w'},
     {"conflict-exit-code", required_argument, NULL, 'E'},
     /* Abbreviations that scripts may use, and that newer options would make ambiguous. */
     {"c", required_argument, NULL, 'c'},
+    {"f", no_argument, NULL, 'f'},
     {"s", required_argument, NULL, 'S'},
     {"st", required_argument, NULL, 'S'},
     {NULL, 0, NULL, 0},
@@ -88,6 +91,8 @@ static int parse_option(struct admin_options *options, int option, const char *a
     options->no_marks = options->no_marks || option == 'M';
     options->fence = options->fence || option == 'f';
     options->stamp = options->stamp || option == 's';
+    options->follow = options->follow || option == 'F';
+    options->deadlocks = options->deadlocks || option == 'd';
     options->json = options->json || option == 'j';
     options->names = options->names || option == 'n' || option == '0';
     options->null = options->null || option == '0';
@@ -141,10 +146,13 @@ static int open_store(hf_client **client, struct admin_options *options)
         log_message("out of memory");
         return CODE_SYSTEM;
     }
-    bool removed = secret_was_removed(url);
+    bool    removed = secret_was_removed(url);
+    int64_t pipe_wait_ms = options->wait_ms >= 0 ? store_pipe_wait_ms(options->wait_ms) : 0;
     options->began_us = clock_now_us();
     do {
-        status = hf_open(client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = options->timeout_ms), &err);
+        status =
+            hf_open(client, url,
+                    HF_CLIENT_OPTIONS(.server_timeout_ms = options->timeout_ms, .pipe_wait_ms = pipe_wait_ms), &err);
     } while (admin_retry(options, status));
     secret_wipe_environment();
     secret_free(url);

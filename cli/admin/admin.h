@@ -23,6 +23,8 @@ struct admin_options {
     bool              fence;
     bool              stamp;
     bool              marks, no_marks;
+    bool              follow;
+    bool              deadlocks;
     bool              json;
     bool              names;
     bool              null; /* print names unescaped and NUL-terminated */
@@ -31,7 +33,8 @@ struct admin_options {
 };
 
 /* Fills *options. Returns -1 to continue, or an exit code. `allowed` has a letter for each accepted option: j(son),
- * n(ames), 0 (null), c(laim), y(es), p(olite), m(arks), M (no marks), l(ease), f(ence), s(tamp), w(ait), E. */
+ * n(ames), 0 (null), c(laim), y(es), p(olite), m(arks), M (no marks), l(ease), f(ence), s(tamp), w(ait), E,
+ * F(ollow), d(eadlocks). */
 int admin_parse(struct admin_options *options, int argc, char **argv, const char *allowed, void (*help)(void));
 
 /* Returns true, after a pause, if the status is an outage and -w allows another try. */

@@ -9,6 +9,7 @@
 #include "admin/admin.h"
 #include "admin/marks.h"
 #include "common/companion.h"
+#include "common/duration.h"
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/holder.h"
@@ -188,6 +189,23 @@ static int break_shown(struct breaking *breaking)
     return status;
 }
 
+/* A holder notices the break at its next renewal, and stops by the end of its lease in any case. */
+static void tell_of_overlap(const struct targets *targets)
+{
+    int64_t left_ms = -1;
+    char    left[32];
+
+    for (size_t i = 0; i < targets->count; i++)
+        if (targets->entries[i].held && targets->entries[i].holder.left_ms > left_ms)
+            left_ms = targets->entries[i].holder.left_ms;
+    if (left_ms < 0)
+        return;
+    duration_format(left_ms, left, sizeof(left));
+    fflush(stdout);
+    log_message("the old holder may go on beside the next one until its next renewal%s%s",
+                left_ms > 0 ? ", for at most " : "", left_ms > 0 ? left : "");
+}
+
 static int break_targets(struct breaking *breaking)
 {
     const struct admin_options *options = breaking->options;
@@ -207,6 +225,8 @@ static int break_targets(struct breaking *breaking)
     printf("%s: %s%" PRId64 " claim%s %s in store %s\n", breaking->escaped_name,
            breaking->mark_removed ? "the mark and " : "", breaking->removed, breaking->removed == 1 ? "" : "s",
            options->polite ? "asked" : "removed", breaking->store);
+    if (!options->polite && breaking->removed > 0)
+        tell_of_overlap(&breaking->targets);
     return CODE_OK;
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "admin/admin.h"
+#include "common/deadlock.h"
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/log.h"
@@ -19,7 +20,7 @@ static const struct table_column keys[] = {{"severity", TABLE_TEXT}, {"topic", T
 #define COUNT 3
 
 struct report {
-    bool         json;
+    bool         json, deadlocks;
     int64_t      found;
     int64_t      dangers;
     struct table table;
@@ -48,12 +49,26 @@ static bool add(const hf_finding *finding, void *arg)
     return true;
 }
 
+static int check_deadlocks(hf_client *client, struct report *report, hf_error *err)
+{
+    char *text;
+    int   status = deadlock_find(&text, client, NULL, HF_FOREVER, err);
+
+    if (status == HF_OK && text == NULL)
+        add(&(hf_finding){HF_FINE, "deadlocks", "no cycle among the waiters that the store lists"}, report);
+    if (text != NULL)
+        table_row(&report->table, (char *[]){strdup("note"), strdup("deadlocks"), text});
+    return status;
+}
+
 /* If the check fails midway, the findings so far are still printed, because they may explain the failure. */
 static int check_store(hf_client *client, struct report *report)
 {
     hf_error err;
     int      status = hf_check(client, add, report, &err);
 
+    if (status == HF_OK && report->deadlocks)
+        status = check_deadlocks(client, report, &err);
     if ((status == HF_OK || report->found > 0) && !table_print(&report->table)) {
         log_message("cannot print the findings");
         return CODE_SYSTEM;
@@ -71,7 +86,7 @@ static int check_store(hf_client *client, struct report *report)
 
 static int doctor(hf_client *client, const struct admin_options *options)
 {
-    struct report report = {.json = options->json};
+    struct report report = {.json = options->json, .deadlocks = options->deadlocks};
 
     table_begin(&report.table, "findings", options->json ? keys : columns, COUNT, options->json);
     if (options->empty_store)
@@ -88,5 +103,5 @@ static int check(struct admin_options *options)
 
 int doctor_main(int argc, char **argv)
 {
-    return admin_main(&(struct admin_command){"j", help_doctor, check, doctor}, argc, argv);
+    return admin_main(&(struct admin_command){"jd", help_doctor, check, doctor}, argc, argv);
 }

@@ -16,7 +16,7 @@ static int print_store(const char *type)
     const char *schema = hf_schema(type);
 
     if (schema == NULL) {
-        log_message("no schema for store '%s' in this build; stores: %s", type, hf_schemes());
+        log_message("no schema for store '%s' in this build; only mysql, postgresql and sqlite have tables", type);
         return CODE_STORE;
     }
     fputs(schema, stdout);
@@ -49,6 +49,12 @@ static int print_guards(const char *dialect)
     return CODE_OK;
 }
 
+/* URLs have two schemes for these. */
+static const char *usual_name(const char *type)
+{
+    return strcmp(type, "postgres") == 0 ? "postgresql" : strcmp(type, "mariadb") == 0 ? "mysql" : type;
+}
+
 int schema_main(int argc, char **argv)
 {
     static const struct option options[] = {{"guards", no_argument, NULL, 'g'}, {"help", no_argument, NULL, 'h'}, {0}};
@@ -65,5 +71,5 @@ int schema_main(int argc, char **argv)
     }
     if (argc - optind != 1)
         return log_usage("schema", "expected one store type: mysql, postgresql or sqlite");
-    return guards ? print_guards(argv[optind]) : print_store(argv[optind]);
+    return guards ? print_guards(argv[optind]) : print_store(usual_name(argv[optind]));
 }

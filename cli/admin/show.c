@@ -7,8 +7,10 @@
 
 #include "admin/admin.h"
 #include "admin/cells.h"
+#include "admin/follow.h"
 #include "admin/marks.h"
 #include "common/clock.h"
+#include "common/deadlock.h"
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/holder.h"
@@ -17,6 +19,8 @@
 #include "common/subcommands.h"
 #include "common/table.h"
 #include "common/text.h"
+
+#define DEADLOCK_SEARCH_MS 2000
 
 static const struct table_column columns[] = {
     {"CLAIM", TABLE_TEXT},    {"STATE", TABLE_TEXT},   {"MODE", TABLE_TEXT},
@@ -39,11 +43,13 @@ static const struct table_column job_keys[] = {
     {"missed", TABLE_BOOLEAN},
 };
 
+static const struct table_column deadlock_keys[] = {{"text", TABLE_TEXT}};
+
 struct listing {
     bool         json;
-    int64_t      seen;
+    int64_t      seen, waiters;
     struct table table;
-    struct table marks, jobs; /* used for JSON only */
+    struct table marks, jobs, deadlocks; /* used for JSON only */
     hf_job       job;
 };
 
@@ -93,6 +99,7 @@ static bool add(const hf_entry *entry, void *arg)
     struct listing *listing = arg;
 
     listing->seen++;
+    listing->waiters += !entry->held;
     if (listing->json)
         add_json_row(listing, entry);
     else
@@ -190,19 +197,35 @@ static int collect(hf_client *client, const char *name, struct listing *listing)
     return marks_outcome(hf_list_marks(client, name, add_mark, listing, &err), &err);
 }
 
-static int list(hf_client *client, const char *name, struct listing *listing)
+static int print(hf_client *client, const char *name, struct listing *listing, const char *deadlock)
 {
-    int code = collect(client, name, listing);
+    struct table *const extras[] = {&listing->marks, &listing->jobs, &listing->deadlocks, NULL};
 
-    if (code >= 0)
-        return code;
+    if (deadlock != NULL && listing->json)
+        table_row(&listing->deadlocks, (char *[]){strdup(deadlock)});
     if (listing->seen == 0 && !listing->json)
         print_idle(client, name);
-    else if (!table_print_all(&listing->table, (struct table *[]){&listing->marks, &listing->jobs, NULL}))
+    else if (!table_print_all(&listing->table, extras))
         return log_errno("cannot print the claims");
     if (listing->job.name_len > 0 && !listing->json)
         print_job(&listing->job);
+    if (deadlock != NULL && !listing->json)
+        printf("\n%s\n", deadlock);
     return CODE_OK;
+}
+
+static int list(hf_client *client, const char *name, struct listing *listing)
+{
+    char *deadlock = NULL;
+    int   code = collect(client, name, listing);
+
+    if (code >= 0)
+        return code;
+    if (listing->waiters > 0)
+        deadlock_find(&deadlock, client, name, DEADLOCK_SEARCH_MS, NULL);
+    code = print(client, name, listing, deadlock);
+    free(deadlock);
+    return code;
 }
 
 static int show(hf_client *client, const struct admin_options *options)
@@ -210,6 +233,9 @@ static int show(hf_client *client, const struct admin_options *options)
     bool           json = options->json;
     struct listing listing = {.json = json};
 
+    if (options->follow)
+        return follow(client, options);
+    table_begin(&listing.deadlocks, "deadlocks", deadlock_keys, COUNT(deadlock_keys), true);
     table_begin(&listing.table, "claims", json ? keys : columns, json ? COUNT(keys) : COUNT(columns), json);
     marks_begin_json(&listing.marks);
     table_begin(&listing.jobs, "jobs", job_keys, COUNT(job_keys), true);
@@ -217,6 +243,7 @@ static int show(hf_client *client, const struct admin_options *options)
     table_end(&listing.table);
     table_end(&listing.marks);
     table_end(&listing.jobs);
+    table_end(&listing.deadlocks);
     return code;
 }
 
@@ -227,5 +254,5 @@ static int check(struct admin_options *options)
 
 int show_main(int argc, char **argv)
 {
-    return admin_main(&(struct admin_command){"j", help_show, check, show}, argc, argv);
+    return admin_main(&(struct admin_command){"jF", help_show, check, show}, argc, argv);
 }

@@ -4,13 +4,16 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define STEM_MAX 960         /* a longer name is cut here, and its hash is appended */
 #define NUMBERS_SEARCHED 256 /* a higher number stays taken until its holder notices the break */
 
-static const char *const suffixes[] = {
-    [COMPANION_PERMIT] = "#holdfast-permit-", [COMPANION_QUEUE] = "#holdfast-queue-"};
+static const char *const suffixes[] = {[COMPANION_PERMIT] = "#holdfast-permit-",
+                                       [COMPANION_QUEUE] = "#holdfast-queue-",
+                                       [COMPANION_INSIDE] = "#holdfast-inside-",
+                                       [COMPANION_WHOLE] = "#holdfast-whole-"};
 
 static uint64_t fnv1a(const char *text)
 {
@@ -36,14 +39,31 @@ static bool ends_with(const char *name, size_t length, const char *suffix)
     return length > strlen(suffix) && memcmp(name + length - strlen(suffix), suffix, strlen(suffix)) == 0;
 }
 
-bool companion_is_name(const char *name, size_t length)
+/* Returns where the number begins, or 0 if the name is not of this kind. */
+static size_t number_at(const char *name, size_t length, enum companion_kind kind)
 {
     size_t end = length;
 
     while (end > 0 && name[end - 1] >= '0' && name[end - 1] <= '9')
         end--;
-    return end < length &&
-           (ends_with(name, end, suffixes[COMPANION_PERMIT]) || ends_with(name, end, suffixes[COMPANION_QUEUE]));
+    return end < length && ends_with(name, end, suffixes[kind]) ? end : 0;
+}
+
+bool companion_is_name(const char *name, size_t length)
+{
+    for (int kind = 0; kind < COMPANION_KINDS; kind++)
+        if (number_at(name, length, (enum companion_kind)kind) > 0)
+            return true;
+    return false;
+}
+
+bool companion_read_number(const char *name, enum companion_kind kind, int64_t *number)
+{
+    size_t at = number_at(name, strlen(name), kind);
+
+    if (at > 0)
+        *number = strtoll(name + at, NULL, 10);
+    return at > 0;
 }
 
 static bool may_have_numbers(const hf_entry *entry)

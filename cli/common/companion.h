@@ -10,12 +10,21 @@
 
 #define COMPANION_WEIGHT_MAX 16 /* a heavier grant gets no numbers, since each number costs a lock */
 
-enum companion_kind { COMPANION_PERMIT, COMPANION_QUEUE };
+enum companion_kind {
+    COMPANION_PERMIT,
+    COMPANION_QUEUE,
+    COMPANION_INSIDE, /* held by a waiter that runs inside the `run` with this pid */
+    COMPANION_WHOLE,  /* a mark: the result that the `once` with this pid has stored is not cut */
+    COMPANION_KINDS
+};
 
 /* Writes the name of a companion into `text`, and returns it. Clients of all versions must agree on these names. */
 const char *companion_name(const char *lock_name, enum companion_kind kind, int64_t number, char text[HF_NAME_MAX + 1]);
 
 bool companion_is_name(const char *name, size_t length);
+
+/* Returns false unless the name is of a companion of this kind. */
+bool companion_read_number(const char *name, enum companion_kind kind, int64_t *number);
 
 /* Frees the numbers of broken permits. Otherwise, or if this fails, the next holder waits until the old one notices. */
 void companion_break_permits(hf_client *client, const char *lock_name, const hf_entry *broken, size_t count);

@@ -20,7 +20,7 @@ enum {
     CODE_SYSTEM = 71,   /* out of memory, processes or descriptors */
     CODE_BUSY = 75,     /* not acquired; -E sets another */
     CODE_NESTED = 76,   /* an outer run holds the lock, so the wait would never end */
-    CODE_REMOVED = 77,  /* this waiter was removed by `holdfast break --claim` */
+    CODE_REMOVED = 77,  /* this waiter was removed by `holdfast break --claim` or --supersede */
     CODE_DANGER = 78,   /* doctor: a finding endangers locks */
     CODE_LOST = 79,     /* the lock was lost or has expired */
     CODE_GAVE_UP = 80,  /* once: all tries have failed */

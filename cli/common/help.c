@@ -23,10 +23,11 @@ static void put_wait_options(void)
     put("  -n, --nonblock          fail at once if the lock is busy\n"
         "  -w, --wait TIME         wait at most TIME (default: no limit)\n"
         "      --queue N           fail if N others are already waiting with --queue\n"
+        "      --supersede         replace the caller that is waiting with --supersede; it exits with 77\n"
         "      --fair              first come, first served\n"
         "  -E, --conflict-exit-code [OWN=]CODE\n"
         "                          exit with CODE instead of holdfast's own code OWN (default: 75, not acquired)\n"
-        "  -q, --quiet             print no message if the lock is busy\n");
+        "  -q, --quiet             print no message if the lock is busy, or the work is done\n");
 }
 
 static void put_kind_options(void)
@@ -47,6 +48,8 @@ static void put_command_options(void)
         "      --on-end SCRIPT     run SCRIPT when COMMAND exits (HOLDFAST_LOST=0) or the lock is lost (1)\n"
         "      --revocable, --heed treat a polite 'holdfast break' as a loss of the lock (zookeeper: only)\n"
         "      --grace TIME        time from SIGTERM to SIGKILL (default: 5s, at most a third of the lease)\n"
+        "      --reload-signal SIGNAL\n"
+        "                          SIGNAL, such as HUP, does not tell COMMAND to stop, and ends no wait\n"
         "      --metrics-dir DIR   add this run's figures to a file in DIR, for the node exporter\n"
         "      --note TEXT         description shown to other clients (default: the name of COMMAND)\n");
 }
@@ -79,7 +82,7 @@ static void put_wait_codes(void)
         "  71   out of memory, processes or descriptors; output cannot be written\n"
         "  75   not acquired (see -E)\n"
         "  76   an outer 'holdfast run' holds NAME, so waiting would deadlock\n"
-        "  77   this waiter was removed (see 'holdfast break')\n");
+        "  77   this waiter was removed by 'holdfast break' or --supersede\n");
 }
 
 static void put_command_codes(void)
@@ -102,7 +105,8 @@ void help_run(void)
     put_wait_options();
     put_kind_options();
     put("      --at-least TIME     keep the lock for at least TIME, even if COMMAND exits sooner\n"
-        "      --standby           after a loss, wait again and restart COMMAND; also wait for a store that is down\n");
+        "      --standby           after a loss, wait again and restart COMMAND; also wait for a store that is down\n"
+        "      --probe-file FILE   keep the state in FILE, for 'holdfast probe'\n");
     put_command_options();
     put_last_options();
     put_variables();
@@ -120,11 +124,13 @@ void help_once(void)
         "later then exit with 0 without running it. If COMMAND fails or loses the lock, the next caller runs it.\n"
         "So it does if a signal has told COMMAND to stop, or if the machine dies between the work and the mark.\n"
         "\n"
-        "      --every PERIOD      one success per minute, hour, day, week, month or TIME; sets HOLDFAST_PERIOD\n"
+        "      --every PERIOD      one success per minute, hour, day, week, month, quarter, year or TIME\n"
         "      --zone ZONE         time zone of the periods, such as Europe/Berlin (default: the host's)\n"
-        "      --offset TIME       periods begin this much later: 3h, 03:30, -15m\n"
+        "      --offset TIME       periods begin this much later: 3h, 23:30, -15m; give the job's scheduled time\n"
+        "      --period LABEL      run or make up this period, as HOLDFAST_PERIOD names it (default: the current one)\n"
+        "      --force             forget the mark first, so that work which is done or given up runs again\n"
         "      --keep TIME         how long the store remembers the outcome, from COMMAND's end (default: 1d)\n"
-        "      --result            if NAME is done, print the standard output of the run that did it (below 64 KiB)\n"
+        "      --result            if NAME is done, print the standard output of the run that did it (up to 64 KiB)\n"
         "      --no-result         keep COMMAND's output out of the store, and let it write directly to a terminal\n"
         "      --request FILE|TEXT bind NAME to the contents of FILE (-: standard input), or else to TEXT\n"
         "      --request-file FILE, --request-text TEXT\n"
@@ -136,7 +142,7 @@ void help_once(void)
     put_variables();
     put_command_codes();
     put("Exit codes if NAME has a mark:\n"
-        "  0    already done; --verbose says by whom and when\n"
+        "  0    already done; on a terminal or with --verbose, it says by whom and when\n"
         "  65   NAME is bound to another request\n"
         "  80   all tries have failed\n"
         "  81   already done, but the output of --result is cut\n"
@@ -230,9 +236,10 @@ void help_show(void)
     put("Usage: holdfast show [options] NAME\n"
         "\n"
         "Shows each claim on the lock NAME: the holders, then the waiters in queue order, then its mark.\n"
-        "For a periodic job it adds the last success.\n"
+        "For a periodic job it adds the last success. It also names processes that wait for each other in a cycle.\n"
         "\n"
-        "      --json        print JSON\n"
+        "      --follow      print a line whenever the holders change: held, free, or unknown if the store is silent\n"
+        "      --json        print JSON; with --follow, one object per line\n"
         "      --store URL   where the lock is kept\n"
         "      --timeout TIME\n"
         "                    time limit for a reply from the store (default: 2s)\n"
@@ -266,6 +273,7 @@ void help_doctor(void)
         "\n"
         "Checks the store and explains how each finding affects locks. Changes no lock.\n"
         "\n"
+        "      --deadlocks   also list all locks, and note processes that wait for each other in a cycle\n"
         "      --json        print JSON\n"
         "      --store URL   the store\n"
         "      --timeout TIME\n"
@@ -280,6 +288,24 @@ void help_doctor(void)
         "  78   a finding endangers locks\n"
         "\n");
     help_store();
+}
+
+void help_probe(void)
+{
+    put("Usage: holdfast probe [--leader] FILE [[--] COMMAND [argument...]]\n"
+        "\n"
+        "Checks the 'holdfast run --probe-file FILE' on this machine, as a readiness probe. It needs no shell and no\n"
+        "store. A run that waits is healthy. If it is running its command, COMMAND decides, if there is one.\n"
+        "\n"
+        "      --leader      fail unless the run holds the lock\n"
+        "      --help\n"
+        "\n"
+        "Exit codes:\n"
+        "  0    it is waiting or running\n"
+        "  64   invalid command line\n"
+        "  69   it has not started, has ended, or gets no answer from its store\n"
+        "  75   with --leader: it is waiting\n"
+        "  otherwise that of COMMAND\n");
 }
 
 void help_top(void)

@@ -14,6 +14,7 @@ void help_ls(void);
 void help_show(void);
 void help_break(void);
 void help_doctor(void);
+void help_probe(void);
 void help_top(void);
 void help_metrics(void);
 void help_bench(void);

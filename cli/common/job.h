@@ -7,6 +7,8 @@
 
 #include <holdfast.h>
 
+#include "common/companion.h"
+
 /* Returns the length of the job's name inside the name of a period, and `length` for any other name. */
 static inline size_t job_name_length(const char *name, size_t length)
 {
@@ -22,10 +24,11 @@ static inline bool job_has_claim(const char *job, size_t length, const hf_entry 
            memcmp(entry->name, job, length) == 0;
 }
 
-/* A record stands for no work. hf_list_jobs() reads it. */
+/* A record stands for no work: hf_list_jobs() reads it. Nor does the mark of a companion. */
 static inline bool job_is_record(const hf_mark *mark)
 {
-    return memmem(mark->name, mark->name_len, HF_JOB_INFIX, strlen(HF_JOB_INFIX)) != NULL;
+    return memmem(mark->name, mark->name_len, HF_JOB_INFIX, strlen(HF_JOB_INFIX)) != NULL ||
+           companion_is_name(mark->name, mark->name_len);
 }
 
 /* Such a claim lasts for two requests, and is no user's lock. */

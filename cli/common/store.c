@@ -12,6 +12,9 @@
 
 /* An empty URL usually comes from an unset shell variable. The library would open the local default store, and
  * machines would not exclude each other. */
+#define PIPE_MS 2000
+#define NO_WAIT_PIPE_MS 30000
+
 int store_parse_option(const char *subcommand, char **store)
 {
     if (*optarg == '\0')
@@ -32,6 +35,14 @@ bool store_warn_if_empty(const char *url)
 bool store_is_down(int status)
 {
     return status == HF_EUNREACHABLE || status == HF_ENOQUORUM;
+}
+
+/* -n says nothing of the patience with a program that fetches a password. */
+int64_t store_pipe_wait_ms(int64_t wait_ms)
+{
+    if (wait_ms == HF_NOWAIT)
+        return NO_WAIT_PIPE_MS;
+    return wait_ms < HF_FOREVER - PIPE_MS ? wait_ms + PIPE_MS : 0;
 }
 
 int store_log_open_error(const hf_error *err, bool removed)

@@ -20,6 +20,9 @@ bool store_warn_if_empty(const char *url);
 /* Returns true for a failure that a retry may outlast. */
 bool store_is_down(int status);
 
+/* Returns how long a password file or kubeconfig that is a pipe may take, with this -w; 0: any time. */
+int64_t store_pipe_wait_ms(int64_t wait_ms);
+
 /* Logs why the store could not be opened, and returns the exit code. `removed` is from secret_was_removed(). */
 int store_log_open_error(const hf_error *err, bool removed);
 

@@ -12,6 +12,7 @@ int ls_main(int argc, char **argv);
 int show_main(int argc, char **argv);
 int break_main(int argc, char **argv);
 int doctor_main(int argc, char **argv);
+int probe_main(int argc, char **argv);
 int top_main(int argc, char **argv);
 int metrics_main(int argc, char **argv);
 int bench_main(int argc, char **argv);

@@ -16,7 +16,7 @@ _holdfast_takes_value()
             --max-hold | --lease | --watchdog | --on-loss | --on-end | --grace | --note | --store | --claim | --threads | \
             --seconds | --queue | --keep | --tries | --request | --request-file | --request-text | --metrics-dir | \
             --sort | --interval | --output | --top | --depth | --separators | --label | --every | --zone | --offset | \
-            --server-timeout) ;;
+            --server-timeout | --period | --reload-signal | --probe-file) ;;
         --stamp) [[ $subcommand == guard ]] ;;
         *) return 1 ;;
     esac
@@ -40,7 +40,7 @@ _holdfast()
     _init_completion || return
 
     if ((cword == 1)); then
-        local subcommands='run once lock renew unlock guard ls show break doctor top metrics bench schema'
+        local subcommands='run once lock renew unlock guard ls show break doctor probe top metrics bench schema'
         COMPREPLY=($(compgen -W "$subcommands --help --version" -- "$cur"))
         return
     fi
@@ -59,23 +59,26 @@ _holdfast()
 
     case $prev in
         --on-loss) COMPREPLY=($(compgen -W 'term kill stop ignore' -- "$cur")) ;;
-        --every) COMPREPLY=($(compgen -W 'minute hour day week month' -- "$cur")) ;;
+        --every) COMPREPLY=($(compgen -W 'minute hour day week month quarter year' -- "$cur")) ;;
+        --reload-signal) COMPREPLY=($(compgen -W 'HUP INT QUIT TERM USR1 USR2' -- "$cur")) ;;
         --sort) COMPREPLY=($(compgen -W 'age waiters left name holder' -- "$cur")) ;;
         --store) COMPREPLY=($(compgen -W 'sqlite:' -- "$cur")) ;;
-        --request | --request-file | --output) _filedir ;;
+        --request | --request-file | --output | --probe-file) _filedir ;;
         --metrics-dir) _filedir -d ;;
     esac
     _holdfast_takes_value "$prev" && return
 
     local waiting='--nonblock --wait --queue --fair --conflict-exit-code --quiet --lease --note --verbose --server-timeout'
+    waiting+=' --supersede'
     local kinds='--shared --exclusive --permits --weight'
     local running='--command --max-hold --watchdog --on-loss --on-end --grace --revocable --heed --metrics-dir'
+    running+=' --reload-signal'
     local options='--help --store'
     case $subcommand in
-        run) options+=" $waiting $kinds $running --at-least --standby" ;;
+        run) options+=" $waiting $kinds $running --at-least --standby --probe-file" ;;
         once)
             options+=" $waiting $running --keep --tries --result --no-result --request --request-file --request-text"
-            options+=' --every --zone --offset'
+            options+=' --every --zone --offset --period --force'
             ;;
         lock) options+=" $waiting $kinds --fence" ;;
         renew) options+=' --lease --fence --stamp --wait --conflict-exit-code --timeout' ;;
@@ -86,7 +89,9 @@ _holdfast()
         top) options+=' --once --sort --reverse --interval --marks --timeout' ;;
         metrics) options+=' --output --top --depth --separators --label --marks --no-jobs --timeout' ;;
         bench) options+=' --json --seconds --threads --timeout' ;;
-        show | doctor) options+=' --json --timeout' ;;
+        show) options+=' --follow --json --timeout' ;;
+        doctor) options+=' --deadlocks --json --timeout' ;;
+        probe) options='--help --leader' ;;
         break) options+=' --claim --polite --yes --timeout' ;;
         *) return ;;
     esac
@@ -96,7 +101,7 @@ _holdfast()
         COMPREPLY=($(compgen -W 'mysql postgresql sqlite redis' -- "$cur"))
     elif [[ $subcommand == guard ]] && ((operand >= cword)); then
         COMPREPLY=($(compgen -W 'cat replace' -- "$cur"))
-    elif [[ $subcommand == guard ]]; then
+    elif [[ $subcommand == @(guard|probe) ]]; then
         _filedir
     elif [[ $subcommand == bench ]]; then
         local scenarios='mutex fair reader semaphore reentry names renewal threads handoff herd waits service'

@@ -192,6 +192,8 @@ static void draw_footer(const struct session *session)
         put_line(LINES - 2, A_BOLD, "%s", session->message);
     else if (session->list_error.status != HF_OK)
         put_line(LINES - 2, A_BOLD, "%s", session->list_error.text);
+    else if (session->view.inventory.deadlock != NULL)
+        put_line(LINES - 2, A_BOLD, "%s", session->view.inventory.deadlock);
     if (session->question != NULL)
         put_line(LINES - 1, A_BOLD, "Break %s? [y/N] ", session->question->name);
     else if (session->editing)

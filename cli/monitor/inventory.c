@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/companion.h"
+#include "common/deadlock.h"
 #include "common/job.h"
 #include "monitor/clock.h"
 
@@ -13,6 +14,7 @@ struct listing {
     struct inventory *inventory;
     size_t            sorted; /* the first locks, which have claims */
     bool              exhausted;
+    struct waits      waits;
 };
 
 /* Makes space for one more element. The capacity is the next power of two. Returns NULL if out of memory. */
@@ -73,6 +75,7 @@ static bool add_claim(const hf_entry *entry, void *arg)
     const char     *last = count > 0 ? listing->inventory->locks[count - 1].name : "";
     bool            of_job = job_has_claim(last, strlen(last), entry);
 
+    waits_add(&listing->waits, entry);
     if (job_writes_record(entry))
         return true;
     if (companion_is_name(entry->name, entry->name_len) || (of_job && entry->held))
@@ -133,6 +136,7 @@ int inventory_list(struct inventory *inventory, hf_client *client, bool with_mar
     *inventory = (struct inventory){0};
     int status = hf_list(client, NULL, add_claim, &listing, err);
     inventory->listed_ms = clock_us(CLOCK_REALTIME) / 1000;
+    inventory->deadlock = waits_find_cycle(&listing.waits, NULL);
     sort(inventory);
     if (status == HF_OK && with_marks) {
         listing.sorted = inventory->count;
@@ -157,6 +161,7 @@ void inventory_finish(struct inventory *inventory)
         free(inventory->locks[i].claims);
     }
     free(inventory->locks);
+    free(inventory->deadlock);
     *inventory = (struct inventory){0};
 }
 

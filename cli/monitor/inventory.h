@@ -27,6 +27,7 @@ struct lock {
 struct inventory {
     struct lock *locks;
     size_t       count;
+    char        *deadlock;  /* not escaped; NULL: none */
     int64_t      listed_ms; /* wall clock; 0: there has been no listing */
 };
 

@@ -1,13 +1,26 @@
 /* SPDX-License-Identifier: MIT */
 /* `holdfast top`: the live view on a terminal, and otherwise its table once. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "common/exit.h"
 #include "common/log.h"
 #include "common/secret.h"
 #include "common/subcommands.h"
+#include "common/text.h"
 #include "monitor/screen.h"
 #include "monitor/view.h"
+
+static void print_deadlock(const char *text)
+{
+    char *escaped = text_escape(text, strlen(text));
+
+    if (escaped != NULL)
+        printf("\n%s\n", escaped);
+    free(escaped);
+}
 
 static bool print_view(const struct view *view)
 {
@@ -22,6 +35,8 @@ static bool print_view(const struct view *view)
     }
     bool printed = table_print(&table);
     table_end(&table);
+    if (printed && view->inventory.deadlock != NULL)
+        print_deadlock(view->inventory.deadlock);
     return printed;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The status line of a waiter, and its reports of an outage. The line is limited to one terminal row, because a wrapped
- * line could not be erased. A waiter with the default lease and without a terminal causes no extra load.
+ * line could not be erased. With the default lease and without a terminal, this sends no request.
  */
 #include "run/display.h"
 
@@ -173,6 +173,18 @@ int display_tick(struct display *display)
     int64_t next = display->next_us < display->store_us ? display->next_us : display->store_us;
     now = clock_now_us();
     return next > now ? (int)((next - now) / 1000 + 1) : 0;
+}
+
+bool display_store_is_down(const struct display *display)
+{
+    return display->failed_checks >= OUTAGE_CHECKS;
+}
+
+void display_message(const struct display *display, const char *text)
+{
+    if (display->drawn)
+        log_raw("\r\033[K");
+    log_message("%s", text);
 }
 
 void display_end(struct display *display)

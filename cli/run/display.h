@@ -33,6 +33,12 @@ void display_begin(struct display *display, hf_client *client, const char *name,
  * milliseconds until the next call. */
 int display_tick(struct display *display);
 
+/* Returns true from the report of an outage until its end. */
+bool display_store_is_down(const struct display *display);
+
+/* Logs a message in place of the line. */
+void display_message(const struct display *display, const char *text);
+
 /* Erases the line. */
 void display_end(struct display *display);
 

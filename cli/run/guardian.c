@@ -112,7 +112,7 @@ int guardian_take_over(struct guardian *guardian, const struct guardian_plan *pl
         job_signal(&job, clock_now_us() >= kill_at ? SIGKILL : 0);
         poll(&signals, 1, 10);
         while ((number = signals_next(plan->signals)) != 0) {
-            if (signals_is_termination(number)) {
+            if (signals_is_termination(plan->signals, number)) {
                 kill_at = clock_now_us(); /* the group has already received SIGTERM */
                 *stopped_by = number;
             } else {

@@ -148,7 +148,7 @@ static void forward_signal(struct guard *guard, int number)
     if (guard->state != RUNNING && guard->state != FROZEN && guard->state != ENDING)
         return;
     /* A stopped command cannot handle the signal, and must not be continued without the lock. */
-    if (guard->state == FROZEN && signals_is_termination(number))
+    if (guard->state == FROZEN && signals_is_termination(guard->plan->signals, number))
         terminate_by(guard, clock_now_us());
     else
         job_signal(&guard->job, number);

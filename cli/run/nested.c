@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #define ANCESTORS_MAX 1000
-#define OUTER_MAX 16 /* outer runs with the same lock name */
 
 struct process {
     char     program[17]; /* the kernel's name of the process */
@@ -25,7 +24,7 @@ struct process {
 struct search {
     const struct run_options *options;
     char                      host[64];
-    pid_t                     outer[OUTER_MAX]; /* set to 0 once matched to a holder */
+    pid_t                     outer[NESTED_OUTER_MAX]; /* set to 0 once matched to a holder */
     size_t                    count;
     int64_t                   taken; /* permits held by outer runs */
     pid_t                     holder;
@@ -80,18 +79,19 @@ static bool is_in_background(const struct process *self, const struct process *o
     return (self->ignored & interrupt) != 0 && (outer->ignored & interrupt) == 0;
 }
 
-/* Finds the outer runs that hold the requested name and wait for this process. */
-static void find_outer(struct search *search)
+/* Finds the outer runs that hold this name (NULL: any) and wait for this process. */
+static size_t find_outer(pid_t outer[NESTED_OUTER_MAX], const char *held)
 {
+    size_t         count = 0;
     struct process self, at;
     char          *name = inherited_lock_name(getpid());
     pid_t          pid = getppid();
     bool           known = name != NULL && read_process(getpid(), &self);
 
-    for (int i = 0; known && i < ANCESTORS_MAX && search->count < OUTER_MAX && read_process(pid, &at); i++) {
+    for (int i = 0; known && i < ANCESTORS_MAX && count < NESTED_OUTER_MAX && read_process(pid, &at); i++) {
         if (strcmp(at.program, self.program) == 0) {
-            if (strcmp(name, search->options->name) == 0 && !is_in_background(&self, &at))
-                search->outer[search->count++] = pid;
+            if ((held == NULL || strcmp(name, held) == 0) && !is_in_background(&self, &at))
+                outer[count++] = pid;
             free(name);
             name = inherited_lock_name(pid);
             known = name != NULL;
@@ -99,6 +99,12 @@ static void find_outer(struct search *search)
         pid = at.parent;
     }
     free(name);
+    return count;
+}
+
+size_t nested_outer_runs(pid_t outer[NESTED_OUTER_MAX])
+{
+    return find_outer(outer, NULL);
 }
 
 static bool is_outer(struct search *search, const hf_holder *holder)
@@ -140,7 +146,7 @@ pid_t nested_holder(hf_client *client, const struct run_options *options)
 {
     struct search search = {.options = options};
 
-    find_outer(&search);
+    search.count = find_outer(search.outer, options->name);
     if (search.count == 0)
         return 0;
     gethostname(search.host, sizeof(search.host) - 1);

@@ -17,4 +17,9 @@
  */
 pid_t nested_holder(hf_client *client, const struct run_options *options);
 
+#define NESTED_OUTER_MAX 16
+
+/* Finds the runs whose commands wait for this process, and returns their number. */
+size_t nested_outer_runs(pid_t outer[NESTED_OUTER_MAX]);
+
 #endif

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* What `holdfast once` adds to `run`: it marks a success, and reports the mark of an earlier run. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,58 +17,20 @@
 #define CONFIRM_MAX_MS 30000 /* longest wait for a store that has not answered a completion */
 #define CONFIRM_STEP_MS 250
 
-/* A mark has no flag for a cut result, and version 0.1 cut results to this length. So the length is the flag. */
-#define CUT_LENGTH HF_RESULT_MAX
-
-hf_period once_period(const struct run *run)
+/* The default --keep makes a daily job skip every other day, so that skip is reported even without a terminal. */
+static int report_done(struct run *run, const hf_error *err, const char *holder, const char *left)
 {
-    hf_period period = {0};
+    const struct run_options *options = &run->options;
+    bool                      by_default = options->keep_ms == 0 && options->every == NULL;
+    bool                      tells = options->verbose || (!options->quiet && (by_default || isatty(STDERR_FILENO)));
+    hf_period                 period = once_period(run);
 
-    if (run->options.every != NULL)
-        hf_once_period(run->lock, &period);
-    else
-        snprintf(period.name, sizeof(period.name), "%s", run->options.name);
-    return period;
-}
-
-int once_check_output(int error)
-{
-    if (error == 0 || error == EPIPE)
-        return CODE_OK;
-    log_message("the work is done, but its output cannot be written: %s", strerror(error));
-    return CODE_SYSTEM;
-}
-
-/* No lock is held, so a signal may end this process while it waits for the reader. */
-static int print_result(struct run *run)
-{
-    static char result[HF_RESULT_MAX];
-    int64_t     length = hf_result(run->lock, result, sizeof(result));
-    sigset_t    blocked;
-
-    sigprocmask(SIG_SETMASK, &run->signals.mask, &blocked);
-    int error = write_all(STDOUT_FILENO, result, length > 0 ? (size_t)length : 0);
-    sigprocmask(SIG_SETMASK, &blocked, NULL);
-    if (length < CUT_LENGTH)
-        return once_check_output(error);
-    log_message("%s is done, but its result is cut: the output reached 64 KiB, or could not be recorded; let the "
-                "command save long output elsewhere",
-                run->escaped_name);
-    return CODE_CUT;
-}
-
-/* The default --keep makes a daily job skip every other day, so that skip is reported even with --quiet. */
-static int report_done(struct run *run, const char *holder, const char *left)
-{
-    bool      by_default = run->options.keep_ms == 0 && run->options.every == NULL;
-    hf_period period = once_period(run);
-
-    if (run->options.every != NULL && run->options.verbose)
+    if (tells && options->every != NULL)
         log_message("%s was already done for %s %s in store %s", run->escaped_name, period.label, holder, run->store);
-    else if (by_default || run->options.verbose)
+    else if (tells)
         log_message("%s was already done %s; remembered for another %s in store %s%s", run->escaped_name, holder, left,
                     run->store, by_default ? "; skipped under the default --keep (a periodic job needs --every)" : "");
-    return run->options.result ? print_result(run) : CODE_OK;
+    return options->result ? result_print(run, &err->holder) : CODE_OK;
 }
 
 static int report_mismatch(const struct run *run, const char *holder)
@@ -89,9 +50,10 @@ static int report_mismatch(const struct run *run, const char *holder)
 
 static int report_gave_up(const struct run *run, const char *holder, const char *left)
 {
-    log_message("%s has failed all its tries (--tries %" PRId64 "), the last %s; it can run again in %s, or after "
-                "'holdfast break'",
-                run->escaped_name, run->options.tries, holder, run->options.every != NULL ? "the next period" : left);
+    log_message("%s has failed all its tries (--tries %" PRId64 "), the last %s; it can run again in %s, or "
+                "with --force%s",
+                run->escaped_name, run->options.tries, holder, run->options.every != NULL ? "the next period" : left,
+                run->options.period == NULL ? ", or after 'holdfast break'" : "");
     return CODE_GAVE_UP;
 }
 
@@ -101,7 +63,7 @@ int once_report_mark(struct run *run, const hf_error *err)
     const char *holder = text != NULL ? text : "earlier";
 
     duration_format(err->holder.left_ms, left, sizeof(left));
-    int code = err->status == HF_DONE       ? report_done(run, holder, left)
+    int code = err->status == HF_DONE       ? report_done(run, err, holder, left)
                : err->status == HF_MISMATCH ? report_mismatch(run, holder)
                                             : report_gave_up(run, holder, left);
     free(text);
@@ -110,8 +72,9 @@ int once_report_mark(struct run *run, const hf_error *err)
 
 int once_report_stop(const struct run *run, int number)
 {
-    log_message("%s is not marked done: the command exited with 0, but signal %d (%s) had told it to stop",
-                run->escaped_name, number, strsignal(number));
+    log_message("%s is not marked done: the command exited with 0, but signal %d (%s) had told it to stop; if that "
+                "signal means something else to the command, add --reload-signal %s",
+                run->escaped_name, number, strsignal(number), options_signal_name(number));
     return CODE_SIGNAL + number;
 }
 
@@ -160,25 +123,10 @@ static int confirm(struct run *run, struct outcome *outcome, int64_t until_us)
     return status;
 }
 
-/* Returns the length of the result. Work that is done is marked even without its output. */
-static size_t collect_result(struct run *run)
-{
-    int length = run->options.no_result ? 0 : relay_record(&run->relay);
-
-    if (length >= 0 && length < CUT_LENGTH)
-        return (size_t)length;
-    if (length < 0)
-        log_message("the relay process was killed or stopped, so the result of %s is cut", run->escaped_name);
-    else if (run->options.result || run->options.verbose)
-        log_message("the output of %s has reached 64 KiB, so its result is cut; a later --result exits with %d",
-                    run->escaped_name, CODE_CUT);
-    return CUT_LENGTH;
-}
-
 int once_complete(struct run *run, struct outcome *outcome)
 {
     hf_error err;
-    size_t   length = collect_result(run);
+    size_t   length = result_collect(run);
     int64_t  left_ms = hf_left(run->lock);
     int64_t  until_us = clock_now_us() + 1000 * (left_ms < CONFIRM_MAX_MS ? left_ms : CONFIRM_MAX_MS);
     int      status = hf_complete(run->lock, length > 0 ? run->relay.page->record : "", length, &err);

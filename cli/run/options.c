@@ -4,9 +4,11 @@
 
 #include <getopt.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include <holdfast.h>
 
@@ -42,10 +44,15 @@ enum {
     OPTION_QUEUE,
     OPTION_ON_END,
     OPTION_STANDBY,
+    OPTION_SUPERSEDE,
+    OPTION_RELOAD_SIGNAL,
+    OPTION_PROBE_FILE,
     OPTION_METRICS_DIR,
     OPTION_EVERY,
     OPTION_ZONE,
     OPTION_OFFSET,
+    OPTION_PERIOD,
+    OPTION_FORCE,
     OPTION_KEEP,
     OPTION_TRIES,
     OPTION_RESULT,
@@ -90,10 +97,15 @@ static const struct {
     {{"queue", required_argument, NULL, OPTION_QUEUE}, ALL},
     {{"on-end", required_argument, NULL, OPTION_ON_END}, RUN | ONCE},
     {{"standby", no_argument, NULL, OPTION_STANDBY}, RUN},
+    {{"supersede", no_argument, NULL, OPTION_SUPERSEDE}, ALL},
+    {{"reload-signal", required_argument, NULL, OPTION_RELOAD_SIGNAL}, RUN | ONCE},
+    {{"probe-file", required_argument, NULL, OPTION_PROBE_FILE}, RUN},
     {{"metrics-dir", required_argument, NULL, OPTION_METRICS_DIR}, RUN | ONCE},
     {{"every", required_argument, NULL, OPTION_EVERY}, ONCE},
     {{"zone", required_argument, NULL, OPTION_ZONE}, ONCE},
     {{"offset", required_argument, NULL, OPTION_OFFSET}, ONCE},
+    {{"period", required_argument, NULL, OPTION_PERIOD}, ONCE},
+    {{"force", no_argument, NULL, OPTION_FORCE}, ONCE},
     {{"keep", required_argument, NULL, OPTION_KEEP}, ONCE},
     {{"tries", required_argument, NULL, OPTION_TRIES}, ONCE},
     {{"result", no_argument, NULL, OPTION_RESULT}, ONCE},
@@ -111,6 +123,10 @@ static const struct {
     {{"o", required_argument, NULL, OPTION_ON_LOSS}, RUN},
     {{"on", required_argument, NULL, OPTION_ON_LOSS}, RUN},
     {{"on-", required_argument, NULL, OPTION_ON_LOSS}, RUN},
+    {{"p", required_argument, NULL, OPTION_PERMITS}, RUN},
+    {{"r", no_argument, NULL, OPTION_REVOCABLE}, RUN},
+    {{"re", no_argument, NULL, OPTION_REVOCABLE}, RUN},
+    {{"f", no_argument, NULL, OPTION_FAIR}, ONCE},
 };
 
 #define OPTION_COUNT (sizeof(all_options) / sizeof(all_options[0]))
@@ -132,9 +148,12 @@ static bool invalid_value(const char *option, const char *value, const char *exp
 
 static bool read_duration(const char *option, int64_t min_ms, int64_t *duration_ms)
 {
-    if (duration_parse(optarg, duration_ms) && *duration_ms >= min_ms)
-        return true;
-    return invalid_value(option, optarg, "a duration such as 10, 0.5, 250ms, 5m or 1h30m");
+    char expected[48];
+
+    if (!duration_parse(optarg, duration_ms))
+        return invalid_value(option, optarg, "a duration such as 10, 0.5, 250ms, 5m or 1h30m");
+    snprintf(expected, sizeof(expected), "a duration of at least %" PRId64 "ms", min_ms);
+    return *duration_ms >= min_ms || invalid_value(option, optarg, expected);
 }
 
 /* Reads a duration within the library's bounds for a lease. */
@@ -171,6 +190,45 @@ static bool read_policy(struct run_options *options)
         }
     }
     return invalid_value("--on-loss", optarg, "term, kill, stop or ignore");
+}
+
+static const char *const signal_names[32] = {
+    [SIGHUP] = "HUP", [SIGINT] = "INT", [SIGQUIT] = "QUIT", [SIGTERM] = "TERM", [SIGUSR1] = "USR1", [SIGUSR2] = "USR2"};
+
+const char *options_signal_name(int number)
+{
+    return signal_names[number];
+}
+
+/* Takes "HUP", "SIGHUP" or "1". Returns 0 for anything else. */
+static int signal_number(const char *word)
+{
+    const char *name = strncasecmp(word, "SIG", 3) == 0 ? word + 3 : word;
+    int64_t     given = 0;
+
+    text_parse_number(word, 1, 31, &given);
+    for (int number = 1; number < 32; number++)
+        if (signal_names[number] != NULL && (number == given || strcasecmp(name, signal_names[number]) == 0))
+            return number;
+    return 0;
+}
+
+static bool read_reload_signals(struct run_options *options)
+{
+    const char *rest = optarg;
+
+    do {
+        char   word[16];
+        size_t length = strcspn(rest, ",");
+        snprintf(word, sizeof(word), "%.*s", (int)length, rest);
+        int number = signal_number(word);
+        if (number == 0)
+            return invalid_value("--reload-signal", optarg,
+                                 "HUP, INT, QUIT, TERM, USR1 or USR2, or several with commas");
+        options->reload_signals |= UINT32_C(1) << number;
+        rest += length;
+    } while (*rest++ == ',');
+    return true;
 }
 
 static bool set_kind(struct run_options *options, enum run_kind kind)
@@ -210,7 +268,13 @@ static bool parse_once_option(struct run_options *options, int option)
     case OPTION_EVERY:
         options->every = optarg;
         options->begun_ms = clock_epoch_ms();
-        return *optarg != '\0' || invalid_value("--every", optarg, "minute, hour, day, week, month or a duration");
+        return *optarg != '\0' || invalid_value("--every", optarg, "a period such as hour, day, month or 15m");
+    case OPTION_PERIOD:
+        options->period = optarg;
+        return true;
+    case OPTION_FORCE:
+        options->force = true;
+        return true;
     case OPTION_ZONE:
         options->zone = optarg;
         return *optarg != '\0' || invalid_value("--zone", optarg, "a time zone such as Europe/Berlin or UTC");
@@ -263,6 +327,11 @@ static bool parse_command_option(struct run_options *options, int option)
     case OPTION_STANDBY:
         options->standby = true;
         return true;
+    case OPTION_RELOAD_SIGNAL:
+        return read_reload_signals(options);
+    case OPTION_PROBE_FILE:
+        options->probe_file = optarg;
+        return *optarg != '\0' || invalid_value("--probe-file", optarg, "the name of a file");
     case OPTION_METRICS_DIR:
         options->metrics_dir = optarg;
         return *optarg != '\0' || invalid_value("--metrics-dir", optarg, "a directory");
@@ -309,6 +378,10 @@ static bool parse_option(struct run_options *options, int option)
         return true;
     case OPTION_QUEUE:
         return read_number("--queue", 0, QUEUE_MAX, &options->queue);
+    case OPTION_SUPERSEDE:
+        options->supersede = true;
+        options->started_ms = clock_epoch_ms();
+        return true;
     case OPTION_FENCE:
         options->fence = true;
         return true;
@@ -366,6 +439,16 @@ static void warn_of_idle_options(const struct run_options *options)
         log_message("warning: --revocable has no effect with -s, -x or --permits");
 }
 
+/* A superseded waiter may have the lock for a moment before it notices. That grant must leave nothing behind. */
+static const char *excludes_supersede(const struct run_options *options)
+{
+    if (options->queue >= 0 || options->standby || options->wait_ms == HF_NOWAIT)
+        return "-n, --queue and --standby, because it keeps exactly one waiter";
+    if (options->min_hold_ms > 0 || options->tries > 0 || options->request != NULL || options->force)
+        return "--at-least, --tries, --request and --force, which a superseded waiter would apply too";
+    return NULL;
+}
+
 static int check(struct run_options *options)
 {
     if (options->weight > 0 && options->kind != RUN_SEMAPHORE)
@@ -381,6 +464,12 @@ static int check(struct run_options *options)
         return log_usage(options->subcommand, "--result and --no-result are mutually exclusive");
     if (options->every == NULL && (options->zone != NULL || options->offset_ms != 0))
         return log_usage(options->subcommand, "--zone and --offset require --every");
+    if (options->every == NULL && options->period != NULL)
+        return log_usage(options->subcommand, "--period requires --every");
+    if (options->supersede && excludes_supersede(options) != NULL)
+        return log_usage(options->subcommand, "--supersede excludes %s", excludes_supersede(options));
+    if (options->force && options->queue >= 0)
+        return log_usage(options->subcommand, "--force waits for a run in progress, so it excludes --queue");
     warn_of_idle_options(options);
     if (options->mode != MODE_LOCK)
         return check_grace(options);

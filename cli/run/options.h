@@ -21,6 +21,7 @@ struct run_options {
     char             *shell[4];  /* storage for argv with -c */
     char             *on_end[4]; /* the command of --on-end; all NULL without it */
     const char       *metrics_dir;
+    const char       *probe_file;
     char             *store; /* --store, including its password, or NULL; free with secret_free() */
     const char       *note;
     enum run_kind     kind;
@@ -29,7 +30,10 @@ struct run_options {
     bool              verbose;
     bool              quiet;
     bool              standby;
-    int64_t           queue; /* -1: no limit */
+    bool              supersede;
+    int64_t           started_ms;     /* with --supersede: the wall clock at the start of the call */
+    uint32_t          reload_signals; /* 1 << number for each */
+    int64_t           queue;          /* -1: no limit */
     int64_t           permits;
     int64_t           weight;
     int64_t           wait_ms;           /* may be HF_NOWAIT or HF_FOREVER */
@@ -45,12 +49,14 @@ struct run_options {
     /* once */
     const char         *every;
     const char         *zone;
+    const char         *period; /* a label */
     int64_t             offset_ms;
     int64_t             begun_ms; /* with --every: the start of the call, which decides the period */
     int64_t             keep_ms;  /* 0: the library's default */
     int64_t             tries;
     const char         *request;
     enum request_source request_source;
+    bool                force;
     bool                result;
     bool                no_result;
 
@@ -61,6 +67,9 @@ struct run_options {
 
 /* argv[0] is the subcommand. Returns -1 to continue, or the exit code after --help or a usage error. */
 int options_parse(struct run_options *options, int argc, char **argv);
+
+/* Returns the name by which --reload-signal knows a signal. */
+const char *options_signal_name(int number);
 
 /* Applies -E to one of holdfast's own exit codes. */
 int options_code(const struct run_options *options, int own);

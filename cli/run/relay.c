@@ -180,7 +180,7 @@ static int await_flush(struct relay *relay, const struct signals *signals)
         poll(fds, 2, -1);
         if (fds[0].revents != 0)
             answer = helper_receive(relay->socket, 0);
-        else if (signals_is_termination(signals_next(signals)))
+        else if (signals_is_termination(signals, signals_next(signals)))
             return EINTR;
     }
     return answer == FLUSHED ? relay->page->write_errno : EIO;

@@ -10,6 +10,7 @@
 #include "common/clock.h"
 #include "common/exit.h"
 #include "common/log.h"
+#include "common/probe_file.h"
 #include "common/run_metrics.h"
 #include "common/subcommands.h"
 #include "common/text.h"
@@ -134,10 +135,12 @@ static void refresh_lease(struct run *run)
 /* Runs the command under the lock and releases it. Returns the exit code. */
 static int execute(struct run *run, struct outcome *outcome)
 {
-    /* Flush first, so that these messages precede the command's output. */
-    log_flush(FLUSH_MS);
+    periodic_warn_if_old(run);
+    log_flush(FLUSH_MS); /* so that the messages so far precede the command's output */
     refresh_lease(run);
+    probe_file_write(run->probe_fd, PROBE_RUNNING);
     run_supervise(run, outcome);
+    probe_file_write(run->probe_fd, PROBE_WAITING);
     await_hook(run);
     if (run->options.mode == MODE_ONCE && !outcome->lost && outcome->status == 0 && outcome->stopped_by == 0)
         return options_code(&run->options, once_complete(run, outcome));
@@ -171,7 +174,7 @@ static int take_turn(struct run *run, struct outcome *outcome)
     code = code < 0 ? execute(run, outcome) : options_code(&run->options, code);
     int write_errno = end_helpers(run);
     if (code == CODE_OK)
-        code = options_code(&run->options, once_check_output(write_errno));
+        code = options_code(&run->options, result_check_output(write_errno));
     record_metrics(run, outcome, code);
     return code;
 }
@@ -214,6 +217,7 @@ static int take_turns(struct run *run, struct outcome *outcome)
     do {
         code = take_turn(run, outcome);
     } while (stand_by(run, outcome));
+    periodic_await_records(run, outcome);
     if (run->granted_us != 0 && !outcome->ended)
         linger(run);
     return code;

@@ -23,18 +23,20 @@ struct run {
     struct numbers       numbers;
     hf_client           *client;
     hf_lock             *lock;
+    hf_lock             *place; /* of --supersede; held until the end, so that an older caller that is slow finds it */
     hf_grant             grant;
     int64_t              began_us;       /* start of the wait */
     int64_t              granted_us;     /* time of the grant; 0 before it */
     int64_t              taken_until_ms; /* after a failed release: wall-clock expiry of the lock; otherwise 0 */
     hf_error             release_error;  /* why the release failed */
+    int                  probe_fd;       /* of --probe-file, or -1 */
     char                *escaped_name;
     char                *store; /* the store URL, escaped */
 };
 
 #define RUN_INIT                                                                                                       \
     {                                                                                                                  \
-        .guardian.socket = -1, .terminal.fd = -1, .signals.fd = -1                                                     \
+        .guardian.socket = -1, .terminal.fd = -1, .signals.fd = -1, .probe_fd = -1                                     \
     }
 
 /* How the command, or the wait, ended. */
@@ -71,14 +73,26 @@ int run_ended(const struct run *run, struct outcome *outcome, int ended_by);
 /* supervise.c: starts the command and supervises it until it exits. */
 void run_supervise(struct run *run, struct outcome *outcome);
 
-/* once.c: returns the period of the last acquire. Without --every it has only a name, which is the lock's. */
+/* periodic.c: returns the period of the last acquire. Without --every it has only a name, which is the lock's. */
 hf_period once_period(const struct run *run);
 
+/* periodic.c: warns of a --period whose mark may have expired; and waits for the job's records, or reports them. */
+void periodic_warn_if_old(const struct run *run);
+void periodic_await_records(struct run *run, struct outcome *outcome);
+
+/* result.c: returns the length of the result. Work that is done is marked even without its output. */
+size_t result_collect(struct run *run);
+
+/* result.c: prints the result that came with HF_DONE, and returns the exit code. */
+int result_print(struct run *run, const hf_holder *writer);
+
+/* result.c: returns the exit code for the errno value of writing the output. */
+int result_check_output(int error);
+
 /* once.c: each returns an exit code. They report HF_DONE, HF_MISMATCH or HF_GAVE_UP; report an exit with 0 after a
- * termination signal; mark the name done and release it; and judge the errno value of writing the output. */
+ * termination signal; and mark the name done and release it. */
 int once_report_mark(struct run *run, const hf_error *err);
 int once_report_stop(const struct run *run, int number);
 int once_complete(struct run *run, struct outcome *outcome);
-int once_check_output(int error);
 
 #endif

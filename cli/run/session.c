@@ -8,6 +8,7 @@
 #include "common/exit.h"
 #include "common/holder.h"
 #include "common/log.h"
+#include "common/probe_file.h"
 #include "common/secret.h"
 #include "common/store.h"
 #include "common/text.h"
@@ -15,7 +16,6 @@
 #include "run/run.h"
 
 #define DRAIN_MS 1000     /* time to retry a release that the store did not answer */
-#define RECORD_MS 4000    /* time to write a periodic job's records to a distant store */
 #define FLUSH_STEP_MS 100 /* interval of signal checks while flushing messages */
 #define RETRY_MIN_MS 250  /* bounds of the backoff between attempts to open the store */
 #define RETRY_MAX_MS 2000
@@ -38,17 +38,26 @@ static int backoff_ms(const struct run *run)
     return (int)(left_ms < pause_ms ? left_ms : pause_ms);
 }
 
+static int open_once(struct run *run, const hf_client_options *options, hf_error *err)
+{
+    signals_begin_exit_at_once(&run->signals, terminal_is_ours(&run->terminal));
+    int status = hf_open(&run->client, run->options.store, options, err);
+    signals_end_exit_at_once(&run->signals);
+    return status;
+}
+
 /* Retries an unreachable store (a server that is loading or at its client limit) for the duration of -w. Without -w
  * and --standby it fails at once, so that a wrong address is noticed. Sets *ended_by to the signal that ended it. */
 static int open_client(struct run *run, const hf_client_options *options, int *ended_by, hf_error *err)
 {
     for (bool first = true;; first = false) {
-        int     status = hf_open(&run->client, run->options.store, options, err);
+        int     status = open_once(run, options, err);
         int64_t left_ms = run_wait_left_ms(run);
         if (!store_is_down(status) || left_ms == HF_NOWAIT || (left_ms == HF_FOREVER && !run->options.standby))
             return status;
         if (first && run->options.standby)
             log_message("%s; standing by for %s", err->text, run->escaped_name);
+        guardian_reap_others(&run->guardian);
         *ended_by = signals_pause(&run->signals, backoff_ms(run));
         if (*ended_by != 0)
             return status;
@@ -73,12 +82,13 @@ static int open_store(struct run *run, struct outcome *outcome)
     options.watchdog_ms = options_watchdog_ms(&run->options);
     options.server_timeout_ms = run->options.server_timeout_ms;
     options.grace_ms = options_lead_ms(&run->options);
+    options.pipe_wait_ms = store_pipe_wait_ms(run->options.wait_ms);
     bool removed = secret_was_removed(run->options.store);
     int  ended_by = 0, status = open_client(run, &options, &ended_by, &err);
     secret_wipe_environment();
     secret_free(run->options.store);
     run->options.store = NULL;
-    if (signals_is_termination(ended_by))
+    if (ended_by != 0)
         return run_ended(run, outcome, ended_by);
     if (status != HF_OK)
         return store_log_open_error(&err, removed);
@@ -100,12 +110,12 @@ static int make_lock(struct run *run)
     lock_options.min_hold_ms = options->min_hold_ms;
     lock_options.weight = options->weight;
     if (options->mode == MODE_ONCE)
-        status =
-            hf_once(&run->lock, run->client, options->name,
-                    HF_ONCE_OPTIONS(.keep_ms = options->keep_ms, .tries = options->tries, .request = run->request.bytes,
-                                    .request_len = run->request.length, .every = options->every, .zone = options->zone,
-                                    .offset_ms = options->offset_ms, .begun_ms = options->begun_ms),
-                    &lock_options, &err);
+        status = hf_once(
+            &run->lock, run->client, options->name,
+            HF_ONCE_OPTIONS(.keep_ms = options->keep_ms, .tries = options->tries, .request = run->request.bytes,
+                            .request_len = run->request.length, .every = options->every, .zone = options->zone,
+                            .offset_ms = options->offset_ms, .begun_ms = options->begun_ms, .period = options->period),
+            &lock_options, &err);
     else if (options->kind == RUN_READER)
         status = hf_reader(&run->lock, run->client, options->name, &lock_options, &err);
     else if (options->kind == RUN_WRITER)
@@ -136,11 +146,14 @@ int session_open(struct run *run, struct outcome *outcome)
 
     run->began_us = clock_now_us();
     terminal_open(&run->terminal);
+    run->signals.reloads = run->options.reload_signals;
     if (!signals_capture(&run->signals))
         return log_errno("cannot set up signal handling");
     run->escaped_name = text_escape(run->options.name, strlen(run->options.name));
     if (run->escaped_name == NULL)
         return log_errno("cannot start");
+    if (run->options.probe_file != NULL && (run->probe_fd = probe_file_create(run->options.probe_file)) < 0)
+        return CODE_USAGE;
     code = open_store(run, outcome);
     if (code < 0)
         code = check_nested(run);
@@ -165,14 +178,7 @@ int session_release(struct run *run, int64_t kept_ms)
 static void flush(struct run *run, bool ended)
 {
     while (!log_flush(ended ? SHORT_FLUSH_MS : FLUSH_STEP_MS) && !ended)
-        ended = signals_is_termination(signals_next(&run->signals));
-}
-
-static int64_t drain_ms(const struct run *run, const struct outcome *outcome)
-{
-    if (outcome->unreachable)
-        return 0;
-    return run->options.every != NULL && run->granted_us != 0 && run->taken_until_ms == 0 ? RECORD_MS : DRAIN_MS;
+        ended = signals_is_termination(&run->signals, signals_next(&run->signals));
 }
 
 void session_close(struct run *run, const struct outcome *outcome)
@@ -180,8 +186,9 @@ void session_close(struct run *run, const struct outcome *outcome)
     char until[32];
 
     hf_free(run->lock);
+    hf_free(run->place);
     /* hf_close() makes the last attempt to deliver a failed release. */
-    if (hf_close(run->client, drain_ms(run, outcome)) != HF_OK && run->taken_until_ms > 0)
+    if (hf_close(run->client, outcome->unreachable ? 0 : DRAIN_MS) != HF_OK && run->taken_until_ms > 0)
         log_message("%s could not be released: %s; it may stay taken until %s, unless 'holdfast break' frees it",
                     run->escaped_name, run->release_error.text, holder_time(run->taken_until_ms, until, sizeof(until)));
     terminal_close(&run->terminal);

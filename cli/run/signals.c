@@ -6,6 +6,8 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "common/exit.h"
+
 static const int terminating[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
 static const int job_control[] = {SIGTSTP, SIGCONT, SIGWINCH};
 
@@ -76,7 +78,7 @@ int signals_pause(const struct signals *signals, int pause_ms)
     int number;
 
     poll(&(struct pollfd){signals->fd, POLLIN, 0}, 1, pause_ms);
-    while ((number = signals_next(signals)) != 0 && !signals_is_termination(number))
+    while ((number = signals_next(signals)) != 0 && !signals_is_termination(signals, number))
         ;
     return number;
 }
@@ -90,9 +92,52 @@ int signals_next(const struct signals *signals)
     return (int)info.ssi_signo;
 }
 
-bool signals_is_termination(int number)
+bool signals_is_termination(const struct signals *signals, int number)
 {
-    return number == SIGINT || number == SIGTERM || number == SIGHUP || number == SIGQUIT;
+    return (number == SIGINT || number == SIGTERM || number == SIGHUP || number == SIGQUIT) &&
+           !signals_is_reload(signals, number);
+}
+
+bool signals_is_reload(const struct signals *signals, int number)
+{
+    return number < 32 && (signals->reloads >> number & 1) != 0;
+}
+
+static volatile sig_atomic_t dies_of_interrupt;
+
+static void exit_at_once(int number)
+{
+    if (number == SIGINT && dies_of_interrupt)
+        raise(number);
+    _exit(CODE_SIGNAL + number);
+}
+
+/* Returns the signals whose action it has set. */
+static sigset_t set_termination_action(const struct signals *signals, void (*handler)(int))
+{
+    struct sigaction action = {.sa_handler = handler, .sa_flags = (int)(SA_RESETHAND | SA_NODEFER)};
+    sigset_t         set;
+
+    sigemptyset(&set);
+    for (size_t i = 0; i < sizeof(terminating) / sizeof(terminating[0]); i++)
+        if (signals_is_termination(signals, terminating[i]) && sigismember(&signals->captured, terminating[i]) &&
+            sigaction(terminating[i], &action, NULL) == 0)
+            sigaddset(&set, terminating[i]);
+    return set;
+}
+
+void signals_begin_exit_at_once(const struct signals *signals, bool by_interrupt)
+{
+    sigset_t set = set_termination_action(signals, exit_at_once);
+
+    dies_of_interrupt = by_interrupt;
+    sigprocmask(SIG_UNBLOCK, &set, NULL);
+}
+
+void signals_end_exit_at_once(const struct signals *signals)
+{
+    sigprocmask(SIG_BLOCK, &signals->captured, NULL);
+    set_termination_action(signals, SIG_DFL);
 }
 
 void signals_restore(const struct signals *signals)

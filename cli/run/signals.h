@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Signal handling of `holdfast run`. Signals are blocked and read from a descriptor. No handler is installed, so the
+ * Signal handling of `holdfast run`. Signals are blocked and read from a descriptor. No handler stays installed, so the
  * command can receive exactly the inherited mask and dispositions. A signal that was ignored at startup, such as
  * SIGHUP under nohup, stays ignored in both processes.
  */
@@ -9,12 +9,14 @@
 
 #include <signal.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 struct signals {
     sigset_t         mask;     /* inherited signal mask */
     struct sigaction pipe;     /* inherited action for SIGPIPE */
     struct sigaction child;    /* inherited action for SIGCHLD */
     sigset_t         captured; /* blocked and read from fd */
+    uint32_t         reloads;  /* 1 << number for each --reload-signal */
     int              fd;
 };
 
@@ -33,8 +35,14 @@ int signals_pause(const struct signals *signals, int pause_ms);
 /* Returns the next pending signal, or 0. */
 int signals_next(const struct signals *signals);
 
-/* Returns true for SIGINT, SIGTERM, SIGHUP and SIGQUIT. Async-signal-safe. */
-bool signals_is_termination(int number);
+/* SIGINT, SIGTERM, SIGHUP and SIGQUIT terminate, unless they are reload signals. Async-signal-safe. */
+bool signals_is_termination(const struct signals *signals, int number);
+bool signals_is_reload(const struct signals *signals, int number);
+
+/* Between these two, a termination signal ends the process at once. They are for a call that may block for good, while
+ * nothing is held. With `by_interrupt`, SIGINT kills the process; otherwise it exits with 128 plus the signal. */
+void signals_begin_exit_at_once(const struct signals *signals, bool by_interrupt);
+void signals_end_exit_at_once(const struct signals *signals);
 
 /* Restores the inherited mask and dispositions before exec. Async-signal-safe. */
 void signals_restore(const struct signals *signals);

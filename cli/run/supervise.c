@@ -13,6 +13,7 @@
 
 #include "common/clock.h"
 #include "common/log.h"
+#include "common/probe_file.h"
 #include "run/guardian.h"
 #include "run/run.h"
 
@@ -103,6 +104,7 @@ static void report_loss(struct supervisor *supervisor)
         return;
     supervisor->outcome->lost = true;
     hook_send(&supervisor->run->plan.hook, HOOK_LOST);
+    probe_file_write(supervisor->run->probe_fd, PROBE_WAITING);
     log_message("the lock %s is lost or about to expire while the command runs: %s", supervisor->run->escaped_name,
                 done[supervisor->run->options.policy]);
 }
@@ -164,7 +166,7 @@ static void forward_signals(struct supervisor *supervisor)
     int              number;
 
     while ((number = signals_next(&supervisor->run->signals)) != 0) {
-        if (signals_is_termination(number))
+        if (signals_is_termination(&supervisor->run->signals, number))
             supervisor->outcome->stopped_by = number;
         /* The shell took the terminal while this process was stopped, and has now resumed it with `fg`. */
         if (number == SIGCONT && terminal->given && terminal_is_foreground(terminal))

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/clock.h"
 #include "common/companion.h"
@@ -15,19 +16,24 @@
 #include "common/exit.h"
 #include "common/holder.h"
 #include "common/log.h"
+#include "common/probe_file.h"
 #include "common/store.h"
 #include "run/display.h"
+#include "run/long_wait.h"
 #include "run/run.h"
+#include "run/supersede.h"
 
 #define LAST_PLACE_MS 200      /* the place may be about to be freed, or the votes of a majority may be split */
 #define NUMBER_WAIT_US 2000000 /* the shortest wait for a number, even with -n */
 #define PAUSE_MAX_MS 500
+#define RIVAL_PAUSE_MS 20 /* another caller is changing the place of --supersede */
 
 struct wait {
-    struct run    *run;
-    struct display display;
-    int            ended_by; /* the signal that cancelled the wait, SIGKILL if the guardian died, or 0 */
-    bool           queue_full;
+    struct run      *run;
+    struct display   display;
+    struct long_wait long_wait;
+    int              ended_by; /* the signal that cancelled the wait, SIGKILL if the guardian died, or 0 */
+    bool             queue_full;
 
     /* The last acquire. */
     bool     done;
@@ -60,6 +66,16 @@ static void pause_for(const struct run *run, int pause_ms)
     poll(&(struct pollfd){run->signals.fd, POLLIN, 0}, 1, pause_ms);
 }
 
+/* Returns a pending signal that ends the wait, or 0. */
+static int next_signal(const struct run *run)
+{
+    int number;
+
+    while (signals_is_reload(&run->signals, number = signals_next(&run->signals)))
+        ;
+    return number;
+}
+
 static void on_acquire_done(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
     struct wait *wait = arg;
@@ -72,6 +88,21 @@ static void on_acquire_done(hf_lock *lock, int status, const hf_grant *grant, co
         wait->err = *err;
 }
 
+/* Returns the milliseconds until the next call. */
+static int tick(struct wait *wait)
+{
+    int   next_ms = display_tick(&wait->display);
+    bool  is_down = display_store_is_down(&wait->display);
+    char *deadlock = is_down ? NULL : long_wait_tick(&wait->long_wait);
+
+    if (deadlock != NULL)
+        display_message(&wait->display, deadlock);
+    free(deadlock);
+    probe_file_write(wait->run->probe_fd, is_down ? PROBE_CONNECTING : PROBE_WAITING);
+    guardian_reap_others(&wait->run->guardian); /* the first process of a container adopts all orphans */
+    return next_ms;
+}
+
 /* Waits for the result of an acquire. `fd` is the client's descriptor. */
 static void await(struct wait *wait, hf_lock *lock, int fd)
 {
@@ -79,8 +110,10 @@ static void await(struct wait *wait, hf_lock *lock, int fd)
     struct pollfd fds[] = {{fd, POLLIN, 0}, {run->signals.fd, POLLIN, 0}, {run->guardian.socket, POLLIN, 0}};
 
     for (wait->done = false; !wait->done;) {
-        poll(fds, 3, wait->ended_by != 0 ? -1 : display_tick(&wait->display));
-        int number = (fds[1].revents & POLLIN) ? signals_next(&run->signals) : 0;
+        poll(fds, 3, wait->ended_by != 0 ? -1 : tick(wait));
+        int number = (fds[1].revents & POLLIN) ? next_signal(run) : 0;
+        if (run->place != NULL && lock == run->lock && hf_left(run->place) == 0)
+            hf_cancel(lock);
         if (number == 0 && fds[2].revents != 0)
             number = SIGKILL;
         if (number != 0 && wait->ended_by == 0) {
@@ -119,9 +152,11 @@ static int acquire_companion(struct wait *wait, hf_lock **companion, enum compan
     const struct run_options *options = &wait->run->options;
     hf_options                companion_options = HF_OPTIONS_INIT;
     hf_lock                  *lock = NULL;
-    char                      name[HF_NAME_MAX + 1];
+    char                      name[HF_NAME_MAX + 1], note[SUPERSEDE_NOTE_SIZE];
 
     companion_options.owner = HF_OWNER_HANDLE;
+    if (kind == COMPANION_QUEUE && options->supersede)
+        companion_options.note = supersede_note(options, note);
     if (kind == COMPANION_PERMIT) {
         companion_options.lease_ms = options->lease_ms;
         companion_options.max_hold_ms = options->max_hold_ms;
@@ -169,11 +204,60 @@ static int acquire_queued(struct wait *wait)
     return status;
 }
 
+static int take_over_place(struct wait *wait)
+{
+    struct run *run = wait->run;
+
+    for (;;) {
+        int status = acquire_companion(wait, &run->place, COMPANION_QUEUE, 0, HF_NOWAIT);
+        if (!is_temporary(status) || run_wait_left_ms(run) == 0)
+            return status;
+        if (status == HF_BUSY)
+            status = supersede_remove_older(run->client, &run->options, &wait->err);
+        if (status != HF_OK && !is_temporary(status))
+            return status;
+        if (status != HF_OK)
+            pause_for(run, status == HF_BUSY ? RIVAL_PAUSE_MS : PAUSE_MAX_MS);
+    }
+}
+
+/* Only the store knows whether the place was taken a moment ago. */
+static int confirm_place(struct wait *wait)
+{
+    hf_lock *place = wait->run->place;
+    int      status;
+
+    while (store_is_down(status = hf_renew(place, 0, &wait->err)) && hf_left(place) > 0)
+        poll(NULL, 0, LAST_PLACE_MS);
+    if (status != HF_OK)
+        hf_release(wait->run->lock, NULL);
+    return status;
+}
+
+/* The place comes first even if the lock is free, or the waiter that had it would run after this caller. */
+static int acquire_superseding(struct wait *wait)
+{
+    struct run *run = wait->run;
+    int         status = run->place == NULL ? take_over_place(wait) : HF_OK;
+
+    if (status == HF_OK)
+        status = acquire(wait, run->lock, run_wait_left_ms(run));
+    if (status == HF_OK)
+        status = confirm_place(wait);
+    if (status != HF_LOST && (status != HF_CANCELLED || hf_left(run->place) > 0))
+        return status;
+    snprintf(wait->err.text, sizeof(wait->err.text),
+             "a newer caller has superseded this wait for %.200s, or an outage has ended it", run->escaped_name);
+    return HF_CANCELLED;
+}
+
 static int acquire_lock(struct wait *wait)
 {
     struct run *run = wait->run;
     int         status;
 
+    if (run->options.supersede)
+        return acquire_superseding(wait);
     if (run->options.queue < 0 || run_wait_left_ms(run) == HF_NOWAIT)
         return acquire(wait, run->lock, run_wait_left_ms(run));
     while (store_is_down(status = acquire_queued(wait)) && run_wait_left_ms(run) > 0)
@@ -238,6 +322,21 @@ static int acquire_all(struct wait *wait)
     return status;
 }
 
+/* hf_forget() blocks, so it waits in slices. */
+static int forget_mark(struct wait *wait)
+{
+    struct run *run = wait->run;
+    int         status;
+
+    do {
+        status = hf_forget(run->lock, MIN(run_wait_left_ms(run), PAUSE_MAX_MS), &wait->err);
+        if (store_is_down(status))
+            pause_for(run, PAUSE_MAX_MS);
+        wait->ended_by = next_signal(run);
+    } while (is_temporary(status) && wait->ended_by == 0 && run_wait_left_ms(run) > 0);
+    return wait->ended_by != 0 ? HF_CANCELLED : status;
+}
+
 static int log_busy(const struct wait *wait)
 {
     const struct run *run = wait->run;
@@ -283,7 +382,11 @@ int run_wait(struct run *run, struct outcome *outcome)
     char        waited[32];
 
     display_begin(&wait.display, run->client, run->options.name, run->escaped_name, run->store, run->options.verbose);
-    int status = acquire_all(&wait);
+    long_wait_begin(&wait.long_wait, run->client, &run->options);
+    int status = run->options.force ? forget_mark(&wait) : HF_OK;
+    if (status == HF_OK)
+        status = acquire_all(&wait);
+    long_wait_end(&wait.long_wait);
     display_end(&wait.display);
     if (status != HF_OK)
         return report(&wait, outcome, status);

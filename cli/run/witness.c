@@ -26,7 +26,7 @@ static int watch(int socket, const struct signals *signals)
     while (fds[0].revents == 0) {
         poll(fds, 2, -1);
         while (read(signals->fd, &info, sizeof(info)) == sizeof(info))
-            if (signals_is_termination((int)info.ssi_signo) && is_from_outside((pid_t)info.ssi_pid))
+            if (signals_is_termination(signals, (int)info.ssi_signo) && is_from_outside((pid_t)info.ssi_pid))
                 return (int)info.ssi_signo;
     }
     return 0;

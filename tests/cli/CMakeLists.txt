@@ -14,9 +14,10 @@ endif()
 
 set(pytest ${HF_PYTHON} -B -m pytest -q -rA -s -p no:cacheprovider)
 set(env HOLDFAST=$<TARGET_FILE:holdfast_cli> HF_TEST_PYTHON=${HF_PYTHON})
-set(parts exit_codes kill loss terminal admin once every tokens stamps run_options times empty_store hosts)
+set(parts exit_codes kill loss terminal admin once every tokens stamps run_options times empty_store hosts
+          periods leaders)
 if(HF_TEST_REDIS)
-  list(APPEND parts redis redis_failures)
+  list(APPEND parts redis redis_failures opening)
 endif()
 foreach(part ${parts})
   hf_test_command(NAME cli-${part} COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py TIMEOUT 240 ENV ${env})
@@ -31,6 +32,18 @@ foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND 
   if(${CMAKE_MATCH_2})
     hf_test_command(NAME cli-many-marks-${CMAKE_MATCH_1}
                     COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${many_marks} LONG)
+  endif()
+endforeach()
+
+# Named periods, --force, --supersede, --follow and deadlocks on the servers.
+foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND etcd:HF_TEST_ETCD
+              zookeeper:ZOOKEEPER_LIB)
+  string(REGEX MATCH "(.*):(.*)" store ${store})
+  if(${CMAKE_MATCH_2})
+    hf_test_command(NAME cli-jobs-${CMAKE_MATCH_1}
+                    COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${pytest}
+                            ${CMAKE_CURRENT_SOURCE_DIR}/test_periods.py ${CMAKE_CURRENT_SOURCE_DIR}/test_leaders.py
+                    TIMEOUT 400 ENV ${env} LONG)
   endif()
 endforeach()
 

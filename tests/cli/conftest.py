@@ -245,3 +245,11 @@ def sandbox():
     sandbox = Sandbox()
     yield sandbox
     sandbox.close()
+
+
+@pytest.fixture
+def box():
+    """A sandbox on the store $HF_STORE (default: SQLite). Its `name` is one that no other test uses."""
+    with contextlib.closing(Sandbox(os.environ.get("HF_STORE"))) as sandbox:
+        sandbox.name = f"n{sandbox.mark[:8]}"
+        yield sandbox

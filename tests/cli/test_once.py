@@ -100,9 +100,9 @@ def test_a_mark_ends_by_itself(sandbox):
 def test_binary_output_passes_whole_and_its_beginning_is_kept(sandbox, size):
     data = os.urandom(size)
     first = sandbox.run("once", "--result", "n", "cat", input=data)
-    assert first.code == 0 and first.out == data and (b"64 KiB" in first.err) == (size >= LIMIT)
+    assert first.code == 0 and first.out == data and (b"64 KiB" in first.err) == (size > LIMIT)
     again = sandbox.run("once", "--result", "n", "false")
-    assert (again.code, again.out) == (81 if size >= LIMIT else 0, data[:LIMIT])
+    assert (again.code, again.out) == (81 if size > LIMIT else 0, data[:LIMIT])
     assert sandbox.code("once", "n", "false") == 0
 
 
@@ -183,7 +183,8 @@ def test_text_with_dots_and_slashes_is_a_request(sandbox):
 
 
 def test_a_skip_under_the_default_keep_is_reported(sandbox):
-    first, again = (sandbox.run("once", "-q", "n", "true") for _ in range(2))
+    first, again = (sandbox.run("once", "n", "true") for _ in range(2))
+    assert sandbox.run("once", "-q", "n", "true").err == b""
     assert first.err == b"" and again.code == 0 and b"skipped under the default --keep" in again.err
 
 

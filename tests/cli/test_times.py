@@ -1,21 +1,12 @@
 # SPDX-License-Identifier: MIT
 """The times of a run on the store $HF_STORE (default: SQLite), and the server timeout."""
-import contextlib
 import os
 import socket
 
-import pytest
-
-from conftest import Sandbox, now
+from conftest import now
 
 STORE = os.environ.get("HF_STORE", "")
 HAS_SESSION = "session=" in STORE
-
-
-@pytest.fixture
-def box():
-    with contextlib.closing(Sandbox(STORE)) as sandbox:
-        yield sandbox
 
 
 def seconds_left(box, *options):

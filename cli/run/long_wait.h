@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: MIT */
+/* A waiter looks for a deadlock now and then. A nested one also shows the store that its outer runs wait with it. */
+#ifndef CLI_LONG_WAIT_H
+#define CLI_LONG_WAIT_H
+
+#include <holdfast.h>
+
+#include "run/nested.h"
+#include "run/options.h"
+
+struct long_wait {
+    hf_client                *client;
+    const struct run_options *options;
+    int64_t                   began_us;
+    int64_t                   search_us; /* of the next search; INT64_MAX: never */
+    bool                      announced;
+    hf_lock                  *companions[NESTED_OUTER_MAX];
+};
+
+void long_wait_begin(struct long_wait *wait, hf_client *client, const struct run_options *options);
+
+/* Call it about once a second. Returns the text of a deadlock, at most once. The caller frees it. */
+char *long_wait_tick(struct long_wait *wait);
+
+void long_wait_end(struct long_wait *wait);
+
+#endif

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The result of `holdfast once`: the beginning of the command's output.
+ *
+ * A mark has no flag for a cut result, and all releases cut results to HF_RESULT_MAX bytes. So a result of that length
+ * counts as cut, unless a companion's mark says that it is whole.
+ */
+#include <errno.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "common/clock.h"
+#include "common/companion.h"
+#include "common/exit.h"
+#include "common/log.h"
+#include "run/run.h"
+
+#define MARGIN_MS (3 * INT64_C(86400000)) /* covers the default --keep, and the grace of a period */
+
+static const char *companion_of(const struct run *run, int64_t writer, char name[HF_NAME_MAX + 1])
+{
+    hf_period period = once_period(run);
+
+    return companion_name(period.name, COMPANION_WHOLE, writer, name);
+}
+
+/* After a failure the result only counts as cut. */
+static void mark_whole(const struct run *run, const char *name)
+{
+    int64_t  keep_ms = MAX(run->options.keep_ms, once_period(run).end_ms - clock_epoch_ms());
+    hf_lock *lock = NULL;
+
+    keep_ms = MIN(MIN(keep_ms, HF_LEASE_MAX_MS) + MARGIN_MS, HF_LEASE_MAX_MS);
+    if (hf_once(&lock, run->client, name, HF_ONCE_OPTIONS(.keep_ms = keep_ms), NULL, NULL) == HF_OK &&
+        hf_acquire(lock, HF_NOWAIT, NULL, NULL) == HF_OK)
+        hf_complete(lock, NULL, 0, NULL);
+    hf_free(lock);
+}
+
+size_t result_collect(struct run *run)
+{
+    int  length = run->options.no_result ? 0 : relay_record(&run->relay);
+    char name[HF_NAME_MAX + 1];
+
+    if (length >= 0 && length < HF_RESULT_MAX)
+        return (size_t)length;
+    hf_break(run->client, companion_of(run, getpid(), name), NULL, NULL, NULL); /* of an earlier run with this pid */
+    if (length == HF_RESULT_MAX)
+        mark_whole(run, name);
+    else if (length < 0)
+        log_message("the relay process was killed or stopped, so the result of %s is cut", run->escaped_name);
+    else if (run->options.result || run->options.verbose)
+        log_message("the output of %s is over 64 KiB, so its result is cut; a later --result exits with %d",
+                    run->escaped_name, CODE_CUT);
+    return HF_RESULT_MAX;
+}
+
+static bool copy_done(const hf_mark *mark, void *done)
+{
+    *(bool *)done = mark->done;
+    return false;
+}
+
+static bool is_whole(const struct run *run, const hf_holder *writer)
+{
+    char name[HF_NAME_MAX + 1];
+    bool done = false;
+
+    hf_list_marks(run->client, companion_of(run, writer->pid, name), copy_done, &done, NULL);
+    return done;
+}
+
+int result_check_output(int error)
+{
+    if (error == 0 || error == EPIPE)
+        return CODE_OK;
+    log_message("the work is done, but its output cannot be written: %s", strerror(error));
+    return CODE_SYSTEM;
+}
+
+/* No lock is held, so a signal may end this process while it waits for the reader. */
+int result_print(struct run *run, const hf_holder *writer)
+{
+    static char result[HF_RESULT_MAX];
+    int64_t     length = hf_result(run->lock, result, sizeof(result));
+    sigset_t    blocked;
+
+    sigprocmask(SIG_SETMASK, &run->signals.mask, &blocked);
+    int error = write_all(STDOUT_FILENO, result, length > 0 ? (size_t)length : 0);
+    sigprocmask(SIG_SETMASK, &blocked, NULL);
+    if (length < HF_RESULT_MAX || is_whole(run, writer))
+        return result_check_output(error);
+    log_message("%s is done, but its result is cut: the output reached 64 KiB, or could not be recorded; let the "
+                "command save long output elsewhere, or accept it with -E %d=0",
+                run->escaped_name, CODE_CUT);
+    return CODE_CUT;
+}
