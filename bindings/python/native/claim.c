@@ -20,7 +20,7 @@ typedef struct Claim {
 
 /* The tuple that _options.py calls Spec. */
 typedef struct spec {
-    const char *kind, *name, *note, *request, *every, *zone;
+    const char *kind, *name, *note, *request, *every, *zone, *period;
     Py_ssize_t  request_len;
     long long   lease_ms, max_hold_ms, min_hold_ms, limit, weight, keep_ms, tries, offset_ms, begun_ms;
     int         fair;
@@ -40,7 +40,7 @@ static int create_handle(hf_lock **lock, hf_client *client, const spec *s, hf_er
     const hf_once_options *once =
         HF_ONCE_OPTIONS(.keep_ms = s->keep_ms, .tries = s->tries, .request = s->request,
                         .request_len = (size_t)s->request_len, .every = s->every, .zone = s->zone,
-                        .offset_ms = s->offset_ms, .begun_ms = wall_ms(s->begun_ms));
+                        .offset_ms = s->offset_ms, .begun_ms = wall_ms(s->begun_ms), .period = s->period);
 
     if (strcmp(s->kind, "mutex") == 0)
         return hf_mutex(lock, client, s->name, options, err);
@@ -77,9 +77,10 @@ static PyObject *claim_new(PyTypeObject *type, PyObject *args, PyObject *Py_UNUS
     hf_error err;
     int      status;
 
-    if (!PyArg_ParseTuple(args, "O!(sypLLLzLLLLz#zzLL):lock", client_type, &client, &s.kind, &s.name, &s.fair,
+    if (!PyArg_ParseTuple(args, "O!(sypLLLzLLLLz#zzLLz):lock", client_type, &client, &s.kind, &s.name, &s.fair,
                           &s.lease_ms, &s.max_hold_ms, &s.min_hold_ms, &s.note, &s.limit, &s.weight, &s.keep_ms,
-                          &s.tries, &s.request, &s.request_len, &s.every, &s.zone, &s.offset_ms, &s.begun_ms))
+                          &s.tries, &s.request, &s.request_len, &s.every, &s.zone, &s.offset_ms, &s.begun_ms,
+                          &s.period))
         return NULL;
     if ((status = connection_enter(&client->conn)) != HF_OK)
         return status_result(status, NULL);
@@ -148,6 +149,20 @@ static PyObject *claim_release(Claim *self, PyObject *args)
     self->held = false;
     WITHOUT_GIL(status = result != NULL ? hf_complete(self->lock, result, (size_t)length, &err)
                                         : hf_release(self->lock, &err));
+    return status_result(status, &err);
+}
+
+static PyObject *claim_forget(Claim *self, PyObject *Py_UNUSED(args))
+{
+    hf_error err;
+    int      status = connection_enter(&self->client->conn);
+
+    if (status != HF_OK)
+        return status_result(status, NULL);
+    WITHOUT_GIL({
+        status = hf_forget(self->lock, HF_NOWAIT, &err);
+        connection_leave(&self->client->conn);
+    });
     return status_result(status, &err);
 }
 
@@ -302,7 +317,8 @@ static PyObject *claim_period(Claim *self, void *Py_UNUSED(closure))
 
     if (hf_once_period(self->lock, &period) != HF_OK)
         return Py_BuildValue("");
-    return Py_BuildValue("syL", period.label, period.name, (long long)(period.end_ms - period.start_ms));
+    return Py_BuildValue("syLL", period.label, period.name, (long long)(period.end_ms - period.start_ms),
+                         (long long)(now_ms(CLOCK_REALTIME) - period.end_ms));
 }
 
 static PyObject *claim_name(Claim *self, void *Py_UNUSED(closure))
@@ -332,6 +348,7 @@ static PyMethodDef methods[] = {
     {"attach", (PyCFunction)claim_attach, METH_VARARGS | METH_CLASS},
     {"acquire", (PyCFunction)claim_acquire, METH_VARARGS},
     {"release", (PyCFunction)claim_release, METH_VARARGS},
+    {"forget", (PyCFunction)claim_forget, METH_NOARGS},
     {"renew", (PyCFunction)claim_renew, METH_VARARGS},
     {"detach", (PyCFunction)claim_detach, METH_VARARGS},
     {"start_acquire", (PyCFunction)claim_start_acquire, METH_VARARGS},

@@ -168,6 +168,50 @@ static PyObject *client_holder(Client *self, PyObject *args)
     return first.held ? status_holder(&first.holder) : Py_BuildValue("");
 }
 
+typedef struct grant_list {
+    hf_entry *entries;
+    size_t    count;
+    bool      failed;
+} grant_list;
+
+static bool add_grant(const hf_entry *entry, void *arg)
+{
+    grant_list *grants = arg;
+    hf_entry   *entries = entry->held ? realloc(grants->entries, (grants->count + 1) * sizeof *entries) : NULL;
+
+    grants->failed = entry->held && entries == NULL;
+    if (entries != NULL)
+        (grants->entries = entries)[grants->count++] = *entry;
+    return !grants->failed;
+}
+
+static PyObject *client_grants(Client *self, PyObject *args)
+{
+    grant_list grants = {0};
+    PyObject  *list = NULL;
+
+    if (list_claims(self, args, add_grant, &grants))
+        list = grants.failed ? PyErr_NoMemory() : PyList_New((Py_ssize_t)grants.count);
+    for (size_t i = 0; list != NULL && i < grants.count; i++) {
+        PyObject *grant = Py_BuildValue("sN", grants.entries[i].claim, status_holder(&grants.entries[i].holder));
+        if (grant == NULL || PyList_SetItem(list, (Py_ssize_t)i, grant) != 0)
+            Py_CLEAR(list);
+    }
+    free(grants.entries);
+    return list;
+}
+
+static PyObject *client_records(Client *self, PyObject *Py_UNUSED(args))
+{
+    hf_snapshot stats = {.size = sizeof stats};
+
+    if (connection_enter(&self->conn) == HF_OK) {
+        hf_stats(self->conn.client, &stats);
+        connection_leave(&self->conn);
+    }
+    return Py_BuildValue("IK", (unsigned)stats.undelivered, (unsigned long long)stats.unrecorded);
+}
+
 static PyObject *client_taken(Client *self, PyObject *args)
 {
     long long sum = 0;
@@ -228,6 +272,8 @@ static PyMethodDef methods[] = {
     {"fileno", (PyCFunction)client_fileno, METH_NOARGS},
     {"dispatch", (PyCFunction)client_dispatch, METH_NOARGS},
     {"holder", (PyCFunction)client_holder, METH_VARARGS},
+    {"grants", (PyCFunction)client_grants, METH_VARARGS},
+    {"records", (PyCFunction)client_records, METH_NOARGS},
     {"break_lock", (PyCFunction)client_break_lock, METH_VARARGS},
     {"metrics", (PyCFunction)client_metrics, METH_NOARGS},
     {"taken", (PyCFunction)client_taken, METH_VARARGS},

@@ -121,3 +121,15 @@ def test_a_returned_task_causes_a_warning(local, name):
         assert await task == "result"
 
     asyncio.run(main())
+
+
+@pytest.mark.parametrize("lazy", [generator, contextmanager(generator)])
+def test_a_lazy_view_of_finished_work_causes_a_warning(local, name, lazy):
+    result = lazy()
+    with pytest.warns(UserWarning, match="after the release"):
+        assert local.lock(name)(lambda: result)() is result
+
+
+def test_a_function_keeps_a_hash_tag_literal(local):
+    migrate = local.once(lambda: "{tenant}:schema")(lambda tenant: tenant)
+    assert migrate("a") == migrate("b") == "a"

@@ -71,6 +71,8 @@ def settle(content):
         ("order\tamount_cents\n1\t5\n".encode("utf-16"), "1 orders, 0 unsettled"),
         (b"order,amount_cents\n1,5\n\n2,3.477\n", "r.csv:4: amount_cents is '3.477'"),
         (b"order,amount_cents\n7.00E+05,5\n", "r.csv:2: order is"),
+        (b"order,amount_cents\n700001.0,5\n", "r.csv:2: order is"),
+        (b"order,amount_cents\n#N/A,5\n", "r.csv:2: order is"),
         (b'order,amount_cents,note\n1,5,"open\n2,6,\n', "r.csv:2: unexpected end of data; check the quotes"),
         (b"", "no line names the columns"),
     ],

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: MIT
+import asyncio
 import gc
 import itertools
 import os
 import pickle
+import socket
 import sys
 import threading
 import time
@@ -210,3 +212,25 @@ def test_an_interrupted_exit_still_releases(local, name, step):
     with pytest.raises(KeyboardInterrupt), local.lock(name) as lock:
         sys.settrace(interrupt)  # Python removes it when it raises
     assert not lock.locked()
+
+
+def test_watch_reports_each_holder(store, other, name):
+    states = iter(other.watch(name, interval=0.01))
+    assert next(states) == holdfast.LockState(known=True)
+    with store.lock(name, note="first"):
+        first = next(states)
+    with store.lock(name, note="first"):
+        second = next(states)
+    assert first.holder.note == second.holder.note == "first" and first.claims != second.claims
+    assert next(states).holder is None
+
+
+def test_watch_reports_a_silent_store_as_unknown():
+    async def first_state(states):
+        async for state in states:
+            return state
+
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        store = holdfast.Store(f"redis://127.0.0.1:{reserved.getsockname()[1]}", lazy=True)
+        assert not asyncio.run(first_state(store.watch("leader"))).known

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: MIT
 import asyncio
 import os
+import subprocess
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 from zoneinfo import ZoneInfo
@@ -8,7 +10,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 import holdfast
-from support import in_loop
+from support import BUILD, in_loop
 
 
 def test_later_callers_get_the_first_result(store, other, name):
@@ -81,3 +83,40 @@ def test_the_zone_and_the_offset(local, name, zone):
         assert job.period == str(now.date())
     with pytest.raises(ValueError, match="every"):
         local.once(name, zone=zone)
+
+
+def test_force_runs_done_work_again(store, name):
+    calls = []
+
+    def work():
+        calls.append(None)
+        return len(calls)
+
+    async def work_async():
+        return work()
+
+    assert [store.once(name, force=force)(work)() for force in (False, False, True, False)] == [1, 1, 2, 2]
+    assert asyncio.run(store.once(name, force=True)(work_async)()) == 3
+
+
+def test_force_ends_no_run(store, other, name):
+    with store.once(name), pytest.raises(holdfast.Busy):
+        other.once(name, force=True, timeout=0.2).__enter__()
+
+
+def test_a_named_period_is_made_up_once(store, name, caplog):
+    for done in False, True:
+        with store.once(name, every="quarter", period="2020-Q2") as job:
+            assert (job.period, job.done) == ("2020-Q2", done)
+    assert caplog.text.count("may have been done before") == 1
+    with pytest.raises(holdfast.InvalidArgument, match="the current one is"):
+        store.once(name, every="quarter", period="2020-04")
+
+
+def test_closing_waits_for_a_record_that_was_blocked(url, store, name):
+    blocker = store.lock(f"#holdfast-job:{name}")
+    blocker.acquire()
+    with holdfast.Store(url) as one_shot, one_shot.once(name, every="day"):
+        threading.Timer(2, blocker.release).start()
+    listed = subprocess.run([BUILD / "cli/holdfast", "show", "--store", url, name], capture_output=True, text=True)
+    assert "last success: period" in listed.stdout

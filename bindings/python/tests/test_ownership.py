@@ -61,7 +61,7 @@ def test_another_thread_does_not_own_the_lock(local, name):
     with local.lock(name) as lock:
         assert elsewhere(lambda: (lock.acquire(False), lock.owned(), lock.left)) == (False, False, 0)
         with pytest.raises(holdfast.NotHeld, match="another thread"):
-            elsewhere(lambda: lock.fence)
+            elsewhere(lambda: lock.acquire(False) or lock.fence)
         elsewhere(lock.renew)
         assert elsewhere(lambda: lock.lost) is lock.lost
 
@@ -230,3 +230,24 @@ def test_a_stale_holder_does_not_see_the_grant_of_its_successor(local, name):
         local.break_lock(name)
         assert elsewhere(lock.acquire)
     assert lock.left == 0
+
+
+@pytest.mark.parametrize("reentrant", [False, True])
+def test_a_thread_that_never_contends_sees_the_sole_grant(local, name, reentrant, caplog):
+    def contend_and_look():
+        assert not lock.acquire(blocking=False)
+        return lock.left
+
+    with local.lock(name, reentrant=reentrant) as lock, ThreadPoolExecutor(1) as worker:
+        seen = worker.submit(lambda: (lock.left > 1, lock.fence, lock.stamp, lock.held, lock.owned(), lock.owned()))
+        assert seen.result() == (True, lock.fence, lock.stamp, True, False, False)
+        assert worker.submit(contend_and_look).result() == 0
+    assert not lock.held and caplog.text.count("read lock.held") == 1
+
+
+def test_a_former_holder_does_not_see_its_successor(local, name):
+    lock = local.lock(name)
+    with ThreadPoolExecutor(1) as former:
+        former.submit(lambda: (lock.acquire(), lock.release())).result()
+        with lock:
+            assert former.submit(lambda: lock.left).result() == 0

@@ -38,6 +38,7 @@ from ._errors import (
     WaitBroken,
 )
 from ._factory import Factory, Options
+from ._follow import LockState
 from ._guards.sql import install_guards, prune_guards
 from ._job import Job
 from ._lock import Lock
@@ -93,6 +94,7 @@ __all__ = [
     "Job",
     "Lock",
     "LockLost",
+    "LockState",
     "LostEvent",
     "Mismatch",
     "MultiLock",

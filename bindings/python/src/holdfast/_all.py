@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ._caller import Block
+from ._caller import Block, Caller
 from ._errors import InvalidArgument, Unsupported
 from ._grants import Grant
 from ._lock import Lock, OnLost, Scheduler
@@ -39,6 +39,11 @@ class MultiLock(Lock):
     @property
     def stamp(self) -> str:
         raise Unsupported("all() has one stamp per member; use lock.members[i]")
+
+    def _note_contender(self, caller: Caller) -> None:
+        super()._note_contender(caller)
+        for member in self.members:
+            member._note_contender(caller)
 
     def _bind(self, grant: Grant) -> Self:
         bound = super()._bind(grant)

@@ -11,7 +11,7 @@ import warnings
 from collections.abc import Callable
 from weakref import WeakSet
 
-from . import _aio, _green
+from . import _aio, _green, _records
 from ._errors import Closed, Error, Unreachable
 from ._native import Client, signal_loss
 from ._options import FOREVER, Deadline
@@ -78,10 +78,9 @@ class Connection:
             self.closed = True
             if client := self.current():
                 try:
-                    client.close()
+                    _records.finish(client)
                 finally:
-                    _aio.dispatch(client)
-                    signal_loss()
+                    _close(client)
 
     def mutex(self) -> threading.RLock:
         return self._mutexes.setdefault(os.getpid(), threading.RLock())
@@ -129,6 +128,14 @@ class DefaultConnection:
 
     def __reduce__(self) -> tuple[object, ...]:
         return Connection.resolve, (self.resolve(),)
+
+
+def _close(client: Client) -> None:
+    try:
+        client.close()
+    finally:
+        _aio.dispatch(client)
+        signal_loss()
 
 
 def _pause_after(error: Unreachable, deadline: Deadline) -> float:

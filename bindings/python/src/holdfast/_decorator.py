@@ -26,16 +26,18 @@ def decorate(function: Function, guard_for: Callable[[Arguments], Any], check: C
             check(arguments)
         return guard_for(arguments)
 
-    def collect(around: Any, result: object) -> object:
-        return _collected(function, result) if around._stores_result else result
+    def finish(around: Any, result: object) -> object:
+        if around._stores_result:
+            result = _collected(function, result)
+        return _finished(function, result, getattr(around, "_allows_lazy_result", False))
 
     def call(*args: object, **kwargs: object) -> object:
         around = guard((args, kwargs))
-        return around._run(lambda: _finished(function, collect(around, function(*args, **kwargs))))
+        return around._run(lambda: finish(around, function(*args, **kwargs)))
 
     async def call_async(*args: object, **kwargs: object) -> object:
         async def work() -> object:
-            return _finished(None, collect(around, await function(*args, **kwargs)))
+            return finish(around, await function(*args, **kwargs))
 
         around = guard((args, kwargs))
         return await around._run_async(work)
@@ -63,13 +65,14 @@ def _collected(function: Any, result: object) -> object:
     return list(result)
 
 
-def _finished(function: Any, result: Any) -> object:
+def _finished(function: Any, result: Any, allows_lazy: bool) -> object:
     """Refuse a result whose work is still to come. Only the call shows whether a wrapper runs what it wraps."""
     import inspect
 
+    wrapped = inspect.unwrap(function)
     if isinstance(result, Coroutine):
         result.close()
-    elif hasattr(type(result), "__await__") and inspect.iscoroutinefunction(inspect.unwrap(function)):
+    elif hasattr(type(result), "__await__") and inspect.iscoroutinefunction(wrapped) and not _is_async(function):
         getattr(result, "cancel", bool)()
     elif hasattr(type(result), "__await__") and hasattr(result, "done") and not result.done():
         warnings.warn("the decorated function returned a task, which goes on after the release", stacklevel=2)
@@ -78,6 +81,10 @@ def _finished(function: Any, result: Any) -> object:
         return result  # the function's body has run
     elif not isinstance(result, (GeneratorType, AsyncGeneratorType, contextlib._GeneratorContextManagerBase)):
         return result
+    elif allows_lazy and not (inspect.isgeneratorfunction(wrapped) or inspect.isasyncgenfunction(wrapped)):
+        kind = type(result).__name__
+        warnings.warn(f"the decorated function returned a {kind}, which runs after the release", stacklevel=2)
+        return result  # the function's body has run, and may have done all the work
     raise TypeError(
         f"the decorated function returned a {type(result).__name__}, which would run after the release; "
         "put this decorator directly above the async def, or use a with statement inside the function"
@@ -115,7 +122,8 @@ def _template_fields(function: Callable[..., Any], texts: tuple[object, ...]) ->
 def _advice(fields: list[str]) -> str:
     return (
         f"{{{fields[0]}}} looks like a template, but braces are literal and all calls share the text; "
-        f'to build it from the arguments, pass a function: lambda {", ".join(fields)}: f"..."'
+        f'to build it from the arguments, pass a function: lambda {", ".join(fields)}: f"..."; '
+        'to keep it literal, as a hash tag, pass lambda: "..."'
     )
 
 

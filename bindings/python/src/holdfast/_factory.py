@@ -55,6 +55,8 @@ class _OnceOptions(Options, total=False):
     every: str | Seconds | None
     zone: str | tzinfo | None
     offset: Seconds
+    period: str | None
+    force: bool
 
 
 class Factory:
@@ -155,6 +157,8 @@ class Factory:
         every: str | Seconds | None = None,
         zone: str | tzinfo | None = None,
         offset: Seconds = 0,
+        period: str | None = None,
+        force: bool = False,
         **options: Unpack[Options],
     ) -> Once | PerCall:
         """Return a context manager and decorator for work that is to be done once.
@@ -162,9 +166,11 @@ class Factory:
         request  binds the name to this value; callers with another get Mismatch
         keep     how long the store remembers the outcome, from the job's end; a day by default
         tries    after this many failures, callers get GaveUp
-        every    once per period: "minute", "hour", "day", "week", "month", or a duration
+        every    once per period: "minute", "hour", "day", "week", "month", "quarter", "year", or a duration
         zone     the time zone of the periods; the host's by default
-        offset   moves the start of each period
+        offset   moves the start of each period; give the job's scheduled time
+        period   the label of the period to run or make up, as in `Job.period`; the current one by default
+        force    forget the mark first, so that work which is done or given up runs again
         """
         fields: dict[str, Any] = {
             "keep_ms": duration_ms("keep", keep),
@@ -172,12 +178,13 @@ class Factory:
             "every": period_text(every),
             "zone": zone_name(zone),
             "offset_ms": offset_ms(offset),
+            "period": None if period is None else str(period),
         }
 
         def make(name: Name, request: Name | None) -> Once:
             if not isinstance(request, (str, bytes, type(None))):
                 raise TypeError(f"a request must be str or bytes, not {type(request).__name__}")
-            return Once(self._make("once", name, options, False, request=request, **fields))
+            return Once(self._make("once", name, options, False, request=request, **fields), force)
 
         return PerCall(make, name, request) if callable(name) or callable(request) else make(name, request)
 

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from weakref import WeakSet
 
 from ._caller import Caller, is_registered, register
 from ._connection import Connection
@@ -55,6 +56,9 @@ class Grant:
 class Grants(SharedList[Grant]):
     """The grants of a lock, oldest first."""
 
+    def __init__(self) -> None:
+        self.contenders: WeakSet[object] = WeakSet()  # the runners that have tried to acquire the lock
+
     def add(self, grant: Grant) -> None:
         grant.home = self
         self.append(grant)
@@ -75,12 +79,19 @@ class Grants(SharedList[Grant]):
                 return grant
         return None
 
-    def delegated(self) -> Grant | None:
-        """A grant that was acquired for other code. With several grants, a stale holder might get its successor's."""
+    def sole(self, runner: object) -> Grant | None:
+        """The grant for code that does not contend, or that was acquired for other code.
+
+        With several grants, a stale holder might get its successor's.
+        """
         held = self.held()
         if len(held) != 1 or is_registered(held[0]):
             return None
-        return held[0] if held[0].owner.pooled or held[0].owner.has_ended() else None
+        owner = held[0].owner
+        return held[0] if runner not in self.contenders or owner.pooled or owner.has_ended() else None
+
+    def sole_for_onlooker(self, runner: object) -> Grant | None:
+        return None if runner in self.contenders else self.sole(runner)
 
     def oldest(self) -> Grant | None:
         """The grant for a caller that has none: first a lost one, and last one that a with statement will release."""

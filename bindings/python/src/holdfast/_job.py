@@ -7,19 +7,22 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from typing import Any
 
-from . import _result
+from . import _aio, _green, _records, _result
 from ._caller import Caller
 from ._claims import log
-from ._errors import Done, Holder, NotHeld, ResultLost
+from ._errors import Busy, Done, Holder, NotHeld, ResultLost, Unreachable
 from ._grants import Grant, Target
 from ._guards import sql
 from ._guards.drivers import Database
 from ._guards.resources import Stamped
 from ._lock import Lock
 from ._loss import LostEvent
+from ._native import Claim
 from ._options import Deadline, now_ms
 
-_DAY_MS = 86_400_000
+_HOUR_MS = 3_600_000
+_DAY_MS = 24 * _HOUR_MS
+_FORGET_PAUSE = 0.1
 
 
 class _JobLock(Lock):
@@ -38,6 +41,7 @@ class Job(Stamped):
         self.done = False
         self.done_by: Holder | None = None
         self._value: object = b""
+        self._forgot = False
         self._stored: bytes | None = None  # once the result is final
         connection, spec = template._targets[0]
         if spec.every:  # a wait for the store must not move the call into the next period
@@ -110,6 +114,50 @@ class Job(Stamped):
             self._lock._acquire(caller, [], self._lock._wait_ms, pin=False)
         except Done as done:
             self._found_done(self._lock.claim.result, done.holder)
+        self._warn_of_period()
+
+    async def _enter_async(self, caller: Caller) -> None:
+        try:
+            await self._lock._acquire_async(caller, self._lock._wait_ms, pin=False)
+        except Done as done:
+            self._found_done(self._lock.claim.result, done.holder)
+        self._warn_of_period()
+
+    def _warn_of_period(self) -> None:
+        spec, claim = self._lock._targets[0][1], self._lock.claim
+        if not (period := claim.period):
+            return
+        _records.note_job(claim.client)
+        label, _, length_ms, ended_ms = period
+        grace_ms = 2 * _DAY_MS if length_ms > _HOUR_MS else max(length_ms, 60_000)
+        if spec.period and not (self.done or self._forgot) and ended_ms > max(grace_ms, spec.keep_ms - length_ms):
+            log.warning("%s is older than the marks of %r, so it may have been done before", label, self.name)
+
+    def _forget(self) -> None:
+        deadline = Deadline(self._lock._wait_ms)
+        self._lock._resolve()[0][0].open(self._lock._wait_ms)
+        while not self._try_to_forget(deadline):
+            _green.sleep(_FORGET_PAUSE)
+
+    async def _forget_async(self) -> None:
+        import asyncio
+
+        deadline = Deadline(self._lock._wait_ms)
+        await self._lock._resolve()[0][0].open_async(self._lock._wait_ms)
+        while not await asyncio.to_thread(self._try_to_forget, deadline):
+            await _aio.sleep(_FORGET_PAUSE)
+
+    def _try_to_forget(self, deadline: Deadline) -> bool:
+        """The acquire gets the rest of the wait."""
+        connection, spec = self._lock._resolve()[0]
+        try:
+            Claim(connection.client(), spec).forget()
+        except (Busy, Unreachable):
+            if deadline.left_ms():
+                return False
+            raise
+        self._lock._wait_ms, self._forgot = deadline.left_ms(), True
+        return True
 
     def _exit(self, error: BaseException | None) -> None:
         if self._lock._grants:
@@ -121,7 +169,7 @@ class Job(Stamped):
     def _mark(self) -> sql.Mark:
         spec, period = self._lock._targets[0][1], self._lock.claim.period
         if period:
-            _, key, length_ms = period
+            _, key, length_ms, _ = period
             return sql.Mark.of(key, spec.request, max(spec.keep_ms, length_ms + _DAY_MS))
         return sql.Mark.of(spec.name, spec.request, spec.keep_ms or _DAY_MS)
 

@@ -79,9 +79,12 @@ class Lock(Stamped):
 
     It works like `threading.Lock`, and also with `async with` and as a decorator. Threads, tasks and greenlets may
     share it. A with statement releases its own grant. `fence`, `stamp`, `left` and `owned()` speak of the caller's.
+    Code that has never tried to acquire it sees the `fence`, `stamp` and `left` of a sole grant.
     """
 
     _stores_result = False
+    _allows_lazy_result = True  # of a decorated function
+    _has_explained_owned = False
 
     def __init__(self, targets: Sequence[Address], wait_ms: int, on_lost: OnLost | None, reentrant: bool) -> None:
         if on_lost is not None and not callable(on_lost):
@@ -135,9 +138,23 @@ class Lock(Stamped):
             self._idle_event = LostEvent()
         return self._idle_event
 
+    @property
+    def held(self) -> bool:
+        """Whether any thread or task holds the lock through this object, and has not lost it. Sends no request."""
+        grants = [self._bound] if self._bound else self._grants.snapshot()
+        return any(grant.is_held() and not grant.is_lost() for grant in grants)
+
     def owned(self) -> bool:
         """Return whether the caller holds the lock and has not lost it. Sends no request."""
-        grant = self._own(runner())
+        current = runner()
+        grant = self._own(current)
+        if grant is None and not self._has_explained_owned and self._grants.sole_for_onlooker(current) and self.held:
+            self._has_explained_owned = True
+            _claims.log.warning(
+                "owned() is False for %r, because another thread or task holds it; to ask whether this object holds a "
+                "grant, read lock.held",
+                self.name,
+            )
         return grant is not None and not grant.is_lost()
 
     def locked(self) -> bool:
@@ -145,7 +162,7 @@ class Lock(Stamped):
         return any(
             connection.client().taken(spec.name) + spec.weight > spec.limit
             if spec.kind == "semaphore"
-            else self.owned() or connection.client().holder(spec.name)
+            else self.held or connection.client().holder(spec.name)
             for connection, spec in self._resolve()
         )
 
@@ -310,6 +327,9 @@ class Lock(Stamped):
                     self._grants = _reentrant_grants.setdefault(key, Grants())
         return targets
 
+    def _note_contender(self, caller: Caller) -> None:
+        self._grants.contenders.add(caller.runner)
+
     def _new_grant(self, caller: Caller, targets: Sequence[Target], pin: bool) -> Grant:
         grant = Grant(caller, targets, [Claim(connection.client(), spec) for connection, spec in targets], pin)
         if self._reentrant:
@@ -334,6 +354,7 @@ class Lock(Stamped):
     def _acquire(self, caller: Caller, journal: Journal, wait_ms: int, pin: bool) -> Grant:
         """After an exception, the caller must undo the journal's entry."""
         targets = self._resolve()
+        self._note_contender(caller)
         if self._reentrant and (grant := self._reenter(caller, journal, pin, _loss.in_new_thread)):
             return grant
         for connection, _ in targets:
@@ -353,6 +374,7 @@ class Lock(Stamped):
 
     async def _acquire_async(self, caller: Caller, wait_ms: int, pin: bool) -> None:
         targets = self._resolve()
+        self._note_contender(caller)
         for connection, _ in targets:
             wait_ms = await connection.open_async(wait_ms)
         if self._reentrant and self._reenter(caller, [], pin, _loss.in_this_loop):
@@ -458,10 +480,13 @@ class Lock(Stamped):
     def _visible(self, current: object) -> Grant | None:
         if (grant := self._own(current)) or self._bound:
             return grant
-        return self._grants.inherited() or (None if self._reentrant else self._grants.delegated())
+        sole = self._grants.sole_for_onlooker if self._reentrant else self._grants.sole
+        return self._grants.inherited() or sole(current)
 
     def _any(self, current: object) -> Grant | None:
-        return self._visible(current) or (None if self._reentrant or self._bound else self._grants.oldest())
+        if self._reentrant and not self._bound:
+            return self._own(current) or self._grants.inherited()
+        return self._visible(current) or (None if self._bound else self._grants.oldest())
 
     def _releasable(self, current: object) -> Grant | None:
         if not self._reentrant:

@@ -24,6 +24,10 @@ class Client:
     def dispatch(self) -> Claim | None:
         """Return the next claim whose non-blocking call has finished."""
     def holder(self, name: bytes, /) -> RawHolder | None: ...
+    def grants(self, name: bytes, /) -> list[tuple[str, RawHolder]]:
+        """Return each holder with the id of its claim."""
+    def records(self) -> tuple[int, int]:
+        """Return the requests that are still being repeated, and the records of jobs that have failed so far."""
     def taken(self, name: bytes, /) -> int:
         """Return the permits of a semaphore that are held."""
     def break_lock(self, name: bytes, /) -> int: ...
@@ -36,7 +40,7 @@ class Claim:
     left_ms: int
     fence: int
     stamp: str
-    period: tuple[str, bytes, int] | None  # its label, the name of its mark, its length in milliseconds
+    period: tuple[str, bytes, int, int] | None  # label, name of its mark, milliseconds of its length and since its end
     name: bytes
     client: Client
     result: bytes
@@ -47,6 +51,8 @@ class Claim:
         """If a signal handler raises, the claim may be held all the same. It cannot be acquired again."""
     def release(self, result: bytes | None, /) -> None:
         """With a result, also mark the name done."""
+    def forget(self) -> None:
+        """Remove the mark, or raise Busy."""
     def renew(self, lease_ms: int, /) -> None: ...
     def detach(self, lease_ms: int, /) -> str: ...
     def start_acquire(self, wait_ms: int, /) -> None: ...

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, overload
 from ._caller import Block, Blocks, Caller
 from ._claims import raise_unless_committed
 from ._decorator import Check, Function, decorate, refuse_template
-from ._errors import Done, Error, GaveUp, Mismatch, NotHeld
+from ._errors import Error, GaveUp, Mismatch, NotHeld, Unsupported
 from ._guarded import guarded
 from ._guards import sql
 from ._guards.drivers import Database
@@ -46,12 +46,13 @@ class Once:
 
     _stores_result = True
 
-    def __init__(self, template: Lock) -> None:
+    def __init__(self, template: Lock, force: bool = False) -> None:
         self._template = template
+        self._force = force
         self._blocks: Blocks[Job] = Blocks()
 
     def __reduce__(self) -> tuple[object, ...]:
-        return Once, (self._template,)
+        return Once, (self._template, self._force)
 
     def transaction(self, db: Any, lock: Lock | None = None) -> Transaction[Job]:
         """Run the block in a transaction that commits the mark and the result with the work.
@@ -61,22 +62,25 @@ class Once:
         """
         if lock is not None and not isinstance(lock, Lock):
             raise TypeError(f"lock must be a lock, such as holdfast.lock(name), not {type(lock).__name__}")
+        if self._force:
+            raise Unsupported("force=True cannot undo the mark that a transaction has committed; use another name")
         return Transaction(lambda: self._transaction(db, lock), Job._perform, self._check, stores_result=True)
 
     @guarded(_undo_entry)
     def __enter__(self, journal: list[Block[Job]]) -> Job:
         block = Block(Caller().register(), Job(self._template))
         journal.append(block)
+        if self._force:
+            block.value._forget()
         block.value._enter(block.caller)
         self._blocks.append(block)
         return block.value
 
     async def __aenter__(self) -> Job:
         caller, job = Caller().register(), Job(self._template)
-        try:
-            await job._lock._acquire_async(caller, job._lock._wait_ms, pin=False)
-        except Done as done:
-            job._found_done(job._lock.claim.result, done.holder)
+        if self._force:
+            await job._forget_async()
+        await job._enter_async(caller)
         self._blocks.append(Block(caller, job))
         return job
 

@@ -35,6 +35,7 @@ class Spec(NamedTuple):
     zone: str | None = None
     offset_ms: int = 0
     begun_ms: int = 0  # now_ms() at the start of a periodic job's call
+    period: str | None = None
 
 
 def now_ms() -> int:

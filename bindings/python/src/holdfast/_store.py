@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ._connection import Connection
 from ._errors import Holder, parse_holder
 from ._factory import Factory
+from ._follow import LockStates
 from ._options import Name, Seconds, duration_ms, encode_name
 
 if TYPE_CHECKING:
@@ -54,6 +55,10 @@ class Store(Factory):
         """Return the first holder of a name, or None if it is free."""
         holder = self._connection.client().holder(encode_name(name))
         return parse_holder(holder) if holder else None
+
+    def watch(self, name: Name, interval: Seconds = 0.5) -> LockStates:
+        """Yield a name's state now, and whenever its holders change or the store falls silent. It polls."""
+        return LockStates(self._connection, encode_name(name), duration_ms("interval", interval) / 1000)
 
     def break_lock(self, name: Name) -> int:
         """Remove a name's grants and its mark of `once` by force, and return their number."""
