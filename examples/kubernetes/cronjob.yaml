@@ -1,4 +1,5 @@
-# Kubernetes may start a CronJob twice. The report still succeeds only once a day.
+# Kubernetes may start a CronJob twice. The report still succeeds only once a day. Each day begins at the scheduled
+# time, so that a late start or a retry after midnight does not use up the next day.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -16,7 +17,7 @@ spec:
           containers:
             - name: report
               image: registry.example/report:1.4
-              command: [holdfast, once, --every, day, nightly-report, --, report]
+              command: [holdfast, once, --every, day, --zone, UTC, --offset, 3h, nightly-report, --, report]
               env:
                 - name: HOLDFAST_STORE
                   value: "kubernetes:"

@@ -1,4 +1,5 @@
-# The first pod of a release migrates the database. The others wait for it, and then skip the migration.
+# The pods of all releases take turns at migrating, so the lock's name has no version. The database itself records which
+# migrations it has, so `migrate` does nothing in the later pods. A mark of `holdfast once` would outlive that database.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -15,7 +16,7 @@ spec:
       initContainers:
         - name: migrate
           image: registry.example/shop:1.4
-          command: [holdfast, once, --keep, 30d, shop-migration-1.4, --, migrate]
+          command: [holdfast, run, shop-migration, --, migrate]
           env:
             - name: HOLDFAST_STORE
               value: "kubernetes:"

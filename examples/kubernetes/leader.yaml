@@ -15,7 +15,11 @@ spec:
       containers:
         - name: mailer
           image: registry.example/mailer:1.4
-          command: [holdfast, run, --standby, mailer, --, mailer]
+          command: [holdfast, run, --standby, --probe-file, /dev/shm/mailer, mailer, --, mailer]
+          # A standby is ready too, or a rollout would never end. The mailer's own check may follow the file's name.
+          readinessProbe:
+            exec:
+              command: [holdfast, probe, /dev/shm/mailer]
           env:
             - name: HOLDFAST_STORE
               value: "kubernetes:"

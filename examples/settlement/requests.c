@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 enum column { REQUEST, ORDER, CABINET, AMOUNT_CENTS, DOOR_CLOSED, COLUMNS };
 
@@ -103,6 +104,24 @@ static bool is_scientific(const char *value)
     return digits > 0 && (value[digits] == 'E' || value[digits] == 'e') && value[digits + 1] == '+';
 }
 
+/* Detects 700001.0, 700,001 and 700 001, and the signs by which a spreadsheet tells text from a number or formula. */
+static bool is_formatted_number(const char *value)
+{
+    bool has_only_digits = value[strspn(value, "0123456789")] == '\0';
+    bool is_number = isdigit((unsigned char)*value) && value[strspn(value, "0123456789., '")] == '\0';
+    return (is_number && !has_only_digits) || strchr("'=+", *value) != NULL;
+}
+
+/* Detects what a spreadsheet or an export writes for a missing value, such as #N/A. */
+static bool is_placeholder(const char *value)
+{
+    static const char *const words[] = {"#DIV/0!", "n/a", "na", "nan", "null", "none"};
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (strcasecmp(value, words[i]) == 0)
+            return true;
+    return (*value == '#' && strpbrk(value, "0123456789") == NULL) || value[strspn(value, "-?")] == '\0';
+}
+
 static void text_parse(const struct position *position, const char *value, char *to, size_t size)
 {
     if (*value == '\0')
@@ -121,6 +140,10 @@ static void id_parse(const struct position *position, const char *value, char *t
     text_parse(position, value, to, size);
     if (is_scientific(value))
         value_reject(position, value, "a spreadsheet has shortened it: format the column as text and save again");
+    if (is_placeholder(value))
+        value_reject(position, value, "that stands for a missing value: fill it in, or remove the line");
+    if (position->column == ORDER && is_formatted_number(value))
+        value_reject(position, value, "a spreadsheet has formatted it: format the column as text and save again");
     for (; *value != '\0'; value++)
         if ((unsigned char)*value < ' ' || (unsigned char)*value > '~')
             value_reject(position, to, "type it again in plain letters and digits");

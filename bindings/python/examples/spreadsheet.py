@@ -6,6 +6,8 @@ import re
 from pathlib import Path
 
 TOTALS = {"total", "totals", "subtotal", "grandtotal", "sum", "summe", "gesamt"}
+# What a spreadsheet makes of an id that it takes for a number, and what it or an export writes for a missing one.
+NOT_AN_ID = r"[\d.,]+e\+\d+|\d+([., ']\d+)+|\d+[.,]|['=+].*|#\D*|#DIV/0!|n/?a|nan|null|none|-+|\?+"
 
 
 def read_requests(path: str) -> list[tuple[str, int]]:
@@ -45,7 +47,7 @@ def _request(header: list[str], cells: list[str]) -> list[tuple[str, int]]:
         return []
     if any(cells[len(header) :]):
         raise ValueError("more values than columns; put quotes around a value that holds the separator")
-    if not re.fullmatch(r"[ -~]+", order) or re.fullmatch(r"[\d.,]+[eE]\+\d+|\d+([., ']\d+)+", order):
+    if not re.fullmatch(r"[ -~]+", order) or re.fullmatch(NOT_AN_ID, order, re.IGNORECASE):
         raise ValueError(f"order is {order!r}; fill it in, and format the column as text")
     if not (whole := re.fullmatch(r"0*([1-9]\d{0,17})([.,]00?)?", cents)):
         raise ValueError(f"amount_cents is {cents!r}; write whole cents above 0, in digits only")
