@@ -15,6 +15,7 @@ TOKEN_FACTOR = 3  # each command that renews a token opens the store first
 SHARED_LEASE_TRIPS = 10  # more on Kubernetes, where a renewal races the other clients' writes
 FURTHER_LOCK_TRIPS = 5  # more for each further lock, if the first one's time is limited
 OUTAGE_LEASE = 3.0
+WRITE_TIME = {"kubernetes": 0.01}  # which a round trip takes even without a delay
 
 
 @dataclass
@@ -118,7 +119,7 @@ class Cell:
 
     @property
     def further_locks(self) -> int:
-        return self.has("queue") + self.has("every") + 2 * (self["kind"] == "permits")
+        return self.has("queue") + self.has("supersede") + self.has("every") + 2 * (self["kind"] == "permits")
 
     @property
     def hand_over(self) -> float:
@@ -143,6 +144,7 @@ class Cell:
     def below_floor(self, round_trip: float) -> str:
         """Why the manual promises only safety with such a round trip, or "" if it promises everything."""
         outage = self["story"] == "outage"
+        round_trip = max(round_trip, WRITE_TIME.get(self.store, 0))
         trips = (OUTAGE_TRIPS if outage else RENEWAL_TRIPS) * (TOKEN_FACTOR if self.is_token else 1)
         trips += SHARED_LEASE_TRIPS * (self.store == "kubernetes")
         trips += FURTHER_LOCK_TRIPS * self.further_locks * (self["term"] != "renewed")

@@ -42,7 +42,10 @@ def check_grant(trial: Trial, cell: Cell, holder: Client) -> None:
     if cell.has("every"):
         hours = NOON_HOURS - (18 if cell["every"] == "shifted" else 0)
         day = (datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(hours=hours)).date()
-        expect(holder.given["period"] == str(day), f"HOLDFAST_PERIOD is '{holder.given['period']}', not {day}")
+        label = "2020-Q1" if cell["every"] == "named" else str(day)
+        expect(holder.given["period"] == label, f"HOLDFAST_PERIOD is '{holder.given['period']}', not {label}")
+    if cell.has("probe") and holder.is_working:
+        expect((trial.folder / "probe-0").read_text().split() == ["running"], "the probe file does not say 'running'")
     if cell["term"] == "fixed" and not (cell.session and cell["on-loss"] == "ignore"):  # else it is the session's end
         deadline = float(holder.given["deadline"] or 0)
         follows = holder.launched + 0.98 * cell.lease - 0.05 <= deadline <= holder.first("start") + cell.lease + 0.02
@@ -60,7 +63,7 @@ def check_grant(trial: Trial, cell: Cell, holder: Client) -> None:
 
 async def check_sharing(trial: Trial) -> None:
     """A second reader gets in, and so does a claim for the last permit."""
-    cell = rival_of(trial.cell).without("kind").but({"wait": "nonblock"})
+    cell = rival_of(trial.cell).without("kind", "supersede").but({"wait": "nonblock"})
     flag = {"reader": "--shared", "permits": "--permits=3"}.get(trial.cell["kind"])
     if flag:
         sharer = trial.client("sharer", cell, trial.rivals, flag, mode="-s" if flag == "--shared" else "-u")
@@ -72,7 +75,7 @@ async def check_busy(trial: Trial, holder: Client) -> None:
     """A caller that cannot wait gives up. With --queue it would wait, but the waiter has the only place."""
     cell = trial.cell
     flags = [] if cell.has("queue") else ["--wait=1s" if cell["wait"] == "bounded" else "--nonblock"]
-    caller = trial.client("caller", rival_of(cell).without("wait"), trial.rivals, *flags)
+    caller = trial.client("caller", rival_of(cell).without("wait", "supersede"), trial.rivals, *flags)
     caller.finish(1)
     await exits(trial, caller, busy_code(cell))
     messages = [line for line in caller.messages.splitlines() if "warning" not in line]
@@ -88,7 +91,7 @@ def check_fences(trial: Trial, earlier: Client, later: Client) -> None:
 
 async def check_done(trial: Trial, waiter: Client, since: float) -> None:
     """The holder of `once` has succeeded."""
-    cell = trial.cell
+    cell = trial.cell.without("force")
     expect(
         await trial.watch.until(lambda: waiter.is_gone, since + 2 * trial.soon), "the waiter was late after the mark"
     )
@@ -102,6 +105,11 @@ async def check_done(trial: Trial, waiter: Client, since: float) -> None:
         expect(15 * 60_000 < mark["left_ms"] < 22 * 60_000, f"the mark lasts {mark['left_ms']} ms, with --keep 20m")
     if cell.has("request"):
         await exits(trial, trial.client("stranger", cell.without("request"), trial.rivals, "--request-text=other"), 65)
+    if trial.cell.has("force"):
+        forced = trial.client("forced caller", trial.cell, trial.rivals)
+        forced.finish(0)
+        await exits(trial, forced, 0)
+        expect(forced.has_started, "--force did not repeat the work")
     if cell.has("tries"):
         for code in 1, 80:
             one = trial.client("try", cell.without("tries"), trial.rivals, "--tries=1", name=f"{trial.name}-failing")

@@ -11,7 +11,7 @@ def rival_of(cell: Cell) -> Cell:
     """The options of a client that the holder excludes, and that waits for it."""
     changes = {"kind": "writer"} if cell["kind"] == "reader" else {}
     changes |= {"wait": "forever"} if cell["wait"] == "nonblock" else {}
-    return cell.but(changes).without("at-least", "standby")
+    return cell.but(changes).without("at-least", "standby", "force")
 
 
 async def starts(trial: Trial, client: Client) -> None:

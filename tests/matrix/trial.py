@@ -105,6 +105,7 @@ class Trial:
             "script": f"exec {shlex.quote(JOB)} {mode}",
             "on_end": ON_END,
             "folder": self.folder,
+            "probe": self.folder / f"probe-{len(self.clients)}",
             "request": self.folder / "request",
             "zone": NOON_ZONE,
         }
