@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: MIT
+"""Runs each release's own tests of the API, the command and Python against this build.
+
+    own_tests.py BUILD [TEXT]      only the runs whose titles contain the text
+
+The API and Python tests run on SQLite and Redis. BUILD needs the tests and a wheel. A test may fail only if README.md
+lists it. A run with any other failure is repeated once, because the old tests keep their old races.
+"""
+
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import NamedTuple
+
+ROOT = Path(__file__).resolve().parents[2]
+BUILD = Path(sys.argv[1]).resolve()
+ONLY = "".join(sys.argv[2:])
+RELEASES = ("96a061a", "34bf0e5", "a66eb3ff")
+PYTEST = ["-q", "-rfE", "-p", "no:cacheprovider", "--basetemp=tmp"]
+README = Path(__file__).with_name("README.md").read_text()
+LISTED = {
+    (release, test)
+    for releases, tests in re.findall(r"(?m)^\| ([0-9a-f, ]+) \| (.*?) \|", README)
+    for release in releases.split(", ")
+    for test in re.findall(r"`(\w+)`", tests)
+}
+
+
+class Run(NamedTuple):
+    release: str
+    part: str
+    title: str
+    argv: list
+    env: dict
+
+
+class Result(NamedTuple):
+    passed: int
+    failed: list
+    output: str
+
+
+def runs_of(release):
+    built = subprocess.run([ROOT / "scripts/build-release", release, "test_api"], stdout=subprocess.PIPE, text=True)
+    if built.returncode != 0:
+        sys.exit(built.returncode)
+    folder = Path(built.stdout.strip())
+    api, library = folder / "build/tests/api/test_api", {"LD_LIBRARY_PATH": str(BUILD / "src")}
+    assert f"{BUILD}/src/libholdfast" in subprocess.check_output(["ldd", api], env=os.environ | library, text=True)
+    if (folder / "bindings/python").exists():
+        env = {"HF_BUILD": str(BUILD), "HF_STORES": "sqlite redis", "PYTHONDONTWRITEBYTECODE": "1"}
+        argv = [ROOT / "scripts/with-wheel", BUILD, "pytest", *PYTEST, folder / "bindings/python"]
+        yield Run(release, "Python", "python", argv, env)
+    yield Run(release, "API", "api-sqlite", [api, "sqlite:"], library)
+    yield Run(release, "API", "api-redis", [BUILD / "tests/lib/with_store", "redis", api, "@URL@"], library)
+    for file in sorted(folder.glob("tests/cli/test_*.py")):
+        env = {"HOLDFAST": str(BUILD / "cli/holdfast"), "HF_TEST_PYTHON": sys.executable}
+        yield Run(release, "command", file.stem, [sys.executable, "-B", "-m", "pytest", *PYTEST, file], env)
+
+
+def execute(run):
+    with tempfile.TemporaryDirectory() as folder:
+        os.chmod(folder, 0o755)  # some tests change their user
+        env = os.environ | run.env | {"HF_TEST_DIR": folder, "HOLDFAST_STORE": f"sqlite://{folder}/default.db"}
+        argv = ["env", "--default-signal", *run.argv]  # a background job would ignore some
+        done = subprocess.run(argv, cwd=folder, env=env, capture_output=True, errors="replace", timeout=1500)
+    output = done.stdout + done.stderr
+    failed = re.findall(r"(?m)^(?:FAILED|ERROR) \S*?::(\w+)", output)
+    failed += dict.fromkeys(re.findall(r"(?m)^\[  FAILED  \] ([a-z]\w+)$", output))
+    passed = len(re.findall(r"\[       OK \]", output)) + sum(map(int, re.findall(r"(\d+) passed.* in \d", output)))
+    if (done.returncode != 0 and not failed) or done.returncode not in range(128):
+        failed.append(f"exit code {done.returncode}")
+    return Result(passed, failed, output)
+
+
+def unlisted(run, result):
+    return sorted({test for test in result.failed if (run.release, test) not in LISTED})
+
+
+def judge(run):
+    result = execute(run)
+    if unlisted(run, result):
+        print(f"{run.release} {run.title}: repeated after {', '.join(unlisted(run, result))}", flush=True)
+        result = execute(run)
+    if unlisted(run, result):
+        print(f"{result.output[-6000:]}\n{run.release} {run.title}: FAILED: {', '.join(unlisted(run, result))}")
+    return result
+
+
+def main():
+    runs = [run for release in RELEASES for run in runs_of(release) if ONLY in f"{release} {run.title}"]
+    runs.sort(key=lambda run: run.part == "command")  # the long ones begin first
+    with ThreadPoolExecutor(3 * len(os.sched_getaffinity(0))) as pool:
+        results = list(zip(runs, pool.map(judge, runs)))
+    print(f"{'release':10}{'tests':9}{'passed':>7}{'differ':>7}")
+    for release, part in sorted({(run.release, run.part) for run in runs}, key=lambda key: RELEASES.index(key[0])):
+        own = [result for run, result in results if (run.release, run.part) == (release, part)]
+        print(f"{release:10}{part:9}{sum(one.passed for one in own):7}{sum(len(one.failed) for one in own):7}")
+    sys.exit(not results or any(unlisted(run, result) for run, result in results))
+
+
+main()
