@@ -433,6 +433,7 @@ static void waiters_that_queue_together_are_all_woken(void **state)
         hf__pool_return(&db->pool, conns[i]);
     while (queued_together < WAITERS)
         sleep_ms(1);
+    watch(b, &waiting[0]); /* PostgreSQL starts its only listener here */
     for (int i = WAITERS - 1; i >= 0; i--) {
         unsigned seen = party_notifications(b, &waiting[i]);
 
@@ -440,6 +441,7 @@ static void waiters_that_queue_together_are_all_woken(void **state)
         release(a, &held[i]);
         assert_true(party_await(b, &waiting[i], seen, 10000));
     }
+    unwatch(b, &waiting[0]);
     for (int i = 0; i < WAITERS; i++)
         release(b, &waiting[i]);
 }
