@@ -11,6 +11,7 @@ JOB_LEASES = 2.5
 HAND_OVER_TRIPS = 12
 RENEWAL_TRIPS = 10  # the round trips that a lease needs to be renewed reliably
 OUTAGE_TRIPS = 20  # and to survive an outage
+ETCD_OUTAGE_TRIPS = 33  # a renewal is two calls there, and after a silence it connects first
 TOKEN_FACTOR = 3  # each command that renews a token opens the store first
 SHARED_LEASE_TRIPS = 10  # more on Kubernetes, where a renewal races the other clients' writes
 FURTHER_LOCK_TRIPS = 5  # more for each further lock, if the first one's time is limited
@@ -145,7 +146,8 @@ class Cell:
         """Why the manual promises only safety with such a round trip, or "" if it promises everything."""
         outage = self["story"] == "outage"
         round_trip = max(round_trip, WRITE_TIME.get(self.store, 0))
-        trips = (OUTAGE_TRIPS if outage else RENEWAL_TRIPS) * (TOKEN_FACTOR if self.is_token else 1)
+        outage_trips = ETCD_OUTAGE_TRIPS if self.store == "etcd" else OUTAGE_TRIPS
+        trips = (outage_trips if outage else RENEWAL_TRIPS) * (TOKEN_FACTOR if self.is_token else 1)
         trips += SHARED_LEASE_TRIPS * (self.store == "kubernetes")
         trips += FURTHER_LOCK_TRIPS * self.further_locks * (self["term"] != "renewed")
         if outage and self.validity < OUTAGE_LEASE:
