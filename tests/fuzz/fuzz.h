@@ -10,6 +10,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* Tests one input. Returns 0, or aborts if an assertion fails. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -21,6 +22,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
             abort();                                                                                                   \
         }                                                                                                              \
     } while (0)
+
+/* Returns the input with a NUL after it. The caller frees it. */
+static inline char *fuzz_text(const uint8_t *data, size_t size)
+{
+    char *text = calloc(1, size + 1);
+
+    NEED(text != NULL);
+    return size > 0 ? memcpy(text, data, size) : text;
+}
 
 /* The unread part of the input. After its end, fuzz_byte() returns 0. */
 typedef struct fuzz_input {

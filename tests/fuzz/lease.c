@@ -3,8 +3,6 @@
  * Arbitrary bytes as a Lease object, and as the record in its annotation. What is accepted must pass through the rules,
  * and a record must be accepted again after it was written back.
  */
-#include <string.h>
-
 #include "base/clock.h"
 #include "fuzz/fuzz.h"
 #include "stores/kubernetes/lease/object.h"
@@ -64,9 +62,8 @@ static void check_lease(const char *text)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    char *text = strndup(size > 0 ? (const char *)data : "", size);
+    char *text = fuzz_text(data, size);
 
-    NEED(text != NULL);
     check_record(text);
     check_lease(text);
     free(text);

@@ -24,9 +24,8 @@ static void check_days(const char *zone)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    char *rule = strndup(size > 0 ? (const char *)data : "", size);
+    char *rule = fuzz_text(data, size);
 
-    NEED(rule != NULL);
     check_days(fuzz_file(data, size));
     if (strchr(rule, ',') != NULL && rule[0] != '/' && strstr(rule, "..") == NULL) /* or it might name a file */
         check_days(rule);
