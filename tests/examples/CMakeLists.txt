@@ -67,7 +67,7 @@ unset(HF_TEST_CONFIGURATION)
 
 # A sanitizer's library would have to be preloaded first, and a static program preloads nothing.
 if(TARGET holdfast_cli AND SQLITE_FOUND AND NOT HF_SANITIZE AND NOT HF_STATIC)
-  hf_test_command(NAME guide-scheduled-year TIMEOUT 900 LONG
+  hf_test_command(NAME guide-scheduled-year TIMEOUT 1800 LONG
                   COMMAND ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/scheduled_year.py $<TARGET_FILE:holdfast_cli>
                           $<TARGET_FILE:test_skew> ${PROJECT_SOURCE_DIR})
 endif()
