@@ -115,16 +115,18 @@ static int use_store_once(void)
 {
     hf_client *own;
     hf_lock   *lock;
+    hf_error   err;
     char       name[32];
 
     alarm(30);
     snprintf(name, sizeof(name), "children-%d", (int)getpid());
-    if (hf_open(&own, test_url, CLIENT_OPTIONS(), NULL) != HF_OK || hf_mutex(&lock, own, name, NULL, NULL) != HF_OK)
+    if (hf_open(&own, test_url, CLIENT_OPTIONS(), &err) != HF_OK || hf_mutex(&lock, own, name, NULL, &err) != HF_OK ||
+        hf_acquire(lock, HF_NOWAIT, NULL, &err) != HF_OK || hf_release(lock, &err) != HF_OK) {
+        dprintf(STDERR_FILENO, "%s: %s\n", name, err.text);
         return 1;
-    if (hf_acquire(lock, HF_NOWAIT, NULL, NULL) != HF_OK || hf_release(lock, NULL) != HF_OK)
-        return 2;
+    }
     hf_free(lock);
-    return hf_close(own, WAIT_MS) == HF_OK ? 0 : 3;
+    return hf_close(own, WAIT_MS) == HF_OK ? 0 : 2;
 }
 
 /* At the fork, the parent's threads are using, opening or closing the store. Both the child and those threads must
@@ -145,7 +147,9 @@ static void children_of_a_busy_process_can_use_the_store(void **state)
         if (pid == 0)
             _exit(use_store_once());
         assert_true(waitpid(pid, &wait_status, 0) == pid);
-        failed += !WIFEXITED(wait_status) || WEXITSTATUS(wait_status) != 0;
+        if (wait_status != 0)
+            print_error("child %d has the wait status %#x\n", (int)pid, (unsigned)wait_status);
+        failed += wait_status != 0;
     }
     atomic_store(&stop, true);
     for (int i = 0; i < 4; i++)
