@@ -12,6 +12,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/error.h"
@@ -27,10 +28,6 @@
 #include "stores/sql/mark.h"
 
 #define ROUNDS_MAX 8
-#define POLL_FIRST_MS 5
-#define POLL_MOST_MS 300
-#define POLL_DIVISOR 4 /* the poll interval is this fraction of the time waited */
-#define POLL_PLACES 32
 #define WOKEN_DIVISOR 4 /* an attempt in the last quarter of the retry interval counts as a timed retry */
 
 typedef enum next_step { DONE, FAILED, READ_AGAIN, JOIN_AGAIN } next_step;
@@ -292,45 +289,67 @@ static const hf__place *predecessor(const hf__queue *queue, const hf__place *pla
     return at;
 }
 
-/* Registers the waiter. Returns whether it will be notified. */
-static bool register_waiter(attempt_state *op, const hf__place *pred, const blockers *ahead, int64_t again_ms)
+static void set_predecessor(hf__db_waiter *waiter, const hf__place *pred)
 {
-    hf__db        *db = op->db;
-    hf__db_waiter *waiter;
-    bool           notified = pred != NULL ? hf__id_equal(&pred->liveness.client, ahead->client) : ahead->all_local;
-    bool           subscribed = false;
-
-    pthread_mutex_lock(&db->waiters.mutex);
-    waiter = hf__db_waiters_get(&db->waiters, op->claim);
-    if (waiter != NULL) {
-        if (pred == NULL || !hf__id_equal(&waiter->pred_id, &pred->id))
-            waiter->has_listener = false;
-        waiter->pred = pred != NULL ? pred->ticket : 0;
-        memset(&waiter->pred_id, 0, sizeof waiter->pred_id);
-        if (pred != NULL)
-            waiter->pred_id = pred->id;
-        if (!notified && db->notifier != NULL)
-            notified = subscribed = db->notifier->subscribe(db, waiter, pred != NULL && pred->liveness.device != 0);
-        else if (waiter->wants_listener)
-            waiter->wants_listener = (db->waiters.listening--, false);
-        op->missed = hf__db_waiters_missed(&db->waiters, waiter, op->wake_count);
-        waiter->quiet_until_us =
-            notified ? hf__now_us() + hf__after_ms(0, again_ms) / WOKEN_DIVISOR * (WOKEN_DIVISOR - 1) : 0;
-    }
-    pthread_mutex_unlock(&db->waiters.mutex);
-    if (subscribed)
-        db->notifier->update(db);
-    return notified && waiter != NULL;
+    if (pred == NULL || !hf__id_equal(&waiter->pred_id, &pred->id))
+        waiter->has_listener = false;
+    waiter->pred = pred != NULL ? pred->ticket : 0;
+    waiter->pred_id = pred != NULL ? pred->id : (hf_id){{0}};
 }
 
-/* The poll interval grows with the position, so a long queue adds little load to that of its head. A ticket
- * approximates the time at which it was drawn. */
-static int64_t poll_ms(const attempt_state *op, const hf__place *place, int64_t position)
-{
-    int64_t ms = (op->q.now_us - place->ticket) / HF_US_PER_MS / POLL_DIVISOR;
+/* What wakes a waiter when its turn may have come. */
+typedef enum waker { POLL, LEADER, OWN_RELEASE, NOTIFIER } waker;
 
-    ms = ms < POLL_FIRST_MS ? POLL_FIRST_MS : ms > POLL_MOST_MS ? POLL_MOST_MS : ms;
-    return ms * (position < POLL_PLACES ? position : POLL_PLACES);
+/* A predecessor of this client is a leader too while it waits, because it may give up. A notifier that needs no named
+ * lock costs nothing per waiter, and replaces the leader. The caller holds the waiters' mutex. */
+static waker choose_waker(attempt_state *op, hf__db_waiter *waiter, const hf__place *place, const hf__place *pred,
+                          const blockers *ahead)
+{
+    hf__db *db = op->db;
+    bool    local = pred != NULL ? hf__id_equal(&pred->liveness.client, ahead->client) : ahead->all_local;
+    bool    has_named_lock = pred != NULL && pred->liveness.device != 0;
+
+    if (local) {
+        waiter->leader = pred != NULL ? hf__db_waiters_leader(&db->waiters, pred, pred + 1) : NULL;
+        if (waiter->wants_listener)
+            waiter->wants_listener = (db->waiters.listening--, false);
+        return OWN_RELEASE;
+    }
+    waiter->leader = hf__db_waiters_leader(&db->waiters, op->q.queue.places, place);
+    if (db->notifier == NULL || !db->notifier->subscribe(db, waiter, has_named_lock && waiter->leader == NULL))
+        return waiter->leader != NULL ? LEADER : POLL;
+    waiter->leader = NULL;
+    return NOTIFIER;
+}
+
+/* Registers the waiter, and returns the time until its next attempt, which is `ms` unless it polls. A claim that has
+ * joined again first dismisses the followers of its old place. */
+static int64_t register_waiter(attempt_state *op, const hf__place *place, const blockers *ahead, int64_t ms)
+{
+    hf__db          *db = op->db;
+    const hf__place *pred = predecessor(&op->q.queue, place, ahead);
+    bool             behind_token = pred != NULL && hf__sql_is_detached(pred); /* such readers poll as the head does */
+    int64_t          position = behind_token ? 1 : op->request->verdict.place, now_us = hf__now_us(), poll_ms;
+    hf__db_waiter   *waiter;
+    waker            by = POLL;
+
+    if (op->fresh)
+        hf__db_waiters_remove(&db->waiters, db->base.env, &op->claim->id);
+    pthread_mutex_lock(&db->waiters.mutex);
+    waiter = hf__db_waiters_get(&db->waiters, op->claim);
+    poll_ms = hf__db_pace_poll_ms(waiter != NULL ? &waiter->pace : &(hf__db_pace){0}, position, now_us);
+    if (waiter != NULL) {
+        set_predecessor(waiter, pred);
+        by = choose_waker(op, waiter, place, pred, ahead);
+        op->missed = hf__db_waiters_missed(&db->waiters, waiter, op->wake_count);
+        /* A leader's grant lets a reader in. Any other follower must read the queue. */
+        bool wake_admits = by == LEADER ? place->mode == HF_MODE_SHARED : by != POLL;
+        waiter->quiet_until_us = wake_admits ? now_us + hf__after_ms(0, ms) / WOKEN_DIVISOR * (WOKEN_DIVISOR - 1) : 0;
+    }
+    pthread_mutex_unlock(&db->waiters.mutex);
+    if (by == NOTIFIER)
+        db->notifier->update(db);
+    return op->missed ? 1 : by == POLL ? MIN(ms, poll_ms) : ms;
 }
 
 /* `place` is NULL if the claim was not queued. */
@@ -338,7 +357,7 @@ static void refuse(attempt_state *op, const hf__place *place)
 {
     hf_verdict *verdict = &op->request->verdict;
     blockers    ahead = {.client = &op->db->base.env->client, .first_end_us = INT64_MAX, .all_local = true};
-    int64_t     ms, max_ms;
+    int64_t     ms;
 
     hf__queue_blockers(&op->q.queue, place, add_blocker, &ahead);
     op->missed = false;
@@ -346,13 +365,9 @@ static void refuse(attempt_state *op, const hf__place *place)
     verdict->holder = op->q.holder;
     ms = ahead.count > 0 ? (ahead.first_end_us - op->q.now_us + HF_US_PER_MS - 1) / HF_US_PER_MS : 1;
     if (place != NULL) {
-        const hf__place *pred = predecessor(&op->q.queue, place, &ahead);
-        bool behind_token = pred != NULL && hf__sql_is_detached(pred); /* such readers all poll as the head does */
         verdict->place = hf__queue_position(&op->q.queue, place);
         verdict->lease_ms = hf__ms_until(place->expires_us, op->q.now_us);
-        ms = ms < op->claim->lease_ms / 3 ? ms : op->claim->lease_ms / 3;
-        max_ms = register_waiter(op, pred, &ahead, ms) ? ms : poll_ms(op, place, behind_token ? 1 : verdict->place);
-        ms = op->missed ? 1 : ms < max_ms ? ms : max_ms;
+        ms = register_waiter(op, place, &ahead, MIN(ms, op->claim->lease_ms / 3));
     }
     verdict->again_ms = ms > 0 ? ms : 1;
 }
@@ -558,8 +573,12 @@ static void unregister_unless_queued(attempt_state *op)
 {
     const hf_verdict *verdict = &op->request->verdict;
 
-    if (op->status == HF_OK && (verdict->answer != HF_REFUSED || verdict->place == 0))
-        hf__db_waiters_remove(&op->db->waiters, &op->claim->id);
+    if (op->status != HF_OK)
+        return;
+    if (verdict->answer == HF_GRANTED)
+        hf__db_waiters_remove_granted(&op->db->waiters, op->db->base.env, &op->claim->id);
+    else if (verdict->answer != HF_REFUSED || verdict->place == 0)
+        hf__db_waiters_remove(&op->db->waiters, op->db->base.env, &op->claim->id);
 }
 
 /* A woken waiter gets a connection before new claims. */

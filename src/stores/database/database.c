@@ -93,7 +93,7 @@ void hf__db_unwatch(hf_store *store, hf_claim *claim)
 {
     hf__db *db = (hf__db *)store;
 
-    hf__db_waiters_remove(&db->waiters, &claim->id);
+    hf__db_waiters_remove(&db->waiters, db->base.env, &claim->id);
     if (db->notifier != NULL)
         db->notifier->update(db);
 }

@@ -187,7 +187,7 @@ static void answer_marked(hf__db_group *group, size_t index, const hf__db_sighti
         hf__group_unlock_later(group, index, number);
     if (!removed)
         return;
-    hf__db_waiters_remove(&group->db->waiters, &request->claim->id);
+    hf__db_waiters_remove(&group->db->waiters, group->db->base.env, &request->claim->id);
     request->claim->mark = 0;
     hf__answer_marked(request, seen->mark.found);
     hf__group_settle(group, index, HF_OK);

@@ -6,6 +6,7 @@
 #include "stores/database/group_release.h"
 
 #include "stores/database/cookie.h"
+#include "stores/database/notify.h"
 #include "stores/database/statements.h"
 
 #define RESULT_MOST 4096 /* a longer result would delay the other members */
@@ -82,8 +83,7 @@ static void settle_deleted(hf__db_group *group, size_t index)
 
     if (hf__db_conn_of(db, claim) != group->conn->number)
         hf__group_unlock_later(group, index, hf__db_conn_of(db, claim));
-    if (!db->has_notify)
-        hf__db_waiters_wake(&db->waiters, db->base.env, claim->name, claim->name_len, hf__cookie_ticket(claim->mark));
+    hf__db_wake_successors(db, claim);
     hf__group_settle(group, index, HF_OK);
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/id.h"
+#include "stores/database/cookie.h"
 #include "stores/database/round_trip.h"
 #include "stores/database/statements.h"
 
@@ -90,6 +91,14 @@ void hf__db_wakes_post(const hf__db *db, const hf__db_wakes *wakes, const char *
         db->base.env->post(db->base.env->core, name, len);
     for (size_t i = 0; i < wakes->count; i++)
         db->base.env->post_claim(db->base.env->core, &wakes->ids[i]);
+}
+
+/* Wakes this client's successors of a released claim. HF__DB_NOTIFY names only those that are granted now, but the
+ * successor of a waiter that has given up must find its new predecessor. */
+void hf__db_wake_successors(hf__db *db, const hf_claim *claim)
+{
+    if (!db->has_notify || !hf__cookie_uncontended(claim->mark))
+        hf__db_waiters_wake(&db->waiters, db->base.env, claim->name, claim->name_len, hf__cookie_ticket(claim->mark));
 }
 
 /* Runs HF__DB_NOTIFY as a separate round trip. After a failure the waiters retry on their timers. */

@@ -25,6 +25,7 @@ void hf__db_add_notify(const hf__db *db, hf__batch *batch, const char *name, siz
 bool hf__db_wakes_row(void *wakes, const hf__sql_value *columns, int count);
 void hf__db_wakes_restart(void *wakes);
 void hf__db_wakes_post(const hf__db *db, const hf__db_wakes *wakes, const char *name, size_t len);
+void hf__db_wake_successors(hf__db *db, const hf_claim *claim);
 void hf__db_notify(hf__db *db, hf__db_conn *conn, hf__batch *batch, const char *name, size_t len, bool first,
                    int64_t deadline_us);
 

@@ -259,7 +259,8 @@ int hf__db_release(hf__db *db, hf_request *request)
     int             number = hf__db_conn_of(db, claim), status;
     bool            deleted = request->verdict.found && !request->complete;
 
-    hf__db_waiters_remove(&db->waiters, &claim->id); /* the claim stops waiting even if the release fails */
+    hf__db_waiters_remove(&db->waiters, db->base.env,
+                          &claim->id); /* the claim stops waiting even if the release fails */
     status = hf__db_checkout_urgent(db, number, request->deadline_us, &op.conn, &op.batch, &request->err);
     if (status != HF_OK)
         return status;
@@ -269,8 +270,7 @@ int hf__db_release(hf__db *db, hf_request *request)
         return status;
     request->verdict.found = request->verdict.found || deleted;
     hf__db_wakes_post(db, &op.wakes, claim->name, claim->name_len);
-    if (!db->has_notify)
-        hf__db_waiters_wake(&db->waiters, db->base.env, claim->name, claim->name_len, hf__cookie_ticket(claim->mark));
+    hf__db_wake_successors(db, claim);
     return HF_OK;
 }
 

@@ -362,7 +362,7 @@ static bool prepare(hf__db *db, const hf_request *request)
     if (!may_share(request))
         return false;
     if (request->verb == HF_VERB_RELEASE)
-        hf__db_waiters_remove(&db->waiters, &request->claim->id);
+        hf__db_waiters_remove(&db->waiters, db->base.env, &request->claim->id);
     return true;
 }
 

@@ -6,7 +6,33 @@
 #include <string.h>
 #include <utlist.h>
 
+#include "base/id.h"
+
 #define WAKES_AT_ONCE 32
+
+/* Waiters of one name that are woken after the mutex is released. */
+typedef struct wakes {
+    hf_id  ids[WAKES_AT_ONCE];
+    size_t count; /* may exceed WAKES_AT_ONCE */
+} wakes;
+
+static void add_wake(wakes *woken, const hf__db_waiter *waiter)
+{
+    if (woken->count < WAKES_AT_ONCE)
+        woken->ids[woken->count] = waiter->id;
+    woken->count++;
+}
+
+/* If there are many, as with readers that enter together, all waiters of the name are woken. */
+static void post_wakes(const wakes *woken, const hf_store_env *env, const char *name, size_t len)
+{
+    if (woken->count > WAKES_AT_ONCE) {
+        env->post(env->core, name, len);
+        return;
+    }
+    for (size_t i = 0; i < woken->count; i++)
+        env->post_claim(env->core, &woken->ids[i]);
+}
 
 void hf__db_waiters_init(hf__db_waiters *waiters)
 {
@@ -14,19 +40,22 @@ void hf__db_waiters_init(hf__db_waiters *waiters)
     pthread_mutex_init(&waiters->mutex, NULL);
 }
 
-static void drop(hf__db_waiters *waiters, hf__db_waiter *waiter)
+static void unlink_waiter(hf__db_waiters *waiters, hf__db_waiter *waiter)
 {
     HASH_DEL(waiters->by_id, waiter);
     DL_DELETE(waiters->list, waiter);
     if (waiter->wants_listener)
         waiters->listening--;
-    free(waiter);
 }
 
 void hf__db_waiters_finish(hf__db_waiters *waiters)
 {
-    while (waiters->list != NULL)
-        drop(waiters, waiters->list);
+    while (waiters->list != NULL) {
+        hf__db_waiter *waiter = waiters->list;
+
+        unlink_waiter(waiters, waiter);
+        free(waiter);
+    }
     pthread_mutex_destroy(&waiters->mutex);
 }
 
@@ -59,15 +88,61 @@ hf__db_waiter *hf__db_waiters_get(hf__db_waiters *waiters, const hf_claim *claim
     return waiter;
 }
 
-void hf__db_waiters_remove(hf__db_waiters *waiters, const hf_id *id)
+/* Readers that may enter together share a leader, so that they are woken together. */
+hf__db_waiter *hf__db_waiters_leader(hf__db_waiters *waiters, const hf__place *first, const hf__place *place)
+{
+    for (const hf__place *at = place; at > first;) {
+        hf__db_waiter *leader = hf__db_waiters_find(waiters, &(--at)->id);
+
+        if (leader == NULL)
+            continue;
+        if (place->mode == HF_MODE_SHARED && at->mode == HF_MODE_SHARED && leader->leader != NULL)
+            leader = leader->leader;
+        leader->has_led = true;
+        return leader;
+    }
+    return NULL;
+}
+
+static void dismiss_followers(hf__db_waiters *waiters, const hf__db_waiter *leader, bool granted, wakes *woken)
 {
     hf__db_waiter *waiter;
+
+    DL_FOREACH (waiters->list, waiter) {
+        if (waiter->leader != leader)
+            continue;
+        waiter->leader = NULL;
+        waiter->pace = (hf__db_pace){0}; /* the queue has just moved */
+        if (!granted || !hf__id_equal(&waiter->pred_id, &leader->id))
+            add_wake(woken, waiter);
+    }
+}
+
+static void unregister(hf__db_waiters *waiters, const hf_store_env *env, const hf_id *id, bool granted)
+{
+    hf__db_waiter *waiter;
+    wakes          woken = {.count = 0};
 
     pthread_mutex_lock(&waiters->mutex);
     waiter = hf__db_waiters_find(waiters, id);
     if (waiter != NULL)
-        drop(waiters, waiter);
+        unlink_waiter(waiters, waiter);
+    if (waiter != NULL && waiter->has_led)
+        dismiss_followers(waiters, waiter, granted, &woken);
     pthread_mutex_unlock(&waiters->mutex);
+    if (waiter != NULL)
+        post_wakes(&woken, env, waiter->name, waiter->name_len);
+    free(waiter);
+}
+
+void hf__db_waiters_remove(hf__db_waiters *waiters, const hf_store_env *env, const hf_id *id)
+{
+    unregister(waiters, env, id, false);
+}
+
+void hf__db_waiters_remove_granted(hf__db_waiters *waiters, const hf_store_env *env, const hf_id *id)
+{
+    unregister(waiters, env, id, true);
 }
 
 static unsigned hash_of(const char *name, size_t len)
@@ -103,30 +178,17 @@ bool hf__db_waiters_missed(const hf__db_waiters *waiters, const hf__db_waiter *w
     return false;
 }
 
-/* If there are many successors, as with readers that enter together, all waiters of the name are woken. */
 void hf__db_waiters_wake(hf__db_waiters *waiters, const hf_store_env *env, const char *name, size_t len, int64_t ticket)
 {
-    hf_id          woken[WAKES_AT_ONCE];
-    size_t         count = 0;
-    bool           more = false;
+    wakes          woken = {.count = 0};
     hf__db_waiter *waiter;
 
     pthread_mutex_lock(&waiters->mutex);
     waiters->recent[waiters->wake_count++ % HF__RECENT_WAKES] = (hf__recent_wake){hash_of(name, len), ticket};
-    DL_FOREACH (waiters->list, waiter) {
-        if (waiter->name_len != len || memcmp(waiter->name, name, len) != 0 ||
-            (waiter->pred != ticket && waiter->pred != 0 && ticket != 0))
-            continue;
-        more = count == WAKES_AT_ONCE;
-        if (more)
-            break;
-        woken[count++] = waiter->id;
-    }
+    DL_FOREACH (waiters->list, waiter)
+        if (waiter->name_len == len && memcmp(waiter->name, name, len) == 0 &&
+            (waiter->pred == ticket || waiter->pred == 0 || ticket == 0))
+            add_wake(&woken, waiter);
     pthread_mutex_unlock(&waiters->mutex);
-    if (more) {
-        env->post(env->core, name, len);
-        return;
-    }
-    for (size_t i = 0; i < count; i++)
-        env->post_claim(env->core, &woken[i]);
+    post_wakes(&woken, env, name, len);
 }

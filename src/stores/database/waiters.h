@@ -2,23 +2,32 @@
 /*
  * This client's queued claims, each with its predecessor. A release uses them to wake a successor in the same client
  * without the server. The notifier uses them to know what to listen for.
+ *
+ * A queue is served in order, so a waiter cannot enter while an earlier one waits. It may therefore *follow* an earlier
+ * waiter of this client, its leader: it neither listens nor polls, and is woken when the leader stops waiting.
  */
 #ifndef HF_STORES_DATABASE_WAITERS_H
 #define HF_STORES_DATABASE_WAITERS_H
 
 #include <pthread.h>
 
+#include <holdfast/store.h>
+
 #include "base/table.h"
+#include "stores/database/pace.h"
 #include "stores/sql/row.h"
 
 typedef struct hf__db_waiter {
     UT_hash_handle        hh; /* by id */
     struct hf__db_waiter *prev, *next;
+    struct hf__db_waiter *leader; /* NULL: it follows none */
     hf_id                 id;
+    hf__db_pace           pace;
     int64_t               pred;           /* the predecessor's ticket; 0: any claim of the name */
     hf_id                 pred_id;        /* the predecessor's id, which names its named lock */
     hf_id                 unlocked_pred;  /* a predecessor whose named lock was free while it lived */
     int64_t               quiet_until_us; /* an attempt before this time was caused by a wake */
+    bool                  has_led;        /* other waiters may follow it */
     bool                  wants_listener; /* the waiter needs a listener */
     bool                  has_listener;   /* a listener is serving the waiter */
     size_t                name_len;
@@ -50,8 +59,14 @@ void hf__db_waiters_finish(hf__db_waiters *waiters);
 hf__db_waiter *hf__db_waiters_get(hf__db_waiters *waiters, const hf_claim *claim);
 hf__db_waiter *hf__db_waiters_find(hf__db_waiters *waiters, const hf_id *id);
 
-/* Unregisters a claim that no longer waits. */
-void hf__db_waiters_remove(hf__db_waiters *waiters, const hf_id *id);
+/* Returns the waiter that the claim at `place` may follow, or NULL. It looks no further ahead than `first`. The caller
+ * holds the mutex. */
+hf__db_waiter *hf__db_waiters_leader(hf__db_waiters *waiters, const hf__place *first, const hf__place *place);
+
+/* Both unregister a claim that no longer waits, and wake its followers. After a grant, those that have the claim as
+ * their predecessor sleep on until its release. */
+void hf__db_waiters_remove(hf__db_waiters *waiters, const hf_store_env *env, const hf_id *id);
+void hf__db_waiters_remove_granted(hf__db_waiters *waiters, const hf_store_env *env, const hf_id *id);
 
 /* hf__db_waiters_wake() wakes the successors of the claim with this ticket (0: of any claim), and raises the count. */
 uint64_t hf__db_waiters_wake_count(hf__db_waiters *waiters);
