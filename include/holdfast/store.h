@@ -253,6 +253,10 @@ struct hf_request {
     int64_t (*next_page)(void *each_arg, int64_t examined);
 
     int64_t useful_until_us; /* renew: contract 26; if it is not after deadline_us, only that applies */
+
+    /* Break: the caller holds the name itself, and breaks it only to remove the mark. A store that can be set to ask
+     * holders instead of removing them must remove these grants and the mark all the same. */
+    bool forgets;
 };
 
 /* The core's services to a store. Valid until close() returns. */

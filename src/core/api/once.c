@@ -126,12 +126,14 @@ static int take_plain(hf_lock **mutex, const hf_lock *once, const char *name, in
 /* A store removes a mark only together with the name's grants. So the mark goes with a plain grant of this call. */
 static int break_own(hf_lock *mutex, hf_error *err)
 {
+    hf_request request = {.verb = HF_VERB_BREAK, .name = mutex->name, .forgets = true};
+
     if (hf_left(mutex) == 0)
         return hf__fail(err, HF_BUSY, "the name was lost before its mark was removed; call again");
     hf__client_lock(mutex->client);
     mutex->breaks_itself = true;
     hf__client_unlock(mutex->client);
-    return hf__call_admin(mutex->client, &(hf_request){.verb = HF_VERB_BREAK, .name = mutex->name}, err);
+    return hf__call_admin(mutex->client, &request, err);
 }
 
 /* A job's mark stays while a run of another period keeps the caller from running this one. */

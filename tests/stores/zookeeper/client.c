@@ -395,6 +395,21 @@ static void a_polite_break_ends_only_revocable_grants(void **state)
     close_client(breaker);
 }
 
+static void a_polite_client_forgets_a_mark(void **state)
+{
+    (void)state;
+    hf_client *client = open_directly("break=polite");
+    hf_lock   *once;
+
+    assert_status(HF_OK, hf_once(&once, client, "polite-once", NULL, NULL, NULL));
+    must_acquire(once, 20000);
+    assert_status(HF_OK, hf_complete(once, NULL, 0, NULL));
+    assert_status(HF_OK, hf_forget(once, 20000, NULL));
+    must_acquire(once, 20000);
+    hf_free(once);
+    close_client(client);
+}
+
 /* ---- Kazoo's semaphore ---- */
 
 static const char *data_of(const char *path)
@@ -673,6 +688,7 @@ int main(void)
         cmocka_unit_test(each_minimal_permission_is_needed),
         cmocka_unit_test(one_thread_releases_while_others_acquire),
         cmocka_unit_test(a_polite_break_ends_only_revocable_grants),
+        cmocka_unit_test(a_polite_client_forgets_a_mark),
         cmocka_unit_test(kazoo_permits_are_children_of_the_name),
         cmocka_unit_test(a_kazoo_limit_lasts_as_long_as_its_folder),
         cmocka_unit_test(different_kinds_conflict_in_the_kazoo_layout),

@@ -41,6 +41,11 @@ static void on_caught_up(hf__zk_op *op)
         hf__zk_op_fail_rc(op, op->calls[0].rc);
 }
 
+static bool is_polite(const hf__zk_op *op)
+{
+    return op->zk->config.polite_break && !op->request->forgets;
+}
+
 static bool is_selected(const hf__zk_op *op, const hf__zk_entry *e)
 {
     if (op->request->claim_hex == NULL)
@@ -62,7 +67,7 @@ static void break_nodes(hf__zk_op *op, hf__zk_walk *walk, const hf__zk_entry *e)
                      strcmp(node->dir, first->dir) != 0))
             continue;
         node->selected = true;
-        if (op->zk->config.polite_break)
+        if (is_polite(op))
             hf__zk_set(op, node->path, HF__ZK_REVOKE, sizeof HF__ZK_REVOKE - 1, -1);
         else
             hf__zk_delete(op, node->path);
@@ -71,7 +76,7 @@ static void break_nodes(hf__zk_op *op, hf__zk_walk *walk, const hf__zk_entry *e)
 
 static bool removes_mark(const hf__zk_op *op)
 {
-    return op->request->claim_hex == NULL && !op->zk->config.polite_break;
+    return op->request->claim_hex == NULL && !is_polite(op);
 }
 
 /* The mark goes before the grants, so that the next waiter does not find it. A user without access to the marks may
