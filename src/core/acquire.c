@@ -439,11 +439,13 @@ static bool time_is_short(const hf__acquire *a, int64_t now_us)
     return end_us > a->budget_us || end_us > hf__after_ms(a->sent_us, a->job.verdict.lease_ms / 2);
 }
 
-/* A job has its name. It writes its record, and then confirms its period. */
+/* A job has its name. It writes its record if there is time, and then confirms its period. */
 static int continue_job(hf__acquire *a, int64_t now_us)
 {
+    bool records = a->job.record != NULL || !time_is_short(a, now_us);
+
     a->phase = HF__PHASE_JOB;
-    if (hf__job_acquire_record(&a->job, &a->request, request_deadline(a, now_us), time_is_short(a, now_us)))
+    if (records && hf__job_acquire_record(&a->job, &a->request, request_deadline(a, now_us), false))
         return HF__NEXT_SEND;
     if (hf__held_grant_is_lost(a->job.grant, now_us))
         return on_period_lost(a, now_us);
@@ -576,14 +578,18 @@ static int on_attempt_reply(hf__acquire *a, int64_t now_us)
     }
 }
 
-/* After a failed confirmation, the name's next attempt leads to another one. */
+/* After a failed confirmation, the name's next attempt leads to another one. A record for which there was no time is
+ * left to the renewer only after the confirmation, so that the two do not compete for a connection. */
 static int on_job_reply(hf__acquire *a, int64_t now_us)
 {
     if (a->job.record != NULL)
         return continue_job(a, now_us);
-    if (hf__job_acquire_confirmed(&a->job, &a->request, now_us))
-        return a->lock->client->closed ? on_closed(a, now_us) : activate(a, &a->job.verdict, now_us);
-    return a->request.status < 0 ? on_failed(a, now_us) : on_period_lost(a, now_us);
+    if (!hf__job_acquire_confirmed(&a->job, &a->request, now_us))
+        return a->request.status < 0 ? on_failed(a, now_us) : on_period_lost(a, now_us);
+    if (a->lock->client->closed)
+        return on_closed(a, now_us);
+    hf__job_acquire_record(&a->job, &a->request, request_deadline(a, now_us), true);
+    return activate(a, &a->job.verdict, now_us);
 }
 
 /* A handle-owned lock has one claim at a time. Further acquires wait here and send nothing to the store. */
