@@ -120,7 +120,7 @@ model:
 year: test-build
 	$(step) "a simulated year"
 	@$(BUILD)/tests/core/test_unit-year
-	@ctest --test-dir $(BUILD) -V -R '^guide-scheduled-year$$' | grep -E 'skipped|Passed|Failed' | tee /dev/stderr | grep -q Passed
+	@ctest --test-dir $(BUILD) -V -R '^guide-scheduled-year$$' | grep -E 'missed|Passed|Failed' | tee /dev/stderr | grep -q Passed
 
 bank: script = stops
 bank-kills: script = kills

@@ -84,17 +84,17 @@ def start(recipe, folder, at, command):
 
 
 def simulate(recipe):
-    """Returns the number of scheduled times, of those whose start was skipped, and of those with a second success."""
-    rng, times, skipped, doubled = random.Random(1), scheduled_times(recipe), 0, 0
+    """Returns the number of scheduled times, of those whose start did no work, and of those with a second success."""
+    rng, times, missed, doubled = random.Random(1), scheduled_times(recipe), 0, 0
     with tempfile.TemporaryDirectory(dir=os.environ.get("HF_TEST_DIR")) as folder:
         for at, following in zip(times, times[1:]):
             late = sorted(rng.uniform(at, following - MARGIN) for _ in range(3))
             starts = [rng.choice([at, at - EARLY, late[0]]), *late[1:]]
             commands = [rng.choice(["false", "echo", "echo"]), "echo", "echo"]
             ran = [start(recipe, Path(folder), *one) for one in zip(starts, commands)]
-            skipped += not ran[commands.index("echo")]
+            missed += not ran[commands.index("echo")]
             doubled += sum(ran) > 1
-    return len(times) - 1, skipped, doubled
+    return len(times) - 1, missed, doubled
 
 
 def schedule_of(recipe):
@@ -111,9 +111,9 @@ def main():
     with ThreadPoolExecutor(4) as pool:
         by_schedule = dict(zip(distinct, pool.map(simulate, distinct.values())))
     results = [by_schedule[schedule_of(recipe)] for recipe in all_recipes]
-    for recipe, (count, skipped, doubled) in zip(all_recipes, results):
+    for recipe, (count, missed, doubled) in zip(all_recipes, results):
         cron, options = " ".join(recipe.cron.split()[:2]), " ".join(options_of(recipe))
-        print(f"{recipe.title:12} {cron:5} {options:52} {count} times, {skipped} skipped, {doubled} doubled")
+        print(f"{recipe.title:12} {cron:5} {options:52} {count} times, {missed} missed, {doubled} doubled")
     sys.exit(any(result[1:] != (0, 0) for result in results[:-1]) or results[-1][1] == 0)
 
 
