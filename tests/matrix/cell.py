@@ -13,6 +13,7 @@ RENEWAL_TRIPS = 10  # the round trips that a lease needs to be renewed reliably
 OUTAGE_TRIPS = 20  # and to survive an outage
 ETCD_OUTAGE_TRIPS = 33  # a renewal is two calls there, and after a silence it connects first
 TOKEN_FACTOR = 3  # each command that renews a token opens the store first
+TOKEN_LEASE = 0.5  # and it is a process, whose start takes up to 100 ms
 SHARED_LEASE_TRIPS = 10  # more on Kubernetes, where a renewal races the other clients' writes
 FURTHER_LOCK_TRIPS = 5  # more for each further lock, if the first one's time is limited
 OUTAGE_LEASE = 3.0
@@ -152,6 +153,8 @@ class Cell:
         trips += FURTHER_LOCK_TRIPS * self.further_locks * (self["term"] != "renewed")
         if outage and self.validity < OUTAGE_LEASE:
             return f"an outage needs a lease of {OUTAGE_LEASE:g} s"
+        if self.is_token and self.validity < TOKEN_LEASE:
+            return f"a token needs a lease of {TOKEN_LEASE:g} s"
         if self.validity < trips * round_trip - 1e-9:
             return (
                 f"the lease is {self.validity / round_trip:.1f} round trips of {round_trip * 1000:.0f} ms, not {trips}"

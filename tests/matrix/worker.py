@@ -78,6 +78,8 @@ class Worker:
                     await step(trial)
                 except Fault as fault:
                     faults.append(fault)
+                except (LookupError, OSError, ValueError) as error:  # as when a job is gone that an oracle looks at
+                    faults.append(Fault(f"an oracle could not go on: {error!r}"))
             return self.judge(trial, faults)
         finally:
             trial.close()
