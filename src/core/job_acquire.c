@@ -54,13 +54,13 @@ int hf__job_acquire_saw_undone(hf__job_acquire *job, int64_t sent_us, int64_t no
 
 bool hf__job_acquire_record(hf__job_acquire *job, hf_request *request, int64_t deadline_us, bool later)
 {
-    if (job->record != NULL) {
-        job->recorded = job->recorded || (request->verb == HF_VERB_ATTEMPT && request->status == HF_OK);
+    if (job->record != NULL)
         job->record = hf__job_record_on_reply(job->record, request);
-    } else if (!job->recorded && job->grant->state == HF__GRANT_HELD) {
+    else if (!job->recorded && job->grant->state == HF__GRANT_HELD)
         job->record = hf__job_record_begin(job->lock, HF_JOB_BEGUN, &job->period, request, deadline_us, later);
-        job->recorded = job->record == NULL;
-    }
+    else
+        return false;
+    job->recorded = true; /* the renewer repeats a failed write */
     return job->record != NULL;
 }
 
