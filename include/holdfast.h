@@ -129,7 +129,7 @@ enum hf_status {
     HF_EUNREACHABLE = -4, /* the store did not reply in time; the client cleans up in the background */
     HF_ENOQUORUM = -5,    /* a majority of servers could not be reached, or too few replicas confirmed */
     HF_EREFUSED = -6,     /* the store refused the request: permissions, configuration, a replaced file */
-    HF_EEXHAUSTED = -7,   /* out of memory, disk or descriptors */
+    HF_EEXHAUSTED = -7,   /* out of memory, disk or descriptors, or more locks than the client can renew */
     HF_EFORKED = -8,      /* this handle belongs to the parent process */
     HF_ECLOSED = -9       /* the client was closed */
 };

@@ -92,6 +92,11 @@
  *
  *  27 The core queues a claim for the watchdog's lease at most. Once the claim is granted, a repeated attempt asks for
  *     the whole lease, and the store extends the grant to it.
+ *
+ *  A renewal may have more claims than its time allows. The most urgent ones are its last.
+ *
+ *  28 A store that has answered some claims may answer those that it has not sent with HF_RENEWAL_DEFERRED. The core
+ *     repeats them at once. While they are late, it takes no new claims.
  */
 
 #include <holdfast.h>
@@ -173,6 +178,7 @@ enum hf_renewal_answer {
     HF_RENEWAL_RENEWED = 1,
     HF_RENEWAL_HELD = 2, /* the claim exists and was not extended (lease_ms == 0) */
     HF_RENEWAL_GONE = 3,
+    HF_RENEWAL_DEFERRED = 4, /* contract 28 */
 };
 
 typedef struct hf_renewal {

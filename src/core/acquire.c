@@ -312,12 +312,23 @@ static int wait_in_local_queue(hf__acquire *a, int64_t now_us)
     return wait_until(a, hf__local_queue_attempt_us(a), HF__PHASE_LOCAL_QUEUE);
 }
 
+static int refuse_further_claims(hf__acquire *a, int64_t now_us)
+{
+    a->status = hf__fail(&a->err, HF_EEXHAUSTED,
+                         "this client holds %u locks, and cannot renew more in time; release some, or use a longer "
+                         "watchdog or more clients",
+                         HASH_COUNT(a->lock->client->grants));
+    return give_up(a, now_us);
+}
+
 /* The owner does not hold the name. Creates a claim, then joins the local queue or prepares an attempt. */
 static int new_claim(hf__acquire *a, int64_t now_us)
 {
     hf_lock    *lock = a->lock;
     hf__thread *thread = a->by_handle ? NULL : hf__thread_self();
 
+    if (now_us < lock->client->renewer.behind_until_us && !holds_period(a))
+        return refuse_further_claims(a, now_us);
     if (lock->calendar != NULL && !holds_period(a))
         a->held = hf__job_acquire_claim(&a->job, now_us);
     else

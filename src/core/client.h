@@ -40,8 +40,8 @@ struct hf_client {
     unsigned                active;        /* calls in progress that use the store */
     pthread_cond_t          idle;          /* signals: active is 0, or a pending release or an op has ended */
     bool                    closed;
-    int64_t                 close_by_us;      /* set by hf_close(): the latest deadline for requests of acquires */
-    int64_t                 lingers_until_us; /* until then, closing would free names kept for min_hold_ms */
+    int64_t close_by_us;      /* set by hf_close(): the latest deadline for acquires, and then for releases */
+    int64_t lingers_until_us; /* until then, closing would free names kept for min_hold_ms */
 
     /* Each header says which fields the mutex guards. */
     hf__renewer   renewer;

@@ -556,6 +556,9 @@ void hf__held_grant_renewed(hf__held_grant *held, const hf_renewal *renewal, int
     case HF_RENEWAL_GONE:
         hf__held_grant_set_lost(held);
         break;
+    case HF_RENEWAL_DEFERRED: /* due since its lease began, so the oldest go first */
+        schedule_renewal(held, MAX(MIN(held->deadline_us - hf__after_ms(0, held->claim.lease_ms), now_us), 0));
+        break;
     default:
         schedule_renewal(held, retry_us(held, now_us));
         break;

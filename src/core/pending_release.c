@@ -22,6 +22,7 @@
 #define BACKOFF_MAX_MS 1000
 #define BACKOFF_STEPS 6      /* the backoff stops growing after this many retries */
 #define CLOCK_MARGIN_MS 1000 /* retries outlast the lease by this much, for clock drift */
+#define UNSENT_US 0          /* when a release that was never sent is due */
 
 static void schedule_retry(hf__held_grant *held, int64_t due_us)
 {
@@ -43,6 +44,19 @@ void hf__pending_release_add(hf__held_grant *held, const hf_request *release, in
     else
         client->renewer.pending_count++;
     schedule_retry(held, hf__after_ms(now_us, BACKOFF_MIN_MS));
+}
+
+void hf__pending_release_add_unsent(hf__held_grant *held, int64_t keep_ms, int64_t now_us)
+{
+    hf__pending_release_add(held, &(hf_request){.keep_ms = keep_ms}, now_us);
+    schedule_retry(held, UNSENT_US);
+}
+
+bool hf__pending_releases_are_leaving(const hf_client *client)
+{
+    const hf__timer *top = hf__heap_top(&client->renewer.pending_releases);
+
+    return client->renewer.retries_in_flight > 0 || (top != NULL && top->at_us == UNSENT_US);
 }
 
 void hf__pending_release_add_attempt(hf__held_grant *held, int64_t now_us)
@@ -154,7 +168,8 @@ static void handle_reply(hf_client *client, hf__release_retry *retry, int64_t no
         back_off(held, now_us);
     }
     retry_free(&client->renewer, retry);
-    client->renewer.retries_in_flight--;
+    if (--client->renewer.retries_in_flight == 0 && client->closed)
+        pthread_cond_broadcast(&client->idle);
 }
 
 /* Under the mutex. */
@@ -168,10 +183,10 @@ static void handle_replies(hf_client *client, int64_t now_us)
     }
 }
 
-/* Under the mutex. Thousands of retries at once would delay the renewals. */
+/* Under the mutex. Thousands of retries at once would delay the renewals, and none may delay hf_close(). */
 static bool has_room(const hf_client *client)
 {
-    return client->renewer.retries_in_flight < HF__WINDOW_MIN;
+    return client->renewer.retries_in_flight < HF__WINDOW_MIN && hf__now_us() < client->close_by_us;
 }
 
 /* Under the mutex. Removes and returns a grant whose retry is due, or NULL. */
@@ -198,6 +213,7 @@ static void prepare(hf__release_retry *retry, hf__held_grant *held, int64_t now_
     int64_t     deadline_us =
         MIN(hf__after_ms(now_us, client->server_timeout_ms), hf__schedule_first_deadline(&client->renewer));
 
+    deadline_us = MIN(deadline_us, client->close_by_us);
     if (held->pending_attempt) {
         hf__held_grant_fill_mark(held, request, deadline_us, now_us);
     } else {
@@ -239,7 +255,7 @@ void hf__pending_releases_step(hf_client *client)
         handle_replies(client, now_us);
         retry = next_retry(client, now_us);
         HF_ASSERT(retry == NULL || retry->request.deadline_us <= hf__schedule_first_deadline(&client->renewer),
-                  "no request of the renewer runs past the earliest local deadline");
+                  "no request blocks the renewer past the earliest local deadline");
         hf__client_unlock(client);
         if (retry != NULL)
             hf__call_begin(client->store, &retry->request);

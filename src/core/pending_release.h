@@ -27,6 +27,12 @@ typedef struct hf__release_retry {
 /* Under the mutex. Schedules retries of a failed release or downgrade. Takes over the caller's reference. */
 void hf__pending_release_add(struct hf__held_grant *held, const hf_request *release, int64_t now_us);
 
+/* Under the mutex. The same for a closing client's release that has not been sent yet. It is due at once. */
+void hf__pending_release_add_unsent(struct hf__held_grant *held, int64_t keep_ms, int64_t now_us);
+
+/* Under the mutex. Whether a release is in flight, or still waits for its first try. */
+bool hf__pending_releases_are_leaving(const struct hf_client *client);
+
 /* Under the mutex. Schedules counted attempts of a claim until one has written its mark, and then its release.
  * Takes over the caller's reference. */
 void hf__pending_release_add_attempt(struct hf__held_grant *held, int64_t now_us);

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/thread.h"
 #include "core/accessors.h"
 #include "core/acquire.h"
 #include "core/call.h"
@@ -24,6 +25,8 @@
 #include "core/once.h"
 #include "core/pending_release.h"
 #include "core/window.h"
+
+#define CLOSE_DIVISOR 8 /* a closing client releases one by one if that fits into this fraction of the server timeout */
 
 static void fill_request(hf__release *release, bool completes, int64_t now_us)
 {
@@ -414,22 +417,53 @@ static void end_all_levels(hf__release *release, hf__held_grant *held)
     end_grant(release, held, now_us);
 }
 
+/* Under the mutex, which it unlocks for each request. */
+static void release_now(hf_client *client, hf__release *release, int64_t bound_us)
+{
+    do {
+        hf__client_unlock(client);
+        send_release(client, release, bound_us);
+        hf__client_lock(client);
+    } while (advance(release, NULL));
+}
+
+/* Under the mutex. The renewer sends many releases side by side. */
+static void leave_to_renewer(hf__release *release, int64_t now_us)
+{
+    hf__pending_release_add_unsent(release->held, release->request.keep_ms, now_us);
+    if (release->period != NULL)
+        hf__pending_release_add_unsent(release->period, 0, now_us);
+}
+
+/* Under the mutex. Judges by the last release whether the others would take long, one after the other. */
+static bool would_take_long(const hf_client *client, int64_t last_us)
+{
+    if (client->manual || hf__client_can(client, HF_CAP_IN_CALL))
+        return false;
+    return last_us * HASH_COUNT(client->grants) > hf__after_ms(0, client->server_timeout_ms) / CLOSE_DIVISOR;
+}
+
 void hf__release_all_of_client(hf_client *client, int64_t bound_us)
 {
     hf__release release;
+    bool        side_by_side = false;
 
     hf__client_lock(client);
     while (client->grants != NULL) {
+        int64_t now_us = hf__now_us();
         if (client->grants->attached) {
             hf__release_forget(client->grants);
             continue;
         }
         end_all_levels(&release, client->grants->derived ? client->grants->partner : client->grants);
-        do {
-            hf__client_unlock(client);
-            send_release(client, &release, bound_us);
-            hf__client_lock(client);
-        } while (advance(&release, NULL));
+        if (side_by_side) {
+            leave_to_renewer(&release, now_us);
+            continue;
+        }
+        release_now(client, &release, bound_us);
+        side_by_side = would_take_long(client, hf__now_us() - now_us);
     }
+    while (side_by_side && hf__pending_releases_are_leaving(client) && hf__now_us() < bound_us)
+        hf__cond_wait_until(&client->idle, &client->mutex, bound_us);
     hf__client_unlock(client);
 }

@@ -157,12 +157,27 @@ static int64_t next_batch_us(const hf__renewer *renewer)
     return first->in_flight ? first->overdue_us : 0;
 }
 
+/*
+ * A reply is of use until the earliest local deadline. But grants may expire all the time, as with fixed leases, and
+ * must not cut every renewal short. So a store that does not block the renewer gets some more time.
+ */
+static int64_t useful_until_us(const hf_client *client, const hf__held_grant *list, int64_t now_us)
+{
+    int64_t first_us = hf__schedule_first_deadline(&client->renewer), least_ms = client->server_timeout_ms;
+
+    if (hf__client_can(client, HF_CAP_IN_CALL))
+        return first_us;
+    for (const hf__held_grant *held = list; held != NULL; held = held->next_due)
+        least_ms = MIN(least_ms, held->claim.lease_ms / BATCH_WINDOW_DIVISOR);
+    return MAX(first_us, hf__after_ms(now_us, least_ms));
+}
+
 /* Under the mutex. Returns a batch that is ready to send, or NULL. */
 static hf__renewal_batch *prepare_renewal(hf_client *client, int64_t now_us)
 {
     hf__renewer       *renewer = &client->renewer;
     hf__renewal_batch *batch = &renewer->batches[renewer->batches[0].in_flight];
-    int64_t            bound_us = hf__schedule_first_deadline(renewer);
+    int64_t            bound_us;
     size_t             count;
     hf__held_grant    *list = now_us >= next_batch_us(renewer) ? take_due(renewer, now_us, &count) : NULL;
 
@@ -173,6 +188,7 @@ static hf__renewal_batch *prepare_renewal(hf_client *client, int64_t now_us)
         postpone(renewer, list, hf__after_ms(now_us, NO_MEMORY_PAUSE_MS));
         return NULL;
     }
+    bound_us = useful_until_us(client, list, now_us);
     batch->client = client;
     batch->overdue_us = MIN(hf__after_ms(now_us, client->server_timeout_ms), bound_us);
     batch->request.verb = HF_VERB_RENEW;
@@ -193,6 +209,15 @@ static bool is_outdated(const hf_renewal *renewal, const hf__held_grant *held)
     return renewal->answer == HF_RENEWAL_GONE && renewal->claim->fence != held->claim.fence;
 }
 
+/* The store answered on time, and still had no room for a grant that has used half of its lease. */
+static bool is_behind(const hf__renewal_batch *batch, size_t index, int64_t now_us)
+{
+    const hf_renewal *renewal = &batch->request.renewals[index];
+
+    return renewal->answer == HF_RENEWAL_DEFERRED && now_us <= batch->overdue_us &&
+           hf__ms_until(batch->grants[index]->deadline_us, now_us) < renewal->lease_ms / 2;
+}
+
 /* Under the mutex. Skips grants that were released meanwhile. If the request failed, all results are unknown. */
 static void handle_reply(hf__renewal_batch *batch, int64_t now_us)
 {
@@ -204,6 +229,8 @@ static void handle_reply(hf__renewal_batch *batch, int64_t now_us)
         hf_renewal *renewal = &batch->request.renewals[i];
         if (failed || is_outdated(renewal, batch->grants[i]))
             renewal->answer = HF_RENEWAL_UNKNOWN;
+        if (is_behind(batch, i, now_us))
+            batch->client->renewer.behind_until_us = hf__after_ms(now_us, 2 * batch->client->server_timeout_ms);
         hf__held_grant_renewed(batch->grants[i], renewal, batch->sent_us, now_us);
         abandon_if_orphan(batch->grants[i]);
     }
@@ -222,8 +249,9 @@ static bool renew_due_grants(hf_client *client)
             handle_reply(&client->renewer.batches[i], now_us);
     set_expired_lost(&client->renewer, now_us);
     batch = prepare_renewal(client, now_us);
-    HF_ASSERT(batch == NULL || batch->request.useful_until_us <= hf__schedule_first_deadline(&client->renewer),
-              "no request of the renewer runs past the earliest local deadline");
+    HF_ASSERT(batch == NULL || !hf__client_can(client, HF_CAP_IN_CALL) ||
+                  batch->request.useful_until_us <= hf__schedule_first_deadline(&client->renewer),
+              "no request blocks the renewer past the earliest local deadline");
     hf__client_unlock(client);
     if (batch != NULL)
         hf__call_begin(client->store, &batch->request);

@@ -3,7 +3,7 @@
  * The renewer (the "watchdog" of the manual) renews held grants in batches, reports expired grants as lost, and retries
  * pending releases. Other files give it work through schedule.h.
  *
- * It is a step function that runs on its own thread. It never waits for the store beyond the earliest local
+ * It is a step function that runs on its own thread. It never waits inside the store beyond the earliest local
  * deadline, so a slow request cannot delay the report of a loss.
  */
 #ifndef HF_CORE_RENEWER_H
@@ -46,6 +46,7 @@ typedef struct hf__renewer {
     struct hf__release_retry *spare_retry;       /* used when out of memory; NULL: in flight */
     unsigned                  pending_count;
     unsigned                  retries_in_flight;
+    int64_t                   behind_until_us; /* until then the client takes no new claims (contract 28) */
 
     /* One batch is in flight at a time. But one that runs past its deadline (contract 26) must not hold up other
      * grants, so a second is then sent beside it, without that privilege. */

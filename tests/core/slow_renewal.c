@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* A renewal that the store lets run past its deadline (contract 26). */
+/* Renewals that the store lets run past their deadline, or has no time for (contracts 26 and 28). */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -45,9 +46,111 @@ static void a_late_reply_counts_and_holds_up_no_other_grant(void **state)
     hf_free(other);
 }
 
+/* The hook's server needs a second for a renewal, and has room for only its most urgent claim. */
+static void renew_one_each_second(hf_request *request)
+{
+    hf_renewal *all = request->renewals;
+    size_t      count = request->count;
+
+    if (request->verb != HF_VERB_RENEW) {
+        hooked_execute(request);
+        return;
+    }
+    request->renewals += count - 1;
+    request->count = 1;
+    hooked_execute(request);
+    request->renewals = all;
+    request->count = count;
+    for (size_t i = 0; i + 1 < count; i++)
+        all[i].answer = HF_RENEWAL_DEFERRED;
+    hooked.pending = request;
+}
+
+static void pass_seconds(int seconds)
+{
+    for (int i = 0; i < seconds; i++) {
+        hooked_pass(1000);
+        hf_request *request = hooked.pending;
+        hooked.pending = NULL;
+        if (request != NULL)
+            request->done(request);
+        hooked_pass(0);
+    }
+}
+
+/* With the default lease of 30 s, such a server can keep fewer than 30 locks. */
+static void a_client_that_is_behind_keeps_its_locks_and_takes_no_more(void **state)
+{
+    enum { WANTED = 40 };
+    hf_lock *locks[WANTED];
+    int      held = 0;
+    hf_error err;
+
+    (void)state;
+    hooked.hook = renew_one_each_second;
+    for (int i = 0; i < WANTED; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "many:%d", i);
+        locks[i] = must_mutex(hooked.client, name, NULL);
+    }
+    for (int second = 0; second < 400; second += 4) {
+        held += hf_acquire(locks[held], HF_NOWAIT, NULL, &err) == HF_OK;
+        assert_true(held < WANTED);
+        pass_seconds(4);
+    }
+    assert_int_equal(err.status, HF_EEXHAUSTED);
+    assert_non_null(strstr(err.text, "cannot renew more"));
+    assert_true(held >= 10);
+    for (int i = 0; i < held; i++) {
+        assert_true(hf_left(locks[i]) > 0);
+        must_release(locks[i]);
+    }
+    pass_seconds(5);
+    must_acquire(locks[0], HF_NOWAIT);
+    for (int i = 0; i < WANTED; i++)
+        hf_free(locks[i]);
+}
+
+static void need_100_ms_for_a_renewal(hf_request *request)
+{
+    if (request->verb == HF_VERB_RENEW && request->deadline_us < hf__after_ms(hf__now_us(), 100))
+        request->status = request->err.status = HF_EUNREACHABLE;
+    else
+        hooked_execute(request);
+}
+
+/* One of the other grants is always within 50 ms of its end. */
+static void grants_that_expire_do_not_cut_renewals_short(void **state)
+{
+    enum { BRIEF = 40 };
+    hf_lock *leader = must_mutex(hooked.client, "leader", NULL), *brief[BRIEF];
+
+    (void)state;
+    hooked.hook = need_100_ms_for_a_renewal;
+    must_acquire(leader, HF_NOWAIT);
+    for (int i = 0; i < BRIEF; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "brief:%d", i);
+        brief[i] = must_mutex(hooked.client, name, HF_OPTIONS(.lease_ms = 1500));
+    }
+    for (int step = 0; step < 45000 / 50; step++) {
+        hf_release(brief[step % BRIEF], NULL);
+        must_acquire(brief[step % BRIEF], HF_NOWAIT);
+        hooked_pass(50);
+    }
+    assert_true(hf_left(leader) > 0);
+    for (int i = 0; i < BRIEF; i++)
+        hf_free(brief[i]);
+    hf_free(leader);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {HOOKED_TEST(a_late_reply_counts_and_holds_up_no_other_grant)};
+    const struct CMUnitTest tests[] = {
+        HOOKED_TEST(a_late_reply_counts_and_holds_up_no_other_grant),
+        HOOKED_TEST(a_client_that_is_behind_keeps_its_locks_and_takes_no_more),
+        HOOKED_TEST(grants_that_expire_do_not_cut_renewals_short),
+    };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

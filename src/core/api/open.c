@@ -379,6 +379,7 @@ int hf_close(hf_client *client, int64_t drain_ms)
     client->close_by_us = hf__after_ms(hf__now_us(), client->server_timeout_ms);
     wake_acquires(client);
     wait_for_calls(client);
+    client->close_by_us = held_bound_us;
     hf__client_unlock(client);
     hf__release_all_of_client(client, held_bound_us);
     hf__client_lock(client);
