@@ -363,7 +363,7 @@ static void waits_for_many_names_leak_nothing(void **state)
         hf_free(held[i]);
     }
     must_reach(client, NULL, 0, 0);
-    /* MySQL has eight listeners, each with a session. Redlock has five servers. A client of Kubernetes has eight idle
+    /* MySQL has two listeners, each with a session. Redlock has five servers. A client of Kubernetes has eight idle
      * connections, eight more during a large renewal, and five streams. libcurl takes three descriptors for each. */
     int more_fds = store_is("mysql:") ? 24 : store_is("redlock:") ? 5 * 8 : store_is("kubernetes:") ? 2 * 21 * 3 : 8;
     assert_true(fds_open() <= fds + more_fds);

@@ -20,6 +20,7 @@
 #include "stores/database/cookie.h"
 #include "stores/database/marks.h"
 #include "stores/database/notify.h"
+#include "stores/database/poller.h"
 #include "stores/database/queue.h"
 #include "stores/database/release.h"
 #include "stores/database/round_trip.h"
@@ -29,6 +30,7 @@
 
 #define ROUNDS_MAX 8
 #define WOKEN_DIVISOR 4 /* an attempt in the last quarter of the retry interval counts as a timed retry */
+#define TICK_MS 250     /* the most by which a place is renewed early, to share a request */
 
 typedef enum next_step { DONE, FAILED, READ_AGAIN, JOIN_AGAIN } next_step;
 
@@ -322,14 +324,36 @@ static waker choose_waker(attempt_state *op, hf__db_waiter *waiter, const hf__pl
     return NOTIFIER;
 }
 
-/* Registers the waiter, and returns the time until its next attempt, which is `ms` unless it polls. A claim that has
- * joined again first dismisses the followers of its old place. */
+/* Returns the time until the waiter's next attempt, which is `ms` unless it must poll by itself. Readers behind a token
+ * all poll as the head does. The caller holds the waiters' mutex. */
+static int64_t start_polling(attempt_state *op, hf__db_waiter *waiter, const hf__place *pred, int64_t ms)
+{
+    hf__db_pace *pace = waiter != NULL ? &waiter->pace : &(hf__db_pace){0};
+    int64_t      poll_ms;
+
+    pace->as_head = pred != NULL && hf__sql_is_detached(pred);
+    poll_ms = hf__db_pace_poll_ms(pace, op->request->verdict.place, hf__now_us());
+    return waiter != NULL && hf__db_poller_add(op->db, waiter, poll_ms) ? ms : MIN(ms, poll_ms);
+}
+
+/* Moves the next attempt forward to a tick, so that a crowd renews its places in groups. */
+static int64_t on_a_tick(const attempt_state *op, int64_t ms)
+{
+    int64_t tick_ms = MIN(op->claim->lease_ms / 3 / WOKEN_DIVISOR / 2, TICK_MS);
+
+    if (HASH_COUNT(op->db->waiters.by_id) <= (unsigned)op->db->pool.size || tick_ms == 0 ||
+        ms < op->claim->lease_ms / 3)
+        return ms;
+    return ms - (hf__now_us() / HF_US_PER_MS + ms) % tick_ms;
+}
+
+/* Registers the waiter, and returns the time until its next attempt, which is `ms` at most. A claim that has joined
+ * again first dismisses the followers of its old place. */
 static int64_t register_waiter(attempt_state *op, const hf__place *place, const blockers *ahead, int64_t ms)
 {
     hf__db          *db = op->db;
     const hf__place *pred = predecessor(&op->q.queue, place, ahead);
-    bool             behind_token = pred != NULL && hf__sql_is_detached(pred); /* such readers poll as the head does */
-    int64_t          position = behind_token ? 1 : op->request->verdict.place, now_us = hf__now_us(), poll_ms;
+    int64_t          quiet_until_us = hf__now_us() + hf__after_ms(0, ms) / WOKEN_DIVISOR * (WOKEN_DIVISOR - 1);
     hf__db_waiter   *waiter;
     waker            by = POLL;
 
@@ -337,19 +361,19 @@ static int64_t register_waiter(attempt_state *op, const hf__place *place, const 
         hf__db_waiters_remove(&db->waiters, db->base.env, &op->claim->id);
     pthread_mutex_lock(&db->waiters.mutex);
     waiter = hf__db_waiters_get(&db->waiters, op->claim);
-    poll_ms = hf__db_pace_poll_ms(waiter != NULL ? &waiter->pace : &(hf__db_pace){0}, position, now_us);
     if (waiter != NULL) {
+        hf__db_waiter_stop_polling(waiter);
         set_predecessor(waiter, pred);
         by = choose_waker(op, waiter, place, pred, ahead);
         op->missed = hf__db_waiters_missed(&db->waiters, waiter, op->wake_count);
         /* A leader's grant lets a reader in. Any other follower must read the queue. */
-        bool wake_admits = by == LEADER ? place->mode == HF_MODE_SHARED : by != POLL;
-        waiter->quiet_until_us = wake_admits ? now_us + hf__after_ms(0, ms) / WOKEN_DIVISOR * (WOKEN_DIVISOR - 1) : 0;
+        waiter->quiet_until_us = by != LEADER || place->mode == HF_MODE_SHARED ? quiet_until_us : 0;
     }
+    ms = on_a_tick(op, by == POLL ? start_polling(op, waiter, pred, ms) : ms);
     pthread_mutex_unlock(&db->waiters.mutex);
     if (by == NOTIFIER)
         db->notifier->update(db);
-    return op->missed ? 1 : by == POLL ? MIN(ms, poll_ms) : ms;
+    return op->missed ? 1 : ms;
 }
 
 /* `place` is NULL if the claim was not queued. */
@@ -396,7 +420,7 @@ static next_step decide_absent(attempt_state *op)
     return DONE;
 }
 
-/* A waiter that polls often need not renew its place each time. */
+/* A waiter that is woken often need not renew its place each time. */
 static bool is_stale(const attempt_state *op, const hf__place *place)
 {
     return place->expires_us - op->q.now_us < hf__after_ms(0, op->claim->lease_ms) / 6 * 5;
@@ -460,7 +484,7 @@ static next_step decide(attempt_state *op)
         set_cookie(op, place);
         return DONE; /* see answer_marked() */
     }
-    if (op->q.tombstone && op->request->place_until_us != 0) {
+    if (op->q.tombstone && (op->request->place_until_us != 0 || op->fresh)) { /* a break may follow the join at once */
         fail(op, HF_CANCELLED, "the claim was broken while it waited");
         return FAILED;
     }
@@ -584,12 +608,13 @@ static void unregister_unless_queued(attempt_state *op)
 /* A woken waiter gets a connection before new claims. */
 static hf__pool_wish wish_of(const attempt_state *op)
 {
-    hf__pool_wish wish = {.number = HF__POOL_ANY, .urgent = op->woken};
+    hf__pool_wish wish = {
+        .number = HF__POOL_ANY, .urgent = op->woken, .last = op->db->named_locks && op->claim->mark != 0};
 
     if (op->claim->kind == HF_KIND_SEMAPHORE)
         wish.number = hf__db_conn_of(op->db, op->claim);
     if (wish.number == HF__POOL_ANY)
-        HASH_VALUE(op->claim->name, op->claim->name_len, wish.name);
+        wish.name = hf__db_name_hash(op->claim->name, op->claim->name_len);
     return wish;
 }
 

@@ -43,12 +43,15 @@ void hf__batch_add(hf__batch *batch, int statement, const hf__sql_value *args, i
 /* Adds a read that decides something (statements.h). At the start of a batch, it gets a transaction of its own. */
 void hf__batch_add_read(hf__batch *batch, int statement, const hf__sql_value *args, int count);
 
-/* Adds one statement on a set, whose text replaces ?0. `rows` holds only what hf__batch_add_row() has added. */
+/* Adds one statement on a set, whose text replaces ?0. `rows` holds only rows, or only the items of a list. */
 void hf__batch_add_set(hf__batch *batch, int statement, const hf__batch *rows, const hf__sql_value *args, int count);
 void hf__batch_add_row(hf__batch *rows, const hf__sql_value *values, size_t count);
 
 /* Appends value `index` of a parenthesized list of `count` values to the last statement. */
 void hf__batch_add_item(hf__batch *batch, hf__sql_value value, size_t index, size_t count);
+
+/* Appends trusted SQL text to the last statement. */
+void hf__batch_extend(hf__batch *batch, const char *sql);
 
 /* Adds trusted SQL text, which may contain several statements. */
 void hf__batch_add_text(hf__batch *batch, const char *sql);

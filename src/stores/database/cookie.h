@@ -44,10 +44,13 @@ static inline bool hf__db_takes_named_locks(const hf__db *db, const hf__db_conn 
     return db->named_locks && conn->number < HF__COOKIE_CONNS;
 }
 
-/* The connection that holds the claim's named lock, or HF__POOL_ANY. A token's cookie names another client's. */
+/* The connection that holds the claim's named lock, or HF__POOL_ANY. A token's cookie names another client's, and a
+ * closed connection holds none. */
 static inline int hf__db_conn_of(const hf__db *db, const hf_claim *claim)
 {
-    return db->named_locks && !claim->detached ? hf__cookie_conn(claim->mark) : HF__POOL_ANY;
+    int number = db->named_locks && !claim->detached ? hf__cookie_conn(claim->mark) : HF__POOL_ANY;
+
+    return number != HF__POOL_ANY && db->pool.conns[number].open ? number : HF__POOL_ANY;
 }
 
 #endif

@@ -3,6 +3,7 @@
 #include "stores/database/database.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/error.h"
@@ -10,6 +11,7 @@
 #include "stores/database/detach.h"
 #include "stores/database/list.h"
 #include "stores/database/opening.h"
+#include "stores/database/poller.h"
 #include "stores/database/release.h"
 #include "stores/database/renew.h"
 #include "stores/database/sharing.h"
@@ -150,23 +152,40 @@ static int prepare_tables(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf
     return status == HF_OK ? check_version(db, version, err) : status;
 }
 
-static bool on_clock_row(void *arg, const hf__sql_value *columns, int count)
+static bool on_open_row(void *arg, const hf__sql_value *columns, int count)
 {
-    if (count == 1)
-        hf__db_record_clock(arg, hf__sql_time_read(&columns[0]));
-    else
-        hf__db_sweeper_note_backlog(arg);
+    enum { VERSION, NOW, BACKLOG, DESCRIPTION, COLUMNS };
+    hf__db *db = arg;
+
+    if (count != COLUMNS || columns[VERSION].len != strlen(SCHEMA_VERSION) ||
+        memcmp(columns[VERSION].bytes, SCHEMA_VERSION, columns[VERSION].len) != 0)
+        return true;
+    hf__db_record_clock(db, hf__sql_time_read(&columns[NOW]));
+    if (columns[BACKLOG].number != 0)
+        hf__db_sweeper_note_backlog(db);
+    snprintf(db->description, sizeof db->description, "%.*s", (int)columns[DESCRIPTION].len,
+             (const char *)columns[DESCRIPTION].bytes);
     return true;
 }
 
-/* The same round trip tells whether a sweep waits for a client to finish it. */
-static int read_clock(hf__db *db, hf__db_conn *conn, hf__batch *batch, int64_t deadline_us, hf_error *err)
+/* One round trip is enough if the tables exist in this version. Otherwise they are examined, and perhaps created. */
+static int read_database(hf__db *db, hf__db_conn *conn, hf__batch *batch, int64_t deadline_us, hf_error *err)
 {
-    hf__reply reply = {.row = on_clock_row, .arg = db};
+    hf__reply reply = {.row = on_open_row, .arg = db};
+    hf_error  failure;
+    int       status;
 
-    hf__batch_add(batch, HF__DB_BACKLOG, NULL, 0);
-    hf__batch_add(batch, HF__DB_CLOCK, NULL, 0);
-    return hf__db_round_trip(db, conn, batch, deadline_us, &reply, err);
+    hf__batch_add(batch, HF__DB_OPEN, NULL, 0);
+    status = hf__db_round_trip(db, conn, batch, deadline_us, &reply, &failure);
+    if (status == HF_OK && db->description[0] != '\0')
+        return HF_OK;
+    if (status != HF_OK && (status != HF_EREFUSED || !conn->open)) {
+        if (err != NULL)
+            *err = failure;
+        return status;
+    }
+    status = prepare_tables(db, conn, deadline_us, err);
+    return status == HF_OK ? hf__db_round_trip(db, conn, batch, deadline_us, &reply, err) : status;
 }
 
 static int connect_and_prepare(hf__db *db, hf_error *err)
@@ -178,9 +197,7 @@ static int connect_and_prepare(hf__db *db, hf_error *err)
 
     if (status != HF_OK)
         return status;
-    status = prepare_tables(db, conn, deadline_us, err);
-    if (status == HF_OK)
-        status = read_clock(db, conn, &batch, deadline_us, err);
+    status = read_database(db, conn, &batch, deadline_us, err);
     hf__db_checkin(db, conn, &batch);
     return status;
 }
@@ -195,6 +212,7 @@ int hf__db_open(hf__db *db, hf_error *err)
     hf__db_sweeper_init(db);
     pthread_mutex_init(&db->idle_names_mutex, NULL);
     hf__db_waiters_init(&db->waiters);
+    hf__db_poller_init(db);
     db->closing = HF__WAKEUP_CLOSED;
     status = hf__pool_init(&db->pool, db->driver, db->connections)
                  ? HF_OK
@@ -223,6 +241,7 @@ void hf__db_close(hf__db *db)
     hf__sharing_stop(db);
     hf__executor_finish(&db->executor);
     hf__sharing_finish(db);
+    hf__db_poller_finish(db);
     if (db->notifier != NULL)
         db->notifier->close(db);
     hf__db_openings_finish(db);

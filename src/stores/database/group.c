@@ -74,7 +74,9 @@ void hf__group_settle(hf__db_group *group, size_t index, int status)
 
 static bool is_unsent(const hf__db_group *group, const hf__reply *reply)
 {
-    return group->conn->error_class == HF__ERROR_NONE && !reply->in_doubt && hf__now_us() >= group->deadline_us;
+    if (group->conn->error_class != HF__ERROR_NONE || reply->in_doubt)
+        return false;
+    return hf__now_us() >= group->deadline_us || (!group->conn->open && hf__pool_is_full(&group->db->pool));
 }
 
 bool hf__group_round_trip(hf__db_group *group, hf__reply *reply)

@@ -52,8 +52,8 @@ void hf__group_unlock_row(hf__batch *rows, const hf_id *id);
 void hf__group_unlock_later(hf__db_group *group, size_t index, int number);
 
 /* Runs the batch. If the server could not be reached, or its reply is missing, this fails and settles all members. If
- * the server has refused a statement, or there was no time to send it, they stay unsettled. Returns whether the batch
- * succeeded. */
+ * the server has refused a statement or a further connection, or there was no time to send the batch, they stay
+ * unsettled. Returns whether the batch succeeded. */
 bool hf__group_round_trip(hf__db_group *group, hf__reply *reply);
 
 void hf__group_settle(hf__db_group *group, size_t index, int status);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * In one transaction, new claims join their queues, and queued claims enter if they fit. The same round trip then
- * reads each member's queue and mark. attempt.c decides from them, as it does for a request that runs alone.
+ * In one transaction, new claims join their queues, and queued claims renew their places and enter if they fit. The
+ * same round trip then reads each member's queue and mark. attempt.c decides from them, as it does for a request that
+ * runs alone.
  *
  * The transaction can wait only where it inserts the rows of new names, and where it writes marks. It inserts first,
  * in the order of the names, so two groups cannot deadlock.
@@ -90,6 +91,20 @@ static hf__members counted_claims(const hf__db_group *group)
     return members;
 }
 
+/* Those that have used a twelfth of their lease. attempt.c would renew them alone after a sixth. */
+static hf__members stale_places(const hf__db_group *group)
+{
+    int64_t     now_us = hf__now_us();
+    hf__members members = 0;
+
+    for (size_t i = 0; i < group->count; i++) {
+        const hf_request *request = group->requests[i];
+        if (hf__ms_until(request->place_until_us, now_us) < request->claim->lease_ms / 12 * 11)
+            members |= hf__member(i);
+    }
+    return members;
+}
+
 static bool same_name(const hf_claim *a, const hf_claim *b)
 {
     return a->name_len == b->name_len && memcmp(a->name, b->name, a->name_len) == 0;
@@ -126,6 +141,7 @@ static void add_statements(hf__db_group *group)
 
     hf__batch_add(&group->batch, HF__DB_BEGIN_GROUP, NULL, 0);
     add_joins(group, joining);
+    hf__group_add(group, HF__DB_SET_RENEW, queued & stale_places(group), hf__group_key_row);
     hf__group_add(group, HF__DB_SET_ENTER, queued, hf__group_key_row);
     hf__group_add(group, HF__DB_SET_COUNT_TRIES, queued & counted_claims(group), hf__group_outcome_row);
     if (has_once(group))

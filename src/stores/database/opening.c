@@ -27,12 +27,16 @@ static int connect_now(hf__db *db, hf__db_conn *conn, const hf__patience *patien
 {
     int64_t began_us = hf__now_us();
     int     status = db->driver->connect(conn->native, db->target, patience, err);
+    int64_t took_ms = hf__ms_until(hf__now_us(), began_us);
 
-    if (status == HF_OK)
-        atomic_store(&db->far, hf__ms_until(hf__now_us(), began_us) > patience->timeout_ms / FAR_DIVISOR);
-    else
+    if (status != HF_OK) {
         memset(conn->native, 0, db->driver->size);
-    return status;
+        hf__pool_note_failed_login(&db->pool);
+        return status;
+    }
+    atomic_store(&db->login_ms, took_ms);
+    atomic_store(&db->far, took_ms > patience->timeout_ms / FAR_DIVISOR);
+    return HF_OK;
 }
 
 /* ---- On a thread ------------------------------------------------------------------------------------------------- */
@@ -75,6 +79,8 @@ static int finish_opening(hf__db_conn *conn, hf_error *err)
     status = opening->status;
     if (status != HF_OK && err != NULL)
         *err = opening->err;
+    if (status == HF_OK)
+        conn->heard_us = hf__now_us();
     conn->open = status == HF_OK;
     conn->opening = NULL;
     hf__wakeup_close(&opening->done);
@@ -102,15 +108,44 @@ void hf__db_openings_finish(hf__db *db)
 
 /* ---- For a request ----------------------------------------------------------------------------------------------- */
 
+/* Takes over a login that has ended meanwhile. Returns whether the connection is open. */
+static bool has_opened(hf__db_conn *conn)
+{
+    if (conn->opening != NULL && await_opening(conn, 0))
+        finish_opening(conn, NULL);
+    return conn->open;
+}
+
+/* Waits for a busy connection while the closed one logs in. Returns the connection that the caller has then. */
+static hf__db_conn *trade_while_opening(hf__db *db, hf__db_conn *closed, int64_t until_us)
+{
+    hf__db_conn *conn;
+
+    if (has_opened(closed) || (closed->opening == NULL && !start_opening(db, closed)))
+        return closed;
+    until_us = MIN(until_us, hf__after_ms(hf__now_us(), atomic_load(&db->login_ms)));
+    conn = hf__pool_trade(&db->pool, closed, until_us);
+    has_opened(conn);
+    return conn;
+}
+
 hf__db_conn *hf__db_take(hf__db *db, hf__pool_wish wish, int64_t deadline_us)
 {
     hf__db_conn *conn = hf__pool_take(&db->pool, wish, deadline_us);
+    int64_t      halfway_us;
 
-    if (conn == NULL || conn->open || wish.number != HF__POOL_ANY || !atomic_load(&db->far))
+    if (conn == NULL || conn->open || wish.number != HF__POOL_ANY)
         return conn;
-    if (conn->opening == NULL ? !start_opening(db, conn) : await_opening(conn, 0))
+    halfway_us = hf__now_us() / 2 + deadline_us / 2;
+    if (atomic_load(&db->far) || (wish.renews && hf__pool_has_open(&db->pool)))
+        conn = trade_while_opening(db, conn, halfway_us);
+    else if (hf__pool_has_open(&db->pool))
+        hf__db_ensure_open(db, conn, halfway_us, NULL);
+    if (conn->open || !hf__pool_is_full(&db->pool))
         return conn;
-    return hf__pool_trade(&db->pool, conn, hf__now_us() / 2 + deadline_us / 2);
+    hf__pool_return(&db->pool, conn);
+    wish.urgent = true; /* the caller has had its turn */
+    return hf__pool_take(&db->pool, wish, deadline_us);
 }
 
 static int fail_unopened(const hf__db *db, hf_error *err)
@@ -149,8 +184,7 @@ int hf__db_ensure_open(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_er
     if (conn->opening != NULL) {
         if (!await_opening(conn, conn->patient ? HF_NEVER_US : deadline_us))
             return fail_unopened(db, err);
-        if (finish_opening(conn, NULL) == HF_OK) /* a failure may be old, so the request tries for itself */
-            conn->heard_us = hf__now_us();
+        finish_opening(conn, NULL); /* a failure may be old, so the request tries for itself */
     }
     if (conn->open) {
         db->driver->cancel_by(conn->native, conn->stop_fd);

@@ -8,8 +8,8 @@
 
 #include "stores/database/state.h"
 
-/* As hf__pool_take(). Far from the server, a caller that gets a closed connection also waits for a busy one, while the
- * closed one is being opened. */
+/* As hf__pool_take(). A caller that gets a closed connection waits for an open one if the login fails. A renewal, and
+ * any caller far from the server, does so during the login too. */
 hf__db_conn *hf__db_take(hf__db *db, hf__pool_wish wish, int64_t deadline_us);
 
 /* Opens the connection if it is closed, or if the server has closed it. For a patient connection, the deadline is

@@ -21,6 +21,8 @@ int64_t hf__db_pace_poll_ms(hf__db_pace *pace, int64_t position, int64_t now_us)
 {
     int64_t still_us;
 
+    if (pace->as_head)
+        position = 1;
     if (position != pace->position) {
         pace->step_us = position < pace->position ? (now_us - pace->moved_us) / (pace->position - position) : 0;
         pace->position = position;

@@ -3,6 +3,7 @@
 #ifndef HF_STORES_DATABASE_PACE_H
 #define HF_STORES_DATABASE_PACE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* Starts as zero. */
@@ -10,6 +11,7 @@ typedef struct hf__db_pace {
     int64_t position; /* when the waiter last read the queue; 1 is next */
     int64_t moved_us; /* when it first saw that position */
     int64_t step_us;  /* how long the last advance took for each position */
+    bool    as_head;  /* it polls like the next waiter, whatever its position */
 } hf__db_pace;
 
 /* Records the waiter's position, and returns the time until its next poll. */

@@ -10,6 +10,7 @@
 #include "base/thread.h"
 
 #define BORROWED_WAIT_MS 200
+#define FULL_MS 1000
 
 struct hf__pool_waiter {
     struct hf__pool_waiter *prev, *next;
@@ -65,19 +66,63 @@ void hf__pool_adopt(hf__pool *pool, hf__db_conn *conn, hf__db_conn *spare)
     spare->open = false;
 }
 
+bool hf__pool_has_open(const hf__pool *pool)
+{
+    for (int i = 0; i < pool->size; i++)
+        if (pool->conns[i].open)
+            return true;
+    return false;
+}
+
+void hf__pool_note_failed_login(hf__pool *pool)
+{
+    pthread_mutex_lock(&pool->mutex);
+    pool->full_until_us = hf__after_ms(hf__now_us(), FULL_MS);
+    pthread_mutex_unlock(&pool->mutex);
+}
+
 /* The caller holds the mutex. */
-static hf__db_conn *free_conn(hf__pool *pool, int number)
+static bool is_full(const hf__pool *pool)
+{
+    return pool->full_until_us != 0 && hf__now_us() < pool->full_until_us && hf__pool_has_open(pool);
+}
+
+bool hf__pool_is_full(hf__pool *pool)
+{
+    bool full;
+
+    pthread_mutex_lock(&pool->mutex);
+    full = is_full(pool);
+    pthread_mutex_unlock(&pool->mutex);
+    return full;
+}
+
+/* The caller holds the mutex. */
+static bool suits(const hf__pool *pool, hf__pool_wish wish, const hf__db_conn *conn)
+{
+    if (wish.number != HF__POOL_ANY)
+        return wish.number == conn->number;
+    return conn->open || !(wish.polls ? hf__pool_has_open(pool) : is_full(pool));
+}
+
+/* The caller holds the mutex. */
+static hf__db_conn *free_conn(hf__pool *pool, hf__pool_wish wish)
 {
     hf__db_conn *found = NULL;
 
-    if (number != HF__POOL_ANY)
-        return pool->conns[number].taken ? NULL : &pool->conns[number];
-    for (int i = pool->size - 1; i >= 0; i--) {
+    for (int i = 0; i < pool->size; i++) {
         hf__db_conn *conn = &pool->conns[i];
-        if (!conn->taken && (found == NULL || conn->open || !found->open))
+        if (!conn->taken && suits(pool, wish, conn) && (found == NULL || (conn->open && (wish.last || !found->open))))
             found = conn;
     }
     return found;
+}
+
+static void give(hf__db_conn *conn, hf__pool_wish wish)
+{
+    conn->taken = true;
+    conn->name = wish.name;
+    conn->polls = wish.polls;
 }
 
 /* Whether one more connection for this name would leave none for the others. The caller holds the mutex. */
@@ -123,19 +168,27 @@ static hf__db_conn *wait_for_conn(hf__pool *pool, hf__pool_wish wish, int64_t un
 /* The caller holds the mutex. */
 static hf__db_conn *take(hf__pool *pool, hf__pool_wish wish, int64_t until_us)
 {
-    hf__db_conn *conn = free_conn(pool, wish.number);
+    hf__db_conn *conn = free_conn(pool, wish);
 
     if (conn == NULL || has_its_share(pool, wish.name))
         return wait_for_conn(pool, wish, until_us);
-    conn->taken = true;
-    conn->name = wish.name;
+    give(conn, wish);
     return conn;
+}
+
+/* Whether background work has a connection that the caller may have next. The caller holds the mutex. */
+static bool is_borrowed(const hf__pool *pool)
+{
+    for (int i = 0; i < pool->size && pool->waiters == NULL; i++)
+        if (pool->conns[i].polls)
+            return true;
+    return pool->borrowed;
 }
 
 /* Waits only to save a new connection, and leaves most of the time for opening one. The caller holds the mutex. */
 static hf__db_conn *wait_for_borrowed(hf__pool *pool, hf__pool_wish wish, int64_t until_us)
 {
-    const hf__db_conn *other = free_conn(pool, HF__POOL_ANY);
+    const hf__db_conn *other = free_conn(pool, wish);
     int64_t            now_us = hf__now_us(), wait_ms = hf__ms_until(until_us, now_us) / 4;
 
     if (other == NULL || other->open)
@@ -148,7 +201,7 @@ hf__db_conn *hf__pool_take(hf__pool *pool, hf__pool_wish wish, int64_t until_us)
     hf__db_conn *conn = NULL;
 
     pthread_mutex_lock(&pool->mutex);
-    if (pool->borrowed && wish.number == HF__POOL_ANY)
+    if (wish.number == HF__POOL_ANY && is_borrowed(pool))
         conn = wait_for_borrowed(pool, wish, until_us);
     if (conn == NULL)
         conn = take(pool, wish, until_us);
@@ -172,7 +225,7 @@ hf__db_conn *hf__pool_trade(hf__pool *pool, hf__db_conn *closed, int64_t until_u
     hf__db_conn  *other;
 
     pthread_mutex_lock(&pool->mutex);
-    other = free_conn(pool, HF__POOL_ANY);
+    other = free_conn(pool, any);
     if (other != NULL && other->open)
         other = take(pool, any, until_us);
     else
@@ -192,7 +245,8 @@ bool hf__pool_has_free(hf__pool *pool, int number)
     bool found;
 
     pthread_mutex_lock(&pool->mutex);
-    found = free_conn(pool, number) != NULL;
+    found = free_conn(pool, (hf__pool_wish){.number = number}) != NULL ||
+            (number != HF__POOL_ANY && pool->conns[number].polls);
     pthread_mutex_unlock(&pool->mutex);
     return found;
 }
@@ -217,14 +271,14 @@ void hf__pool_return(hf__pool *pool, hf__db_conn *conn)
     conn->stop_fd = 0;
     pthread_mutex_lock(&pool->mutex);
     conn->name = 0;
+    conn->polls = false;
     DL_FOREACH (pool->waiters, waiter)
-        if ((waiter->wish.number == HF__POOL_ANY || waiter->wish.number == conn->number) &&
-            !has_its_share(pool, waiter->wish.name))
+        if (suits(pool, waiter->wish, conn) && !has_its_share(pool, waiter->wish.name))
             break;
     if (waiter != NULL) {
         DL_DELETE(pool->waiters, waiter);
         waiter->conn = conn;
-        conn->name = waiter->wish.name;
+        give(conn, waiter->wish);
         pthread_cond_signal(&waiter->cond);
     } else {
         conn->taken = false;

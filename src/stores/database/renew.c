@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The renew operation: many claims in one round trip and one commit.
+ * The renew operation: chunks of claims, the most urgent first. Each chunk is one round trip and one commit.
  *
  * A slow server and a dead connection look the same (contract 26). So the first connection waits as long as a reply is
  * useful, and from the request's deadline on, new connections repeat the batch beside it. Any reply will do, because
@@ -14,7 +14,6 @@
 #include <sys/param.h>
 
 #include "base/clock.h"
-#include "base/error.h"
 #include "base/os/poll.h"
 #include "stores/common/race.h"
 #include "stores/database/cookie.h"
@@ -22,7 +21,8 @@
 #include "stores/database/round_trip.h"
 #include "stores/database/statements.h"
 
-#define CHUNK 200
+#define CHUNK 500
+#define SET_LEAST 16 /* claims for which one statement pays */
 #define PAUSE_MS 100 /* between two new connections */
 
 /* The current chunk on one connection. */
@@ -30,6 +30,7 @@ typedef struct chunk_try {
     hf__db_conn *conn;
     hf__batch    batch;
     bool         repeats;
+    bool         as_set; /* one statement renews all claims */
     size_t       before; /* statements before those of the claims */
     atomic_int   status;
     hf_error     err;
@@ -38,12 +39,12 @@ typedef struct chunk_try {
 } chunk_try;
 
 typedef struct renew_state {
-    hf__db      *db;
-    hf_request  *request;
-    hf_renewal **order; /* sorted by name and ticket, so that two clients cannot deadlock */
-    hf_renewal **chunk;
-    size_t       count; /* of the chunk */
-    chunk_try    first, second;
+    hf__db     *db;
+    hf_request *request;
+    hf_renewal *chunk[CHUNK]; /* sorted by name and ticket, so that two clients cannot deadlock */
+    size_t      left;         /* the request's first so many renewals have been in no chunk */
+    size_t      count;        /* of the chunk */
+    chunk_try   first, second;
 } renew_state;
 
 static int by_name_and_ticket(const void *a, const void *b)
@@ -89,6 +90,27 @@ static void add_statement(const renew_state *op, hf__batch *batch, int statement
     hf__batch_add(batch, statement, args, 5);
 }
 
+static bool is_one_set(const renew_state *op)
+{
+    for (size_t i = 0; i < op->count; i++)
+        if (op->chunk[i]->lease_ms <= 0 || op->chunk[i]->lease_ms != op->chunk[0]->lease_ms)
+            return false;
+    return op->count >= SET_LEAST;
+}
+
+static void add_set(const renew_state *op, hf__batch *batch)
+{
+    hf__batch ids;
+
+    hf__batch_init(&ids, batch->dialect, batch->ascii);
+    for (size_t i = 0; i < op->count; i++)
+        hf__batch_add_item(&ids, HF__BYTES(op->chunk[i]->claim->id.bytes, sizeof(hf_id)), i, op->count);
+    hf__batch_add_set(batch, HF__DB_RENEW_ALL, &ids, &HF__NUMBER(hf__after_ms(0, op->chunk[0]->lease_ms)), 1);
+    for (size_t i = 0; i < op->count; i++)
+        hf__batch_add_item(batch, HF__BYTES(op->chunk[i]->claim->name, op->chunk[i]->claim->name_len), i, op->count);
+    hf__batch_free(&ids);
+}
+
 static void build_batch(const renew_state *op, chunk_try *try)
 {
     size_t renewed = 0;
@@ -100,18 +122,22 @@ static void build_batch(const renew_state *op, chunk_try *try)
     if (try->repeats && renewed < op->count)
         add_statement(op, &try->batch, HF__DB_LOCK_NOW, renewed);
     try->before = try->batch.count;
-    for (size_t i = 0; i < op->count; i++)
+    if (try->as_set)
+        add_set(op, &try->batch);
+    for (size_t i = 0; i < op->count && !try->as_set; i++)
         add_statement(op, &try->batch, op->chunk[i]->lease_ms > 0 ? HF__DB_RENEW : HF__DB_INSPECT, i);
     hf__batch_add(&try->batch, HF__DB_COMMIT, NULL, 0);
 }
 
-static void select_chunk(renew_state *op, size_t from)
+static void select_chunk(renew_state *op)
 {
-    op->chunk = op->order + from;
-    op->count = MIN(op->request->count - from, CHUNK);
+    op->count = MIN(op->left, CHUNK);
+    for (size_t i = 0; i < op->count; i++)
+        op->chunk[i] = &op->request->renewals[--op->left];
+    qsort(op->chunk, op->count, sizeof op->chunk[0], by_name_and_ticket);
 }
 
-static int send_chunk(renew_state *op, chunk_try *try, int64_t deadline_us)
+static int send_batch(renew_state *op, chunk_try *try, int64_t deadline_us)
 {
     hf__reply reply = {.row = on_inspect_row,
                        .arg = try,
@@ -123,14 +149,30 @@ static int send_chunk(renew_state *op, chunk_try *try, int64_t deadline_us)
 
     build_batch(op, try);
     discard_rows(try);
-    try->status = hf__db_round_trip(op->db, try->conn, &try->batch, deadline_us, &reply, &try->err);
-    return try->status;
+    return hf__db_round_trip(op->db, try->conn, &try->batch, deadline_us, &reply, &try->err);
+}
+
+/* A set tells only how many claims it has renewed. If one is missing, each claim gets its own statement. */
+static int send_chunk(renew_state *op, chunk_try *try, int64_t deadline_us)
+{
+    int status;
+
+    try->as_set = is_one_set(op);
+    status = send_batch(op, try, deadline_us);
+    if (status == HF_OK && try->as_set && try->changed[try->before] != (int64_t)op->count) {
+        try->as_set = false;
+        status = send_batch(op, try, deadline_us);
+    }
+    try->status = status;
+    return status;
 }
 
 static void answer_chunk(renew_state *op, const chunk_try *try)
 {
     for (size_t i = 0; i < op->count; i++) {
-        if (op->chunk[i]->lease_ms > 0)
+        if (try->as_set)
+            op->chunk[i]->answer = HF_RENEWAL_RENEWED;
+        else if (op->chunk[i]->lease_ms > 0)
             op->chunk[i]->answer = try->changed[try->before + i] > 0 ? HF_RENEWAL_RENEWED : HF_RENEWAL_GONE;
         else
             op->chunk[i]->answer = try->live[i] ? HF_RENEWAL_HELD : HF_RENEWAL_GONE;
@@ -208,7 +250,7 @@ static bool race_chunk(renew_state *op)
 static int renew_first_chunk(renew_state *op)
 {
     op->first.status = op->second.status = HF_BUSY; /* no result yet */
-    select_chunk(op, 0);
+    select_chunk(op);
     if (!race_chunk(op))
         send_chunk(op, &op->first, op->request->deadline_us);
     if (op->first.status != HF_OK && op->second.status != HF_OK) {
@@ -221,41 +263,46 @@ static int renew_first_chunk(renew_state *op)
 
 /* ---- The request ------------------------------------------------------------------------------------------------- */
 
-/* If a later chunk fails, the answers so far still count. The core repeats the rest. */
+/* A chunk that timed out would cost the connection. So none is sent without twice the time that the last one took. */
+static bool has_time_for_chunk(const renew_state *op, int64_t last_sent_us)
+{
+    int64_t now_us = hf__now_us();
+
+    return now_us + 2 * (now_us - last_sent_us) < op->request->deadline_us;
+}
+
+/* If a later chunk fails, the answers so far still count. The core repeats the rest (contract 28). */
 static int renew_all(renew_state *op)
 {
-    size_t total = op->request->count;
-    int    status;
+    int64_t sent_us = hf__now_us();
+    int     status = renew_first_chunk(op);
 
-    for (size_t i = 0; i < total; i++)
-        op->order[i] = &op->request->renewals[i];
-    qsort(op->order, total, sizeof op->order[0], by_name_and_ticket);
-    status = renew_first_chunk(op);
-    for (size_t from = CHUNK; from < total && status == HF_OK; from += CHUNK) {
-        select_chunk(op, from);
+    if (status != HF_OK)
+        return status;
+    while (op->left > 0 && has_time_for_chunk(op, sent_us)) {
+        sent_us = hf__now_us();
+        select_chunk(op);
         if (send_chunk(op, &op->first, op->request->deadline_us) != HF_OK)
             break;
         answer_chunk(op, &op->first);
     }
-    return status;
+    for (size_t i = 0; i < op->left; i++)
+        op->request->renewals[i].answer = HF_RENEWAL_DEFERRED;
+    return HF_OK;
 }
 
 int hf__db_renew(hf__db *db, hf_request *request)
 {
-    renew_state op = {.db = db, .request = request};
-    int         status;
+    renew_state   op = {.db = db, .request = request, .left = request->count};
+    hf__pool_wish wish = {.number = HF__POOL_ANY, .urgent = true, .renews = true};
+    int           status;
 
     if (request->count == 0)
         return HF_OK;
-    op.order = calloc(request->count, sizeof op.order[0]);
-    if (op.order == NULL)
-        return hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a renewal");
-    status =
-        hf__db_checkout_urgent(db, HF__POOL_ANY, request->deadline_us, &op.first.conn, &op.first.batch, &request->err);
-    if (status == HF_OK) {
-        status = renew_all(&op);
-        hf__db_checkin(db, op.first.conn, &op.first.batch);
-    }
-    free(op.order);
+    status = hf__db_checkout_for(db, wish, request->deadline_us, &op.first.conn, &op.first.batch, &request->err);
+    if (status != HF_OK)
+        return status;
+    status = renew_all(&op);
+    hf__db_checkin(db, op.first.conn, &op.first.batch);
     return status;
 }

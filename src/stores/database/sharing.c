@@ -257,6 +257,18 @@ static bool is_still_opening(hf__db *db, hf__db_conn *conn)
     return conn->opening != NULL;
 }
 
+/* The server has refused a further connection, so the senders of the open ones take the requests. */
+static void stand_aside(hf__db_sender *sender)
+{
+    hf__db_sharing *sharing = &sender->db->sharing;
+
+    pthread_mutex_lock(&sharing->mutex);
+    hf__batch_clear(&sender->unlocks);
+    if (!sharing->closing)
+        hf__cond_wait_until(&sharing->senders_wake, &sharing->mutex, hf__after_ms(hf__now_us(), IDLE_MS));
+    pthread_mutex_unlock(&sharing->mutex);
+}
+
 /* Takes the connection first, so that the group has every request that arrived meanwhile. */
 static void send_next(hf__db_sender *sender)
 {
@@ -268,6 +280,11 @@ static void send_next(hf__db_sender *sender)
 
     if (hf__db_checkout_urgent(db, number, hf__db_deadline(db), &group.conn, &group.batch, NULL) != HF_OK)
         return;
+    if (!group.conn->open && hf__pool_is_full(&db->pool)) {
+        hf__db_checkin(db, group.conn, &group.batch);
+        stand_aside(sender);
+        return;
+    }
     if (is_still_opening(db, group.conn)) {
         hf__db_checkin(db, group.conn, &group.batch);
         return;

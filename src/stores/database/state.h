@@ -33,6 +33,14 @@ typedef struct hf__db_notifier {
     void (*close)(struct hf__db *db);
 } hf__db_notifier;
 
+/* The state of poller.c, under the waiters' mutex. */
+typedef struct hf__db_poller {
+    pthread_t      thread;
+    pthread_cond_t wake;
+    int64_t        next_us; /* when the thread next looks at the waiters */
+    bool           started, closing;
+} hf__db_poller;
+
 typedef struct hf__db {
     hf_store               base;
     const hf__driver      *driver;
@@ -45,7 +53,8 @@ typedef struct hf__db {
     bool                   named_locks; /* use HF__DB_JOIN_LOCKED and HF__DB_UNLOCK */
     bool                   has_notify;  /* use HF__DB_NOTIFY */
     bool                   ascii;
-    atomic_uchar           hints[HF__HINTS];      /* by hash of the name; see uncontended.c */
+    char                   description[128];      /* the last column of HF__DB_OPEN */
+    atomic_uint            hints[HF__HINTS];      /* by hash of the name; see uncontended.c */
     hf__db_idle_name       idle_names[HF__HINTS]; /* by hash of the name */
     pthread_mutex_t        idle_names_mutex;      /* a leaf lock */
     int (*check)(struct hf__db *db, hf__db_conn *conn, hf_request *request); /* server-specific checks */
@@ -56,10 +65,12 @@ typedef struct hf__db {
     atomic_int_fast64_t offset_us;   /* the server's clock minus the client's, as last seen */
     atomic_int_fast64_t answered_us; /* when the last round trip succeeded */
     atomic_int_fast64_t trip_us;     /* the shortest round trip so far; 0: none */
+    atomic_int_fast64_t login_ms;    /* how long the last login took */
     atomic_bool         far;         /* the last login took much of a request's time */
 
     hf__executor   executor;
     hf__db_sharing sharing;
+    hf__db_poller  poller;
 
     hf__loop sweeper; /* its thread owns the next two fields */
     int64_t  sweep_us;

@@ -14,6 +14,7 @@
 
 enum hf__db_statement {
     HF__DB_CLOCK, /* -> now */
+    HF__DB_OPEN,  /* -> version, now, whether the last sweep was left unfinished, and a text for the driver */
     HF__DB_BEGIN, /* READ WRITE, at READ COMMITTED */
     HF__DB_COMMIT,
     HF__DB_CREATE_ROW,  /* (name): creates the lock's row */
@@ -26,8 +27,10 @@ enum hf__db_statement {
     HF__DB_FAST_LEAVE,       /* (name ticket id): DELETE; with an idle column -> deleted, idle */
     HF__DB_QUEUE,            /* (name) -> place holder now; an empty queue gives a NULL ticket */
     HF__DB_AHEAD,            /* (name ticket) -> as QUEUE, up to this ticket */
+    HF__DB_POLL,             /* a list of names -> name id weight capacity; without tombstones */
     HF__DB_REAP,             /* (name): deletes the expired claims */
     HF__DB_RENEW,            /* (name ticket id lease entered): extends a live claim */
+    HF__DB_RENEW_ALL,        /* (lease), a list of ids as ?0, and a list of names: extends the live claims */
     HF__DB_ENTER,            /* (name ticket id lease): extends and enters a live claim that fits */
     HF__DB_INSPECT,          /* (name ticket id number) -> number, if the claim is live */
     HF__DB_LOCK_NOW,         /* (name ticket id) -> two unused columns; locks the claim, or fails without a wait */
@@ -44,7 +47,6 @@ enum hf__db_statement {
     HF__DB_EXPIRED,          /* (limit) -> name ticket */
     HF__DB_DROP,             /* (name ticket): deletes the claim if it has expired */
     HF__DB_BEGIN_SWEEP,      /* (now floor interval): raises the ticket floor if a sweep is due */
-    HF__DB_BACKLOG,          /* -> a row of two columns, if the last sweep was left unfinished */
     HF__DB_IDLE,             /* (before limit) -> names whose last ticket is older */
     HF__DB_DELETE_ROWS,      /* (before) and a list of names: deletes the rows that are still that old */
 
@@ -82,6 +84,7 @@ enum hf__db_statement {
     HF__DB_SET_TICKETS,          /* [key], with distinct names */
     HF__DB_SET_TICKETS_ONCE,     /* [try]: as TICKET_ONCE */
     HF__DB_SET_JOIN,  /* [n name id kind mode capacity weight lease note not_after queue named_lock]: after TICKETS */
+    HF__DB_SET_RENEW, /* [key]: extends the live claims */
     HF__DB_SET_ENTER, /* [key] -> members */
     HF__DB_SET_COUNT_TRIES, /* [try]: directly after SET_JOIN or SET_ENTER, for the claims that it has entered */
     HF__DB_SET_QUEUES,      /* [key] -> n, and the columns of QUEUE */

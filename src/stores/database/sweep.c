@@ -25,7 +25,7 @@
 #define FIRST_SWEEP_MS INT64_C(60000) /* delay of a client's first sweep */
 #define EARLY_SWEEP_ODDS 20           /* one in this many clients sweeps at once, since all may be short-lived */
 #define CLOSE_WAIT_MS 500             /* a closing client begins no round after this much of a sweep */
-#define UNFINISHED_US 1               /* HF__DB_BACKLOG looks for it */
+#define UNFINISHED_US 1               /* HF__DB_OPEN looks for it */
 #define ROWS_MAX 500                  /* rows of each table per round */
 
 typedef struct row {

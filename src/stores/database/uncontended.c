@@ -17,7 +17,6 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/table.h"
 #include "stores/common/note.h"
 #include "stores/database/cookie.h"
 #include "stores/database/notify.h"
@@ -28,22 +27,30 @@
 #define UNCONTENDED 1 /* try the fast path */
 #define CONTENDED 16  /* this many attempts take the slow path */
 
-static atomic_uchar *hint_of(hf__db *db, const hf_claim *claim)
+/* The low bits of a name's hash choose its hint. The hint has its value there, and keeps the other bits. Without them,
+ * each new name would pass for a known one, and would take three round trips. */
+static unsigned hint_of(hf__db *db, unsigned hash)
 {
-    unsigned hash;
+    unsigned hint = atomic_load_explicit(&db->hints[hash % HF__HINTS], memory_order_relaxed);
 
-    HASH_VALUE(claim->name, claim->name_len, hash);
-    return &db->hints[hash % HF__HINTS];
+    return hint / HF__HINTS == hash / HF__HINTS ? hint % HF__HINTS : UNKNOWN;
+}
+
+static void set_hint(hf__db *db, unsigned hash, unsigned value)
+{
+    atomic_store_explicit(&db->hints[hash % HF__HINTS], hash / HF__HINTS * HF__HINTS + value, memory_order_relaxed);
+}
+
+static unsigned hash_of(const hf_claim *claim)
+{
+    return hf__db_name_hash(claim->name, claim->name_len);
 }
 
 /* ---- The cache of idle names ------------------------------------------------------------------------------------- */
 
 static hf__db_idle_name *idle_name_of(hf__db *db, const hf_claim *claim)
 {
-    unsigned hash;
-
-    HASH_VALUE(claim->name, claim->name_len, hash);
-    return &db->idle_names[hash % HF__HINTS];
+    return &db->idle_names[hash_of(claim) % HF__HINTS];
 }
 
 /* If memory runs out, the name is not cached. */
@@ -89,12 +96,11 @@ void hf__db_idle_names_free(hf__db *db)
 
 bool hf__db_may_be_uncontended(hf__db *db, const hf_claim *claim, int64_t *last)
 {
-    atomic_uchar *hint = hint_of(db, claim);
-    unsigned char now = atomic_load_explicit(hint, memory_order_relaxed);
+    unsigned hash = hash_of(claim), now = hint_of(db, hash);
 
     *last = 0;
     if (now > UNCONTENDED)
-        atomic_store_explicit(hint, now - 1, memory_order_relaxed);
+        set_hint(db, hash, now - 1);
     if (now != UNCONTENDED)
         return false;
     if (!db->driver->dialect->has_idle_column)
@@ -104,17 +110,17 @@ bool hf__db_may_be_uncontended(hf__db *db, const hf_claim *claim, int64_t *last)
 
 bool hf__db_has_seen(hf__db *db, const hf_claim *claim)
 {
-    return atomic_load_explicit(hint_of(db, claim), memory_order_relaxed) != UNKNOWN;
+    return hint_of(db, hash_of(claim)) != UNKNOWN;
 }
 
 void hf__db_update_hint(hf__db *db, const hf_claim *claim, bool alone)
 {
-    atomic_uchar *hint = hint_of(db, claim);
+    unsigned hash = hash_of(claim);
 
     if (alone)
-        atomic_store_explicit(hint, UNCONTENDED, memory_order_relaxed);
-    else if (atomic_load_explicit(hint, memory_order_relaxed) <= UNCONTENDED)
-        atomic_store_explicit(hint, CONTENDED, memory_order_relaxed);
+        set_hint(db, hash, UNCONTENDED);
+    else if (hint_of(db, hash) <= UNCONTENDED)
+        set_hint(db, hash, CONTENDED);
 }
 
 void hf__db_add_join(const hf__db *db, const hf__db_conn *conn, hf__batch *batch, const hf_request *request,

@@ -145,14 +145,6 @@ void hf__db_waiters_remove_granted(hf__db_waiters *waiters, const hf_store_env *
     unregister(waiters, env, id, true);
 }
 
-static unsigned hash_of(const char *name, size_t len)
-{
-    unsigned hash;
-
-    HASH_VALUE(name, len, hash);
-    return hash;
-}
-
 uint64_t hf__db_waiters_wake_count(hf__db_waiters *waiters)
 {
     uint64_t wake_count;
@@ -169,7 +161,7 @@ bool hf__db_waiters_missed(const hf__db_waiters *waiters, const hf__db_waiter *w
 
     if (waiters->wake_count - wake_count > HF__RECENT_WAKES)
         return true;
-    name = wake_count < waiters->wake_count ? hash_of(waiter->name, waiter->name_len) : 0;
+    name = wake_count < waiters->wake_count ? hf__db_name_hash(waiter->name, waiter->name_len) : 0;
     for (; wake_count < waiters->wake_count; wake_count++) {
         const hf__recent_wake *woken = &waiters->recent[wake_count % HF__RECENT_WAKES];
         if (woken->name == name && (woken->ticket == waiter->pred || waiter->pred == 0 || woken->ticket == 0))
@@ -184,7 +176,7 @@ void hf__db_waiters_wake(hf__db_waiters *waiters, const hf_store_env *env, const
     hf__db_waiter *waiter;
 
     pthread_mutex_lock(&waiters->mutex);
-    waiters->recent[waiters->wake_count++ % HF__RECENT_WAKES] = (hf__recent_wake){hash_of(name, len), ticket};
+    waiters->recent[waiters->wake_count++ % HF__RECENT_WAKES] = (hf__recent_wake){hf__db_name_hash(name, len), ticket};
     DL_FOREACH (waiters->list, waiter)
         if (waiter->name_len == len && memcmp(waiter->name, name, len) == 0 &&
             (waiter->pred == ticket || waiter->pred == 0 || ticket == 0))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * This client's queued claims, each with its predecessor. A release uses them to wake a successor in the same client
- * without the server. The notifier uses them to know what to listen for.
+ * without the server. The notifier and the poller use them to know what to look for.
  *
  * A queue is served in order, so a waiter cannot enter while an earlier one waits. It may therefore *follow* an earlier
  * waiter of this client, its leader: it neither listens nor polls, and is woken when the leader stops waiting.
@@ -27,6 +27,9 @@ typedef struct hf__db_waiter {
     hf_id                 pred_id;        /* the predecessor's id, which names its named lock */
     hf_id                 unlocked_pred;  /* a predecessor whose named lock was free while it lived */
     int64_t               quiet_until_us; /* an attempt before this time was caused by a wake */
+    int64_t               poll_us;        /* when the poller reads its queue at the latest; 0: it does not */
+    int64_t               poll_early_us;  /* and at the earliest */
+    bool                  in_poll;        /* the poller's request includes it */
     bool                  has_led;        /* other waiters may follow it */
     bool                  wants_listener; /* the waiter needs a listener */
     bool                  has_listener;   /* a listener is serving the waiter */
@@ -47,9 +50,23 @@ typedef struct hf__db_waiters {
     uint64_t        wake_count; /* total number of wakes */
     hf__recent_wake recent[HF__RECENT_WAKES];
     hf__db_waiter  *by_id;
-    hf__db_waiter  *list; /* in order of arrival */
+    hf__db_waiter  *list;
     size_t          listening;
 } hf__db_waiters;
+
+static inline unsigned hf__db_name_hash(const char *name, size_t len)
+{
+    unsigned hash;
+
+    HASH_VALUE(name, len, hash);
+    return hash;
+}
+
+static inline void hf__db_waiter_stop_polling(hf__db_waiter *waiter)
+{
+    waiter->poll_us = 0;
+    waiter->in_poll = false;
+}
 
 void hf__db_waiters_init(hf__db_waiters *waiters);
 void hf__db_waiters_finish(hf__db_waiters *waiters);

@@ -181,6 +181,7 @@ static const char view[] =
     "INSERT INTO holdfast_lock (name,tail) SELECT v.name,0 FROM " set " WHERE @holdfast>>v.n&1"                        \
     " ON DUPLICATE KEY UPDATE tail=GREATEST(tail+1," NOW ")"
 #define LOCK_GRANTS(set) LOCK_CLAIMS(set, IS_LIVE " AND " FITS)
+#define LOCK_LIVE_KEYS LOCK_CLAIMS(KEYS, IS_LIVE)
 #define LOCK_GRANTED_KEYS LOCK_GRANTS(KEYS)
 #define SET_DELETE(set) "DELETE c FROM " set LOCKED_CLAIM ";" MEMBERS
 
@@ -194,6 +195,11 @@ static const char view[] =
 
 static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_CLOCK] = "SELECT " NOW,
+    /* Without the limits, MariaDB reads both tables to their ends. */
+    [HF__DB_OPEN] = "SELECT m.version," NOW ",m.swept_us=1,"
+                    "CONCAT(CONNECTION_ID(),' ',COLLATION(c.name),',',COLLATION(l.name)) FROM holdfast_meta m"
+                    " LEFT JOIN (SELECT name FROM holdfast_claim LIMIT 1) c ON FALSE"
+                    " LEFT JOIN (SELECT name FROM holdfast_lock LIMIT 1) l ON FALSE WHERE m.id=1",
     [HF__DB_BEGIN] = "START TRANSACTION READ WRITE",
     [HF__DB_COMMIT] = "COMMIT",
     [HF__DB_CREATE_ROW] = CREATE_ROW(""),
@@ -208,12 +214,16 @@ static const char *const statements[HF__DB_STATEMENTS] = {
         "DELETE FROM holdfast_claim WHERE name=?1 AND ticket=?2 AND id=?3 AND mode<>0 AND expires_us>" NOW,
     [HF__DB_QUEUE] = QUEUE(""),
     [HF__DB_AHEAD] = QUEUE(" AND c.ticket<=?2"),
+    [HF__DB_POLL] =
+        "SELECT name,id,weight,capacity FROM holdfast_claim FORCE INDEX (PRIMARY) WHERE mode<>0 AND name IN ",
     [HF__DB_REAP] = "DELETE FROM holdfast_claim WHERE name=?1 AND expires_us<=" NOW,
     /* The successor of a semaphore's waiter waits for it to enter, so entering clears its named lock (`bell`). */
     [HF__DB_RENEW] = "UPDATE holdfast_claim SET expires_us=GREATEST(expires_us," NOW "+?4),"
                      "bell=CASE WHEN ?5=1 AND kind=3 THEN 0 ELSE bell END,"
                      "entered_us=CASE WHEN ?5=1 AND entered_us=0 THEN " NOW " ELSE entered_us END"
                      " WHERE " THIS_CLAIM " AND " IS_LIVE,
+    [HF__DB_RENEW_ALL] = "UPDATE holdfast_claim FORCE INDEX (PRIMARY) SET expires_us=GREATEST(expires_us," NOW "+?1)"
+                         " WHERE " IS_LIVE " AND id IN ?0 AND name IN ",
     [HF__DB_ENTER] =
         "UPDATE holdfast_claim SET expires_us=GREATEST(expires_us," NOW "+?4),"
         "entered_us=CASE WHEN entered_us=0 THEN " NOW " ELSE entered_us END WHERE " THIS_CLAIM " AND " IS_LIVE
@@ -243,7 +253,6 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_DROP] = "DELETE FROM holdfast_claim WHERE name=?1 AND ticket=?2 AND expires_us<=" NOW,
     [HF__DB_BEGIN_SWEEP] =
         "UPDATE holdfast_meta SET swept_us=?1,floor=GREATEST(floor,?2) WHERE id=1 AND swept_us<=?1-?3",
-    [HF__DB_BACKLOG] = "SELECT id,swept_us FROM holdfast_meta WHERE id=1 AND swept_us=1",
     [HF__DB_IDLE] = "SELECT name FROM holdfast_lock WHERE tail<?1 LIMIT ?2",
     [HF__DB_DELETE_ROWS] = "DELETE FROM holdfast_lock WHERE tail<?1 AND name IN ",
     [HF__DB_DETACH] = "UPDATE holdfast_claim c SET client=X'" HF__SQL_DETACHED_HEX "',bell=0 WHERE " JUST_ENTERED,
@@ -281,6 +290,8 @@ static const char *const statements[HF__DB_STATEMENTS] = {
         "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT v.name,l.tail,v.id,v.kind,v.mode,v.capacity,v.weight," NOW
         "+v.lease," NOW ",IF(" ROOM "," NOW ",0),?1,IF(v.named_lock='',0,COALESCE(GET_LOCK(v.named_lock,0),0)),"
         "?2,?3,v.note,?4 FROM " CLAIMS LOCKED_LOCK " WHERE " NOW "<=v.not_after AND " MAY_JOIN,
+    [HF__DB_SET_RENEW] =
+        LOCK_LIVE_KEYS "UPDATE " KEYS LOCKED_CLAIM " SET c.expires_us=GREATEST(c.expires_us," NOW "+v.lease)",
     [HF__DB_SET_ENTER] =
         LOCK_GRANTED_KEYS "UPDATE " KEYS LOCKED_CLAIM " SET c.expires_us=GREATEST(c.expires_us," NOW "+v.lease),"
                           "c.entered_us=IF(c.entered_us=0," NOW ",c.entered_us);" MEMBERS,

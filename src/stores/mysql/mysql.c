@@ -15,29 +15,18 @@ typedef struct hf__mysql {
 
 extern const hf_store_ops hf__mysql_ops;
 
-/* Names are bytes. A column that was altered to a text type would treat "Job" and "job " as "job". Without the
- * limits, MariaDB reads both tables to their ends. */
-static int check_names(hf__db *db, hf_error *err)
+/* Names are bytes. A column that was altered to a text type would treat "Job" and "job " as "job". The description has
+ * the session's id, and then the collations. */
+static int check_names(const hf__db *db, hf_error *err)
 {
-    static const char sql[] = "SELECT CONCAT_WS(',',COLLATION(c.name),COLLATION(l.name)) FROM (SELECT 1) one"
-                              " LEFT JOIN (SELECT name FROM holdfast_claim LIMIT 1) c ON FALSE"
-                              " LEFT JOIN (SELECT name FROM holdfast_lock LIMIT 1) l ON FALSE";
-    int64_t           deadline_us = hf__db_deadline(db);
-    hf__db_conn      *conn;
-    hf__batch         batch;
-    char              collations[128];
-    int               status = hf__db_checkout_patient(db, deadline_us, &conn, &batch, err);
+    const char *collations = db->description + strspn(db->description, "0123456789 ");
 
-    if (status != HF_OK)
-        return status;
-    status = hf__db_query(db, conn, sql, collations, sizeof collations, deadline_us, err);
-    hf__db_checkin(db, conn, &batch);
-    if (status == HF_OK && strcmp(collations, "binary,binary") != 0)
-        status = hf__fail(err, HF_EREFUSED,
-                          "the lock database %s: the column `name` of holdfast_claim or holdfast_lock does not compare "
-                          "byte by byte (%s), so that different names are one lock; make it VARBINARY(1024) NOT NULL",
-                          db->url, collations);
-    return status;
+    if (strcmp(collations, "binary,binary") == 0)
+        return HF_OK;
+    return hf__fail(err, HF_EREFUSED,
+                    "the lock database %s: the column `name` of holdfast_claim or holdfast_lock does not compare "
+                    "byte by byte (%s), so that different names are one lock; make it VARBINARY(1024) NOT NULL",
+                    db->url, collations);
 }
 
 static int mysql_store_open(hf_store *base, const hf_url *url, hf_error *err)

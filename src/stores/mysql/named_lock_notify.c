@@ -208,46 +208,48 @@ const hf__db_notifier hf__mysql_notifier = {notifier_subscribe, notifier_update,
 
 /* ---- Probing the server for named locks -------------------------------------------------------------------------- */
 
-/* Galera replicates rows between nodes, but not named locks. */
-static bool is_galera(hf__db *db, hf__db_conn *conn, int64_t deadline_us)
-{
-    static const char *const queries[] = {
-        "SELECT variable_value FROM information_schema.global_variables WHERE variable_name='wsrep_on'",
-        "SELECT variable_value FROM performance_schema.global_variables WHERE variable_name='wsrep_on'",
-    };
-    char result[32];
+typedef struct probe_reply {
+    char locks[64]; /* the results of the lock functions, and the session's id */
+    bool galera;
+} probe_reply;
 
-    for (size_t i = 0; i < sizeof queries / sizeof queries[0]; i++) {
-        if (hf__db_query(db, conn, queries[i], result, sizeof result, deadline_us, NULL) == HF_OK &&
-            (strcasecmp(result, "ON") == 0 || strcmp(result, "1") == 0))
-            return true;
-    }
-    return false;
+static bool on_probe_row(void *arg, const hf__sql_value *columns, int count)
+{
+    probe_reply *read = arg;
+
+    if (count == 1)
+        snprintf(read->locks, sizeof read->locks, "%.*s", (int)columns[0].len, (const char *)columns[0].bytes);
+    else if (count == 2)
+        read->galera = columns[1].number == 1 || (columns[1].len == 2 && strncasecmp(columns[1].bytes, "ON", 2) == 0);
+    return true;
 }
 
-/* A pooler may run each statement in another session, and an old server keeps one named lock per session only. */
-static void probe(hf__my_notify *notify, hf__db_conn *conn, int64_t deadline_us)
+/* A pooler may run each statement in another session, and an old server keeps one named lock per session only. Galera
+ * replicates rows between nodes, but not named locks. The description begins with the id of the opening's session. */
+static void probe(hf__my_notify *notify, hf__db_conn *conn, hf__batch *batch, int64_t deadline_us)
 {
-    hf__db  *db = notify->db;
-    hf_error err = {0};
-    hf_id    id;
-    char     a[HF__NAMED_LOCK_SIZE], sql[600], first[64], second[64];
+    static const char works[] = "1,1,1,1,1,";
+    hf__db           *db = notify->db;
+    probe_reply       read = {.galera = false};
+    hf__reply         reply = {.row = on_probe_row, .arg = &read};
+    hf_error          err = {0};
+    hf_id             id;
+    char              a[HF__NAMED_LOCK_SIZE], sql[600];
 
     hf__id_random(&id);
     hf__db_named_lock(&id, a);
     snprintf(sql, sizeof sql,
              "SELECT CONCAT_WS(',',GET_LOCK('%s',0),GET_LOCK('%.30s:two',0),IS_USED_LOCK('%s')=CONNECTION_ID(),"
-             "RELEASE_LOCK('%s'),RELEASE_LOCK('%.30s:two'),CONNECTION_ID())",
+             "RELEASE_LOCK('%s'),RELEASE_LOCK('%.30s:two'),CONNECTION_ID());SHOW GLOBAL VARIABLES LIKE 'wsrep_on'",
              a, a, a, a, a);
-    if (hf__db_query(db, conn, sql, first, sizeof first, deadline_us, &err) != HF_OK)
+    hf__batch_add_text(batch, sql);
+    if (hf__db_round_trip(db, conn, batch, deadline_us, &reply, &err) != HF_OK && read.locks[0] == '\0')
         snprintf(notify->reason, sizeof notify->reason, "the server does not support named locks: %.150s", err.text);
-    else if (hf__db_query(db, conn, "SELECT CONNECTION_ID()", second, sizeof second, deadline_us, &err) != HF_OK)
-        snprintf(notify->reason, sizeof notify->reason, "%.190s", err.text);
-    else if (strncmp(first, "1,1,1,1,1,", 10) != 0)
+    else if (strncmp(read.locks, works, strlen(works)) != 0)
         snprintf(notify->reason, sizeof notify->reason, "the server allows only one named lock per session");
-    else if (strcmp(first + 10, second) != 0)
+    else if (strtoull(read.locks + strlen(works), NULL, 10) != strtoull(db->description, NULL, 10))
         snprintf(notify->reason, sizeof notify->reason, "a proxy changes the session between two statements");
-    else if (is_galera(db, conn, deadline_us))
+    else if (read.galera)
         snprintf(notify->reason, sizeof notify->reason, "named locks do not reach the other nodes of a Galera cluster");
 }
 
@@ -265,7 +267,7 @@ int hf__my_notify_probe(hf__my_notify *notify, hf__db *db, int64_t deadline_us, 
     if (!((const hf__my_target *)db->target)->notifications)
         snprintf(notify->reason, sizeof notify->reason, "the URL says news=no");
     else
-        probe(notify, conn, deadline_us);
+        probe(notify, conn, &batch, deadline_us);
     hf__db_checkin(db, conn, &batch);
     db->named_locks = notify->reason[0] == '\0';
     return HF_OK;

@@ -3,7 +3,7 @@
  * Notification by named locks. Each claim's connection holds a named lock until the claim leaves or the connection
  * dies. A listener blocks in GET_LOCK on the named lock of a waiter's predecessor.
  *
- * A client has at most eight listeners, each with a thread and a connection. A listener holds no lock while it
+ * A client has at most two listeners, each with a thread and a connection. A listener holds no lock while it
  * blocks, so listeners cannot deadlock. If a claim outlives its named lock because its connection was lost, the
  * waiter polls.
  */
@@ -14,7 +14,7 @@
 #include "stores/database/state.h"
 #include "stores/mysql/connect.h"
 
-#define HF__MY_LISTENERS_MAX 8
+#define HF__MY_LISTENERS_MAX 2
 
 struct hf__my_notify;
 

@@ -85,6 +85,24 @@ static void check_durability(hf__db_check *c)
     }
 }
 
+/* Deleted claims stay in the table while a transaction may see them, and each attempt on their name passes them. The
+ * age counts transactions, because a role may not read the times of other roles' sessions. */
+static void check_snapshots(hf__db_check *c)
+{
+    static const char sql[] =
+        "SELECT format('process %s (%s, %s) has been in one transaction for %s writes of the server',pid,"
+        "left(usename,20),left(coalesce(nullif(application_name,''),'no name'),20),writes)"
+        " FROM (SELECT *,greatest(age(backend_xid),CASE WHEN datname=current_database() THEN age(backend_xmin) END)"
+        " AS writes FROM pg_stat_activity WHERE usename IS NOT NULL AND pid<>pg_backend_pid()) a"
+        " WHERE writes>1000 ORDER BY writes DESC LIMIT 1";
+    char oldest[160];
+
+    hf__db_check_query(c, sql, oldest, sizeof oldest);
+    if (oldest[0] != '\0')
+        hf__report(&c->findings, HF_NOTABLE, "snapshots",
+                   "%s, which slows busy names ever more; end it, or give the locks their own database", oldest);
+}
+
 /* The listener starts only with the first waiter, so the check may have to probe by itself. */
 static void check_waiting(hf__db_check *c)
 {
@@ -117,6 +135,7 @@ int hf__postgres_check(hf__db *db, hf__db_conn *conn, hf_request *request)
     check_schema(&c);
     check_other_schemas(&c);
     check_durability(&c);
+    check_snapshots(&c);
     hf__db_check_clock(&c);
     check_waiting(&c);
     hf__db_check_claims(&c);

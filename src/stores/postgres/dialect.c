@@ -204,6 +204,7 @@ const char hf__postgres_prepare[] =
 #define IS_LOCKED "c.ctid=ANY(ARRAY(SELECT at FROM v))"
 #define FITS "(SELECT sum(a.weight) FROM holdfast_claim a WHERE a.name=v.name AND a.ticket<=v.ticket)<=c.capacity"
 #define LOCK_UNEXPIRED_KEYS LOCK_CLAIMS(KEYS, "mode<>0 AND expires_us>" NOW)
+#define LOCK_LIVE_KEYS LOCK_CLAIMS(KEYS, IS_LIVE)
 #define LOCK_GRANTED_KEYS LOCK_CLAIMS(KEYS, IS_LIVE " AND " FITS)
 #define LOCK_GRANTED_TRIES LOCK_CLAIMS(TRIES, IS_LIVE " AND " FITS)
 
@@ -220,6 +221,9 @@ const char hf__postgres_prepare[] =
 
 static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_CLOCK] = "SELECT " NOW,
+    [HF__DB_OPEN] = "SELECT version," NOW ",(swept_us=1)::int,getdatabaseencoding()||' '||(SELECT nspname"
+                    " FROM pg_class c JOIN pg_namespace n ON n.oid=c.relnamespace"
+                    " WHERE c.oid='holdfast_lock'::regclass) FROM holdfast_meta WHERE id=1",
     [HF__DB_BEGIN] = "BEGIN READ WRITE",
     [HF__DB_COMMIT] = "COMMIT",
     [HF__DB_CREATE_ROW] = CREATE_ROW(""),
@@ -232,8 +236,11 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_FAST_LEAVE] = "EXECUTE hf_sole_leave(?1,?2,?3)",
     [HF__DB_QUEUE] = "EXECUTE hf_queue(?1)",
     [HF__DB_AHEAD] = "EXECUTE hf_ahead(?1,?2)",
+    [HF__DB_POLL] = "SELECT name,id,weight,capacity FROM holdfast_claim WHERE mode<>0 AND name IN ",
     [HF__DB_REAP] = "DELETE FROM holdfast_claim WHERE name=?1 AND expires_us<=" NOW,
     [HF__DB_RENEW] = "EXECUTE hf_renew(?1,?2,?3,?4,?5)",
+    [HF__DB_RENEW_ALL] = "UPDATE holdfast_claim SET expires_us=greatest(expires_us," NOW "+?1)"
+                         " WHERE " IS_LIVE " AND id IN ?0 AND name IN ",
     [HF__DB_ENTER] = "EXECUTE hf_take(?1,?2,?3,?4)",
     [HF__DB_INSPECT] = "SELECT ?4 FROM holdfast_claim WHERE " THIS_CLAIM " AND " IS_LIVE,
     [HF__DB_LOCK_NOW] = "SELECT 0,0 FROM holdfast_claim WHERE " THIS_CLAIM " FOR UPDATE NOWAIT",
@@ -257,7 +264,6 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_DROP] = "DELETE FROM holdfast_claim WHERE name=?1 AND ticket=?2 AND expires_us<=" NOW,
     [HF__DB_BEGIN_SWEEP] =
         "UPDATE holdfast_meta SET swept_us=?1,floor=greatest(floor,?2) WHERE id=1 AND swept_us<=?1-?3",
-    [HF__DB_BACKLOG] = "SELECT id,swept_us FROM holdfast_meta WHERE id=1 AND swept_us=1",
     [HF__DB_IDLE] = "SELECT name FROM holdfast_lock WHERE tail<?1 LIMIT ?2",
     [HF__DB_DELETE_ROWS] = "DELETE FROM holdfast_lock WHERE tail<?1 AND name IN ",
     [HF__DB_DETACH] = "UPDATE holdfast_claim c SET client='\\x" HF__SQL_DETACHED_HEX "'::bytea WHERE " JUST_ENTERED,
@@ -305,6 +311,8 @@ static const char *const statements[HF__DB_STATEMENTS] = {
         "LATERAL (SELECT coalesce(sum(weight),0) AS taken,count(*) FILTER (WHERE id=v.id OR ticket=l.tail OR"
         " (weight>0 AND (kind<>v.kind OR capacity<>v.capacity))) AS against FROM holdfast_claim WHERE name=v.name) s"
         " WHERE s.against=0 AND " NOW "<=v.not_after AND (v.queue=1 OR s.taken+v.weight<=v.capacity)",
+    [HF__DB_SET_RENEW] = LOCK_LIVE_KEYS " UPDATE holdfast_claim c SET expires_us=greatest(expires_us," NOW "+v.lease)"
+                                        " FROM v WHERE " IS_LOCKED " AND c.id=v.id",
     [HF__DB_SET_ENTER] =
         LOCK_GRANTED_KEYS " UPDATE holdfast_claim c SET expires_us=greatest(expires_us," NOW "+v.lease),"
                           "entered_us=CASE WHEN entered_us=0 THEN " NOW " ELSE entered_us END FROM v WHERE " IS_LOCKED

@@ -32,28 +32,16 @@ static int set_schema(hf__postgres *store, const char *schema, bool pooled, hf_e
     return HF_OK;
 }
 
-/* Reads the encoding and the tables' schema. Unless the encoding is UTF-8, notes are reduced to ASCII. */
-static int read_encoding_and_schema(hf__postgres *store, hf_error *err)
+/* The description has the encoding and the tables' schema. Unless the encoding is UTF-8, notes are reduced to ASCII. No
+ * other thread uses the connection yet. */
+static int apply_description(hf__postgres *store, hf_error *err)
 {
-    static const char sql[] = "SELECT getdatabaseencoding()||' '||(SELECT nspname FROM pg_class c JOIN pg_namespace n"
-                              " ON n.oid=c.relnamespace WHERE c.oid='holdfast_lock'::regclass)";
-    hf__db           *db = &store->db;
-    int64_t           deadline_us = hf__db_deadline(db);
-    hf__db_conn      *conn;
-    hf__batch         batch;
-    char              text[128], *schema;
-    int               status = hf__db_checkout_patient(db, deadline_us, &conn, &batch, err);
+    hf__db     *db = &store->db;
+    const char *schema = db->description + strcspn(db->description, " ");
 
-    if (status != HF_OK)
-        return status;
-    status = hf__db_query(db, conn, sql, text, sizeof text, deadline_us, err);
-    schema = text + strcspn(text, " ");
     schema += schema[0] == ' ';
-    db->ascii = strncmp(text, "UTF8 ", 5) != 0;
-    if (status == HF_OK)
-        status = set_schema(store, schema, ((const hf__pg_conn *)conn->native)->pooled, err);
-    hf__db_checkin(db, conn, &batch);
-    return status;
+    db->ascii = strncmp(db->description, "UTF8 ", 5) != 0;
+    return set_schema(store, schema, ((const hf__pg_conn *)db->pool.conns[0].native)->pooled, err);
 }
 
 static int postgres_open(hf_store *base, const hf_url *url, hf_error *err)
@@ -79,7 +67,7 @@ static int postgres_open(hf_store *base, const hf_url *url, hf_error *err)
         else
             db->notifier = &hf__postgres_notifier;
         if (status == HF_OK)
-            status = read_encoding_and_schema(store, err);
+            status = apply_description(store, err);
         if (status == HF_OK)
             status = hf__db_start(db, err);
         if (status != HF_OK)

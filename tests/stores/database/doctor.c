@@ -19,6 +19,22 @@ static void must_report(const char *url, const char *topic, const char *word)
 
 /* ---- PostgreSQL -------------------------------------------------------------------------------------------------- */
 
+static void doctor_names_an_old_snapshot(void **state)
+{
+    hf_client *client = db_open(db_url("app", "postgres", ""));
+    pid_t      dump = dbserver_sql_start(&server, "SET application_name=dump; SELECT pg_sleep(300)");
+
+    (void)state;
+    db_await("SELECT count(*) FROM pg_stat_activity WHERE application_name='dump' AND wait_event='PgSleep'", 1, 1);
+    db_do("DO $$BEGIN FOR i IN 1..1100 LOOP PERFORM pg_current_xact_id(); COMMIT; END LOOP; END$$");
+    assert_non_null(strstr(db_doctor(client, "snapshots"), "(app, dump)"));
+    db_do("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name='dump'");
+    waitpid(dump, NULL, 0);
+    db_await("SELECT count(*) FROM pg_stat_activity WHERE application_name='dump'", 0, 0);
+    assert_string_equal(db_doctor(client, "snapshots"), "");
+    must_close(client);
+}
+
 /* Two roles that find different tables do not exclude each other, unless the URL selects the schema. */
 static void doctor_reports_a_schema_per_role(void **state)
 {
@@ -146,6 +162,7 @@ static void doctor_reports_an_unsynced_binary_log(void **state)
 int db_doctor_group(void)
 {
     const struct CMUnitTest postgres[] = {
+        cmocka_unit_test(doctor_names_an_old_snapshot),
         cmocka_unit_test(doctor_reports_a_schema_per_role),
         cmocka_unit_test(doctor_fails_if_two_schemas_hold_locks),
     };

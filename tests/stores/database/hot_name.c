@@ -78,18 +78,16 @@ static uint64_t attempts_of(hf_client *client)
     return snapshot.attempts;
 }
 
-static void only_the_earliest_waiter_of_a_client_polls(void **state)
+static void waiters_that_poll_send_no_attempts(void **state)
 {
     crowd c;
 
     (void)state;
     gather(&c, "?news=no", mutexes, 1);
     sleep_ms(5 * POLL_MOST_MS); /* until it has backed off */
-    int64_t  began_ms = now_ms();
     uint64_t before = attempts_of(c.clients[0]);
     sleep_ms(10 * POLL_MOST_MS);
-    uint64_t polls = attempts_of(c.clients[0]) - before;
-    assert_in_range(polls, 0, (now_ms() - began_ms) / POLL_MOST_MS + 3);
+    assert_in_range(attempts_of(c.clients[0]) - before, 0, 3);
     serve(&c, 0);
 }
 
@@ -125,7 +123,7 @@ static void the_next_waiter_takes_over_from_one_that_gives_up(void **state)
 static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_the_earliest_waiter_of_a_client_polls),
+        cmocka_unit_test(waiters_that_poll_send_no_attempts),
         cmocka_unit_test(every_kind_of_lock_serves_its_queue_in_order),
         cmocka_unit_test(the_next_waiter_takes_over_from_one_that_gives_up),
     };

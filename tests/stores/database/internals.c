@@ -402,7 +402,7 @@ static void count_queued(hf_request *request)
     queued_together++;
 }
 
-/* The waiters are refused in one group, faster than a thread can start. MySQL needs a listener for each of them. */
+/* The waiters are refused in one group, faster than a thread can start. On MySQL, two get a listener each. */
 static void waiters_that_queue_together_are_all_woken(void **state)
 {
     enum { WAITERS = 8 };

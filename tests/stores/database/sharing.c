@@ -45,6 +45,8 @@ static void count_commits(void *arg, int way, const char *bytes, size_t len)
     (void)arg;
     if (memmem(bytes, len, "READ WRITE;SELECT c.", 20) != NULL) /* a lone read of the queue commits nothing */
         return;
+    if (memmem(bytes, len, "SELECT name,id,weight", 21) != NULL) /* nor does a poll */
+        return;
     for (const char *at = bytes; way == PROXY_UP && (at = memmem(at, len - (size_t)(at - bytes), ";COMMIT", 7)); at++)
         commits++;
 }
@@ -416,7 +418,7 @@ static void take_conns_between_attempts(party *p)
 /* On MySQL, the claims' named locks belong to another connection than the one that releases the claims. */
 static void a_shared_release_wakes_the_waiters(void **state)
 {
-    enum { WAITERS = 4 };
+    enum { WAITERS = 2 }; /* as many as MySQL has listeners */
     party holder, waiter;
 
     (void)state;
@@ -470,6 +472,8 @@ static void duplicates_that_waited_leave_together(void **state)
     take_conns_between_attempts(&waiter);
     for (int i = 0; i < WAITERS; i++)
         assert_status(HF_OK, hf_complete(holder.calls[i].lock, name_of("result", i), 10, NULL));
+    if (!server.postgres) /* two of the waiters rely on the poller, which has no connection now */
+        waiter.db->base.env->post(waiter.db->base.env->core, NULL, 0);
     await_queued(&waiter, WAITERS);
     db_do("UPDATE holdfast_claim SET expires_us=1 WHERE name='duplicate/00'");
     return_conns(&waiter, WAITERS);

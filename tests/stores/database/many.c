@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: MIT */
+/* What many names, waiters and held locks cost one client, in round trips and connections. A proxy counts them. */
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fixture.h"
+#include "lib/proxy.h"
+
+#define LONG_LEASE_MS 600000
+#define WAIT_MS 120000
+#define POLL_MOST_MS 300
+#define LOCKS_MAX 1200
+
+static proxy     *relay;
+static atomic_int turns; /* how often the client has spoken after the server */
+
+/* Locks on the names PREFIX:0, PREFIX:1 and so on. */
+typedef struct locks {
+    hf_client *client;
+    hf_lock   *of[LOCKS_MAX];
+    int        count, granted;
+} locks;
+
+static void count_turns(void *arg, int way, const char *bytes, size_t len)
+{
+    static int last_way;
+
+    (void)arg, (void)bytes, (void)len;
+    turns += way == PROXY_UP && last_way != PROXY_UP;
+    last_way = way;
+}
+
+static int set_up(void **state)
+{
+    char to[32];
+
+    (void)state;
+    snprintf(to, sizeof to, "127.0.0.1:%d", server.port);
+    relay = proxy_start(to);
+    proxy_tap(relay, count_turns, NULL);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    proxy_end(relay);
+    return 0;
+}
+
+static const char *database(void)
+{
+    return server.postgres ? "postgres" : "locks";
+}
+
+static hf_client *open_directly(void)
+{
+    return db_open_with_watchdog(db_url("app", database(), ""), LONG_LEASE_MS);
+}
+
+static hf_client *open_via_relay(const char *options, int64_t watchdog_ms)
+{
+    char url[128];
+
+    snprintf(url, sizeof url, "%s://app@127.0.0.1:%d/%s%s", server.postgres ? "postgresql" : "mysql", proxy_port(relay),
+             database(), options);
+    return db_open_with_watchdog(url, watchdog_ms);
+}
+
+static hf_snapshot stats_of(hf_client *client)
+{
+    hf_snapshot snapshot = {.size = sizeof snapshot};
+
+    assert_status(HF_OK, hf_stats(client, &snapshot));
+    return snapshot;
+}
+
+#define AWAIT(condition)                                                                                               \
+    for (int64_t until_ms = now_ms() + WAIT_MS; !(condition); sleep_ms(10))                                            \
+    assert_true(now_ms() < until_ms)
+
+static void on_acquired(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+{
+    (void)lock, (void)grant, (void)err;
+    ((locks *)arg)->granted += status == HF_OK;
+}
+
+static void start_all(locks *all, hf_client *client, const char *prefix, int count)
+{
+    *all = (locks){.client = client, .count = count};
+    for (int i = 0; i < count; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "%s:%d", prefix, i);
+        all->of[i] = must_mutex(client, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE));
+        assert_status(HF_OK, hf_acquire_start(all->of[i], WAIT_MS, on_acquired, all));
+    }
+}
+
+static void await_all(locks *all)
+{
+    AWAIT(hf_dispatch(all->client) >= 0 && all->granted == all->count);
+}
+
+static void close_all(locks *all)
+{
+    assert_status(HF_OK, hf_close(all->client, WAIT_MS));
+    for (int i = 0; i < all->count; i++)
+        hf_free(all->of[i]);
+}
+
+static int claims_in_table(void)
+{
+    return atoi(db_query("SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0"));
+}
+
+/* ---- Waiters ----------------------------------------------------------------------------------------------------- */
+
+static void queue_behind(locks *held, locks *waiting, hf_client *waiter, int count)
+{
+    start_all(held, open_directly(), "order", count);
+    await_all(held);
+    start_all(waiting, waiter, "order", count);
+    db_await("SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0", 2 * count, 2 * count);
+}
+
+static void serve(locks *held, locks *waiting)
+{
+    close_all(held);
+    await_all(waiting);
+    close_all(waiting);
+}
+
+/* There are more waiters than fit into one request. A waiter that is due early joins a request after half its time. */
+static void waiters_of_many_names_share_their_polls(void **state)
+{
+    enum { WAITERS = 600 };
+    static locks held, waiting;
+
+    (void)state;
+    queue_behind(&held, &waiting, open_via_relay("?news=no", LONG_LEASE_MS), WAITERS);
+    sleep_ms(5 * POLL_MOST_MS); /* until they have backed off */
+    int64_t began_ms = now_ms();
+    int     before = turns;
+    sleep_ms(10 * POLL_MOST_MS);
+    int polls = turns - before;
+    assert_in_range(polls, 0, 10 * (now_ms() - began_ms) / POLL_MOST_MS);
+    serve(&held, &waiting);
+}
+
+/* Alone, each renewal of a place would take two round trips. */
+static void waiters_renew_their_places_in_groups(void **state)
+{
+    enum { WAITERS = 600 };
+    static locks held, waiting;
+
+    (void)state;
+    queue_behind(&held, &waiting, open_via_relay("", 15000), WAITERS);
+    uint64_t attempts = stats_of(waiting.client).attempts;
+    int      before = turns;
+    AWAIT(stats_of(waiting.client).attempts >= attempts + 2 * WAITERS);
+    assert_in_range(turns - before, 0, WAITERS);
+    assert_in_range(proxy_get_stats(relay).connections, 1, 4 + 2 + 1); /* with the listeners, and one that is closing */
+    serve(&held, &waiting);
+}
+
+/* ---- Held locks -------------------------------------------------------------------------------------------------- */
+
+static void a_large_renewal_finds_the_one_lost_lock(void **state)
+{
+    static locks held;
+
+    (void)state;
+    start_all(&held, open_via_relay("", 30000), "shard", LOCKS_MAX);
+    await_all(&held);
+    db_do("DELETE FROM holdfast_claim WHERE name='shard:700'");
+    AWAIT(stats_of(held.client).renewed >= LOCKS_MAX - 1 && hf_left(held.of[700]) == 0);
+    assert_int_equal(stats_of(held.client).lost, 1);
+    db_await("SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0 AND expires_us>queued_us+33000000", LOCKS_MAX - 1,
+             LOCKS_MAX - 1);
+    close_all(&held);
+}
+
+/* One after the other, the releases would take three server timeouts. */
+static void closing_releases_side_by_side(void **state)
+{
+    static locks held;
+
+    (void)state;
+    start_all(&held, open_via_relay("", LONG_LEASE_MS), "closed", 3 * DB_TIMEOUT_MS / 50);
+    await_all(&held);
+    proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .delay_ms = 50});
+    assert_status(HF_OK, hf_close(held.client, 0));
+    assert_int_equal(claims_in_table(), 0);
+    for (int i = 0; i < held.count; i++)
+        hf_free(held.of[i]);
+}
+
+/* ---- Round trips ------------------------------------------------------------------------------------------------- */
+
+static int turns_of_a_pair(hf_client *client, const char *name)
+{
+    hf_lock *lock = must_mutex(client, name, NULL);
+    int      before = turns;
+
+    must_acquire(lock, HF_NOWAIT);
+    must_release(lock);
+    hf_free(lock);
+    return turns - before;
+}
+
+/* The client has seen more names than it remembers. A sweep may add a few round trips. */
+static void a_new_name_takes_one_round_trip(void **state)
+{
+    hf_client *client = open_via_relay("", LONG_LEASE_MS);
+    int        late = 0;
+
+    (void)state;
+    for (int i = 0; i < 700; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "new:%d", i);
+        int taken = turns_of_a_pair(client, name);
+        late += i >= 500 ? taken : 0;
+    }
+    assert_in_range(late, 0, 2 * 200 + 20);
+    must_close(client);
+}
+
+/* TCP's handshake is the eighth. One client in twenty also sweeps at once, so the best of several counts. */
+static void a_cold_run_takes_seven_round_trips(void **state)
+{
+    int least = INT_MAX;
+
+    (void)state;
+    for (int i = 0; i < 8; i++) {
+        int        before = turns;
+        hf_client *client = open_via_relay("", LONG_LEASE_MS);
+        turns_of_a_pair(client, "cold");
+        least = turns - before < least ? turns - before : least;
+        must_close(client);
+    }
+    assert_in_range(least, 1, 7);
+}
+
+/* ---- A full server ----------------------------------------------------------------------------------------------- */
+
+static void *take_new_names(void *client)
+{
+    static atomic_int names;
+
+    for (int i = 0; i < 40; i++) {
+        char     name[32];
+        hf_lock *lock;
+        snprintf(name, sizeof name, "full:%d", names++);
+        if (hf_mutex(&lock, client, name, NULL, NULL) != HF_OK)
+            return thread_error("no handle");
+        bool works = hf_acquire(lock, HF_NOWAIT, NULL, NULL) == HF_OK && hf_release(lock, NULL) == HF_OK;
+        hf_free(lock);
+        if (!works)
+            return thread_error("a call failed");
+    }
+    return NULL;
+}
+
+static void a_refused_connection_fails_no_call(void **state)
+{
+    pthread_t threads[16];
+
+    (void)state;
+    db_do(server.postgres ? "CREATE ROLE small LOGIN CONNECTION LIMIT 1;"
+                            "GRANT ALL ON ALL TABLES IN SCHEMA public TO small"
+                          : "CREATE USER small@'%' WITH MAX_USER_CONNECTIONS 1; GRANT ALL ON locks.* TO small@'%'");
+    hf_client *client = db_open(db_url("small", database(), ""));
+    for (size_t i = 0; i < sizeof threads / sizeof threads[0]; i++)
+        assert_int_equal(pthread_create(&threads[i], NULL, take_new_names, client), 0);
+    for (size_t i = 0; i < sizeof threads / sizeof threads[0]; i++) {
+        void *failure;
+        pthread_join(threads[i], &failure);
+        assert_null(failure);
+    }
+    must_close(client);
+}
+
+#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+static int run_cases(void)
+{
+    const struct CMUnitTest tests[] = {
+        CASE(a_new_name_takes_one_round_trip),      CASE(a_cold_run_takes_seven_round_trips),
+        CASE(a_refused_connection_fails_no_call),   CASE(waiters_of_many_names_share_their_polls),
+        CASE(waiters_renew_their_places_in_groups), CASE(a_large_renewal_finds_the_one_lost_lock),
+        CASE(closing_releases_side_by_side),
+    };
+
+    return cmocka_run_group_tests_name("many", tests, NULL, NULL);
+}
+
+int main(int argc, char **argv)
+{
+    return db_main(argc, argv, run_cases);
+}
