@@ -188,7 +188,8 @@ HF_API int hf_open(hf_client **client, const char *url, const hf_client_options 
 /*
  * Closes the client. It ends all waits with HF_ECLOSED, releases the client's grants, retries undelivered releases
  * for at most drain_ms, and stops the client's threads. Handles stay allocated until hf_free(), and calls on them
- * return HF_ECLOSED. NULL is allowed.
+ * return HF_ECLOSED. NULL is allowed. The releases have one server timeout besides drain_ms, so a client with tens of
+ * thousands of locks needs a drain_ms.
  *
  * On zookeeper:, min_hold_ms keeps a name only while the client is open. hf_close() waits for such names too, for at
  * most drain_ms.
