@@ -527,6 +527,12 @@ static int64_t retry_us(const hf__held_grant *held, int64_t now_us)
     return hf__after_ms(now_us, pause_ms);
 }
 
+/* A deferred renewal has been due since its lease began, so the oldest go first. A mere check goes last. */
+static int64_t deferred_us(const hf__held_grant *held, const hf_renewal *renewal, int64_t now_us)
+{
+    return MIN(MAX(held->deadline_us - hf__after_ms(0, renewal->lease_ms), 0), now_us);
+}
+
 /* After hf_renew() with a short lease, the deadline may be nearer than the watchdog's next regular renewal. */
 static int64_t in_time_us(const hf__held_grant *held, int64_t renewal_us, int64_t sent_us)
 {
@@ -556,8 +562,8 @@ void hf__held_grant_renewed(hf__held_grant *held, const hf_renewal *renewal, int
     case HF_RENEWAL_GONE:
         hf__held_grant_set_lost(held);
         break;
-    case HF_RENEWAL_DEFERRED: /* due since its lease began, so the oldest go first */
-        schedule_renewal(held, MAX(MIN(held->deadline_us - hf__after_ms(0, held->claim.lease_ms), now_us), 0));
+    case HF_RENEWAL_DEFERRED:
+        schedule_renewal(held, deferred_us(held, renewal, now_us));
         break;
     default:
         schedule_renewal(held, retry_us(held, now_us));

@@ -210,7 +210,7 @@ static bool is_outdated(const hf_renewal *renewal, const hf__held_grant *held)
 }
 
 /* The store answered on time, and still had no room for a grant that has used half of its lease. */
-static bool is_behind(const hf__renewal_batch *batch, size_t index, int64_t now_us)
+static bool is_late(const hf__renewal_batch *batch, size_t index, int64_t now_us)
 {
     const hf_renewal *renewal = &batch->request.renewals[index];
 
@@ -218,10 +218,18 @@ static bool is_behind(const hf__renewal_batch *batch, size_t index, int64_t now_
            hf__ms_until(batch->grants[index]->deadline_us, now_us) < renewal->lease_ms / 2;
 }
 
+/* Under the mutex. One late batch may only be catching up after an outage. */
+static void note_lateness(hf_client *client, bool late, int64_t now_us)
+{
+    if (late && client->renewer.was_late)
+        client->renewer.behind_until_us = hf__after_ms(now_us, 2 * client->server_timeout_ms);
+    client->renewer.was_late = late;
+}
+
 /* Under the mutex. Skips grants that were released meanwhile. If the request failed, all results are unknown. */
 static void handle_reply(hf__renewal_batch *batch, int64_t now_us)
 {
-    bool failed = batch->request.status != HF_OK;
+    bool failed = batch->request.status != HF_OK, late = false;
 
     if (failed)
         batch->client->stats.server_errors++;
@@ -229,11 +237,11 @@ static void handle_reply(hf__renewal_batch *batch, int64_t now_us)
         hf_renewal *renewal = &batch->request.renewals[i];
         if (failed || is_outdated(renewal, batch->grants[i]))
             renewal->answer = HF_RENEWAL_UNKNOWN;
-        if (is_behind(batch, i, now_us))
-            batch->client->renewer.behind_until_us = hf__after_ms(now_us, 2 * batch->client->server_timeout_ms);
+        late = late || is_late(batch, i, now_us);
         hf__held_grant_renewed(batch->grants[i], renewal, batch->sent_us, now_us);
         abandon_if_orphan(batch->grants[i]);
     }
+    note_lateness(batch->client, late, now_us);
     free_batch(batch);
 }
 

@@ -30,6 +30,7 @@
 #include "core/pending_release.h"
 #include "core/release.h"
 #include "core/renewer.h"
+#include "core/schedule.h"
 #include "core/stamp.h"
 #include "core/stores.h"
 #include "core/waiters.h"
@@ -380,6 +381,7 @@ int hf_close(hf_client *client, int64_t drain_ms)
     wake_acquires(client);
     wait_for_calls(client);
     client->close_by_us = held_bound_us;
+    hf__schedule_step(&client->renewer, 0); /* it may have stopped its retries at the earlier bound */
     hf__client_unlock(client);
     hf__release_all_of_client(client, held_bound_us);
     hf__client_lock(client);

@@ -31,7 +31,8 @@ static int connect_now(hf__db *db, hf__db_conn *conn, const hf__patience *patien
 
     if (status != HF_OK) {
         memset(conn->native, 0, db->driver->size);
-        hf__pool_note_failed_login(&db->pool);
+        if (conn->number != HF__POOL_ANY) /* a renewal's spare connection fails whenever it loses its race */
+            hf__pool_note_failed_login(&db->pool);
         return status;
     }
     atomic_store(&db->login_ms, took_ms);

@@ -13,6 +13,7 @@
 
 #define WAITERS_MAX 500 /* of one request. MariaDB plans a list of 1,000 names as a join */
 #define RETRY_MS 300
+#define BUSY_MS 1000
 
 enum { COLUMN_NAME, COLUMN_ID, COLUMN_WEIGHT, COLUMN_CAPACITY, COLUMNS };
 
@@ -103,13 +104,22 @@ static bool on_row(void *arg, const hf__sql_value *columns, int count)
     return true;
 }
 
+/* A request that waits for a locked row may keep the only open connection for long. */
+static hf__db_conn *take_conn(hf__db *db)
+{
+    hf__pool_wish wish = {.number = HF__POOL_ANY, .urgent = true, .last = true, .polls = true};
+    hf__db_conn  *conn = hf__pool_take(&db->pool, wish, hf__after_ms(hf__now_us(), BUSY_MS));
+
+    wish.polls = false;
+    return conn != NULL ? conn : hf__pool_take(&db->pool, wish, 0);
+}
+
 static bool read_queues(tick *t)
 {
-    hf__db       *db = t->db;
-    hf__pool_wish wish = {.number = HF__POOL_ANY, .urgent = true, .last = true, .polls = true};
-    hf__reply     reply = {.row = on_row, .arg = t, .restart = forget_queue};
-    hf__db_conn  *conn = hf__pool_take(&db->pool, wish, hf__after_ms(hf__now_us(), RETRY_MS));
-    int           status;
+    hf__db      *db = t->db;
+    hf__reply    reply = {.row = on_row, .arg = t, .restart = forget_queue};
+    hf__db_conn *conn = take_conn(db);
+    int          status;
 
     if (conn == NULL)
         return false;

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <utlist.h>
 
 #include "base/clock.h"
@@ -76,8 +77,12 @@ bool hf__pool_has_open(const hf__pool *pool)
 
 void hf__pool_note_failed_login(hf__pool *pool)
 {
+    hf__pool_waiter *waiter;
+
     pthread_mutex_lock(&pool->mutex);
     pool->full_until_us = hf__after_ms(hf__now_us(), FULL_MS);
+    DL_FOREACH (pool->waiters, waiter)
+        pthread_cond_signal(&waiter->cond); /* so that it wakes again at that time */
     pthread_mutex_unlock(&pool->mutex);
 }
 
@@ -150,6 +155,22 @@ static void enqueue(hf__pool *pool, hf__pool_waiter *me)
         DL_APPEND(pool->waiters, me);
 }
 
+/* When the pool stops being full, no connection is returned, so the waiter looks for itself. The caller holds the
+ * mutex. */
+static void sleep_in_queue(hf__pool *pool, hf__pool_waiter *me, int64_t until_us)
+{
+    bool was_full = is_full(pool);
+
+    hf__cond_wait_until(&me->cond, &pool->mutex, was_full ? MIN(until_us, pool->full_until_us) : until_us);
+    if (me->conn != NULL || !was_full || has_its_share(pool, me->wish.name))
+        return;
+    me->conn = free_conn(pool, me->wish);
+    if (me->conn == NULL)
+        return;
+    DL_DELETE(pool->waiters, me);
+    give(me->conn, me->wish);
+}
+
 /* The caller holds the mutex. */
 static hf__db_conn *wait_for_conn(hf__pool *pool, hf__pool_wish wish, int64_t until_us)
 {
@@ -158,7 +179,7 @@ static hf__db_conn *wait_for_conn(hf__pool *pool, hf__pool_wish wish, int64_t un
     hf__cond_init(&me.cond);
     enqueue(pool, &me);
     while (me.conn == NULL && hf__now_us() < until_us)
-        hf__cond_wait_until(&me.cond, &pool->mutex, until_us);
+        sleep_in_queue(pool, &me, until_us);
     if (me.conn == NULL)
         DL_DELETE(pool->waiters, &me);
     pthread_cond_destroy(&me.cond);

@@ -9,6 +9,8 @@
  */
 #include "stores/database/renew.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -22,6 +24,7 @@
 #include "stores/database/statements.h"
 
 #define CHUNK 500
+#define TICKET_SIZE 24
 #define SET_LEAST 16 /* claims for which one statement pays */
 #define PAUSE_MS 100 /* between two new connections */
 
@@ -98,17 +101,24 @@ static bool is_one_set(const renew_state *op)
     return op->count >= SET_LEAST;
 }
 
+/* The names find the rows. A key is a claim's id and then its ticket in decimal digits, because a late copy of an
+ * attempt may have queued a broken claim anew. */
 static void add_set(const renew_state *op, hf__batch *batch)
 {
-    hf__batch ids;
+    hf__batch keys;
 
-    hf__batch_init(&ids, batch->dialect, batch->ascii);
-    for (size_t i = 0; i < op->count; i++)
-        hf__batch_add_item(&ids, HF__BYTES(op->chunk[i]->claim->id.bytes, sizeof(hf_id)), i, op->count);
-    hf__batch_add_set(batch, HF__DB_RENEW_ALL, &ids, &HF__NUMBER(hf__after_ms(0, op->chunk[0]->lease_ms)), 1);
+    hf__batch_init(&keys, batch->dialect, batch->ascii);
+    for (size_t i = 0; i < op->count; i++) {
+        const hf_claim *claim = op->chunk[i]->claim;
+        char            key[sizeof(hf_id) + TICKET_SIZE];
+        int             digits = snprintf(key + sizeof(hf_id), TICKET_SIZE, "%" PRId64, hf__cookie_ticket(claim->mark));
+        memcpy(key, claim->id.bytes, sizeof(hf_id));
+        hf__batch_add_item(&keys, HF__BYTES(key, sizeof(hf_id) + (size_t)digits), i, op->count);
+    }
+    hf__batch_add_set(batch, HF__DB_RENEW_ALL, &keys, &HF__NUMBER(hf__after_ms(0, op->chunk[0]->lease_ms)), 1);
     for (size_t i = 0; i < op->count; i++)
         hf__batch_add_item(batch, HF__BYTES(op->chunk[i]->claim->name, op->chunk[i]->claim->name_len), i, op->count);
-    hf__batch_free(&ids);
+    hf__batch_free(&keys);
 }
 
 static void build_batch(const renew_state *op, chunk_try *try)

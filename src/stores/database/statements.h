@@ -27,10 +27,10 @@ enum hf__db_statement {
     HF__DB_FAST_LEAVE,       /* (name ticket id): DELETE; with an idle column -> deleted, idle */
     HF__DB_QUEUE,            /* (name) -> place holder now; an empty queue gives a NULL ticket */
     HF__DB_AHEAD,            /* (name ticket) -> as QUEUE, up to this ticket */
-    HF__DB_POLL,             /* a list of names -> name id weight capacity; without tombstones */
+    HF__DB_POLL,             /* a list of names -> name id weight capacity, of the unexpired claims */
     HF__DB_REAP,             /* (name): deletes the expired claims */
     HF__DB_RENEW,            /* (name ticket id lease entered): extends a live claim */
-    HF__DB_RENEW_ALL,        /* (lease), a list of ids as ?0, and a list of names: extends the live claims */
+    HF__DB_RENEW_ALL,        /* (lease), keys as ?0, and names: extends the live claims; see renew.c */
     HF__DB_ENTER,            /* (name ticket id lease): extends and enters a live claim that fits */
     HF__DB_INSPECT,          /* (name ticket id number) -> number, if the claim is live */
     HF__DB_LOCK_NOW,         /* (name ticket id) -> two unused columns; locks the claim, or fails without a wait */

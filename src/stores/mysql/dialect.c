@@ -214,8 +214,8 @@ static const char *const statements[HF__DB_STATEMENTS] = {
         "DELETE FROM holdfast_claim WHERE name=?1 AND ticket=?2 AND id=?3 AND mode<>0 AND expires_us>" NOW,
     [HF__DB_QUEUE] = QUEUE(""),
     [HF__DB_AHEAD] = QUEUE(" AND c.ticket<=?2"),
-    [HF__DB_POLL] =
-        "SELECT name,id,weight,capacity FROM holdfast_claim FORCE INDEX (PRIMARY) WHERE mode<>0 AND name IN ",
+    [HF__DB_POLL] = "SELECT name,id,weight,capacity FROM holdfast_claim FORCE INDEX (PRIMARY)"
+                    " WHERE mode<>0 AND expires_us>" NOW " AND name IN ",
     [HF__DB_REAP] = "DELETE FROM holdfast_claim WHERE name=?1 AND expires_us<=" NOW,
     /* The successor of a semaphore's waiter waits for it to enter, so entering clears its named lock (`bell`). */
     [HF__DB_RENEW] = "UPDATE holdfast_claim SET expires_us=GREATEST(expires_us," NOW "+?4),"
@@ -223,7 +223,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
                      "entered_us=CASE WHEN ?5=1 AND entered_us=0 THEN " NOW " ELSE entered_us END"
                      " WHERE " THIS_CLAIM " AND " IS_LIVE,
     [HF__DB_RENEW_ALL] = "UPDATE holdfast_claim FORCE INDEX (PRIMARY) SET expires_us=GREATEST(expires_us," NOW "+?1)"
-                         " WHERE " IS_LIVE " AND id IN ?0 AND name IN ",
+                         " WHERE " IS_LIVE " AND CONCAT(id,ticket) IN ?0 AND name IN ",
     [HF__DB_ENTER] =
         "UPDATE holdfast_claim SET expires_us=GREATEST(expires_us," NOW "+?4),"
         "entered_us=CASE WHEN entered_us=0 THEN " NOW " ELSE entered_us END WHERE " THIS_CLAIM " AND " IS_LIVE

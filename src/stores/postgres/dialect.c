@@ -236,11 +236,12 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_FAST_LEAVE] = "EXECUTE hf_sole_leave(?1,?2,?3)",
     [HF__DB_QUEUE] = "EXECUTE hf_queue(?1)",
     [HF__DB_AHEAD] = "EXECUTE hf_ahead(?1,?2)",
-    [HF__DB_POLL] = "SELECT name,id,weight,capacity FROM holdfast_claim WHERE mode<>0 AND name IN ",
+    [HF__DB_POLL] = "SELECT name,id,weight,capacity FROM holdfast_claim"
+                    " WHERE mode<>0 AND expires_us>" NOW " AND name IN ",
     [HF__DB_REAP] = "DELETE FROM holdfast_claim WHERE name=?1 AND expires_us<=" NOW,
     [HF__DB_RENEW] = "EXECUTE hf_renew(?1,?2,?3,?4,?5)",
     [HF__DB_RENEW_ALL] = "UPDATE holdfast_claim SET expires_us=greatest(expires_us," NOW "+?1)"
-                         " WHERE " IS_LIVE " AND id IN ?0 AND name IN ",
+                         " WHERE " IS_LIVE " AND id||ticket::text::bytea IN ?0 AND name IN ",
     [HF__DB_ENTER] = "EXECUTE hf_take(?1,?2,?3,?4)",
     [HF__DB_INSPECT] = "SELECT ?4 FROM holdfast_claim WHERE " THIS_CLAIM " AND " IS_LIVE,
     [HF__DB_LOCK_NOW] = "SELECT 0,0 FROM holdfast_claim WHERE " THIS_CLAIM " FOR UPDATE NOWAIT",

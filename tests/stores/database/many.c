@@ -165,8 +165,29 @@ static void waiters_renew_their_places_in_groups(void **state)
     serve(&held, &waiting);
 }
 
+/* The release shortens the claim's lease, and nobody deletes its row. */
+static void a_waiter_that_polls_enters_after_a_minimum_hold(void **state)
+{
+    hf_client *holder = open_directly(), *waiter = open_via_relay("?news=no", LONG_LEASE_MS);
+    hf_lock   *held = must_mutex(holder, "kept", HF_OPTIONS(.min_hold_ms = 3000));
+    acquirer   next;
+
+    (void)state;
+    must_acquire(held, HF_NOWAIT);
+    acquirer_start(&next, must_mutex(waiter, "kept", NULL), WAIT_MS / 2, 0);
+    must_reach(holder, "kept", 1, 1);
+    must_release(held);
+    acquirer_join(&next);
+    assert_status_err(HF_OK, next.status, &next.err);
+    hf_free(next.lock);
+    hf_free(held);
+    must_close(waiter);
+    must_close(holder);
+}
+
 /* ---- Held locks -------------------------------------------------------------------------------------------------- */
 
+/* The claim has a new ticket, as if it had been broken and a late attempt had queued it again. */
 static void a_large_renewal_finds_the_one_lost_lock(void **state)
 {
     static locks held;
@@ -174,11 +195,12 @@ static void a_large_renewal_finds_the_one_lost_lock(void **state)
     (void)state;
     start_all(&held, open_via_relay("", 30000), "shard", LOCKS_MAX);
     await_all(&held);
-    db_do("DELETE FROM holdfast_claim WHERE name='shard:700'");
+    db_do("UPDATE holdfast_claim SET ticket=ticket+1 WHERE name='shard:700'");
     AWAIT(stats_of(held.client).renewed >= LOCKS_MAX - 1 && hf_left(held.of[700]) == 0);
     assert_int_equal(stats_of(held.client).lost, 1);
     db_await("SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0 AND expires_us>queued_us+33000000", LOCKS_MAX - 1,
              LOCKS_MAX - 1);
+    db_do("DELETE FROM holdfast_claim WHERE name='shard:700'");
     close_all(&held);
 }
 
@@ -287,10 +309,10 @@ static void a_refused_connection_fails_no_call(void **state)
 static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(a_new_name_takes_one_round_trip),      CASE(a_cold_run_takes_seven_round_trips),
-        CASE(a_refused_connection_fails_no_call),   CASE(waiters_of_many_names_share_their_polls),
-        CASE(waiters_renew_their_places_in_groups), CASE(a_large_renewal_finds_the_one_lost_lock),
-        CASE(closing_releases_side_by_side),
+        CASE(a_new_name_takes_one_round_trip),         CASE(a_cold_run_takes_seven_round_trips),
+        CASE(a_refused_connection_fails_no_call),      CASE(waiters_of_many_names_share_their_polls),
+        CASE(waiters_renew_their_places_in_groups),    CASE(a_waiter_that_polls_enters_after_a_minimum_hold),
+        CASE(a_large_renewal_finds_the_one_lost_lock), CASE(closing_releases_side_by_side),
     };
 
     return cmocka_run_group_tests_name("many", tests, NULL, NULL);
