@@ -149,7 +149,7 @@ static void waiters_of_many_names_share_their_polls(void **state)
     serve(&held, &waiting);
 }
 
-/* Alone, each renewal of a place would take two round trips. */
+/* Alone, each renewal of a place would take two round trips. Groups form only while requests take some time. */
 static void waiters_renew_their_places_in_groups(void **state)
 {
     enum { WAITERS = 600 };
@@ -157,9 +157,11 @@ static void waiters_renew_their_places_in_groups(void **state)
 
     (void)state;
     queue_behind(&held, &waiting, open_via_relay("", 15000), WAITERS);
+    proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .delay_ms = 20});
     uint64_t attempts = stats_of(waiting.client).attempts;
     int      before = turns;
     AWAIT(stats_of(waiting.client).attempts >= attempts + 2 * WAITERS);
+    print_message("%d round trips renewed %d places\n", turns - before, 2 * WAITERS);
     assert_in_range(turns - before, 0, WAITERS);
     assert_in_range(proxy_get_stats(relay).connections, 1, 4 + 2 + 1); /* with the listeners, and one that is closing */
     serve(&held, &waiting);
