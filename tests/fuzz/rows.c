@@ -225,12 +225,13 @@ static int stub_fail(hf__reply *reply, hf_error *err)
 static int stub_exchange(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err)
 {
     static const int wanted[] = {1, 1, 2, ALL_COLUMNS};
-    bool             version = memmem(text, len, "SELECT version", 14) != NULL;
+    bool             version = memmem(text, len, "version", 7) != NULL;
 
     NEED(*(int *)conn == 1 && len == strlen(text) && deadline_us > 0);
     if (version && choose() < 250) { /* otherwise almost every run would fail at open */
-        hf__sql_value one = HF__BYTES("1", 1);
-        reply->row(reply->arg, &one, 1);
+        hf__sql_value row[] = {HF__BYTES("1", 1), HF__NUMBER(now_us), HF__NUMBER(0), HF__BYTES("fuzz", 4)};
+        if (reply->row != NULL)
+            reply->row(reply->arg, row, 4);
         return HF_OK;
     }
     for (uint8_t rows = choose() % 8; rows > 0; rows--)
@@ -389,7 +390,9 @@ static void check_verdict(const hf_request *request)
 
 static void check_result(const hf_request *request)
 {
-    NEED(request->status <= HF_OK && request->status >= HF_ECLOSED);
+    bool broken = request->verb == HF_VERB_ATTEMPT && request->status == HF_CANCELLED; /* contract 14 */
+
+    NEED(broken || (request->status <= HF_OK && request->status >= HF_ECLOSED));
     NEED(memchr(request->err.text, '\0', sizeof request->err.text) != NULL);
     if (request->status != HF_OK)
         NEED(request->err.status == request->status && request->err.text[0] != '\0');
@@ -487,6 +490,7 @@ static void fuzz_database_engine(uint8_t choice)
         NEED(err.status < 0 && err.text[0] != '\0');
         return;
     }
+    db.poller.closing = true; /* its thread would draw from the input too */
     for (int i = 0; i < REQUESTS_MAX && input.at < input.end; i++) {
         unsigned before = completed;
         make_request(&request, renewals);
