@@ -460,13 +460,14 @@ static void a_request_is_not_repeated_while_replies_are_slow(void **state)
     proxy_clear(front);
 }
 
-/* The thread that reads for all calls may reach its own deadline amid a long reply. */
+/* The thread that reads for all calls may reach its own deadline amid a long reply. The waits grow, because on a
+ * slow machine the shortest one is over before the reader has looked at its socket. */
 static void a_reader_that_times_out_spares_the_connection(void **state)
 {
     static const char value[100000];
     hf__buffer        txn = {0}, reply = {0};
     hf__grpc_stream   stream;
-    int               code = HF__GRPC_TIMEOUT;
+    int               code = HF__GRPC_TIMEOUT, wait_us = 5;
 
     (void)state;
     hf__buffer_add(&txn, value, sizeof value);
@@ -475,7 +476,7 @@ static void a_reader_that_times_out_spares_the_connection(void **state)
         hf__etcd_get(&txn, HF__THEN, "large");
     raw_send(&stream, &server, "KV/Txn", &txn);
     for (int64_t until_ms = now_ms() + WAIT_MS; code == HF__GRPC_TIMEOUT && now_ms() < until_ms; sleep_ms(2))
-        code = hf__grpc_receive(&stream, &reply, now_us() + 5);
+        code = hf__grpc_receive(&stream, &reply, now_us() + wait_us++);
     hf__grpc_end(&stream);
     assert_int_equal(code, HF__GRPC_OK);
     assert_true(reply.len > 10 * sizeof value);
