@@ -223,11 +223,6 @@ void hf__batch_add_item(hf__batch *batch, hf__sql_value value, size_t index, siz
         put(batch, ")", 1);
 }
 
-void hf__batch_extend(hf__batch *batch, const char *sql)
-{
-    put(batch, sql, strlen(sql));
-}
-
 void hf__batch_add_text(hf__batch *batch, const char *sql)
 {
     if (batch->count > 0)

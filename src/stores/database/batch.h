@@ -50,9 +50,6 @@ void hf__batch_add_row(hf__batch *rows, const hf__sql_value *values, size_t coun
 /* Appends value `index` of a parenthesized list of `count` values to the last statement. */
 void hf__batch_add_item(hf__batch *batch, hf__sql_value value, size_t index, size_t count);
 
-/* Appends trusted SQL text to the last statement. */
-void hf__batch_extend(hf__batch *batch, const char *sql);
-
 /* Adds trusted SQL text, which may contain several statements. */
 void hf__batch_add_text(hf__batch *batch, const char *sql);
 

@@ -23,11 +23,15 @@ typedef struct hf__db_opening {
     hf_error     err;
 } hf__db_opening;
 
+bool hf__db_is_far(hf__db *db)
+{
+    return atomic_load(&db->login_ms) > db->base.env->server_timeout_ms / FAR_DIVISOR;
+}
+
 static int connect_now(hf__db *db, hf__db_conn *conn, const hf__patience *patience, hf_error *err)
 {
     int64_t began_us = hf__now_us();
     int     status = db->driver->connect(conn->native, db->target, patience, err);
-    int64_t took_ms = hf__ms_until(hf__now_us(), began_us);
 
     if (status != HF_OK) {
         memset(conn->native, 0, db->driver->size);
@@ -35,8 +39,7 @@ static int connect_now(hf__db *db, hf__db_conn *conn, const hf__patience *patien
             hf__pool_note_failed_login(&db->pool);
         return status;
     }
-    atomic_store(&db->login_ms, took_ms);
-    atomic_store(&db->far, took_ms > patience->timeout_ms / FAR_DIVISOR);
+    atomic_store(&db->login_ms, hf__ms_until(hf__now_us(), began_us));
     return HF_OK;
 }
 
@@ -138,7 +141,7 @@ hf__db_conn *hf__db_take(hf__db *db, hf__pool_wish wish, int64_t deadline_us)
     if (conn == NULL || conn->open || wish.number != HF__POOL_ANY)
         return conn;
     halfway_us = hf__now_us() / 2 + deadline_us / 2;
-    if (atomic_load(&db->far) || (wish.renews && hf__pool_has_open(&db->pool)))
+    if (hf__db_is_far(db) || (wish.renews && hf__pool_has_open(&db->pool)))
         conn = trade_while_opening(db, conn, halfway_us);
     else if (hf__pool_has_open(&db->pool))
         hf__db_ensure_open(db, conn, halfway_us, NULL);
@@ -170,7 +173,7 @@ static int open_closed(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_er
 
     if (is_cancelled(conn))
         return fail_unopened(db, err);
-    if (in_a_hurry && atomic_load(&db->far) && start_opening(db, conn))
+    if (in_a_hurry && hf__db_is_far(db) && start_opening(db, conn))
         return await_opening(conn, deadline_us) ? finish_opening(conn, err) : fail_unopened(db, err);
     patience.deadline_us = MIN(patience.deadline_us, deadline_us);
     status = connect_now(db, conn, &patience, err);

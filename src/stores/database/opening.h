@@ -8,6 +8,9 @@
 
 #include "stores/database/state.h"
 
+/* Whether the last login took much of a request's time. */
+bool hf__db_is_far(hf__db *db);
+
 /* As hf__pool_take(). A caller that gets a closed connection waits for an open one if the login fails. A renewal, and
  * any caller far from the server, does so during the login too. */
 hf__db_conn *hf__db_take(hf__db *db, hf__pool_wish wish, int64_t deadline_us);

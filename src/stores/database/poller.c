@@ -47,6 +47,7 @@ static void choose_waiters(tick *t)
     hf__db_waiter  *chosen = NULL, *waiter, *next;
     int64_t         now_us = hf__now_us();
     size_t          index = 0;
+    hf__batch       names;
 
     t->count = 0;
     DL_FOREACH_SAFE (waiters->list, waiter, next) {
@@ -57,11 +58,12 @@ static void choose_waiters(tick *t)
         waiter->in_poll = true;
         t->ids[t->count++] = waiter->id;
     }
-    hf__batch_clear(&t->batch);
-    hf__batch_add(&t->batch, HF__DB_POLL, NULL, 0);
+    hf__batch_init(&names, t->batch.dialect, false);
     DL_FOREACH (chosen, waiter)
-        hf__batch_add_item(&t->batch, HF__BYTES(waiter->name, waiter->name_len), index++, t->count);
-    hf__batch_extend(&t->batch, " ORDER BY name,ticket");
+        hf__batch_add_item(&names, HF__BYTES(waiter->name, waiter->name_len), index++, t->count);
+    hf__batch_clear(&t->batch);
+    hf__batch_add_set(&t->batch, HF__DB_POLL, &names, NULL, 0);
+    hf__batch_free(&names);
     DL_CONCAT(waiters->list, chosen);
 }
 

@@ -63,7 +63,7 @@ static void undo(hf__db *db, hf__db_conn *conn, const hf__batch *batch, int64_t 
     hf__reply reply = {.row = NULL};
     int64_t   soon_us = hf__after_ms(hf__now_us(), db->base.env->server_timeout_ms / 4);
 
-    if (soon_us < deadline_us && !atomic_load(&db->far))
+    if (soon_us < deadline_us && !hf__db_is_far(db))
         deadline_us = soon_us;
     if (db->driver->exchange(conn->native, batch->undo, strlen(batch->undo), deadline_us, &reply, NULL) != HF_OK)
         hf__pool_close_conn(&db->pool, conn);

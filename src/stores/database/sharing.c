@@ -251,7 +251,7 @@ static void run_group(hf__db_group *group)
  * reports why. */
 static bool is_still_opening(hf__db *db, hf__db_conn *conn)
 {
-    if (conn->open || !atomic_load(&db->far))
+    if (conn->open || !hf__db_is_far(db))
         return false;
     hf__db_ensure_open(db, conn, hf__db_deadline(db), NULL);
     return conn->opening != NULL;

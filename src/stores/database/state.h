@@ -66,7 +66,6 @@ typedef struct hf__db {
     atomic_int_fast64_t answered_us; /* when the last round trip succeeded */
     atomic_int_fast64_t trip_us;     /* the shortest round trip so far; 0: none */
     atomic_int_fast64_t login_ms;    /* how long the last login took */
-    atomic_bool         far;         /* the last login took much of a request's time */
 
     hf__executor   executor;
     hf__db_sharing sharing;

@@ -257,7 +257,7 @@ int hf__db_sweep(hf__db *db, hf__db_conn *conn, int64_t older_us, int64_t interv
 /* Far from the server, the sweep opens a connection of its own. It would otherwise force a request to do that. */
 static int take_conn(hf__db *db, hf__db_conn **conn, hf__batch *batch)
 {
-    bool far = atomic_load(&db->far);
+    bool far = hf__db_is_far(db);
     int  status = hf__db_checkout(db, far ? db->pool.size - 1 : HF__POOL_ANY, hf__db_deadline(db), conn, batch, NULL);
 
     if (status != HF_OK || !far)

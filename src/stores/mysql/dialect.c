@@ -215,7 +215,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_QUEUE] = QUEUE(""),
     [HF__DB_AHEAD] = QUEUE(" AND c.ticket<=?2"),
     [HF__DB_POLL] = "SELECT name,id,weight,capacity FROM holdfast_claim FORCE INDEX (PRIMARY)"
-                    " WHERE mode<>0 AND expires_us>" NOW " AND name IN ",
+                    " WHERE mode<>0 AND expires_us>" NOW " AND name IN ?0 ORDER BY name,ticket",
     [HF__DB_REAP] = "DELETE FROM holdfast_claim WHERE name=?1 AND expires_us<=" NOW,
     /* The successor of a semaphore's waiter waits for it to enter, so entering clears its named lock (`bell`). */
     [HF__DB_RENEW] = "UPDATE holdfast_claim SET expires_us=GREATEST(expires_us," NOW "+?4),"
