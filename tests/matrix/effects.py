@@ -99,7 +99,8 @@ async def check_done(trial: Trial, waiter: Client, since: float) -> None:
     await exits(trial, waiter, 0)
     output = waiter.processes[0].output
     expect(output == ("result\n" if cell["result"] == "replayed" else ""), f"the waiter printed {output!r}")
-    pattern = trial.name + "*" * (cell["every"] == "named")  # a job that was only made up has no record
+    needs_record = cell.store in (*REDIS, "zookeeper", "kubernetes")  # which a job that was only made up lacks
+    pattern = trial.name + "*" * (needs_record and cell["every"] == "named")
     (mark,) = json.loads((await trial.command(trial.near, "ls", "--json", "--timeout=20s", pattern)).output)["marks"]
     expect(bool(mark["result_bytes"]) == cell.has("result"), f"the result has {mark['result_bytes']} bytes")
     if cell.has("keep") and not cell.has("every"):
