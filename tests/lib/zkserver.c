@@ -149,11 +149,12 @@ bool zk_server_start_with(zk_server *server, const char *dir, const char *settin
     return configure(server, settings) && launch(server) && await(server);
 }
 
-bool zk_ensemble_start(zk_server servers[ZK_ENSEMBLE_SIZE], const char *dir, int tick_ms)
+bool zk_ensemble_start(zk_server servers[ZK_ENSEMBLE_SIZE], const char *dir, int tick_ms, const char *settings)
 {
-    char peers[600] = "", path[4200], id[8];
+    char peers[600], path[4200], id[8];
     bool up = true;
 
+    snprintf(peers, sizeof peers, "%s", settings);
     mkdir(dir, 0700);
     for (int i = 0; i < ZK_ENSEMBLE_SIZE; i++) {
         snprintf(path, sizeof path, "%s/%d", dir, i + 1);

@@ -23,8 +23,9 @@ bool zk_server_start(zk_server *server, const char *dir, int tick_ms);
 /* The same with the default tick, and with more lines for zoo.cfg. */
 bool zk_server_start_with(zk_server *server, const char *dir, const char *settings);
 
-/* Starts an ensemble of three and waits for its leader. The ensemble removes empty containers every two seconds. */
-bool zk_ensemble_start(zk_server servers[ZK_ENSEMBLE_SIZE], const char *dir, int tick_ms);
+/* Starts an ensemble of three and waits for its leader. The ensemble removes empty containers every two seconds. Its
+ * servers give up a peer that is silent for ten ticks. `settings` are more lines for zoo.cfg. */
+bool zk_ensemble_start(zk_server servers[ZK_ENSEMBLE_SIZE], const char *dir, int tick_ms, const char *settings);
 
 /* Restarts the server with the same port and data. */
 bool zk_server_restart(zk_server *server);

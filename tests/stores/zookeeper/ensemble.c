@@ -353,7 +353,7 @@ static void exclusion_under_faults(void **state)
     snprintf(dir, sizeof dir, "%s/ensemble", here);
     unlink("stop");
     fclose(fopen(CLOSED_LOG, "we"));
-    assert_true(zk_ensemble_start(servers, dir, 200));
+    assert_true(zk_ensemble_start(servers, dir, 200, ""));
     for (int i = 0; i < worker_count; i++)
         worker_start(&workers[i], i, self);
     for (int i = 0; i < worker_count; i++)

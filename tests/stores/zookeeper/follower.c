@@ -15,7 +15,9 @@
 
 #include "fixture.h"
 
-#define TICK_MS 300 /* the leader drops a follower that is silent for ten ticks */
+/* Each case relies on the roles that it finds, so a server that is frozen or starved must not cause an election. */
+#define NO_ELECTIONS "syncLimit=1000\n"
+#define TICK_MS 300
 #define SESSION "session=7000"
 #define PING_MS (7000 / 3)
 
@@ -229,7 +231,7 @@ static int setup(void **state)
     if (getcwd(here, sizeof here) == NULL)
         return -1;
     snprintf(dir, sizeof dir, "%s/follower-ensemble", here);
-    return zk_ensemble_start(servers, dir, TICK_MS) ? 0 : -1;
+    return zk_ensemble_start(servers, dir, TICK_MS, NO_ELECTIONS) ? 0 : -1;
 }
 
 static int teardown(void **state)
