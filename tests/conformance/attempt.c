@@ -19,18 +19,27 @@ static void idle_name_is_granted(suite_state *s)
     assert_true(holds_claim(s->b, &one, true));
 }
 
+/* A majority store does not wait for a slow server, whose later vote may raise the fence. */
+static void must_find_grant(suite_state *s, hf_claim *claim, hf_verdict *earlier)
+{
+    hf_verdict v = attempt(s->a, claim, true);
+
+    assert_int_equal(v.answer, HF_GRANTED);
+    if (earlier->votes == s->spec->voters)
+        assert_int_equal(v.fence, earlier->fence);
+    assert_true(v.fence >= earlier->fence);
+    *earlier = v;
+}
+
 static void repeat_finds_the_grant(suite_state *s)
 {
     hf_claim   one = claim_first(s->kind, fresh_name());
-    int64_t    fence = must_grant(s->a, &one);
     hf_verdict v = attempt(s->a, &one, true);
 
     assert_int_equal(v.answer, HF_GRANTED);
-    assert_int_equal(v.fence, fence);
+    must_find_grant(s, &one, &v);
     one.mark = 0; /* as after a lost reply */
-    v = attempt(s->a, &one, true);
-    assert_int_equal(v.answer, HF_GRANTED);
-    assert_int_equal(v.fence, fence);
+    must_find_grant(s, &one, &v);
     assert_holds(s->b, one.name, 1, 0);
 }
 

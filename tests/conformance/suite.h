@@ -29,6 +29,7 @@ typedef struct suite_spec {
     const char         *url;
     bool                clients_end_leases; /* expiry takes a request, which a busy machine may delay */
     int64_t             server_timeout_ms;  /* 0: 10 s */
+    int                 voters;             /* the servers of a majority store; else 0 */
 } suite_spec;
 
 /* ---- parties ---- */

@@ -15,7 +15,8 @@ int main(int argc, char **argv)
     redis_set *set = redis_set_start(NULL);
     char       url[400];
     suite_spec spec = {plain ? "redlock, plain" : "redlock", &hf__redlock_ops, url,
-                       .server_timeout_ms = 30000}; /* each server gets a quarter */
+                       .server_timeout_ms = 30000, /* each server gets a quarter */
+                       .voters = 5};
 
     snprintf(url, sizeof url, "redlock://%s?durable=yes%s", redis_set_hosts(set),
              plain ? "&layout=plain" : "&fence=majority");
