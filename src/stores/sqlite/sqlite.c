@@ -2,8 +2,8 @@
 /*
  * The sqlite: store: the ticket queue (stores/sql/queue.h) in one SQLite file, for the processes of one machine.
  *
- * Each operation is one transaction, which runs inside begin() under the connection's mutex. Waiters are woken after
- * the commit, with no lock held.
+ * Each operation runs inside begin() under the connection's mutex, in a transaction of its own or of a group. Waiters
+ * are woken after the commit, with no lock held.
  */
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -19,6 +19,7 @@
 #include "stores/sqlite/conn.h"
 #include "stores/sqlite/fifo.h"
 #include "stores/sqlite/fork_registry.h"
+#include "stores/sqlite/group.h"
 #include "stores/sqlite/listener.h"
 #include "stores/sqlite/path.h"
 
@@ -26,24 +27,24 @@
 
 extern const hf_store_ops hf__sqlite_ops;
 
-/* Completions are numbered in the order of their commits. */
-typedef struct completions {
+/* The commits of operations are numbered, so that completions can share a sync. */
+typedef struct commits {
     uint64_t committed, synced; /* the last of each; a failed sync counts too */
     uint64_t failed;            /* the last one whose sync has failed */
     hf_error failure;
-} completions;
+} commits;
 
 typedef struct sqlite_store {
     hf_store            base;
     hf__sqlite_path     path;
     hf__fifos           fifos;
     hf__sqlite_listener listener;
-    hf__fair_mutex      mutex; /* guards conn, txn and completions; taken before listener.mutex */
+    hf__fair_mutex      mutex; /* guards conn, txn and commits; taken before listener.mutex */
     hf__conn            conn;
     hf__fork_entry      fork_entry;
     atomic_bool         left_behind; /* a release has failed, so claims may remain */
     hf__txn             txn;
-    completions         completions;
+    commits             commits;
 } sqlite_store;
 
 /* ---- Hooks for transactions -------------------------------------------------------------------------------------- */
@@ -87,9 +88,14 @@ static int lock_until(sqlite_store *store, int64_t deadline_us, hf_error *err)
 }
 
 /* Renewals and releases go first. That also keeps the table of claims small, so that a commit writes fewer pages. */
+static bool is_urgent(const hf_request *request)
+{
+    return request->verb == HF_VERB_RENEW || request->verb == HF_VERB_RELEASE;
+}
+
 static int lock_for(sqlite_store *store, hf_request *request)
 {
-    if (request->verb != HF_VERB_RENEW && request->verb != HF_VERB_RELEASE)
+    if (!is_urgent(request))
         return lock_until(store, request->deadline_us, &request->err);
     return hf__fair_mutex_lock_urgent(&store->mutex, request->deadline_us) ? HF_OK
                                                                            : fail_in_queue(store, &request->err);
@@ -138,7 +144,7 @@ static void wake_and_reap(sqlite_store *store, hf__txn_wakes *wakes, const char 
 /* Under the mutex. After a failed sync, a later one may succeed without the lost pages. */
 static int sync_through(sqlite_store *store, uint64_t number, hf_error *err)
 {
-    completions *all = &store->completions;
+    commits *all = &store->commits;
 
     if (number > all->synced) {
         all->synced = all->committed;
@@ -151,38 +157,61 @@ static int sync_through(sqlite_store *store, uint64_t number, hf_error *err)
     return err->status;
 }
 
-/* Unlocks the mutex. The threads that wait for it commit first, so one sync serves all of their completions. */
-static int unlock_and_sync(sqlite_store *store, hf_request *request)
+/* The threads that already wait for the mutex commit first, so one sync serves all of their completions. */
+static int sync_completion(sqlite_store *store, const hf__sqlite_operation *op)
 {
-    uint64_t number = ++store->completions.committed;
-    int      status;
+    int status = lock_until(store, op->request->deadline_us, &op->request->err);
 
-    hf__fair_mutex_unlock(&store->mutex);
-    if ((status = lock_until(store, request->deadline_us, &request->err)) != HF_OK)
+    if (status != HF_OK)
         return status;
-    status = sync_through(store, number, &request->err);
+    status = sync_through(store, op->commit, &op->request->err);
     hf__fair_mutex_unlock(&store->mutex);
     return status;
 }
 
 /* ---- Operations -------------------------------------------------------------------------------------------------- */
 
-static void run_and_wake(sqlite_store *store, hf_request                                        *request,
-                         int (*operation)(hf__txn *, hf_request *, hf__txn_wakes *), const char *name, size_t len)
+/* Unlocks the mutex. A group that has failed may have left a verdict. */
+static int run_and_unlock(sqlite_store *store, hf__sqlite_operation *op, bool in_group)
 {
-    hf__txn_wakes wakes = {.count = 0};
+    uint64_t commit = ++store->commits.committed;
+    int      status = HF_OK;
 
-    request->status = lock_for(store, request);
-    if (request->status != HF_OK)
-        return;
-    request->status = operation(&store->txn, request, &wakes);
+    if (!in_group || !hf__sqlite_group_run(&store->txn, &store->mutex, op, commit)) {
+        op->request->verdict = (hf_verdict){.answer = HF_REFUSED};
+        op->commit = commit;
+        status = op->run(&store->txn, op->request, &op->wakes);
+    }
+    hf__fair_mutex_unlock(&store->mutex);
+    return status;
+}
+
+static int run_operation(sqlite_store *store, hf__sqlite_operation *op, bool in_group)
+{
+    hf_request *request = op->request;
+
+    op->wakes.count = 0;
+    switch (hf__fair_mutex_offer(&store->mutex, in_group ? op : NULL, is_urgent(request), request->deadline_us)) {
+    case HF__FAIR_MUTEX_LOCKED:
+        return run_and_unlock(store, op, in_group);
+    case HF__FAIR_MUTEX_SERVED:
+        return op->commit != 0 ? HF_OK : run_operation(store, op, false);
+    default:
+        return fail_in_queue(store, &request->err);
+    }
+}
+
+static void run_and_wake(sqlite_store *store, hf_request *request, hf__sqlite_operation_fn *run, const char *name,
+                         size_t len)
+{
+    hf__sqlite_operation op = {.run = run, .request = request};
+
+    request->status = run_operation(store, &op, hf__sqlite_group_takes(request));
     if (request->status == HF_OK && request->verb == HF_VERB_RELEASE && request->complete && request->verdict.found)
-        request->status = unlock_and_sync(store, request);
-    else
-        hf__fair_mutex_unlock(&store->mutex);
-    if (wakes.count > 0)
-        wake_and_reap(store, &wakes, name, len, request->deadline_us);
-    free(wakes.list);
+        request->status = sync_completion(store, &op);
+    if (op.wakes.count > 0)
+        wake_and_reap(store, &op.wakes, name, len, request->deadline_us);
+    free(op.wakes.list);
 }
 
 static void do_renew(sqlite_store *store, hf_request *request)

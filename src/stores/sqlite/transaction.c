@@ -82,7 +82,7 @@ int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_u
     txn->wakes = wakes;
     txn->err = err;
     wakes->count = 0;
-    status = txn->ops->begin(txn->conn, true, deadline_us, err);
+    status = txn->shared ? HF_OK : txn->ops->begin(txn->conn, true, deadline_us, err);
     if (status != HF_OK)
         return status;
     status = txn->ops->now(txn->conn, &txn->now_us, err);
@@ -95,7 +95,8 @@ int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_u
 
 int hf__txn_rollback(hf__txn *txn, int status)
 {
-    txn->ops->rollback(txn->conn);
+    if (!txn->shared)
+        txn->ops->rollback(txn->conn);
     txn->wakes->count = 0;
     return status;
 }
@@ -124,6 +125,8 @@ int hf__txn_commit(hf__txn *txn)
     if (!txn->dirty)
         return hf__txn_rollback(txn, HF_OK);
     hf__queue_to_wake(&txn->queue, hf__txn_add_wake, txn->wakes);
+    if (txn->shared)
+        return HF_OK;
     status = txn->ops->commit(txn->conn, txn->err);
     if (status != HF_OK)
         return hf__txn_rollback(txn, status);

@@ -103,6 +103,7 @@ typedef struct hf__txn {
     hf__liveness            self;
 
     /* The current transaction. */
+    bool           shared; /* a group (group.h) begins and ends it, in place of its operations */
     hf__queue      queue;
     const char    *name;
     size_t         name_len;
