@@ -166,6 +166,8 @@ static bool join(attempt_state *op)
         op->idle = from[1] == 0 && op->q.queue.count == 0;
         if (from[1] == 0 && !is_marked(op))
             continue; /* the row is missing, or a sweep has just deleted it */
+        if (!once && create_row)
+            hf__db_count_unknown_name(op->db, changed[0] == 1);
         if (!once)
             hf__db_update_hint(op->db, op->claim, op->fresh && is_alone(op));
         return true;

@@ -33,12 +33,21 @@ typedef struct group_reply {
     hf__db_sighting seen[];
 } group_reply;
 
-/* A queued claim for permits needs its own connection, to release its named lock when it enters. */
+static bool has_used_share(const hf_request *request, int64_t divisor)
+{
+    int64_t lease_ms = request->claim->lease_ms;
+
+    return hf__ms_until(request->place_until_us, hf__now_us()) < lease_ms - lease_ms / divisor;
+}
+
+/* A queued claim for permits needs its own connection, to release its named lock when it enters. So a group takes it
+ * only when its place is due for a renewal, and leaves the entering to it. */
 bool hf__group_takes_attempt(const hf_request *request)
 {
     const hf_claim *claim = request->claim;
 
-    return hf__claim_check_weight(claim, NULL) == HF_OK && (claim->mark == 0 || claim->kind != HF_KIND_SEMAPHORE);
+    return hf__claim_check_weight(claim, NULL) == HF_OK &&
+           (claim->mark == 0 || claim->kind != HF_KIND_SEMAPHORE || has_used_share(request, 4));
 }
 
 /* ---- The statements ---------------------------------------------------------------------------------------------- */
@@ -94,14 +103,19 @@ static hf__members counted_claims(const hf__db_group *group)
 /* Those that have used a twelfth of their lease. attempt.c would renew them alone after a sixth. */
 static hf__members stale_places(const hf__db_group *group)
 {
-    int64_t     now_us = hf__now_us();
     hf__members members = 0;
 
-    for (size_t i = 0; i < group->count; i++) {
-        const hf_request *request = group->requests[i];
-        if (hf__ms_until(request->place_until_us, now_us) < request->claim->lease_ms / 12 * 11)
-            members |= hf__member(i);
-    }
+    for (size_t i = 0; i < group->count; i++)
+        members |= has_used_share(group->requests[i], 12) ? hf__member(i) : 0;
+    return members;
+}
+
+static hf__members claims_for_permits(const hf__db_group *group)
+{
+    hf__members members = 0;
+
+    for (size_t i = 0; i < group->count; i++)
+        members |= group->requests[i]->claim->kind == HF_KIND_SEMAPHORE ? hf__member(i) : 0;
     return members;
 }
 
@@ -142,7 +156,7 @@ static void add_statements(hf__db_group *group)
     hf__batch_add(&group->batch, HF__DB_BEGIN_GROUP, NULL, 0);
     add_joins(group, joining);
     hf__group_add(group, HF__DB_SET_RENEW, queued & stale_places(group), hf__group_key_row);
-    hf__group_add(group, HF__DB_SET_ENTER, queued, hf__group_key_row);
+    hf__group_add(group, HF__DB_SET_ENTER, queued & ~claims_for_permits(group), hf__group_key_row);
     hf__group_add(group, HF__DB_SET_COUNT_TRIES, queued & counted_claims(group), hf__group_outcome_row);
     if (has_once(group))
         hf__batch_add(&group->batch, HF__DB_PROVE_RIGHTS, NULL, 0);

@@ -55,6 +55,7 @@ typedef struct hf__db {
     bool                   ascii;
     char                   description[128];      /* the last column of HF__DB_OPEN */
     atomic_uint            hints[HF__HINTS];      /* by hash of the name; see uncontended.c */
+    atomic_uint            new_names;             /* how many unknown names in a row have had no row */
     hf__db_idle_name       idle_names[HF__HINTS]; /* by hash of the name */
     pthread_mutex_t        idle_names_mutex;      /* a leaf lock */
     int (*check)(struct hf__db *db, hf__db_conn *conn, hf_request *request); /* server-specific checks */

@@ -24,6 +24,8 @@ enum hf__db_statement {
     HF__DB_FAST_TICKET, /* (name ticket) -> a new ticket, if `ticket` is still the last one */
     HF__DB_FAST_JOIN,   /* (as JOIN): skips the queue check; with an idle column -> ticket */
     HF__DB_FAST_JOIN_LOCKED, /* (as JOIN_LOCKED) */
+    HF__DB_FIRST_TICKET,     /* (name) -> a ticket, if the name has neither a row nor a claim; creates the row */
+    HF__DB_FIRST_JOIN,       /* with an idle column: FIRST_TICKET and FAST_JOIN in one statement */
     HF__DB_FAST_LEAVE,       /* (name ticket id): DELETE; with an idle column -> deleted, idle */
     HF__DB_QUEUE,            /* (name) -> place holder now; an empty queue gives a NULL ticket */
     HF__DB_AHEAD,            /* (name ticket) -> as QUEUE, up to this ticket */

@@ -8,6 +8,11 @@
  * in the lock's row. On MySQL the client remembers its last ticket, and draws the next only if that is still the
  * last.
  *
+ * The queue is also empty if the claim creates the lock's row and finds no other claim. That search is needed because
+ * a sweep may delete the row of a name that has been held for long. It may miss a claim that joins meanwhile, but that
+ * claim's row is then in the way: no sweep deletes it before this attempt's deadline. A client tries this for an
+ * unknown name once several in a row have been new.
+ *
  * The client remembers contended names by their hash only. A wrong guess costs one round trip.
  */
 #include "stores/database/uncontended.h"
@@ -26,6 +31,7 @@
 #define UNKNOWN 0     /* the name may have no row yet */
 #define UNCONTENDED 1 /* try the fast path */
 #define CONTENDED 16  /* this many attempts take the slow path */
+#define NEW_IN_A_ROW 8
 
 /* The low bits of a name's hash choose its hint. The hint has its value there, and keeps the other bits. Without them,
  * each new name would pass for a known one, and would take three round trips. */
@@ -101,6 +107,10 @@ bool hf__db_may_be_uncontended(hf__db *db, const hf_claim *claim, int64_t *last)
     *last = 0;
     if (now > UNCONTENDED)
         set_hint(db, hash, now - 1);
+    if (now == UNKNOWN && atomic_load(&db->new_names) >= NEW_IN_A_ROW) {
+        *last = HF__DB_NO_ROW;
+        return true;
+    }
     if (now != UNCONTENDED)
         return false;
     if (!db->driver->dialect->has_idle_column)
@@ -121,6 +131,14 @@ void hf__db_update_hint(hf__db *db, const hf_claim *claim, bool alone)
         set_hint(db, hash, UNCONTENDED);
     else if (hint_of(db, hash) <= UNCONTENDED)
         set_hint(db, hash, CONTENDED);
+}
+
+void hf__db_count_unknown_name(hf__db *db, bool was_new)
+{
+    if (!was_new)
+        atomic_store(&db->new_names, 0);
+    else if (atomic_load(&db->new_names) < NEW_IN_A_ROW)
+        atomic_fetch_add(&db->new_names, 1);
 }
 
 void hf__db_add_join(const hf__db *db, const hf__db_conn *conn, hf__batch *batch, const hf_request *request,
@@ -184,9 +202,10 @@ int hf__db_uncontended_join(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_
     hf__batch_clear(batch);
     if (!has_idle_column) {
         hf__batch_add(batch, HF__DB_BEGIN, NULL, 0);
-        hf__batch_add(batch, HF__DB_FAST_TICKET, args, 2);
+        hf__batch_add(batch, last == HF__DB_NO_ROW ? HF__DB_FIRST_TICKET : HF__DB_FAST_TICKET, args, 2);
     }
-    hf__db_add_join(db, conn, batch, request, HF__DB_FAST_JOIN);
+    hf__db_add_join(db, conn, batch, request,
+                    has_idle_column && last == HF__DB_NO_ROW ? HF__DB_FIRST_JOIN : HF__DB_FAST_JOIN);
     if (!has_idle_column)
         hf__batch_add(batch, HF__DB_COMMIT, NULL, 0);
     status = hf__db_round_trip(db, conn, batch, request->deadline_us, &reply, &request->err);
@@ -198,6 +217,7 @@ int hf__db_uncontended_join(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_
     *granted = status == HF_OK && ticket > 0 && (has_idle_column || changed[2] == 1);
     if (!*granted)
         return status;
+    hf__db_update_hint(db, claim, true);
     claim->mark = hf__cookie(ticket, true, conn->number);
     request->verdict.answer = HF_GRANTED;
     request->verdict.fence = ticket;

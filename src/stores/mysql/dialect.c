@@ -210,6 +210,11 @@ static const char *const statements[HF__DB_STATEMENTS] = {
                            " WHERE name=?1 AND tail=?2",
     [HF__DB_FAST_JOIN] = FAST_JOIN("0"),
     [HF__DB_FAST_JOIN_LOCKED] = FAST_JOIN("COALESCE(GET_LOCK(?15,0),0)"),
+    [HF__DB_FIRST_TICKET] =
+        "INSERT IGNORE INTO holdfast_lock (name,tail) SELECT ?1,LAST_INSERT_ID(GREATEST(floor+1," NOW "))"
+        " FROM holdfast_meta WHERE id=1 AND " NONE(
+            "holdfast_claim FORCE INDEX (PRIMARY) WHERE name=?1") " LOCK IN SHARE MODE",
+    [HF__DB_FIRST_JOIN] = "DO 0",
     [HF__DB_FAST_LEAVE] =
         "DELETE FROM holdfast_claim WHERE name=?1 AND ticket=?2 AND id=?3 AND mode<>0 AND expires_us>" NOW,
     [HF__DB_QUEUE] = QUEUE(""),

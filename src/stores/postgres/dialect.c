@@ -91,6 +91,9 @@ static const char view[] =
 #define IS_LIVE "expires_us>" NOW " AND mode<>0 AND client<>" NO_CLIENT
 #define CLAIM_COLUMNS                                                                                                  \
     "(name,ticket,id,kind,mode,capacity,weight,expires_us,queued_us,entered_us,client,host,program,note,pid)"
+#define JOIN_EMPTY_QUEUE                                                                                               \
+    " INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT $1,t.tail,$2,$3,$4,$5,$6," NOW "+$7,t.tail,t.tail"           \
+    ",$8,$9,$10,$11,$12 FROM t WHERE t.tail<=$13 RETURNING ticket"
 
 /* The statements of every acquire and release, planned once for a session. */
 const char hf__postgres_prepare[] =
@@ -109,10 +112,12 @@ const char hf__postgres_prepare[] =
     ";"
     /* Reads only the lock's row. UPDATE rechecks its newest version, so an old snapshot does no harm. */
     "PREPARE hf_sole_join(bytea,bytea,int,int,bigint,bigint,bigint,bytea,text,text,text,bigint,bigint) AS "
-    "WITH t AS (UPDATE holdfast_lock SET tail=greatest(tail+1," NOW "),idle=0 WHERE name=$1 AND idle=1 RETURNING tail)"
-    " INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT $1,t.tail,$2,$3,$4,$5,$6," NOW "+$7,t.tail,t.tail"
-    ",$8,$9,$10,$11,$12 FROM t WHERE t.tail<=$13 RETURNING ticket"
-    ";"
+    "WITH t AS (UPDATE holdfast_lock SET tail=greatest(tail+1," NOW
+    "),idle=0 WHERE name=$1 AND idle=1 RETURNING tail)" JOIN_EMPTY_QUEUE ";"
+    "PREPARE hf_first_join(bytea,bytea,int,int,bigint,bigint,bigint,bytea,text,text,text,bigint,bigint) AS "
+    "WITH t AS (INSERT INTO holdfast_lock (name,tail) SELECT $1,greatest(floor+1," NOW ") FROM holdfast_meta WHERE id=1"
+    " AND (SELECT 1 FROM holdfast_claim WHERE name=$1 LIMIT 1) IS NULL FOR SHARE ON CONFLICT DO NOTHING RETURNING "
+    "tail)" JOIN_EMPTY_QUEUE ";"
     "PREPARE hf_sole_leave(bytea,bigint,bytea) AS "
     "WITH d AS (DELETE FROM holdfast_claim WHERE name=$1 AND ticket=$2 AND id=$3 AND mode<>0 AND expires_us>" NOW
     " RETURNING 1), i AS (UPDATE holdfast_lock SET idle=1 FROM d WHERE name=$1 AND tail=$2 RETURNING 1)"
@@ -233,6 +238,8 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_FAST_TICKET] = "SELECT 0",
     [HF__DB_FAST_JOIN] = "EXECUTE hf_sole_join(?1,?2,?3,?4,?5,?6,?7,?8,?9,?10,?11,?12,?13)",
     [HF__DB_FAST_JOIN_LOCKED] = "SELECT 0",
+    [HF__DB_FIRST_TICKET] = "SELECT 0",
+    [HF__DB_FIRST_JOIN] = "EXECUTE hf_first_join(?1,?2,?3,?4,?5,?6,?7,?8,?9,?10,?11,?12,?13)",
     [HF__DB_FAST_LEAVE] = "EXECUTE hf_sole_leave(?1,?2,?3)",
     [HF__DB_QUEUE] = "EXECUTE hf_queue(?1)",
     [HF__DB_AHEAD] = "EXECUTE hf_ahead(?1,?2)",

@@ -14,7 +14,8 @@
 #define LOCKS_MAX 1200
 
 static proxy     *relay;
-static atomic_int turns; /* how often the client has spoken after the server */
+static atomic_int turns;       /* how often the client has spoken after the server */
+static bool       for_permits; /* start_all() makes semaphores instead of mutexes */
 
 /* Locks on the names PREFIX:0, PREFIX:1 and so on. */
 typedef struct locks {
@@ -93,7 +94,10 @@ static void start_all(locks *all, hf_client *client, const char *prefix, int cou
     for (int i = 0; i < count; i++) {
         char name[32];
         snprintf(name, sizeof name, "%s:%d", prefix, i);
-        all->of[i] = must_mutex(client, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE));
+        if (for_permits)
+            assert_status(HF_OK, hf_semaphore(&all->of[i], client, name, 2, HF_OPTIONS(.weight = 2), NULL));
+        else
+            all->of[i] = must_mutex(client, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE));
         assert_status(HF_OK, hf_acquire_start(all->of[i], WAIT_MS, on_acquired, all));
     }
 }
@@ -165,6 +169,13 @@ static void waiters_renew_their_places_in_groups(void **state)
     assert_in_range(turns - before, 0, WAITERS);
     assert_in_range(proxy_get_stats(relay).connections, 1, 4 + 2 + 1); /* with the listeners, and one that is closing */
     serve(&held, &waiting);
+}
+
+static void waiters_for_permits_renew_their_places_in_groups(void **state)
+{
+    for_permits = true;
+    waiters_renew_their_places_in_groups(state);
+    for_permits = false;
 }
 
 /* The release shortens the claim's lease, and nobody deletes its row. */
@@ -251,6 +262,56 @@ static void a_new_name_takes_one_round_trip(void **state)
     must_close(client);
 }
 
+static hf_lock *after_new_names(hf_client *client, const char *name)
+{
+    static int names;
+
+    for (int i = 0; i < 20; i++) {
+        char other[32];
+        snprintf(other, sizeof other, "fresh:%d", names++);
+        turns_of_a_pair(client, other);
+    }
+    return must_mutex(client, name, NULL);
+}
+
+/* After many new names a client expects another. A sweep deletes the row of a name that has been held for a day. */
+static void a_held_name_is_not_taken_for_a_new_one(void **state)
+{
+    hf_client *client = open_directly(), *holder = open_directly();
+
+    (void)state;
+    for (int swept = 0; swept < 2; swept++) {
+        const char *name = swept ? "swept" : "taken";
+        hf_lock    *held = must_mutex(holder, name, NULL), *lock = after_new_names(client, name);
+        must_acquire(held, HF_NOWAIT);
+        db_do("DELETE FROM holdfast_lock WHERE name='swept'");
+        assert_status(HF_BUSY, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
+        must_release(held);
+        must_acquire(lock, HF_NOWAIT);
+        hf_free(lock);
+        hf_free(held);
+    }
+    must_close(holder);
+    must_close(client);
+}
+
+static void a_new_names_fence_is_above_the_floor(void **state)
+{
+    hf_client *client = open_directly();
+    hf_lock   *first = must_mutex(client, "floor:1", NULL), *lock = after_new_names(client, "floor:2");
+    int64_t    floor = must_acquire(first, HF_NOWAIT).fence + 5000000;
+    char       sql[80];
+
+    (void)state;
+    snprintf(sql, sizeof sql, "UPDATE holdfast_meta SET floor=%lld", (long long)floor);
+    db_do(sql);
+    assert_true(must_acquire(lock, HF_NOWAIT).fence > floor);
+    db_do("UPDATE holdfast_meta SET floor=0");
+    hf_free(lock);
+    hf_free(first);
+    must_close(client);
+}
+
 /* TCP's handshake is the eighth. One client in twenty also sweeps at once, so the best of several counts. */
 static void a_cold_run_takes_seven_round_trips(void **state)
 {
@@ -311,10 +372,17 @@ static void a_refused_connection_fails_no_call(void **state)
 static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(a_new_name_takes_one_round_trip),         CASE(a_cold_run_takes_seven_round_trips),
-        CASE(a_refused_connection_fails_no_call),      CASE(waiters_of_many_names_share_their_polls),
-        CASE(waiters_renew_their_places_in_groups),    CASE(a_waiter_that_polls_enters_after_a_minimum_hold),
-        CASE(a_large_renewal_finds_the_one_lost_lock), CASE(closing_releases_side_by_side),
+        CASE(a_new_name_takes_one_round_trip),
+        CASE(a_cold_run_takes_seven_round_trips),
+        CASE(a_refused_connection_fails_no_call),
+        CASE(waiters_of_many_names_share_their_polls),
+        CASE(waiters_renew_their_places_in_groups),
+        CASE(a_waiter_that_polls_enters_after_a_minimum_hold),
+        CASE(a_large_renewal_finds_the_one_lost_lock),
+        CASE(closing_releases_side_by_side),
+        CASE(a_held_name_is_not_taken_for_a_new_one),
+        CASE(a_new_names_fence_is_above_the_floor),
+        CASE(waiters_for_permits_renew_their_places_in_groups),
     };
 
     return cmocka_run_group_tests_name("many", tests, NULL, NULL);
