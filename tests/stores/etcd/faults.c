@@ -81,6 +81,62 @@ static hf_client *open_proxied(void)
     return open_url(WAIT_MS, "etcd://127.0.0.1:%d" QUIET, proxy_port(front));
 }
 
+#define RELEASERS 100
+
+static pthread_barrier_t releasers_start;
+
+static void *release_with_the_others(void *lock)
+{
+    pthread_barrier_wait(&releasers_start);
+    return (void *)(intptr_t)hf_release(lock, NULL);
+}
+
+/* The replies are held back meanwhile, so that the deletes pile up. Returns the number of writes that they took. */
+static int64_t release_together(hf_client *client, bool loses_replies, int broken)
+{
+    hf_client *other = open_direct();
+    hf_lock   *locks[RELEASERS];
+    pthread_t  threads[RELEASERS];
+    char       name[32];
+
+    for (int i = 0; i < RELEASERS; i++) {
+        snprintf(name, sizeof name, "together-%d", i);
+        locks[i] = held_mutex(client, name);
+    }
+    snprintf(name, sizeof name, "together-%d", broken);
+    assert_status(HF_OK, hf_break(other, name, NULL, NULL, NULL));
+    int64_t before = hf_fence(held_mutex(other, "revision before"));
+    proxy_add(front, &(proxy_rule){.way = PROXY_DOWN, .what = loses_replies ? PROXY_SWALLOW : PROXY_HOLD});
+    pthread_barrier_init(&releasers_start, NULL, RELEASERS);
+    for (int i = 0; i < RELEASERS; i++)
+        assert_int_equal(pthread_create(&threads[i], NULL, release_with_the_others, locks[i]), 0);
+    WAIT_UNTIL(lease_below(&server, "together-") == 0);
+    proxy_clear(front);
+    if (loses_replies)
+        proxy_drop(front, PROXY_RST);
+    else
+        proxy_release(front);
+    for (int i = 0; i < RELEASERS; i++) {
+        void *status;
+        pthread_join(threads[i], &status);
+        assert_status(i == broken ? HF_LOST : HF_OK, (int)(intptr_t)status);
+    }
+    pthread_barrier_destroy(&releasers_start);
+    return hf_fence(held_mutex(other, "revision after")) - before - 1;
+}
+
+static void many_releases_share_writes_and_keep_their_outcomes(void **state)
+{
+    (void)state;
+    assert_in_range(release_together(open_proxied(), false, RELEASERS / 2), 1, RELEASERS - 2);
+}
+
+static void shared_releases_whose_replies_are_lost_report_no_loss(void **state)
+{
+    (void)state;
+    release_together(open_proxied(), true, RELEASERS);
+}
+
 static void a_late_attempt_leaves_no_key(void **state)
 {
     hf_client *client = open_proxied();
@@ -491,6 +547,8 @@ int main(void)
         CASE(a_late_release_spares_the_next_grant),
         CASE(a_late_write_does_not_undo_a_detach),
         CASE(lost_replies_change_no_outcome),
+        CASE(many_releases_share_writes_and_keep_their_outcomes),
+        CASE(shared_releases_whose_replies_are_lost_report_no_loss),
         CASE(a_lost_attempt_deletes_the_guard_only_once),
         CASE(a_lost_read_spares_the_guard),
         CASE(a_session_whose_reads_are_lost_expires),

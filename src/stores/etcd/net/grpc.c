@@ -9,7 +9,6 @@
 #include <sys/param.h>
 
 #include <nghttp2/nghttp2.h>
-#include <utlist.h>
 
 #include "base/clock.h"
 #include "base/error.h"
@@ -26,7 +25,7 @@ struct hf__grpc {
     pthread_mutex_t     mutex;
     hf__etcd_connection connection;
     nghttp2_session    *session;
-    hf__grpc_stream    *streams;
+    hf__grpc_stream    *streams; /* by id, oldest first */
     int64_t             greeting_us;
     bool                has_settings, has_reader;
     bool                has_input; /* the last read was full, so TLS may hold more than the socket shows */
@@ -69,7 +68,7 @@ static hf__grpc_stream *find_stream(hf__grpc *grpc, int32_t id)
 {
     hf__grpc_stream *stream;
 
-    DL_SEARCH_SCALAR(grpc->streams, stream, id, id);
+    HASH_FIND(hh, grpc->streams, &id, sizeof id, stream);
     return stream;
 }
 
@@ -214,8 +213,9 @@ static void await_stream(hf__grpc *grpc, hf__grpc_stream *stream, int64_t until_
             exchange(grpc, until_us);
     }
     stream->waiting = false;
-    DL_SEARCH_SCALAR(grpc->streams, successor, waiting, true);
-    if (successor != NULL && !grpc->has_reader)
+    for (successor = grpc->has_reader ? NULL : grpc->streams; successor != NULL && !successor->waiting;)
+        successor = successor->hh.next;
+    if (successor != NULL)
         pthread_cond_signal(&successor->changed);
 }
 
@@ -347,10 +347,12 @@ void hf__grpc_start(hf__grpc_stream *stream, hf__grpc *grpc, const char *method,
                                 .reason = "the call ended without a reply"};
     hf__cond_init(&stream->changed);
     pthread_mutex_lock(&grpc->mutex);
-    DL_APPEND(grpc->streams, stream);
     if (!has_failed(grpc) &&
         (stream->id = nghttp2_submit_request(grpc->session, NULL, headers, count, &body, NULL)) < 0)
         fail(grpc, nghttp2_strerror(stream->id));
+    HASH_ADD(hh, grpc->streams, id, sizeof stream->id, stream);
+    if (stream->hh.tbl == NULL)
+        fail(grpc, "out of memory");
     pthread_mutex_unlock(&grpc->mutex);
 }
 
@@ -407,7 +409,8 @@ void hf__grpc_end(hf__grpc_stream *stream)
     hf__grpc *grpc = stream->grpc;
 
     pthread_mutex_lock(&grpc->mutex);
-    DL_DELETE(grpc->streams, stream);
+    if (stream->hh.tbl != NULL)
+        HASH_DEL(grpc->streams, stream);
     if (!stream->closed && !has_failed(grpc)) {
         nghttp2_submit_rst_stream(grpc->session, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_CANCEL);
         flush(grpc);

@@ -8,6 +8,7 @@
 
 #include <pthread.h>
 
+#include "base/table.h"
 #include "stores/etcd/net/connection.h"
 
 enum hf__grpc_code {
@@ -27,14 +28,14 @@ typedef struct hf__grpc hf__grpc;
 
 /* One call. Its members are private, except that `reason` explains a failed receive after the stream has ended. */
 typedef struct hf__grpc_stream {
-    hf__grpc               *grpc;
-    int32_t                 id;
-    bool                    unary, closed, waiting;
-    hf__buffer              out, in;
-    int                     code;
-    char                    reason[200];
-    pthread_cond_t          changed;
-    struct hf__grpc_stream *prev, *next;
+    hf__grpc      *grpc;
+    int32_t        id;
+    bool           unary, closed, waiting;
+    hf__buffer     out, in;
+    int            code;
+    char           reason[200];
+    pthread_cond_t changed;
+    UT_hash_handle hh;
 } hf__grpc_stream;
 
 /* Connects, and waits for the server's settings. The caller gets one reference. */

@@ -115,7 +115,14 @@ bool hf__etcd_succeeded(hf__bytes response)
 
 bool hf__etcd_deleted(hf__bytes response)
 {
-    return hf__pb_int(hf__pb_bytes(hf__pb_bytes(response, TXN_RESPONSES), OP_DELETE), DELETE_COUNT) > 0;
+    return hf__etcd_next_deleted(&response);
+}
+
+bool hf__etcd_next_deleted(hf__bytes *response)
+{
+    hf__bytes op;
+
+    return hf__pb_next(response, TXN_RESPONSES, &op) && hf__pb_int(hf__pb_bytes(op, OP_DELETE), DELETE_COUNT) > 0;
 }
 
 hf__bytes hf__etcd_next_range(hf__bytes *response)

@@ -49,6 +49,9 @@ bool hf__etcd_succeeded(hf__bytes response);
 /* Returns whether the first operation of the branch that ran has deleted a key. */
 bool hf__etcd_deleted(hf__bytes response);
 
+/* The same for the next operation, past whose result this advances *response. */
+bool hf__etcd_next_deleted(hf__bytes *response);
+
 /* These advance *response past the result of its next read. */
 hf__bytes   hf__etcd_next_range(hf__bytes *response);
 hf__etcd_kv hf__etcd_next_get(hf__bytes *response);

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/thread.h"
+#include "stores/etcd/session/deletes.h"
 #include "stores/etcd/session/session.h"
 
 #define RETRY_MS 200

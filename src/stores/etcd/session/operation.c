@@ -67,7 +67,7 @@ int hf__etcd_commit(hf__etcd_op *op)
     return call_kv(op, HF__ETCD_METHOD("KV/Txn"));
 }
 
-int hf__etcd_delete_key(hf__etcd_op *op, const char *key, bool *deleted)
+int hf__etcd_delete_alone(hf__etcd_op *op, const char *key, bool *deleted)
 {
     int status;
 

@@ -32,7 +32,7 @@ int hf__etcd_blocked(hf__etcd_op *op); /* the deadline passed while another oper
 int hf__etcd_commit(hf__etcd_op *op);
 
 /* Deletes a key without a transaction, which costs the server less. */
-int hf__etcd_delete_key(hf__etcd_op *op, const char *key, bool *deleted);
+int hf__etcd_delete_alone(hf__etcd_op *op, const char *key, bool *deleted);
 
 /* Deletes a key unless it was written after the revision `modified`. */
 int hf__etcd_delete_unchanged(hf__etcd_op *op, const char *key, int64_t modified);

@@ -39,7 +39,8 @@ typedef struct hf__etcd {
     hf__loop            timer;
     hf__fair_mutex      session_update; /* held during the calls that create or renew the session */
     int64_t             term;           /* the Raft term after the last of those calls; guarded by session_update */
-    atomic_size_t       batch_size;     /* the most reads in one transaction */
+    atomic_size_t       batch_size;     /* the most reads or deletes in one transaction */
+    atomic_size_t       deletes;        /* in flight; see deletes.h */
     _Atomic int64_t     unproven;       /* history.c has failed from this revision, and does not search from it again */
     hf__fair_mutex      clock_update;   /* guards `clock`; no other lock of the store is held with it */
     hf__etcd_clock      clock;
@@ -54,6 +55,8 @@ typedef struct hf__etcd {
     pthread_cond_t         claim_returned;
     hf_id                  spare_suffixes[HF__ETCD_SPARE_SUFFIXES];
     size_t                 spare_count;
+
+    struct hf__etcd_delete_group *gathering; /* the group that still takes members, or NULL */
 } hf__etcd;
 
 /* Makes the timer run by at_us. The caller holds the mutex. */
