@@ -6,7 +6,7 @@ add_library(test_filter OBJECT filter.c)
 target_link_libraries(test_filter PUBLIC PkgConfig::CMOCKA)
 
 add_library(test_support STATIC apitest.c certs.c child.c dbserver.c etcd_server.c kube_server.c loop_disk.c netbox.c
-                                program.c proxy.c server.c zkserver.c)
+                                pgbouncer.c program.c proxy.c server.c zkserver.c)
 target_include_directories(test_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/include)
 target_link_libraries(test_support PUBLIC PkgConfig::CMOCKA Threads::Threads)
 hf_test(NAME lib-proxy SOURCES proxy_test.c)

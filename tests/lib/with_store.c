@@ -10,7 +10,9 @@
 #include "lib/dbserver.h"
 #include "lib/etcd_server.h"
 #include "lib/kube_server.h"
+#include "lib/pgbouncer.h"
 #include "lib/program.h"
+#include "lib/server.h"
 #include "lib/zkserver.h"
 #ifdef HF_TEST_REDIS
 #include "lib/redis_cluster.h"
@@ -28,6 +30,7 @@ static const char usage[] = "usage: with_store STORE [OPTION...] COMMAND [ARGUME
                             "In each argument, " PLACEHOLDER " becomes the store's URL.\n"
                             "\n"
                             "  redis, zookeeper, etcd, mysql, postgresql   one server\n"
+                            "  pgbouncer        PostgreSQL behind PgBouncer in transaction mode\n"
                             "  redis-sentinel   a master, two replicas and three Sentinels\n"
                             "  redis-cluster    three masters with one replica each\n"
                             "  redlock          five independent servers\n"
@@ -76,6 +79,22 @@ static int with_mysql(void)
 static int with_postgresql(void)
 {
     return with_database("postgresql");
+}
+
+static int with_pgbouncer(void)
+{
+    dbserver server;
+    char     address[32];
+    int      port = 0, code;
+    pid_t    pooler = 0;
+
+    if (dbserver_start(&server, "postgresql", durable))
+        pooler = pgbouncer_start(&server, PGBOUNCER_DEFAULT_SESSIONS, &port);
+    snprintf(address, sizeof address, "127.0.0.1:%d", port);
+    code = pooler > 0 ? run("postgresql://app@", address, "/postgres") : 2;
+    server_kill(&pooler);
+    dbserver_end(&server);
+    return code;
 }
 
 static int with_zookeeper(void)
@@ -171,7 +190,7 @@ static const struct {
     int (*run)(void);
 } stores[] = {
     {"mysql", with_mysql},     {"postgresql", with_postgresql},    {"zookeeper", with_zookeeper},
-    {"etcd", with_etcd},       {"kubernetes", with_kubernetes},
+    {"etcd", with_etcd},       {"kubernetes", with_kubernetes},    {"pgbouncer", with_pgbouncer},
 #ifdef HF_TEST_REDIS
     {"redis", with_store},     {"redis-sentinel", with_sentinels}, {"redis-cluster", with_cluster},
     {"redlock", with_redlock},

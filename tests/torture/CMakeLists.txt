@@ -3,9 +3,9 @@
 hf_test(NAME torture-checker SOURCES checker_test.c checker.c record.c)
 
 add_executable(torture torture.c run.c coordinator.c schedule.c nemesis.c processes.c final_checks.c report.c worker.c
-               rounds.c grant.c names.c guarded.c record.c checker.c fixtures/registry.c)
+               rounds.c grant.c library.c names.c guarded.c record.c checker.c fixtures/registry.c)
 target_include_directories(torture PRIVATE ${PROJECT_SOURCE_DIR}/tests . ${CMAKE_CURRENT_BINARY_DIR})
-target_link_libraries(torture PRIVATE test_support Holdfast::holdfast)
+target_link_libraries(torture PRIVATE test_support Holdfast::holdfast ${CMAKE_DL_LIBS})
 
 # The sources of the fixture "redis-cluster" are in fixtures/ and define `const fixture fixture_redis_cluster`
 # (fixture.h). Several fixtures may name the same sources and libraries.

@@ -9,6 +9,7 @@
 
 #include "guarded.h"
 #include "lib/apitest.h"
+#include "library.h"
 
 #define CALLBACK_PATIENCE_MS 5000
 #define STALL_HOLD_MS 1500 /* holds as long as a long lease would leave a run with --stall few grants */
@@ -40,7 +41,7 @@ void handle_on_lost(hf_lock *lock, void *arg)
 void handle_await_callback(const run *r, handle *h)
 {
     for (int i = 0; i < CALLBACK_PATIENCE_MS; i++) {
-        if (atomic_load(&h->notified_us) != 0 || hf_left(h->lock) > 0)
+        if (atomic_load(&h->notified_us) != 0 || library.hf_left(h->lock) > 0)
             return;
         sleep_ms(1);
     }
@@ -68,7 +69,7 @@ static void refused(worker *w, const hf_error *err)
 static int64_t left_of(worker *w, const held_grant *h)
 {
     if (!w->run->control)
-        return hf_left(h->handle->lock);
+        return library.hf_left(h->handle->lock);
     int64_t left_us = h->deadline_us - now_us();
     return left_us > 0 ? left_us / 1000 : 0;
 }
@@ -95,7 +96,7 @@ int64_t grant_poll(worker *w, held_grant *h)
 void grant_begin(worker *w, held_grant *h, handle *lock, int name, int mode, const hf_grant *grant, int flags)
 {
     int64_t entered_us = now_us(), before_us = entered_us;
-    int64_t left_ms = w->run->control ? w->run->lease_ms : hf_left(lock->lock);
+    int64_t left_ms = w->run->control ? w->run->lease_ms : library.hf_left(lock->lock);
 
     *h = (held_grant){.handle = lock, .deadline_us = before_us + left_ms * 1000};
     h->enter = (record){.type = RECORD_ENTER,
@@ -109,7 +110,7 @@ void grant_begin(worker *w, held_grant *h, handle *lock, int name, int mode, con
                         .asked_us = w->asked_us,
                         .at_us = entered_us,
                         .deadline_us = h->deadline_us,
-                        .fence = w->run->control ? 0 : hf_fence(lock->lock),
+                        .fence = w->run->control ? 0 : library.hf_fence(lock->lock),
                         .left_ms = grant->left_ms,
                         .lease_ms = grant->lease_ms,
                         .votes = grant->votes,
@@ -180,7 +181,7 @@ void grant_release(worker *w, held_grant *h)
 {
     int64_t  from_us = now_us();
     hf_error err;
-    int      status = w->run->control ? HF_OK : hf_release(h->handle->lock, &err);
+    int      status = w->run->control ? HF_OK : library.hf_release(h->handle->lock, &err);
 
     log_if_slow(w, h->enter.name, from_us, SERVER_TIMEOUT_MS);
     if (status == HF_EREFUSED)
@@ -209,7 +210,7 @@ int grant_acquire(worker *w, hf_lock *lock, handle *const notified[], int name, 
     w->asked_us = from_us;
     for (int i = 0; notified[i]; i++)
         atomic_store(&notified[i]->notified_us, 0);
-    int status = hf_acquire(lock, wait_ms, grant, &err);
+    int status = library.hf_acquire(lock, wait_ms, grant, &err);
     name += w->first;
     log_if_slow(w, name, from_us, wait_ms + SERVER_TIMEOUT_MS);
     if (status == HF_EREFUSED)
@@ -259,7 +260,7 @@ void grant_hold(worker *w, held_grant *h)
 static void reenter(worker *w, held_grant *h)
 {
     hf_grant grant;
-    int      status = hf_acquire(h->handle->lock, HF_NOWAIT, &grant, NULL);
+    int      status = library.hf_acquire(h->handle->lock, HF_NOWAIT, &grant, NULL);
 
     atomic_fetch_add(&w->run->shared->reentries, 1);
     if (status == HF_LOST)
@@ -269,7 +270,7 @@ static void reenter(worker *w, held_grant *h)
         return;
     }
     grant_poll(w, h);
-    status = hf_release(h->handle->lock, NULL);
+    status = library.hf_release(h->handle->lock, NULL);
     if (status != HF_OK && status != HF_LOST)
         unexpected_result(w, "release of an inner level", status);
 }

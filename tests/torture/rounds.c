@@ -3,6 +3,7 @@
 #include "rounds.h"
 
 #include "lib/apitest.h"
+#include "library.h"
 
 /* The two members of hf_all; both are also taken alone. */
 #define PAIR_LEFT 8
@@ -15,12 +16,12 @@ static int handle_make(worker *w, handle *h, const name_plan *n, hf_options o, b
     o.lost = handle_on_lost;
     o.lost_arg = h;
     if (n->kind == NAME_SEMAPHORE)
-        return hf_semaphore(&h->lock, w->client, n->name, n->limit, &o, NULL);
+        return library.hf_semaphore(&h->lock, w->client, n->name, n->limit, &o, NULL);
     if (shared)
-        return hf_reader(&h->lock, w->client, n->name, &o, NULL);
+        return library.hf_reader(&h->lock, w->client, n->name, &o, NULL);
     if (n->kind == NAME_RW)
-        return hf_writer(&h->lock, w->client, n->name, &o, NULL);
-    return hf_mutex(&h->lock, w->client, n->name, &o, NULL);
+        return library.hf_writer(&h->lock, w->client, n->name, &o, NULL);
+    return library.hf_mutex(&h->lock, w->client, n->name, &o, NULL);
 }
 
 static int handles_make(worker *w, int i)
@@ -47,23 +48,23 @@ static int pair_make(worker *w, int renewed)
 {
     hf_lock *left = w->handles[PAIR_LEFT].exclusive[renewed].lock,
             *right = w->handles[PAIR_RIGHT].exclusive[renewed].lock;
-    int status = hf_all(&w->pair[renewed][0], (hf_lock *[]){left, right}, 2, NULL, NULL);
+    int status = library.hf_all(&w->pair[renewed][0], (hf_lock *[]){left, right}, 2, NULL, NULL);
 
-    return status != HF_OK ? status : hf_all(&w->pair[renewed][1], (hf_lock *[]){right, left}, 2, NULL, NULL);
+    return status != HF_OK ? status : library.hf_all(&w->pair[renewed][1], (hf_lock *[]){right, left}, 2, NULL, NULL);
 }
 
 void handles_free(worker *w)
 {
     for (int renewed = 0; renewed < 2; renewed++) {
-        hf_free(w->pair[renewed][0]);
-        hf_free(w->pair[renewed][1]);
+        library.hf_free(w->pair[renewed][0]);
+        library.hf_free(w->pair[renewed][1]);
     }
     for (int i = 0; i < NAMES; i++)
         for (int renewed = 0; renewed < 2; renewed++) {
-            hf_free(w->handles[i].exclusive[renewed].lock);
-            hf_free(w->handles[i].shared[renewed].lock);
+            library.hf_free(w->handles[i].exclusive[renewed].lock);
+            library.hf_free(w->handles[i].shared[renewed].lock);
             for (int k = 0; k < 3; k++)
-                hf_free(w->handles[i].counted[renewed][k].lock);
+                library.hf_free(w->handles[i].counted[renewed][k].lock);
         }
 }
 
@@ -93,7 +94,7 @@ static void round_single(worker *w, handle *lock, int name, int mode, int64_t we
     grant_use(w, &h);
     grant_leave(w, &h);
     grant_release(w, &h);
-    if (!w->run->control && hf_left(lock->lock) != 0)
+    if (!w->run->control && library.hf_left(lock->lock) != 0)
         unexpected_result(w, "time left after the release", HF_OK);
 }
 
@@ -110,7 +111,7 @@ static void round_downgrade(worker *w, int name, int renewed)
     grant_begin(w, &h, writer, name, RECORD_EXCLUSIVE, &grant, flags);
     grant_enter(w, &h);
     grant_use(w, &h);
-    int status = hf_acquire(reader->lock, HF_NOWAIT, &below, NULL);
+    int status = library.hf_acquire(reader->lock, HF_NOWAIT, &below, NULL);
     if (status != HF_OK && status != HF_LOST)
         unexpected_result(w, "reader inside the writer", status);
     int64_t left_us = grant_leave(w, &h);
@@ -135,7 +136,7 @@ static void round_pair(worker *w, int renewed)
 
     if (grant_acquire(w, all, members, PAIR_LEFT, &grant) != HF_OK) {
         for (int i = 0; i < 2; i++)
-            if (hf_left(members[i]->lock) != 0)
+            if (library.hf_left(members[i]->lock) != 0)
                 unexpected_result(w, "a member held after a failed hf_all", HF_OK);
         return;
     }
@@ -149,7 +150,7 @@ static void round_pair(worker *w, int renewed)
     grant_use(w, &h[1]);
     grant_leave(w, &h[0]);
     grant_leave(w, &h[1]);
-    int status = hf_release(all, NULL);
+    int status = library.hf_release(all, NULL);
     for (int i = 0; i < 2 && status == HF_LOST; i++)
         grant_poll(w, &h[i]);
     grant_released(w, &h[0], status == HF_LOST ? HF_OK : status); /* a set does not report which member was lost */

@@ -79,7 +79,8 @@ typedef struct run {
     bool              calm;    /* inject no faults */
     bool              must_break;
     bool              json, plan_only, keep;
-    const char       *only; /* comma-separated names of the faults to use; NULL: all */
+    const char       *only;          /* comma-separated names of the faults to use; NULL: all */
+    const char       *other_library; /* every second process uses this libholdfast; may be NULL */
     shared_page      *shared;
 } run;
 

@@ -32,6 +32,7 @@ static void usage(FILE *out)
                  "  --seed N          seed of the fault schedule and of the workers' choices (the time)\n"
                  "  --processes N     client processes (6)\n"
                  "  --threads N       threads per process (1)\n"
+                 "  --mix LIBRARY     every second process uses this libholdfast.so.0, such as that of a release\n"
                  "  --name-sets N     sets of ten names (1); the threads of each process take them in turn\n"
                  "  --lease MS        lease of all grants (1000)\n"
                  "  --only F,F...     inject only these faults\n"
@@ -177,6 +178,9 @@ static void text_read(run *r, int c)
     case 'q':
         r->config.query = optarg;
         break;
+    case 'M':
+        r->other_library = optarg;
+        break;
     case 'w':
         r->config.skew = optarg;
         break;
@@ -195,19 +199,15 @@ static void text_read(run *r, int c)
 }
 
 static const struct option known[] = {
-    {"on", 1, NULL, 'o'},           {"variant", 1, NULL, 'v'},
-    {"store", 1, NULL, 'u'},        {"query", 1, NULL, 'q'},
-    {"seconds", 1, NULL, 's'},      {"seed", 1, NULL, 'r'},
-    {"threads", 1, NULL, 't'},      {"processes", 1, NULL, 'p'},
-    {"lease", 1, NULL, 'l'},        {"only", 1, NULL, 'f'},
-    {"calm", 0, NULL, 'c'},         {"busy", 0, NULL, 'b'},
-    {"control", 0, NULL, 'x'},      {"must-break", 0, NULL, 'm'},
-    {"skew", 1, NULL, 'w'},         {"min-grants", 1, NULL, 'g'},
-    {"plan", 0, NULL, 'P'},         {"json", 0, NULL, 'j'},
-    {"keep", 0, NULL, 'k'},         {"list", 0, NULL, 'L'},
-    {"help", 0, NULL, 'h'},         {"told", 1, NULL, 'd'},
-    {"min-validity", 1, NULL, 'V'}, {"stall", 1, NULL, 'S'},
-    {"name-sets", 1, NULL, 'n'},    {NULL, 0, NULL, 0},
+    {"on", 1, NULL, 'o'},         {"variant", 1, NULL, 'v'},      {"store", 1, NULL, 'u'},
+    {"query", 1, NULL, 'q'},      {"seconds", 1, NULL, 's'},      {"seed", 1, NULL, 'r'},
+    {"threads", 1, NULL, 't'},    {"processes", 1, NULL, 'p'},    {"lease", 1, NULL, 'l'},
+    {"only", 1, NULL, 'f'},       {"calm", 0, NULL, 'c'},         {"busy", 0, NULL, 'b'},
+    {"control", 0, NULL, 'x'},    {"must-break", 0, NULL, 'm'},   {"skew", 1, NULL, 'w'},
+    {"min-grants", 1, NULL, 'g'}, {"plan", 0, NULL, 'P'},         {"json", 0, NULL, 'j'},
+    {"keep", 0, NULL, 'k'},       {"list", 0, NULL, 'L'},         {"help", 0, NULL, 'h'},
+    {"told", 1, NULL, 'd'},       {"min-validity", 1, NULL, 'V'}, {"stall", 1, NULL, 'S'},
+    {"name-sets", 1, NULL, 'n'},  {"mix", 1, NULL, 'M'},          {NULL, 0, NULL, 0},
 };
 
 static void variant_check(const char *words, const char *word)

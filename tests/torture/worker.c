@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "lib/apitest.h"
+#include "library.h"
 #include "rounds.h"
 
 #define PROBE_LEASE_MS 500
@@ -88,8 +89,9 @@ static int client_open(const run *r, int slot, hf_client **client)
     const store_endpoints *endpoints = &r->shared->endpoints;
     hf_error               err;
 
-    int status = hf_open(client, endpoints->routes ? endpoints->route[slot % endpoints->routes] : endpoints->url,
-                         HF_CLIENT_OPTIONS(.watchdog_ms = r->lease_ms, .server_timeout_ms = SERVER_TIMEOUT_MS), &err);
+    int status =
+        library.hf_open(client, endpoints->routes ? endpoints->route[slot % endpoints->routes] : endpoints->url,
+                        HF_CLIENT_OPTIONS(.watchdog_ms = r->lease_ms, .server_timeout_ms = SERVER_TIMEOUT_MS), &err);
     if (status != HF_OK && !is_transient(status))
         fprintf(stderr, "worker: %s\n", err.text);
     return status;
@@ -102,6 +104,8 @@ int worker_process(const run *r, int slot, uint64_t seed)
     int        result = 0, log = run_log(r), status = HF_OK;
 
     worker_enter_net(r, slot);
+    if (r->other_library != NULL && slot % 2 == 1 && !library_load(r->other_library))
+        _exit(3);
     if (!r->control)
         status = client_open(r, slot, &client);
     if (status != HF_OK || !all) {
@@ -125,7 +129,7 @@ int worker_process(const run *r, int slot, uint64_t seed)
         pthread_join(all[i].thread, NULL);
         result |= all[i].result;
     }
-    hf_close(client, 1000);
+    library.hf_close(client, 1000);
     close(log);
     free(all);
     return result;

@@ -3,16 +3,15 @@
  * Set-ups without working notifications: PgBouncer in transaction mode, a full NOTIFY queue, and a Galera cluster,
  * whose named locks are local to a node. Locks still work, waiters poll, and the doctor reports it.
  */
-#include <grp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "fixture.h"
+#include "lib/pgbouncer.h"
 #include "lib/server.h"
 #include "stores/sql/once_helpers.h"
 
@@ -20,50 +19,12 @@
 
 static int pooler_port;
 
-static void pooler_write(const char *name, const char *text)
-{
-    FILE *file = fopen(name, "we");
-
-    assert_non_null(file);
-    fputs(text, file);
-    assert_int_equal(fclose(file), 0);
-}
-
-static _Noreturn void pooler_run(pid_t parent)
-{
-    uid_t user;
-    gid_t group;
-
-    if (freopen("pooler.log", "w", stderr) == NULL)
-        _exit(126);
-    if (geteuid() == 0 && dbserver_owner(&server, &user, &group) &&
-        (setgroups(0, NULL) != 0 || setgid(group) != 0 || setuid(user) != 0)) /* PgBouncer refuses root */
-        _exit(126);
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != parent)
-        _exit(126);
-    execl("/usr/sbin/pgbouncer", "pgbouncer", "-q", "pooler.ini", (char *)NULL);
-    execlp("pgbouncer", "pgbouncer", "-q", "pooler.ini", (char *)NULL);
-    _exit(127);
-}
-
 /* With few sessions for many clients, each client uses all of them. */
 static pid_t pooler_start(int sessions)
 {
-    char  text[1024];
-    pid_t parent = getpid(), pid;
+    pid_t pid = pgbouncer_start(&server, sessions, &pooler_port);
 
-    pooler_port = server_port();
-    snprintf(text, sizeof text,
-             "[databases]\npostgres = host=127.0.0.1 port=%d dbname=postgres\n[pgbouncer]\nlisten_addr=127.0.0.1\n"
-             "listen_port=%d\nunix_socket_dir=\nauth_type=trust\nauth_file=pooler.users\npool_mode=transaction\n"
-             "default_pool_size=%d\nserver_login_retry=1\n",
-             server.port, pooler_port, sessions);
-    pooler_write("pooler.ini", text);
-    pooler_write("pooler.users", "\"app\" \"\"\n");
-    pid = fork();
-    if (pid == 0)
-        pooler_run(parent);
+    assert_true(pid > 0);
     return pid;
 }
 
@@ -283,7 +244,7 @@ static void restart_server(bool standby)
     snprintf(path, sizeof path, "%s/data/standby.signal", server.folder);
     dbserver_kill(&server);
     if (standby)
-        pooler_write(path, "");
+        assert_true(server_write_file(server.folder, "data/standby.signal", ""));
     else
         assert_int_equal(unlink(path), 0);
     assert_true(dbserver_restart(&server));
