@@ -11,7 +11,8 @@
 #   make bench      builds and runs the benchmarks (BENCH=--full: those of minutes too; BENCH=sqlite: one of them)
 #   make bench-redis  the same for the Redis store, on servers that it starts (BENCH=--full, BENCH=pair)
 #   make bench-peers  Holdfast beside other lock libraries, fetched by their ordinary clients (BENCH=--quick)
-#   make bench-service  only the last part of it: a service's load on distant servers (BENCH=--help)
+#   make bench-service, make bench-sale  only its last two parts, on distant servers: a new name for each order, and
+#                   200 threads on a few names (BENCH=--help)
 #   make bench-marks  the views of each store with a million marks against a thousand (BENCH='--marks 100000 --on redis')
 #   make bench-python the Python package beside redis-py
 #   make torture    injects faults into the processes and servers of every store, for a minute each
@@ -50,7 +51,8 @@ with_kube = $(if $(if $(one_run),$(findstring kubernetes,$(TORTURE)),all),HF_KUB
 step      = @printf '\n==> %s\n'
 
 .PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
-.PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-service bench-python install static deb wheel clean
+.PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-sale bench-service bench-python
+.PHONY: install static deb wheel clean
 
 all:
 	$(step) "configure $(BUILD)/"
@@ -139,7 +141,7 @@ bench bench-redis:
 	$(step) "bench"
 	@$(BUILD)/bench/$@ --folder $(BUILD) $(BENCH)
 
-bench-peers bench-service:
+bench-peers bench-sale bench-service:
 	$(step) "packages"
 	@scripts/install-packages test
 	$(step) "configure $(BUILD)/"
@@ -148,8 +150,9 @@ bench-peers bench-service:
 	@$(run_build)
 	$(step) "bench"
 	@if [ $@ = bench-peers ]; then bench/peers/run $(BUILD) --json $(BUILD)/peers.json $(BENCH); fi
-	@if [ $@ = bench-service ] || [ $(words $(BENCH)) = 0 ]; then \
+	@if [ $@ = bench-service ] || [ "$@$(BENCH)" = bench-peers ]; then \
 	    bench/peers/service.py $(BUILD) --json $(BUILD)/service.json $(BENCH); fi
+	@if [ $@ = bench-sale ] || [ "$@$(BENCH)" = bench-peers ]; then bench/peers/sale.py $(BUILD) $(BENCH); fi
 
 bench-marks: test-build
 	$(step) "bench"

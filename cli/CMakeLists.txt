@@ -27,6 +27,8 @@ add_executable(holdfast_cli
   admin/token.c
   bench/bench.c
   bench/contended.c
+  bench/partner.c
+  bench/sale.c
   bench/service.c
   bench/support.c
   bench/uncontended.c

@@ -5,7 +5,7 @@ if(BENCH_HIREDIS_FOUND)
 endif()
 add_executable(peers_delay_proxy c/delay_proxy.c)
 
-# The C agents of service.py.
+# The C agents of service.py and sale.py.
 add_library(peers_orders OBJECT c/orders.c)
 add_executable(peers_orders_holdfast c/orders_holdfast.c)
 target_link_libraries(peers_orders_holdfast PRIVATE peers_orders Holdfast::holdfast Threads::Threads)

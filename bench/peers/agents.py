@@ -11,9 +11,13 @@
                                             replies: ok IN:OUT IN:OUT ... (wall time, nanoseconds)
     orders PREFIX THREADS MS                THREADS threads acquire and release new names for MS, each at least once;
                                             replies: ok COUNT NANOSECONDS FAILED LOST (-1 if it holds no other locks)
+    sale PREFIX THREADS WARM_UP_MS MS NAMES
+                                            THREADS threads hold one of NAMES names for 1 ms, again and again. They
+                                            pick the nth name with the weight 1/n (Zipf). Grants are counted for MS;
+                                            replies: ok COUNT FAILED LONGEST_WAIT_NS
 
 `reenter`, `hold` and `free` reply like `pairs`. After an error, the agent replies "failed TEXT" and exits.
-Only service.py sends `orders`, which the agents in Java and Go and c/orders.c know.
+Only service.py sends `orders`, and only sale.py `sale`. The agents in Java and Go and c/orders.c know these two.
 """
 import contextlib
 import os

@@ -114,11 +114,11 @@ def peers(options: argparse.Namespace, store: str) -> list[Library]:
     ]
 
 
-def libraries(options: argparse.Namespace, store: str) -> list[Library]:
+def libraries(options: argparse.Namespace, store: str, arguments: list[str], with_peers: bool) -> list[Library]:
     """Holdfast is first: the ratios refer to it, and it creates the folder that Curator's URL names."""
-    own = [f"{options.build}/bench/peers/peers_orders_holdfast"]
+    own = [f"{options.build}/bench/peers/peers_orders_holdfast", *arguments]
     baseline = [Library(BASELINE, own, {"LD_LIBRARY_PATH": str(options.baseline)})] if options.baseline else []
-    return [Library(OURS, own), *baseline, *([] if options.alone else peers(options, store))]
+    return [Library(OURS, own), *baseline, *(peers(options, store) if with_peers and not options.alone else [])]
 
 
 # ---- Measuring -------------------------------------------------------------------------------------------------------
@@ -182,7 +182,7 @@ def measure(options: argparse.Namespace, store: str, fsync: bool) -> Group:
     print(f"measuring {group.title()}", file=sys.stderr, flush=True)
     with distant_server(options, store, fsync) as url, contextlib.ExitStack() as stack:
         subjects = []
-        for library in libraries(options, store):
+        for library in libraries(options, store, [], True):
             log = options.folder / f"{group.title()}, {library.name}.log"
             subjects.append(stack.enter_context(contextlib.closing(Subject(options, library, url, log))))
         for _, (threads, seconds), subject in itertools.product(range(options.rounds), ROUND_S.items(), subjects):
@@ -240,10 +240,10 @@ def print_ratios(groups: list[Group]) -> None:
 # ---- The command line ------------------------------------------------------------------------------------------------
 
 
-def store_names(text: str) -> list[str]:
-    unknown = set(text.split(",")) - set(STORES)
+def store_names(text: str, known: list[str]) -> list[str]:
+    unknown = set(text.split(",")) - set(known)
     if unknown:
-        raise argparse.ArgumentTypeError(f"unknown store {', '.join(sorted(unknown))}; one of: {', '.join(STORES)}")
+        raise argparse.ArgumentTypeError(f"unknown store {', '.join(sorted(unknown))}; one of: {', '.join(known)}")
     return list(dict.fromkeys(text.split(",")))
 
 
@@ -253,12 +253,12 @@ def folder_with(name: str, text: str) -> Path:
     return Path(text).resolve()
 
 
-def read_options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+def common_options(description: str, stores: list[str]) -> argparse.ArgumentParser:
+    """Those that sale.py has too."""
+    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("build", type=lambda text: folder_with("tests/lib/with_store", text), help="a build with tests and benchmarks")
-    add("--stores", type=store_names, default=STORES, help=f"default: {','.join(STORES)}")
-    add("--fsync", choices=["no", "yes", "both"], default="both")
+    add("--stores", type=lambda text: store_names(text, stores), default=stores, help=f"default: {','.join(stores)}")
     add("--delay", metavar="MS", type=float, default=2, help="in each direction (default: 2)")
     add(
         "--baseline",
@@ -268,13 +268,16 @@ def read_options() -> argparse.Namespace:
     )
     add("--debian", action="store_true", help="use only the libraries that Debian packages")
     add("--alone", action="store_true", help="measure no other libraries")
-    add("--rounds", type=int, default=3, help="with 1 and 64 threads (default: 3)")
+    add("--rounds", type=int, default=3, help="each result is their median (default: 3)")
     add("--scale", type=float, default=1, help="multiplies the time of each measurement")
-    add("--json", metavar="FILE", type=argparse.FileType("w"), help="also write the results to FILE")
+    return parser
+
+
+def parse(parser: argparse.ArgumentParser, folder: str) -> argparse.Namespace:
     options = parser.parse_args()
     if options.rounds < 1 or options.scale <= 0 or options.delay < 0:
         parser.error("--rounds and --scale must be above 0, and --delay must not be negative")
-    options.folder = Path(os.environ.get("HF_TEST_DIR", options.build / "bench" / "peers")).resolve() / "service"
+    options.folder = Path(os.environ.get("HF_TEST_DIR", options.build / "bench" / "peers")).resolve() / folder
     return options
 
 
@@ -292,7 +295,10 @@ def prepare(options: argparse.Namespace) -> None:
 
 
 def main() -> None:
-    options = read_options()
+    parser = common_options(__doc__, STORES)
+    parser.add_argument("--fsync", choices=["no", "yes", "both"], default="both")
+    parser.add_argument("--json", metavar="FILE", type=argparse.FileType("w"), help="also write the results to FILE")
+    options = parse(parser, "service")
     prepare(options)
     began, groups = time.monotonic(), []
     print(f"Pairs per second with {options.delay:g} ms each way. Ratios to Holdfast are in parentheses.", flush=True)

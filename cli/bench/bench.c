@@ -29,7 +29,6 @@
 #define SECONDS_MAX_MS 3600000
 #define TIMEOUT_MIN_MS 10 /* the library's bounds */
 #define TIMEOUT_MAX_MS 600000
-#define THREADS 64
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 static const struct bench_scenario scenarios[] = {
@@ -45,10 +44,12 @@ static const struct bench_scenario scenarios[] = {
     {"herd", 2, "50 threads in two processes contend for one lock", bench_herd},
     {"waits", 2, "measure the cost of 20 idle waiters", bench_waits},
     {"service", 4, "many threads lock a new name for each order", bench_service},
+    {"hot", 4, "many threads work under one name", bench_hot},
+    {"zipf", 4, "the same with 100 names of unequal demand", bench_zipf},
 };
 
 #define SCENARIOS COUNT(scenarios)
-#define SERVICE (SCENARIOS - 1) /* runs only if it is named, because it leaves many fences in the store */
+#define SERVICE (SCENARIOS - 3) /* this and the later ones start many threads, and run only if they are named */
 
 struct plan {
     char   *url;
@@ -124,7 +125,8 @@ static int parse(struct plan *plan, int argc, char **argv)
         {"help", no_argument, NULL, 'h'},
         {NULL, 0, NULL, 0},
     };
-    int option, code = -1;
+    int  option, code = -1;
+    bool takes_threads = false;
 
     *plan = (struct plan){.seconds_ms = SECONDS_MS};
     while (code < 0 && (option = getopt_long(argc, argv, "h", long_options, NULL)) != -1)
@@ -132,11 +134,12 @@ static int parse(struct plan *plan, int argc, char **argv)
     for (int i = optind; code < 0 && i < argc; i++)
         code = choose(plan, argv[i]);
     for (size_t i = 0; i < SCENARIOS; i++) {
-        plan->chosen[i] = plan->chosen[i] || (optind >= argc && i != SERVICE);
+        plan->chosen[i] = plan->chosen[i] || (optind >= argc && i < SERVICE);
+        takes_threads = takes_threads || (plan->chosen[i] && i >= SERVICE);
         plan->shares += plan->chosen[i] ? scenarios[i].share : 0;
     }
-    if (code < 0 && plan->threads != 0 && !plan->chosen[SERVICE])
-        return log_usage("bench", "--threads applies only to the scenario 'service'; name it");
+    if (code < 0 && plan->threads != 0 && !takes_threads)
+        return log_usage("bench", "--threads applies only to the scenario 'service', 'hot' or 'zipf'; name one");
     return code;
 }
 
@@ -351,7 +354,7 @@ static int bench_store(struct bench *bench, const struct plan *plan)
     if (status != HF_OK)
         return store_log_open_error(&err, removed);
     bench->in_process = strncmp(hf_client_url(bench->client), "memory:", 7) == 0;
-    bench->threads = plan->threads != 0 ? plan->threads : THREADS;
+    bench->threads = plan->threads;
     announce(bench, plan);
     int code = run_and_print(bench, plan);
     if (hf_close(bench->client, BENCH_WAIT_MS) != HF_OK)

@@ -18,9 +18,10 @@
 #define BENCH_WATCHDOG_MS 3000
 #define BENCH_WAIT_MS 5000 /* wait for a lock that is free or about to be released */
 #define BENCH_SAMPLES 131072
+#define BENCH_PATIENCE_NS INT64_C(15000000000) /* for a first sample, and for the partner's end */
 
-/* The service scenario. */
-#define BENCH_THREADS_MAX 900   /* with its 100 held locks, 1,000 at once */
+/* The scenarios that run only if they are named. */
+#define BENCH_THREADS_MAX 900   /* with the service's 100 held locks, 1,000 at once */
 #define BENCH_ORDERS_MAX 100000 /* a store may keep the fence of each name for a day */
 
 /* The samples of one process, in nanoseconds. Samples beyond the capacity are only counted. */
@@ -37,6 +38,8 @@ struct bench_page {
     atomic_bool          error_ready;
     hf_error             error;
     atomic_bool          over;             /* the current scenario has ended */
+    atomic_bool          measuring;        /* a sale has warmed up */
+    atomic_int_fast64_t  failed_calls;     /* of a sale */
     atomic_int           turn;             /* last holder: 0 the main process, 1 the partner, -1 none yet */
     atomic_uint_fast64_t waits_started[2]; /* number of waits that each process has started */
     atomic_int_fast64_t  released_ns;      /* when the last release began */
@@ -50,7 +53,7 @@ struct bench {
     struct bench_page *page;
     char               prefix[40]; /* prefix of every lock name */
     int64_t            budget_ns;  /* duration of the current scenario */
-    int                threads;    /* of the service scenario */
+    int                threads;    /* from --threads; 0: the scenario's default */
     int                channel;    /* socket to the other process, or -1 */
     pid_t              partner;
     bool               in_process; /* the store is in-process, so the partner cannot share it */
@@ -85,6 +88,7 @@ bench_fn bench_mutex, bench_fair, bench_reader, bench_semaphore, bench_reentry, 
     bench_threads;                               /* uncontended.c */
 bench_fn bench_handoff, bench_herd, bench_waits; /* contended.c */
 bench_fn bench_service;                          /* service.c */
+bench_fn bench_hot, bench_zipf;                  /* sale.c */
 
 /* ---- Common (support.c) ------------------------------------------------------------------------------------------ */
 
@@ -103,6 +107,7 @@ const char *bench_name(const struct bench *bench, const char *label, size_t numb
 
 void bench_sample(struct bench *bench, int64_t ns);
 void bench_samples_clear(struct bench *bench);
+bool bench_has_samples(const struct bench *bench);
 
 /* Computes median, 99th percentile, count and rate from the samples of both processes. */
 void bench_summarise(struct bench *bench, struct bench_row *row, int64_t elapsed_ns);
@@ -128,10 +133,20 @@ bool bench_threads_start(struct bench *bench, struct bench_thread *threads, size
 /* Cancels the threads' waits until all have exited, and frees their handles. Setting page->over ends their loops. */
 void bench_threads_end(struct bench_thread *threads, size_t count);
 
-/* ---- The partner (contended.c) ----------------------------------------------------------------------------------- */
+/* ---- The partner (partner.c) ------------------------------------------------------------------------------------- */
 
 /* Forks the partner. Call it before starting threads. Returns false and sets errno on failure. */
 bool bench_partner_start(struct bench *bench, const char *url, int64_t timeout_ms);
 void bench_partner_end(struct bench *bench);
+
+/* The partner's part of a scenario. It returns once bench_is_ended(). */
+typedef void bench_role(struct bench *bench);
+
+/* The first begins the role. The second ends the scenario on both sides, and returns whether it has succeeded. */
+bool bench_partner_ask(struct bench *bench, bench_role *role);
+bool bench_partner_await(struct bench *bench);
+
+/* Returns true, and says so in the row, if the partner cannot share the store. */
+bool bench_lacks_partner(const struct bench *bench, struct bench_row *row);
 
 #endif

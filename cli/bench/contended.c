@@ -1,24 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * The contended scenarios, and the partner process that they need. The main process sends the partner a role over a
- * socket, and the partner replies when it is done. End of file on the socket ends the partner. Only the main process
- * handles signals, and it notifies the partner through the shared page.
- */
-#include <errno.h>
+/* The scenarios that measure hand-overs and waiting, together with the partner. */
 #include <math.h>
-#include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/mman.h>
 #include <sys/resource.h>
-#include <sys/socket.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "bench/bench.h"
-#include "common/exit.h"
-#include "common/secret.h"
 
 #define LONG_MS 600000 /* for waits that end by cancellation */
 #define POLL_NS 200000
@@ -26,15 +12,6 @@
 #define HERD 25 /* threads per process */
 #define WAITERS 20
 #define WAITERS_SETTLE_NS 300000000
-#define TIMEOUT_NS INT64_C(15000000000)
-
-enum role { ROLE_HANDOFF, ROLE_HERD, ROLE_HOLDER, ROLES };
-
-/* A request to the partner. */
-struct request {
-    enum role role;
-    int64_t   budget_ns;
-};
 
 /* ---- Hand-over --------------------------------------------------------------------------------------------------- */
 
@@ -150,7 +127,7 @@ static bool await_end(struct bench *bench, hf_lock *gate)
     return true;
 }
 
-/* ---- The partner ------------------------------------------------------------------------------------------------- */
+/* ---- The partner's roles ---------------------------------------------------------------------------------------- */
 
 /* Holds the lock that the main process's threads wait for. */
 static void hold(struct bench *bench, hf_lock *lock)
@@ -167,132 +144,41 @@ static void hold(struct bench *bench, hf_lock *lock)
         bench_fail(bench, &err);
 }
 
-static void run_role(struct bench *bench, enum role role)
+static void with_lock(struct bench *bench, const char *label, void (*use)(struct bench *, hf_lock *))
 {
-    static const char *const labels[ROLES] = {"handoff", "herd", "wait"};
-    char                     name[80];
-    hf_lock                 *lock;
-    hf_error                 err;
+    char     name[80];
+    hf_lock *lock;
+    hf_error err;
 
-    if (role == ROLE_HERD) {
-        run_herd(bench, await_end, NULL);
-        return;
-    }
-    if (hf_mutex(&lock, bench->client, bench_name(bench, labels[role], 0, name, sizeof(name)), NULL, &err) != HF_OK) {
+    if (hf_mutex(&lock, bench->client, bench_name(bench, label, 0, name, sizeof(name)), NULL, &err) != HF_OK) {
         bench_fail(bench, &err);
         return;
     }
-    if (role == ROLE_HANDOFF)
-        take_turns(bench, lock, false);
-    else
-        hold(bench, lock);
+    use(bench, lock);
     hf_free(lock);
 }
 
-/* Thread of the partner: stops the current scenario if the main process dies. */
-static void *watch_parent(void *arg)
+static void take_turns_as_second(struct bench *bench, hf_lock *lock)
 {
-    struct bench *bench = arg;
-
-    while (getppid() == bench->partner && !atomic_load(&bench->page->stop))
-        bench_sleep_ns(50000000);
-    atomic_store(&bench->page->stop, true);
-    return NULL;
+    take_turns(bench, lock, false);
 }
 
-static _Noreturn void partner_run(struct bench *bench, const char *url, int64_t timeout_ms)
+static void handoff_role(struct bench *bench)
 {
-    pthread_t      watcher;
-    struct request request;
-    hf_error       err;
-
-    while (recv(bench->channel, &request, sizeof(request), 0) == sizeof(request)) {
-        if (bench->client == NULL) {
-            if (pthread_create(&watcher, NULL, watch_parent, bench) == 0)
-                pthread_detach(watcher);
-            if (hf_open(&bench->client, url,
-                        HF_CLIENT_OPTIONS(.watchdog_ms = BENCH_WATCHDOG_MS, .server_timeout_ms = timeout_ms),
-                        &err) != HF_OK)
-                bench_fail(bench, &err);
-            secret_wipe_environment();
-        }
-        if (bench->client != NULL)
-            run_role(bench, request.role);
-        if (send(bench->channel, "", 1, MSG_NOSIGNAL) != 1)
-            break;
-    }
-    hf_close(bench->client, BENCH_WAIT_MS);
-    _exit(0);
+    with_lock(bench, "handoff", take_turns_as_second);
 }
 
-bool bench_partner_start(struct bench *bench, const char *url, int64_t timeout_ms)
+static void herd_role(struct bench *bench)
 {
-    static const int ours[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
-    pid_t            parent = getpid();
-    int              ends[2];
-
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
-        return false;
-    bench->partner = fork();
-    if (bench->partner == 0) {
-        for (size_t i = 0; i < sizeof(ours) / sizeof(ours[0]); i++)
-            signal(ours[i], SIG_IGN);
-        close(ends[0]);
-        bench->partner = parent;
-        bench->channel = ends[1];
-        bench->side = 1;
-        partner_run(bench, url, timeout_ms);
-    }
-    close(ends[1]);
-    bench->channel = ends[0];
-    return bench->partner > 0;
+    run_herd(bench, await_end, NULL);
 }
 
-/* The partner's calls all have timeouts. If it still hangs, it is killed, and its short leases expire. */
-void bench_partner_end(struct bench *bench)
+static void holder_role(struct bench *bench)
 {
-    int64_t end = bench_now_ns() + TIMEOUT_NS;
-
-    close(bench->channel);
-    while (waitpid(bench->partner, NULL, WNOHANG) == 0) {
-        if (bench_now_ns() > end)
-            kill(bench->partner, SIGKILL);
-        bench_sleep_ns(1000000);
-    }
-}
-
-static bool send_request(struct bench *bench, enum role role)
-{
-    struct request request = {role, bench->budget_ns};
-    hf_error       err = {.status = HF_EEXHAUSTED, .text = "the second benchmark process exited unexpectedly"};
-
-    if (send(bench->channel, &request, sizeof(request), MSG_NOSIGNAL) == sizeof(request))
-        return true;
-    return bench_fail(bench, &err);
-}
-
-/* Ends the scenario on both sides. */
-static bool await_partner(struct bench *bench)
-{
-    hf_error err = {.status = HF_EEXHAUSTED, .text = "the second benchmark process exited unexpectedly"};
-    char     end;
-
-    atomic_store(&bench->page->over, true);
-    if (recv(bench->channel, &end, 1, 0) != 1)
-        return bench_fail(bench, &err);
-    return !atomic_load(&bench->page->failed) && !atomic_load(&bench->page->stop);
+    with_lock(bench, "wait", hold);
 }
 
 /* ---- The main process -------------------------------------------------------------------------------------------- */
-
-static bool skip_if_in_process(const struct bench *bench, struct bench_row *row)
-{
-    if (bench->in_process) {
-        row->unsupported = true;
-        snprintf(row->remark, sizeof(row->remark), "memory: cannot be shared with a second process");
-    }
-    return bench->in_process;
-}
 
 static void begin(struct bench *bench)
 {
@@ -320,13 +206,8 @@ static hf_lock *acquire_named(struct bench *bench, const char *label)
     return NULL;
 }
 
-static bool has_samples(const struct bench *bench)
-{
-    return atomic_load(&bench->page->sides[0].count) + atomic_load(&bench->page->sides[1].count) > 0;
-}
-
 /* Ends the scenario after its time budget, counted from the partner's first wait. If there is no sample by then,
- * waits up to TIMEOUT_NS for one. */
+ * waits up to BENCH_PATIENCE_NS for one. */
 static void *end_after_budget(void *arg)
 {
     struct bench *bench = arg;
@@ -334,7 +215,8 @@ static void *end_after_budget(void *arg)
 
     wait_for_count(bench, &bench->page->waits_started[1], 1);
     end = bench_now_ns() + bench->budget_ns;
-    while (!bench_is_ended(bench) && ((now = bench_now_ns()) < end || (!has_samples(bench) && now < end + TIMEOUT_NS)))
+    while (!bench_is_ended(bench) &&
+           ((now = bench_now_ns()) < end || (!bench_has_samples(bench) && now < end + BENCH_PATIENCE_NS)))
         bench_sleep_ns(1000000);
     atomic_store(&bench->page->over, true);
     return NULL;
@@ -345,7 +227,7 @@ bool bench_handoff(struct bench *bench, struct bench_row *row)
     pthread_t clock;
     int64_t   started = bench_now_ns();
 
-    if (skip_if_in_process(bench, row))
+    if (bench_lacks_partner(bench, row))
         return true;
     begin(bench);
     hf_lock *lock = acquire_named(bench, "handoff");
@@ -353,14 +235,14 @@ bool bench_handoff(struct bench *bench, struct bench_row *row)
         return false;
     bench->page->settle_ns = SETTLE_NS + 2 * (bench_now_ns() - started);
     atomic_store(&bench->page->turn, 0);
-    bool ok = send_request(bench, ROLE_HANDOFF);
+    bool ok = bench_partner_ask(bench, handoff_role);
     if (ok) {
         bool timed = pthread_create(&clock, NULL, end_after_budget, bench) == 0;
         atomic_store(&bench->page->over, !timed);
         take_turns(bench, lock, true);
         if (timed)
             pthread_join(clock, NULL);
-        ok = await_partner(bench);
+        ok = bench_partner_await(bench);
     }
     hf_free(lock);
     bench_summarise(bench, row, 0);
@@ -389,15 +271,15 @@ static bool open_gate(struct bench *bench, hf_lock *gate)
 
 bool bench_herd(struct bench *bench, struct bench_row *row)
 {
-    if (skip_if_in_process(bench, row))
+    if (bench_lacks_partner(bench, row))
         return true;
     begin(bench);
     hf_lock *gate = acquire_named(bench, "herd");
     if (gate == NULL)
         return false;
-    bool ok = send_request(bench, ROLE_HERD) && run_herd(bench, open_gate, gate);
+    bool ok = bench_partner_ask(bench, herd_role) && run_herd(bench, open_gate, gate);
     hf_free(gate);
-    ok = await_partner(bench) && ok;
+    ok = bench_partner_await(bench) && ok;
     bench_summarise(bench, row, bench->budget_ns);
     if (row->count > 0)
         row->attempts =
@@ -457,15 +339,15 @@ bool bench_waits(struct bench *bench, struct bench_row *row)
 {
     struct bench_thread threads[WAITERS];
 
-    if (skip_if_in_process(bench, row))
+    if (bench_lacks_partner(bench, row))
         return true;
     begin(bench);
-    if (!send_request(bench, ROLE_HOLDER))
+    if (!bench_partner_ask(bench, holder_role))
         return false;
     bool ok = wait_for_turn(bench, 1);
     if (ok) {
         ok = bench_threads_start(bench, threads, WAITERS, "wait", false, wait_on) && watch_waiters(bench, row);
         bench_threads_end(threads, WAITERS);
     }
-    return await_partner(bench) && ok;
+    return bench_partner_await(bench) && ok;
 }

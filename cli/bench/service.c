@@ -8,11 +8,13 @@
 
 #include "bench/bench.h"
 
+#define THREADS 64
 #define HELD 100
 #define PAUSE_NS 10000000 /* after a failed call, so that a store that refuses at once is not flooded */
 
 struct service {
     struct bench       *bench;
+    int                 thread_count;
     pthread_mutex_t     start; /* locked until all threads exist */
     int64_t             begin_ns;
     atomic_size_t       orders;
@@ -76,9 +78,9 @@ static void run_threads(struct service *service, struct bench_row *row)
 
     bench_samples_clear(bench);
     pthread_mutex_lock(&service->start);
-    while (count < bench->threads && pthread_create(&service->threads[count], NULL, take_orders, service) == 0)
+    while (count < service->thread_count && pthread_create(&service->threads[count], NULL, take_orders, service) == 0)
         count++;
-    if (count < bench->threads)
+    if (count < service->thread_count)
         bench_fail(bench, &err);
     service->begin_ns = bench_now_ns();
     pthread_mutex_unlock(&service->start);
@@ -134,7 +136,7 @@ static void release_all(struct service *service)
 
 static bool report(struct service *service, struct bench_row *row)
 {
-    row->threads = service->bench->threads;
+    row->threads = service->thread_count;
     row->failed = atomic_load(&service->failed);
     row->lost = service->lost;
     if (row->count == 0)
@@ -151,6 +153,7 @@ bool bench_service(struct bench *bench, struct bench_row *row)
 {
     struct service service = {.bench = bench, .start = PTHREAD_MUTEX_INITIALIZER};
 
+    service.thread_count = bench->threads != 0 ? bench->threads : THREADS;
     if (hold_all(&service))
         run_threads(&service, row);
     release_all(&service);

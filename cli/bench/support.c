@@ -62,6 +62,11 @@ void bench_samples_clear(struct bench *bench)
     }
 }
 
+bool bench_has_samples(const struct bench *bench)
+{
+    return atomic_load(&bench->page->sides[0].count) + atomic_load(&bench->page->sides[1].count) > 0;
+}
+
 static int compare_samples(const void *a, const void *b)
 {
     int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;

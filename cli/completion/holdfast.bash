@@ -104,7 +104,7 @@ _holdfast()
     elif [[ $subcommand == @(guard|probe) ]]; then
         _filedir
     elif [[ $subcommand == bench ]]; then
-        local scenarios='mutex fair reader semaphore reentry names renewal threads handoff herd waits service'
+        local scenarios='mutex fair reader semaphore reentry names renewal threads handoff herd waits service hot zipf'
         COMPREPLY=($(compgen -W "$scenarios" -- "$cur"))
     elif [[ $subcommand != @(doctor|metrics|renew|unlock) ]] && ((operand >= cword)); then
         _holdfast_names

@@ -105,6 +105,17 @@ def test_the_service_scenario_ends_at_its_limit_of_names(sandbox):
     assert row["count"] + row["failed"] == 100000 and "limit of names" in row["remark"]
 
 
+def test_the_sales(sandbox):
+    ran = sandbox.run("bench", "--json", "--seconds", "2", "--timeout", "1m", "--threads", "7", "hot", "zipf")
+    assert ran.code == 0, ran.err
+    for row, count in zip(json.loads(ran.out)["bench"], (1, 100), strict=True):
+        check_statistics(row)
+        assert set(row) == KEYS and row["threads"] == 7
+        assert re.match(rf"threads: 7; names: {count}; [0-9.]+ times the rate of one thread alone", row["remark"])
+        assert row["per_second"] <= 1000 * count + 7  # each grant lasts a millisecond
+    assert names(sandbox) == [] and sandbox.processes() == {}
+
+
 def start_service(redis, orders, seconds):
     """The server refuses the orders whose numbers do not match the pattern."""
     redis.server.command("ACL", "SETUSER", "app", "on", "nopass", "+@all", "allchannels", "~holdfast_client:*",
@@ -147,7 +158,7 @@ def test_an_unsupported_scenario_is_reported(sandbox):
     assert re.search(rb"^handoff +- +- +- +- memory: ", ran.out, re.M), ran.out
 
 
-@pytest.mark.parametrize("scenario", ["renewal", "handoff", "herd", "waits", "threads"])
+@pytest.mark.parametrize("scenario", ["renewal", "handoff", "herd", "waits", "threads", "hot"])
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_an_interrupted_bench_leaves_no_locks(sandbox, scenario, number):
     bench = sandbox.start("bench", "--seconds", "30", scenario)

@@ -10,7 +10,7 @@
 static const char *const statements[STATEMENTS][2] = {
     [ROW_INSERT] = {"INSERT INTO by_hand VALUES ('", "', 'somebody')"},
     [ROW_DELETE] = {"DELETE FROM by_hand WHERE name = '", "' AND owner = 'somebody'"},
-    [ADVISORY_LOCK] = {"SELECT 1 FROM DUAL WHERE GET_LOCK('", "', 0)"},
+    [ADVISORY_LOCK] = {"SELECT 1 FROM DUAL WHERE GET_LOCK('", "', 600)"},
     [ADVISORY_UNLOCK] = {"SELECT 1 FROM DUAL WHERE RELEASE_LOCK('", "')"},
 };
 

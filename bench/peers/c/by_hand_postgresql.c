@@ -12,7 +12,7 @@ static const struct {
 } statements[STATEMENTS] = {
     [ROW_INSERT] = {"insert", "INSERT INTO by_hand VALUES ($1, 'somebody') ON CONFLICT DO NOTHING"},
     [ROW_DELETE] = {"delete", "DELETE FROM by_hand WHERE name = $1 AND owner = 'somebody'"},
-    [ADVISORY_LOCK] = {"lock", "SELECT WHERE pg_try_advisory_lock(hashtextextended($1, 0))"},
+    [ADVISORY_LOCK] = {"lock", "SELECT pg_advisory_lock(hashtextextended($1, 0))"},
     [ADVISORY_UNLOCK] = {"unlock", "SELECT WHERE pg_advisory_unlock(hashtextextended($1, 0))"},
 };
 

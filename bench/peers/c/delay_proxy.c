@@ -21,7 +21,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define SOCKETS_MAX 512
+#define SOCKETS_MAX 4096
 #define PIECES_MAX 1024
 
 typedef struct piece {

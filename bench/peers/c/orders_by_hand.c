@@ -2,8 +2,8 @@
 /*
  * See orders.h: locks by hand on a pool of 10 connections, without lease, renewal or fence.
  *
- *   rows       INSERT and DELETE. Each statement borrows a connection.
- *   advisory   the server's session locks. An order keeps its connection while it holds the lock.
+ *   rows       INSERT and DELETE. Each statement borrows a connection. It cannot wait, so it takes no part in a sale.
+ *   advisory   the server's session locks. An order keeps its connection while it waits for the lock and holds it.
  */
 #include <pthread.h>
 #include <string.h>
@@ -56,14 +56,19 @@ const char *orders_open(const char *url, const char *method)
     return by_hand_version();
 }
 
-bool orders_pair(const char *name)
+bool orders_pair(const char *name, int wait_ms)
 {
+    (void)wait_ms;
     if (!advisory)
         return run_pooled(ROW_INSERT, name) && run_pooled(ROW_DELETE, name);
 
     connection *c = borrow();
-    bool        ok = by_hand_run(c, ADVISORY_LOCK, name) && by_hand_run(c, ADVISORY_UNLOCK, name);
+    bool        ok = by_hand_run(c, ADVISORY_LOCK, name);
 
+    if (ok) {
+        orders_work();
+        ok = by_hand_run(c, ADVISORY_UNLOCK, name);
+    }
     give_back(c);
     return ok;
 }

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* See orders.h: Holdfast. Its lease is short, so that the held locks need renewals during a measurement. */
+/*
+ * See orders.h: Holdfast. With the argument "defaults" it has the default lease. Otherwise its lease is short, so that
+ * the held locks need renewals during a measurement.
+ */
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include <holdfast.h>
@@ -19,23 +23,26 @@ const char *orders_open(const char *url, const char *method)
 {
     static char version[32];
     uint32_t    number = hf_version();
+    int64_t     lease_ms = strcmp(method, "defaults") == 0 ? 0 : LEASE_MS;
     hf_error    err;
 
-    (void)method;
-    for (int i = 1; hf_open(&client, url, HF_CLIENT_OPTIONS(.watchdog_ms = LEASE_MS), &err) != HF_OK; i++)
+    for (int i = 1; hf_open(&client, url, HF_CLIENT_OPTIONS(.watchdog_ms = lease_ms), &err) != HF_OK; i++)
         if (err.status != HF_EUNREACHABLE || i == TRIES)
             orders_fail("open", err.text);
     snprintf(version, sizeof version, "%u.%u.%u", number >> 16, number >> 8 & 255, number & 255);
     return version;
 }
 
-bool orders_pair(const char *name)
+bool orders_pair(const char *name, int wait_ms)
 {
     hf_lock *lock = NULL;
     hf_error err;
-    bool ok = hf_mutex(&lock, client, name, NULL, &err) == HF_OK && hf_acquire(lock, WAIT_MS, NULL, &err) == HF_OK &&
-              hf_release(lock, &err) == HF_OK;
+    bool     ok = hf_mutex(&lock, client, name, NULL, &err) == HF_OK && hf_acquire(lock, wait_ms, NULL, &err) == HF_OK;
 
+    if (ok) {
+        orders_work();
+        ok = hf_release(lock, &err) == HF_OK;
+    }
     if (!ok)
         fprintf(stderr, "%s\n", err.text);
     hf_free(lock);

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Phaser;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
@@ -165,6 +166,46 @@ public class Agent {
         return "ok " + (count.get() - failed.get()) + " " + (System.nanoTime() - began.get()) + " " + failed + " -1";
     }
 
+    static int pickName(int names) {
+        while (true) {
+            int index = ThreadLocalRandom.current().nextInt(names);
+            if (ThreadLocalRandom.current().nextInt(index + 1) == 0) {
+                return index;
+            }
+        }
+    }
+
+    static String sale(String prefix, int threads, long warmUpMs, long ms, int names) throws Exception {
+        AtomicLong count = new AtomicLong();
+        AtomicLong longestWait = new AtomicLong();
+        long begin = System.nanoTime() + warmUpMs * 1_000_000;
+        long end = begin + ms * 1_000_000;
+        List<Thread> all = new ArrayList<>();
+        for (int t = 0; t < threads; t++) {
+            Thread thread = new Thread(() -> {
+                try {
+                    for (long asked = System.nanoTime(); asked < end; asked = System.nanoTime()) {
+                        Owner owner = lib.owner(prefix + "-" + pickName(names));
+                        owner.acquire();
+                        long at = System.nanoTime();
+                        longestWait.accumulateAndGet(at - asked, Math::max);
+                        count.addAndGet(at >= begin && at < end ? 1 : 0);
+                        Thread.sleep(1);
+                        owner.release();
+                    }
+                } catch (Exception e) {
+                    fail(e);
+                }
+            });
+            thread.start();
+            all.add(thread);
+        }
+        for (Thread thread : all) {
+            thread.join();
+        }
+        return "ok " + count + " 0 " + longestWait;
+    }
+
     static void fail(Exception e) {
         System.out.println("failed " + String.valueOf(e).replace('\n', ' '));
         System.out.flush();
@@ -189,6 +230,8 @@ public class Agent {
             return free();
         case "orders":
             return orders(w[1], n[0], n[1]);
+        case "sale":
+            return sale(w[1], n[0], n[1], n[2], n[3]);
         case "turns":
             return turns(w[1], n[0], n[1], n[2], n[3]);
         default:
