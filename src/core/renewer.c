@@ -21,6 +21,7 @@
 /* Grants that are due within this fraction of their lease join the current batch. So many grants need only one
  * request per period. */
 #define BATCH_WINDOW_DIVISOR 6
+#define BATCH_MAX 16384 /* so that a store can answer a whole request within one server timeout */
 #define NO_MEMORY_PAUSE_MS 100
 
 bool hf__renewer_init(hf__renewer *renewer, hf_client *client)
@@ -91,7 +92,7 @@ static hf__held_grant *take_due(hf__renewer *renewer, int64_t now_us, size_t *co
     held = next_to_renew(renewer);
     if (held == NULL || held->renewal_timer.at_us > now_us)
         return NULL;
-    while (held != NULL &&
+    while (held != NULL && *count < BATCH_MAX &&
            held->renewal_timer.at_us <= hf__after_ms(now_us, held->claim.lease_ms / BATCH_WINDOW_DIVISOR)) {
         hf__heap_remove(&renewer->renewals, &held->renewal_timer);
         held->next_due = list;
@@ -209,13 +210,36 @@ static bool is_outdated(const hf_renewal *renewal, const hf__held_grant *held)
     return renewal->answer == HF_RENEWAL_GONE && renewal->claim->fence != held->claim.fence;
 }
 
-/* The store answered on time, and still had no room for a grant that has used half of its lease. */
-static bool is_late(const hf__renewal_batch *batch, size_t index, int64_t now_us)
+static bool has_used_half(const hf__held_grant *held, int64_t lease_ms, int64_t now_us)
 {
-    const hf_renewal *renewal = &batch->request.renewals[index];
+    return hf__ms_until(held->deadline_us, now_us) < lease_ms / 2;
+}
 
-    return renewal->answer == HF_RENEWAL_DEFERRED && now_us <= batch->overdue_us &&
-           hf__ms_until(batch->grants[index]->deadline_us, now_us) < renewal->lease_ms / 2;
+/* A session may keep a grant below half of its lease all the time, so the grant must also have waited for long. */
+static bool has_left_one_behind(const hf__renewal_batch *batch, int64_t now_us)
+{
+    const hf__held_grant *next = next_to_renew(&batch->client->renewer);
+
+    return batch->request.count == BATCH_MAX && next != NULL &&
+           now_us - next->renewal_timer.at_us > (next->deadline_us - now_us) / 3 &&
+           has_used_half(next, hf__held_grant_renewal_ms(next, now_us), now_us);
+}
+
+/* Under the mutex. The store answered on time, and still had no room for a grant that has used half of its lease. Such
+ * a grant was deferred, or did not fit into the request. */
+static bool is_late(const hf__renewal_batch *batch, int64_t now_us)
+{
+    bool all_answered = true;
+
+    if (now_us > batch->overdue_us)
+        return false;
+    for (size_t i = 0; i < batch->request.count; i++) {
+        const hf_renewal *renewal = &batch->request.renewals[i];
+        if (renewal->answer == HF_RENEWAL_DEFERRED && has_used_half(batch->grants[i], renewal->lease_ms, now_us))
+            return true;
+        all_answered = all_answered && renewal->answer != HF_RENEWAL_UNKNOWN;
+    }
+    return all_answered && has_left_one_behind(batch, now_us);
 }
 
 /* Under the mutex. One late batch may only be catching up after an outage. */
@@ -229,7 +253,7 @@ static void note_lateness(hf_client *client, bool late, int64_t now_us)
 /* Under the mutex. Skips grants that were released meanwhile. If the request failed, all results are unknown. */
 static void handle_reply(hf__renewal_batch *batch, int64_t now_us)
 {
-    bool failed = batch->request.status != HF_OK, late = false;
+    bool failed = batch->request.status != HF_OK;
 
     if (failed)
         batch->client->stats.server_errors++;
@@ -237,11 +261,10 @@ static void handle_reply(hf__renewal_batch *batch, int64_t now_us)
         hf_renewal *renewal = &batch->request.renewals[i];
         if (failed || is_outdated(renewal, batch->grants[i]))
             renewal->answer = HF_RENEWAL_UNKNOWN;
-        late = late || is_late(batch, i, now_us);
         hf__held_grant_renewed(batch->grants[i], renewal, batch->sent_us, now_us);
         abandon_if_orphan(batch->grants[i]);
     }
-    note_lateness(batch->client, late, now_us);
+    note_lateness(batch->client, is_late(batch, now_us), now_us);
     free_batch(batch);
 }
 

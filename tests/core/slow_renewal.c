@@ -111,6 +111,61 @@ static void a_client_that_is_behind_keeps_its_locks_and_takes_no_more(void **sta
         hf_free(locks[i]);
 }
 
+enum { CROWD = 70000 };
+
+/* The hook's server times out on a renewal of more than 20,000 claims. pass_seconds() delivers its replies. */
+static void renew_up_to_20000(hf_request *request)
+{
+    if (request->verb == HF_VERB_RENEW && request->count > 20000)
+        request->status = request->err.status = HF_EUNREACHABLE;
+    else
+        hooked_execute(request);
+    if (request->verb == HF_VERB_RENEW)
+        hooked.pending = request;
+}
+
+/* Acquires CROWD locks at once, and passes a lease. Returns whether the client has refused a further lock meanwhile. */
+static bool is_refused_beside_a_crowd(int renewal_ms)
+{
+    static hf_lock *locks[CROWD];
+    hf_lock        *further = must_mutex(hooked.client, "further", NULL);
+    bool            refused = false;
+
+    hooked.hook = renew_up_to_20000;
+    for (int i = 0; i < CROWD; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "crowd:%d", i);
+        locks[i] = must_mutex(hooked.client, name, NULL);
+        must_acquire(locks[i], HF_NOWAIT);
+    }
+    for (int ms = 0; ms < 32000; ms += renewal_ms) {
+        hooked_pass(renewal_ms - 1000);
+        pass_seconds(1);
+        refused = hf_acquire(further, HF_NOWAIT, NULL, NULL) == HF_EEXHAUSTED || refused;
+        hf_release(further, NULL);
+    }
+    hooked.hook = hooked_execute;
+    pass_seconds(1);
+    for (int i = 0; i < CROWD; i++) {
+        must_release(locks[i]);
+        hf_free(locks[i]);
+    }
+    hf_free(further);
+    return refused;
+}
+
+static void a_crowd_is_renewed_in_parts(void **state)
+{
+    (void)state;
+    assert_false(is_refused_beside_a_crowd(1000));
+}
+
+static void a_crowd_whose_parts_are_late_takes_no_more(void **state)
+{
+    (void)state;
+    assert_true(is_refused_beside_a_crowd(1900));
+}
+
 static void need_100_ms_for_a_renewal(hf_request *request)
 {
     if (request->verb == HF_VERB_RENEW && request->deadline_us < hf__after_ms(hf__now_us(), 100))
@@ -149,6 +204,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         HOOKED_TEST(a_late_reply_counts_and_holds_up_no_other_grant),
         HOOKED_TEST(a_client_that_is_behind_keeps_its_locks_and_takes_no_more),
+        HOOKED_TEST(a_crowd_is_renewed_in_parts),
+        HOOKED_TEST(a_crowd_whose_parts_are_late_takes_no_more),
         HOOKED_TEST(grants_that_expire_do_not_cut_renewals_short),
     };
 

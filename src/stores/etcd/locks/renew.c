@@ -115,15 +115,30 @@ static int renew_batch(hf__etcd_op *op, hf_renewal *renewals, size_t count)
     return status;
 }
 
-/* The server does not report its limit for a transaction, so a batch that it refuses is halved. */
+/* The core judges by the lease whether a deferred claim is late, and no claim outlasts the session. */
+static void defer(hf__etcd_op *op, hf_renewal *renewals, size_t count)
+{
+    int64_t ttl_ms = hf__etcd_session_now(op->etcd).lease.ttl_ms;
+
+    for (size_t i = 0; i < count; i++) {
+        renewals[i].answer = HF_RENEWAL_DEFERRED;
+        renewals[i].lease_ms = MIN(renewals[i].lease_ms, ttl_ms);
+    }
+}
+
+/* Begins with the most urgent claims, and defers those that are left after half of the time (contract 28). The server
+ * does not report its limit for a transaction, so a batch that it refuses is halved. */
 static int renew_batches(hf__etcd_op *op, hf_request *request)
 {
-    for (size_t done = 0; done < request->count;) {
-        size_t size = atomic_load(&op->etcd->batch_size), count = MIN(request->count - done, size);
-        int    status = renew_batch(op, request->renewals + done, count);
+    int64_t until_us = op->begun_us / 2 + request->deadline_us / 2;
+    size_t  left = request->count;
+
+    while (left > 0 && (left == request->count || hf__now_us() < until_us)) {
+        size_t size = atomic_load(&op->etcd->batch_size), count = MIN(left, size);
+        int    status = renew_batch(op, request->renewals + left - count, count);
 
         if (status == HF_OK) {
-            done += count;
+            left -= count;
             op->call.deadline_us = request->deadline_us;
         } else if (count > 1 && hf__etcd_too_many_ops(op->call.err)) {
             atomic_store(&op->etcd->batch_size, count / 2);
@@ -131,6 +146,7 @@ static int renew_batches(hf__etcd_op *op, hf_request *request)
             return status;
         }
     }
+    defer(op, request->renewals, left);
     return HF_OK;
 }
 
@@ -146,5 +162,5 @@ int hf__etcd_renew(hf__etcd_op *op, hf_request *request)
     if (status == HF_OK)
         status = renew_batches(op, request);
     /* The answers before a failure count, so a slow link still renews any number of claims. */
-    return request->count > 0 && request->renewals[0].answer != HF_RENEWAL_UNKNOWN ? HF_OK : status;
+    return request->count > 0 && request->renewals[request->count - 1].answer != HF_RENEWAL_UNKNOWN ? HF_OK : status;
 }

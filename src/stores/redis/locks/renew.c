@@ -244,7 +244,8 @@ static size_t send_chunk(item **left, size_t count, hf__command *before, bool dr
     return kept;
 }
 
-/* The command buffer is final here. The batch may be gone once its last command is submitted. */
+/* The command buffer is final here. The most urgent claims go first. The batch may be gone once its last command is
+ * submitted. */
 static bool send_all(batch *b)
 {
     hf_request  *request = b->request;
@@ -257,7 +258,7 @@ static bool send_all(batch *b)
     if (left == NULL)
         return false;
     for (size_t i = 0; i < count; i++) {
-        item *it = left[i] = &b->items[i];
+        item *it = left[i] = &b->items[count - 1 - i];
         item_command(it, b->text.bytes + it->from, it->len);
         if (hf__multiplexer_first_use(it->routed.node->mux, it->script)) /* a slow server leaves no time for NOSCRIPT */
             add_source(it);
