@@ -23,34 +23,35 @@ enum hf__db_statement {
     HF__DB_JOIN_LOCKED, /* (as JOIN, named_lock): also takes the named lock */
     HF__DB_FAST_TICKET, /* (name ticket) -> a new ticket, if `ticket` is still the last one */
     HF__DB_FAST_JOIN,   /* (as JOIN): skips the queue check; with an idle column -> ticket */
-    HF__DB_FAST_JOIN_LOCKED, /* (as JOIN_LOCKED) */
-    HF__DB_FIRST_TICKET,     /* (name) -> a ticket, if the name has neither a row nor a claim; creates the row */
-    HF__DB_FIRST_JOIN,       /* with an idle column: FIRST_TICKET and FAST_JOIN in one statement */
-    HF__DB_FAST_LEAVE,       /* (name ticket id): DELETE; with an idle column -> deleted, idle */
-    HF__DB_QUEUE,            /* (name) -> place holder now; an empty queue gives a NULL ticket */
-    HF__DB_AHEAD,            /* (name ticket) -> as QUEUE, up to this ticket */
-    HF__DB_POLL,             /* names as ?0 -> name id weight capacity; unexpired claims, by name and ticket */
-    HF__DB_REAP,             /* (name): deletes the expired claims */
-    HF__DB_RENEW,            /* (name ticket id lease entered): extends a live claim */
-    HF__DB_RENEW_ALL,        /* (lease), keys as ?0, and names: extends the live claims; see renew.c */
-    HF__DB_ENTER,            /* (name ticket id lease): extends and enters a live claim that fits */
-    HF__DB_INSPECT,          /* (name ticket id number) -> number, if the claim is live */
-    HF__DB_LOCK_NOW,         /* (name ticket id) -> two unused columns; locks the claim, or fails without a wait */
-    HF__DB_DELETE,           /* (name ticket id): deletes an unexpired claim */
-    HF__DB_CLEAR,            /* (name ticket id): deletes a claim, expired or not */
-    HF__DB_KEEP,             /* (name ticket id lease): sets the lease and clears the client */
-    HF__DB_SHARE,            /* (name ticket id): downgrades a writer to a reader */
-    HF__DB_TOMBSTONE,        /* (name id until) */
-    HF__DB_NOTIFY,           /* (name client first): see hf__db_add_notify() */
-    HF__DB_UNLOCK,           /* (named_lock): releases the named lock */
-    HF__DB_NAME,             /* (name) -> place holder name; unexpired claims, by ticket */
-    HF__DB_CLAIMS_END,       /* (bounds) -> name; this and the next take the groups of stores/sql/page.h */
-    HF__DB_CLAIMS,           /* (range) -> as NAME; by name */
-    HF__DB_EXPIRED,          /* (limit) -> name ticket */
-    HF__DB_DROP,             /* (name ticket): deletes the claim if it has expired */
-    HF__DB_BEGIN_SWEEP,      /* (now floor interval): raises the ticket floor if a sweep is due */
-    HF__DB_IDLE,             /* (before limit) -> names whose last ticket is older */
-    HF__DB_DELETE_ROWS,      /* (before) and a list of names: deletes the rows that are still that old */
+    HF__DB_FAST_JOIN_LOCKED,  /* (as JOIN_LOCKED) */
+    HF__DB_FIRST_TICKET,      /* (name) -> a ticket, if the name has neither a row nor a claim; creates the row */
+    HF__DB_FIRST_JOIN,        /* as FAST_JOIN, after FIRST_TICKET; with an idle column it includes that */
+    HF__DB_FIRST_JOIN_LOCKED, /* (as JOIN_LOCKED) */
+    HF__DB_FAST_LEAVE,        /* (name ticket id): DELETE; with an idle column -> deleted, idle */
+    HF__DB_QUEUE,             /* (name) -> place holder now; an empty queue gives a NULL ticket */
+    HF__DB_AHEAD,             /* (name ticket) -> as QUEUE, up to this ticket */
+    HF__DB_POLL,              /* names as ?0 -> name id weight capacity; unexpired claims, by name and ticket */
+    HF__DB_REAP,              /* (name): deletes the expired claims */
+    HF__DB_RENEW,             /* (name ticket id lease entered): extends a live claim */
+    HF__DB_RENEW_ALL,         /* (lease), keys as ?0, and names: extends the live claims; see renew.c */
+    HF__DB_ENTER,             /* (name ticket id lease): extends and enters a live claim that fits */
+    HF__DB_INSPECT,           /* (name ticket id number) -> number, if the claim is live */
+    HF__DB_LOCK_NOW,          /* (name ticket id) -> two unused columns; locks the claim, or fails without a wait */
+    HF__DB_DELETE,            /* (name ticket id): deletes an unexpired claim */
+    HF__DB_CLEAR,             /* (name ticket id): deletes a claim, expired or not */
+    HF__DB_KEEP,              /* (name ticket id lease): sets the lease and clears the client */
+    HF__DB_SHARE,             /* (name ticket id): downgrades a writer to a reader */
+    HF__DB_TOMBSTONE,         /* (name id until) */
+    HF__DB_NOTIFY,            /* (name client first): see hf__db_add_notify() */
+    HF__DB_UNLOCK,            /* (named_lock): releases the named lock */
+    HF__DB_NAME,              /* (name) -> place holder name; unexpired claims, by ticket */
+    HF__DB_CLAIMS_END,        /* (bounds) -> name; this and the next take the groups of stores/sql/page.h */
+    HF__DB_CLAIMS,            /* (range) -> as NAME; by name */
+    HF__DB_EXPIRED,           /* (limit) -> name ticket */
+    HF__DB_DROP,              /* (name ticket): deletes the claim if it has expired */
+    HF__DB_BEGIN_SWEEP,       /* (now floor interval): raises the ticket floor if a sweep is due */
+    HF__DB_IDLE,              /* (before limit) -> names whose last ticket is older */
+    HF__DB_DELETE_ROWS,       /* (before) and a list of names: deletes the rows that are still that old */
 
     /* These directly follow a JOIN or an ENTER in its transaction, and act only if it has entered the claim.
      * `outcome` and `mark` are the groups of stores/sql/mark.h. */

@@ -204,8 +204,7 @@ int hf__db_uncontended_join(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_
         hf__batch_add(batch, HF__DB_BEGIN, NULL, 0);
         hf__batch_add(batch, last == HF__DB_NO_ROW ? HF__DB_FIRST_TICKET : HF__DB_FAST_TICKET, args, 2);
     }
-    hf__db_add_join(db, conn, batch, request,
-                    has_idle_column && last == HF__DB_NO_ROW ? HF__DB_FIRST_JOIN : HF__DB_FAST_JOIN);
+    hf__db_add_join(db, conn, batch, request, last == HF__DB_NO_ROW ? HF__DB_FIRST_JOIN : HF__DB_FAST_JOIN);
     if (!has_idle_column)
         hf__batch_add(batch, HF__DB_COMMIT, NULL, 0);
     status = hf__db_round_trip(db, conn, batch, request->deadline_us, &reply, &request->err);

@@ -104,6 +104,12 @@ static const char view[] =
     " VALUES (IF(ROW_COUNT()=1 AND LAST_INSERT_ID()<=?13,?1,NULL),LAST_INSERT_ID(),?2,?3,?4,?5,?6," NOW                \
     "+?7,LAST_INSERT_ID(),LAST_INSERT_ID(),?8," named_lock ",?9,?10,?11,?12)"
 
+/* This must not fail. FIRST_TICKET locks rows even if it draws no ticket, and they would await a ROLLBACK. */
+#define FIRST_JOIN(named_lock)                                                                                         \
+    "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT ?1,LAST_INSERT_ID(),?2,?3,?4,?5,?6," NOW                      \
+    "+?7,LAST_INSERT_ID(),LAST_INSERT_ID(),?8," named_lock                                                             \
+    ",?9,?10,?11,?12 FROM DUAL WHERE ROW_COUNT()=1 AND LAST_INSERT_ID()<=?13"
+
 /* The floor is read under a lock, so that no sweep raises it and removes the row in between. */
 #define CREATE_ROW(condition)                                                                                          \
     "INSERT IGNORE INTO holdfast_lock (name,tail) SELECT ?1,floor FROM holdfast_meta WHERE id=1" condition             \
@@ -214,7 +220,8 @@ static const char *const statements[HF__DB_STATEMENTS] = {
         "INSERT IGNORE INTO holdfast_lock (name,tail) SELECT ?1,LAST_INSERT_ID(GREATEST(floor+1," NOW "))"
         " FROM holdfast_meta WHERE id=1 AND " NONE(
             "holdfast_claim FORCE INDEX (PRIMARY) WHERE name=?1") " LOCK IN SHARE MODE",
-    [HF__DB_FIRST_JOIN] = "DO 0",
+    [HF__DB_FIRST_JOIN] = FIRST_JOIN("0"),
+    [HF__DB_FIRST_JOIN_LOCKED] = FIRST_JOIN("COALESCE(GET_LOCK(?15,0),0)"),
     [HF__DB_FAST_LEAVE] =
         "DELETE FROM holdfast_claim WHERE name=?1 AND ticket=?2 AND id=?3 AND mode<>0 AND expires_us>" NOW,
     [HF__DB_QUEUE] = QUEUE(""),

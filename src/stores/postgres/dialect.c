@@ -240,6 +240,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_FAST_JOIN_LOCKED] = "SELECT 0",
     [HF__DB_FIRST_TICKET] = "SELECT 0",
     [HF__DB_FIRST_JOIN] = "EXECUTE hf_first_join(?1,?2,?3,?4,?5,?6,?7,?8,?9,?10,?11,?12,?13)",
+    [HF__DB_FIRST_JOIN_LOCKED] = "SELECT 0",
     [HF__DB_FAST_LEAVE] = "EXECUTE hf_sole_leave(?1,?2,?3)",
     [HF__DB_QUEUE] = "EXECUTE hf_queue(?1)",
     [HF__DB_AHEAD] = "EXECUTE hf_ahead(?1,?2)",

@@ -295,6 +295,26 @@ static void a_held_name_is_not_taken_for_a_new_one(void **state)
     must_close(client);
 }
 
+/* Another round trip would be a ROLLBACK, and the name's row would be locked until then. A sweep may add some. */
+static void a_name_that_was_not_new_costs_one_more_round_trip(void **state)
+{
+    hf_client *client = open_via_relay("", LONG_LEASE_MS), *other = open_directly();
+    int        least = INT_MAX;
+
+    (void)state;
+    for (int i = 0; i < 3; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "known:%d", i);
+        turns_of_a_pair(other, name);
+        hf_free(after_new_names(client, name));
+        int taken = turns_of_a_pair(client, name);
+        least = taken < least ? taken : least;
+    }
+    assert_int_equal(least, 3);
+    must_close(other);
+    must_close(client);
+}
+
 static void a_new_names_fence_is_above_the_floor(void **state)
 {
     hf_client *client = open_directly();
@@ -380,6 +400,7 @@ static int run_cases(void)
         CASE(a_waiter_that_polls_enters_after_a_minimum_hold),
         CASE(a_large_renewal_finds_the_one_lost_lock),
         CASE(closing_releases_side_by_side),
+        CASE(a_name_that_was_not_new_costs_one_more_round_trip),
         CASE(a_held_name_is_not_taken_for_a_new_one),
         CASE(a_new_names_fence_is_above_the_floor),
         CASE(waiters_for_permits_renew_their_places_in_groups),

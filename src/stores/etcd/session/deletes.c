@@ -26,7 +26,8 @@ typedef struct hf__etcd_delete_group {
 
 /* ---- The first member -------------------------------------------------------------------------------------------- */
 
-/* The other members' threads wait, so their operations may be used here. */
+/* The other members' threads wait, so their operations may be used here. etcd may execute a transaction and
+ * then answer that its database is full. */
 static void send_group(hf__etcd *etcd, const group *g)
 {
     hf_error    err;
@@ -41,7 +42,7 @@ static void send_group(hf__etcd *etcd, const group *g)
         atomic_store(&etcd->batch_size, MAX(g->count / 2, 1));
     reply = op.call.reply;
     for (size_t i = 0; i < g->count; i++) {
-        g->members[i]->op->call.in_doubt |= op.call.in_doubt;
+        g->members[i]->op->call.in_doubt |= op.call.in_doubt || status == HF_EEXHAUSTED;
         g->members[i]->settled = status == HF_OK;
         g->members[i]->deleted = hf__etcd_next_deleted(&reply);
     }
