@@ -3,11 +3,13 @@
 #include "stores/mysql/check.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "stores/database/check.h"
 #include "stores/mysql/named_lock_notify.h"
 
+#define UNPURGED_MAX 5000 /* transactions */
 #define CRASH_WARNING                                                                                                  \
     ": a crash of the server's machine may lose the newest grants, which would allow two holders at once"
 
@@ -94,6 +96,29 @@ static void check_durability(hf__db_check *c)
                strcmp(text, "STATEMENT") == 0 ? ": READ COMMITTED cannot be written to it; use ROW or MIXED" : "");
 }
 
+/* Deleted claims stay in the table while a transaction may see them, and each attempt on their name passes them. The
+ * tables of InnoDB need the privilege PROCESS. Without it, only MariaDB tells how much is left to purge. */
+static void check_snapshots(hf__db_check *c)
+{
+    char unpurged[32], oldest[32];
+
+    hf__db_check_query(c, "SELECT count FROM information_schema.innodb_metrics WHERE name='trx_rseg_history_len'",
+                       unpurged, sizeof unpurged);
+    if (unpurged[0] == '\0')
+        hf__db_check_query(c,
+                           "SELECT variable_value FROM information_schema.global_status"
+                           " WHERE variable_name='INNODB_HISTORY_LIST_LENGTH'",
+                           unpurged, sizeof unpurged);
+    if (strtoll(unpurged, NULL, 10) <= UNPURGED_MAX)
+        return;
+    hf__db_check_query(c, "SELECT trx_mysql_thread_id FROM information_schema.innodb_trx ORDER BY trx_started LIMIT 1",
+                       oldest, sizeof oldest);
+    hf__report(&c->findings, HF_NOTABLE, "snapshots",
+               "%s old transactions are not purged, which slows busy names; end the oldest open one (%s%s), or give "
+               "the locks their own server",
+               unpurged, oldest[0] != '\0' ? "connection " : "see information_schema.innodb_trx", oldest);
+}
+
 static void check_waiting(hf__db_check *c)
 {
     const hf__my_notify *notify = c->db->notifier_state;
@@ -113,6 +138,7 @@ int hf__mysql_check(hf__db *db, hf__db_conn *conn, hf_request *request)
     check_writes(&c);
     check_tables(&c);
     check_durability(&c);
+    check_snapshots(&c);
     hf__db_check_clock(&c);
     check_waiting(&c);
     hf__db_check_claims(&c);

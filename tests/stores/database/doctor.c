@@ -112,6 +112,26 @@ static void doctor_warns_of_dumps_in_a_shared_database(void **state)
     must_report(db_url("app", "shop", ""), "tables", "--single-transaction");
 }
 
+static void doctor_names_the_transaction_that_holds_up_the_purge(void **state)
+{
+    char  id[32], text[64];
+    pid_t dump = dbserver_sql_start(&server, "START TRANSACTION WITH CONSISTENT SNAPSHOT; SELECT SLEEP(300) AS dump");
+
+    (void)state;
+    db_await("SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'SELECT SLEEP%'", 1, 1);
+    snprintf(id, sizeof id, "%s",
+             db_query("SELECT id FROM information_schema.processlist WHERE info LIKE 'SELECT SLEEP%'"));
+    db_do("CREATE DATABASE busy; CREATE TABLE busy.counter AS SELECT 0 AS n;\nDELIMITER //\n"
+          "CREATE PROCEDURE busy.count_up() BEGIN DECLARE i INT DEFAULT 0;"
+          " WHILE i<5100 DO UPDATE busy.counter SET n=n+1; SET i=i+1; END WHILE; END//\nCALL busy.count_up()//");
+    snprintf(text, sizeof text, "(connection %s)", id);
+    must_report(db_url("app", "locks", ""), "snapshots", text);
+    snprintf(text, sizeof text, "KILL %s", id);
+    db_do(text);
+    waitpid(dump, NULL, 0);
+    db_do("DROP DATABASE busy");
+}
+
 static void start_with(const char *const *more)
 {
     const char *const *before = dbserver_extra_args;
@@ -169,6 +189,7 @@ int db_doctor_group(void)
     const struct CMUnitTest mysql[] = {
         cmocka_unit_test(a_name_column_that_folds_case_is_refused),
         cmocka_unit_test(doctor_warns_of_dumps_in_a_shared_database),
+        cmocka_unit_test(doctor_names_the_transaction_that_holds_up_the_purge),
         cmocka_unit_test(a_read_only_server_is_reported_and_retried),
         cmocka_unit_test(doctor_reports_an_unsynced_binary_log),
     };
