@@ -4,6 +4,8 @@ if(BENCH_HIREDIS_FOUND)
   target_link_libraries(peers_agent PRIVATE Holdfast::holdfast PkgConfig::BENCH_HIREDIS Threads::Threads)
 endif()
 add_executable(peers_delay_proxy c/delay_proxy.c)
+add_executable(peers_crowd c/crowd.c)
+target_link_libraries(peers_crowd PRIVATE Holdfast::holdfast)
 
 # The C agents of service.py and sale.py.
 add_library(peers_orders OBJECT c/orders.c)

@@ -122,10 +122,9 @@ def report(results: dict[str, list[Subject]]) -> None:
 
 
 def main() -> None:
-    parser = service.common_options(__doc__, STORES)
+    parser = service.comparison_options(__doc__, STORES)
     parser.add_argument("--fsync", action="store_true", help="the servers sync each commit")
-    options = service.parse(parser, "sale")
-    service.prepare(options)
+    options = service.prepare_comparison(parser, "sale")
     results = {store: measure(options, store) for store in options.stores}
     print(f"Grants per second with {options.delay:g} ms each way. Medians of {options.rounds} rounds.")
     report(results)

@@ -253,13 +253,19 @@ def folder_with(name: str, text: str) -> Path:
     return Path(text).resolve()
 
 
-def common_options(description: str, stores: list[str]) -> argparse.ArgumentParser:
-    """Those that sale.py has too."""
+def server_options(description: str, stores: list[str]) -> argparse.ArgumentParser:
+    """Those that distant_server() needs."""
     parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("build", type=lambda text: folder_with("tests/lib/with_store", text), help="a build with tests and benchmarks")
     add("--stores", type=lambda text: store_names(text, stores), default=stores, help=f"default: {','.join(stores)}")
     add("--delay", metavar="MS", type=float, default=2, help="in each direction (default: 2)")
+    return parser
+
+
+def comparison_options(description: str, stores: list[str]) -> argparse.ArgumentParser:
+    parser = server_options(description, stores)
+    add = parser.add_argument
     add(
         "--baseline",
         metavar="FOLDER",
@@ -273,33 +279,35 @@ def common_options(description: str, stores: list[str]) -> argparse.ArgumentPars
     return parser
 
 
-def parse(parser: argparse.ArgumentParser, folder: str) -> argparse.Namespace:
-    options = parser.parse_args()
-    if options.rounds < 1 or options.scale <= 0 or options.delay < 0:
-        parser.error("--rounds and --scale must be above 0, and --delay must not be negative")
+def prepare_servers(options: argparse.Namespace, folder: str) -> None:
+    if options.delay < 0:
+        sys.exit("--delay must not be negative")
     options.folder = Path(os.environ.get("HF_TEST_DIR", options.build / "bench" / "peers")).resolve() / folder
-    return options
-
-
-def prepare(options: argparse.Namespace) -> None:
     shutil.rmtree(options.folder, ignore_errors=True)
     options.folder.mkdir(parents=True)
-    fetched = sorted({FETCHED[store] for store in options.stores if store in FETCHED})
-    if fetched and not options.debian and not options.alone:
-        fetch = HERE.parents[1] / "tests" / "interop" / "fetch"
-        subprocess.run([fetch, options.build / "interop", *fetched], stdout=sys.stderr, check=True)
     # The tests' ZooKeeper has no optimising compiler, and too small a heap for this many names.
     (options.folder / "zookeeper.options").write_text("-Xmx1g\n")
     os.environ["HF_ZK_JIT"] = f"@{options.folder}/zookeeper.options"
     os.environ.pop("HOLDFAST_TRACE", None)
 
 
+def prepare_comparison(parser: argparse.ArgumentParser, folder: str) -> argparse.Namespace:
+    options = parser.parse_args()
+    if options.rounds < 1 or options.scale <= 0:
+        parser.error("--rounds and --scale must be above 0")
+    prepare_servers(options, folder)
+    fetched = sorted({FETCHED[store] for store in options.stores if store in FETCHED})
+    if fetched and not options.debian and not options.alone:
+        fetch = HERE.parents[1] / "tests" / "interop" / "fetch"
+        subprocess.run([fetch, options.build / "interop", *fetched], stdout=sys.stderr, check=True)
+    return options
+
+
 def main() -> None:
-    parser = common_options(__doc__, STORES)
+    parser = comparison_options(__doc__, STORES)
     parser.add_argument("--fsync", choices=["no", "yes", "both"], default="both")
     parser.add_argument("--json", metavar="FILE", type=argparse.FileType("w"), help="also write the results to FILE")
-    options = parse(parser, "service")
-    prepare(options)
+    options = prepare_comparison(parser, "service")
     began, groups = time.monotonic(), []
     print(f"Pairs per second with {options.delay:g} ms each way. Ratios to Holdfast are in parentheses.", flush=True)
     for store in options.stores:
