@@ -13,7 +13,7 @@ sys.dont_write_bytecode = True
 
 import service  # noqa: E402
 
-STORES = ["redis", "postgresql", "pgbouncer", "mysql", "zookeeper", "etcd"]
+STORES = ["redis", "redlock", "postgresql", "pgbouncer", "mysql", "zookeeper", "etcd"]
 AT_ONCE = 10**9  # releases per second
 
 

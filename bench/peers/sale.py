@@ -19,7 +19,7 @@ import service  # noqa: E402
 from agents import Agent, Failed  # noqa: E402
 from service import BASELINE, OURS, Library, ratio  # noqa: E402
 
-STORES = ["postgresql", "pgbouncer", "mysql", "redis", "zookeeper", "etcd"]
+STORES = ["postgresql", "pgbouncer", "mysql", "redis", "redlock", "zookeeper", "etcd"]
 NOT_WAITING = (service.ROWS, "JdbcLockRegistry")  # they have no queue, and would show only their retry delay
 PROCESSES = 4
 
@@ -67,8 +67,8 @@ class Subject:
 
 
 def libraries(options: argparse.Namespace, store: str) -> list[Library]:
-    """Advisory locks belong to a session, so they do not work behind a pooler."""
-    found = service.libraries(options, store, ["defaults"], store != "pgbouncer")
+    """Advisory locks belong to a session, so they do not work behind a pooler. Redlock has no peer here."""
+    found = service.libraries(options, store, ["defaults"], store not in ("pgbouncer", "redlock"))
     return [library for library in found if library.name not in NOT_WAITING]
 
 

@@ -11,6 +11,7 @@ import contextlib
 import itertools
 import json
 import os
+import re
 import shutil
 import statistics
 import subprocess
@@ -19,7 +20,6 @@ import time
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
-from urllib.parse import urlsplit
 
 sys.dont_write_bytecode = True
 
@@ -126,15 +126,20 @@ def libraries(options: argparse.Namespace, store: str, arguments: list[str], wit
 
 @contextlib.contextmanager
 def distant_server(options: argparse.Namespace, store: str, fsync: bool) -> Iterator[str]:
-    """Yields the URL of a new server behind the proxy. SQLite has neither."""
+    """Yields the URL of a new store with each server behind a proxy. SQLite has neither."""
     if store == "sqlite":
         yield f"sqlite://{options.folder}/locks.db"
         return
-    with servers.private(f"{options.build}/tests/lib/with_store", store, fsync, options.folder) as url:
-        port, proxy = urlsplit(url).port, f"{options.build}/bench/peers/peers_delay_proxy"
-        assert port
-        with servers.delayed(proxy, port, round(options.delay * 1000), sleep=True) as far:
-            yield url.replace(f":{port}", f":{far}")
+    with_store = f"{options.build}/tests/lib/with_store"
+    proxy, delay_us = f"{options.build}/bench/peers/peers_delay_proxy", round(options.delay * 1000)
+    with contextlib.ExitStack() as stack:
+        url = stack.enter_context(servers.private(with_store, store, fsync, options.folder))
+
+        def far_port(port: re.Match[str]) -> str:
+            return str(stack.enter_context(servers.delayed(proxy, int(port[0]), delay_us, sleep=True)))
+
+        # Otherwise Redlock's new servers would not vote for a while.
+        yield re.sub(r"(?<=:)\d+", far_port, url) + ("?durable=yes" if store == "redlock" else "")
 
 
 class Subject:

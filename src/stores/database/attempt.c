@@ -29,8 +29,9 @@
 #include "stores/sql/mark.h"
 
 #define ROUNDS_MAX 8
-#define WOKEN_DIVISOR 4 /* an attempt in the last quarter of the retry interval counts as a timed retry */
-#define TICK_MS 250     /* the most by which a place is renewed early, to share a request */
+#define RESERVED_TRIPS 4 /* to read the queue, delete expired claims, notify, and join again */
+#define WOKEN_DIVISOR 4  /* an attempt in the last quarter of the retry interval counts as a timed retry */
+#define TICK_MS 250      /* the most by which a place is renewed early, to share a request */
 
 typedef enum next_step { DONE, FAILED, READ_AGAIN, JOIN_AGAIN } next_step;
 
@@ -530,6 +531,17 @@ static bool only_counts(const attempt_state *op)
     return counts_tries(op) && op->claim->mark != 0 && op->request->place_until_us == 0;
 }
 
+/* Returns true if the queue that was just read has neither the claim nor its tombstone. The claim then forgets its
+ * ticket, so that it joins at once even if this attempt has no time left for that. */
+static bool has_lost_its_place(attempt_state *op)
+{
+    bool lost = hf__queue_find(&op->q.queue, &op->claim->id) == NULL && !op->q.tombstone;
+
+    if (lost && !op->doubt)
+        op->claim->mark = 0;
+    return lost;
+}
+
 /* Repeats the attempt while the queue changes under it, up to ROUNDS_MAX times. */
 static next_step try_rounds(attempt_state *op)
 {
@@ -548,8 +560,7 @@ static next_step try_rounds(attempt_state *op)
     if ((op->woken || only_counts(op)) && (try_enter(op) || op->status != HF_OK))
         return op->status == HF_OK ? DONE : FAILED;
     for (; op->rounds < ROUNDS_MAX && step > FAILED; op->rounds++) {
-        if (step == READ_AGAIN && read_ahead(op, hf__cookie_ticket(op->claim->mark)) &&
-            hf__queue_find(&op->q.queue, &op->claim->id) == NULL && !op->q.tombstone)
+        if (step == READ_AGAIN && read_ahead(op, hf__cookie_ticket(op->claim->mark)) && has_lost_its_place(op))
             step = JOIN_AGAIN;
         if (op->status == HF_OK && step == JOIN_AGAIN)
             join(op);
@@ -620,6 +631,17 @@ static hf__pool_wish wish_of(const attempt_state *op)
     return wish;
 }
 
+/* A waiter may need several round trips, and the core repeats it. If a crowd of them waited for connections until their
+ * deadlines, each would have time for its first round trip only, and none would ever finish. */
+static int64_t checkout_deadline_us(const attempt_state *op)
+{
+    int64_t deadline_us = op->request->deadline_us, trip_us = atomic_load(&op->db->trip_us);
+
+    if (op->claim->mark == 0)
+        return deadline_us;
+    return deadline_us - MIN(RESERVED_TRIPS * trip_us, MAX(deadline_us - hf__now_us(), 0) / 3 * 2);
+}
+
 int hf__db_attempt(hf__db *db, hf_request *request)
 {
     hf_claim     *claim = request->claim;
@@ -630,7 +652,7 @@ int hf__db_attempt(hf__db *db, hf_request *request)
         return op.status;
     op.doubt = hf__cookie_in_doubt(claim->mark);
     op.woken = was_woken(&op);
-    op.status = hf__db_checkout_for(db, wish_of(&op), request->deadline_us, &op.conn, &op.batch, &request->err);
+    op.status = hf__db_checkout_for(db, wish_of(&op), checkout_deadline_us(&op), &op.conn, &op.batch, &request->err);
     if (op.status != HF_OK)
         return op.status;
     op.number = op.conn->number;
@@ -657,7 +679,7 @@ static next_step decide_seen(attempt_state *op, const hf__db_sighting *seen)
 {
     const hf__place *place = hf__queue_find(&op->q.queue, &op->claim->id);
 
-    if (!seen->complete || (op->claim->mark != 0 && place == NULL))
+    if (!seen->complete || (op->claim->mark != 0 && (has_lost_its_place(op) || place == NULL)))
         return JOIN_AGAIN;
     if (seen->entered && !hf__mark_must_count(op->mark.found, op->claim)) {
         grant_entered(op);

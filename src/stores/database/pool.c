@@ -261,13 +261,14 @@ hf__db_conn *hf__pool_trade(hf__pool *pool, hf__db_conn *closed, int64_t until_u
     return trades ? other : closed;
 }
 
-bool hf__pool_has_free(hf__pool *pool, int number)
+bool hf__pool_has_free(hf__pool *pool, int number, unsigned name)
 {
     bool found;
 
     pthread_mutex_lock(&pool->mutex);
     found = free_conn(pool, (hf__pool_wish){.number = number}) != NULL ||
             (number != HF__POOL_ANY && pool->conns[number].polls);
+    found = found && !has_its_share(pool, name);
     pthread_mutex_unlock(&pool->mutex);
     return found;
 }

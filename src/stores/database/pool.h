@@ -66,8 +66,9 @@ void         hf__pool_return(hf__pool *pool, hf__db_conn *conn);
 /* Gives the closed connection back for an open one, if one becomes free in time. Returns the caller's connection. */
 hf__db_conn *hf__pool_trade(hf__pool *pool, hf__db_conn *closed, int64_t until_us);
 
-/* Whether the connection with this number, or any, is free at this moment. A poll does not count as a use. */
-bool hf__pool_has_free(hf__pool *pool, int number);
+/* Whether the connection with this number, or any, is free for a wish with this name at this moment. A poll does not
+ * count as a use. */
+bool hf__pool_has_free(hf__pool *pool, int number, unsigned name);
 bool hf__pool_has_open(const hf__pool *pool);
 
 /* For a while after a failed login, and as long as a connection is open, the pool is *full*. A wish for any connection

@@ -361,10 +361,13 @@ static bool may_share(const hf_request *request)
 /* While groups are busy, a connection that is free for a moment is left to them. The caller holds the mutex. */
 static bool is_crowded(hf__db *db, const hf_request *request)
 {
-    int number = request->verb == HF_VERB_RELEASE ? hf__db_conn_of(db, request->claim) : HF__POOL_ANY;
+    const hf_claim *claim = request->claim;
+    bool            releases = request->verb == HF_VERB_RELEASE;
+    int             number = releases ? hf__db_conn_of(db, claim) : HF__POOL_ANY;
+    unsigned        name = releases ? 0 : hf__db_name_hash(claim->name, claim->name_len);
 
-    return db->sharing.queued + db->sharing.sent >= (size_t)db->pool.size || !hf__pool_has_free(&db->pool, number) ||
-           (!request->driven && hf__executor_is_busy(&db->executor));
+    return db->sharing.queued + db->sharing.sent >= (size_t)db->pool.size ||
+           !hf__pool_has_free(&db->pool, number, name) || (!request->driven && hf__executor_is_busy(&db->executor));
 }
 
 /* The caller holds the mutex. */

@@ -178,6 +178,37 @@ static void waiters_for_permits_renew_their_places_in_groups(void **state)
     for_permits = false;
 }
 
+/* One name never gets the last connection. Its threads must not queue for the others one by one meanwhile. */
+static void threads_on_one_name_renew_their_places_in_groups(void **state)
+{
+    enum { THREADS = 60 };
+    static acquirer waiters[THREADS];
+    hf_client      *holder = open_directly(), *client = open_via_relay("", 15000);
+    hf_lock        *held = must_mutex(holder, "sale", NULL);
+
+    (void)state;
+    must_acquire(held, HF_NOWAIT);
+    for (int i = 0; i < THREADS; i++)
+        acquirer_start(&waiters[i], must_mutex(client, "sale", NULL), WAIT_MS, 0);
+    must_reach(holder, "sale", 1, THREADS);
+    proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .delay_ms = 300});
+    uint64_t attempts = stats_of(client).attempts;
+    int      before = turns;
+    AWAIT(stats_of(client).attempts >= attempts + 2 * THREADS);
+    print_message("%d round trips renewed %d places\n", turns - before, 2 * THREADS);
+    assert_in_range(turns - before, 0, THREADS);
+    proxy_clear(relay);
+    must_release(held);
+    for (int i = 0; i < THREADS; i++) {
+        acquirer_join(&waiters[i]);
+        assert_status_err(HF_OK, waiters[i].status, &waiters[i].err);
+        hf_free(waiters[i].lock);
+    }
+    hf_free(held);
+    must_close(client);
+    must_close(holder);
+}
+
 /* The release shortens the claim's lease, and nobody deletes its row. */
 static void a_waiter_that_polls_enters_after_a_minimum_hold(void **state)
 {
@@ -400,6 +431,7 @@ static int run_cases(void)
         CASE(a_waiter_that_polls_enters_after_a_minimum_hold),
         CASE(a_large_renewal_finds_the_one_lost_lock),
         CASE(closing_releases_side_by_side),
+        CASE(threads_on_one_name_renew_their_places_in_groups),
         CASE(a_name_that_was_not_new_costs_one_more_round_trip),
         CASE(a_held_name_is_not_taken_for_a_new_one),
         CASE(a_new_names_fence_is_above_the_floor),
