@@ -40,6 +40,7 @@ struct bench_page {
     atomic_bool          over;             /* the current scenario has ended */
     atomic_bool          measuring;        /* a sale has warmed up */
     atomic_int_fast64_t  failed_calls;     /* of a sale */
+    hf_error             first_failure;    /* of those; read after the threads have ended */
     atomic_int           turn;             /* last holder: 0 the main process, 1 the partner, -1 none yet */
     atomic_uint_fast64_t waits_started[2]; /* number of waits that each process has started */
     atomic_int_fast64_t  released_ns;      /* when the last release began */

@@ -49,17 +49,17 @@ static void replace_lock(struct buyer *buyer, hf_lock *lock)
 }
 
 /* The scenario may have ended before end_buyers() could see this handle. */
-static int place_order(struct bench *bench, hf_lock *lock)
+static int place_order(struct bench *bench, hf_lock *lock, hf_error *err)
 {
     int64_t began = bench_now_ns();
-    int     status = bench_is_ended(bench) ? HF_CANCELLED : hf_acquire(lock, WAIT_MS, NULL, NULL);
+    int     status = bench_is_ended(bench) ? HF_CANCELLED : hf_acquire(lock, WAIT_MS, NULL, err);
 
     if (status != HF_OK)
         return status;
     if (atomic_load(&bench->page->measuring))
         bench_sample(bench, bench_now_ns() - began);
     bench_sleep_ns(WORK_NS);
-    return hf_release(lock, NULL);
+    return hf_release(lock, err);
 }
 
 static void *buy(void *arg)
@@ -77,8 +77,9 @@ static void *buy(void *arg)
             break;
         }
         replace_lock(buyer, lock);
-        if (place_order(bench, lock) != HF_OK && !bench_is_ended(bench)) {
-            atomic_fetch_add(&bench->page->failed_calls, 1);
+        if (place_order(bench, lock, &err) != HF_OK && !bench_is_ended(bench)) {
+            if (atomic_fetch_add(&bench->page->failed_calls, 1) == 0)
+                bench->page->first_failure = err;
             bench_sleep_ns(PAUSE_NS);
         }
     }
@@ -168,6 +169,19 @@ static int64_t measure(struct bench *bench, int threads, int names, int64_t warm
     return ns;
 }
 
+static bool report(struct bench *bench, struct bench_row *row, int names, double alone_per_second)
+{
+    row->threads = threads_of(bench);
+    row->failed = atomic_load(&bench->page->failed_calls);
+    snprintf(row->remark, sizeof(row->remark),
+             "waits of %" PRId64 " threads for %d name%s; %.2f times the %.0f a second of one thread alone%s; "
+             "failed calls: %" PRId64 "%s%.200s",
+             row->threads, names, names > 1 ? "s" : "", row->per_second / alone_per_second, alone_per_second,
+             row->count < row->threads ? "; too short, so raise --seconds" : "", row->failed,
+             row->failed > 0 ? "; first failure: " : "", row->failed > 0 ? bench->page->first_failure.text : "");
+    return row->count > 0;
+}
+
 static bool run_sale(struct bench *bench, struct bench_row *row, int names, bench_role *role)
 {
     int64_t          step_ns = bench->budget_ns / STEPS, ns;
@@ -179,18 +193,15 @@ static bool run_sale(struct bench *bench, struct bench_row *row, int names, benc
     atomic_store(&bench->page->failed_calls, 0);
     bench_summarise(bench, &alone, measure(bench, 1, 1, 0, step_ns));
     atomic_store(&bench->page->over, false);
+    if (alone.count == 0 && atomic_load(&bench->page->failed_calls) > 0)
+        return bench_fail(bench, &bench->page->first_failure);
     if (alone.count == 0 || !bench_partner_ask(bench, role))
         return false;
     ns = measure(bench, threads - threads / 2, names, step_ns, (STEPS - 2) * step_ns);
     if (!bench_partner_await(bench))
         return false;
     bench_summarise(bench, row, ns);
-    row->threads = threads;
-    row->failed = atomic_load(&bench->page->failed_calls);
-    snprintf(row->remark, sizeof(row->remark),
-             "threads: %d; names: %d; %.2f times the rate of one thread alone; failed calls: %" PRId64, threads, names,
-             row->per_second / alone.per_second, row->failed);
-    return row->count > 0;
+    return report(bench, row, names, alone.per_second);
 }
 
 bool bench_hot(struct bench *bench, struct bench_row *row)

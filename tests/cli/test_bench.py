@@ -111,7 +111,7 @@ def test_the_sales(sandbox):
     for row, count in zip(json.loads(ran.out)["bench"], (1, 100), strict=True):
         check_statistics(row)
         assert set(row) == KEYS and row["threads"] == 7
-        assert re.match(rf"threads: 7; names: {count}; [0-9.]+ times the rate of one thread alone", row["remark"])
+        assert re.match(rf"waits of 7 threads for {count} names?; [0-9.]+ times the \d+ a second of one", row["remark"])
         assert row["per_second"] <= 1000 * count + 7  # each grant lasts a millisecond
     assert names(sandbox) == [] and sandbox.processes() == {}
 
