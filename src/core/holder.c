@@ -5,22 +5,32 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
+#include "base/date.h"
 #include "base/name.h"
+
+#define YEAR_10000_S INT64_C(253402300800)
+#define SINCE_SIZE 40
+
+/* gmtime_r() takes a lock, which a forked child could inherit locked. */
+static void show_since(int64_t seconds, const char *preposition, char text[SINCE_SIZE])
+{
+    hf__date date = hf__date_of(seconds / HF_DAY_S);
+    int      second = (int)(seconds % HF_DAY_S);
+
+    snprintf(text, SINCE_SIZE, " %s %d-%02d-%02d %02d:%02d:%02dZ", preposition, date.year, date.month, date.day,
+             second / 3600, second / 60 % 60, second % 60);
+}
 
 void hf__holder_show(const hf_holder *holder, const char *preposition, char text[HF_SHOWN_HOLDER])
 {
-    char      host[80], program[48], note[80], date[24], since[40] = "";
-    time_t    seconds = (time_t)(holder->since_ms / 1000);
-    struct tm utc;
+    char host[80], program[48], note[80], since[SINCE_SIZE] = "";
 
     hf__name_show(holder->host, strnlen(holder->host, sizeof holder->host), host, sizeof host);
     hf__name_show(holder->program, strnlen(holder->program, sizeof holder->program), program, sizeof program);
     hf__name_show(holder->note, strnlen(holder->note, sizeof holder->note), note, sizeof note);
-    if (holder->since_ms > 0 && gmtime_r(&seconds, &utc) != NULL &&
-        strftime(date, sizeof date, "%Y-%m-%d %H:%M:%SZ", &utc) > 0)
-        snprintf(since, sizeof since, " %s %s", preposition, date);
+    if (holder->since_ms > 0 && holder->since_ms / 1000 < YEAR_10000_S)
+        show_since(holder->since_ms / 1000, preposition, since);
     if (host[0] == '\0' && holder->pid == 0)
         snprintf(text, HF_SHOWN_HOLDER, "another owner%s", since);
     else

@@ -5,6 +5,7 @@
  * a store that was left out from an unknown one.
  */
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -118,9 +119,8 @@ static const struct {
     {"kubernetes", HF_PACKAGES_KUBERNETES},
 };
 
-static pthread_mutex_t     mutex = PTHREAD_MUTEX_INITIALIZER; /* guards `registered` */
-static const hf_store_ops *registered[REGISTERED_MAX];
-static size_t              registered_count;
+/* Filled from the start, and never emptied. It has no mutex, because a forked child could inherit that locked. */
+static _Atomic(const hf_store_ops *) registered[REGISTERED_MAX];
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
 
@@ -136,10 +136,10 @@ static const hf_store_ops *find(const char *scheme)
 {
     const hf_store_ops *ops;
 
-    pthread_mutex_lock(&mutex);
-    ops = find_in(registered, registered_count, scheme);
-    pthread_mutex_unlock(&mutex);
-    return ops != NULL ? ops : find_in(built_in, COUNT(built_in), scheme);
+    for (size_t i = 0; i < REGISTERED_MAX && (ops = atomic_load(&registered[i])) != NULL; i++)
+        if (strcmp(ops->scheme, scheme) == 0)
+            return ops;
+    return find_in(built_in, COUNT(built_in), scheme);
 }
 
 /* NULL: the scheme is not one of Holdfast's own. */
@@ -241,17 +241,14 @@ static bool is_reserved(const char *scheme)
 
 int hf_store_register(const hf_store_ops *ops)
 {
-    int status = HF_OK;
-
     if (ops == NULL || !is_valid(ops) || is_reserved(ops->scheme))
         return HF_EINVALID;
-    pthread_mutex_lock(&mutex);
-    if (find_in(registered, registered_count, ops->scheme) != NULL)
-        status = HF_EINVALID;
-    else if (registered_count == REGISTERED_MAX)
-        status = HF_EEXHAUSTED;
-    else
-        registered[registered_count++] = ops;
-    pthread_mutex_unlock(&mutex);
-    return status;
+    for (size_t i = 0; i < REGISTERED_MAX; i++) {
+        const hf_store_ops *other = NULL;
+        if (atomic_compare_exchange_strong(&registered[i], &other, ops))
+            return HF_OK;
+        if (strcmp(other->scheme, ops->scheme) == 0)
+            return HF_EINVALID;
+    }
+    return HF_EEXHAUSTED;
 }

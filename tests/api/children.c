@@ -9,6 +9,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <holdfast/store.h>
+
 #include "suite.h"
 
 /* The child's client is a different owner, with its own ids. */
@@ -159,9 +161,79 @@ static void children_of_a_busy_process_can_use_the_store(void **state)
     must_close(client);
 }
 
+static int open_unknown_store(void)
+{
+    hf_client *client;
+
+    return hf_open(&client, "nowhere:", NULL, NULL) != HF_EINVALID;
+}
+
+static int never_opens(hf_store *store, const hf_url *url, hf_error *err)
+{
+    (void)store, (void)url, (void)err;
+    return HF_EUNSUPPORTED;
+}
+
+static void never_closes(hf_store *store)
+{
+    (void)store;
+}
+
+static void never_begins(hf_store *store, hf_request *request)
+{
+    (void)store, (void)request;
+}
+
+static int64_t no_clock(hf_store *store)
+{
+    (void)store;
+    return 0;
+}
+
+static const hf_store_ops unused_store = {.abi = HF_STORE_ABI,
+                                          .scheme = "unused",
+                                          .size = sizeof(hf_store),
+                                          .open = never_opens,
+                                          .close = never_closes,
+                                          .begin = never_begins,
+                                          .clock_us = no_clock};
+
+static void *keep_looking_up(void *arg)
+{
+    while (!atomic_load(&stop))
+        hf_store_register(&unused_store);
+    return arg;
+}
+
+/* An open and a registration both look their scheme up. A registration does nothing else, so some forks come in the
+ * middle of that. */
+static void a_child_may_open_while_its_parent_looks_up_a_store(void **state)
+{
+    pthread_t threads[2];
+    int       wait_status = 0;
+
+    (void)state;
+    atomic_store(&stop, false);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(pthread_create(&threads[i], NULL, keep_looking_up, NULL), 0);
+    for (int i = 0; i < BUSY_FORKS && wait_status == 0; i++) {
+        pid_t pid = fork();
+        if (pid == 0) {
+            alarm(30);
+            _exit(open_unknown_store());
+        }
+        assert_true(waitpid(pid, &wait_status, 0) == pid);
+    }
+    atomic_store(&stop, true);
+    for (int i = 0; i < 2; i++)
+        pthread_join(threads[i], NULL);
+    assert_int_equal(wait_status, 0);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_forked_child_may_open_its_own_client),
     QUEUE_CASE(each_generation_of_children_is_another_owner),
     cmocka_unit_test(children_of_a_busy_process_can_use_the_store),
+    cmocka_unit_test(a_child_may_open_while_its_parent_looks_up_a_store),
 };
 API_GROUP(group_children, "children", tests);
