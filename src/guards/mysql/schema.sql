@@ -115,6 +115,70 @@ BEGIN
     END IF;
 END
 ----
+-- The server counts whole seconds. MySQL's shortest wait is one, and MariaDB's none.
+CREATE PROCEDURE IF NOT EXISTS holdfast_limit_wait(wait_ms BIGINT)
+BEGIN
+    DECLARE seconds BIGINT DEFAULT LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000);
+    SET innodb_lock_wait_timeout = seconds;
+END
+----
+-- Like holdfast_guard, but a refusal leaves the transaction open. It waits at most wait_ms for another transaction.
+CREATE PROCEDURE IF NOT EXISTS holdfast_join(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
+BEGIN
+    DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
+    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
+    DECLARE seen BIGINT;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
+
+    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+        CALL holdfast_need_transaction();
+    END IF;
+    IF (LENGTH(mine) = 87 AND mine REGEXP '^hs1-[0-9a-f]{32}-(?!0{19})[0-9]{19}-[0-9]{13}-[0-9a-f]{16}') IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
+    END IF;
+
+    CALL holdfast_limit_wait(wait_ms);
+    INSERT INTO holdfast_guards VALUES (digest, '', 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+    SET innodb_lock_wait_timeout = own_wait;
+    SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
+    UPDATE holdfast_guards SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = uses + 1
+    WHERE name = digest AND uses = seen
+      AND (stamp = mine OR stamp < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
+    IF ROW_COUNT() <> 1 THEN
+        CALL holdfast_refuse_stamp(mine);
+    END IF;
+END
+----
+-- Like holdfast_once, but it answers 'run', 'done' or 'mismatch', so the transaction can go on.
+CREATE PROCEDURE IF NOT EXISTS holdfast_try_once(job TEXT CHARACTER SET utf8mb4, digest TEXT CHARACTER SET utf8mb4, span_ms BIGINT,
+                                                 wait_ms BIGINT)
+BEGIN
+    DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
+
+    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+        CALL holdfast_need_transaction();
+    END IF;
+    IF (LENGTH(job) BETWEEN 1 AND 2048 AND LENGTH(digest) <= 255 AND span_ms BETWEEN 1 AND 1e14) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a key of 1 to 2048 bytes, a request of 0 to 255 bytes, and keep_ms from 1 to 10^14');
+    END IF;
+
+    CALL holdfast_limit_wait(wait_ms);
+    INSERT INTO holdfast_done VALUES (job, '', NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
+    SET innodb_lock_wait_timeout = own_wait;
+    UPDATE holdfast_done
+    SET request = digest, result = NULL, keep_ms = span_ms, expires_at = UTC_TIMESTAMP(3) + INTERVAL span_ms * 1000 MICROSECOND
+    WHERE name = CAST(job AS BINARY) AND expires_at <= called_at;
+    IF ROW_COUNT() = 1 THEN
+        SELECT 'run' AS state, NULL AS result;
+    ELSE
+        SELECT IF(request = CAST(digest AS BINARY), 'done', 'mismatch') AS state,
+               IF(request = CAST(digest AS BINARY), COALESCE(result, ''), NULL) AS result
+        FROM holdfast_done WHERE name = CAST(job AS BINARY) FOR UPDATE;
+    END IF;
+END
+----
 -- Finds old rows without locks, and deletes them by key. A DELETE of a range would wait for every row that is in use.
 CREATE PROCEDURE IF NOT EXISTS holdfast_prune()
 BEGIN

@@ -7,3 +7,7 @@ CALL holdfast_complete(?, ?)
 ---- result
 SELECT CONVERT(request USING utf8mb4), COALESCE(result, '') FROM holdfast_done
 WHERE name = CAST(CONVERT(? USING utf8mb4) AS BINARY) AND expires_at > UTC_TIMESTAMP(3)
+---- join
+CALL holdfast_join(?, ?)
+---- try_once
+CALL holdfast_try_once(?, ?, ?, ?)

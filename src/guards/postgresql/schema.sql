@@ -33,14 +33,23 @@ CREATE OR REPLACE FUNCTION holdfast_alone_at() RETURNS timestamptz LANGUAGE sql 
                 THEN statement_timestamp() END
 $$;
 
-CREATE OR REPLACE FUNCTION holdfast_at_commit() RETURNS trigger LANGUAGE plpgsql AS $$
+-- An older schema may be applied later, and would put its own holdfast_at_commit back. The triggers follow a rename.
+IF EXISTS (SELECT FROM pg_proc WHERE proname = 'holdfast_at_commit' AND pronamespace::regnamespace::text = quote_ident(current_schema))
+   AND to_regproc(quote_ident(current_schema) || '.holdfast_before_commit') IS NULL THEN
+    ALTER FUNCTION holdfast_at_commit() RENAME TO holdfast_before_commit;
+END IF;
+
+-- This and holdfast_complete change their row by ON CONFLICT. An UPDATE would count as a read of the whole table or of
+-- an index page, and so make unrelated transactions fail at SERIALIZABLE.
+CREATE OR REPLACE FUNCTION holdfast_before_commit() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     IF NEW.alone_at = statement_timestamp() THEN
         PERFORM holdfast_refuse('LK004', 'no transaction: turn autocommit off, or send BEGIN first');
     ELSIF TG_TABLE_NAME = 'holdfast_guards' THEN
         -- The next holder compares this time with the start of its own transaction.
         IF clock_timestamp() - NEW.used_at > interval '1 ms' THEN
-            UPDATE holdfast_guards SET used_at = clock_timestamp() WHERE name = NEW.name;
+            INSERT INTO holdfast_guards VALUES (NEW.name, NEW.stamp, clock_timestamp())
+            ON CONFLICT (name) DO UPDATE SET used_at = excluded.used_at;
         END IF;
     END IF;
     RETURN NULL;
@@ -48,11 +57,11 @@ END $$;
 
 IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = to_regclass('holdfast_guards') AND tgname = 'holdfast_at_commit') THEN
     CREATE CONSTRAINT TRIGGER holdfast_at_commit AFTER INSERT OR UPDATE OF alone_at ON holdfast_guards
-        INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION holdfast_at_commit();
+        INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION holdfast_before_commit();
 END IF;
 IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = to_regclass('holdfast_done') AND tgname = 'holdfast_at_commit') THEN
     CREATE CONSTRAINT TRIGGER holdfast_at_commit AFTER INSERT OR UPDATE OF alone_at ON holdfast_done
-        INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION holdfast_at_commit();
+        INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION holdfast_before_commit();
 END IF;
 
 -- A transaction keeps a lock on each table that it has used. System tables have ids below 16384.
@@ -102,6 +111,28 @@ BEGIN
     WHERE name = substr(mine, 5, 32);
 END $$;
 
+-- The SET clause of the calling function restores the session's own timeout, in which 0 means for ever.
+CREATE OR REPLACE FUNCTION holdfast_limit_wait(wait_ms bigint) RETURNS text LANGUAGE sql AS $$
+    SELECT set_config('lock_timeout', least(greatest(wait_ms, 1), 2147483647)::text, true)
+$$;
+
+-- The guard for a transaction that may have read before. It waits at most wait_ms for another transaction.
+CREATE OR REPLACE FUNCTION holdfast_join(mine text, wait_ms bigint) RETURNS void LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+DECLARE
+    wait text := holdfast_limit_wait(wait_ms);
+BEGIN
+    IF mine COLLATE "C" LIKE 'hs1-________________________________-___________________-_____________-________________'
+       AND mine COLLATE "C" ~ '^hs1-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$' THEN
+        INSERT INTO holdfast_guards AS g
+        SELECT substr(mine, 5, 32), mine, clock_timestamp(), holdfast_alone_at() WHERE holdfast_is_recent(mine)
+        ON CONFLICT (name) DO UPDATE SET stamp = mine, used_at = excluded.used_at, alone_at = excluded.alone_at
+            WHERE g.stamp <= mine;
+    END IF;
+    IF NOT FOUND THEN
+        PERFORM holdfast_guard(mine); -- it raises the refusal, or admits an old grant that has had no successor
+    END IF;
+END $$;
+
 CREATE OR REPLACE FUNCTION holdfast_once(job text, digest text, keep_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     span interval := keep_ms * interval '1 ms';
@@ -121,11 +152,37 @@ BEGIN
     PERFORM holdfast_refuse('LK006', 'already done: roll back, and use the stored result');
 END $$;
 
-CREATE OR REPLACE FUNCTION holdfast_complete(job text, outcome bytea) RETURNS void LANGUAGE plpgsql AS $$
+-- Like holdfast_once, but it answers 'run', 'done' or 'mismatch', so the transaction can go on.
+CREATE OR REPLACE FUNCTION holdfast_try_once(job text, digest text, keep_ms bigint, wait_ms bigint, OUT state text, OUT result bytea)
+LANGUAGE plpgsql SET lock_timeout = 0 SET enable_seqscan = off AS $$
+DECLARE
+    wait text := holdfast_limit_wait(wait_ms);
+    span interval := keep_ms * interval '1 ms';
 BEGIN
-    UPDATE holdfast_done SET result = coalesce(outcome, ''), expires_at = clock_timestamp() + keep
-    WHERE name = job AND result IS NULL;
-    IF NOT FOUND THEN
+    IF (octet_length(job) BETWEEN 1 AND 2048 AND octet_length(digest) <= 255 AND keep_ms BETWEEN 1 AND 1e14) IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', 'pass a key of 1 to 2048 bytes, a request of 0 to 255 bytes, and keep_ms from 1 to 10^14');
+    END IF;
+    INSERT INTO holdfast_done AS d VALUES (job, digest, NULL, span, clock_timestamp() + span, holdfast_alone_at())
+    ON CONFLICT (name) DO UPDATE
+        SET request = digest, result = NULL, keep = span, expires_at = clock_timestamp() + span, alone_at = excluded.alone_at
+        WHERE d.expires_at <= statement_timestamp();
+    IF FOUND THEN
+        state := 'run';
+    ELSE
+        SELECT CASE d.request WHEN digest THEN 'done' ELSE 'mismatch' END, CASE d.request WHEN digest THEN coalesce(d.result, '') END
+        INTO state, result FROM holdfast_done d WHERE d.name = job;
+    END IF;
+END $$;
+
+CREATE OR REPLACE FUNCTION holdfast_complete(job text, outcome bytea) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    is_open boolean;
+BEGIN
+    INSERT INTO holdfast_done AS d VALUES (coalesce(job, ''), '', NULL, '0', '-infinity')
+    ON CONFLICT (name) DO UPDATE SET result = coalesce(outcome, ''), expires_at = clock_timestamp() + d.keep
+        WHERE d.result IS NULL
+    RETURNING d.result IS NOT NULL INTO is_open;
+    IF is_open IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'this key has no open mark: call holdfast_once first, in the same transaction');
     END IF;
 END $$;

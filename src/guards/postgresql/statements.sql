@@ -6,3 +6,7 @@ SELECT holdfast_once($1, $2, $3)
 SELECT holdfast_complete($1, $2)
 ---- result
 SELECT request, coalesce(result, '') FROM holdfast_done WHERE name = $1 AND expires_at > clock_timestamp()
+---- join
+SELECT holdfast_join($1, $2)
+---- try_once
+SELECT state, result FROM holdfast_try_once($1, $2, $3, $4)

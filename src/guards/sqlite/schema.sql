@@ -83,3 +83,46 @@ BEGIN
     UPDATE holdfast_done SET result = CAST(coalesce(NEW.result, '') AS BLOB), expires_at = julianday() + keep_ms / 864e5
     WHERE name = CAST(NEW.name AS TEXT);
 END
+----
+CREATE VIEW IF NOT EXISTS holdfast_join (stamp) AS SELECT NULL WHERE 0
+----
+-- This and the next trigger refuse first, and in a way that leaves the transaction open.
+CREATE TRIGGER IF NOT EXISTS holdfast_join INSTEAD OF INSERT ON holdfast_join
+BEGIN
+    SELECT RAISE(ABORT, 'holdfast LK003: not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP')
+    WHERE typeof(NEW.stamp) <> 'text'
+       OR NEW.stamp NOT GLOB 'hs1-????????????????????????????????-???????????????????-?????????????-????????????????'
+       OR ltrim(substr(NEW.stamp, 5, 32) || substr(NEW.stamp, 72), '0123456789abcdef') <> ''
+       OR ltrim(substr(NEW.stamp, 38, 19) || substr(NEW.stamp, 58, 13), '0123456789') <> ''
+       OR substr(NEW.stamp, 38, 19) = '0000000000000000000';
+
+    SELECT CASE
+        WHEN g.stamp = NEW.stamp THEN NULL
+        WHEN g.stamp > NEW.stamp AND substr(g.stamp, 58, 13) < substr(NEW.stamp, 58, 13) THEN
+            RAISE(ABORT, 'holdfast LK002: fences fell: if the lock store was restored or replaced, raise epoch= in its URL; see docs/restore.md')
+        WHEN g.stamp > NEW.stamp THEN
+            RAISE(ABORT, 'holdfast LK001: stale: a later holder of the lock has been here; acquire it again and start over')
+        WHEN julianday() - julianday(substr(NEW.stamp, 58, 10), 'unixepoch') NOT BETWEEN -1 AND 7 THEN
+            RAISE(ABORT, 'holdfast LK005: the grant is over 7 days old, or the clocks differ by over a day; acquire the lock again')
+        END
+    FROM (SELECT 1) LEFT JOIN holdfast_guards g ON g.name = substr(NEW.stamp, 5, 32);
+
+    INSERT INTO holdfast_guard VALUES (NEW.stamp);
+END
+----
+CREATE VIEW IF NOT EXISTS holdfast_try_once (name, request, keep_ms) AS SELECT NULL, NULL, NULL WHERE 0
+----
+CREATE TRIGGER IF NOT EXISTS holdfast_try_once INSTEAD OF INSERT ON holdfast_try_once
+BEGIN
+    SELECT RAISE(ABORT, 'holdfast LK003: pass a key of 1 to 2048 bytes, a request of 0 to 255 bytes, and keep_ms from 1 to 10^14')
+    WHERE (length(CAST(NEW.name AS BLOB)) BETWEEN 1 AND 2048 AND length(CAST(NEW.request AS BLOB)) <= 255
+           AND CAST(NEW.keep_ms AS INTEGER) = NEW.keep_ms AND NEW.keep_ms + 0 BETWEEN 1 AND 1e14) IS NOT 1;
+
+    SELECT CASE request WHEN CAST(NEW.request AS TEXT)
+        THEN RAISE(ABORT, 'holdfast LK006: already done: use the stored result')
+        ELSE RAISE(ABORT, 'holdfast LK007: mismatch: this key was done for another request; use a new key')
+        END
+    FROM holdfast_done WHERE name = CAST(NEW.name AS TEXT) AND expires_at > julianday();
+
+    INSERT INTO holdfast_once VALUES (NEW.name, NEW.request, NEW.keep_ms);
+END

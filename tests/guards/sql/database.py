@@ -20,14 +20,14 @@ PARTS = re.split(r"---- (\w+)\n", (ROOT / "src/guards" / DIALECT / "statements.s
 STATEMENTS = dict(zip(PARTS[1::2], PARTS[2::2]))
 
 
-def apply_schema(url: str) -> None:
+def apply_schema(url: str, text: str = "") -> None:
     at = urlsplit(url)
     shells = {
         "postgresql": ["psql", "-Xq", "-v", "ON_ERROR_STOP=1", url],
         "mysql": ["mariadb", "--no-defaults", "--skip-ssl", f"-h{at.hostname}", f"-P{at.port}", "-uapp", at.path[1:]],
         "sqlite": ["sqlite3", "-bail", "-cmd", ".timeout 60000", at.path],
     }
-    output(*shells[DIALECT], input=schema(DIALECT))
+    output(*shells[DIALECT], input=text or schema(DIALECT))
 
 
 def blocked(call: Callable[[], Any]) -> Future[Any]:

@@ -65,6 +65,25 @@ def test_earlier_read_passes_if_nobody_came_between(old: Session, new: Session) 
     new("COMMIT")
 
 
+@pytest.mark.parametrize("marks", [False, True])
+def test_unrelated_names_do_not_conflict_at_serializable(old: Session, new: Session, marks: bool) -> None:
+    new.guard(stamp(1))
+    new("ANALYZE")
+    for name, session in ("a", old), ("b", new):
+        session.begin("SERIALIZABLE")
+        session("guard", stamp(1, name=name))
+        if marks:
+            session("once", name, "", 10**9)
+    time.sleep(0.01)
+    for name, session in ("a", old), ("b", new):
+        if marks:
+            session("complete", name, b"paid")
+        session("SET CONSTRAINTS ALL IMMEDIATE")  # as a commit does
+    old("COMMIT")
+    new("COMMIT")
+    assert new.count("holdfast_guards") == 3
+
+
 def test_c_example(new: Session, url: str) -> None:
     output(os.environ["HF_DEPOSIT"], "memory:?epoch=1", url)
     result = run(os.environ["HF_DEPOSIT"], "memory:", url)

@@ -74,9 +74,9 @@ def test_prune_deletes_only_old_rows(old: Session, new: Session) -> None:
 def test_documented_rights_are_enough(new: Session, url: str) -> None:
     new("CREATE USER worker")
     if DIALECT == "postgresql":
-        new("GRANT SELECT, INSERT, UPDATE ON holdfast_guards, holdfast_done TO worker")
+        new("GRANT SELECT, INSERT, UPDATE, DELETE ON holdfast_guards, holdfast_done TO worker")
     else:
-        for name in ("guard", "once", "complete"):
+        for name in ("guard", "once", "complete", "join", "try_once", "prune"):
             new(f"GRANT EXECUTE ON PROCEDURE holdfast_{name} TO worker")
         new("GRANT SELECT ON holdfast_done TO worker")
     worker = Session(url.replace("app@", "worker@"))
@@ -84,7 +84,12 @@ def test_documented_rights_are_enough(new: Session, url: str) -> None:
     worker("guard", stamp(2))
     worker("once", "job", "", 10**9)
     worker("complete", "job", b"paid")
+    worker("join", stamp(2), 1000)
+    worker("try_once", "expired", "", 1, 1000)
     worker("COMMIT")
+    time.sleep(0.02)
+    worker("CALL holdfast_prune()")
+    assert new.count("holdfast_done") == 1
     assert bytes(worker("result", "job")[0][1]) == b"paid"
     with refused("LK001"):
         worker.guard(stamp(1))
