@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: MIT
 """A test that asks for `url`, `store` or `other` runs on each store of $HF_STORES."""
 
+import functools
 import os
 import subprocess
 import sys
 import textwrap
 import uuid
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 
 import pytest
 
@@ -59,6 +60,28 @@ def local():
 @pytest.fixture
 def name():
     return f"order:{uuid.uuid4().hex}"
+
+
+@pytest.fixture(scope="session")
+def url_of():
+    with ExitStack() as stack:
+        yield functools.cache(lambda dialect: stack.enter_context(server(dialect)).partition("?")[0])
+
+
+@pytest.fixture
+def bank(request, url_of):
+    """The tests choose its drivers with databases.only()."""
+    from databases import DIALECTS, Bank
+
+    dialect = DIALECTS[request.param.split("-")[0]]
+    with closing(Bank(request.param, "bank.db" if dialect == "sqlite" else url_of(dialect))) as bank:
+        bank.outside(
+            "CREATE TABLE IF NOT EXISTS account(id INT PRIMARY KEY, balance INT)",
+            "DELETE FROM account",
+            "INSERT INTO account VALUES(1, 0)",
+        )
+        holdfast.install_guards(bank.db)
+        yield bank
 
 
 @pytest.fixture

@@ -17,9 +17,11 @@ import MySQLdb.cursors
 import psycopg
 import psycopg2.extras
 import pymysql
+import pytest
 import sqlalchemy.orm
 from django.conf import settings
 from django.db import connections
+from django.db.transaction import atomic
 
 from support import until
 
@@ -34,6 +36,10 @@ WAYS = [
     *(f"{driver}-{layer}" for driver in DIALECTS for layer in ("plain", "autocommit", "session")),
     *(f"{driver}-{layer}" for driver in ("sqlite3", "psycopg", "mysqldb") for layer in ("core", "django")),
 ]
+
+
+def only(*parts):
+    return pytest.mark.parametrize("bank", [way for way in WAYS if any(part in way for part in parts)], indirect=True)
 
 
 def connect(driver, url, autocommit=False, dicts=False):
@@ -129,6 +135,34 @@ class Bank:
         else:
             with closing(self.db.cursor()) as cursor:
                 cursor.execute(sql)
+
+    def value(self, sql):
+        if self.layer in ("session", "core"):
+            return self.db.scalar(sqlalchemy.text(sql))
+        with closing(self.db.cursor()) as cursor:
+            cursor.execute(sql)
+            row = cursor.fetchone()
+        return next(iter(row.values() if isinstance(row, dict) else row))
+
+    def rival(self):
+        return closing(Bank(f"{self.driver}-plain", self.url))
+
+    @contextmanager
+    def begun(self):
+        """The application's own transaction."""
+        if self.layer in ("session", "core", "django"):
+            with atomic(self.db.alias) if self.layer == "django" else self.db.begin():
+                yield
+            return
+        if self.layer == "autocommit" or self.dialect != "postgresql":
+            self.run("BEGIN")
+        self.run("SELECT 1")
+        try:
+            yield
+        except BaseException:
+            self.run("ROLLBACK") if self.layer == "autocommit" else self.db.rollback()
+            raise
+        self.run("COMMIT") if self.layer == "autocommit" else self.db.commit()
 
     def deposit(self):
         self.run("UPDATE account SET balance = balance + 1")

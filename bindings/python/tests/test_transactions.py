@@ -1,48 +1,24 @@
 # SPDX-License-Identifier: MIT
 """Guarded transactions, through each driver and framework."""
 
-import asyncio
-import functools
 import signal
 import sqlite3
 import sys
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, nullcontext, suppress
+import uuid
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import closing, nullcontext, suppress
 
-import psycopg
 import pytest
 import sqlalchemy.orm
 from django.core.management import call_command
-from django.db import transaction
+from django.db import connections, transaction
 
 import holdfast
-from databases import DIALECTS, WAYS, Bank, pgbouncer
-from support import PATIENCE, in_loop, is_free, server, superseded, until, waiting
+from databases import Bank, only, pgbouncer
+from support import PATIENCE, is_free, superseded, until, waiting
 
 
-def only(*parts):
-    return pytest.mark.parametrize("bank", [way for way in WAYS if any(part in way for part in parts)], indirect=True)
-
-
-@pytest.fixture(scope="module")
-def url_of():
-    with ExitStack() as stack:
-        yield functools.cache(lambda dialect: stack.enter_context(server(dialect)).partition("?")[0])
-
-
-@pytest.fixture(params=WAYS)
-def bank(request, url_of):
-    dialect = DIALECTS[request.param.split("-")[0]]
-    with closing(Bank(request.param, "bank.db" if dialect == "sqlite" else url_of(dialect))) as bank:
-        bank.outside(
-            "CREATE TABLE IF NOT EXISTS account(id INT PRIMARY KEY, balance INT)",
-            "DELETE FROM account",
-            "INSERT INTO account VALUES(1, 0)",
-        )
-        holdfast.install_guards(bank.db)
-        yield bank
-
-
+@only("")
 def test_commit_and_rollback(bank, local, name):
     with local.lock(name).transaction(bank.db) as lock:
         bank.deposit()
@@ -54,6 +30,7 @@ def test_commit_and_rollback(bank, local, name):
     assert bank.balance == 2 and is_free(local, name)
 
 
+@only("")
 def test_a_successor_that_only_reads_shuts_a_stale_holder_out(bank, local, name):
     with superseded(local, name) as (stale, successor):
         with successor.transaction(bank.db):
@@ -65,6 +42,7 @@ def test_a_successor_that_only_reads_shuts_a_stale_holder_out(bank, local, name)
         assert successor.owned() and bank.balance == 1
 
 
+@only("")
 def test_an_open_transaction_is_refused_and_left_alone(bank, local, name):
     with transaction.atomic(bank.db.alias) if bank.layer == "django" else nullcontext():
         if bank.layer == "autocommit":
@@ -85,6 +63,7 @@ def test_an_earlier_snapshot_is_refused(bank, local, name):
         pytest.fail("entered")
 
 
+@only("")
 def test_transactions_do_not_nest(bank, local, name):
     with local.lock(name).transaction(bank.db):
         with pytest.raises(holdfast.TransactionError), local.lock(name + "b").transaction(bank.db):
@@ -93,6 +72,7 @@ def test_transactions_do_not_nest(bank, local, name):
     assert bank.balance == 1
 
 
+@only("")
 @pytest.mark.parametrize("end", ["commit", "rollback"])
 def test_an_end_inside_the_block_is_an_error(bank, local, name, end):
     with pytest.raises(Exception, match=r"ended inside|forbidden|closed transaction"):
@@ -102,6 +82,7 @@ def test_an_end_inside_the_block_is_an_error(bank, local, name, end):
     assert bank.balance == ((bank.driver, bank.layer) == ("sqlite3", "autocommit"))
 
 
+@only("")
 @pytest.mark.parametrize("statement", ["/* batch */ commit", "ROLLBACK"])
 def test_an_end_by_a_statement_is_an_error(bank, local, name, statement):
     with pytest.raises(holdfast.TransactionError), local.lock(name).transaction(bank.db):
@@ -163,6 +144,7 @@ def test_an_implicit_commit_is_refused(bank, local, name):
     assert bank.balance == 0
 
 
+@only("")
 def test_after_a_swallowed_error_mark_and_work_agree(bank, local, name):
     aborts = bank.dialect == "postgresql"
     with pytest.raises(holdfast.TransactionError) if aborts else nullcontext(), local.once(name).transaction(bank.db):
@@ -173,6 +155,7 @@ def test_after_a_swallowed_error_mark_and_work_agree(bank, local, name):
         assert job.done == bank.balance == (not aborts)
 
 
+@only("")
 def test_a_savepoint_inside_the_block(bank, local, name):
     with local.lock(name).transaction(bank.db):
         bank.run("SAVEPOINT mine")
@@ -264,21 +247,7 @@ def test_the_migration_and_a_silent_rollback_of_django(bank, local, name):
         assert not job.done
 
 
-@only("psycopg-plain")
-@in_loop
-async def test_async_connections_are_refused(bank, local, name):
-    async with await psycopg.AsyncConnection.connect(bank.url) as db, local.lock(name) as lock:
-        with pytest.raises(TypeError, match="async"), lock.transaction(db):
-            pytest.fail("entered")
-        with pytest.raises(TypeError, match="not async"):
-            async with lock.transaction(db):
-                pytest.fail("entered")
-        async with db.transaction():
-            await db.execute("SELECT holdfast_guard(%s)", [lock.stamp])
-        await asyncio.to_thread(lock.transaction(bank.db)(bank.deposit))
-    assert bank.balance == 1
-
-
+@only("")
 @pytest.mark.parametrize("result", [b"", bytes(range(256)), {"größe": [1, None]}], ids=["none", "bytes", "json"])
 def test_the_row_outlives_the_mark_of_the_store(bank, local, name, result):
     name += "'%s?锁"
@@ -403,3 +372,63 @@ def test_a_long_transaction_in_the_file_of_the_locks_loses_its_lock_aloud(bank, 
 def test_behind_pgbouncer(bank, local, name):
     with pgbouncer(bank.url) as url, closing(Bank(f"{bank.driver}-{bank.layer}", url)) as pooled:
         test_a_successor_that_only_reads_shuts_a_stale_holder_out(pooled, local, name)
+
+
+@only("plain", "session", "django")
+def test_a_timeout_bounds_the_wait_for_a_frozen_holder(bank, local, name):
+    setting = {
+        "postgresql": "SHOW lock_timeout",
+        "mysql": "SELECT @@innodb_lock_wait_timeout",
+        "sqlite": "PRAGMA busy_timeout",
+    }[bank.dialect]
+    with local.lock(name).transaction(bank.db):
+        before = bank.value(setting)
+    with bank.rival() as frozen, local.once(name + "job").transaction(frozen.db, local.lock(name)):
+        local.break_lock(name), local.break_lock(name + "job")
+        for form in local.lock(name, timeout=PATIENCE), local.once(name + "job", timeout=PATIENCE):
+            with pytest.raises(holdfast.Busy, match="another transaction"), form.transaction(bank.db, timeout=0.05):
+                pytest.fail("entered")
+        assert is_free(local, name)
+    with local.lock(name).transaction(bank.db, timeout=float("inf")):
+        assert bank.value(setting) == before
+    with local.once(name + "job").transaction(bank.db, timeout=1) as job:
+        assert job.done
+
+
+def test_a_timeout_outlasts_that_of_sqlite(local, name):
+    with closing(sqlite3.connect("data.db", timeout=0.01, check_same_thread=False)) as db, ThreadPoolExecutor() as pool:
+        holdfast.install_guards(db)
+        with closing(sqlite3.connect("data.db")) as writer:
+            writer.execute("BEGIN IMMEDIATE")
+            waiter = pool.submit(local.lock(name).transaction(db, timeout=PATIENCE)(lambda: "entered"))
+            assert not wait([waiter], 0.3).done
+        assert waiter.result() == "entered"
+
+
+@only("plain")
+def test_a_store_that_says_done_without_a_row_is_logged(bank, local, name, caplog):
+    for _ in range(2):
+        local.once(name).transaction(bank.db)(bank.deposit)()
+    assert not caplog.text
+    bank.outside("DELETE FROM holdfast_done")
+    local.once(name).transaction(bank.db)(bank.deposit)()
+    assert "has no mark" in caplog.text and bank.balance == 1
+
+
+@only("sqlite3-plain")
+def test_a_uuid_is_replayed(bank, local, name):
+    answer = {"order": uuid.uuid4()}
+    assert [local.once(name).transaction(bank.db)(lambda: answer)() for _ in range(2)] == [answer] * 2
+
+
+@only("psycopg-django")
+def test_a_decorator_finds_the_connection_of_each_call(bank, local, name):
+    @local.lock(name).transaction(bank.db)
+    def on_any_thread():
+        assert connections[bank.db.alias].in_atomic_block
+
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(on_any_thread).result()
+        pool.submit(connections.close_all).result()
+    local.lock(name).transaction(lambda bank: bank.db)(lambda bank: bank.deposit())(bank)
+    assert bank.balance == 1

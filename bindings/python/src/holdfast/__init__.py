@@ -29,6 +29,7 @@ from ._errors import (
     LockLost,
     Mismatch,
     NotHeld,
+    OutdatedObject,
     ResultLost,
     Stale,
     StoreError,
@@ -39,11 +40,13 @@ from ._errors import (
 )
 from ._factory import Factory, Options
 from ._follow import LockState
-from ._guards.sql import install_guards, prune_guards
+from ._guards.saves import check_saves
+from ._guards.schema import install_guards, install_guards_async, prune_guards, prune_guards_async
 from ._job import Job
 from ._lock import Lock
 from ._loss import LostEvent
 from ._once import Once
+from ._once_in import DatabaseJob, once_in
 from ._options import Seconds
 from ._store import Store
 from ._transaction import Transaction
@@ -86,6 +89,7 @@ __all__ = [
     "Busy",
     "Closed",
     "Conflict",
+    "DatabaseJob",
     "Deadlock",
     "Error",
     "GaveUp",
@@ -101,6 +105,7 @@ __all__ = [
     "NotHeld",
     "Once",
     "Options",
+    "OutdatedObject",
     "PerCall",
     "ResultLost",
     "Stale",
@@ -112,13 +117,17 @@ __all__ = [
     "Unsupported",
     "WaitBroken",
     "attach",
+    "check_saves",
     "configure",
     "default_store",
     "fair",
     "install_guards",
+    "install_guards_async",
     "lock",
     "once",
+    "once_in",
     "prune_guards",
+    "prune_guards_async",
     "reader",
     "semaphore",
     "writer",

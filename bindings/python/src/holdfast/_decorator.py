@@ -8,14 +8,17 @@ import functools
 import re
 import warnings
 from collections.abc import Callable, Coroutine
-from types import AsyncGeneratorType, FunctionType, GeneratorType
+from types import AsyncGeneratorType, FunctionType, GeneratorType, MethodType
 from typing import Any, NoReturn, TypeVar, cast
 
 from ._errors import InvalidArgument, Mismatch
+from ._options import Seconds
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 Arguments = tuple[tuple[Any, ...], dict[str, Any]]
 Check = Callable[[Arguments], None]
+
+_FUNCTIONS = (FunctionType, MethodType, functools.partial)
 
 
 def decorate(function: Function, guard_for: Callable[[Arguments], Any], check: Check | None) -> Function:
@@ -165,6 +168,16 @@ def _builder(function: Callable[..., Any], part: Any) -> Callable[[Arguments], o
     return lambda arguments: part(**{name: value for name, value in bind(arguments).items() if name in wanted})
 
 
+def if_function(function: Callable[..., Any], part: Any) -> Callable[[Arguments], Any]:
+    """Like _builder(), for a part that may itself be callable, as a lock or a scoped session is."""
+    return _builder(function, part) if isinstance(part, _FUNCTIONS) else lambda arguments: part
+
+
+def deferred(part: object) -> object:
+    """Return such a part in a form that PerCall takes."""
+    return part if isinstance(part, _FUNCTIONS) else lambda: part
+
+
 class PerCall:
     """A decorator whose name or request is built from the arguments of each call."""
 
@@ -179,14 +192,14 @@ class PerCall:
         builders = [_builder(function, part) for part in self._parts]
         return decorate(function, lambda arguments: self._make(*[build(arguments) for build in builders]), None)
 
-    def transaction(self, db: Any, lock: Any = None) -> PerCall:
-        """Also run each call in a guarded transaction. `db` and a job's `lock` may be functions of its arguments."""
-        return PerCall(
-            lambda db, held, *parts: self._make(*parts).transaction(db, *([] if lock is None else [held])),
-            db if isinstance(db, FunctionType) else lambda: db,
-            lock if isinstance(lock, FunctionType) else lambda: lock,
-            *self._parts,
-        )
+    def transaction(self, db: Any, lock: Any = None, *, refresh: Any = (), timeout: Seconds | None = None) -> PerCall:
+        """Also run each call in a guarded transaction. `db`, `refresh` and a job's `lock` may be functions too."""
+
+        def make(db: Any, held: Any, objects: Any, *parts: object) -> object:
+            locks = [] if lock is None else [held]
+            return self._make(*parts).transaction(db, *locks, refresh=objects, timeout=timeout)
+
+        return PerCall(make, deferred(db), deferred(lock), deferred(refresh), *self._parts)
 
     def __enter__(self, *exception: object) -> NoReturn:
         raise InvalidArgument("a name or request that is a function works only in a decorator")

@@ -43,6 +43,10 @@ class TransactionError(Error, RuntimeError):
     """A guarded transaction cannot begin on this connection, or it was ended inside its block."""
 
 
+class OutdatedObject(TransactionError):
+    """`check_saves()` has found a save that would overwrite a change which the object has not seen."""
+
+
 class Deadlock(Error, RuntimeError):
     """The wait could never end, because it would block the holder."""
 

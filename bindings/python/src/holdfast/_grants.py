@@ -26,6 +26,7 @@ class Grant:
         "depth",
         "home",
         "job",
+        "joins",
         "owner",
         "parts",
         "pinned",
@@ -41,6 +42,7 @@ class Grant:
         self.depth = 1
         self.home: Grants | None = None  # the list that has it, until its release
         self.job: object = None  # of a reentrant lock: the job of a thread pool that acquired it
+        self.joins = 0  # how many of the levels end with a transaction
         self.watches: list[Watch] = []
         self.callbacks: list[object] = []  # the on_lost functions of the watches
         self.parts: Sequence[Grant] = ()  # of `all`: the same claims, as the members' grants

@@ -3,17 +3,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
-from typing import Any
+from collections.abc import Sequence
 
 from . import _aio, _green, _records, _result
 from ._caller import Caller
-from ._claims import log
-from ._errors import Busy, Done, Holder, NotHeld, ResultLost, Unreachable
+from ._claims import log, undo_async
+from ._errors import Busy, Done, ResultLost, Unreachable
 from ._grants import Grant, Target
-from ._guards import sql
-from ._guards.drivers import Database
+from ._guards.mark import Mark
 from ._guards.resources import Stamped
 from ._lock import Lock
 from ._loss import LostEvent
@@ -34,33 +31,16 @@ class _JobLock(Lock):
         return self._bound
 
 
-class Job(Stamped):
+class Job(_result.Outcome, Stamped):
     """One caller's view of a `once`. If `done`, an earlier caller did the work: see `result` and `done_by`."""
 
     def __init__(self, template: Lock) -> None:
-        self.done = False
-        self.done_by: Holder | None = None
-        self._value: object = b""
+        super().__init__()
         self._forgot = False
-        self._stored: bytes | None = None  # once the result is final
         connection, spec = template._targets[0]
         if spec.every:  # a wait for the store must not move the call into the next period
             spec = spec._replace(begun_ms=now_ms())
         self._lock = _JobLock([(connection, spec)], template._wait_ms, template._on_lost, reentrant=False)
-
-    @property
-    def result(self) -> Any:
-        """The answer that later callers get: bytes or a JSON value, at most 64 KiB. Set it inside the block.
-
-        With any other value the work is still marked done, and later callers get ResultLost here.
-        """
-        return _result.decode(self._stored or b"", self.name) if self.done else self._value
-
-    @result.setter
-    def result(self, result: object) -> None:
-        if self.done or not self._lock._is_owned():
-            raise NotHeld(f"the result of {self.name!r} can be set only in the block, and only if not job.done")
-        self._value = result
 
     @property
     def name(self) -> str:
@@ -88,26 +68,19 @@ class Job(Stamped):
     def lost(self) -> LostEvent:
         return self._lock.lost
 
-    def _found_done(self, stored: bytes, by: Holder | None = None) -> None:
-        self.done, self.done_by, self._stored = True, by, stored
+    def _is_running(self) -> bool:
+        return self._lock._is_owned()
 
     def _seal(self) -> bytes:
-        """Fix the result, and give this caller the value that later callers get."""
+        """Work whose result cannot be stored is still done. Only a caller with plain JSON gets the stored form."""
         if self._stored is None:
             self._stored = _result.encode(self._value)
             try:
-                self._value = _result.decode(self._stored, self.name)
+                if not _result.is_typed(self._stored):
+                    self._value = _result.decode(self._stored, self.name)
             except ResultLost as error:
                 log.warning("%s", error)
         return self._stored
-
-    def _answer(self, value: object) -> object:
-        self._value = b"" if value is None else value
-        self._seal()
-        return self._value
-
-    def _perform(self, work: Callable[[], object]) -> object:
-        return self.result if self.done else self._answer(work())
 
     def _enter(self, caller: Caller) -> None:
         try:
@@ -163,37 +136,20 @@ class Job(Stamped):
         if self._lock._grants:
             self._lock._exit(self._lock._bound, error, None if error is not None else self._seal())
 
+    async def _exit_async(self, error: BaseException | None) -> None:
+        if self._lock._grants:
+            await self._lock._exit_async(self._lock._bound, error, None if error is not None else self._seal())
+
     def _abandon(self) -> None:
         self._lock._force_leave(self._lock._bound, 1, None)
 
-    def _mark(self) -> sql.Mark:
-        spec, period = self._lock._targets[0][1], self._lock.claim.period
-        if period:
-            _, key, length_ms, _ = period
-            return sql.Mark.of(key, spec.request, max(spec.keep_ms, length_ms + _DAY_MS))
-        return sql.Mark.of(spec.name, spec.request, spec.keep_ms or _DAY_MS)
+    async def _abandon_async(self) -> None:
+        if (grant := self._lock._bound) and self._lock._remove(grant):
+            await undo_async(grant.claims)
 
-    def _find_row(self, database: Database) -> bool:
-        if (stored := self._mark().result(database)) is not None:
-            self._found_done(stored)
-        return self.done
+    def _mark(self) -> Mark:
+        return Mark.of(self._lock._targets[0][1], self._lock.claim.period)
 
-    @contextmanager
-    def _transaction(self, database: Database, stamps: Sequence[str]) -> Iterator[None]:
+    def _stamps(self) -> list[str]:
         """The mark orders the runs of one key. Runs of different periods need the guard too."""
-        mark = self._mark()
-        with ExitStack() as stack:
-            # The row's time counts from its insertion, until "complete" restarts it.
-            brief = Deadline(mark.keep_ms // 100)
-            while not self.done:
-                try:
-                    calls = [*sql.guards([*stamps, self.stamp] if self.period else stamps), ("once", tuple(mark))]
-                    stack.enter_context(sql.transaction(database, self.name, calls))
-                    break
-                except Done:
-                    self._find_row(database)  # or it has just expired
-            if self.done:
-                stack.enter_context(sql.discarded(database))
-            yield
-            if not self.done and (self._seal() or not brief.left_ms()):
-                sql.run(database, self.name, ("complete", (mark.key, self._seal())))
+        return [self.stamp] if self.period and not self.done else []

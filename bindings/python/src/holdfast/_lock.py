@@ -6,25 +6,26 @@ from __future__ import annotations
 import sys
 import threading
 import warnings
-from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
-from contextlib import contextmanager, nullcontext
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager, nullcontext
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Optional, Union
 from weakref import WeakValueDictionary
 
-from . import _aio, _claims, _deadlock, _loss
+from . import _aio, _claims, _deadlock, _join, _loss
 from ._caller import Block, Blocks, Caller, current_job, runner
 from ._connection import Connection, DefaultConnection
 from ._decorator import Function, decorate, warn_of_template
 from ._errors import Busy, Error, InvalidArgument, LockLost, NotHeld, Unsupported
 from ._grants import Grant, Grants, Target
 from ._guarded import guarded
-from ._guards import sql
+from ._guards.blocking import Completed, complete
+from ._guards.flow import Flow
 from ._guards.resources import Stamped
 from ._loss import LostEvent, Watch
 from ._native import Claim
 from ._options import FOREVER, Seconds, Spec, decode_name, duration_ms, timeout_ms
-from ._transaction import Transaction
+from ._transaction import Form, Refresh, Transaction, guard_wait_ms
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -65,7 +66,8 @@ def _level(grant: Grant | None, block: Block[Grant] | None = None) -> Level:
 def _release_orphans() -> None:
     """Only its owner may release a reentrant lock. A silent store must not delay the thread that reports losses."""
     for grant, lock in dict(_pinned).items():
-        if lock._reentrant and grant.is_held() and not grant.owner.generator and grant.owner.has_ended():
+        is_orphan = not grant.joins and not grant.owner.generator and grant.owner.has_ended()
+        if lock._reentrant and grant.is_held() and is_orphan:
             _claims.log.warning("the owner of the reentrant lock %r has ended without a release", lock.name)
             lock._remove(grant)
             try:
@@ -227,18 +229,33 @@ class Lock(Stamped):
             self._remove(grant)
         return token
 
-    def transaction(self, db: Any) -> Transaction[Self]:
+    def transaction(self, db: Any, *, refresh: Refresh = (), timeout: Seconds | None = None) -> Transaction[Self]:
         """Acquire, begin, guard, run the block, commit and release. A caller that holds the lock keeps it.
 
-        `db` is a DB-API connection, a Session or Connection of SQLAlchemy, or a connection of Django, with no open
-        transaction. If a later holder has used the database, Stale is raised and the block does not run.
+        db       a driver's connection, a Session or Connection of SQLAlchemy, or a connection of Django, with no open
+                 transaction. An async one needs `async with`
+        refresh  objects of that ORM which were loaded earlier. They are loaded again after the guard
+        timeout  the longest wait for the guard, after which Busy is raised. The lock has its own timeout
+
+        If a later holder has used the database, Stale is raised and the block does not run.
         """
-        return Transaction(
-            lambda: self._transaction(db),
-            lambda _, work: work(),
-            lambda function: warn_of_template(function, self.name),
-            stores_result=False,
-        )
+        form = Form(self._transaction, self._transaction_async, lambda function: warn_of_template(function, self.name))
+        return Transaction(form, db, refresh, guard_wait_ms(timeout))
+
+    def join(self, db: Any, *, refresh: Iterable[object] = (), timeout: Seconds | None = None) -> Lock:
+        """Acquire and guard inside an open transaction, and release when that ends. Return the held lock.
+
+        `db` is a connection of Django, or a Session or Connection of SQLAlchemy. Only reads after this call are
+        protected, so pass objects that were loaded earlier as `refresh`. The waits for the lock and for the guard each
+        last at most `timeout`: by default 10 s, or for the lock its own timeout.
+        """
+        return complete(_join.start(self, db, refresh, timeout, awaited=False))
+
+    def join_async(
+        self, db: Any, *, refresh: Iterable[object] = (), timeout: Seconds | None = None
+    ) -> Coroutine[Any, Any, Lock]:
+        """Like join(), for an AsyncSession or AsyncConnection of SQLAlchemy."""
+        return _join.start(self, db, refresh, timeout, awaited=True)
 
     @guarded(_undo_entry)
     def __enter__(self, journal: Journal) -> Self:
@@ -271,9 +288,17 @@ class Lock(Stamped):
             return await work()
 
     @contextmanager
-    def _transaction(self, db: Any) -> Iterator[Self]:
-        database = sql.idle_database(db, may_ask=False)
-        with self._around_transaction() as (lock, stamps), sql.transaction(database, self.name, sql.guards(stamps)):
+    def _transaction(self, flow: Flow) -> Iterator[Self]:
+        complete(flow.require_idle(may_ask=False))
+        with self._around_transaction() as (lock, stamps), Completed(flow.guarded(self.name, stamps)):
+            yield lock
+
+    @asynccontextmanager
+    async def _transaction_async(self, flow: Flow) -> AsyncIterator[Self]:
+        from ._guards.shield import Shielded
+
+        await flow.require_idle(may_ask=False)
+        async with self._around_transaction_async() as (lock, stamps), Shielded(flow.guarded(self.name, stamps)):
             yield lock
 
     @contextmanager
@@ -287,6 +312,23 @@ class Lock(Stamped):
                 committed = True
         except Error as error:
             _claims.raise_unless_committed(error, committed)
+
+    @asynccontextmanager
+    async def _around_transaction_async(self) -> AsyncIterator[tuple[Self, list[str]]]:
+        if held := self._own(runner()) or self._grants.inherited():
+            yield self, [claim.stamp for claim in held.claims]
+            return
+        committed = False
+        try:
+            async with self:
+                yield self, [claim.stamp for claim in self._require().claims]
+                committed = True
+        except Error as error:
+            _claims.raise_unless_committed(error, committed)
+
+    def _only(self, targets: Sequence[Address]) -> Lock:
+        """Return a lock on these of the targets."""
+        return self if len(targets) == len(self._targets) else Lock(targets, self._wait_ms, self._on_lost, False)
 
     # For threading.Condition
 
@@ -372,13 +414,21 @@ class Lock(Stamped):
         self._add(grant, block, _loss.in_new_thread)
         return grant
 
-    async def _acquire_async(self, caller: Caller, wait_ms: int, pin: bool) -> None:
+    def _acquire_pinned(self, caller: Caller, wait_ms: int) -> Grant:
+        journal: Journal = []
+        try:
+            return self._acquire(caller, journal, wait_ms, pin=True)
+        except BaseException:
+            _undo_entry(self, journal)
+            raise
+
+    async def _acquire_async(self, caller: Caller, wait_ms: int, pin: bool) -> Grant:
         targets = self._resolve()
         self._note_contender(caller)
         for connection, _ in targets:
             wait_ms = await connection.open_async(wait_ms)
-        if self._reentrant and self._reenter(caller, [], pin, _loss.in_this_loop):
-            return
+        if self._reentrant and (grant := self._reenter(caller, [], pin, _loss.in_this_loop)):
+            return grant
         if wait_ms == FOREVER:
             _deadlock.check(caller, targets, awaits=True, signal=self._grants if pin else None)
         grant = self._new_grant(caller, targets, pin)
@@ -394,6 +444,7 @@ class Lock(Stamped):
             self._grants.note_rival(caller.runner)
             await _claims.undo_async(grant.claims)
             raise
+        return grant
 
     # Releasing
 

@@ -4,8 +4,9 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
-from contextlib import contextmanager, nullcontext
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager, nullcontext
+from functools import partial
 from types import FrameType
 from typing import TYPE_CHECKING, Any, overload
 
@@ -14,11 +15,12 @@ from ._claims import raise_unless_committed
 from ._decorator import Check, Function, decorate, refuse_template
 from ._errors import Error, GaveUp, Mismatch, NotHeld, Unsupported
 from ._guarded import guarded
-from ._guards import sql
-from ._guards.drivers import Database
+from ._guards.blocking import Completed, complete
+from ._guards.flow import Flow
 from ._job import Job
 from ._lock import Lock
-from ._transaction import Transaction
+from ._options import Seconds
+from ._transaction import Form, Refresh, Transaction, guard_wait_ms
 
 if TYPE_CHECKING:
     from typing_extensions import ParamSpec
@@ -54,17 +56,20 @@ class Once:
     def __reduce__(self) -> tuple[object, ...]:
         return Once, (self._template, self._force)
 
-    def transaction(self, db: Any, lock: Lock | None = None) -> Transaction[Job]:
+    def transaction(
+        self, db: Any, lock: Lock | None = None, *, refresh: Refresh = (), timeout: Seconds | None = None
+    ) -> Transaction[Job]:
         """Run the block in a transaction that commits the mark and the result with the work.
 
-        `db` is as for `Lock.transaction()`. If `job.done`, the block's transaction is rolled back.
-        `lock` is held and guarded too, for work that changes what other jobs change.
+        `db`, `refresh` and `timeout` are as for `Lock.transaction()`. If `job.done`, the block's transaction is rolled
+        back. `lock` is held and guarded too, for work that changes what other jobs change.
         """
         if lock is not None and not isinstance(lock, Lock):
             raise TypeError(f"lock must be a lock, such as holdfast.lock(name), not {type(lock).__name__}")
         if self._force:
             raise Unsupported("force=True cannot undo the mark that a transaction has committed; use another name")
-        return Transaction(lambda: self._transaction(db, lock), Job._perform, self._check, stores_result=True)
+        form = Form(partial(self._transaction, lock), partial(self._transaction_async, lock), self._check, is_job=True)
+        return Transaction(form, db, refresh, guard_wait_ms(timeout))
 
     @guarded(_undo_entry)
     def __enter__(self, journal: list[Block[Job]]) -> Job:
@@ -91,9 +96,7 @@ class Once:
         self._close_block(sys._getframe(), journal)._exit(error)
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        job = self._close_block(sys._getframe(), [])
-        if job._lock._grants:
-            await job._lock._exit_async(job._lock._bound, error, None if error is not None else job._seal())
+        await self._close_block(sys._getframe(), [])._exit_async(error)
 
     @overload
     def __call__(
@@ -119,7 +122,7 @@ class Once:
 
     async def _run_async(self, work: Callable[[], Awaitable[object]]) -> object:
         async with self as job:
-            return job.result if job.done else job._answer(await work())
+            return await job._perform_async(work)
 
     def _close_block(self, method: FrameType, journal: list[Block[Job]]) -> Job:
         block = self._blocks.take(method, journal)
@@ -130,25 +133,61 @@ class Once:
         return block.value
 
     @contextmanager
-    def _transaction(self, db: Any, lock: Lock | None) -> Iterator[Job]:
+    def _transaction(self, lock: Lock | None, flow: Flow) -> Iterator[Job]:
         """The lock comes first, so that a failed wait for it costs the job no try."""
-        job, database = Job(self._template), sql.idle_database(db)
+        job = Job(self._template)
+        complete(flow.require_idle(may_ask=True))
         with lock._around_transaction() if lock else nullcontext((None, ())) as (_, stamps):
-            yield from self._attempt(job, database, stamps)
+            yield from _attempt(job, flow, stamps)
 
-    def _attempt(self, job: Job, database: Database, stamps: Sequence[str]) -> Iterator[Job]:
-        committed = False
+    @asynccontextmanager
+    async def _transaction_async(self, lock: Lock | None, flow: Flow) -> AsyncIterator[Job]:
+        job = Job(self._template)
+        await flow.require_idle(may_ask=True)
+        around = lock._around_transaction_async() if lock else _without_lock()
+        async with around as (_, stamps), _attempt_async(job, flow, stamps):
+            yield job
+
+
+def _attempt(job: Job, flow: Flow, stamps: Sequence[str]) -> Iterator[Job]:
+    committed = False
+    try:
         try:
-            try:
-                job._enter(Caller().register())
-            except (GaveUp, Mismatch):  # the store does not know of a try that died after its commit
-                if not job._find_row(database):
-                    raise
-            with job._transaction(database, stamps):
-                yield job
-            committed = True
-            job._exit(None)
-        except Error as error:
-            raise_unless_committed(error, committed)
-        finally:
-            job._abandon()
+            job._enter(Caller().register())
+        except (GaveUp, Mismatch):  # the store does not know of a try that died after its commit
+            if not complete(flow.find_row(job, job._mark())):
+                raise
+        with Completed(flow.once(job, job._mark(), [*stamps, *job._stamps()])):
+            yield job
+        committed = True
+        job._exit(None)
+    except Error as error:
+        raise_unless_committed(error, committed)
+    finally:
+        job._abandon()
+
+
+@asynccontextmanager
+async def _attempt_async(job: Job, flow: Flow, stamps: Sequence[str]) -> AsyncIterator[None]:
+    from ._guards.shield import Shielded
+
+    committed = False
+    try:
+        try:
+            await job._enter_async(Caller().register())
+        except (GaveUp, Mismatch):
+            if not await flow.find_row(job, job._mark()):
+                raise
+        async with Shielded(flow.once(job, job._mark(), [*stamps, *job._stamps()])):
+            yield
+        committed = True
+        await job._exit_async(None)
+    except Error as error:
+        raise_unless_committed(error, committed)
+    finally:
+        await job._abandon_async()
+
+
+@asynccontextmanager
+async def _without_lock() -> AsyncIterator[tuple[None, list[str]]]:
+    yield None, []

@@ -1,35 +1,59 @@
 # SPDX-License-Identifier: MIT
-"""What `Lock.transaction()` and `Once.transaction()` return."""
+"""What `Lock.transaction()`, `Once.transaction()` and `once_in()` return."""
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
-from contextlib import AbstractContextManager
-from typing import Any, Generic, NoReturn, TypeVar
+from collections.abc import Awaitable, Callable, Iterable
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from types import FrameType
+from typing import Any, Generic, TypeVar, Union, cast
 
+from . import _aio
 from ._caller import Block, Blocks, Caller
-from ._decorator import Check, Function, decorate
+from ._decorator import Arguments, Check, Function, decorate, if_function
 from ._errors import NotHeld
+from ._guards.flow import Flow
+from ._options import Seconds, to_ms
+from ._result import Outcome
 
 T = TypeVar("T")
+Refresh = Union[Iterable[object], Callable[..., Iterable[object]]]
 
 
-class Transaction(Generic[T]):
-    """A context manager and decorator. Each use runs one guarded transaction."""
+def guard_wait_ms(timeout: Seconds | None) -> int | None:
+    return None if timeout is None or timeout == -1 else to_ms("timeout", timeout)
+
+
+class Form(Generic[T]):
+    """One kind of transaction. `check` takes a decorated function, and returns the check of each call's arguments."""
 
     def __init__(
         self,
-        begin: Callable[[], AbstractContextManager[T]],
-        perform: Callable[[T, Callable[[], object]], object],
+        begin: Callable[[Flow], AbstractContextManager[T]],
+        begin_async: Callable[[Flow], AbstractAsyncContextManager[T]],
         check: Callable[[Any], Check | None],
-        stores_result: bool,
+        is_job: bool = False,
     ) -> None:
-        self._begin = begin
-        self._perform = perform  # runs a decorated function
-        self._check = check  # takes that function, and returns the check of each call's arguments
-        self._stores_result = stores_result
-        self._blocks: Blocks[AbstractContextManager[T]] = Blocks()
+        self.begin = begin
+        self.begin_async = begin_async
+        self.check = check
+        self.is_job = is_job
+
+
+class Transaction(Generic[T]):
+    """A context manager and decorator, also for asyncio. Each use runs one guarded transaction.
+
+    In a decorator, `db` and `refresh` may be functions of the call's arguments.
+    """
+
+    def __init__(self, form: Form[T], db: Any, refresh: Any, wait_ms: int | None) -> None:
+        self._form = form
+        self._db = db
+        self._refresh = refresh
+        self._wait_ms = wait_ms
+        self._stores_result = form.is_job
+        self._blocks: Blocks[Any] = Blocks()
 
     def __enter__(self) -> T:
         block = Block(Caller().register(), self._begin())
@@ -38,23 +62,43 @@ class Transaction(Generic[T]):
         return held
 
     def __exit__(self, *exception: Any) -> None:
-        block = self._blocks.take(sys._getframe(), object())
+        self._close_block(sys._getframe()).__exit__(*exception)
+
+    async def __aenter__(self) -> T:
+        _aio.require_loop()
+        block = Block(Caller().register(), self._form.begin_async(self._flow(awaited=True)))
+        held = await block.value.__aenter__()
+        self._blocks.append(block)
+        return held
+
+    async def __aexit__(self, *exception: Any) -> None:
+        await self._close_block(sys._getframe()).__aexit__(*exception)
+
+    def __call__(self, function: Function) -> Function:
+        db, refresh = if_function(function, self._db), if_function(function, self._refresh)
+
+        def of_call(arguments: Arguments) -> Transaction[T]:
+            return Transaction(self._form, db(arguments), refresh(arguments), self._wait_ms)
+
+        return decorate(function, of_call, self._form.check(function))
+
+    def _flow(self, awaited: bool) -> Flow:
+        return Flow(self._db, self._refresh, self._wait_ms, awaited)
+
+    def _begin(self) -> AbstractContextManager[T]:
+        return self._form.begin(self._flow(awaited=False))
+
+    def _close_block(self, method: FrameType) -> Any:
+        block = self._blocks.take(method, object())
         if block is None:
             raise NotHeld("the transaction has not begun")
         self._blocks.discard(block)
-        block.value.__exit__(*exception)
-
-    def __call__(self, function: Function) -> Function:
-        return decorate(function, lambda arguments: self, self._check(function))
+        return block.value
 
     def _run(self, work: Callable[[], object]) -> object:
         with self._begin() as held:
-            return self._perform(held, work)
+            return cast(Outcome, held)._perform(work) if self._form.is_job else work()
 
-    def __aenter__(self, *_: object) -> NoReturn:
-        raise TypeError(
-            "transaction() is not async. Use it in a thread, as with asyncio.to_thread or sync_to_async; "
-            "or run the guard's statement on your async connection, with lock.stamp"
-        )
-
-    __aexit__ = _run_async = __aenter__
+    async def _run_async(self, work: Callable[[], Awaitable[object]]) -> object:
+        async with self as held:
+            return await (cast(Outcome, held)._perform_async(work) if self._form.is_job else work())

@@ -21,3 +21,11 @@ def holdfast_store(
         monkeypatch.setenv("HOLDFAST_STORE", url)
         monkeypatch.setattr(holdfast, "default_store", store)
         yield store
+
+
+@pytest.fixture
+def holdfast_check_saves() -> Iterator[None]:
+    """Make a guarded save raise OutdatedObject if it would overwrite a change that its object has not seen."""
+    holdfast.check_saves()
+    yield
+    holdfast.check_saves(False)

@@ -2,6 +2,7 @@
 """Runs the modules of apps/ and of the current folder under gunicorn, uvicorn and Celery."""
 
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -14,7 +15,16 @@ from pathlib import Path
 import httpx
 from celery import Celery
 
+from support import ROOT
+
 TIMEOUT = 60
+
+
+def write_recipes():
+    """Write the files of docs/frameworks.md into the current folder."""
+    page = (ROOT / "docs/frameworks.md").read_text("utf-8")
+    for file, code in re.findall(r"^```python\n# (\S+)\n(.*?)^```", page, re.M | re.S):
+        Path(file).write_text(code)
 
 
 def environment(**more):

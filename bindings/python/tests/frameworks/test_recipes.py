@@ -2,34 +2,32 @@
 """The code of docs/frameworks.md, and the traps that it avoids."""
 
 import os
-import re
 import signal
 import subprocess
 import sys
 import uuid
-from contextlib import closing
+from contextlib import closing, suppress
+from pathlib import Path
 
 import psycopg
 import pytest
 from django.db.transaction import atomic
-from servers import TIMEOUT, celery, concurrently, environment, gunicorn, result_of, uvicorn
+from servers import TIMEOUT, celery, concurrently, environment, gunicorn, result_of, uvicorn, write_recipes
 
 import holdfast
 from databases import django_connection
-from support import ROOT, server, until
+from support import server, until
 
 SCHEMA = """
     CREATE TABLE account(id int PRIMARY KEY, balance int);
     INSERT INTO account VALUES(1, 0);
-    CREATE TABLE orders(id serial, account int REFERENCES account DEFERRABLE INITIALLY DEFERRED, cents int);
-"""  # an order of an unknown account fails at the commit
+    CREATE TABLE orders(id serial, account int REFERENCES account, cents int);
+"""
 
 
 @pytest.fixture(autouse=True)
-def recipes(tmp_path):
-    page = (ROOT / "docs/frameworks.md").read_text("utf-8")
-    for file, code in re.findall(r"^```python\n# (\S+)\n(.*?)^```", page, re.M | re.S):
-        (tmp_path / file).write_text(code)
+def recipes(private_default_store):
+    write_recipes()
 
 
 @pytest.fixture(scope="module")
@@ -67,27 +65,40 @@ def test_django(db, monkeypatch):
         check_deposits(db, http, data={"cents": 1})
 
 
-def test_fastapi(db, local):
+def test_fastapi(db, monkeypatch):
     def order(key, account=1, cents=5):
         return http.post(f"/accounts/{account}/orders", json={"cents": cents}, headers={"Idempotency-Key": key})
 
     holdfast.install_guards(db)
+    monkeypatch.setenv("DATABASE_URL", os.environ["DATABASE_URL"].replace("postgresql:", "postgresql+asyncpg:"))
     with uvicorn("api:app") as http:
         check_deposits(db, http, json={"cents": 1})
 
         replies = concurrently(lambda: order("a"), 24)
         assert {reply.text for reply in replies if reply.status_code != 409} == {order("a").text} == {'{"order":1}'}
         assert order("a", cents=6).status_code == order("").status_code == 422
-        with local.once("order:1:b", request='{"cents":5}'):
+        with holdfast.once_in(db, "order:1:b", request='{"cents":5}'):
             assert order("b").status_code == 409
 
+        db.execute("INSERT INTO account VALUES(2, 0); ALTER TABLE orders ADD CONSTRAINT once CHECK (account < 2)")
         assert order("a", account=2).status_code == 500
-        db.execute("INSERT INTO account VALUES(2, 0)")
+        db.execute("ALTER TABLE orders DROP CONSTRAINT once")
         assert order("a", account=2).status_code == 200
     assert column(db, "SELECT account FROM orders ORDER BY id") == [1, 2]
 
 
-def test_celery_with_duplicates_and_a_killed_worker(db, local, redis_url):
+def process_at(port):
+    """Return the process of this test's worker that has connected from that port."""
+    sockets = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
+    links = {f"socket:[{fields[9]}]" for fields in sockets if fields[1].endswith(f":{port:04X}")}
+    for descriptor in Path("/proc").glob("[0-9]*/fd/*"):
+        with suppress(OSError):
+            if os.readlink(descriptor) in links and os.readlink(descriptor.parents[1] / "cwd") == os.getcwd():
+                return int(descriptor.parts[2])
+    pytest.fail("no worker has that connection")
+
+
+def test_celery_with_duplicates_and_a_killed_worker(db, redis_url):
     holdfast.install_guards(db)
     with celery("tasks", "--concurrency 2", redis_url) as send:
         tasks = [send("place_order", "a", 1, 5) for _ in range(6)]
@@ -97,8 +108,8 @@ def test_celery_with_duplicates_and_a_killed_worker(db, local, redis_url):
             db.execute("LOCK TABLE orders")
             task = send("place_order", "b", 1, 7)
             until(lambda: column(db, "SELECT pid FROM pg_locks WHERE NOT granted"))
-            os.kill(local.holder("cart:b").pid, signal.SIGKILL)
-            local.break_lock("cart:b")  # saves the wait for the lease
+            (port,) = column(db, "SELECT client_port FROM pg_stat_activity JOIN pg_locks USING (pid) WHERE NOT granted")
+            os.kill(process_at(port), signal.SIGKILL)
         second = result_of(task)["order"]
     assert column(db, "SELECT id FROM orders ORDER BY id") == [1, second]
 

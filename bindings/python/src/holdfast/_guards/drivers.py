@@ -7,25 +7,58 @@ import functools
 import re
 import sys
 from abc import ABC, abstractmethod
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager, suppress
-from typing import Any, NoReturn
+from itertools import count
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from .._errors import TransactionError
-from .refusals import is_conflict
+from .refusals import ROLLED_BACK, is_conflict
+
+if TYPE_CHECKING:
+    from .joins import Joins
 
 Row = Sequence[Any]
 
 _BLANKS = r"(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
 _ENDS = r"COMMIT|END|ABORT|ROLLBACK(?!\s+((WORK|TRANSACTION)\s+)?TO)"
 
-_in_use: dict[int, Driver] = {}  # by the id of the connection
+_in_use: dict[int, DriverState] = {}  # by the id of the connection
+_savepoints = count()
 
 
 def refuse_early_end() -> NoReturn:
     raise TransactionError(
         "the guarded transaction failed or was ended inside its block; "
         "leave commit and rollback to the with statement, and let database errors propagate"
+    )
+
+
+def savepoint_statements() -> tuple[str, str, str]:
+    """Return those that set, undo and release a new savepoint. MySQL forgets an outer one of the same name."""
+    name = f"SAVEPOINT holdfast_{next(_savepoints)}"
+    return name, f"ROLLBACK TO {name}", f"RELEASE {name}"
+
+
+@contextmanager
+def undoing(error: BaseException) -> Iterator[None]:
+    """A conflict may have ended the whole transaction with its savepoint. The caller needs that error, to retry."""
+    try:
+        yield
+    except Exception:
+        if isinstance(error, Exception) and not is_conflict(error):
+            raise
+
+
+def refuse_objects(objects: Sequence[object]) -> None:
+    if objects:
+        raise TypeError("refresh= loads objects of an ORM; pass a Session of SQLAlchemy or a connection of Django")
+
+
+def refuse_join() -> NoReturn:
+    raise TypeError(
+        "join() cannot see the end of a bare driver's transaction; pass a Session or Connection of SQLAlchemy or a "
+        "connection of Django, or use transaction()"
     )
 
 
@@ -40,7 +73,38 @@ class Database(ABC):
     """The application's way into its database."""
 
     dialect: str
-    placeholder = "%s"
+    placeholder: str | None = "%s"  # None keeps the numbers of PostgreSQL
+
+    def hides_failure(self) -> bool:
+        """Return whether a failed transaction would seem to commit."""
+        return False
+
+    def in_transaction(self) -> bool:
+        return not self.is_idle(may_ask=True)
+
+    def refresh(self, objects: Sequence[object], expire: bool) -> None:
+        """Load these objects again. With `expire`, any others are loaded again when they are used."""
+        refuse_objects(objects)
+
+    def check_saves(self) -> Callable[[], None]:
+        """Check each save, if that is turned on, until the returned function is called."""
+        return lambda: None
+
+    def joins(self) -> Joins | None:
+        """Return the locks that the open transaction has joined. Raise if none can join it."""
+        refuse_join()
+
+    def begin_join(self, refreshed: Sequence[object], is_new: bool) -> None:
+        """Raise if the join would lose a change of an object."""
+        refuse_join()
+
+    def watch_end(self, awaited: bool) -> Joins:
+        """Return joins(), which now exist, and end with the transaction."""
+        refuse_join()
+
+    @abstractmethod
+    def savepoint(self) -> AbstractContextManager[None]:
+        """Like transaction(), inside an open one."""
 
     @abstractmethod
     def is_idle(self, may_ask: bool) -> bool:
@@ -58,7 +122,9 @@ class Database(ABC):
         """Run a statement outside of any transaction."""
 
 
-class Driver(Database):
+class DriverState(ABC):
+    """What a blocking or an async driver knows of its transaction, without a request."""
+
     _ENDS_TRANSACTION = re.compile(rf"{_BLANKS}({_ENDS})\b", re.I)
 
     def __init__(self, connection: Any) -> None:
@@ -82,6 +148,18 @@ class Driver(Database):
         if not self.can_commit():
             refuse_early_end()
 
+    @contextmanager
+    def _exclusively(self) -> Iterator[bool]:
+        """Yield whether no other guarded transaction uses the connection."""
+        key = id(self.connection)
+        try:
+            yield _in_use.setdefault(key, self) is self
+        finally:
+            if _in_use.get(key) is self:
+                del _in_use[key]
+
+
+class Driver(DriverState, Database):
     @abstractmethod
     def _cursor(self) -> Any:
         """Return a cursor whose rows are tuples, whatever the application prefers."""
@@ -92,15 +170,25 @@ class Driver(Database):
     @contextmanager
     def transaction(self) -> Iterator[None]:
         """Other code may have taken the connection during the wait for the lock. Its work must not end with ours."""
-        key = id(self.connection)
-        try:
-            if _in_use.setdefault(key, self) is not self or not self.is_idle(may_ask=False):
+        with self._exclusively() as is_free:
+            if not is_free or not self.is_idle(may_ask=False):
                 raise TransactionError("other code has a transaction on this connection; give each thread its own")
             with self._transaction():
                 yield
-        finally:
-            if _in_use.get(key) is self:
-                del _in_use[key]
+
+    @contextmanager
+    def savepoint(self) -> Iterator[None]:
+        begin, undo, release = savepoint_statements()
+        self.execute(begin)
+        try:
+            with self.watch():
+                yield
+        except BaseException as error:
+            with undoing(error):
+                self.execute(undo)
+                self.execute(release)
+            raise
+        self.execute(release)
 
     @contextmanager
     def _transaction(self) -> Iterator[None]:
@@ -139,6 +227,9 @@ class SQLite(Driver):
 
     def is_idle(self, may_ask: bool) -> bool:
         return not self.connection.in_transaction or self._mode() is False
+
+    def in_transaction(self) -> bool:
+        return bool(self.connection.in_transaction)
 
     def autocommits(self) -> bool:
         return not self.connection.in_transaction and (self.connection.isolation_level is None or self._mode() is True)
@@ -251,9 +342,10 @@ class Psycopg2(_PostgreSQL):
         return self.connection.cursor(cursor_factory=self._plain_cursor())
 
 
-class _MySQL(Driver):
+class MySQLState(DriverState):
     dialect = "mysql"
     _package: str
+    _has_ended = False
     _DISCONNECTED = ((2006,), (2013,))
     _ENDS_TRANSACTION = re.compile(
         rf"{_BLANKS}({_ENDS}|BEGIN(?!\s+NOT)|START|TRUNCATE|ALTER|RENAME|LOCK"
@@ -267,30 +359,45 @@ class _MySQL(Driver):
     @contextmanager
     def watch(self) -> Iterator[None]:
         """MySQL begins the next transaction without a sign, so the connection's methods are replaced meanwhile."""
-        send, ended = self.connection.query, False
-
-        def end(*_: object) -> NoReturn:
-            nonlocal ended
-            ended = True
-            refuse_early_end()
-
-        def query(sql: str | bytes, *args: object, **kwargs: object) -> object:
-            nonlocal ended
-            if ended or self._ENDS_TRANSACTION.match(sql if isinstance(sql, str) else sql[:200].decode("latin-1")):
-                end()
-            try:
-                return send(sql, *args, **kwargs)
-            except Exception as error:
-                ended = is_conflict(error) or error.args[:1] in self._DISCONNECTED
-                raise
-
-        def ping(reconnect: bool = False) -> None:
-            self.execute("DO 0")  # a new session would have no guard
-
-        with replaced(self.connection, query=query, ping=ping, connect=end, begin=end, commit=end, rollback=end):
+        self._has_ended, end = False, self._end
+        query = functools.partial(self._query, self.connection.query)
+        with replaced(self.connection, query=query, ping=self._ping, connect=end, begin=end, commit=end, rollback=end):
             yield
-        if ended:
+        if self._has_ended:
             refuse_early_end()
+
+    def _end(self, *_: object) -> NoReturn:
+        self._has_ended = True
+        refuse_early_end()
+
+    def _admit_query(self, sql: str | bytes) -> None:
+        if self._has_ended or self._ENDS_TRANSACTION.match(
+            sql if isinstance(sql, str) else sql[:200].decode("latin-1")
+        ):
+            self._end()
+
+    def _note_error(self, error: Exception) -> None:
+        self._has_ended = error.args[:1] in (*ROLLED_BACK, *self._DISCONNECTED)
+
+    @abstractmethod
+    def _query(self, send: Callable[..., Any], sql: str | bytes, *args: object, **kwargs: object) -> object: ...
+
+    @abstractmethod
+    def _ping(self, reconnect: bool = False) -> object:
+        """A new session would have no guard, so this never reconnects."""
+
+
+class _MySQL(MySQLState, Driver):
+    def _query(self, send: Callable[..., Any], sql: str | bytes, *args: object, **kwargs: object) -> object:
+        self._admit_query(sql)
+        try:
+            return send(sql, *args, **kwargs)
+        except Exception as error:
+            self._note_error(error)
+            raise
+
+    def _ping(self, reconnect: bool = False) -> None:
+        self.execute("DO 0")
 
     def _cursor(self) -> Any:
         return self.connection.cursor(sys.modules[f"{self._package}.cursors"].Cursor)
@@ -361,6 +468,6 @@ def driver_of(connection: Any) -> Driver:
             return _DRIVERS[name](connection)
     raise TypeError(
         f"cannot guard through {names[0]}: pass a connection of sqlite3, psycopg, psycopg2, PyMySQL, mysqlclient or "
-        "Django, or a Session or Connection of SQLAlchemy. With an async or other driver, "
-        "run the guard's statement yourself, with lock.stamp"
+        "Django, or a Session or Connection of SQLAlchemy; for async with, one of asyncpg, psycopg, aiomysql, asyncmy, "
+        "aiosqlite or SQLAlchemy. With another driver, run the guard's statement yourself, with lock.stamp"
     )

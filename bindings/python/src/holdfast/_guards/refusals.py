@@ -7,6 +7,8 @@ import re
 
 from .._errors import Done, Error, InvalidArgument, Mismatch, Stale, TransactionError, Unsupported
 
+ROLLED_BACK = ((1213,), (1020,))  # MySQL's errors for a deadlock, and for an outdated snapshot
+
 _CLASSES: dict[str, type[Error]] = {
     "LK001": Stale,
     "LK002": Stale,
@@ -33,12 +35,32 @@ def raise_if_refusal(error: Exception, name: str) -> None:
         raise _CLASSES.get(found[1], Error)(f"the guard of {name!r} says: {found[2]} ({found[1]})") from error
     if re.search(r"no such table: \S*holdfast_|holdfast_.* does(n't| not) exist", text):
         raise TransactionError(
-            "this database has no guards; run holdfast.install_guards(db) once, or migrate the app holdfast.django"
+            "this database has no guards, or those of an older version; run holdfast.install_guards(db) once, "
+            "or migrate the app holdfast.django"
         ) from error
+
+
+def _state(error: Exception) -> object:
+    cause = _of_driver(error)
+    return getattr(cause, "sqlstate", None) or getattr(cause, "pgcode", None)
 
 
 def is_conflict(error: Exception) -> bool:
     """Return whether the server has rolled the transaction back because of another one."""
+    conflict = _state(error) in ("40001", "40P01") or _of_driver(error).args[:1] in ROLLED_BACK
+    return conflict and not isinstance(error, Error)
+
+
+def is_outdated(error: Exception) -> bool:
+    """Return whether only the statement has failed, because the transaction's snapshot lacks a later commit."""
     cause = _of_driver(error)
-    state = getattr(cause, "sqlstate", None) or getattr(cause, "pgcode", None)
-    return not isinstance(error, Error) and (state in ("40001", "40P01") or cause.args[:1] in ((1213,), (1020,)))
+    if cause.args[:1] in ROLLED_BACK:
+        return False
+    is_sqlite = getattr(cause, "sqlite_errorname", None) == "SQLITE_BUSY_SNAPSHOT"
+    return is_sqlite or _state(error) == "40001" or cause.args[:1] == (31008,)
+
+
+def is_timeout(error: Exception) -> bool:
+    """Return whether a wait for another transaction has ended."""
+    timeout = _state(error) == "55P03" or _of_driver(error).args[:1] in ((1205,), ("database is locked",))
+    return timeout and not isinstance(error, Error)

@@ -1,7 +1,30 @@
 # SPDX-License-Identifier: MIT
+from __future__ import annotations
+
 from django.apps import AppConfig
+from django.db import connections, router
+from django.db.models.signals import post_migrate
+
+import holdfast
 
 
 class HoldfastConfig(AppConfig):
     name = "holdfast.django"
     label = "holdfast"
+
+    def ready(self) -> None:
+        post_migrate.connect(_follow_database, sender=self)
+
+
+def _follow_database(using: str, plan: object = None, **_: object) -> None:
+    """The signal has a plan after `migrate`, and none after `flush`, whose marks must go with their work."""
+    from django.db.migrations.loader import MigrationLoader
+
+    connection = connections[using]
+    if connection.vendor not in ("postgresql", "mysql", "sqlite") or not router.allow_migrate(using, "holdfast"):
+        return
+    if plan is None and "holdfast_done" in connection.introspection.table_names():
+        with connection.cursor() as cursor:
+            cursor.execute("DELETE FROM holdfast_done")
+    elif plan is not None and MigrationLoader.migrations_module("holdfast")[0] is None:  # as with --nomigrations
+        holdfast.install_guards(connection)

@@ -1,0 +1,303 @@
+# SPDX-License-Identifier: MIT
+"""Transactions on the connections of async drivers."""
+
+from __future__ import annotations
+
+import sys
+from abc import ABC, abstractmethod
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
+from typing import Any
+
+from .._errors import TransactionError
+from .drivers import (
+    DriverState,
+    MySQLState,
+    Row,
+    class_names,
+    refuse_early_end,
+    refuse_join,
+    refuse_objects,
+    savepoint_statements,
+    undoing,
+)
+from .joins import Joins
+
+
+class AsyncDatabase(ABC):
+    """A database as the flows see it. The methods are those of `Database`."""
+
+    dialect: str
+    placeholder: str | None = "%s"
+
+    def hides_failure(self) -> bool:
+        return False
+
+    async def in_transaction(self) -> bool:
+        return not await self.is_idle(may_ask=True)
+
+    async def refresh(self, objects: Sequence[object], expire: bool) -> None:
+        refuse_objects(objects)
+
+    def check_saves(self) -> Callable[[], None]:
+        return lambda: None
+
+    async def joins(self) -> Joins | None:
+        refuse_join()
+
+    async def begin_join(self, refreshed: Sequence[object], is_new: bool) -> None:
+        refuse_join()
+
+    async def watch_end(self) -> Joins:
+        refuse_join()
+
+    @abstractmethod
+    async def is_idle(self, may_ask: bool) -> bool: ...
+
+    @abstractmethod
+    def transaction(self) -> AbstractAsyncContextManager[None]: ...
+
+    @abstractmethod
+    def savepoint(self) -> AbstractAsyncContextManager[None]: ...
+
+    @abstractmethod
+    async def execute(self, sql: str, parameters: Row = ()) -> Row | None: ...
+
+    @abstractmethod
+    async def execute_alone(self, sql: str) -> None: ...
+
+
+class AsyncDriver(DriverState, AsyncDatabase):
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[None]:
+        with self._exclusively() as is_free:
+            if not is_free or not await self.is_idle(may_ask=False):
+                raise TransactionError("other code has a transaction on this connection; give each task its own")
+            async with self._transaction():
+                with self.watch():
+                    yield
+
+    @asynccontextmanager
+    async def savepoint(self) -> AsyncIterator[None]:
+        begin, undo, release = savepoint_statements()
+        await self.execute(begin)
+        try:
+            with self.watch():
+                yield
+        except BaseException as error:
+            with undoing(error):
+                await self.execute(undo)
+                await self.execute(release)
+            raise
+        await self.execute(release)
+
+    @asynccontextmanager
+    async def _transaction(self) -> AsyncIterator[None]:
+        try:
+            await self._begin()
+            yield
+            await self._commit()
+        except BaseException:
+            with suppress(Exception):  # the connection may be broken
+                await self._rollback()
+            raise
+
+    async def execute_alone(self, sql: str) -> None:
+        await self.execute(sql)
+        await self.connection.commit()
+
+    async def _begin(self) -> None:
+        if self.autocommits():
+            await self.execute("BEGIN")
+
+    async def _commit(self) -> None:
+        await self.connection.commit()
+
+    async def _rollback(self) -> None:
+        await self.connection.rollback()
+
+
+class Asyncpg(AsyncDriver):
+    dialect, placeholder = "postgresql", None
+
+    def hides_failure(self) -> bool:
+        return True
+
+    async def is_idle(self, may_ask: bool) -> bool:
+        return not self.can_commit()
+
+    def autocommits(self) -> bool:
+        return True
+
+    def can_commit(self) -> bool:
+        return not self.connection.is_closed() and bool(self.connection.is_in_transaction())
+
+    @asynccontextmanager
+    async def _transaction(self) -> AsyncIterator[None]:
+        """The block's own transaction() is a savepoint only inside that of the driver."""
+        transaction = self.connection.transaction()
+        await transaction.start()
+        try:
+            yield
+        except BaseException:
+            with suppress(Exception):
+                await transaction.rollback()
+            raise
+        await transaction.commit()
+
+    async def execute(self, sql: str, parameters: Row = ()) -> Row | None:
+        if not parameters:  # nothing is prepared then
+            await self.connection.execute(sql)
+            return None
+        row = await self.connection.fetchrow(sql, *parameters)
+        return None if row is None else tuple(row)
+
+    async def execute_alone(self, sql: str) -> None:
+        await self.execute(sql)
+
+
+class AsyncPsycopg(AsyncDriver):
+    dialect = "postgresql"
+    _IDLE, _IN_TRANSACTION, _BROKEN = 0, 2, 4
+
+    async def is_idle(self, may_ask: bool) -> bool:
+        return self.connection.info.transaction_status in (self._IDLE, self._BROKEN)
+
+    def autocommits(self) -> bool:
+        return bool(self.connection.autocommit)
+
+    def can_commit(self) -> bool:
+        return bool(self.connection.info.transaction_status == self._IN_TRANSACTION)
+
+    @asynccontextmanager
+    async def _transaction(self) -> AsyncIterator[None]:
+        """As for the blocking driver."""
+        if self.connection.pgconn.pipeline_status:
+            raise TransactionError("a pipeline would delay the guard's refusal; open it inside the transaction")
+        finished = False
+        async with self._autocommit(), self.connection.transaction():
+            yield
+            finished = True
+        if not finished:
+            refuse_early_end()
+
+    @asynccontextmanager
+    async def _autocommit(self) -> AsyncIterator[None]:
+        before = self.connection.autocommit
+        await self.connection.set_autocommit(True)
+        try:
+            yield
+        finally:
+            if self.connection.info.transaction_status == self._IDLE:
+                await self.connection.set_autocommit(before)
+
+    async def execute(self, sql: str, parameters: Row = ()) -> Row | None:
+        import psycopg
+
+        client_side = issubclass(self.connection.cursor_factory, psycopg.AsyncClientCursor)
+        kind = psycopg.AsyncClientCursor if client_side else psycopg.AsyncCursor
+        return await _first_row(kind(self.connection, row_factory=psycopg.rows.tuple_row), sql, parameters)
+
+    async def execute_alone(self, sql: str) -> None:
+        async with self._autocommit():
+            await self.execute(sql)
+
+
+class Aiosqlite(AsyncDriver):
+    """As with the blocking driver, the transaction is a savepoint."""
+
+    dialect, placeholder = "sqlite", "?"
+
+    async def is_idle(self, may_ask: bool) -> bool:
+        return not self.connection.in_transaction
+
+    def autocommits(self) -> bool:
+        return not self.connection.in_transaction and self.connection.isolation_level is None
+
+    def can_commit(self) -> bool:
+        return bool(self.connection.in_transaction)
+
+    def admit(self, sql: object) -> None:
+        super().admit(sql)
+        if not self.can_commit():
+            refuse_early_end()
+
+    async def execute(self, sql: str, parameters: Row = ()) -> Row | None:
+        cursor = await self.connection.cursor()
+        cursor.row_factory = None
+        return await _first_row(cursor, sql, parameters)
+
+    async def _begin(self) -> None:
+        await self.execute("SAVEPOINT holdfast")
+
+    async def _commit(self) -> None:
+        try:
+            await self.execute("RELEASE holdfast")
+        except sys.modules["sqlite3"].OperationalError as error:
+            if "no such savepoint" in str(error):
+                refuse_early_end()
+            raise
+        await self.connection.commit()
+
+    async def _rollback(self) -> None:
+        """With the option autocommit of Python 3.12, rollback() does nothing."""
+        await self.connection.rollback()
+        if self.connection.in_transaction:
+            await self.execute("ROLLBACK")
+
+
+class _AsyncMySQL(MySQLState, AsyncDriver):
+    async def is_idle(self, may_ask: bool) -> bool:
+        if not self.autocommits():
+            await self.connection.ping(False)  # a reply with rows does not update the status
+        return not self.connection.get_transaction_status()
+
+    async def execute(self, sql: str, parameters: Row = ()) -> Row | None:
+        async with self.connection.cursor(sys.modules[f"{self._package}.cursors"].Cursor) as cursor:
+            return await _first_row(cursor, sql, parameters)
+
+    async def execute_alone(self, sql: str) -> None:
+        await self.connection.query(sql)  # a cursor would warn of each table that exists
+        await self.connection.commit()
+
+    async def _query(self, send: Callable[..., Any], sql: str | bytes, *args: object, **kwargs: object) -> object:
+        self._admit_query(sql)
+        try:
+            return await send(sql, *args, **kwargs)
+        except Exception as error:
+            self._note_error(error)
+            raise
+
+    async def _ping(self, reconnect: bool = False) -> None:
+        await self.execute("DO 0")
+
+
+class Aiomysql(_AsyncMySQL):
+    _package = "aiomysql"
+
+
+class Asyncmy(_AsyncMySQL):
+    _package = "asyncmy"
+
+
+async def _first_row(cursor: Any, sql: str, parameters: Row) -> Row | None:
+    try:
+        await cursor.execute(sql, *([parameters] if parameters else []))
+        rows = await cursor.fetchall() if cursor.description else ()
+    finally:
+        await cursor.close()
+    return rows[0] if rows else None
+
+
+_DRIVERS: dict[str, type[AsyncDriver]] = {
+    "asyncpg.Connection": Asyncpg,
+    "asyncpg.PoolConnectionProxy": Asyncpg,
+    "psycopg.AsyncConnection": AsyncPsycopg,
+    "aiomysql.Connection": Aiomysql,
+    "asyncmy.Connection": Asyncmy,
+    "aiosqlite.Connection": Aiosqlite,
+}
+
+
+def async_driver_of(connection: Any) -> AsyncDriver | None:
+    return next((_DRIVERS[name](connection) for name in class_names(connection.__class__) if name in _DRIVERS), None)

@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: MIT
+"""Transactions of Django."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager
+from functools import partial
+from typing import Any
+
+from .._errors import TransactionError
+from . import saves
+from .blocking import complete
+from .drivers import Database, Driver, Row, driver_of, first_row, refuse_early_end
+from .joins import Joins
+
+
+class Django(Database):
+    def __init__(self, connection: Any) -> None:
+        self._connection = connection
+        self.dialect = connection.vendor
+
+    def _driver(self) -> Driver:
+        self._connection.ensure_connection()
+        return driver_of(self._connection.connection)
+
+    def is_idle(self, may_ask: bool) -> bool:
+        """Like atomic(durable=True), this overlooks the transaction of a TestCase."""
+        blocks = self._connection.atomic_blocks
+        return bool(blocks[-1]._from_testcase if blocks else self._connection.get_autocommit())
+
+    def in_transaction(self) -> bool:
+        return not self._connection.get_autocommit() or self._connection.in_atomic_block
+
+    def transaction(self) -> AbstractContextManager[None]:
+        return self._atomic(durable=True)
+
+    def savepoint(self) -> AbstractContextManager[None]:
+        return self._atomic(durable=False)
+
+    @contextmanager
+    def _atomic(self, durable: bool) -> Iterator[None]:
+        from django.db.transaction import atomic
+
+        driver = self._driver()
+
+        def admit(execute: Callable[..., object], sql: object, *arguments: object) -> object:
+            driver.admit(sql)
+            return execute(sql, *arguments)
+
+        with atomic(self._connection.alias, durable=durable), driver.watch(), self._connection.execute_wrapper(admit):
+            yield
+            if self._connection.needs_rollback:  # atomic() would roll back without an exception
+                refuse_early_end()
+
+    def execute(self, sql: str, parameters: Row = ()) -> Row | None:
+        return first_row(self._connection.cursor(), sql, parameters)
+
+    def execute_alone(self, sql: str) -> None:
+        self.execute(sql)
+
+    def refresh(self, objects: Sequence[Any], expire: bool) -> None:
+        for instance in objects:
+            if not hasattr(instance, "refresh_from_db"):
+                raise TypeError(f"refresh= takes instances of models, not {type(instance).__name__}")
+            instance.refresh_from_db(using=self._connection.alias)  # a router might choose a replica
+
+    def check_saves(self) -> Callable[[], None]:
+        return saves.watch(self._connection)
+
+    def joins(self) -> Joins | None:
+        if not self.in_transaction():
+            raise TransactionError("join() needs an open transaction; call it inside atomic(), or use transaction()")
+        return Joins.of(self._connection)
+
+    def begin_join(self, refreshed: Sequence[object], is_new: bool) -> None:
+        pass
+
+    def watch_end(self, awaited: bool) -> Joins:
+        """A TestCase never commits, so there the application's outermost block stands for the transaction."""
+        if joins := Joins.of(self._connection):
+            return joins
+        blocks, methods = self._connection.atomic_blocks, ["commit", "rollback", "close"]
+        if of_test := sum(block._from_testcase for block in blocks):
+            methods += ["savepoint_commit", "savepoint_rollback"]
+        return Joins(self._connection, methods, partial(self._end_after, max(min(of_test + 1, len(blocks)), 1)))
+
+    def _end_after(self, depth: int, joins: Joins, method: Callable[..., object], *arguments: object) -> object:
+        """Inside atomic(), commit() and rollback() raise and end nothing."""
+        try:
+            return method(*arguments)
+        finally:
+            if len(self._connection.atomic_blocks) < depth or self._connection.closed_in_transaction:
+                complete(joins.end(awaited=False))

@@ -1,0 +1,298 @@
+# SPDX-License-Identifier: MIT
+"""The statements of each form, in their order. Blocking and async callers run these same coroutines."""
+
+from __future__ import annotations
+
+import functools
+import logging
+import re
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
+from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager, suppress
+from itertools import count
+from typing import Any
+
+from .. import _native
+from .._errors import Busy, Done, Mismatch, TransactionError
+from .._options import Deadline
+from .._result import Outcome
+from .async_drivers import AsyncDatabase
+from .databases import database_of
+from .drivers import Row, refuse_early_end
+from .joins import Held
+from .mark import Mark
+from .refusals import is_conflict, is_outdated, is_timeout, raise_if_refusal
+
+DEFAULT_WAIT_MS = 10_000
+
+_TRIES = 10
+_WAIT_MAX_MS = 2**31 - 1
+_ADVICE = (
+    "To lock inside it, as under Django's atomic() or after a login query, use lock.join(db) and holdfast.once_in(db, "
+    "key). Threads must not share a connection"
+)
+
+Opening = Callable[[], Awaitable[None]]
+
+log = logging.getLogger("holdfast")
+
+
+class _Discard(Exception):
+    """Rolls a transaction back."""
+
+
+async def require_idle(database: AsyncDatabase, may_ask: bool, advice: str) -> None:
+    if not await database.is_idle(may_ask):
+        raise TransactionError(
+            "a transaction is already open, and what it has read may be out of date; commit or roll it back first. "
+            + advice
+        )
+
+
+@functools.cache
+def _statement(dialect: str, name: str, placeholder: str | None) -> str:
+    text = _native.guard_statement(dialect, name)
+    if (dialect, name) == ("mysql", "complete"):  # aiomysql cannot send bytes with PyMySQL 1.2
+        text = text.replace("?)", "UNHEX(?))")
+    return re.sub(r"\?|\$\d", placeholder, text) if placeholder else text
+
+
+def _bytes(value: Any) -> bytes:
+    return value.encode() if isinstance(value, str) else bytes(value)
+
+
+class Flow:
+    """One use of a database.
+
+    Without `wait_ms`, only the routines of the first schema are called, and the server's own timeouts apply.
+    """
+
+    def __init__(self, db: Any, refresh: Iterable[object], wait_ms: int | None, awaited: bool) -> None:
+        if not isinstance(refresh, Iterable):
+            raise TypeError(f"refresh= takes a list of objects, not {type(refresh).__name__}")
+        self._database = database_of(db, awaited)
+        self._objects = tuple(refresh)
+        self._wait_ms = wait_ms
+        self._deadline = Deadline(0)
+        self._name = ""
+
+    async def require_idle(self, may_ask: bool) -> None:
+        await require_idle(self._database, may_ask, _ADVICE)
+
+    # The forms
+
+    @asynccontextmanager
+    async def guarded(self, name: str, stamps: Sequence[str]) -> AsyncIterator[None]:
+        self._start(name)
+        async with self._transaction(lambda: self._guard(stamps)):
+            stop_checks = await self._load()
+            try:
+                yield
+                await self._confirm()
+            finally:
+                stop_checks()
+
+    @asynccontextmanager
+    async def once(self, job: Outcome, mark: Mark, stamps: Sequence[str]) -> AsyncIterator[None]:
+        """The store has granted the job, or has found it done."""
+
+        async def opening() -> None:
+            if not job.done:
+                await self._guard(stamps)
+                await self._mark(job, mark)
+            elif job.done_by and await self._run("result", mark.key) is None:
+                log.warning(
+                    "the store says that %r is done, but this database has no mark of it. If the database was "
+                    "restored, the work is missing; holdfast.once_in() asks only the database",
+                    job.name,
+                )
+
+        self._start(job.name)
+        with suppress(_Discard):
+            async with AsyncExitStack() as stack:
+                while not await self._entered(stack, self._transaction(opening)):
+                    await self.find_row(job, mark)  # or it has just expired
+                brief = Deadline(mark.keep_ms // 100)
+                stack.callback(await self._load())
+                yield
+                await self._complete(job, mark, brief)
+
+    @asynccontextmanager
+    async def once_in(self, job: Outcome, mark: Mark, any_run: Mark | None) -> AsyncIterator[None]:
+        async def opening() -> None:
+            if any_run:
+                await self._try_once(any_run)
+            await self._mark(job, mark)
+
+        self._start(job.name)
+        scope = self._savepoint if await self._database.in_transaction() else self._transaction
+        with suppress(_Discard):
+            async with scope(opening):
+                brief = Deadline(mark.keep_ms // 100)
+                await self._database.refresh(self._objects, expire=False)
+                yield
+                await self._complete(job, mark, brief)
+
+    async def begin_join(self, keys: Sequence[object]) -> dict[object, Any]:
+        """Return the hold of each of these keys that the transaction has joined before."""
+        joins = await self._database.joins()
+        held = {key: hold for hold in (joins.holds if joins else ()) for key in keys if key in hold.stamps}
+        await self._database.begin_join(self._objects, is_new=len(held) < len(keys))
+        return held
+
+    async def join(self, name: str, stamps: Sequence[str], new: Held | None) -> None:
+        """Unless this raises, the transaction's end releases `new`."""
+        self._start(name)
+        async with self._savepoint(lambda: self._guard([*stamps, *(new.stamps.values() if new else ())])):
+            pass
+        await self._database.refresh(self._objects, expire=True)
+        joins = await self._database.watch_end()
+        if new:
+            joins.at_end.append(self._database.check_saves())
+            joins.holds.append(new)
+
+    async def find_row(self, job: Outcome, mark: Mark) -> bool:
+        """Return whether the work has committed, and tell the job."""
+        self._name = job.name
+        with suppress(_Discard):
+            async with self._database.transaction():
+                if (stored := await self._result(mark)) is not None:
+                    job._found_done(stored)
+                raise _Discard
+        return job.done
+
+    # Transactions
+
+    def _start(self, name: str) -> None:
+        self._name, self._deadline = name, Deadline(self._wait_ms or 0)
+
+    async def _entered(self, stack: AsyncExitStack, transaction: AbstractAsyncContextManager[None]) -> bool:
+        try:
+            await stack.enter_async_context(transaction)
+        except Done:
+            return False
+        return True
+
+    @asynccontextmanager
+    async def _transaction(self, opening: Opening) -> AsyncIterator[None]:
+        """If the opening waits for another transaction, a high isolation level demands a new start."""
+        for tries in count(1):
+            entered = False
+            try:
+                async with self._database.transaction():
+                    await opening()
+                    entered = True
+                    yield
+                return
+            except Exception as error:
+                if entered:
+                    raise
+                has_time = self._deadline.left_ms() > 0
+                if self._wait_ms is not None and is_timeout(error):
+                    if not has_time or tries >= _TRIES:  # SQLite's BEGIN IMMEDIATE has the connection's own timeout
+                        raise self._busy() from error
+                elif not is_conflict(error) or (tries >= _TRIES and not has_time):
+                    raise
+
+    @asynccontextmanager
+    async def _savepoint(self, opening: Opening) -> AsyncIterator[None]:
+        """After an exception of this package, the outer transaction has lost nothing."""
+        async with self._database.savepoint():
+            try:
+                await opening()
+            except Exception as error:
+                await self._raise_if_survived(error)
+                raise
+            yield
+
+    async def _raise_if_survived(self, error: Exception) -> None:
+        if is_outdated(error):
+            raise TransactionError(
+                f"another transaction has used {self._name!r} since this one took its snapshot; retry the whole "
+                "transaction, use READ COMMITTED, or commit first and use transaction()"
+            ) from error
+        if is_timeout(error) and not (self._database.dialect == "mysql" and await self._timeouts_roll_back()):
+            raise self._busy() from error
+
+    async def _timeouts_roll_back(self) -> bool:
+        row = await self._database.execute("SELECT @@innodb_rollback_on_timeout")
+        return bool(row and row[0])
+
+    def _busy(self) -> Busy:
+        return Busy(
+            f"another transaction still uses {self._name!r} in the database; it may be slow or frozen, or be waiting "
+            "for a row that this one has"
+        )
+
+    async def _load(self) -> Callable[[], None]:
+        """An object that was loaded before the guard has old values. Return what ends the checks of saves."""
+        await self._database.refresh(self._objects, expire=True)
+        return self._database.check_saves()
+
+    async def _confirm(self) -> None:
+        """After an error, PostgreSQL answers COMMIT with a silent rollback."""
+        if self._database.hides_failure():
+            try:
+                await self._database.execute("SELECT 1")
+            except Exception:
+                refuse_early_end()
+
+    # Statements
+
+    async def _run(self, statement: str, *parameters: object) -> Row | None:
+        database = self._database
+        try:
+            return await database.execute(_statement(database.dialect, statement, database.placeholder), parameters)
+        except Exception as error:
+            raise_if_refusal(error, self._name)
+            raise
+
+    async def _run_in_time(self, statement: str, *parameters: object) -> Row | None:
+        database, left_ms = self._database, min(self._deadline.left_ms(), _WAIT_MAX_MS)
+        if database.dialect != "sqlite":
+            return await self._run(statement, *parameters, left_ms)
+        (own_ms,) = await database.execute("PRAGMA busy_timeout") or (0,)
+        try:
+            await database.execute(f"PRAGMA busy_timeout = {left_ms}")
+            return await self._run(statement, *parameters)
+        finally:
+            await database.execute(f"PRAGMA busy_timeout = {own_ms}")
+
+    async def _guard(self, stamps: Sequence[str]) -> None:
+        """All holders lock the rows in the same order."""
+        for stamp in sorted(stamps):
+            await (self._run("guard", stamp) if self._wait_ms is None else self._run_in_time("join", stamp))
+
+    async def _mark(self, job: Outcome, mark: Mark) -> None:
+        if self._wait_ms is None:
+            await self._run("once", *mark)
+        elif (stored := await self._try_once(mark)) is not None:
+            job._found_done(stored)
+
+    async def _try_once(self, mark: Mark) -> bytes | None:
+        """Write the mark, or return the result of the earlier work."""
+        try:
+            state, stored = await self._run_in_time("try_once", *mark) or ("run", None)
+        except Done:  # SQLite has no answer, and the mark may expire before the query
+            stored = await self._result(mark)
+            return await self._try_once(mark) if stored is None else stored
+        if _bytes(state) == b"mismatch":
+            raise self._mismatch(mark)
+        return None if _bytes(state) == b"run" else _bytes(stored)
+
+    async def _result(self, mark: Mark) -> bytes | None:
+        row = await self._run("result", mark.key)
+        if row is not None and _bytes(row[0]) != mark.request.encode():
+            raise self._mismatch(mark)
+        return None if row is None else _bytes(row[1])
+
+    def _mismatch(self, mark: Mark) -> Mismatch:
+        return Mismatch(f"{mark.key!r} was done for another request; use a new name")
+
+    async def _complete(self, job: Outcome, mark: Mark, brief: Deadline) -> None:
+        """The row's time counts from its insertion, until "complete" restarts it."""
+        if job.done:
+            raise _Discard
+        if (stored := job._seal()) or not brief.left_ms():
+            await self._run("complete", mark.key, stored.hex() if self._database.dialect == "mysql" else stored)
+        else:
+            await self._confirm()

@@ -1,0 +1,200 @@
+# SPDX-License-Identifier: MIT
+"""Transactions of SQLAlchemy. Its async classes wrap these blocking ones, which then run in a greenlet."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
+from functools import partial
+from typing import Any
+
+from .._errors import TransactionError
+from . import saves
+from .async_drivers import AsyncDriver, async_driver_of
+from .blocking import complete
+from .drivers import Database, Driver, DriverState, Row, driver_of, refuse_early_end, replaced, undoing
+from .joins import Joins
+
+# The events commit and rollback come before the statement, so these methods of a Connection are replaced.
+_ENDS = ("_commit_impl", "_rollback_impl", "_commit_twophase_impl", "_rollback_twophase_impl")
+
+
+def _wait_for(result: object) -> object:
+    from sqlalchemy.util import await_only
+
+    return await_only(result) if isinstance(result, Awaitable) else result
+
+
+def _end_after(joins: Joins, method: Callable[..., object], *arguments: object) -> object:
+    try:
+        return method(*arguments)
+    finally:
+        complete(joins.end(awaited=False))
+
+
+def _end_after_async(joins: Joins, method: Callable[..., object], *arguments: object) -> object:
+    from sqlalchemy.util import greenlet_spawn
+
+    from .shield import EXIT_PATIENCE, finish
+
+    async def end() -> object:
+        try:
+            return await greenlet_spawn(method, *arguments)
+        finally:
+            await joins.end(awaited=True)
+
+    return _wait_for(finish(end(), EXIT_PATIENCE))
+
+
+class SQLAlchemyConnection(Database):
+    def __init__(self, source: Any) -> None:
+        self._source = source
+        dialect = self._bind().dialect
+        self.dialect = dialect.name.replace("mariadb", "mysql")
+        self._is_asyncpg: bool = dialect.driver == "asyncpg"
+        self.placeholder = "?" if self.dialect == "sqlite" else None if "numeric" in dialect.paramstyle else "%s"
+
+    def _bind(self) -> Any:
+        return self._source
+
+    def _connection(self) -> Any:
+        return self._source
+
+    def _driver(self) -> Driver | AsyncDriver:
+        pooled = self._connection().connection
+        return async_driver_of(pooled.driver_connection) or driver_of(pooled.dbapi_connection)
+
+    def hides_failure(self) -> bool:
+        return self._is_asyncpg
+
+    def is_idle(self, may_ask: bool) -> bool:
+        return not self._source.in_transaction()
+
+    def _begin_on_server(self) -> DriverState:
+        driver = self._driver()
+        # SQLAlchemy sends asyncpg's BEGIN itself, with the first statement.
+        if self._connection().connection.dbapi_connection.autocommit if self._is_asyncpg else driver.autocommits():
+            raise TransactionError("a guard protects nothing with the isolation level AUTOCOMMIT; choose another")
+        if self.dialect == "sqlite" and not driver.connection.in_transaction:
+            _wait_for(driver.execute("BEGIN"))  # sqlite3 would wait for a write
+        return driver
+
+    @contextmanager
+    def transaction(self) -> Iterator[None]:
+        with self._source.begin() as transaction, self._watch(transaction, self._begin_on_server()):
+            yield
+
+    @contextmanager
+    def savepoint(self) -> Iterator[None]:
+        driver = self._begin_on_server()
+        savepoint = self._source.begin_nested()
+        try:
+            with self._watch(savepoint, driver):
+                yield
+            savepoint.commit()
+        except BaseException as error:
+            with undoing(error):
+                savepoint.rollback()
+            raise
+
+    @contextmanager
+    def _watch(self, transaction: Any, driver: DriverState) -> Iterator[None]:
+        watch = self._watch_mysql if self.dialect == "mysql" else self._watch_statements
+        with replaced(self._source, commit=refuse_early_end), watch(driver):
+            yield
+        if not transaction.is_active or not driver.can_commit():
+            refuse_early_end()
+
+    def _watch_statements(self, driver: DriverState) -> AbstractContextManager[None]:
+        """A listener for each transaction would cost more than the guard."""
+
+        def admit(execute: Callable[..., object], statement: object, *args: object, **kwargs: object) -> object:
+            driver.admit(getattr(statement, "text", statement))
+            return execute(statement, *args, **kwargs)
+
+        connection, methods = self._connection(), ("execute", "scalar", "exec_driver_sql")
+        return replaced(connection, **{name: partial(admit, getattr(connection, name)) for name in methods})
+
+    @contextmanager
+    def _watch_mysql(self, driver: DriverState) -> Iterator[None]:
+        """The block may return the driver's connection to the pool, so the watch ends when the transaction does."""
+        from sqlalchemy import event
+
+        with ExitStack() as listeners, ExitStack() as watch:
+            watch.enter_context(driver.watch())
+
+            def stop(_: object) -> None:
+                with suppress(TransactionError):
+                    watch.close()
+
+            for name in "commit", "rollback":
+                event.listen(self._connection(), name, stop)
+                listeners.callback(event.remove, self._connection(), name, stop)
+            yield
+
+    def execute(self, sql: str, parameters: Row = ()) -> Row | None:
+        result = self._connection().exec_driver_sql(sql, tuple(parameters))
+        return result.first() if result.returns_rows else None
+
+    def execute_alone(self, sql: str) -> None:
+        with self._source.begin():
+            _wait_for(self._driver().execute_alone(sql))
+
+    def joins(self) -> Joins | None:
+        """SQLAlchemy begins a transaction by itself. A session that has none takes no connection during the wait."""
+        return Joins.of(self._connection()) if self.in_transaction() else None
+
+    def begin_join(self, refreshed: Sequence[object], is_new: bool) -> None:
+        pass
+
+    def watch_end(self, awaited: bool) -> Joins:
+        """A session's commit() is not the end if its Connection has begun the transaction."""
+        connection = self._connection()
+        return Joins.of(connection) or Joins(connection, _ENDS, _end_after_async if awaited else _end_after)
+
+
+class SQLAlchemySession(SQLAlchemyConnection):
+    def _bind(self) -> Any:
+        return self._source.get_bind()
+
+    def _connection(self) -> Any:
+        return self._source.connection()
+
+    def is_idle(self, may_ask: bool) -> bool:
+        """A session does not commit a transaction that its Connection has begun."""
+        return super().is_idle(may_ask) and not getattr(self._bind(), "in_transaction", bool)()
+
+    def refresh(self, objects: Sequence[object], expire: bool) -> None:
+        """All are expired before the first is loaded, because a query flushes the edits of the others."""
+        for instance in objects:
+            self._attach(instance)
+            self._source.expire(instance)
+        if expire:
+            self._source.expire_all()
+        for instance in objects:
+            self._source.refresh(instance)
+
+    def _attach(self, instance: object) -> None:
+        from sqlalchemy import inspect
+
+        if not getattr(inspect(instance, raiseerr=False), "has_identity", False):
+            raise TypeError(
+                f"refresh= takes mapped objects that have a row, which this {type(instance).__name__} is not"
+            )
+        self._source.add(instance)
+
+    def check_saves(self) -> Callable[[], None]:
+        return saves.watch(self._source)
+
+    def begin_join(self, refreshed: Sequence[object], is_new: bool) -> None:
+        """Changes that were made under the lock are flushed by the join's savepoint. Others must not be."""
+        session, given = self._source, set(map(id, refreshed))
+        for instance in session.dirty:
+            if is_new and id(instance) not in given and session.is_modified(instance):
+                raise TransactionError(
+                    f"an object of {type(instance).__name__} has changes from before the lock, which may rest on old "
+                    "values; change it after join(), or call flush() first if the lock does not protect it"
+                )
+        for instance in session.dirty:
+            if id(instance) in given and is_new:
+                session.expire(instance)

@@ -1,0 +1,49 @@
+# SPDX-License-Identifier: MIT
+"""The tests of a Django project, which test_schema.py runs."""
+
+import runpy
+
+import pytest
+from bank.models import Account
+from django.contrib import admin
+from django.db import connection, transaction
+from django.test import TestCase
+from django.urls import path
+
+import holdfast
+
+pytestmark = pytest.mark.usefixtures("holdfast_store", "holdfast_check_saves")
+
+if not admin.site.is_registered(Account):
+    runpy.run_path("admin.py")  # of docs/frameworks.md
+urlpatterns = [path("admin/", admin.site.urls)]
+
+
+@pytest.mark.django_db(transaction=True)
+@pytest.mark.parametrize("number", range(2))
+def test_a_flush_forgets_the_marks(number):
+    with holdfast.once("cart:1").transaction(connection, holdfast.lock("account:1")) as job:
+        Account.objects.create(id=1, balance=0)
+    with holdfast.once_in(connection, "cart:2") as other:
+        pass
+    assert not job.done and not other.done and Account.objects.count() == 1
+
+
+def test_the_admin_joins(admin_client, holdfast_store):
+    Account.objects.create(id=1, balance=0)
+    assert admin_client.post("/admin/bank/account/1/change/", {"id": 1, "balance": 5}).status_code == 302
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT count(*) FROM holdfast_guards")
+        assert cursor.fetchone()[0] >= 1
+    assert Account.objects.get().balance == 5 and not holdfast_store.holder("account:1")
+
+
+class InTestCase(TestCase):
+    def test_the_outermost_block_of_the_application_ends_a_join(self):
+        for fails in False, True:
+            with transaction.atomic():
+                with transaction.atomic():
+                    lock = holdfast.lock("account:1").join(connection)
+                assert lock.locked()
+                transaction.set_rollback(fails)
+            assert not lock.locked()

@@ -1,0 +1,238 @@
+# SPDX-License-Identifier: MIT
+"""Guarded transactions through each async driver, bare and under SQLAlchemy."""
+
+import asyncio
+import uuid
+from contextlib import asynccontextmanager, suppress
+
+import aiomysql
+import aiosqlite
+import asyncmy
+import asyncpg
+import psycopg
+import pytest
+import sqlalchemy.orm
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+
+import holdfast
+from databases import login, only
+from support import in_loop, is_free, superseded, until_async
+
+BLOCKING = {"asyncpg": "psycopg", "psycopg": "psycopg", "aiomysql": "pymysql", "asyncmy": "pymysql"}
+BLOCKING["aiosqlite"] = "sqlite3"
+WAYS = [f"{driver}-{layer}" for driver in BLOCKING for layer in ("plain", "session", "core")]
+DEPOSIT = "UPDATE account SET balance = balance + 1"
+
+
+def through(*parts):
+    ways = [way for way in WAYS if any(part in way for part in parts)]
+    pairs = [(BLOCKING[way.split("-")[0]] + "-plain", way) for way in ways]
+    return pytest.mark.parametrize(("bank", "way"), pairs, indirect=["bank"], ids=ways)
+
+
+class Row(sqlalchemy.orm.declarative_base()):
+    __tablename__ = "account"
+    id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
+    balance = sqlalchemy.Column(sqlalchemy.Integer)
+
+
+async def connect(driver, url):
+    if driver in ("aiomysql", "asyncmy"):
+        given = login(url)
+        return await (aiomysql if driver == "aiomysql" else asyncmy).connect(db=given.pop("database"), **given)
+    return await {"asyncpg": asyncpg, "psycopg": psycopg.AsyncConnection, "aiosqlite": aiosqlite}[driver].connect(url)
+
+
+@asynccontextmanager
+async def opened(bank, way):
+    driver, layer = way.split("-")
+    if layer == "plain":
+        db = await connect(driver, bank.url)
+        try:
+            yield db
+        finally:
+            await getattr(db, "ensure_closed", db.close)()
+        return
+    location = f"///{bank.url}" if driver == "aiosqlite" else bank.url.partition(":")[2]
+    engine = create_async_engine(f"{bank.dialect}+{driver}:{location}", poolclass=sqlalchemy.NullPool)
+    async with engine.connect() if layer == "core" else AsyncSession(engine, expire_on_commit=False) as db:
+        yield db
+
+
+async def run(db, sql):
+    if hasattr(db, "run_sync"):
+        await db.execute(sqlalchemy.text(sql))
+    elif hasattr(db, "execute"):
+        await db.execute(sql)
+    else:
+        async with db.cursor() as cursor:
+            await cursor.execute(sql)
+
+
+@through("")
+@in_loop
+async def test_commit_rollback_and_refusal(bank, way, local, name):
+    async with opened(bank, way) as db:
+        await holdfast.install_guards_async(db)
+        async with local.lock(name).transaction(db) as lock:
+            await run(db, DEPOSIT)
+            assert lock.owned() and bank.balance == 0
+        with pytest.raises(KeyError):
+            async with lock.transaction(db):
+                await run(db, DEPOSIT)
+                raise KeyError
+        with superseded(local, name) as (stale, successor):
+            await successor.transaction(db)(run)(db, DEPOSIT)
+            with pytest.raises(holdfast.Stale):
+                await stale.transaction(db)(run)(db, DEPOSIT)
+        await lock.transaction(lambda db: db)(run)(db, DEPOSIT)
+        await holdfast.prune_guards_async(db)
+    assert bank.balance == 3 and is_free(local, name)
+
+
+@through("")
+@in_loop
+async def test_both_forms_of_once(bank, way, local, name):
+    async def work():
+        await run(db, DEPOSIT)
+        return {"id": uuid.uuid4()}
+
+    async with opened(bank, way) as db:
+        for form in local.once(name).transaction(db, local.lock(name + "lock")), holdfast.once_in(db, name + "in"):
+            first = await form(work)()
+            assert await form(work)() == first
+            local.break_lock(name)
+            assert await form(work)() == first
+    assert bank.balance == 2 and is_free(local, name + "lock")
+
+
+@through("")
+@in_loop
+async def test_in_an_open_transaction(bank, way, local, name):
+    async with opened(bank, way) as db:
+        if way == "asyncpg-plain":
+            await run(db, "BEGIN")
+        await run(db, DEPOSIT)
+        with pytest.raises(holdfast.TransactionError, match="already open"):
+            await local.lock(name).transaction(db)(run)(db, DEPOSIT)
+        with pytest.raises(Exception, match="nowhere"):
+            await holdfast.once_in(db, name)(run)(db, "SELECT * FROM nowhere")
+        for _ in range(2):
+            await holdfast.once_in(db, name)(run)(db, DEPOSIT)
+        assert bank.balance == 0
+        await (run(db, "COMMIT") if way == "asyncpg-plain" else db.commit())
+    assert bank.balance == 2
+
+
+@through("")
+@in_loop
+async def test_an_end_inside_the_block_is_an_error(bank, way, local, name):
+    async with opened(bank, way) as db:
+        with pytest.raises(holdfast.TransactionError):
+            await local.lock(name).transaction(db)(run)(db, "COMMIT")
+
+
+@through("asyncpg", "psycopg")
+@in_loop
+async def test_a_swallowed_error_is_not_taken_for_a_commit(bank, way, local, name):
+    async with opened(bank, way) as db:
+        for form in local.lock(name).transaction(db), local.once(name).transaction(db), holdfast.once_in(db, name):
+            with pytest.raises(holdfast.TransactionError):
+                async with form:
+                    await run(db, DEPOSIT)
+                    with suppress(Exception):
+                        await run(db, "SELECT 1 / 0")
+    assert bank.balance == 0
+
+
+@through("")
+@in_loop
+async def test_a_frozen_holder_gives_busy(bank, way, local, name):
+    async with opened(bank, way) as db:
+        with local.lock(name).transaction(bank.db):
+            local.break_lock(name)
+            with pytest.raises(holdfast.Busy):
+                await local.lock(name, timeout=9).transaction(db, timeout=0)(run)(db, DEPOSIT)
+        await local.lock(name).transaction(db, timeout=0)(run)(db, DEPOSIT)
+    assert bank.balance == 1
+
+
+@through("asyncpg-plain", "aiomysql-session")
+@in_loop
+async def test_a_cancellation_ends_the_wait_for_the_guard(bank, way, local, name):
+    async with opened(bank, way) as db:
+        with local.lock(name).transaction(bank.db):
+            local.break_lock(name)
+            with pytest.raises(asyncio.TimeoutError):
+                await asyncio.wait_for(local.lock(name, timeout=9).transaction(db)(run)(db, DEPOSIT), 0.2)
+            assert is_free(local, name)
+    assert bank.balance == 0
+
+
+@through("asyncpg", "psycopg")
+@pytest.mark.parametrize("everyone", [False, True])
+@in_loop
+async def test_a_cancellation_waits_for_the_commit(bank, way, local, name, everyone):
+    async def joined():
+        await local.lock(name).join_async(db)
+        await run(db, insert)
+        await db.commit()
+
+    insert = f"INSERT INTO late VALUES({uuid.uuid4().int % 10**9})"
+    bank.outside("CREATE TABLE IF NOT EXISTS late(n int UNIQUE DEFERRABLE INITIALLY DEFERRED)")
+    bank.run(insert)  # the commit of the same number waits for this transaction
+    before, others = bank.outside("SELECT count(*) FROM late"), asyncio.all_tasks()
+    async with opened(bank, way) as db:
+        task = asyncio.create_task(joined() if "core" in way else local.lock(name).transaction(db)(run)(db, insert))
+        await until_async(lambda: bank.outside("SELECT count(*) FROM pg_locks WHERE NOT granted"))
+        for _ in range(3):
+            for each in asyncio.all_tasks() - others if everyone else [task]:
+                each.cancel()
+            await asyncio.sleep(0.02)
+        assert not task.done() and not is_free(local, name)
+        bank.db.rollback()
+        await asyncio.wait([task])
+    assert task.cancelled() and is_free(local, name) and bank.outside("SELECT count(*) FROM late") == before + 1
+
+
+@through("asyncpg-session", "psycopg-session", "asyncmy-session")
+@in_loop
+async def test_deposits_after_a_login_query(bank, way, local, name):
+    async def deposit(joins):
+        async with opened(bank, way) as session:
+            await session.connection(execution_options={"isolation_level": "READ COMMITTED"})
+            me = await session.get(Row, 1)
+            if joins:
+                await local.lock(name).join_async(session, refresh=[me], timeout=60)
+                me.balance += 1
+            await session.commit()
+            async with local.lock(name).transaction(session, refresh=[me]):
+                me.balance += 1
+
+    await asyncio.gather(*(deposit(number % 2) for number in range(10)))
+    assert bank.balance == 15 and is_free(local, name)
+
+
+@through("session", "core")
+@in_loop
+async def test_a_join_ends_with_the_transaction(bank, way, local, name):
+    async with opened(bank, way) as db:
+        for end in db.commit, db.rollback, db.close:
+            await local.lock(name).join_async(db)
+            await run(db, DEPOSIT)
+            assert not is_free(local, name)
+            await end()
+            assert is_free(local, name)
+    assert bank.balance == 1
+
+
+@only("psycopg-plain")
+@in_loop
+async def test_blocking_and_async_do_not_mix(bank, local, name):
+    async with opened(bank, "psycopg-session") as db:
+        with pytest.raises(TypeError, match="async with"), local.lock(name).transaction(db):
+            pytest.fail("entered")
+        with pytest.raises(TypeError, match="_async"):
+            local.lock(name).join(db)
+    with pytest.raises(TypeError, match="not async"):
+        await local.lock(name).transaction(bank.db)(run)(bank.db, DEPOSIT)

@@ -1,0 +1,262 @@
+# SPDX-License-Identifier: MIT
+"""Locks that join an open transaction, and the objects that it has loaded."""
+
+import gc
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
+
+import pytest
+import sqlalchemy.orm
+from django.db import models, transaction
+
+import holdfast
+from databases import Bank, only, pgbouncer
+from support import PATIENCE, is_free, superseded
+
+frameworks = only("session", "core", "django")
+orms = only("psycopg-session", "pymysql-session", "django")
+
+
+class Row(sqlalchemy.orm.declarative_base()):
+    __tablename__ = "account"
+    id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
+    balance = sqlalchemy.Column(sqlalchemy.Integer)
+
+
+def load(bank):
+    """Return the account, as a login would have loaded it."""
+    if bank.layer == "session":
+        with sqlalchemy.orm.Session(bank.engine) as login:
+            return login.get(Row, 1)
+    meta = type("Meta", (), {"app_label": uuid.uuid4().hex, "db_table": "account"})
+    model = type("Account", (models.Model,), {"balance": models.IntegerField(), "Meta": meta, "__module__": __name__})
+    return model.objects.using(bank.db.alias).get(pk=1)
+
+
+def add_one(bank, account):
+    account.balance += 1
+    bank.db.add(account) if bank.layer == "session" else account.save()
+
+
+@frameworks
+def test_the_lock_lasts_until_the_commit_or_rollback(bank, local, name):
+    with bank.begun():
+        bank.run("SELECT balance FROM account")
+        lock = local.lock(name)
+        assert lock.join(bank.db) is lock and lock.owned()
+        bank.deposit()
+        local.lock(name).join(bank.db)
+        local.all(name, name + "b").join(bank.db)
+        assert not is_free(local, name) and not is_free(local, name + "b") and bank.balance == 0
+    assert is_free(local, name) and is_free(local, name + "b") and bank.balance == 1
+    with pytest.raises(KeyError), bank.begun():
+        lock.join(bank.db)
+        bank.deposit()
+        raise KeyError
+    assert is_free(local, name) and bank.balance == 1
+
+
+@only("psycopg-session", "psycopg-core", "psycopg-django")
+def test_the_release_follows_the_commit_even_if_that_fails(bank, local, name):
+    bank.outside("CREATE TABLE IF NOT EXISTS late(n int UNIQUE DEFERRABLE INITIALLY DEFERRED)")
+    with bank.rival() as rival, ThreadPoolExecutor() as pool:
+        rival.run(f"INSERT INTO late VALUES({(number := uuid.uuid4().int % 10**9)})")
+
+        def during_the_commit():
+            while not bank.outside("SELECT count(*) FROM pg_locks WHERE NOT granted"):
+                pass
+            held = not is_free(local, name)
+            rival.db.commit()
+            return held
+
+        was_held = pool.submit(during_the_commit)
+        with pytest.raises(Exception, match="duplicate key"), bank.begun():
+            local.lock(name).join(bank.db)
+            bank.run(f"INSERT INTO late VALUES({number})")
+    assert was_held.result() and is_free(local, name)
+
+
+@only("psycopg-session", "psycopg-core", "psycopg-django")
+def test_a_close_releases(bank, local, name):
+    with suppress(Exception), bank.begun():
+        local.lock(name).join(bank.db)
+        bank.db.close()
+        was_free = is_free(local, name)
+    assert was_free
+
+
+@only("psycopg-session")
+@pytest.mark.filterwarnings("ignore")
+def test_a_dropped_session_releases(bank, local, name):
+    local.lock(name).join(sqlalchemy.orm.Session(bank.engine))
+    gc.collect()
+    assert is_free(local, name)
+
+
+@only("psycopg-core")
+def test_a_session_inside_the_transaction_of_its_connection(bank, local, name):
+    with bank.begun():
+        for _ in range(2):
+            with sqlalchemy.orm.Session(bank.db, join_transaction_mode="create_savepoint") as session:
+                local.lock(name).join(session)
+                session.commit()
+            assert not is_free(local, name)
+    assert is_free(local, name)
+
+
+@only("django")
+def test_savepoints_and_callbacks_of_django(bank, local, name):
+    with pytest.raises(holdfast.TransactionError, match="atomic"):
+        local.lock(name).join(bank.db)
+    with pytest.raises(ZeroDivisionError), bank.begun():
+        transaction.on_commit(lambda: 1 / 0, bank.db.alias)
+        with suppress(KeyError), bank.begun():
+            local.lock(name).join(bank.db)
+            raise KeyError
+        with pytest.raises(transaction.TransactionManagementError):
+            bank.db.commit()
+        assert not is_free(local, name)
+        local.lock(name).join(bank.db)
+    assert is_free(local, name)
+
+
+@only("sqlite3-session", "psycopg-django")
+@pytest.mark.parametrize("reentrant", [False, True])
+def test_a_holder_keeps_the_lock_until_the_later_end(bank, local, name, reentrant):
+    lock = local.lock(name, reentrant=reentrant)
+    with bank.begun():
+        with lock:
+            lock.join(bank.db)
+        assert local.holder(name)
+    assert not local.holder(name)
+    with lock:
+        with bank.begun():
+            lock.join(bank.db)
+        assert lock.owned()
+    assert not local.holder(name)
+
+
+@frameworks
+def test_a_caught_refusal_keeps_the_earlier_writes(bank, local, name):
+    with superseded(local, name) as (stale, successor):
+        successor.transaction(bank.db)(bank.deposit)()
+        with bank.begun():
+            bank.deposit()
+            with pytest.raises(holdfast.Stale):
+                stale.join(bank.db)
+            with pytest.raises(holdfast.Busy, match="row or a lock that this transaction has"):
+                local.lock(name).join(bank.db, timeout=0)
+            with pytest.raises(holdfast.Unsupported):
+                local.reader(name + "r").join(bank.db)
+            bank.deposit()
+    assert bank.balance == 3 and not local.holder(name + "r")
+
+
+@only("psycopg-session", "psycopg-django", "mysqldb-core", "mysqldb-django")
+def test_a_frozen_holder_gives_busy(bank, local, name):
+    with bank.rival() as frozen, local.lock(name).transaction(frozen.db), bank.begun():
+        local.break_lock(name)
+        bank.deposit()
+        with pytest.raises(holdfast.Busy, match="another transaction"):
+            local.lock(name).join(bank.db, timeout=0)
+        assert is_free(local, name)
+    assert bank.balance == 1
+
+
+@only("psycopg-core", "psycopg2-core", "pymysql-session", "mysqldb-core")
+@pytest.mark.parametrize("level", ["READ COMMITTED", "REPEATABLE READ"])
+def test_a_commit_between_the_login_and_the_join(bank, local, name, level):
+    scope = "SESSION CHARACTERISTICS AS" if bank.dialect == "postgresql" else "SESSION"
+    with closing(Bank(f"{bank.driver}-core", bank.url)) as own, bank.rival() as rival:
+        with own.begun():
+            own.run(f"SET {scope} TRANSACTION ISOLATION LEVEL {level}")
+        with own.begun():
+            assert own.value("SELECT balance FROM account") == 0
+            local.lock(name).transaction(rival.db)(rival.deposit)()
+            if level == "READ COMMITTED":
+                local.lock(name).join(own.db)
+                assert own.value("SELECT balance FROM account") == 1
+            else:
+                with pytest.raises(Exception, match=r"snapshot|before its guard|Record has changed"):
+                    local.lock(name).join(own.db)
+                assert is_free(local, name)
+
+
+@only("sqlite3-plain", "psycopg-plain")
+def test_a_bare_driver_is_refused(bank, local, name):
+    with pytest.raises(TypeError, match="transaction"):
+        local.lock(name).join(bank.db)
+    with pytest.raises(TypeError, match="ORM"), local.lock(name).transaction(bank.db, refresh=[object()]):
+        pytest.fail("entered")
+
+
+@only("psycopg2-session")
+def test_behind_pgbouncer(bank, local, name):
+    with pgbouncer(bank.url) as url, closing(Bank("psycopg2-session", url)) as pooled:
+        test_a_caught_refusal_keeps_the_earlier_writes(pooled, local, name)
+
+
+@only("psycopg-session")
+def test_a_crowd_after_a_login_query(bank, local, name):
+    def deposit(_):
+        with sqlalchemy.orm.Session(bank.engine) as session, session.begin():
+            account = session.get(Row, 1)
+            local.lock(name).join(session, timeout=3 * PATIENCE)
+            account.balance += 1
+
+    with ThreadPoolExecutor(10) as pool:
+        list(pool.map(deposit, range(40)))
+    assert bank.balance == 40
+
+
+@only("psycopg-session")
+def test_a_change_from_before_the_join_is_refused_or_refreshed(bank, local, name):
+    with bank.begun():
+        account = bank.db.get(Row, 1)
+        account.balance = 100
+        with pytest.raises(holdfast.TransactionError, match="from before the lock"):
+            local.lock(name).join(bank.db)
+        for _ in range(2):
+            local.lock(name).join(bank.db, refresh=[account])
+            account.balance += 1
+    assert bank.balance == 2
+
+
+@orms
+def test_refresh_in_every_form(bank, local, name):
+    account = load(bank)
+    forms = [
+        local.lock(name).transaction(bank.db, refresh=[account]),
+        local.once(name + "a").transaction(bank.db, refresh=[account]),
+        holdfast.once_in(bank.db, name + "b", refresh=[account]),
+        local.lock(lambda: name).transaction(bank.db, refresh=lambda account: [account]),
+    ]
+    for form in forms:
+        bank.outside("UPDATE account SET balance = balance + 10")
+        form(add_one)(bank, account)
+    bank.outside("UPDATE account SET balance = balance + 10")
+    with bank.begun():
+        local.lock(name).join(bank.db, refresh=[account])
+        add_one(bank, account)
+    assert bank.balance == 55
+
+
+@orms
+@pytest.mark.usefixtures("holdfast_check_saves")
+def test_the_check_at_save(bank, local, name):
+    guarded_add = local.lock(name).transaction(bank.db)(add_one)
+    first, second, third = load(bank), load(bank), load(bank)
+    guarded_add(bank, first)
+    bank.db.close()
+    with pytest.raises(holdfast.OutdatedObject, match="balance has changed"):
+        guarded_add(bank, second)
+    bank.db.close()
+    with pytest.raises(holdfast.OutdatedObject), bank.begun():
+        local.lock(name).join(bank.db)
+        add_one(bank, third)
+    bank.db.close()
+    guarded_add(bank, first)
+    bank.db.close()
+    local.lock(name).transaction(bank.db, refresh=[second])(add_one)(bank, second)
+    assert bank.balance == 3

@@ -1,0 +1,138 @@
+# SPDX-License-Identifier: MIT
+"""Work that is done once by the database's row alone."""
+
+import threading
+import uuid
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import closing, suppress
+from datetime import date, datetime, time, timezone
+from decimal import Decimal
+
+import pytest
+
+import holdfast
+from databases import Bank, only, pgbouncer
+from support import PATIENCE
+
+pytestmark = pytest.mark.usefixtures("no_store")
+
+
+@pytest.fixture
+def no_store(monkeypatch):
+    monkeypatch.setattr(holdfast, "default_store", None)
+
+
+@only("")
+def test_the_row_is_the_only_truth(bank, name):
+    for done in False, True:
+        with holdfast.once_in(bank.db, name, request="a") as job:
+            bank.deposit()  # a repeat is rolled back
+            if not job.done:
+                job.result = {"order": 1}
+        assert (job.done, job.result, bank.balance) == (done, {"order": 1}, 1)
+    with pytest.raises(holdfast.Mismatch), holdfast.once_in(bank.db, name, request="b"):
+        pytest.fail("entered")
+    bank.outside("DELETE FROM holdfast_done", "UPDATE account SET balance = 0")  # a restore
+    assert holdfast.once_in(bank.db, name)(bank.deposit)() == b"" and bank.balance == 1
+
+
+@only("")
+def test_in_an_open_transaction_it_keeps_the_earlier_writes(bank, name):
+    deposit = holdfast.once_in(bank.db, name)(bank.deposit)
+    with pytest.raises(KeyError), bank.begun():
+        deposit()
+        raise KeyError
+    with bank.begun():
+        bank.deposit()
+        with pytest.raises(KeyError), holdfast.once_in(bank.db, name):
+            bank.deposit()
+            raise KeyError
+        deposit(), deposit()
+        with pytest.raises(holdfast.Mismatch), holdfast.once_in(bank.db, name, request="other"):
+            pytest.fail("entered")
+        assert bank.balance == 0
+    assert bank.balance == 2
+
+
+@only("plain", "session", "django")
+def test_a_wait_ends_with_busy(bank, name):
+    with bank.rival() as rival, holdfast.once_in(rival.db, name):
+        with pytest.raises(holdfast.Busy, match=name), holdfast.once_in(bank.db, name, timeout=0):
+            pytest.fail("entered")
+        with bank.begun(), pytest.raises(holdfast.Busy), holdfast.once_in(bank.db, name, timeout=0):
+            pytest.fail("entered")
+
+
+@only("sqlite3-plain", "psycopg-plain", "pymysql-plain")
+def test_a_crowd_whose_first_callers_fail(bank, name):
+    failures, start = iter(range(12)), threading.Barrier(40)
+
+    def call(number):
+        with bank.rival() as own, suppress(KeyError):
+            start.wait(PATIENCE)
+            with holdfast.once_in(own.db, name, timeout=3 * PATIENCE) as job:
+                if not job.done:
+                    own.deposit()
+                    if next(failures, None) is not None:
+                        raise KeyError
+                    job.result = number
+            return job.result
+
+    with ThreadPoolExecutor(40) as pool:
+        answers = [answer for answer in pool.map(call, range(40)) if answer is not None]
+    assert (len(answers), len(set(answers)), bank.balance) == (28, 1, 1)
+
+
+@only("psycopg-plain")
+def test_results(bank, name):
+    now = datetime.now(timezone.utc)
+    value = {"id": uuid.uuid4(), "sum": [Decimal("1.50")], "times": [now, date(2026, 3, 1), time(12)], "a": {"b": 1}}
+    assert [repr(holdfast.once_in(bank.db, name)(lambda: value)()) for _ in range(2)] == [repr(value)] * 2
+    for result in object(), "x" * 70_000:
+        with pytest.raises(holdfast.InvalidArgument, match="rolled back"), holdfast.once_in(bank.db, name + "b") as job:
+            bank.deposit()
+            job.result = result
+    assert bank.balance == 0
+
+
+@only("psycopg-plain", "mysqldb-plain")
+def test_periods_do_not_overlap(bank, name):
+    def run(db, **options):
+        with holdfast.once_in(db, name, every="month", zone="Europe/Berlin", **options) as job:
+            return job.period, job.done
+
+    with bank.rival() as rival, ThreadPoolExecutor() as pool:
+        with holdfast.once_in(rival.db, name, every="month", zone="Europe/Berlin") as current:
+            earlier = pool.submit(run, bank.db, period="2026-03")
+            assert not wait([earlier], 0.2).done
+        assert earlier.result() == ("2026-03", False)
+    assert [run(bank.db, period="2026-03"), run(bank.db)] == [("2026-03", True), (current.period, True)]
+    with pytest.raises(holdfast.InvalidArgument), holdfast.once_in(bank.db, name, every="fortnite"):
+        pytest.fail("entered")
+
+
+@only("plain")
+@pytest.mark.parametrize("every", [None, "year"])
+def test_it_shares_marks_with_the_form_that_has_a_store(bank, local, name, every):
+    assert local.once(name, every=every, request="r").transaction(bank.db)(lambda: 1)() == 1
+    assert holdfast.once_in(bank.db, name, every=every, request="r")(lambda: 2)() == 1
+    assert holdfast.once_in(bank.db, name + "b", every=every)(lambda: 3)() == 3
+    assert local.once(name + "b", every=every).transaction(bank.db)(lambda: 4)() == 3
+
+
+@only("sqlite3-session", "psycopg-django")
+def test_a_decorator_inside_a_lock(bank, local, name):
+    @holdfast.once_in(lambda: bank.db, lambda key: name + key, request=lambda cents: str(cents))
+    def deposit(key, cents):
+        bank.deposit()
+        return key
+
+    with local.lock(name).transaction(bank.db):
+        assert [deposit(key, 1) for key in "aba"] == ["a", "b", "a"]
+    assert bank.balance == 2
+
+
+@only("psycopg2-plain")
+def test_behind_pgbouncer(bank, name):
+    with pgbouncer(bank.url) as url, closing(Bank("psycopg2-plain", url)) as pooled:
+        test_in_an_open_transaction_it_keeps_the_earlier_writes(pooled, name)
