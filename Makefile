@@ -25,6 +25,7 @@
 #   make bank       stops holders in the middle of a deposit, on all stores and resources (BANK=--help: the options)
 #   make bank-kills kills 1,000 jobs on each database, and counts their effects
 #   make bench-guards measures the cost of a guard
+#   make spring     tests examples/spring beside the C workers, and prints its figures (needs Maven's packages)
 #   make install    [PREFIX=/usr/local] [DESTDIR=...]
 #   make static     builds the command as one file that runs on any Linux, with the stores sqlite and redis
 #   make deb        builds Debian packages into build/deb/
@@ -51,7 +52,7 @@ with_kube = $(if $(if $(one_run),$(findstring kubernetes,$(TORTURE)),all),HF_KUB
 step      = @printf '\n==> %s\n'
 
 .PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
-.PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-sale bench-service bench-python
+.PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-sale bench-service bench-python spring
 .PHONY: install static deb wheel clean
 
 all:
@@ -130,6 +131,16 @@ bench-guards: script = cost
 bank bank-kills bench-guards: test-build wheel
 	$(step) "$@"
 	@HF_BUILD=$(abspath $(BUILD)) scripts/with-wheel $(BUILD) python -B tests/bank/$(script).py $(BANK)
+
+spring:
+	$(step) "packages"
+	@scripts/install-packages spring
+	$(step) "configure $(BUILD)/"
+	@$(configure) -DHF_TESTS=ON
+	$(step) "build"
+	@$(run_build) --target with_store spring_c_worker
+	$(step) "spring"
+	@tests/spring/run $(BUILD)
 
 bench bench-redis:
 	$(step) "packages"
