@@ -30,10 +30,13 @@
  *  - No lease can stop a program that sleeps past its deadline and then writes. Begin each transaction with a guard,
  *    before its first read: see hf_stamp() and <holdfast/guard.h>. A fence that is checked only on writes loses
  *    updates, and a check of hf_left() only makes that rarer.
- *  - After fork() every call on an inherited handle returns HF_EFORKED. Open a new client in the child. A child that
- *    neither execs nor exits may keep its parent's claims from being recognised as dead until their lease ends.
- *  - Nothing here may be called from a signal handler.
- *  - Do not cancel (pthread_cancel) a thread inside a call of this library; use hf_cancel().
+ *  - After fork() every call on an inherited handle returns HF_EFORKED. In the child, call hf_close() on the inherited
+ *    client and open a new one. Until that call, an exec or its exit, the child keeps a dead parent's claims on SQLite
+ *    alive for the rest of their lease. daemon() forks, so call it before hf_open(). See examples/prefork.c.
+ *  - A signal does not end a wait by itself, and a handler may call only the hf_stop_*() functions: see hf_stop.
+ *  - Do not cancel (pthread_cancel) a thread inside a call of this library; use a stop or hf_cancel().
+ *  - Coroutines and fibers that share a thread are one owner: they re-enter a thread-owned lock, and do not exclude
+ *    each other. Give them HF_OWNER_HANDLE.
  *  - If a thread ends while it owns a lock, renewal stops. The name is free when the lease ends.
  *  - docs/safety.md lists the failures that each store does and does not survive.
  *
@@ -67,9 +70,9 @@
  *
  * THREADS
  *
- *  Every function may be called from any thread at any time, with these exceptions: hf_free() and hf_close() must be
- *  the last call on their object, and hf_dispatch() of one client runs in one thread at a time. Each callback's
- *  comment names the thread that runs it.
+ *  Every function may be called from any thread at any time, with these exceptions: hf_free(), hf_free_start() and
+ *  hf_close() must be the last call on their object, and hf_dispatch() of one client runs in one thread at a time. Each
+ *  callback's comment names the thread that runs it.
  *
  *
  * RETURN VALUES
@@ -100,6 +103,27 @@ extern "C" {
 #define HF_API
 #endif
 
+/*
+ * HF_OPTIONS(.lease_ms = 5000, .fair = true) and its siblings give a pointer to options with these fields set. C++ has
+ * no compound literals, so there the macros assign the fields. They work inside functions, from C++11 on, and the
+ * pointer is valid until the same thread evaluates the same expression again. <holdfast.hpp> has options of its own.
+ */
+#ifdef __cplusplus
+#define HF_MAKE_OPTIONS_(type, ...)                                                                                    \
+    ([&]() -> type * {                                                                                                 \
+        static thread_local type hf_kept_;                                                                             \
+        type                     hf_new_ = type();                                                                     \
+        hf_new_.size = sizeof(type);                                                                                   \
+        HF_ASSIGN_(hf_new_, __VA_ARGS__, , , , , , , , , , , , );                                                      \
+        return &(hf_kept_ = hf_new_);                                                                                  \
+    }())
+#define HF_ASSIGN_(to, a, b, c, d, e, f, g, h, i, j, k, ...)                                                           \
+    (void)(to a), (void)(to b), (void)(to c), (void)(to d), (void)(to e), (void)(to f), (void)(to g), (void)(to h),    \
+        (void)(to i), (void)(to j), (void)(to k)
+#else
+#define HF_MAKE_OPTIONS_(type, ...) (&(type){.size = sizeof(type), __VA_ARGS__})
+#endif
+
 /* A client: one process's connection to one store. Opaque. */
 typedef struct hf_client hf_client;
 
@@ -113,7 +137,7 @@ enum hf_status {
 
     /* Ordinary outcomes. */
     HF_BUSY = 1,           /* another owner holds the name, and the wait has timed out */
-    HF_CANCELLED = 2,      /* hf_cancel(), or hf_break() of the waiting claim, ended the wait */
+    HF_CANCELLED = 2,      /* a stop, hf_cancel(), or hf_break() of the waiting claim ended the wait */
     HF_LOST = 3,           /* the grant had ended before this call */
     HF_NOT_OWNER = 4,      /* the calling owner holds no grant through this handle */
     HF_WOULD_DEADLOCK = 5, /* the owner holds the read lock and asked for the write lock */
@@ -169,7 +193,7 @@ typedef struct hf_client_options {
     int64_t     pipe_wait_ms;      /* the longest wait for a password file or kubeconfig that is a pipe; 0: no bound */
 } hf_client_options;
 
-#define HF_CLIENT_OPTIONS(...) (&(hf_client_options){.size = sizeof(hf_client_options), __VA_ARGS__})
+#define HF_CLIENT_OPTIONS(...) HF_MAKE_OPTIONS_(hf_client_options, __VA_ARGS__)
 #define HF_CLIENT_OPTIONS_INIT                                                                                         \
     {                                                                                                                  \
         sizeof(hf_client_options), NULL, 0, 0, 0, 0                                                                    \
@@ -193,6 +217,9 @@ HF_API int hf_open(hf_client **client, const char *url, const hf_client_options 
  *
  * On zookeeper:, min_hold_ms keeps a name only while the client is open. hf_close() waits for such names too, for at
  * most drain_ms.
+ *
+ * In a forked child it releases nothing and returns HF_EFORKED, but the child no longer counts as a sign of its
+ * parent's life. There it is async-signal-safe, and may be repeated.
  *
  * Returns HF_OK, or HF_EUNREACHABLE if a release was not delivered in time. That name is free when its lease ends.
  */
@@ -222,7 +249,7 @@ enum hf_owner {
 /*
  * Called once, on the client's callback thread, when a grant of this lock is lost. It is not called if hf_release()
  * of that grant comes first and returns HF_LOST, and never after that release has returned. It may call any function
- * of this library except hf_close(), and hf_free() of this lock.
+ * of this library except hf_close(), and hf_free() or hf_free_start() of this lock.
  */
 typedef void hf_lost_fn(hf_lock *lock, void *arg);
 
@@ -240,7 +267,7 @@ typedef struct hf_options {
     void       *lost_arg;
 } hf_options;
 
-#define HF_OPTIONS(...) (&(hf_options){.size = sizeof(hf_options), __VA_ARGS__})
+#define HF_OPTIONS(...) HF_MAKE_OPTIONS_(hf_options, __VA_ARGS__)
 #define HF_OPTIONS_INIT                                                                                                \
     {                                                                                                                  \
         sizeof(hf_options), false, 0, 0, 0, 0, 0, 0, NULL, NULL, NULL                                                  \
@@ -257,8 +284,9 @@ typedef struct hf_options {
  *
  * hf_mutex       one holder.
  * hf_reader      the read lock of a name, which has many readers or one writer.
- * hf_writer      the write lock. To downgrade atomically, its owner takes the read lock too and releases the write lock
- *                first. An owner that holds only the read lock and asks for the write lock gets HF_WOULD_DEADLOCK.
+ * hf_writer      the write lock. hf_downgrade() turns it into the read lock. A thread may also take the read lock too,
+ *                and release the write lock first. One that holds only the read lock and asks for the write lock gets
+ *                HF_WOULD_DEADLOCK.
  * hf_semaphore   grants whose weights sum up to `limit` at most, 1 to HF_LIMIT_MAX. All users of a name must give the
  *                same limit.
  * hf_all         all of `count` locks or none. The members may be of different clients. The caller still owns them, and
@@ -277,7 +305,8 @@ HF_API int hf_all(hf_lock **lock, hf_lock *const members[], size_t count, const 
 
 /*
  * Releases the grants still held through the handle, and frees it. No thread may be inside a call on the handle.
- * Non-blocking operations are cancelled, and their `done` is not called. NULL is allowed.
+ * Non-blocking operations are cancelled, and their `done` is not called. NULL is allowed. It waits for the store, so
+ * an event loop calls hf_free_start() instead.
  */
 HF_API void hf_free(hf_lock *lock);
 
@@ -314,6 +343,16 @@ HF_API int hf_acquire(hf_lock *lock, int64_t wait_ms, hf_grant *grant, hf_error 
  * was done); HF_EUNREACHABLE (no reply; the client retries the release in the background).
  */
 HF_API int hf_release(hf_lock *lock, hf_error *err);
+
+/*
+ * Turns the calling owner's write lock into a read lock, so that no other writer gets in between. The grant stays with
+ * this handle, and is released through it. It has no stamp from now on. The next acquire is a writer's again.
+ *
+ * Returns HF_OK, also for a grant that is already downgraded; HF_LOST; HF_NOT_OWNER; HF_EINVALID (not a handle of
+ * hf_writer, or a re-entered write lock); HF_EUNSUPPORTED (the grant of a token); HF_EUNREACHABLE or another failure
+ * (the owner may only read, and the client retries in the background). The owner must release in any case.
+ */
+HF_API int hf_downgrade(hf_lock *lock, hf_error *err);
 
 /* Returns the milliseconds until the local deadline of the calling owner's grant, or 0 if there is no grant or it is
  * lost. Sends no request. */
@@ -373,18 +412,66 @@ HF_API int hf_lost_fd(hf_lock *lock);
  * its outcome, exactly once. The grant belongs to the handle, whatever its options say. Watch hf_fd() for reading and
  * call hf_dispatch() when it is readable. `grant` and `err` are valid during the call only; `err` is NULL on HF_OK.
  *
- * Both return HF_OK, or a failure: then `done` is not called. hf_all has no non-blocking form (HF_EUNSUPPORTED).
+ * They return HF_OK, or a failure: then `done` is not called. hf_all has no non-blocking form (HF_EUNSUPPORTED).
  */
 typedef void hf_done_fn(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg);
 
 HF_API int hf_acquire_start(hf_lock *lock, int64_t wait_ms, hf_done_fn *done, void *arg);
 HF_API int hf_release_start(hf_lock *lock, hf_done_fn *done, void *arg);
+HF_API int hf_downgrade_start(hf_lock *lock, hf_done_fn *done, void *arg);
+
+/*
+ * Like hf_free(), but does not wait for the store: the client withdraws the waiters and releases the grants in the
+ * background, and hf_close() waits for that. No callback of the handle runs after it has returned, so their arguments
+ * may be freed. It waits only for a lost callback that is running; and as hf_free() does for an hf_all, or if the
+ * process is out of memory or threads.
+ */
+HF_API void hf_free_start(hf_lock *lock);
 
 /* Returns a descriptor that is readable when hf_dispatch() has work. Do not read or close it. */
 HF_API int hf_fd(hf_client *client);
 
 /* Calls `done` for each finished operation. Returns how many it called, or a status below 0. Never blocks. */
 HF_API int hf_dispatch(hf_client *client);
+
+/* ------------------------------------------------------------------ stops ------------------------------------- */
+
+/*
+ * A stop ends the waits that were given it, and no others. Give each wait its own to cancel it alone, or all waits one
+ * to shut down. It is plain memory of the caller's: it belongs to no client and needs no cleanup.
+ *
+ *      static hf_stop stop = HF_STOP_INIT;
+ *      static void on_sigterm(int number) { hf_stop_request(&stop); }
+ *      ...
+ *      status = hf_acquire_stoppable(lock, HF_FOREVER, &stop, &grant, &err);
+ */
+typedef struct hf_stop {
+    int requested; /* private */
+} hf_stop;
+
+#define HF_STOP_INIT                                                                                                   \
+    {                                                                                                                  \
+        0                                                                                                              \
+    }
+
+/*
+ * These three are async-signal-safe, never block, keep errno, and accept NULL. A request lasts until the reset, so a
+ * signal just before the wait is not missed. Reset a stop only after its waits have ended.
+ */
+HF_API void hf_stop_request(hf_stop *stop);
+HF_API bool hf_stop_requested(const hf_stop *stop);
+HF_API void hf_stop_reset(hf_stop *stop);
+
+/*
+ * Like hf_acquire() and hf_acquire_start(), but the outcome is HF_CANCELLED once the stop is requested, even if the
+ * lock is free. The waiter first finishes its request and leaves the store's queue, each within one server timeout. A
+ * grant that is already on its way wins, so check the status. A late request leaves no trace in the handle.
+ *
+ * `stop` may be NULL. It must stay valid until the call returns; for the second form, until `done` is called or the
+ * handle is freed.
+ */
+HF_API int hf_acquire_stoppable(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_grant *grant, hf_error *err);
+HF_API int hf_acquire_stoppable_start(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_done_fn *done, void *arg);
 
 /* ------------------------------------------------------------------ once -------------------------------------- */
 
@@ -403,7 +490,7 @@ typedef struct hf_once_options {
     const char *period;      /* a label of hf_period: every acquire belongs to that period; NULL: the clock decides */
 } hf_once_options;
 
-#define HF_ONCE_OPTIONS(...) (&(hf_once_options){.size = sizeof(hf_once_options), __VA_ARGS__})
+#define HF_ONCE_OPTIONS(...) HF_MAKE_OPTIONS_(hf_once_options, __VA_ARGS__)
 #define HF_ONCE_OPTIONS_INIT                                                                                           \
     {                                                                                                                  \
         sizeof(hf_once_options), 0, 0, NULL, 0, NULL, NULL, 0, 0, NULL                                                 \
@@ -563,7 +650,7 @@ typedef struct hf_scan_options {
     hf_progress_fn *progress; /* called like `each`, between two pages; may be NULL */
 } hf_scan_options;
 
-#define HF_SCAN_OPTIONS(...) (&(hf_scan_options){.size = sizeof(hf_scan_options), __VA_ARGS__})
+#define HF_SCAN_OPTIONS(...) HF_MAKE_OPTIONS_(hf_scan_options, __VA_ARGS__)
 #define HF_SCAN_OPTIONS_INIT                                                                                           \
     {                                                                                                                  \
         sizeof(hf_scan_options), NULL, NULL, NULL                                                                      \

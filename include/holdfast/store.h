@@ -290,6 +290,10 @@ typedef struct hf_store_env {
 
     int64_t watchdog_ms; /* the client's default lease; 0: unknown */
     int64_t renew_ms;    /* the time between renewals of that lease, at most a third of it; 0: unknown */
+
+    /* For open(): names the descriptor that keeps this client's claims alive while any process has it open. hf_close()
+     * in a forked child closes the child's copy. May be NULL. */
+    void (*set_life_fd)(void *core, int fd);
 } hf_store_env;
 
 enum hf_capability {

@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/os/system.h"
@@ -51,4 +52,22 @@ void hf__fork_guard_free(hf__fork_guard *guard)
 bool hf__forked(const hf__fork_guard *guard)
 {
     return guard->generation != generation;
+}
+
+hf__inherited_fd hf__inherited_fd_of(int fd)
+{
+    struct stat st;
+
+    if (fstat(fd, &st) != 0)
+        return (hf__inherited_fd){.is_open = false};
+    return (hf__inherited_fd){.is_open = true, .fd = fd, .device = st.st_dev, .inode = st.st_ino};
+}
+
+void hf__inherited_fd_close(hf__inherited_fd *inherited)
+{
+    hf__inherited_fd now = hf__inherited_fd_of(inherited->fd);
+
+    if (inherited->is_open && now.is_open && now.device == inherited->device && now.inode == inherited->inode)
+        close(inherited->fd);
+    inherited->is_open = false;
 }

@@ -8,6 +8,7 @@
 #define HF_BASE_FORK_H
 
 #include <stdbool.h>
+#include <sys/types.h>
 
 typedef struct hf__fork_guard hf__fork_guard;
 
@@ -17,5 +18,18 @@ void            hf__fork_guard_free(hf__fork_guard *guard);
 
 /* True in any process but the one that made the guard. */
 bool hf__forked(const hf__fork_guard *guard);
+
+/* A descriptor that a child may inherit, with the identity of its file. All zero: none. */
+typedef struct hf__inherited_fd {
+    bool  is_open;
+    int   fd;
+    dev_t device;
+    ino_t inode;
+} hf__inherited_fd;
+
+hf__inherited_fd hf__inherited_fd_of(int fd);
+
+/* Async-signal-safe. Does nothing if the child has closed the descriptor, even if it has reused the number. */
+void hf__inherited_fd_close(hf__inherited_fd *inherited);
 
 #endif

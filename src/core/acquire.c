@@ -86,9 +86,15 @@ static int64_t place_renewal_us(hf__acquire *a)
     return hf__after_ms(a->sent_us, third_ms - jitter_ms);
 }
 
+bool hf__bounds_cancel(const hf__bounds *bounds)
+{
+    return hf_stop_requested(bounds->stop) ||
+           (bounds->cancels != NULL && atomic_load(bounds->cancels) != bounds->cancels_seen);
+}
+
 static bool is_cancelled(const hf__acquire *a)
 {
-    return a->cancelled || (a->bounds.cancels != NULL && atomic_load(a->bounds.cancels) != a->bounds.cancels_seen);
+    return a->cancelled || a->stopped || hf__bounds_cancel(&a->bounds);
 }
 
 static void count_failures(hf__acquire *a, unsigned failures)
@@ -870,12 +876,29 @@ bool hf__acquire_is_due(const hf__acquire *a, int64_t now_us)
 }
 
 /* A cancelled acquire has one server timeout left to undo its claim. */
-void hf__acquire_cancel(hf__acquire *a)
+static void cut_short(hf__acquire *a)
 {
     int64_t budget_us = hf__after_ms(hf__now_us(), a->lock->client->server_timeout_ms);
 
-    a->cancelled = true;
     if (budget_us < a->budget_us)
         a->budget_us = budget_us;
     a->wake(a);
+}
+
+void hf__acquire_cancel(hf__acquire *a)
+{
+    a->cancelled = true;
+    cut_short(a);
+}
+
+void hf__acquires_notice_stops(hf_client *client)
+{
+    hf__acquire *a;
+
+    DL_FOREACH2 (client->acquires, a, client_next) {
+        if (a->stopped || !hf_stop_requested(a->bounds.stop))
+            continue;
+        a->stopped = true;
+        cut_short(a);
+    }
 }

@@ -49,11 +49,12 @@ enum hf__hand_over_state {
     HF__HAND_OVER_REPLIED,
 };
 
-/* The limits that hf_all puts on the acquire of one member. */
+/* The limits that a stop or an hf_all puts on an acquire. */
 typedef struct hf__bounds {
     int64_t            until_us; /* the acquire returns by this time, whatever its own wait */
     const atomic_uint *cancels;  /* the acquire is cancelled when this differs from cancels_seen */
     unsigned           cancels_seen;
+    const hf_stop     *stop; /* may be NULL */
 } hf__bounds;
 
 typedef struct hf__acquire hf__acquire;
@@ -90,7 +91,8 @@ struct hf__acquire {
     bool     parked;      /* the driver is done with the last refusal, so another thread may send the request */
     bool     polls_store; /* set by the driver: while this acquire sleeps, a thread is in doze() */
     bool     serial;      /* set by the driver: it runs one request at a time, so it needs no window */
-    bool     cancelled;
+    bool     cancelled;   /* by hf_cancel() */
+    bool     stopped;     /* the request of its stop has been noticed */
 
     hf_holder holder; /* from the last refusal */
     int64_t   place;
@@ -123,5 +125,11 @@ hf__acquire *hf__acquire_hand_over(struct hf__held_grant *released, int64_t now_
 
 /* Under the mutex. Makes the acquire end with HF_CANCELLED at its next step. */
 void hf__acquire_cancel(hf__acquire *acquire);
+
+/* Under the mutex. The same for each acquire of the client whose stop is requested. */
+void hf__acquires_notice_stops(hf_client *client);
+
+/* Whether the bounds cancel their acquire. */
+bool hf__bounds_cancel(const hf__bounds *bounds);
 
 #endif

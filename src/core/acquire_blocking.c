@@ -17,6 +17,7 @@
 #include "core/call.h"
 #include "core/client.h"
 #include "core/lock.h"
+#include "core/worker.h"
 
 typedef struct blocking {
     hf__acquire    acquire;
@@ -82,8 +83,10 @@ static int sleep_until_due(blocking *run)
 int hf__acquire_blocking(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_grant *grant, hf_error *err)
 {
     blocking run;
-    int      next;
+    int      next, status;
 
+    if (bounds != NULL && bounds->stop != NULL && (status = hf__worker_listen_for_stops(lock->client, err)) != HF_OK)
+        return status;
     memset(&run.acquire, 0, offsetof(hf__acquire, request));
     run.acquire.wake = wake;
     run.acquire.polls_store = lock->client->polls_store;

@@ -102,7 +102,7 @@ static void back_off(unsigned rounds, int64_t held_us, int64_t until_us, const h
 
     if (until_us < end_us)
         end_us = until_us;
-    while ((left_us = end_us - hf__now_us()) > 0 && atomic_load(bounds->cancels) == bounds->cancels_seen)
+    while ((left_us = end_us - hf__now_us()) > 0 && !hf__bounds_cancel(bounds))
         nanosleep(&(struct timespec){.tv_nsec = (left_us < BACKOFF_SLICE_US ? left_us : BACKOFF_SLICE_US) * 1000},
                   NULL);
 }
@@ -182,12 +182,12 @@ static void fill_grant(hf_lock *lock, int64_t begun_us, hf_grant *grant)
     grant->level = 1;
 }
 
-int hf__all_acquire(hf_lock *lock, int64_t wait_ms, hf_grant *grant, hf_error *err)
+int hf__all_acquire(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_grant *grant, hf_error *err)
 {
     hf__all   *all = lock->all;
     int64_t    begun_us = hf__now_us();
     int64_t    until_us = hf__after_ms(begun_us, wait_ms);
-    hf__bounds bounds = {.until_us = hf__after_ms(until_us, all->server_timeout_ms)};
+    hf__bounds bounds = {.until_us = hf__after_ms(until_us, all->server_timeout_ms), .stop = stop};
     hf_error   failure;
     int        status;
 

@@ -102,7 +102,7 @@ void hf__callbacks_queue(hf_lock *lock, hf__held_grant *held)
     hf__callbacks *callbacks = &lock->client->callbacks;
     hf__callback  *call;
 
-    if (lock->lost == NULL)
+    if (lock->lost == NULL || lock->dropped)
         return;
     call = calloc(1, sizeof *call);
     if (call == NULL)

@@ -70,7 +70,8 @@ struct hf_client {
     bool            manual;          /* no threads: a test steps the client */
     bool            polls_store;     /* blocked threads wait in the store's doze() */
 
-    hf__url_review url_review;
+    hf__url_review   url_review;
+    hf__inherited_fd life_fd; /* see hf_store_env.set_life_fd */
 };
 
 /* Frees the memory of a client whose threads and store have been stopped. */

@@ -46,7 +46,7 @@ typedef struct hf__held_grant {
     hf__timer              retry_timer;       /* the next retry of the pending release */
     int64_t                keep_until_us;     /* the end of the pending release's keep_ms; retries do not move it */
     unsigned               retries;           /* of the pending release */
-    bool                   pending_downgrade; /* the pending release is a downgrade */
+    bool                   pending_downgrade; /* the store has not confirmed a downgrade yet */
     bool                   pending_attempt;   /* an attempt precedes the pending release: a job's record */
     struct hf_client      *client;
     hf_claim               claim;

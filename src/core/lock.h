@@ -32,6 +32,7 @@ struct hf_lock {
 
     bool                occupied;      /* by a handle-owned acquire or grant; further acquires queue */
     bool                cancel_next;   /* hf_cancel() found no waiter */
+    bool                dropped;       /* by hf_free_start(): no callback runs, and the last op frees the handle */
     struct hf__acquire *acquires;      /* in progress through this handle */
     unsigned            ops;           /* non-blocking operations in progress */
     unsigned            done_ops;      /* those that wait for hf_dispatch() */

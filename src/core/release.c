@@ -86,6 +86,17 @@ static int lost_status(hf_error *err)
     return hf__fail(err, HF_LOST, "the grant had ended before its release");
 }
 
+/* Under the mutex. The grant is shared before the store knows, because another thread may release it meanwhile. */
+static void share_grant(hf__release *release, hf__held_grant *held, int64_t now_us)
+{
+    release->downgrade = true;
+    hf__local_queue_grant_ended(held);
+    release->held = hf__held_grant_ref(held);
+    fill_request(release, false, now_us);
+    held->claim.mode = HF_MODE_SHARED;
+    held->pending_downgrade = true;
+}
+
 /* Under the mutex. */
 static int leave(hf__release *release, hf__held_grant *held, int64_t now_us, hf_error *err)
 {
@@ -107,10 +118,7 @@ static int leave(hf__release *release, hf__held_grant *held, int64_t now_us, hf_
     }
     if (writers > 0 || held->claim.kind != HF_KIND_RW || held->claim.mode == HF_MODE_SHARED)
         return HF_OK;
-    release->downgrade = true;
-    hf__local_queue_grant_ended(held);
-    release->held = hf__held_grant_ref(held);
-    fill_request(release, false, now_us);
+    share_grant(release, held, now_us);
     return HF_OK;
 }
 
@@ -122,11 +130,48 @@ static void enter_window(hf__release *release, int64_t now_us)
     hf__window_enter(release->lock->client, &release->entry, HF__WINDOW_RELEASE, now_us);
 }
 
-int hf__release_begin(hf__release *release, hf_lock *lock, hf__result *result, hf_error *err)
+/* Under the mutex. The local part of one kind of release. It sets release->held if there is a request to send. */
+typedef int local_part_fn(hf__release *release, hf_error *err);
+
+static int fail_not_owner(hf_error *err)
 {
-    hf_client      *client = lock->client;
-    hf__held_grant *held;
-    int             status;
+    return hf__fail(err, HF_NOT_OWNER, "the calling owner holds nothing through this handle");
+}
+
+static int leave_own_level(hf__release *release, hf_error *err)
+{
+    hf__held_grant *held = hf__caller_grant(release->lock);
+
+    return held != NULL ? leave(release, held, hf__now_us(), err) : fail_not_owner(err);
+}
+
+/* The level stays a writer's, so that this handle releases it. */
+static int downgrade_own_grant(hf__release *release, hf_error *err)
+{
+    hf__held_grant *held = hf__caller_grant(release->lock);
+    int64_t         now_us = hf__now_us();
+
+    if (release->lock->kind != HF_KIND_RW || release->lock->mode != HF_MODE_EXCLUSIVE)
+        return hf__fail(err, HF_EINVALID, "only a write lock can be downgraded");
+    if (held == NULL || hf__held_grant_levels(held, HF_MODE_EXCLUSIVE) == 0)
+        return fail_not_owner(err);
+    if (hf__held_grant_is_lost(held, now_us))
+        return hf__fail(err, HF_LOST, "the grant has ended");
+    if (hf__held_grant_levels(held, HF_MODE_EXCLUSIVE) > 1)
+        return hf__fail(err, HF_EINVALID,
+                        "a re-entered write lock cannot be downgraded; release its inner levels first");
+    if (held->attached || held->detaching)
+        return hf__fail(err, HF_EUNSUPPORTED,
+                        "a token would still stand for the write lock; downgrade before detaching");
+    if (held->claim.mode == HF_MODE_EXCLUSIVE)
+        share_grant(release, held, now_us);
+    return HF_OK;
+}
+
+static int begin(hf__release *release, local_part_fn *local_part, hf_lock *lock, hf__result *result, hf_error *err)
+{
+    hf_client *client = lock->client;
+    int        status;
 
     release->held = release->period = release->record = NULL;
     release->status = HF_OK;
@@ -137,9 +182,7 @@ int hf__release_begin(hf__release *release, hf_lock *lock, hf__result *result, h
     hf__client_lock(client);
     status = hf__client_enter(client, err);
     if (status == HF_OK) {
-        held = hf__caller_grant(lock);
-        status = held != NULL ? leave(release, held, hf__now_us(), err)
-                              : hf__fail(err, HF_NOT_OWNER, "the calling owner holds nothing through this handle");
+        status = local_part(release, err);
         if (release->held == NULL)
             hf__client_leave(client);
         else
@@ -148,6 +191,16 @@ int hf__release_begin(hf__release *release, hf_lock *lock, hf__result *result, h
     hf__client_unlock(client);
     free(release->result);
     return status;
+}
+
+int hf__release_begin(hf__release *release, hf_lock *lock, hf__result *result, hf_error *err)
+{
+    return begin(release, leave_own_level, lock, result, err);
+}
+
+int hf__release_begin_downgrade(hf__release *release, hf_lock *lock, hf_error *err)
+{
+    return begin(release, downgrade_own_grant, lock, NULL, err);
 }
 
 int64_t hf__release_waits_until(const hf__release *release)
@@ -203,14 +256,16 @@ static void apply_reply(hf__release *release, int64_t now_us)
 {
     hf__held_grant *held = release->held;
 
-    if (release->downgrade) {
-        held->claim.mode = HF_MODE_SHARED;
-        if (release->request.status == HF_OK && !release->request.verdict.found)
+    if (release->downgrade && release->request.status == HF_OK) {
+        held->pending_downgrade = false;
+        if (!release->request.verdict.found)
             hf__held_grant_set_lost(held);
     }
     if (release->request.status == HF_OK) {
         hf__client_note_release(held->client, &release->request, now_us);
         hf__held_grant_unref(held);
+    } else if (release->downgrade && held->state == HF__GRANT_RELEASED) {
+        hf__held_grant_unref(held); /* a retry would replace the pending release */
     } else {
         hf__pending_release_add(held, &release->request, now_us);
     }
@@ -310,13 +365,14 @@ static void send_release(hf_client *client, hf__release *release, int64_t bound_
         hf__call_begin(client->store, next);
 }
 
-static int release_blocking(hf_lock *lock, hf__result *result, int64_t bound_us, hf_error *err)
+static int release_blocking(local_part_fn *local_part, hf_lock *lock, hf__result *result, int64_t bound_us,
+                            hf_error *err)
 {
     hf__release release;
     int         status;
 
     release.entry = (hf__window_entry){.wake = NULL}; /* the number of threads limits blocking releases */
-    status = hf__release_begin(&release, lock, result, err);
+    status = begin(&release, local_part, lock, result, err);
     if (release.held == NULL)
         return status;
     do
@@ -327,12 +383,17 @@ static int release_blocking(hf_lock *lock, hf__result *result, int64_t bound_us,
 
 int hf__release_until(hf_lock *lock, int64_t bound_us, hf_error *err)
 {
-    return release_blocking(lock, NULL, bound_us, err);
+    return release_blocking(leave_own_level, lock, NULL, bound_us, err);
+}
+
+int hf__downgrade(hf_lock *lock, hf_error *err)
+{
+    return release_blocking(downgrade_own_grant, lock, NULL, HF_NEVER_US, err);
 }
 
 int hf__complete(hf_lock *lock, hf__result *result, hf_error *err)
 {
-    return release_blocking(lock, result, HF_NEVER_US, err);
+    return release_blocking(leave_own_level, lock, result, HF_NEVER_US, err);
 }
 
 void hf__release_forget(hf__held_grant *held)
@@ -361,15 +422,20 @@ static hf__held_grant *any_grant_of(hf_lock *lock)
 }
 
 /* Under the mutex. Drops one level on behalf of its owner. */
-static void drop_level(hf__release *release, hf_lock *lock)
+static int drop_level(hf__release *release, hf_error *err)
 {
-    hf__held_grant *held = any_grant_of(lock);
+    hf__held_grant *held = any_grant_of(release->lock);
 
-    *release = (hf__release){.lock = lock};
     if (held != NULL && held->attached)
         hf__release_forget(held);
     else if (held != NULL)
-        leave(release, held, hf__now_us(), NULL);
+        return leave(release, held, hf__now_us(), err);
+    return HF_OK;
+}
+
+void hf__release_begin_drop(hf__release *release, hf_lock *lock)
+{
+    begin(release, drop_level, lock, NULL, NULL);
 }
 
 static void unlink_from_grants(hf_lock *lock)
@@ -382,7 +448,7 @@ static void unlink_from_grants(hf_lock *lock)
         hf__held_grant_unlink(held, lock);
 }
 
-void hf__release_all_of_handle(hf_lock *lock, int64_t bound_us)
+static void release_all_of_handle(hf_lock *lock, int64_t bound_us)
 {
     hf_client  *client = lock->client;
     hf__release release;
@@ -390,7 +456,8 @@ void hf__release_all_of_handle(hf_lock *lock, int64_t bound_us)
 
     hf__client_lock(client);
     while ((open = hf__client_enter(client, NULL) == HF_OK) && lock->level_count > 0) {
-        drop_level(&release, lock);
+        release = (hf__release){.lock = lock};
+        drop_level(&release, NULL);
         if (release.held == NULL) {
             hf__client_leave(client);
             continue;
@@ -404,7 +471,20 @@ void hf__release_all_of_handle(hf_lock *lock, int64_t bound_us)
     if (open)
         hf__client_leave(client);
     unlink_from_grants(lock);
+    hf__callbacks_cancel(client, NULL, lock);
     hf__client_unlock(client);
+}
+
+void hf__release_and_free(hf_lock *lock)
+{
+    hf_client *client = lock->client;
+
+    release_all_of_handle(lock, hf__after_ms(hf__now_us(), client->server_timeout_ms));
+    hf__wakeup_close(&lock->has_lost);
+    hf__calendar_free(lock->calendar);
+    free(lock->result);
+    free(lock);
+    hf__client_unref(client);
 }
 
 /* Under the mutex. Ends a grant of a closing client. */

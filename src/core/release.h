@@ -37,6 +37,12 @@ typedef struct hf__release {
  * except for hf_complete(). */
 int hf__release_begin(hf__release *release, hf_lock *lock, struct hf__result *result, hf_error *err);
 
+/* The same for hf_downgrade(). */
+int hf__release_begin_downgrade(hf__release *release, hf_lock *lock, hf_error *err);
+
+/* The same for one level that any owner holds through a handle that is being freed. */
+void hf__release_begin_drop(hf__release *release, hf_lock *lock);
+
 /* Under the mutex. Returns until when the request waits for room in the window, or 0 if it does not wait. */
 int64_t hf__release_waits_until(const hf__release *release);
 
@@ -51,16 +57,20 @@ bool hf__release_on_reply(hf__release *release, hf_error *err);
 /* Implements hf_release() for a single lock. After bound_us the release becomes a pending release. */
 int hf__release_until(hf_lock *lock, int64_t bound_us, hf_error *err);
 
+/* Implements hf_downgrade(). */
+int hf__downgrade(hf_lock *lock, hf_error *err);
+
 /* Implements hf_complete(). Takes over `result`. */
 int hf__complete(hf_lock *lock, struct hf__result *result, hf_error *err);
 
 /* Under the mutex, which it may unlock to wait for a callback. Ends a grant locally and leaves it in the store. */
 void hf__release_forget(struct hf__held_grant *held);
 
-/* Releases all levels that any owner holds through this handle, but forgets an attached grant. bound_us is as above. */
-void hf__release_all_of_handle(hf_lock *lock, int64_t bound_us);
+/* Releases all levels that any owner holds through this handle, but forgets an attached grant. Then frees the handle,
+ * which must have no operations left. */
+void hf__release_and_free(hf_lock *lock);
 
-/* Releases all grants of a closing client, but forgets attached ones. bound_us is as above. */
+/* Releases all grants of a closing client, but forgets attached ones. bound_us is as in hf__release_until(). */
 void hf__release_all_of_client(hf_client *client, int64_t bound_us);
 
 #endif

@@ -5,6 +5,8 @@
  */
 #include "core/worker.h"
 
+#include <errno.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stddef.h>
 #include <stdlib.h>
@@ -16,6 +18,7 @@
 #include "base/loop.h"
 #include "core/acquire.h"
 #include "core/call.h"
+#include "core/callbacks.h"
 #include "core/client.h"
 #include "core/lock.h"
 #include "core/release.h"
@@ -47,6 +50,7 @@ typedef struct hf__op {
 void hf__worker_init(hf__worker *worker, hf_client *client)
 {
     hf__loop_init(&worker->loop, hf__worker_step, client);
+    worker->loop.events = POLLIN;
     worker->has_done = HF__WAKEUP_CLOSED;
 }
 
@@ -55,6 +59,7 @@ void hf__worker_finish(hf__worker *worker)
     hf__loop_finish(&worker->loop);
     hf__heap_finish(&worker->timers);
     hf__wakeup_close(&worker->has_done);
+    hf__bell_give_back(worker->bell);
 }
 
 /* Under the mutex. */
@@ -104,8 +109,12 @@ static void make_done(hf__op *op)
 
     op->state = OP_UNLISTED;
     op->lock->ops--;
-    op->lock->done_ops++;
     worker->pending--;
+    if (op->lock->dropped) {
+        free(op);
+        return;
+    }
+    op->lock->done_ops++;
     DL_APPEND(worker->done, op);
     hf__wakeup_set(&worker->has_done);
     pthread_cond_broadcast(&op->client->idle); /* hf_free() may wait for it */
@@ -166,11 +175,15 @@ static void advance(hf__op *op)
     }
 }
 
+static void wind_up(hf_lock *lock);
+
 /* Runs on the worker's thread, while the op is in no list. */
 static void op_step(hf__op *op)
 {
     hf_client    *client = op->client;
+    hf_lock      *lock = op->lock;
     unsigned char step;
+    bool          winds_up;
 
     if (op->replied || op->step == HF__NEXT_SLEEP)
         advance(op);
@@ -178,6 +191,8 @@ static void op_step(hf__op *op)
         hf__acquire_refresh(&op->acquire);
     step = op->step;
     hf__client_lock(client);
+    winds_up = step == HF__NEXT_DONE && lock->dropped;
+    lock->ops += winds_up;
     if (step == HF__NEXT_DONE)
         make_done(op);
     else if (step == HF__NEXT_SLEEP)
@@ -188,6 +203,8 @@ static void op_step(hf__op *op)
     /* A done op may be freed by now. An op to be sent is still valid, because only its reply can move it on. */
     if (step == HF__NEXT_SEND)
         send(op);
+    else if (winds_up)
+        wind_up(lock);
 }
 
 static hf__op *op_of(hf__timer *timer)
@@ -212,6 +229,19 @@ static hf__op *take_ready(hf__worker *worker, int64_t now_us)
     return op;
 }
 
+/* Under the mutex. */
+static void notice_stops(hf_client *client)
+{
+    hf__worker *worker = &client->worker;
+
+    if (worker->bell == NULL)
+        return;
+    if (worker->ready == NULL) /* the worker may sleep next */
+        worker->loop.fd = hf__bell_arm(worker->bell);
+    if (hf__bell_has_rung(worker->bell))
+        hf__acquires_notice_stops(client);
+}
+
 int64_t hf__worker_step(void *arg)
 {
     hf_client  *client = arg;
@@ -222,6 +252,7 @@ int64_t hf__worker_step(void *arg)
 
     for (;;) {
         hf__client_lock(client);
+        notice_stops(client);
         op = take_ready(worker, hf__now_us());
         top = hf__heap_top(&worker->timers);
         next_us = top != NULL ? top->at_us : HF_NEVER_US;
@@ -238,8 +269,31 @@ static int worker_start(hf_client *client, hf_error *err)
     int result = client->manual ? 0 : hf__loop_start(&client->worker.loop, "hf-worker");
 
     if (result != 0)
-        return hf__fail_sys(err, HF_EEXHAUSTED, result, "cannot start the thread for non-blocking operations");
+        return hf__fail_sys(err, HF_EEXHAUSTED, result,
+                            "cannot start the thread for stops and non-blocking operations");
     return HF_OK;
+}
+
+/* Under the mutex. */
+static int take_bell(hf__worker *worker, hf_error *err)
+{
+    worker->bell = hf__bell_take();
+    if (worker->bell == NULL)
+        return hf__fail_sys(err, HF_EEXHAUSTED, errno, "cannot create the descriptor by which a stop ends a wait");
+    hf__loop_wake(&worker->loop);
+    return HF_OK;
+}
+
+int hf__worker_listen_for_stops(hf_client *client, hf_error *err)
+{
+    int status;
+
+    hf__client_lock(client);
+    status = client->closed ? hf__fail(err, HF_ECLOSED, "the client was closed") : worker_start(client, err);
+    if (status == HF_OK && client->worker.bell == NULL)
+        status = take_bell(&client->worker, err);
+    hf__client_unlock(client);
+    return status;
 }
 
 static int op_new(hf__op **op, hf_lock *lock, unsigned char kind, hf_done_fn *done, void *arg)
@@ -269,15 +323,40 @@ static int op_new(hf__op **op, hf_lock *lock, unsigned char kind, hf_done_fn *do
     return status;
 }
 
+/* Under the mutex. */
+static void cancel_acquires(hf_lock *lock)
+{
+    hf__acquire *acquire;
+
+    DL_FOREACH (lock->acquires, acquire) {
+        acquire->bounds.stop = NULL; /* its memory may go with the handle */
+        hf__acquire_cancel(acquire);
+    }
+}
+
+/* Under the mutex. */
+static void discard_outcomes(hf_lock *lock)
+{
+    hf__worker *worker = &lock->client->worker;
+    hf__op     *op, *next;
+
+    DL_FOREACH_SAFE (worker->done, op, next) {
+        if (lock->done_ops == 0)
+            break;
+        if (op->lock != lock)
+            continue;
+        lock->done_ops--;
+        DL_DELETE(worker->done, op);
+        free(op);
+    }
+}
+
 void hf__worker_cancel(hf_lock *lock)
 {
-    hf_client   *client = lock->client;
-    hf__acquire *acquire;
-    hf__op      *op, *next;
+    hf_client *client = lock->client;
 
     hf__client_lock(client);
-    DL_FOREACH (lock->acquires, acquire)
-        hf__acquire_cancel(acquire);
+    cancel_acquires(lock);
     while (lock->ops > 0) {
         if (!client->manual) {
             pthread_cond_wait(&client->idle, &client->mutex);
@@ -287,15 +366,7 @@ void hf__worker_cancel(hf_lock *lock)
         hf__worker_step(client);
         hf__client_lock(client);
     }
-    DL_FOREACH_SAFE (client->worker.done, op, next) {
-        if (lock->done_ops == 0)
-            break;
-        if (op->lock != lock)
-            continue;
-        lock->done_ops--;
-        DL_DELETE(client->worker.done, op);
-        free(op);
-    }
+    discard_outcomes(lock);
     hf__client_unlock(client);
 }
 
@@ -332,35 +403,116 @@ static void op_launch(hf__op *op)
     hf__client_unlock(client);
 }
 
-int hf__worker_acquire(hf_lock *lock, int64_t wait_ms, hf_done_fn *done, void *arg)
+int hf__worker_acquire(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_done_fn *done, void *arg)
 {
-    hf__op *op;
-    int     status = op_new(&op, lock, OP_ACQUIRE, done, arg);
+    const hf__bounds bounds = {.until_us = HF_NEVER_US, .stop = stop};
+    hf__op          *op;
+    int              status = stop != NULL ? hf__worker_listen_for_stops(lock->client, NULL) : HF_OK;
 
-    if (status != HF_OK)
+    if (status != HF_OK || (status = op_new(&op, lock, OP_ACQUIRE, done, arg)) != HF_OK)
         return status;
     op->acquire.wake = op_wake;
     op->acquire.serial = hf__client_can(lock->client, HF_CAP_IN_CALL);
-    op->step = (unsigned char)hf__acquire_begin(&op->acquire, lock, wait_ms, true, NULL);
+    op->step = (unsigned char)hf__acquire_begin(&op->acquire, lock, wait_ms, true, &bounds);
     op->status = op->acquire.status;
     op_launch(op);
     return HF_OK;
 }
 
+static int release_op_new(hf__op **op, hf_lock *lock, hf_done_fn *done, void *arg)
+{
+    int status = op_new(op, lock, OP_RELEASE, done, arg);
+
+    if (status == HF_OK && !hf__client_can(lock->client, HF_CAP_IN_CALL))
+        (*op)->release.entry.wake = release_wake;
+    return status;
+}
+
+static void launch_release(hf__op *op)
+{
+    op->step = op->release.held != NULL ? HF__NEXT_SLEEP : HF__NEXT_DONE;
+    op_launch(op);
+}
+
 int hf__worker_release(hf_lock *lock, struct hf__result *result, hf_done_fn *done, void *arg)
 {
     hf__op *op;
-    int     status = op_new(&op, lock, OP_RELEASE, done, arg);
+    int     status = release_op_new(&op, lock, done, arg);
 
     if (status != HF_OK) {
         free(result);
         return status;
     }
-    op->release.entry.wake = hf__client_can(lock->client, HF_CAP_IN_CALL) ? NULL : release_wake;
     op->status = hf__release_begin(&op->release, lock, result, &op->err);
-    op->step = op->release.held != NULL ? HF__NEXT_SLEEP : HF__NEXT_DONE;
-    op_launch(op);
+    launch_release(op);
     return HF_OK;
+}
+
+int hf__worker_downgrade(hf_lock *lock, hf_done_fn *done, void *arg)
+{
+    hf__op *op;
+    int     status = release_op_new(&op, lock, done, arg);
+
+    if (status != HF_OK)
+        return status;
+    op->status = hf__release_begin_downgrade(&op->release, lock, &op->err);
+    launch_release(op);
+    return HF_OK;
+}
+
+static bool has_levels(hf_lock *lock)
+{
+    bool any;
+
+    hf__client_lock(lock->client);
+    any = lock->level_count > 0;
+    hf__client_unlock(lock->client);
+    return any;
+}
+
+/* Starts the releases of a dropped handle, and frees it if no op is left. The caller has added one to lock->ops, which
+ * keeps other threads from freeing it meanwhile. */
+static void wind_up(hf_lock *lock)
+{
+    hf_client *client = lock->client;
+    hf__op    *op;
+    bool       last;
+
+    while (has_levels(lock) && release_op_new(&op, lock, NULL, NULL) == HF_OK) {
+        hf__release_begin_drop(&op->release, lock);
+        launch_release(op);
+    }
+    hf__client_lock(client);
+    last = --lock->ops == 0;
+    hf__client_unlock(client);
+    if (!last)
+        return;
+    hf__release_and_free(lock);
+    hf__client_lock(client);
+    hf__client_leave(client);
+    hf__client_unlock(client);
+}
+
+/* A dropped handle counts as a call in progress, so hf_close() waits for it. */
+bool hf__worker_drop(hf_lock *lock)
+{
+    hf_client *client = lock->client;
+    bool       open;
+
+    hf__client_lock(client);
+    open = hf__client_enter(client, NULL) == HF_OK;
+    if (open) {
+        lock->dropped = true;
+        lock->ops++;
+        cancel_acquires(lock);
+        discard_outcomes(lock);
+        hf__callbacks_cancel(client, NULL, lock);
+        hf__wakeup_close(&lock->has_lost);
+    }
+    hf__client_unlock(client);
+    if (open)
+        wind_up(lock);
+    return open;
 }
 
 int hf__worker_fd(hf_client *client)

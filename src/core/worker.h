@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The worker drives non-blocking acquires and releases, and queues their results for hf_dispatch(). Its thread
- * starts with the first such operation.
+ * The worker drives non-blocking acquires and releases, and queues their results for hf_dispatch(). It also wakes
+ * the acquires whose stop is requested. Its thread starts with the first such operation or stoppable acquire.
  */
 #ifndef HF_CORE_WORKER_H
 #define HF_CORE_WORKER_H
@@ -11,6 +11,7 @@
 
 #include <holdfast.h>
 
+#include "base/bell.h"
 #include "base/heap.h"
 #include "base/loop.h"
 #include "base/os/wakeup.h"
@@ -28,19 +29,27 @@ typedef struct hf__worker {
     hf__heap       timers;   /* sleeping operations */
     unsigned       pending;  /* begun and not done */
     hf__wakeup     has_done; /* of hf_fd(); closed until its first call */
+    hf__bell      *bell;     /* rings when a stop is requested; NULL until the first stoppable acquire */
 } hf__worker;
 
 void    hf__worker_init(hf__worker *worker, struct hf_client *client);
 void    hf__worker_finish(hf__worker *worker);
 int64_t hf__worker_step(void *client);
 
+/* Call before an acquire with a stop. Returns HF_OK, HF_ECLOSED or HF_EEXHAUSTED. */
+int hf__worker_listen_for_stops(hf_client *client, hf_error *err);
+
 /* Cancels the operations of a handle that is about to be freed, and waits for them. Their `done` is not called. */
 void hf__worker_cancel(struct hf_lock *lock);
 
-/* These implement hf_acquire_start(), hf_release_start(), hf_fd() and hf_dispatch() for valid arguments. A release
- * with a result, which it takes over, is hf_complete_start(). */
-int hf__worker_acquire(hf_lock *lock, int64_t wait_ms, hf_done_fn *done, void *arg);
+/* Implements hf_free_start(). Returns false if the client is closed, and has then done nothing. */
+bool hf__worker_drop(struct hf_lock *lock);
+
+/* These implement the non-blocking functions for valid arguments. A release with a result, which it takes over, is
+ * hf_complete_start(). */
+int hf__worker_acquire(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_done_fn *done, void *arg);
 int hf__worker_release(hf_lock *lock, struct hf__result *result, hf_done_fn *done, void *arg);
+int hf__worker_downgrade(hf_lock *lock, hf_done_fn *done, void *arg);
 int hf__worker_fd(hf_client *client);
 int hf__worker_dispatch(hf_client *client);
 

@@ -37,6 +37,7 @@ extern const api_group group_operator;    /* list, break, check, stats */
 extern const api_group group_once;        /* work that is done once */
 extern const api_group group_periods;     /* once in each period */
 extern const api_group group_tokens;      /* lock here, unlock there */
+extern const api_group group_servers;     /* stops, dropped requests, hf_downgrade */
 
 /* ---- Durations. The cases must pass even if a thread or a server stalls for a second. */
 

@@ -14,6 +14,17 @@ foreach(name mutex downgrade semaphore transfer lost once token epoll uv)
   endif()
 endforeach()
 
+if(TARGET example_prefork AND TARGET holdfast_cli AND NOT HF_SANITIZE)
+  hf_test_command(NAME example-prefork
+                  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-prefork $<TARGET_FILE:example_prefork>
+                          $<TARGET_FILE:holdfast_cli>)
+endif()
+
+if(TARGET example_settle AND TARGET holdfast_cli)
+  hf_test_command(NAME example-settle
+                  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-settle $<TARGET_FILE:example_settle> $<TARGET_FILE:holdfast_cli>)
+endif()
+
 # --- README.md: its C program is compiled, its shell lines are run ---
 file(READ ${PROJECT_SOURCE_DIR}/README.md readme)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/README.md)

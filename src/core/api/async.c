@@ -21,11 +21,16 @@ static int check_client(const hf_client *client)
     return client != NULL ? hf__client_check_fork(client, NULL) : HF_EINVALID;
 }
 
-int hf_acquire_start(hf_lock *lock, int64_t wait_ms, hf_done_fn *done, void *arg)
+int hf_acquire_stoppable_start(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_done_fn *done, void *arg)
 {
     int status = wait_ms < 0 ? HF_EINVALID : check_start(lock, done);
 
-    return status == HF_OK ? hf__worker_acquire(lock, wait_ms, done, arg) : status;
+    return status == HF_OK ? hf__worker_acquire(lock, wait_ms, stop, done, arg) : status;
+}
+
+int hf_acquire_start(hf_lock *lock, int64_t wait_ms, hf_done_fn *done, void *arg)
+{
+    return hf_acquire_stoppable_start(lock, wait_ms, NULL, done, arg);
 }
 
 int hf_release_start(hf_lock *lock, hf_done_fn *done, void *arg)
@@ -33,6 +38,13 @@ int hf_release_start(hf_lock *lock, hf_done_fn *done, void *arg)
     int status = check_start(lock, done);
 
     return status == HF_OK ? hf__worker_release(lock, NULL, done, arg) : status;
+}
+
+int hf_downgrade_start(hf_lock *lock, hf_done_fn *done, void *arg)
+{
+    int status = check_start(lock, done);
+
+    return status == HF_OK ? hf__worker_downgrade(lock, done, arg) : status;
 }
 
 int hf_fd(hf_client *client)

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/name.h"
 #include "base/options.h"
@@ -291,23 +290,18 @@ int hf_lost_fd(hf_lock *lock)
 
 void hf_free(hf_lock *lock)
 {
-    hf_client *client;
-
     if (lock == NULL || hf__lock_check(lock, NULL) != HF_OK)
         return; /* in a forked child the handle belongs to the parent */
     if (lock->all != NULL) {
         hf__all_free(lock);
         return;
     }
-    client = lock->client;
     hf__worker_cancel(lock);
-    hf__release_all_of_handle(lock, hf__after_ms(hf__now_us(), client->server_timeout_ms));
-    hf__client_lock(client);
-    hf__callbacks_cancel(client, NULL, lock);
-    hf__client_unlock(client);
-    hf__wakeup_close(&lock->has_lost);
-    hf__calendar_free(lock->calendar);
-    free(lock->result);
-    free(lock);
-    hf__client_unref(client);
+    hf__release_and_free(lock);
+}
+
+void hf_free_start(hf_lock *lock)
+{
+    if (hf__lock_check(lock, NULL) != HF_OK || lock->all != NULL || !hf__worker_drop(lock))
+        hf_free(lock);
 }

@@ -15,7 +15,7 @@
 #include "core/lock.h"
 #include "core/release.h"
 
-int hf_acquire(hf_lock *lock, int64_t wait_ms, hf_grant *grant, hf_error *err)
+int hf_acquire_stoppable(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_grant *grant, hf_error *err)
 {
     int status = hf__lock_check(lock, err);
 
@@ -24,8 +24,13 @@ int hf_acquire(hf_lock *lock, int64_t wait_ms, hf_grant *grant, hf_error *err)
     if (wait_ms < 0)
         return hf__fail(err, HF_EINVALID, "a wait of %" PRId64 " ms is invalid: it must not be negative", wait_ms);
     if (lock->all != NULL)
-        return hf__all_acquire(lock, wait_ms, grant, err);
-    return hf__acquire_blocking(lock, wait_ms, NULL, grant, err);
+        return hf__all_acquire(lock, wait_ms, stop, grant, err);
+    return hf__acquire_blocking(lock, wait_ms, &(hf__bounds){.until_us = HF_NEVER_US, .stop = stop}, grant, err);
+}
+
+int hf_acquire(hf_lock *lock, int64_t wait_ms, hf_grant *grant, hf_error *err)
+{
+    return hf_acquire_stoppable(lock, wait_ms, NULL, grant, err);
 }
 
 int hf_release(hf_lock *lock, hf_error *err)
@@ -37,6 +42,17 @@ int hf_release(hf_lock *lock, hf_error *err)
     if (lock->all != NULL)
         return hf__all_release(lock, err);
     return hf__release_until(lock, HF_NEVER_US, err);
+}
+
+int hf_downgrade(hf_lock *lock, hf_error *err)
+{
+    int status = hf__lock_check(lock, err);
+
+    if (status != HF_OK)
+        return status;
+    if (lock->all != NULL)
+        return hf__fail(err, HF_EINVALID, "an hf_all cannot be downgraded; downgrade its writers");
+    return hf__downgrade(lock, err);
 }
 
 static int64_t left_ms(hf_lock *lock, hf__left_fn *left)

@@ -73,6 +73,11 @@ static void core_post_grant(void *core, const hf_id *claim, int64_t fence, int64
     core_post_claim(core, claim);
 }
 
+static void core_set_life_fd(void *core, int fd)
+{
+    ((hf_client *)core)->life_fd = hf__inherited_fd_of(fd);
+}
+
 static int check_options(const hf_client_options *options, hf_error *err)
 {
     if (options->watchdog_ms != 0 && (options->watchdog_ms < HF_LEASE_MIN_MS || options->watchdog_ms > HF_LEASE_MAX_MS))
@@ -136,6 +141,7 @@ static hf_client *client_new(const hf_client_options *options, bool manual)
         .post = core_post,
         .post_claim = core_post_claim,
         .post_grant = core_post_grant,
+        .set_life_fd = core_set_life_fd,
         .host = client->info.host,
         .program = client->info.program,
         .note = client->info.note,
@@ -371,8 +377,10 @@ int hf_close(hf_client *client, int64_t drain_ms)
 
     if (client == NULL)
         return HF_OK;
-    if (hf__client_check_fork(client, NULL) != HF_OK)
+    if (hf__forked(client->guard)) {
+        hf__inherited_fd_close(&client->life_fd);
         return HF_EFORKED;
+    }
     bound_us = hf__after_ms(hf__now_us(), drain_ms > 0 ? drain_ms : 0);
     held_bound_us = hf__after_ms(bound_us, client->server_timeout_ms);
     hf__client_lock(client);

@@ -434,6 +434,8 @@ static int sqlite_open(hf_store *base, const hf_url *url, hf_error *err)
                            .env = base->env,
                            .self = store->fifos.self};
     hf__write_queue_open(&store->conn.write_queue, &store->fifos, &store->path);
+    if (base->env->set_life_fd != NULL)
+        base->env->set_life_fd(base->env->core, store->fifos.read_fd);
     clean_up_dead_clients(store, deadline_us);
     return HF_OK;
 
