@@ -178,6 +178,15 @@ static PyObject *claim_renew(Claim *self, PyObject *args)
     return status_result(status, &err);
 }
 
+static PyObject *claim_downgrade(Claim *self, PyObject *Py_UNUSED(args))
+{
+    hf_error err;
+    int      status;
+
+    WITHOUT_GIL(status = hf_downgrade(self->lock, &err));
+    return status_result(status, &err);
+}
+
 static PyObject *claim_detach(Claim *self, PyObject *args)
 {
     char      token[HF_TOKEN_SIZE];
@@ -350,6 +359,7 @@ static PyMethodDef methods[] = {
     {"release", (PyCFunction)claim_release, METH_VARARGS},
     {"forget", (PyCFunction)claim_forget, METH_NOARGS},
     {"renew", (PyCFunction)claim_renew, METH_VARARGS},
+    {"downgrade", (PyCFunction)claim_downgrade, METH_NOARGS},
     {"detach", (PyCFunction)claim_detach, METH_VARARGS},
     {"start_acquire", (PyCFunction)claim_start_acquire, METH_VARARGS},
     {"start_release", (PyCFunction)claim_start_release, METH_VARARGS},

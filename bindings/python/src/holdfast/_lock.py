@@ -16,7 +16,7 @@ from . import _aio, _claims, _deadlock, _loss
 from ._caller import Block, Blocks, Caller, current_job, runner
 from ._connection import Connection, DefaultConnection
 from ._decorator import Function, decorate, warn_of_template
-from ._errors import Busy, Error, InvalidArgument, LockLost, NotHeld, Unsupported
+from ._errors import Busy, Deadlock, Error, InvalidArgument, LockLost, NotHeld, Unsupported
 from ._grants import Grant, Grants, Target
 from ._guarded import guarded
 from ._guards import sql
@@ -216,6 +216,15 @@ class Lock(Stamped):
         """Extend the lock to `lease` from now; by default its own lease. This never shortens it."""
         for claim in self._found(self._any(runner())).claims:
             claim.renew(duration_ms("lease", lease))
+
+    def downgrade(self) -> None:
+        """Turn the write lock into a read lock, with no other writer in between. Release it as before."""
+        grant = self._found(self._any(runner()))
+        connection, spec = grant.targets[0]
+        if grant.depth > 1 or grant.parts or self._targets[0][1].kind != "writer":
+            raise Unsupported("only a writer can be downgraded, and not while it is re-entered")
+        grant.targets = [(connection, spec._replace(kind="reader"))]
+        grant.claims[0].downgrade()
 
     def detach(self, lease: Seconds | None = None) -> str:
         """Turn the grant into a token for `Store.attach()`. It outlives this process, and lasts at least `lease`."""
@@ -570,6 +579,8 @@ def _check_reentry(grant: Grant, inner: Spec) -> None:
     name, outer = decode_name(inner.name), grant.targets[0][1]
     if grant.is_lost():
         raise _claims.lost_error(name)
+    if outer.kind != inner.kind:
+        raise Deadlock(f"the caller has downgraded {name!r}; release it before asking for the write lock")
     if not grant.owner.generator and (grant.owner.pooled or grant.job is not current_job()):
         raise Unsupported(f"a pool's thread holds {name!r} for a caller that it cannot identify; drop reentrant=True")
     for option in "lease", "max_hold", "min_hold":
