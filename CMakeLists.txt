@@ -49,8 +49,8 @@ if(HF_STATIC)
 endif()
 
 add_compile_definitions(_GNU_SOURCE)
-add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla -Wwrite-strings
-                    -Wpointer-arith -Wno-missing-field-initializers)
+add_compile_options(-Wall -Wextra -Wshadow -Wvla -Wwrite-strings -Wpointer-arith -Wno-missing-field-initializers
+                    "$<$<COMPILE_LANGUAGE:C>:-Wstrict-prototypes;-Wmissing-prototypes>")
 if(HF_WERROR)
   add_compile_options(-Werror)
 endif()
@@ -58,6 +58,17 @@ if(HF_SANITIZE)
   # Lines are all that a report needs to know, and without the rest it builds in two thirds of the time.
   add_compile_options(-fsanitize=${HF_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all -O1 -g1)
   add_link_options(-fsanitize=${HF_SANITIZE})
+endif()
+
+# Only an example and a test are in C++. They are left out where its compiler may be for another target than the C one.
+if((HF_EXAMPLES OR HF_TESTS) AND NOT HF_STATIC AND NOT CMAKE_CROSSCOMPILING
+   AND NOT (HF_SANITIZE AND CMAKE_C_COMPILER_ID MATCHES Clang))
+  include(CheckLanguage)
+  check_language(CXX)
+  if(CMAKE_CXX_COMPILER)
+    enable_language(CXX)
+    set(HF_HAS_CXX ON)
+  endif()
 endif()
 
 include(cmake/parts.cmake)

@@ -31,7 +31,8 @@ install(TARGETS holdfast_static EXPORT HoldfastStatic)
 install(EXPORT HoldfastShared NAMESPACE Holdfast:: DESTINATION ${HF_CMAKE_DIR})
 install(EXPORT HoldfastStatic NAMESPACE Holdfast:: DESTINATION ${HF_CMAKE_DIR})
 
-install(FILES ${PROJECT_SOURCE_DIR}/include/holdfast.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+install(FILES ${PROJECT_SOURCE_DIR}/include/holdfast.h ${PROJECT_SOURCE_DIR}/include/holdfast.hpp
+        DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/holdfast DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}
         FILES_MATCHING PATTERN *.h)
 
