@@ -24,7 +24,10 @@
 #   make year       runs a daily job through a simulated year
 #   make bank       stops holders in the middle of a deposit, on all stores and resources (BANK=--help: the options)
 #   make bank-kills kills 1,000 jobs on each database, and counts their effects
+#   make bank-web   stops workers of FastAPI and Django in the middle of a deposit
+#   make bank-cancel cancels 1,000 async transactions, and checks their locks
 #   make bench-guards measures the cost of a guard
+#   make bench-once measures once_in() beside a hand-written table
 #   make spring     tests examples/spring beside the C workers, and prints its figures (needs Maven's packages)
 #   make install    [PREFIX=/usr/local] [DESTDIR=...]
 #   make static     builds the command as one file that runs on any Linux, with the stores sqlite and redis
@@ -53,6 +56,7 @@ step      = @printf '\n==> %s\n'
 
 .PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
 .PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-sale bench-service bench-python spring
+.PHONY: bank-web bank-cancel bench-once
 .PHONY: install static deb wheel clean
 
 all:
@@ -127,8 +131,11 @@ year: test-build
 
 bank: script = stops
 bank-kills: script = kills
+bank-web: script = web
+bank-cancel: script = cancel
 bench-guards: script = cost
-bank bank-kills bench-guards: test-build wheel
+bench-once: script = once_cost
+bank bank-kills bank-web bank-cancel bench-guards bench-once: test-build wheel
 	$(step) "$@"
 	@HF_BUILD=$(abspath $(BUILD)) scripts/with-wheel $(BUILD) python -B tests/bank/$(script).py $(BANK)
 

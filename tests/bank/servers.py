@@ -34,19 +34,23 @@ def server(kind, *options):
             yield url
 
 
+def login(url):
+    part = urlsplit(url)
+    return {
+        "host": part.hostname,
+        "port": part.port,
+        "user": part.username,
+        "password": part.password or "",
+        "database": part.path[1:],
+    }
+
+
 def connect(url):
     part = urlsplit(url)
     if part.scheme == "postgresql":
         return psycopg.connect(url)
     if part.scheme == "mysql":
-        return pymysql.connect(
-            host=part.hostname,
-            port=part.port,
-            user=part.username,
-            password=part.password,
-            database=part.path[1:],
-            client_flag=pymysql.constants.CLIENT.FOUND_ROWS,
-        )
+        return pymysql.connect(**login(url), client_flag=pymysql.constants.CLIENT.FOUND_ROWS)
     db = sqlite3.connect(part.path, timeout=PATIENCE)
     db.execute("PRAGMA journal_mode = WAL")
     return db
@@ -83,8 +87,8 @@ def lost_in_a_failover(url):
     master.shutdown(nosave=True)
 
 
-def processes():
+def processes(*modules):
     """Return a context whose children inherit no connection, and have their modules loaded."""
     context = multiprocessing.get_context("forkserver")
-    context.set_forkserver_preload(["holdfast", "psycopg", "pymysql", "redis"])
+    context.set_forkserver_preload(["holdfast", "psycopg", "pymysql", "redis", *modules])
     return context
