@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * List, break and check. The caller's thread queries the servers one by one and merges the results. A claim on
- * several servers becomes one entry, and each finding names its server.
+ * List, break and check. List and check query the servers one by one and merge the results. A claim on several servers
+ * becomes one entry, and each finding names its server.
  */
 #include "stores/redlock/admin.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/thread.h"
 #include "stores/common/findings.h"
 #include "stores/common/listing.h"
 #include "stores/redlock/servers.h"
@@ -88,8 +90,8 @@ static int64_t on_page(void *arg, int64_t examined)
     return deadline_us;
 }
 
-/* Runs the request on one server, using `one` as its copy. Returns true on success. */
-static bool call_server(admin *a, hf__server *server, hf_request *one)
+/* Runs the request on one server, using `one` as its copy. */
+static void ask_server(admin *a, hf__server *server, hf_request *one)
 {
     int64_t now_us = hf__now_us();
 
@@ -107,6 +109,11 @@ static bool call_server(admin *a, hf__server *server, hf_request *one)
     hf__redis_ops.begin(server->redis, one);
     a->findings.label = NULL;
     hf__server_on_done(server, one->status, one->deadline_us);
+}
+
+/* Returns true on success. */
+static bool count_answer(admin *a, const hf_request *one)
+{
     a->answered += one->status == HF_OK;
     if (one->status == HF_OK)
         a->request->deadline_us = hf__after_ms(hf__now_us(), a->store->base.env->server_timeout_ms);
@@ -117,6 +124,12 @@ static bool call_server(admin *a, hf__server *server, hf_request *one)
         a->refusal = one->status;
     }
     return one->status == HF_OK;
+}
+
+static bool call_server(admin *a, hf__server *server, hf_request *one)
+{
+    ask_server(a, server, one);
+    return count_answer(a, one);
 }
 
 static int outcome(const admin *a)
@@ -200,16 +213,46 @@ static int list(admin *a)
 
 /* ---- break ---- */
 
-/* A claim on a minority of the servers was not a lock. It is removed but not counted. */
+typedef struct breaker {
+    admin      admin;
+    hf_request one;
+    pthread_t  thread;
+    bool       has_thread;
+} breaker;
+
+static void *break_one(void *arg)
+{
+    breaker *b = arg;
+
+    ask_server(&b->admin, b->admin.server, &b->one);
+    return NULL;
+}
+
+/* All servers are asked at once. One after the other, a renewal would restore the claim behind the break. A claim on a
+ * minority of the servers was not a lock. It is removed but not counted. */
 static int break_all(admin *a)
 {
-    hf_request one;
-    int64_t    removed[HF__REDLOCK_SERVERS_MAX];
-    size_t     count = 0;
+    breaker *breakers = calloc(a->store->count, sizeof *breakers);
+    int64_t  removed[HF__REDLOCK_SERVERS_MAX];
+    size_t   count = 0;
 
+    if (breakers == NULL)
+        return hf__fail(&a->request->err, HF_EEXHAUSTED, "out of memory");
+    for (size_t i = 0; i < a->store->count; i++) {
+        breaker *b = &breakers[i];
+
+        b->admin = (admin){.store = a->store, .request = a->request, .server = &a->store->servers[i]};
+        b->has_thread = hf__thread_start(&b->thread, break_one, b, "hf-break") == 0;
+        if (!b->has_thread)
+            break_one(b);
+    }
     for (size_t i = 0; i < a->store->count; i++)
-        if (call_server(a, &a->store->servers[i], &one))
-            removed[count++] = one.verdict.removed;
+        if (breakers[i].has_thread)
+            pthread_join(breakers[i].thread, NULL);
+    for (size_t i = 0; i < a->store->count; i++)
+        if (count_answer(a, &breakers[i].one))
+            removed[count++] = breakers[i].one.verdict.removed;
+    free(breakers);
     a->request->verdict.removed = hf__votes_common(removed, count, a->store->count);
     return outcome(a);
 }

@@ -464,6 +464,36 @@ static void other_kinds_are_refused_with_the_reason(void **state)
 /* ---- lost replies ---- */
 
 /* Two servers are behind proxies that reset the connection in place of each reply. */
+/* The holder renews several times while the operator's request is on its way. */
+static void a_distant_break_is_not_undone_by_renewals(void **state)
+{
+    (void)state;
+    proxy     *proxies[SERVERS];
+    char       url[400] = "redlock://";
+    int64_t    removed = 0;
+    hf_client *near = must_connect(url_with("durable=yes"), TIMEOUT_MS, 900);
+    hf_lock   *lock = must_mutex(near, "broken", NULL);
+
+    for (int i = 0; i < SERVERS; i++) {
+        proxies[i] = proxy_start(redis_upstream(redis_set_of(set, i)));
+        snprintf(url + strlen(url), sizeof url - strlen(url), "127.0.0.1:%d%s", proxy_port(proxies[i]),
+                 i + 1 < SERVERS ? "," : "?durable=yes");
+        proxy_add(proxies[i], &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .delay_ms = 400});
+    }
+    hf_client *far = must_connect(url, SOON_MS, 0);
+
+    must_acquire(lock, SOON_MS);
+    assert_soon(holding("broken") == SERVERS);
+    assert_int_equal(hf_break(far, "broken", NULL, &removed, NULL), HF_OK);
+    assert_int_equal(removed, 1);
+    assert_soon(hf_left(lock) == 0);
+    must_close(far);
+    for (int i = 0; i < SERVERS; i++)
+        proxy_end(proxies[i]);
+    hf_free(lock);
+    must_close(near);
+}
+
 static void lost_replies_leave_no_keys(void **state)
 {
     (void)state;
@@ -689,6 +719,7 @@ int main(void)
         TEST(a_release_reaches_servers_that_a_renewal_added),
         TEST(invalid_server_lists_and_options_are_refused),
         TEST(other_kinds_are_refused_with_the_reason),
+        TEST(a_distant_break_is_not_undone_by_renewals),
         TEST(lost_replies_leave_no_keys),
         TEST(a_release_wakes_a_waiter),
         TEST(a_late_undo_removes_no_vote),
