@@ -36,12 +36,12 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  "complete"  key, result             optional: adds a result to that mark, and restarts keep_ms
  *  "result"    key                     a query: one row (request, result) if the work is done
  *
- * Two more wait at most wait_ms, and suit a transaction that is already open. On MySQL and SQLite their refusals leave it
- * open; on PostgreSQL, set a savepoint first. SQLite takes no wait_ms, and fails where the others answer "done" or
+ * Two more wait at most wait_ms, and suit a transaction that is already open. On MySQL and SQLite their refusals leave
+ * it open; on PostgreSQL, set a savepoint first. SQLite takes no wait_ms, and fails where the others answer "done" or
  * "mismatch".
  *
  *  "join"      stamp, wait_ms                   like "guard"; reads before it are not protected
- *  "try_once"  key, request, keep_ms, wait_ms   like "once", but gives a row (state, result): "run", "done" or "mismatch"
+ *  "try_once"  key, request, keep_ms, wait_ms   like "once"; gives a row (state, result): "run", "done" or "mismatch"
  *
  * The dialect "redis" has only "guard", a script: EVAL script 1 KEY STAMP COMMAND ARGUMENT...
  *

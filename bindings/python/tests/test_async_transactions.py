@@ -3,7 +3,7 @@
 
 import asyncio
 import uuid
-from contextlib import asynccontextmanager, suppress
+from contextlib import ExitStack, asynccontextmanager, suppress
 
 import aiomysql
 import aiosqlite
@@ -236,3 +236,42 @@ async def test_blocking_and_async_do_not_mix(bank, local, name):
             local.lock(name).join(db)
     with pytest.raises(TypeError, match="not async"):
         await local.lock(name).transaction(bank.db)(run)(bank.db, DEPOSIT)
+
+
+@through("aiosqlite-plain", "asyncpg-session")
+@in_loop
+async def test_once_in_does_not_join_the_block_of_another_task(bank, way, name):
+    async with opened(bank, way) as db:
+        jobs = [holdfast.once_in(db, name + key)(run)(db, DEPOSIT) for key in "ab"]
+        first, second = await asyncio.gather(*jobs, return_exceptions=True)
+    assert first == b"" and isinstance(second, holdfast.TransactionError) and bank.balance == 1
+
+
+@through("asyncpg-plain")
+@in_loop
+async def test_a_task_of_the_holder_keeps_the_lock_until_its_commit(bank, way, local, name):
+    lock, entered, left = local.lock(name), asyncio.Event(), asyncio.Event()
+
+    @lock.transaction(lambda db: db)
+    async def child(db):
+        entered.set()
+        await left.wait()
+        return is_free(local, name)
+
+    async with opened(bank, way) as db:
+        async with lock:
+            task = asyncio.create_task(child(db))
+            await entered.wait()
+        left.set()
+        assert not await task and is_free(local, name)
+
+
+@only("sqlite3-plain")
+def test_a_blocking_transaction_outlasts_an_event_loop(bank, local, name):
+    async def enter():
+        stack.enter_context(local.lock(name).transaction(bank.db))
+        bank.deposit()
+
+    with ExitStack() as stack:
+        asyncio.run(enter())
+    assert bank.balance == 1

@@ -46,6 +46,8 @@ def test_the_lock_lasts_until_the_commit_or_rollback(bank, local, name):
         lock = local.lock(name)
         assert lock.join(bank.db) is lock and lock.owned()
         bank.deposit()
+        with pytest.raises(holdfast.Deadlock), lock.join(bank.db):
+            pytest.fail("entered")
         local.lock(name).join(bank.db)
         local.all(name, name + "b").join(bank.db)
         assert not is_free(local, name) and not is_free(local, name + "b") and bank.balance == 0
@@ -211,12 +213,13 @@ def test_a_crowd_after_a_login_query(bank, local, name):
 
 
 @only("psycopg-session")
-def test_a_change_from_before_the_join_is_refused_or_refreshed(bank, local, name):
+def test_a_change_from_before_the_join_is_refused(bank, local, name):
     with bank.begun():
         account = bank.db.get(Row, 1)
         account.balance = 100
         with pytest.raises(holdfast.TransactionError, match="from before the lock"):
-            local.lock(name).join(bank.db)
+            local.lock(name).join(bank.db, refresh=[account])
+        bank.db.expire(account)
         for _ in range(2):
             local.lock(name).join(bank.db, refresh=[account])
             account.balance += 1
@@ -226,8 +229,10 @@ def test_a_change_from_before_the_join_is_refused_or_refreshed(bank, local, name
 @orms
 def test_refresh_in_every_form(bank, local, name):
     account = load(bank)
+    again = local.lock(name).transaction(bank.db, refresh=iter([account]))
     forms = [
-        local.lock(name).transaction(bank.db, refresh=[account]),
+        again,
+        again,
         local.once(name + "a").transaction(bank.db, refresh=[account]),
         holdfast.once_in(bank.db, name + "b", refresh=[account]),
         local.lock(lambda: name).transaction(bank.db, refresh=lambda account: [account]),
@@ -239,18 +244,21 @@ def test_refresh_in_every_form(bank, local, name):
     with bank.begun():
         local.lock(name).join(bank.db, refresh=[account])
         add_one(bank, account)
-    assert bank.balance == 55
+    assert bank.balance == 66
 
 
 @orms
 @pytest.mark.usefixtures("holdfast_check_saves")
 def test_the_check_at_save(bank, local, name):
     guarded_add = local.lock(name).transaction(bank.db)(add_one)
-    first, second, third = load(bank), load(bank), load(bank)
+    first, second, third, fourth = (load(bank) for _ in range(4))
     guarded_add(bank, first)
     bank.db.close()
     with pytest.raises(holdfast.OutdatedObject, match="balance has changed"):
         guarded_add(bank, second)
+    bank.db.close()
+    with pytest.raises(holdfast.OutdatedObject), holdfast.once_in(bank.db, name):
+        add_one(bank, fourth)
     bank.db.close()
     with pytest.raises(holdfast.OutdatedObject), bank.begun():
         local.lock(name).join(bank.db)

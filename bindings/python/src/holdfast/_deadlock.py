@@ -41,9 +41,7 @@ def check(caller: Caller, targets: Sequence[Target], awaits: bool, signal: Grant
         holders = [grant for entry in bucket.copy() if (grant := entry()) and _excludes(grant, connection, spec)]
         own = [grant for grant in holders if grant.owner.continues_in(runner()) and not _is_for_others(grant)]
         stopped = [] if awaits or _green.library() else [grant for grant in holders if _shares_thread(grant, caller)]
-        if _fill(
-            [grant for grant in own if not grant.pinned and grant.home is not signal and _is_endless(grant)], spec
-        ):
+        if _fill([grant for grant in own if _ends_by_its_owner(grant, signal) and _is_endless(grant)], spec):
             raise Deadlock(f"the caller holds {name!r} and would wait for itself; a mutex nests with reentrant=True")
         if _fill([grant for grant in stopped if _is_endless(grant)], spec):
             raise Deadlock(f"a task of this thread holds {name!r}, and a blocking wait would stop it; use async with")
@@ -78,6 +76,10 @@ def _fill(grants: list[Grant], spec: Spec) -> bool:
     if spec.kind != "semaphore" or not grants:
         return bool(grants)
     return sum(grant.targets[0][1].weight for grant in grants) + spec.weight > spec.limit
+
+
+def _ends_by_its_owner(grant: Grant, signal: Grants | None) -> bool:
+    return grant.joins > 0 or (not grant.pinned and grant.home is not signal)
 
 
 def _is_endless(grant: Grant) -> bool:

@@ -7,7 +7,7 @@ import contextlib
 import functools
 import re
 import warnings
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
 from types import AsyncGeneratorType, FunctionType, GeneratorType, MethodType
 from typing import Any, NoReturn, TypeVar, cast
 
@@ -175,7 +175,8 @@ def if_function(function: Callable[..., Any], part: Any) -> Callable[[Arguments]
 
 def deferred(part: object) -> object:
     """Return such a part in a form that PerCall takes."""
-    return part if isinstance(part, _FUNCTIONS) else lambda: part
+    value = tuple(part) if isinstance(part, Iterator) else part
+    return part if isinstance(part, _FUNCTIONS) else lambda: value
 
 
 class PerCall:

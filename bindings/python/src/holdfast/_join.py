@@ -26,6 +26,12 @@ class Hold:
         self.stamps: dict[object, str] = {}
         grant.joins += 1
 
+    @classmethod
+    def extend(cls, lock: Lock, grant: Grant) -> Hold:
+        """Add a level, so that the owner's release does not come before the commit."""
+        grant.depth += 1
+        return cls(lock, grant)
+
     def note_stamps(self) -> None:
         self.stamps = {_key(target): claim.stamp for target, claim in zip(self._grant.targets, self._grant.claims)}
 
@@ -38,16 +44,17 @@ class Hold:
             else:
                 self.lock._exit(self._grant, None)
         except Error as error:
-            _claims.log.warning("at the end of a joined transaction: %s", error)
+            _claims.log.warning("at the end of a transaction: %s", error)
 
 
 def start(
     lock: Lock, db: Any, refresh: Iterable[object], timeout: Seconds | None, awaited: bool
 ) -> Coroutine[Any, Any, Lock]:
     """This is a plain function, so that it sees the calling task."""
-    flow = Flow(db, refresh, timeout_ms(timeout, DEFAULT_WAIT_MS), awaited)
+    caller = Caller().register()
+    flow = Flow(caller, db, refresh, timeout_ms(timeout, DEFAULT_WAIT_MS), awaited)
     wait_ms = timeout_ms(timeout, DEFAULT_WAIT_MS if lock._wait_ms == FOREVER else lock._wait_ms)
-    return _join(lock, flow, Caller().register(), wait_ms, awaited)
+    return _join(lock, flow, caller, wait_ms, awaited)
 
 
 def _key(target: Address) -> object:
@@ -84,15 +91,13 @@ async def _guard(flow: Flow, name: str, stamps: list[str], new: Hold | None, awa
 
 
 async def _hold(lock: Lock, caller: Caller, wait_ms: int, awaited: bool) -> Hold:
-    """A caller that holds the lock gets another level, so that its own release does not come before the commit."""
     if grant := lock._own(caller.runner) or lock._grants.inherited():
-        grant.depth += 1
-        return Hold(lock, grant)
+        return Hold.extend(lock, grant)
     try:
         if awaited:
             _aio.require_loop()
             return Hold(lock, await lock._acquire_async(caller, wait_ms, pin=True))
         return Hold(lock, lock._acquire_pinned(caller, wait_ms))
     except Busy as busy:
-        busy.args = (f"{busy}; its holder may be waiting for a row or a lock that this transaction has",)
+        busy.args = (f"{busy}; its holder may be this caller, or wait for a row or a lock that this transaction has",)
         raise

@@ -324,8 +324,13 @@ class Lock(Stamped):
 
     @asynccontextmanager
     async def _around_transaction_async(self) -> AsyncIterator[tuple[Self, list[str]]]:
+        """A task that the owner has started may outlast the owner's block."""
         if held := self._own(runner()) or self._grants.inherited():
-            yield self, [claim.stamp for claim in held.claims]
+            hold = _join.Hold.extend(self, held)
+            try:
+                yield self, [claim.stamp for claim in held.claims]
+            finally:
+                await hold.release(awaited=True)
             return
         committed = False
         try:

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from types import FrameType
 from typing import Any, Generic, TypeVar, Union, cast
@@ -50,13 +50,14 @@ class Transaction(Generic[T]):
     def __init__(self, form: Form[T], db: Any, refresh: Any, wait_ms: int | None) -> None:
         self._form = form
         self._db = db
-        self._refresh = refresh
+        self._refresh = tuple(refresh) if isinstance(refresh, Iterator) else refresh  # each use needs the objects
         self._wait_ms = wait_ms
         self._stores_result = form.is_job
         self._blocks: Blocks[Any] = Blocks()
 
     def __enter__(self) -> T:
-        block = Block(Caller().register(), self._begin())
+        caller = Caller().register()
+        block = Block(caller, self._begin(caller))
         held = block.value.__enter__()
         self._blocks.append(block)
         return held
@@ -66,7 +67,8 @@ class Transaction(Generic[T]):
 
     async def __aenter__(self) -> T:
         _aio.require_loop()
-        block = Block(Caller().register(), self._form.begin_async(self._flow(awaited=True)))
+        caller = Caller().register()
+        block = Block(caller, self._form.begin_async(self._flow(caller, awaited=True)))
         held = await block.value.__aenter__()
         self._blocks.append(block)
         return held
@@ -82,11 +84,11 @@ class Transaction(Generic[T]):
 
         return decorate(function, of_call, self._form.check(function))
 
-    def _flow(self, awaited: bool) -> Flow:
-        return Flow(self._db, self._refresh, self._wait_ms, awaited)
+    def _flow(self, caller: Caller, awaited: bool) -> Flow:
+        return Flow(caller, self._db, self._refresh, self._wait_ms, awaited)
 
-    def _begin(self) -> AbstractContextManager[T]:
-        return self._form.begin(self._flow(awaited=False))
+    def _begin(self, caller: Caller) -> AbstractContextManager[T]:
+        return self._form.begin(self._flow(caller, awaited=False))
 
     def _close_block(self, method: FrameType) -> Any:
         block = self._blocks.take(method, object())
@@ -96,7 +98,7 @@ class Transaction(Generic[T]):
         return block.value
 
     def _run(self, work: Callable[[], object]) -> object:
-        with self._begin() as held:
+        with self._begin(Caller().register()) as held:
             return cast(Outcome, held)._perform(work) if self._form.is_job else work()
 
     async def _run_async(self, work: Callable[[], Awaitable[object]]) -> object:

@@ -28,6 +28,7 @@ class AsyncDatabase(ABC):
     """A database as the flows see it. The methods are those of `Database`."""
 
     dialect: str
+    identity: int
     placeholder: str | None = "%s"
 
     def hides_failure(self) -> bool:
@@ -45,8 +46,8 @@ class AsyncDatabase(ABC):
     async def joins(self) -> Joins | None:
         refuse_join()
 
-    async def begin_join(self, refreshed: Sequence[object], is_new: bool) -> None:
-        refuse_join()
+    def refuse_changes(self) -> None:
+        return
 
     async def watch_end(self) -> Joins:
         refuse_join()

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Coroutine
 from contextlib import AbstractAsyncContextManager
 from typing import Any, Generic, TypeVar, cast
@@ -23,7 +24,13 @@ class Completed(Generic[T]):
         self._manager = manager
 
     def __enter__(self) -> T:
-        return complete(self._manager.__aenter__())
+        """A running loop would adopt the flow's generators, and roll the transaction back at its own end."""
+        hooks = sys.get_asyncgen_hooks()
+        try:
+            sys.set_asyncgen_hooks(None, None)
+            return complete(self._manager.__aenter__())
+        finally:
+            sys.set_asyncgen_hooks(*hooks)
 
     def __exit__(self, *exception: Any) -> None:
         complete(self._manager.__aexit__(*exception))

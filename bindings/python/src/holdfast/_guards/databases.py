@@ -22,7 +22,7 @@ class _Blocking(AsyncDatabase):
 
     def __init__(self, database: Database) -> None:
         self._database = database
-        self.dialect, self.placeholder = database.dialect, database.placeholder
+        self.dialect, self.identity, self.placeholder = database.dialect, database.identity, database.placeholder
 
     async def _call(self, method: Callable[..., T], *arguments: object) -> T:
         return method(*arguments)
@@ -62,8 +62,8 @@ class _Blocking(AsyncDatabase):
     async def joins(self) -> Joins | None:
         return await self._call(self._database.joins)
 
-    async def begin_join(self, refreshed: Sequence[object], is_new: bool) -> None:
-        await self._call(self._database.begin_join, refreshed, is_new)
+    def refuse_changes(self) -> None:
+        self._database.refuse_changes()
 
     async def watch_end(self) -> Joins:
         return await self._call(self._database.watch_end, self._is_awaited)

@@ -18,6 +18,7 @@ from .joins import Joins
 class Django(Database):
     def __init__(self, connection: Any) -> None:
         self._connection = connection
+        self.identity = id(connection)
         self.dialect = connection.vendor
 
     def _driver(self) -> Driver:
@@ -72,9 +73,6 @@ class Django(Database):
         if not self.in_transaction():
             raise TransactionError("join() needs an open transaction; call it inside atomic(), or use transaction()")
         return Joins.of(self._connection)
-
-    def begin_join(self, refreshed: Sequence[object], is_new: bool) -> None:
-        pass
 
     def watch_end(self, awaited: bool) -> Joins:
         """A TestCase never commits, so there the application's outermost block stands for the transaction."""

@@ -73,6 +73,7 @@ class Database(ABC):
     """The application's way into its database."""
 
     dialect: str
+    identity: int  # of the connection or session
     placeholder: str | None = "%s"  # None keeps the numbers of PostgreSQL
 
     def hides_failure(self) -> bool:
@@ -94,9 +95,9 @@ class Database(ABC):
         """Return the locks that the open transaction has joined. Raise if none can join it."""
         refuse_join()
 
-    def begin_join(self, refreshed: Sequence[object], is_new: bool) -> None:
-        """Raise if the join would lose a change of an object."""
-        refuse_join()
+    def refuse_changes(self) -> None:
+        """Raise if an object has changes that are not saved yet."""
+        return
 
     def watch_end(self, awaited: bool) -> Joins:
         """Return joins(), which now exist, and end with the transaction."""
@@ -129,6 +130,7 @@ class DriverState(ABC):
 
     def __init__(self, connection: Any) -> None:
         self.connection = connection
+        self.identity = id(connection)
 
     def admit(self, sql: object) -> None:
         """Refuse a statement that would end the transaction, or run after its end."""

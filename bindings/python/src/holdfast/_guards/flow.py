@@ -6,12 +6,13 @@ from __future__ import annotations
 import functools
 import logging
 import re
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
-from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
+from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager, contextmanager, suppress
 from itertools import count
 from typing import Any
 
 from .. import _native
+from .._caller import Caller
 from .._errors import Busy, Done, Mismatch, TransactionError
 from .._options import Deadline
 from .._result import Outcome
@@ -27,11 +28,13 @@ DEFAULT_WAIT_MS = 10_000
 _TRIES = 10
 _WAIT_MAX_MS = 2**31 - 1
 _ADVICE = (
-    "To lock inside it, as under Django's atomic() or after a login query, use lock.join(db) and holdfast.once_in(db, "
-    "key). Threads must not share a connection"
+    "What it has read may be out of date. Inside a transaction of Django or SQLAlchemy, use lock.join(db); "
+    "holdfast.once_in(db, key) works inside any. Threads must not share a connection"
 )
 
 Opening = Callable[[], Awaitable[None]]
+
+_users: dict[int, list[Caller]] = {}  # by connection: the callers of its open blocks, from the outermost
 
 log = logging.getLogger("holdfast")
 
@@ -42,10 +45,7 @@ class _Discard(Exception):
 
 async def require_idle(database: AsyncDatabase, may_ask: bool, advice: str) -> None:
     if not await database.is_idle(may_ask):
-        raise TransactionError(
-            "a transaction is already open, and what it has read may be out of date; commit or roll it back first. "
-            + advice
-        )
+        raise TransactionError(f"a transaction is already open; commit or roll it back first. {advice}")
 
 
 @functools.cache
@@ -66,9 +66,10 @@ class Flow:
     Without `wait_ms`, only the routines of the first schema are called, and the server's own timeouts apply.
     """
 
-    def __init__(self, db: Any, refresh: Iterable[object], wait_ms: int | None, awaited: bool) -> None:
+    def __init__(self, caller: Caller, db: Any, refresh: Iterable[object], wait_ms: int | None, awaited: bool) -> None:
         if not isinstance(refresh, Iterable):
             raise TypeError(f"refresh= takes a list of objects, not {type(refresh).__name__}")
+        self._caller = caller
         self._database = database_of(db, awaited)
         self._objects = tuple(refresh)
         self._wait_ms = wait_ms
@@ -83,13 +84,10 @@ class Flow:
     @asynccontextmanager
     async def guarded(self, name: str, stamps: Sequence[str]) -> AsyncIterator[None]:
         self._start(name)
-        async with self._transaction(lambda: self._guard(stamps)):
-            stop_checks = await self._load()
-            try:
+        with self._using():
+            async with self._transaction(lambda: self._guard(stamps)), self._loaded(expire=True):
                 yield
                 await self._confirm()
-            finally:
-                stop_checks()
 
     @asynccontextmanager
     async def once(self, job: Outcome, mark: Mark, stamps: Sequence[str]) -> AsyncIterator[None]:
@@ -107,12 +105,12 @@ class Flow:
                 )
 
         self._start(job.name)
-        with suppress(_Discard):
+        with self._using(), suppress(_Discard):
             async with AsyncExitStack() as stack:
                 while not await self._entered(stack, self._transaction(opening)):
                     await self.find_row(job, mark)  # or it has just expired
                 brief = Deadline(mark.keep_ms // 100)
-                stack.callback(await self._load())
+                await stack.enter_async_context(self._loaded(expire=True))
                 yield
                 await self._complete(job, mark, brief)
 
@@ -124,11 +122,11 @@ class Flow:
             await self._mark(job, mark)
 
         self._start(job.name)
-        scope = self._savepoint if await self._database.in_transaction() else self._transaction
-        with suppress(_Discard):
-            async with scope(opening):
+        self._refuse_other_users()
+        with self._using(), suppress(_Discard):
+            scope = self._savepoint if await self._database.in_transaction() else self._transaction
+            async with scope(opening), self._loaded(expire=False):
                 brief = Deadline(mark.keep_ms // 100)
-                await self._database.refresh(self._objects, expire=False)
                 yield
                 await self._complete(job, mark, brief)
 
@@ -136,7 +134,8 @@ class Flow:
         """Return the hold of each of these keys that the transaction has joined before."""
         joins = await self._database.joins()
         held = {key: hold for hold in (joins.holds if joins else ()) for key in keys if key in hold.stamps}
-        await self._database.begin_join(self._objects, is_new=len(held) < len(keys))
+        if len(held) < len(keys):
+            self._database.refuse_changes()
         return held
 
     async def join(self, name: str, stamps: Sequence[str], new: Held | None) -> None:
@@ -164,6 +163,25 @@ class Flow:
 
     def _start(self, name: str) -> None:
         self._name, self._deadline = name, Deadline(self._wait_ms or 0)
+
+    @contextmanager
+    def _using(self) -> Iterator[None]:
+        users = _users.setdefault(self._database.identity, [])
+        users.append(self._caller)
+        try:
+            yield
+        finally:
+            users.remove(self._caller)
+            if not users:
+                _users.pop(self._database.identity, None)
+
+    def _refuse_other_users(self) -> None:
+        """A savepoint in another task's block would end with that block. A pooled dependency works for its request."""
+        for user in _users.get(self._database.identity, [])[-1:]:
+            if not user.is_registered() and not (user.pooled and user.generator):
+                raise TransactionError(
+                    "other code has a transaction on this connection; give each task or thread its own"
+                )
 
     async def _entered(self, stack: AsyncExitStack, transaction: AbstractAsyncContextManager[None]) -> bool:
         try:
@@ -223,10 +241,15 @@ class Flow:
             "for a row that this one has"
         )
 
-    async def _load(self) -> Callable[[], None]:
-        """An object that was loaded before the guard has old values. Return what ends the checks of saves."""
-        await self._database.refresh(self._objects, expire=True)
-        return self._database.check_saves()
+    @asynccontextmanager
+    async def _loaded(self, expire: bool) -> AsyncIterator[None]:
+        """An object that was loaded before the guard has old values."""
+        await self._database.refresh(self._objects, expire)
+        stop_checks = self._database.check_saves()
+        try:
+            yield
+        finally:
+            stop_checks()
 
     async def _confirm(self) -> None:
         """After an error, PostgreSQL answers COMMIT with a silent rollback."""

@@ -12,6 +12,8 @@ from .blocking import complete
 from .databases import database_of
 from .flow import require_idle
 
+_INSTALL_ADVICE = "Use engine.connect(), not begin(); in an Alembic revision, holdfast.alembic.install_guards()"
+
 
 def statements(dialect: str) -> Iterator[str]:
     return cast("Iterator[str]", takewhile(bool, (_native.guard_schema(dialect, index) for index in count())))
@@ -19,7 +21,7 @@ def statements(dialect: str) -> Iterator[str]:
 
 async def _install(db: Any, awaited: bool) -> None:
     database = database_of(db, awaited)
-    await require_idle(database, may_ask=True, advice="In an Alembic revision, call holdfast.alembic.install_guards()")
+    await require_idle(database, may_ask=True, advice=_INSTALL_ADVICE)
     for statement in statements(database.dialect):
         await database.execute_alone(statement)
 

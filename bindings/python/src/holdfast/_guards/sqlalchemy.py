@@ -49,6 +49,7 @@ def _end_after_async(joins: Joins, method: Callable[..., object], *arguments: ob
 class SQLAlchemyConnection(Database):
     def __init__(self, source: Any) -> None:
         self._source = source
+        self.identity = id(source)
         dialect = self._bind().dialect
         self.dialect = dialect.name.replace("mariadb", "mysql")
         self._is_asyncpg: bool = dialect.driver == "asyncpg"
@@ -144,9 +145,6 @@ class SQLAlchemyConnection(Database):
         """SQLAlchemy begins a transaction by itself. A session that has none takes no connection during the wait."""
         return Joins.of(self._connection()) if self.in_transaction() else None
 
-    def begin_join(self, refreshed: Sequence[object], is_new: bool) -> None:
-        pass
-
     def watch_end(self, awaited: bool) -> Joins:
         """A session's commit() is not the end if its Connection has begun the transaction."""
         connection = self._connection()
@@ -186,15 +184,11 @@ class SQLAlchemySession(SQLAlchemyConnection):
     def check_saves(self) -> Callable[[], None]:
         return saves.watch(self._source)
 
-    def begin_join(self, refreshed: Sequence[object], is_new: bool) -> None:
-        """Changes that were made under the lock are flushed by the join's savepoint. Others must not be."""
-        session, given = self._source, set(map(id, refreshed))
-        for instance in session.dirty:
-            if is_new and id(instance) not in given and session.is_modified(instance):
+    def refuse_changes(self) -> None:
+        """The join would flush them, although they may rest on old values."""
+        for instance in self._source.dirty:
+            if self._source.is_modified(instance):
                 raise TransactionError(
                     f"an object of {type(instance).__name__} has changes from before the lock, which may rest on old "
-                    "values; change it after join(), or call flush() first if the lock does not protect it"
+                    "values; change it after join(), or call flush() first if this lock does not protect it"
                 )
-        for instance in session.dirty:
-            if id(instance) in given and is_new:
-                session.expire(instance)
