@@ -10,3 +10,8 @@ if(HF_INSTALL AND NOT HF_SANITIZE AND NOT HF_STATIC)
                   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-subproject ${PROJECT_SOURCE_DIR}
                   ENV CC=${CMAKE_C_COMPILER} CMAKE=${CMAKE_COMMAND})
 endif()
+
+get_property(private_hiredis TARGET holdfast_objects PROPERTY INTERFACE_SOURCES)
+if(private_hiredis AND HF_TEST_REDIS AND SQLITE_FOUND)
+  hf_test(NAME install-own-libraries SOURCES own_libraries.c DB redis)
+endif()

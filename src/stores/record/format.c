@@ -3,13 +3,13 @@
 #include "stores/record/format.h"
 
 #include <ctype.h>
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/base64url.h"
 #include "base/id.h"
+#include "stores/common/json.h"
 
 #define FORMAT 1
 #define TICKET_MAX (INT64_MAX / 2)
@@ -118,10 +118,10 @@ char *hf__record_format(const hf__record *record)
     char   *text;
 
     for (size_t i = 0; i < HF__RECORD_WRITES && record->writes[i] != 0; i++)
-        failed |= json_array_append_new(json_object_get(root, "writes"), json_integer(record->writes[i]));
+        failed |= json_array_append_new(hf__json_get(root, "writes"), json_integer(record->writes[i]));
     for (size_t i = 0; i < record->count; i++)
         if (record->claims[i].state != HF__CLAIM_FOREIGN)
-            failed |= json_array_append_new(json_object_get(root, "claims"), pack_claim(&record->claims[i]));
+            failed |= json_array_append_new(hf__json_get(root, "claims"), pack_claim(&record->claims[i]));
     if (record->has_mark)
         failed |= json_object_set_new(root, "mark", pack_mark(&record->mark, &record->mark_term));
     text = failed ? NULL : json_dumps(root, JSON_COMPACT);

@@ -19,9 +19,28 @@ target_sources(holdfast_objects PRIVATE admin/admin.c admin/break.c admin/check.
                                         admin/dispatch.c admin/list.c admin/list_entry.c)
 target_sources(holdfast_objects PRIVATE redis.c redlock_server.c)
 
-target_link_libraries(holdfast_objects PUBLIC PkgConfig::HIREDIS)
 target_compile_definitions(holdfast_objects PRIVATE HF_STORE_REDIS)
-set_property(GLOBAL APPEND PROPERTY HF_PC_REQUIRES hiredis)
+
+# The structs of hiredis differ from version to version, so the library has its own copy of the reader.
+set(functions freeReplyObject redisReaderCreate redisReaderFeed redisReaderFree redisReaderGetReply)
+set(reader "")
+if(NOT HF_STATIC)
+  list(GET HIREDIS_LINK_LIBRARIES 0 archive)
+  cmake_path(REPLACE_EXTENSION archive .a)
+  hf_private_archive(reader ${archive} ${functions})
+  if(NOT reader)
+    hf_part("hiredis" "shared, for lack of a usable libhiredis.a: a program must not have another version of hiredis")
+  endif()
+endif()
+if(reader)
+  list(TRANSFORM functions REPLACE ".+" "\\0=hf__\\0")
+  target_compile_definitions(holdfast_objects PUBLIC ${functions})
+  target_compile_options(holdfast_objects PUBLIC ${HIREDIS_CFLAGS})
+  target_sources(holdfast_objects INTERFACE ${reader})
+else()
+  target_link_libraries(holdfast_objects PUBLIC PkgConfig::HIREDIS)
+  set_property(GLOBAL APPEND PROPERTY HF_PC_REQUIRES hiredis)
+endif()
 
 # The Lua scripts are compiled in: hf__script_<name> is lua/<name>.lua with its includes expanded.
 set(scripts

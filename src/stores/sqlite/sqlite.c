@@ -410,8 +410,13 @@ static int sqlite_open(hf_store *base, const hf_url *url, hf_error *err)
 {
     sqlite_store *store = (sqlite_store *)base;
     int64_t       deadline_us = hf__after_ms(hf__now_us(), base->env->server_timeout_ms);
-    int           status = hf__sqlite_path_open(&store->path, url, err);
+    int           status;
 
+    if (!sqlite3_threadsafe())
+        return hf__fail(err, HF_EUNSUPPORTED,
+                        "the SQLite in this program was built with SQLITE_THREADSAFE=0, but sqlite: uses it from "
+                        "several threads; build it with SQLITE_THREADSAFE=1 or 2, or use another store");
+    status = hf__sqlite_path_open(&store->path, url, err);
     if (status != HF_OK)
         return status;
     hf__fair_mutex_init(&store->mutex);

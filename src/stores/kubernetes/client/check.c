@@ -53,7 +53,7 @@ static int check_login(check *c)
     const hf__kube_target *t = &c->client->target;
     json_t                *answer;
     int                    status = ask(c, "/apis/authentication.k8s.io/v1/selfsubjectreviews", json_object(), &answer);
-    const char *user = hf__kube_text(json_object_get(json_object_get(answer, "status"), "userInfo"), "username");
+    const char            *user = hf__kube_text(hf__json_get(hf__json_get(answer, "status"), "userInfo"), "username");
 
     if (status == HF_OK)
         hf__report(&c->findings, HF_FINE, "login", "%s in the namespace %s, by %s%s%s", user != NULL ? user : "a user",

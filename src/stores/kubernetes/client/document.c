@@ -192,7 +192,7 @@ int hf__kube_document_read(json_t **document, const char *path, hf_error *err)
 
 const char *hf__kube_text(const json_t *object, const char *key)
 {
-    const char *text = json_string_value(json_object_get(object, key));
+    const char *text = json_string_value(hf__json_get(object, key));
 
     return text != NULL && text[0] != '\0' ? text : NULL;
 }

@@ -3,9 +3,9 @@
 #ifndef HF_KUBERNETES_CLIENT_DOCUMENT_H
 #define HF_KUBERNETES_CLIENT_DOCUMENT_H
 
-#include <jansson.h>
-
 #include <holdfast.h>
+
+#include "stores/common/json.h"
 
 /* Reads the first document of a YAML or JSON file. Each scalar becomes a string or null. */
 int hf__kube_document_read(json_t **document, const char *path, hf_error *err);

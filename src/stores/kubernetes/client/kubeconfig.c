@@ -50,7 +50,7 @@ static json_t *find(const json_t *files, const char *kind, const char *name, con
 
     snprintf(plural, sizeof plural, "%ss", kind);
     for (size_t i = 0; i < json_array_size(files); i++) {
-        const json_t *file = json_array_get(files, i), *list = json_object_get(file, plural);
+        const json_t *file = json_array_get(files, i), *list = hf__json_get(file, plural);
 
         *path = hf__kube_text(file, PATH_KEY);
         for (size_t k = 0; k < json_array_size(list); k++) {
@@ -58,7 +58,7 @@ static json_t *find(const json_t *files, const char *kind, const char *name, con
             const char   *found = hf__kube_text(entry, "name");
 
             if (found != NULL && strcmp(found, name) == 0)
-                return json_object_get(entry, kind);
+                return hf__json_get(entry, kind);
         }
     }
     return NULL;
@@ -67,7 +67,7 @@ static json_t *find(const json_t *files, const char *kind, const char *name, con
 static bool anchor_paths(json_t *entry, const char *file)
 {
     static const char *const keys[] = {"certificate-authority", "client-certificate", "client-key", "tokenFile"};
-    json_t                  *exec = json_object_get(entry, "exec");
+    json_t                  *exec = hf__json_get(entry, "exec");
     const char              *path;
 
     for (size_t i = 0; i < COUNT(keys); i++)
@@ -124,7 +124,7 @@ static int refuse_unsupported(const json_t *entry, const char *file, hf_error *e
     };
 
     for (size_t i = 0; i < COUNT(keys); i++) {
-        const json_t *value = json_object_get(entry, keys[i].key);
+        const json_t *value = hf__json_get(entry, keys[i].key);
 
         if (json_string_length(value) + json_array_size(value) + json_object_size(value) > 0)
             return hf__fail(err, HF_EINVALID, "Holdfast does not support \"%s\" in the kubeconfig %s; %s", keys[i].key,

@@ -47,7 +47,7 @@ static int first_run(hf__kube_login *login, const json_t *exec, hf_error *err)
 
 int hf__kube_login_init(hf__kube_login *login, const hf__kube_target *target, hf_error *err)
 {
-    const json_t *exec = json_object_get(target->user, "exec");
+    const json_t *exec = hf__json_get(target->user, "exec");
     const char   *path = hf__kube_text(target->user, "tokenFile");
     hf_error      why;
 

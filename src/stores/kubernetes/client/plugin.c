@@ -56,14 +56,14 @@ static json_t *base64(const char *text)
 
 static json_t *cluster_info(const hf__kube_target *t)
 {
-    const json_t *extensions = json_object_get(t->cluster, "extensions");
+    const json_t *extensions = hf__json_get(t->cluster, "extensions");
     const char   *ca = hf__kube_text(t->cluster, "certificate-authority-data");
     json_t       *config = NULL;
 
     for (size_t i = 0; i < json_array_size(extensions); i++) {
         const char *name = hf__kube_text(json_array_get(extensions, i), "name");
         if (name != NULL && strcmp(name, "client.authentication.k8s.io/exec") == 0)
-            config = json_object_get(json_array_get(extensions, i), "extension");
+            config = hf__json_get(json_array_get(extensions, i), "extension");
     }
     return json_pack("{ss ss* sb so* sO*}", "server", t->server, "tls-server-name",
                      hf__kube_text(t->cluster, "tls-server-name"), "insecure-skip-tls-verify",
@@ -71,15 +71,25 @@ static json_t *cluster_info(const hf__kube_target *t)
                      "config", config);
 }
 
-/* `variables` maps each name to "NAME=value". */
+/* Moves the text "NAME=value" into the array, in place of one with the same name. */
+static bool set_variable(json_t *variables, json_t *variable)
+{
+    const char *text = json_string_value(variable);
+
+    for (size_t i = 0; text != NULL && i < json_array_size(variables); i++)
+        if (strncmp(json_string_value(json_array_get(variables, i)), text, strcspn(text, "=") + 1) == 0)
+            return json_array_set_new(variables, i, variable) == 0;
+    return json_array_append_new(variables, variable) == 0;
+}
+
 static bool add_variable(json_t *variables, const char *name, const char *value)
 {
-    return json_object_set_new(variables, name, json_sprintf("%s=%s", name, value != NULL ? value : "")) == 0;
+    return set_variable(variables, json_sprintf("%s=%s", name, value != NULL ? value : ""));
 }
 
 static bool add_variables(json_t *variables, const hf__kube_target *t, const json_t *exec)
 {
-    const json_t *list = json_object_get(exec, "env");
+    const json_t *list = hf__json_get(exec, "env");
     json_t       *info = json_pack("{ss ss s{sb so*}}", "apiVersion", hf__kube_text(exec, "apiVersion"), "kind",
                                    "ExecCredential", "spec", "interactive", false, "cluster",
                              hf__kube_is_true(exec, "provideClusterInfo") ? cluster_info(t) : NULL);
@@ -87,7 +97,7 @@ static bool add_variables(json_t *variables, const hf__kube_target *t, const jso
     bool          ok = text != NULL;
 
     for (char **old = environ; ok && old != NULL && *old != NULL; old++)
-        ok = json_object_setn_new_nocheck(variables, *old, strcspn(*old, "="), json_string_nocheck(*old)) == 0;
+        ok = set_variable(variables, json_string_nocheck(*old));
     for (size_t i = 0; ok && i < json_array_size(list); i++) {
         const json_t *entry = json_array_get(list, i);
         if (hf__kube_text(entry, "name") != NULL)
@@ -102,7 +112,7 @@ static bool add_variables(json_t *variables, const hf__kube_target *t, const jso
 /* Both return an allocated list of borrowed texts. */
 static char **argument_list(const json_t *exec)
 {
-    const json_t *args = json_object_get(exec, "args");
+    const json_t *args = hf__json_get(exec, "args");
     char        **list = calloc(json_array_size(args) + 2, sizeof *list);
 
     if (list != NULL)
@@ -114,12 +124,12 @@ static char **argument_list(const json_t *exec)
     return list;
 }
 
-static char **variable_list(json_t *variables)
+static char **variable_list(const json_t *variables)
 {
-    char **list = calloc(json_object_size(variables) + 1, sizeof *list), **next = list;
+    char **list = calloc(json_array_size(variables) + 1, sizeof *list);
 
-    for (void *at = json_object_iter(variables); list != NULL && at != NULL; at = json_object_iter_next(variables, at))
-        *next++ = (char *)json_string_value(json_object_iter_value(at));
+    for (size_t i = 0; list != NULL && i < json_array_size(variables); i++)
+        list[i] = (char *)json_string_value(json_array_get(variables, i));
     return list;
 }
 
@@ -162,7 +172,7 @@ static int open_pipe(int *read_fd, int *write_fd)
 
 static int launch(hf__kube_plugin *p, const hf__kube_target *t, const json_t *exec)
 {
-    json_t *variables = json_object();
+    json_t *variables = json_array();
     char  **argv = argument_list(exec), **envp = add_variables(variables, t, exec) ? variable_list(variables) : NULL;
     int     write_fds[STREAMS] = {-1, -1}, error = argv != NULL && envp != NULL ? 0 : ENOMEM;
     pid_t   pid;
@@ -245,7 +255,7 @@ static int read_credential(const hf__kube_plugin *p, const char *command, json_t
                         WIFEXITED(p->wait_status) ? WEXITSTATUS(p->wait_status) : WTERMSIG(p->wait_status),
                         (int)strcspn(said, "\r\n"), said);
     printed = json_loadb(p->output[OUT].bytes, p->output[OUT].len, 0, NULL);
-    status = json_object_get(printed, "status");
+    status = hf__json_get(printed, "status");
     *credential = NULL;
     if (hf__kube_text(status, "token") != NULL ||
         (hf__kube_text(status, "clientCertificateData") != NULL && hf__kube_text(status, "clientKeyData") != NULL))
@@ -260,7 +270,7 @@ static int read_credential(const hf__kube_plugin *p, const char *command, json_t
 int hf__kube_plugin_run(hf__kube_plugin **plugin, const hf__kube_target *target, int stop_fd, int64_t deadline_us,
                         json_t **credential, hf_error *err)
 {
-    const json_t *exec = json_object_get(target->user, "exec");
+    const json_t *exec = hf__json_get(target->user, "exec");
     const char   *command = hf__kube_text(exec, "command");
     int           status = *plugin == NULL ? start(plugin, target, exec, err) : HF_OK;
 

@@ -33,7 +33,7 @@ int hf__kube_may(hf__kube_client *client, const char *verb, const char *name, in
                   "group", GROUP, "resource", "leases", "verb", verb, "name", name);
     json_t *answer;
     int     status = hf__kube_ask(client, REVIEWS "selfsubjectaccessreviews", question, &answer, timeout_ms, err);
-    bool    allowed = json_is_true(json_object_get(json_object_get(answer, "status"), "allowed"));
+    bool    allowed = json_is_true(hf__json_get(hf__json_get(answer, "status"), "allowed"));
 
     *right = answer == NULL ? HF__KUBE_UNTOLD : allowed ? HF__KUBE_ALLOWED : HF__KUBE_DENIED;
     json_decref(answer);
@@ -42,7 +42,7 @@ int hf__kube_may(hf__kube_client *client, const char *verb, const char *name, in
 
 static bool covers(const json_t *rule, const char *key, const char *word)
 {
-    const json_t *words = json_object_get(rule, key);
+    const json_t *words = hf__json_get(rule, key);
 
     for (size_t i = 0; i < json_array_size(words); i++) {
         const char *text = json_string_value(json_array_get(words, i));
@@ -55,7 +55,7 @@ static bool covers(const json_t *rule, const char *key, const char *word)
 /* A Role may name anything, and the names become parts of paths. */
 static bool add_names(json_t *names, const json_t *rule)
 {
-    const json_t *list = json_object_get(rule, "resourceNames");
+    const json_t *list = hf__json_get(rule, "resourceNames");
 
     if (!covers(rule, "apiGroups", GROUP) || !covers(rule, "resources", "leases") || !covers(rule, "verbs", "get"))
         return true;
@@ -69,7 +69,7 @@ static bool add_names(json_t *names, const json_t *rule)
 
 static int read_names(json_t **names, const json_t *answer, hf_error *err)
 {
-    const json_t *rules = json_object_get(json_object_get(answer, "status"), "resourceRules");
+    const json_t *rules = hf__json_get(hf__json_get(answer, "status"), "resourceRules");
     json_t       *found = json_object();
     bool          ok = found != NULL;
 

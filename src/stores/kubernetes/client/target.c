@@ -43,7 +43,7 @@ static const char *variable(const char *name)
 
 static bool set_server(hf__kube_target *t, json_t *server)
 {
-    return json_object_set_new(json_object_get(t->context, "cluster"), "server", server) == 0;
+    return json_object_set_new(hf__json_get(t->context, "cluster"), "server", server) == 0;
 }
 
 static int from_url(hf__kube_target *t, const hf_url *url, const settings *s, hf_error *err)
@@ -87,8 +87,8 @@ static int from_pod(hf__kube_target *t, const settings *s, hf_error *err)
     if (host == NULL || port == NULL ||
         !set_server(t, json_sprintf(strchr(host, ':') != NULL ? "https://[%s]:%s" : "https://%s:%s", host, port)))
         return hf__fail(err, HF_EINVALID, "a pod's login needs $KUBERNETES_SERVICE_HOST and $KUBERNETES_SERVICE_PORT");
-    if (!hf__kube_set_path(json_object_get(t->context, "cluster"), "certificate-authority", "ca.crt", path) ||
-        !hf__kube_set_path(json_object_get(t->context, "user"), "tokenFile", "token", path))
+    if (!hf__kube_set_path(hf__json_get(t->context, "cluster"), "certificate-authority", "ca.crt", path) ||
+        !hf__kube_set_path(hf__json_get(t->context, "user"), "tokenFile", "token", path))
         return hf__kube_no_memory(err);
     return read_pod_namespace(t, path, err);
 }
@@ -182,7 +182,7 @@ static int split_server(hf__kube_target *t, const char *authority, hf_error *err
         prefix_len--;
     if (status == HF_OK && json_object_set_new(t->context, "prefix", json_stringn_nocheck(prefix, prefix_len)) != 0)
         status = hf__kube_no_memory(err);
-    t->prefix = json_string_value(json_object_get(t->context, "prefix"));
+    t->prefix = json_string_value(hf__json_get(t->context, "prefix"));
     free(host);
     return status;
 }
@@ -249,8 +249,8 @@ static int settle(hf__kube_target *t, const hf_url *url, settings *s, hf_error *
         return hf__kube_no_memory(err);
     if ((status = check_settings(s, url, err)) != HF_OK || (status = read_source(t, url, s, err)) != HF_OK)
         return status;
-    t->cluster = json_object_get(t->context, "cluster");
-    t->user = json_object_get(t->context, "user");
+    t->cluster = hf__json_get(t->context, "cluster");
+    t->user = hf__json_get(t->context, "user");
     if (!override(t, s))
         return hf__kube_no_memory(err);
     if ((status = read_namespace(t, url, err)) != HF_OK)

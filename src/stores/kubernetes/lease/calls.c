@@ -9,6 +9,7 @@
 #include "base/buffer.h"
 #include "base/clock.h"
 #include "base/error.h"
+#include "stores/common/json.h"
 #include "stores/kubernetes/client/rights.h"
 #include "stores/kubernetes/lease/object.h"
 
@@ -139,11 +140,11 @@ int hf__lease_put(hf__kube_client *client, const hf__record *record, const hf__m
 
 int hf__lease_delete(hf__kube_client *client, const hf__record *record, int64_t deadline_us, hf_error *err)
 {
-    json_t          *lease = json_loads(record->envelope, JSON_ALLOW_NUL, NULL);
-    json_t          *metadata = json_object_get(lease, "metadata");
-    json_t          *options = json_pack("{s{sO sO}}", "preconditions", "uid", json_object_get(metadata, "uid"),
-                                         "resourceVersion", json_object_get(metadata, "resourceVersion"));
-    const char      *lease_name = json_string_value(json_object_get(metadata, "name"));
+    json_t *lease = json_loads(record->envelope, JSON_ALLOW_NUL, NULL);
+    json_t *metadata = hf__json_get(lease, "metadata");
+    json_t *options = json_pack("{s{sO sO}}", "preconditions", "uid", hf__json_get(metadata, "uid"), "resourceVersion",
+                                hf__json_get(metadata, "resourceVersion"));
+    const char      *lease_name = json_string_value(hf__json_get(metadata, "name"));
     hf__kube_request request = {"DELETE", lease_name, NULL, options, deadline_us, .purpose = HF__KUBE_SWEEP};
     hf__kube_reply   reply;
     int              status = options != NULL ? HF_OK : out_of_memory(err);
@@ -211,7 +212,7 @@ static int read_item(const listing *l, const hf__kube_reply *reply, const json_t
 
 static int read_page(const listing *l, const hf__kube_reply *reply)
 {
-    const json_t *items = json_object_get(reply->body, "items");
+    const json_t *items = hf__json_get(reply->body, "items");
     int           status = HF_OK;
 
     if (!succeeded(reply))
@@ -235,7 +236,7 @@ static int list_pages(listing *l, const char *selector)
         if (status != HF_OK)
             break;
         status = read_page(l, &reply);
-        token = json_string_value(json_object_get(json_object_get(reply.body, "metadata"), "continue"));
+        token = json_string_value(hf__json_get(hf__json_get(reply.body, "metadata"), "continue"));
         more = token != NULL && token[0] != '\0';
         build_query(&query, selector, token);
         json_decref(reply.body);
@@ -268,8 +269,11 @@ static int list_named(listing *l)
 
     if (hf__kube_named_leases(l->client, &names, l->timeout_ms, &ignored) != HF_OK || names == NULL)
         return HF_EREFUSED;
-    for (void *at = json_object_iter(names); at != NULL && status == HF_OK; at = json_object_iter_next(names, at))
-        status = list_one(l, json_object_iter_key(at));
+    while (json_object_size(names) > 0 && status == HF_OK) {
+        const char *name = json_object_iter_key(json_object_iter(names));
+        status = list_one(l, name);
+        json_object_del(names, name);
+    }
     json_decref(names);
     return status;
 }
@@ -345,8 +349,7 @@ int hf__lease_watch_next(hf__kube_watch *watch, hf__record *record, int64_t unti
     int      status = hf__kube_watch_next(watch, until_us, &event, &err);
 
     if (status == HF_OK && event != NULL)
-        status =
-            read_event(record, json_string_value(json_object_get(event, "type")), json_object_get(event, "object"));
+        status = read_event(record, json_string_value(hf__json_get(event, "type")), hf__json_get(event, "object"));
     json_decref(event);
     return status;
 }

@@ -14,6 +14,7 @@
 #include "base/id.h"
 #include "base/name.h"
 #include "base/sha256.h"
+#include "stores/common/json.h"
 #include "stores/record/format.h"
 
 #define RECORD_KEY "holdfast/record"
@@ -27,7 +28,7 @@
 
 static const char *text_at(const json_t *object, const char *key)
 {
-    const char *text = json_string_value(json_object_get(object, key));
+    const char *text = json_string_value(hf__json_get(object, key));
 
     return text != NULL ? text : "";
 }
@@ -106,16 +107,16 @@ static json_t *time_text(int64_t us)
  * from the holder's clock, and so proves nothing. */
 static int64_t renewed_by_us(const json_t *metadata)
 {
-    const json_t *managers = json_object_get(metadata, "managedFields");
+    const json_t *managers = hf__json_get(metadata, "managedFields");
     int64_t       latest_s = 0;
     bool          known = false;
 
     for (size_t i = 0; i < json_array_size(managers); i++) {
         const json_t *manager = json_array_get(managers, i);
-        const json_t *fields = json_object_get(json_object_get(manager, "fieldsV1"), "f:spec");
+        const json_t *fields = hf__json_get(hf__json_get(manager, "fieldsV1"), "f:spec");
         int64_t       changed_s = parse_time(text_at(manager, "time"));
-        known = known || (json_object_get(fields, "f:renewTime") != NULL && changed_s > 0);
-        if (json_object_get(fields, "f:renewTime") != NULL || json_object_get(fields, "f:holderIdentity") != NULL)
+        known = known || (hf__json_get(fields, "f:renewTime") != NULL && changed_s > 0);
+        if (hf__json_get(fields, "f:renewTime") != NULL || hf__json_get(fields, "f:holderIdentity") != NULL)
             latest_s = MAX(latest_s, changed_s);
     }
     return known ? (latest_s + 1) * HF_US_PER_S : HF_NEVER_US;
@@ -123,7 +124,7 @@ static int64_t renewed_by_us(const json_t *metadata)
 
 static bool add_foreign_holder(hf__record *record, const json_t *metadata, const json_t *spec)
 {
-    int64_t   duration_s = json_integer_value(json_object_get(spec, "leaseDurationSeconds"));
+    int64_t   duration_s = json_integer_value(hf__json_get(spec, "leaseDurationSeconds"));
     hf__term  term = {.span_ms = MIN(MAX(duration_s, 0), INT32_MAX) * 1000};
     hf_holder holder = {.since_ms = parse_time(text_at(spec, "acquireTime")) * 1000};
     char     *text = json_dumps(spec, JSON_COMPACT | JSON_SORT_KEYS);
@@ -149,11 +150,11 @@ static int64_t serial_of(const json_t *metadata)
 /* The server keeps managedFields if a write omits them. */
 static char *envelope_of(const json_t *lease)
 {
-    json_t *copy = json_deep_copy(lease), *metadata = json_object_get(copy, "metadata");
+    json_t *copy = json_deep_copy(lease), *metadata = hf__json_get(copy, "metadata");
     char   *text;
 
     json_object_del(metadata, "managedFields");
-    json_object_del(json_object_get(metadata, "annotations"), RECORD_KEY);
+    json_object_del(hf__json_get(metadata, "annotations"), RECORD_KEY);
     text = json_dumps(copy, JSON_COMPACT);
     json_decref(copy);
     return text;
@@ -172,8 +173,8 @@ static int read_annotation(hf__record *record, const char *lease_name, const cha
 
 int hf__lease_read(hf__record *record, const json_t *lease, hf_error *err)
 {
-    const json_t *metadata = json_object_get(lease, "metadata"), *spec = json_object_get(lease, "spec");
-    const json_t *annotations = json_object_get(metadata, "annotations");
+    const json_t *metadata = hf__json_get(lease, "metadata"), *spec = hf__json_get(lease, "spec");
+    const json_t *annotations = hf__json_get(metadata, "annotations");
     const char   *lease_name = text_at(metadata, "name"), *text = text_at(annotations, RECORD_KEY);
     const char   *holder = text_at(spec, "holderIdentity");
     bool          ours = text[0] != '\0' && strcmp(holder, text_at(annotations, HOLDER_KEY)) == 0;
@@ -200,9 +201,9 @@ int hf__lease_read(hf__record *record, const json_t *lease, hf_error *err)
 
 static json_t *member_object(json_t *object, const char *key)
 {
-    if (!json_is_object(json_object_get(object, key)))
+    if (!json_is_object(hf__json_get(object, key)))
         json_object_set_new(object, key, json_object());
-    return json_object_get(object, key);
+    return hf__json_get(object, key);
 }
 
 /* A PUT with a version and no uid creates the Lease, or fails if it exists. A Role can allow it by name. */
@@ -242,11 +243,11 @@ static int64_t duration_s(const hf__record *record, const hf__moment *at)
 static int write_holder(json_t *spec, json_t *annotations, const hf__record_claim *first, const hf__record *record,
                         const hf__moment *at)
 {
-    json_int_t transitions = json_integer_value(json_object_get(spec, "leaseTransitions"));
+    json_int_t transitions = json_integer_value(hf__json_get(spec, "leaseTransitions"));
     json_t    *identity = identity_of(first);
     int        failed = 0;
 
-    if (!json_equal(identity, json_object_get(spec, "holderIdentity"))) {
+    if (!json_equal(identity, hf__json_get(spec, "holderIdentity"))) {
         failed |= json_object_set_new(spec, "acquireTime", time_text(at->earliest_us));
         failed |= json_object_set_new(spec, "leaseTransitions", json_integer(MIN(transitions, INT32_MAX - 1) + 1));
     }
@@ -270,7 +271,7 @@ static int write_spec(json_t *lease, json_t *annotations, const hf__record *reco
         return json_object_set_new(spec, "holderIdentity", json_string(""));
     if (first->state != HF__CLAIM_FOREIGN)
         return write_holder(spec, annotations, first, record, at);
-    json_object_del(json_object_get(json_object_get(lease, "metadata"), "labels"), HF__LEASE_IDLE_LABEL);
+    json_object_del(hf__json_get(hf__json_get(lease, "metadata"), "labels"), HF__LEASE_IDLE_LABEL);
     return 0;
 }
 
@@ -279,7 +280,7 @@ static int write_label(json_t *labels, const hf__record *record, const hf__momen
     int64_t last_us = MAX(at->latest_us, record->has_mark ? record->mark_term.expires_us : 0);
     char    text[24];
 
-    if (json_object_get(labels, HF__LEASE_IDLE_LABEL) == NULL)
+    if (hf__json_get(labels, HF__LEASE_IDLE_LABEL) == NULL)
         return 0;
     for (size_t i = 0; i < record->count; i++)
         last_us = MAX(last_us, record->claims[i].term.expires_us);
@@ -290,7 +291,7 @@ static int write_label(json_t *labels, const hf__record *record, const hf__momen
 json_t *hf__lease_write(const hf__record *record, const hf__moment *at)
 {
     json_t *lease = record->envelope != NULL ? json_loads(record->envelope, JSON_ALLOW_NUL, NULL) : new_lease(record);
-    json_t *metadata = json_object_get(lease, "metadata"), *annotations = member_object(metadata, "annotations");
+    json_t *metadata = hf__json_get(lease, "metadata"), *annotations = member_object(metadata, "annotations");
     char   *text = hf__record_format(record);
     int     failed = json_object_set_new(annotations, RECORD_KEY, json_string(text));
 
@@ -298,7 +299,7 @@ json_t *hf__lease_write(const hf__record *record, const hf__moment *at)
     failed |= json_object_set_new(lease, "apiVersion", json_string("coordination.k8s.io/v1"));
     failed |= json_object_set_new(lease, "kind", json_string("Lease"));
     failed |= write_spec(lease, annotations, record, at);
-    failed |= write_label(json_object_get(metadata, "labels"), record, at);
+    failed |= write_label(hf__json_get(metadata, "labels"), record, at);
     if (failed == 0)
         return lease;
     json_decref(lease);
