@@ -132,3 +132,10 @@ const char *hf__tls_system_bundle(void)
             return bundles[i];
     return NULL;
 }
+
+const char *hf__tls_overlooked_bundle(const char *default_file)
+{
+    if (getenv("SSL_CERT_FILE") != NULL || getenv("SSL_CERT_DIR") != NULL || access(default_file, F_OK) == 0)
+        return NULL;
+    return hf__tls_system_bundle();
+}

@@ -36,4 +36,8 @@ const char *hf__tls_risk(int verify);
 /* The file with this system's CA certificates, or NULL. */
 const char *hf__tls_system_bundle(void);
 
+/* The OpenSSL in a wheel or a static program looks for CAs where the system that built it has them. Returns this
+ * system's bundle if OpenSSL's `default_file` is missing and the environment names no CAs, and otherwise NULL. */
+const char *hf__tls_overlooked_bundle(const char *default_file);
+
 #endif

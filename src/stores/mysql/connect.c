@@ -15,6 +15,7 @@
 #include "base/os/socket.h"
 #include "stores/database/failover.h"
 #include "stores/database/fork_lock.h"
+#include "stores/database/system_cas.h"
 #include "stores/mysql/dialect.h"
 #include "stores/mysql/errors.h"
 #include "stores/mysql/io.h"
@@ -126,6 +127,17 @@ static int start_session(hf__my_conn *conn, int64_t deadline_us, hf_error *err)
     return status;
 }
 
+/* A bundle replaces all of OpenSSL's defaults, so its folder of CAs is named too. */
+static void set_cas(MYSQL *mysql, const hf__my_target *target)
+{
+    bool        needs_cas = target->tls.ca_file == NULL && target->tls.verify != HF__VERIFY_NONE && !target->local;
+    const char *bundle = needs_cas ? hf__db_overlooked_bundle() : NULL;
+
+    mysql_options(mysql, MYSQL_OPT_SSL_CA, bundle != NULL ? bundle : target->tls.ca_file);
+    if (bundle != NULL)
+        mysql_options(mysql, MYSQL_OPT_SSL_CAPATH, X509_get_default_cert_dir());
+}
+
 static void set_options(hf__my_conn *conn)
 {
     const hf__my_target *target = conn->target;
@@ -151,7 +163,7 @@ static void set_options(hf__my_conn *conn)
     if (!target->tls.on)
         return;
     mysql_optionsv(mysql, MARIADB_OPT_IO_WAIT, wait_in_handshake);
-    mysql_options(mysql, MYSQL_OPT_SSL_CA, target->tls.ca_file);
+    set_cas(mysql, target);
     mysql_options(mysql, MYSQL_OPT_SSL_CERT, target->tls.cert_file);
     mysql_options(mysql, MYSQL_OPT_SSL_KEY, target->tls.key_file);
 }

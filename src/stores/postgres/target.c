@@ -17,6 +17,7 @@
 #include "base/tls_config.h"
 #include "base/url.h"
 #include "stores/database/pool.h"
+#include "stores/database/system_cas.h"
 
 static const hf__url_option options[] = {
     {"create", HF__AS_FLAG(hf__pg_target, create)},
@@ -371,6 +372,19 @@ static void read_verification(hf__pg_target *target, const PQconninfoOption *all
     }
 }
 
+/* sslrootcert=system stands for OpenSSL's defaults. It implies verify-full; libpq refuses any other mode with it. */
+static int find_system_cas(hf__pg_target *target, const PQconninfoOption *all, hf_error *err)
+{
+    const char *mode = value_of(target, "sslmode"), *bundle = hf__db_overlooked_bundle();
+    int         status;
+
+    if (bundle == NULL || strcmp(option(all, "sslrootcert"), "system") != 0 ||
+        mode_of(mode != NULL && mode[0] != '\0' ? mode : option(all, "sslmode")) != VERIFY_FULL)
+        return HF_OK;
+    status = add_keyword(target, "sslmode", "verify-full", err);
+    return status == HF_OK ? add_keyword(target, "sslrootcert", bundle, err) : status;
+}
+
 /* libpq applies this option only when it blocks. */
 static int read_connect_timeout(hf__pg_target *target, const PQconninfoOption *all, hf_error *err)
 {
@@ -452,6 +466,8 @@ static int resolve_options(hf__pg_target *target, hf_error *err)
         status = choose_tls(target, all, err);
     if (status == HF_OK)
         read_verification(target, all);
+    if (status == HF_OK)
+        status = find_system_cas(target, all, err);
     if (status == HF_OK)
         status = read_connect_timeout(target, all, err);
     PQconninfoFree(all);

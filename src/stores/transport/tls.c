@@ -55,17 +55,13 @@ static const char *alert_advice(void)
     }
 }
 
-/* The OpenSSL in a Python wheel or a static program looks in the folder of the distribution that built it. If that
- * folder is missing and the environment names no other, this system's bundle is used. */
 static bool load_system_cas(SSL_CTX *context)
 {
-    bool has_default =
-        getenv(X509_get_default_cert_file_env()) != NULL || getenv(X509_get_default_cert_dir_env()) != NULL ||
-        access(X509_get_default_cert_file(), F_OK) == 0 || access(X509_get_default_cert_dir(), F_OK) == 0;
-    const char *bundle = has_default ? NULL : hf__tls_system_bundle();
+    const char *bundle = hf__tls_overlooked_bundle(X509_get_default_cert_file());
 
+    /* A bundle that is empty or damaged adds nothing, like OpenSSL's own default file. */
     if (bundle != NULL)
-        return SSL_CTX_load_verify_file(context, bundle) == 1;
+        SSL_CTX_load_verify_file(context, bundle);
     return SSL_CTX_set_default_verify_paths(context) == 1;
 }
 
