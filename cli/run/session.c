@@ -26,7 +26,10 @@ static const char *note_of(const struct run_options *options)
 {
     if (options->note != NULL)
         return options->note;
-    return options->argv == NULL || options->argv == options->shell ? NULL : basename(options->argv[0]);
+    if (options->argv == NULL || options->argv == options->shell)
+        return NULL;
+    const char *slash = strrchr(options->argv[0], '/');
+    return slash != NULL ? slash + 1 : options->argv[0];
 }
 
 /* The jitter keeps callers that started together from returning together. */
