@@ -26,7 +26,7 @@
 #   make bank-kills kills 1,000 jobs on each database, and counts their effects
 #   make bench-guards measures the cost of a guard
 #   make install    [PREFIX=/usr/local] [DESTDIR=...]
-#   make static     builds the command as one file that runs on any Linux, with the stores sqlite and redis
+#   make static     builds the command as one file that runs on any Linux (ARCH=aarch64 or x86_64: for that processor)
 #   make deb        builds Debian packages into build/deb/
 #   make wheel      builds the Python package, with the library and the command inside, into build/wheel/
 #   make clean      removes build/
@@ -40,11 +40,14 @@ CONFIGURE ?=
 STORE     ?=
 TORTURE   ?=
 MATRIX    ?=
-MUSL      ?= $(BUILD)/musl
+MUSL      ?=
+ARCH       = $(shell uname -m)
 
 # CMake runs its own make, which must not inherit the flags of this one.
 run_build = env -u MAKEFLAGS -u MFLAGS -u MAKELEVEL cmake --build $(or $(1),$(BUILD)) -j $(JOBS)
-configure = cmake -S . -B $(BUILD) -DCMAKE_INSTALL_PREFIX=$(PREFIX) $(CONFIGURE)
+# Paths are quoted, so the shell does not expand a tilde.
+from_home = $(if $(filter ~ ~/%,$(firstword $(1))),$(HOME)$(subst ^~,,^$(1)),$(1))
+configure = cmake -S . -B $(BUILD) -DCMAKE_INSTALL_PREFIX="$(PREFIX)" $(CONFIGURE)
 # Options that name no store are for all of them.
 one_run   = $(filter --on --on=% --store --store=% --list --help,$(TORTURE))
 with_kube = $(if $(if $(one_run),$(findstring kubernetes,$(TORTURE)),all),HF_KUBE_APISERVER=$$($(CURDIR)/scripts/kube-apiserver))
@@ -164,22 +167,18 @@ bench-python: test-build wheel
 
 install: all
 	$(step) "install"
-	@DESTDIR=$(DESTDIR) cmake --install $(BUILD)
+	@DESTDIR="$(call from_home,$(DESTDIR))" cmake --install $(BUILD)
 	@# The loader finds a new library in /usr/local/lib only after ldconfig.
 	@[ -n "$(DESTDIR)" ] || [ "$$(id -u)" -ne 0 ] || PATH="$$PATH:/usr/sbin:/sbin" ldconfig
 
+static: static_file = $(BUILD)/holdfast-static$(addprefix -,$(filter-out $(shell uname -m),$(ARCH)))
 static:
 	$(step) "packages"
 	@scripts/install-packages static
-	$(step) "libraries, with musl, in $(MUSL)/"
-	@JOBS=$(JOBS) scripts/musl-libraries $(MUSL)
-	$(step) "configure $(BUILD)/static/"
-	@cmake -S . -B $(BUILD)/static --toolchain $(abspath $(MUSL))/toolchain.cmake -DCMAKE_BUILD_TYPE=Release \
-	    -DHF_STATIC=ON -DHF_STORES="sqlite;redis" -DHF_EXAMPLES=OFF -DHF_TESTS=OFF -DHF_BENCH=OFF $(CONFIGURE)
-	$(step) "build"
-	@$(call run_build,$(BUILD)/static)
-	@strip -o $(BUILD)/holdfast-static $(BUILD)/static/cli/holdfast
-	@printf '\n%s: %s bytes, needs no other file\n' $(BUILD)/holdfast-static "$$(stat -c %s $(BUILD)/holdfast-static)"
+	$(step) "build the static command for $(ARCH)"
+	@file=$$(JOBS=$(JOBS) LIBRARIES=$(MUSL) scripts/make-static $(BUILD) $(ARCH) $(CONFIGURE)) && \
+	    install "$$file" $(static_file)
+	@printf '\n%s: %s bytes, needs no other file\n' $(static_file) "$$(stat -c %s $(static_file))"
 
 deb:
 	$(step) "packages"

@@ -12,6 +12,7 @@
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/log.h"
+#include "common/notices.h"
 #include "common/subcommands.h"
 
 static const struct subcommand {
@@ -63,7 +64,8 @@ static void print_help(void)
 {
     for (const struct subcommand *each = subcommands; each->name != NULL; each++)
         printf("%-6s holdfast %s %s\n", each == subcommands ? "Usage:" : "", each->name, each->arguments);
-    puts("       holdfast --help | --version\n\nHolds a lock while a command runs, on one machine or across many.\n");
+    puts("       holdfast --help | --version | --notices\n\n"
+         "Holds a lock while a command runs, on one machine or across many.\n");
     for (const struct subcommand *each = subcommands; each->name != NULL; each++)
         printf("  %-8s %s\n", each->name, each->summary);
     puts("\nSee 'holdfast SUBCOMMAND --help' and the manual, holdfast(1).\n");
@@ -91,6 +93,10 @@ static int dispatch(int argc, char **argv)
     }
     if (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0) {
         print_version();
+        return CODE_OK;
+    }
+    if (strcmp(argv[1], "--notices") == 0) {
+        fputs((const char *)notices, stdout);
         return CODE_OK;
     }
     for (const struct subcommand *each = subcommands; each->name != NULL; each++)

@@ -41,7 +41,7 @@ _holdfast()
 
     if ((cword == 1)); then
         local subcommands='run once lock renew unlock guard ls show break doctor probe top metrics bench schema'
-        COMPREPLY=($(compgen -W "$subcommands --help --version" -- "$cur"))
+        COMPREPLY=($(compgen -W "$subcommands --help --version --notices" -- "$cur"))
         return
     fi
     local subcommand=${words[1]}

@@ -750,6 +750,7 @@ def few_descriptors(sandbox):
 
 simple(0, "--help", "--help")
 simple(0, "--version", "--version")
+simple(0, "--notices", "--notices")
 simple(0, "run --help", "run", "--help")
 simple(0, "ls of an empty store", "ls")
 simple(64, "ls --no-such", "ls", "--no-such")

@@ -1,0 +1,133 @@
+# SPDX-License-Identifier: MIT
+"""The static commands in an empty root, as a user without a name."""
+
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+from contextlib import ExitStack
+from pathlib import Path
+from urllib.parse import urlsplit
+
+import pytest
+
+from mocks import large_dns, tls_front
+from support import NOBODY, ROOT, Image, output, server, static_command
+
+BUNDLE = "/etc/ssl/certs/ca-certificates.crt"
+HOST = "locks.test"
+
+
+@pytest.fixture(scope="module")
+def keys():
+    """A certificate for HOST that is its own CA. The servers' users may read it."""
+    with tempfile.TemporaryDirectory() as name:
+        certificate, key = Path(name, "certificate.pem"), Path(name, "key.pem")
+        request = f"req -x509 -newkey rsa:2048 -nodes -subj /CN={HOST} -addext subjectAltName=DNS:{HOST}"
+        output("openssl", *request.split(), "-out", certificate, "-keyout", key)
+        output("chmod", "-R", "a+rX", name)
+        yield certificate, key
+
+
+@pytest.fixture(scope="module", params=["redis", "etcd", "zookeeper", "postgresql", "mysql", "kubernetes"])
+def store(request, keys):
+    tls = [f"--argument=--ssl-cert={keys[0]}", f"--argument=--ssl-key={keys[1]}"]
+    with server(request.param, *(tls if request.param == "mysql" else [])) as (url, kubeconfig):
+        yield request.param, url, Path(kubeconfig)
+
+
+@pytest.fixture(params=["x86_64", "aarch64"])
+def image(request, tmp_path):
+    tmp_path.chmod(0o755)
+    yield Image(tmp_path, request.param)
+    shutil.rmtree(tmp_path)
+
+
+def kubernetes_url(image, url, kubeconfig):
+    """Copies the token that the URL names into the image. The URL then has no CA."""
+    image.write("/token", (kubeconfig.parent / "token").read_text())
+    return url.partition("?")[0] + "?token-file=/token"
+
+
+def succeeds(done):
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def check_exclusion(image, url):
+    options = ["--store", url + ("&" if "?" in url else "?") + "server-timeout=30s"]
+    token = succeeds(image.holdfast("lock", *options, "--lease", "10m", "name")).strip()
+    assert image.run(url, "--nonblock").returncode == 75
+    succeeds(image.holdfast("unlock", *options, token))
+    assert succeeds(image.run(url)).startswith("holdfast ")
+
+
+def check_exclusion_without_tokens(image, url):
+    hold = [static_command(), "run", "--store", url, "--server-timeout", "30s", "name", "-c", "echo held; cat"]
+    with subprocess.Popen(hold, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as holder:
+        assert holder.stdout.readline() == "held\n"
+        assert image.run(url, "--nonblock").returncode == 75
+    succeeds(image.run(url))
+
+
+def at_host(url, port=None):
+    return re.sub(r"127\.0\.0\.1:(\d+)", lambda found: f"{HOST}:{port or found[1]}", url)
+
+
+def test_locks_in_a_file(image):
+    for folder in "/proc", "/data":
+        image.place(folder).mkdir()
+    os.chown(image.place("/data"), NOBODY, NOBODY)
+    check_exclusion(image, "sqlite:///data/locks.db")
+
+
+def test_locks_on_a_server(image, store):
+    kind, url, kubeconfig = store
+    if kind == "kubernetes":
+        image.copy(kubeconfig.parent / "certificates/ca.pem", "/ca.pem")
+        url = kubernetes_url(image, url, kubeconfig) + "&ca=/ca.pem"
+    (check_exclusion_without_tokens if kind == "zookeeper" else check_exclusion)(image, url)
+
+
+def test_a_lone_ca_bundle_is_found(image, store, keys):
+    kind, url, kubeconfig = store
+    image.write("/etc/hosts", f"127.0.0.1 {HOST}\n")
+    authority = keys[0]
+    with ExitStack() as stack:
+        if kind == "kubernetes":
+            urls, authority = [kubernetes_url(image, url, kubeconfig)], kubeconfig.parent / "certificates/ca.pem"
+        elif kind == "mysql":
+            urls = [at_host(url) + "?tls=yes"]
+        else:
+            port = stack.enter_context(tls_front(urlsplit(url).port, *keys, postgresql=kind == "postgresql"))
+            queries = ["?tls=yes", "?sslrootcert=system"] if kind == "postgresql" else ["?tls=yes"]
+            urls = [at_host(url, port) + query for query in queries]
+        for each in urls:
+            image.copy(Path(BUNDLE), BUNDLE)
+            assert "certificate" in image.run(each, "--nonblock").stderr
+            image.copy(authority, BUNDLE)
+            succeeds(image.run(each))
+
+
+def test_a_large_dns_answer_resolves(image):
+    with server("redis") as (url, _), large_dns() as address:
+        image.write("/etc/resolv.conf", f"nameserver {address}\n")
+        succeeds(image.run(at_host(url)))
+
+
+def test_the_notices_name_the_libraries(image):
+    notices = succeeds(image.holdfast("--notices"))
+    for text in "MariaDB Connector/C", "libsmartcols", "GNU LESSER GENERAL PUBLIC LICENSE", "Apache License", "musl":
+        assert text in notices
+
+
+def test_the_files_of_the_dockerfile_are_enough(tmp_path):
+    tmp_path.chmod(0o755)
+    image = Image(tmp_path)
+    image.place("/holdfast").unlink()
+    for source, path in re.findall(r"^COPY --from=build (\S+) (\S+)$", (ROOT / "Dockerfile").read_text(), re.M):
+        image.copy(static_command() if source == "/src/build/holdfast-static" else Path(source), path)
+    with server("redis") as (url, _):
+        daily = ["once", "--store", url, "--every", "day", "--zone", "Europe/Berlin", "report", "--", *image.job]
+        assert succeeds(image.holdfast(*daily)).startswith("holdfast ")
