@@ -52,4 +52,5 @@ set_target_properties(_native PROPERTIES C_VISIBILITY_PRESET hidden INSTALL_RPAT
 install(TARGETS _native DESTINATION holdfast)
 install(TARGETS holdfast DESTINATION holdfast/lib)
 install(TARGETS holdfast_cli DESTINATION holdfast/bin)
+install(FILES src/_holdfast_command.py DESTINATION .)
 install(FILES ${c_project}/LICENSE DESTINATION ${SKBUILD_METADATA_DIR}/licenses)

@@ -1,31 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Runs the holdfast command that comes with the package."""
 
-from __future__ import annotations
-
-import os
-import signal
-import sys
-
-from . import _native
-
-
-def _original_environment() -> dict[bytes, bytes]:
-    """In the C locale, as under cron, Python sets LC_CTYPE. The job must not inherit that."""
-    try:
-        with open("/proc/self/environ", "rb") as file:
-            entries = [entry.partition(b"=") for entry in file.read().split(b"\0")]
-    except OSError:
-        return dict(os.environb)
-    return {name: value for name, _, value in entries if name}
-
-
-def main() -> None:
-    for number in (signal.SIGPIPE, signal.SIGXFSZ):  # Python ignores them, and exec would pass that on to the job
-        signal.signal(number, signal.SIG_DFL)
-    program = os.path.join(os.path.dirname(_native.__file__), "bin", "holdfast")
-    os.execve(program, [program, *sys.argv[1:]], _original_environment())
-
+from _holdfast_command import main
 
 if __name__ == "__main__":
     main()
