@@ -4,13 +4,14 @@
 import argparse
 import json
 import random
+import sqlite3
 import statistics
 import sys
 import time
 import uuid
 from collections import defaultdict
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import ExitStack, closing
 from typing import Any
 
 import holdfast
@@ -23,8 +24,16 @@ INSERT = {
     "mysql": "INSERT IGNORE INTO requests (name) VALUES (%s)",
     "sqlite": "INSERT OR IGNORE INTO requests (name) VALUES (%s)",
 }
+TRY_ONCE = dict.fromkeys(INSERT, "SELECT * FROM holdfast_try_once(%s, '', 86400000, 10000)") | {
+    "mysql": "CALL holdfast_try_once(%s, '', 86400000, 10000)",
+    "sqlite": "INSERT INTO holdfast_try_once VALUES (%s, '', 86400000)",
+}
+COMPLETE = dict.fromkeys(INSERT, "SELECT holdfast_complete(%s, %s)") | {
+    "mysql": "CALL holdfast_complete(%s, %s)",
+    "sqlite": "INSERT INTO holdfast_complete VALUES (%s, %s)",
+}
 CALLS = ["first", "repeat"]
-COLUMNS = ["by hand µs", "once_in µs", "ratio", "trips by hand", "once_in"]
+COLUMNS = ["by hand µs", "routines", "once_in", "trips by hand", "once_in"]
 COUNTED_ROUNDS = 30
 
 
@@ -64,19 +73,36 @@ def once_in(kind: str, db: Any, key: str) -> Any:
     return job.result
 
 
-FORMS = [by_hand, once_in]
+def routines(kind: str, db: Any, key: str) -> Any:
+    """The floor: the statements of once_in(), without its checks of the connection and of the block."""
+    with unguarded(db):
+        try:
+            cursor = execute(db, TRY_ONCE[kind], key)
+            state, stored = cursor.fetchone() or ("run", None)
+            cursor.close()
+        except sqlite3.IntegrityError:
+            state, stored = "done", execute(db, "SELECT result FROM holdfast_done WHERE name = %s", key).fetchone()[0]
+        if state == "done":
+            return json.loads(stored)
+        result = work(db, key)
+        execute(db, COMPLETE[kind], key, json.dumps(result).encode())
+        return result
+
+
+FORMS = [by_hand, routines, once_in]
 
 
 def measure(kind: str, url: str, rounds: int, meter: Callable[[], float]) -> dict[str, list[float]]:
     """Return the median cost of each call in each form. The forms alternate, each on its own connection."""
     costs = defaultdict(list)
-    with closing(connect(url)) as one, closing(connect(url)) as other:
-        if kind == "pgbouncer":
-            one.prepare_threshold = other.prepare_threshold = None
+    with ExitStack() as stack:
+        connections = [stack.enter_context(closing(connect(url))) for _ in FORMS]
+        for db in connections if kind == "pgbouncer" else ():
+            db.prepare_threshold = None
         for _ in range(rounds):
             keys = {form: uuid.uuid4().hex for form in FORMS}
             for call in CALLS:
-                for form, db in random.sample(list(zip(FORMS, [one, other])), 2):
+                for form, db in random.sample(list(zip(FORMS, connections)), len(FORMS)):
                     before = meter()
                     result = form(kind, db, keys[form])
                     costs[call, form].append(meter() - before)
@@ -92,31 +118,39 @@ def count_trips(kind: str, url: str) -> dict[str, list[float]]:
         return measure(kind, counted_url, COUNTED_ROUNDS, lambda: trips.count)
 
 
-def run(kind: str, rounds: int) -> bool:
+def measure_times(kind: str, url: str, rounds: int, delay_ms: float) -> dict[str, list[float]]:
+    if kind == "sqlite" or not delay_ms:
+        return measure(kind, url, rounds, time.perf_counter)
+    with proxy(url, lambda data: time.sleep(delay_ms / 1000), lambda data: None) as distant_url:
+        return measure(kind, distant_url, rounds, time.perf_counter)
+
+
+def run(kind: str, rounds: int, delay_ms: float) -> bool:
     """Print the rows of one database, and return whether once_in() needs no more round trips."""
     with server(kind, "--durable") as url, closing(connect(url)) as db:
         holdfast.install_guards(db)
         with unguarded(db):
             execute(db, "CREATE TABLE requests (name VARCHAR(64) PRIMARY KEY, result TEXT)")
             execute(db, "CREATE TABLE orders (name VARCHAR(64))")
-        trips, times = count_trips(kind, url), measure(kind, url, rounds, time.perf_counter)
+        trips, times = count_trips(kind, url), measure_times(kind, url, rounds, delay_ms)
         orders = execute(db, "SELECT COUNT(*), COUNT(DISTINCT name) FROM orders").fetchone()
     assert set(orders) == {len(FORMS) * (rounds + COUNTED_ROUNDS)}, (
         f"{kind} has {orders[0]} orders for {orders[1]} keys"
     )
-    for call, (hand, ours) in times.items():
-        counted = "".join(f"{count:14g}" for count in trips[call] if count)
-        print(f"{kind:12}{call:8}{1e6 * hand:14.0f}{1e6 * ours:14.0f}{ours / hand:14.2f}{counted}", flush=True)
-    return all(ours <= hand for hand, ours in trips.values())
+    for call, (hand, floor, ours) in times.items():
+        counted = "".join(f"{count:14g}" for count in trips[call][::2] if count)
+        print(f"{kind:12}{call:8}{1e6 * hand:14.0f}{floor / hand:14.2f}{ours / hand:14.2f}{counted}", flush=True)
+    return all(ours <= hand for hand, _, ours in trips.values())
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, epilog="The target is a ratio of at most 1.4.")
     parser.add_argument("--rounds", type=int, default=2000)
     parser.add_argument("--databases", nargs="+", choices=INSERT, default=list(INSERT))
+    parser.add_argument("--delay", type=float, default=0, help="milliseconds that a proxy adds to each request")
     options = parser.parse_args()
     print(" " * 20 + "".join(f"{column:>14}" for column in COLUMNS), flush=True)
-    if wasteful := [kind for kind in options.databases if not run(kind, options.rounds)]:
+    if wasteful := [kind for kind in options.databases if not run(kind, options.rounds, options.delay)]:
         sys.exit(f"bench-once: once_in() needs more round trips than the table on {', '.join(wasteful)}")
 
 

@@ -115,18 +115,13 @@ BEGIN
     END IF;
 END
 ----
--- The server counts whole seconds. MySQL's shortest wait is one, and MariaDB's none.
-CREATE PROCEDURE IF NOT EXISTS holdfast_limit_wait(wait_ms BIGINT)
-BEGIN
-    DECLARE seconds BIGINT DEFAULT LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000);
-    SET innodb_lock_wait_timeout = seconds;
-END
-----
--- Like holdfast_guard, but a refusal leaves the transaction open. It waits at most wait_ms for another transaction.
+-- Like holdfast_guard, but a refusal leaves the transaction open. It waits at most wait_ms for another transaction,
+-- rounded up to whole seconds. MySQL's shortest wait is one, and MariaDB's none.
 CREATE PROCEDURE IF NOT EXISTS holdfast_join(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
 BEGIN
     DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
+    DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000);
     DECLARE seen BIGINT;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
 
@@ -137,7 +132,7 @@ BEGIN
         CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
     END IF;
 
-    CALL holdfast_limit_wait(wait_ms);
+    SET innodb_lock_wait_timeout = wait_s;
     INSERT INTO holdfast_guards VALUES (digest, '', 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
     SET innodb_lock_wait_timeout = own_wait;
     SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
@@ -155,6 +150,7 @@ CREATE PROCEDURE IF NOT EXISTS holdfast_try_once(job TEXT CHARACTER SET utf8mb4,
 BEGIN
     DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
+    DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000);
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
 
     IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
@@ -164,7 +160,7 @@ BEGIN
         CALL holdfast_refuse('LK003', 'pass a key of 1 to 2048 bytes, a request of 0 to 255 bytes, and keep_ms from 1 to 10^14');
     END IF;
 
-    CALL holdfast_limit_wait(wait_ms);
+    SET innodb_lock_wait_timeout = wait_s;
     INSERT INTO holdfast_done VALUES (job, '', NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
     SET innodb_lock_wait_timeout = own_wait;
     UPDATE holdfast_done

@@ -3,8 +3,8 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, closing
+from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager, closing
 from datetime import tzinfo
 from typing import Any, overload
 
@@ -63,12 +63,9 @@ def _period_of(spec: Spec) -> Period | None:
         return Claim(client, spec).period
 
 
-@asynccontextmanager
-async def _run(spec: Spec, flow: Flow) -> AsyncIterator[DatabaseJob]:
+def _run(spec: Spec, flow: Flow) -> AbstractAsyncContextManager[DatabaseJob]:
     period = _period_of(spec)
-    job = DatabaseJob(spec, period)
-    async with flow.once_in(job, Mark.of(spec, period), Mark.of_any_run(spec) if period else None):
-        yield job
+    return flow.once_in(DatabaseJob(spec, period), Mark.of(spec, period), Mark.of_any_run(spec) if period else None)
 
 
 def _transaction(db: Any, refresh: Refresh, spec: Spec, wait_ms: int) -> Transaction[DatabaseJob]:

@@ -6,6 +6,7 @@ Bytes are stored as they are, so the command, C and version 0.1 share them. Anyt
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Awaitable, Callable
 from datetime import date, datetime, time
 from typing import Any
@@ -41,13 +42,18 @@ def _from_object(members: dict[str, Any]) -> object:
     return members
 
 
-def _to_json(value: object) -> bytes:
+@functools.cache
+def _encoder(typed: bool) -> Callable[[object], str]:
     import json
 
+    return json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), default=_to_object if typed else None).encode
+
+
+def _to_json(value: object) -> bytes:
     try:
-        tag, text = _JSON, json.dumps(value, ensure_ascii=False, separators=(",", ":"))
+        tag, text = _JSON, _encoder(False)(value)
     except TypeError:
-        tag, text = _TYPED, json.dumps(value, ensure_ascii=False, separators=(",", ":"), default=_to_object)
+        tag, text = _TYPED, _encoder(True)(value)
     return tag + text.encode(errors="backslashreplace")
 
 

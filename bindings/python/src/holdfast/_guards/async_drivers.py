@@ -15,6 +15,7 @@ from .drivers import (
     MySQLState,
     Row,
     class_names,
+    has_rows,
     refuse_early_end,
     refuse_join,
     refuse_objects,
@@ -284,7 +285,7 @@ class Asyncmy(_AsyncMySQL):
 async def _first_row(cursor: Any, sql: str, parameters: Row) -> Row | None:
     try:
         await cursor.execute(sql, *([parameters] if parameters else []))
-        rows = await cursor.fetchall() if cursor.description else ()
+        rows = await cursor.fetchall() if has_rows(cursor) else ()
     finally:
         await cursor.close()
     return rows[0] if rows else None

@@ -17,6 +17,19 @@ from .sqlalchemy import SQLAlchemyConnection, SQLAlchemySession
 T = TypeVar("T")
 
 
+class _Entered:
+    """A blocking context manager, for async with."""
+
+    def __init__(self, manager: AbstractContextManager[None]) -> None:
+        self._manager = manager
+
+    async def __aenter__(self) -> None:
+        self._manager.__enter__()
+
+    async def __aexit__(self, *exception: Any) -> None:
+        self._manager.__exit__(*exception)
+
+
 class _Blocking(AsyncDatabase):
     _is_awaited = False
 
@@ -27,10 +40,8 @@ class _Blocking(AsyncDatabase):
     async def _call(self, method: Callable[..., T], *arguments: object) -> T:
         return method(*arguments)
 
-    @asynccontextmanager
-    async def _within(self, manager: AbstractContextManager[None]) -> AsyncIterator[None]:
-        with manager:
-            yield
+    def _within(self, manager: AbstractContextManager[None]) -> AbstractAsyncContextManager[None]:
+        return _Entered(manager)
 
     def hides_failure(self) -> bool:
         return self._database.hides_failure()

@@ -62,10 +62,15 @@ def refuse_join() -> NoReturn:
     )
 
 
+def has_rows(cursor: Any) -> bool:
+    """psycopg's description is slow to build."""
+    return bool(cursor.pgresult.nfields if getattr(cursor, "pgresult", None) else cursor.description)
+
+
 def first_row(cursor: Any, sql: str, parameters: Row) -> Row | None:
     with closing(cursor):
         cursor.execute(sql, *([parameters] if parameters else []))
-        rows = cursor.fetchall() if cursor.description else ()
+        rows = cursor.fetchall() if has_rows(cursor) else ()
     return rows[0] if rows else None
 
 
@@ -274,14 +279,17 @@ class _PostgreSQL(Driver):
     _IDLE, _IN_TRANSACTION, _BROKEN = 0, 2, 4
 
     def is_idle(self, may_ask: bool) -> bool:
-        return self.connection.info.transaction_status in (self._IDLE, self._BROKEN)
+        return self._status() in (self._IDLE, self._BROKEN)
+
+    def _status(self) -> int:
+        return int(self.connection.info.transaction_status)
 
     def autocommits(self) -> bool:
         return bool(self.connection.autocommit)
 
     def can_commit(self) -> bool:
         """After an error, the server would answer COMMIT with a silent rollback."""
-        return bool(self.connection.info.transaction_status == self._IN_TRANSACTION)
+        return self._status() == self._IN_TRANSACTION
 
     def execute_alone(self, sql: str) -> None:
         with self._autocommit(True):
@@ -298,6 +306,9 @@ class _PostgreSQL(Driver):
 
 
 class Psycopg(_PostgreSQL):
+    def _status(self) -> int:
+        return int(self.connection.pgconn.transaction_status)
+
     @contextmanager
     def _transaction(self) -> Iterator[None]:
         if self.connection.pgconn.pipeline_status:

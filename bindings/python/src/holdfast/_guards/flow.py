@@ -6,10 +6,10 @@ from __future__ import annotations
 import functools
 import logging
 import re
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
-from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager, contextmanager, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
+from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager, suppress
 from itertools import count
-from typing import Any
+from typing import Any, TypeVar
 
 from .. import _native
 from .._caller import Caller
@@ -32,6 +32,7 @@ _ADVICE = (
     "holdfast.once_in(db, key) works inside any. Threads must not share a connection"
 )
 
+Job = TypeVar("Job", bound=Outcome)
 Opening = Callable[[], Awaitable[None]]
 
 _users: dict[int, list[Caller]] = {}  # by connection: the callers of its open blocks, from the outermost
@@ -75,6 +76,7 @@ class Flow:
         self._wait_ms = wait_ms
         self._deadline = Deadline(0)
         self._name = ""
+        self._stop_checks: Callable[[], None] = lambda: None
 
     async def require_idle(self, may_ask: bool) -> None:
         await require_idle(self._database, may_ask, _ADVICE)
@@ -84,8 +86,9 @@ class Flow:
     @asynccontextmanager
     async def guarded(self, name: str, stamps: Sequence[str]) -> AsyncIterator[None]:
         self._start(name)
-        with self._using():
-            async with self._transaction(lambda: self._guard(stamps)), self._loaded(expire=True):
+        with self:
+            async with self._transaction(lambda: self._guard(stamps)):
+                await self._load(expire=True)
                 yield
                 await self._confirm()
 
@@ -105,17 +108,17 @@ class Flow:
                 )
 
         self._start(job.name)
-        with self._using(), suppress(_Discard):
+        with self, suppress(_Discard):
             async with AsyncExitStack() as stack:
                 while not await self._entered(stack, self._transaction(opening)):
                     await self.find_row(job, mark)  # or it has just expired
                 brief = Deadline(mark.keep_ms // 100)
-                await stack.enter_async_context(self._loaded(expire=True))
+                await self._load(expire=True)
                 yield
                 await self._complete(job, mark, brief)
 
     @asynccontextmanager
-    async def once_in(self, job: Outcome, mark: Mark, any_run: Mark | None) -> AsyncIterator[None]:
+    async def once_in(self, job: Job, mark: Mark, any_run: Mark | None) -> AsyncIterator[Job]:
         async def opening() -> None:
             if any_run:
                 await self._try_once(any_run)
@@ -123,11 +126,12 @@ class Flow:
 
         self._start(job.name)
         self._refuse_other_users()
-        with self._using(), suppress(_Discard):
+        with self, suppress(_Discard):
             scope = self._savepoint if await self._database.in_transaction() else self._transaction
-            async with scope(opening), self._loaded(expire=False):
+            async with scope(opening):
                 brief = Deadline(mark.keep_ms // 100)
-                yield
+                await self._load(expire=False)
+                yield job
                 await self._complete(job, mark, brief)
 
     async def begin_join(self, keys: Sequence[object]) -> dict[object, Any]:
@@ -164,16 +168,16 @@ class Flow:
     def _start(self, name: str) -> None:
         self._name, self._deadline = name, Deadline(self._wait_ms or 0)
 
-    @contextmanager
-    def _using(self) -> Iterator[None]:
-        users = _users.setdefault(self._database.identity, [])
-        users.append(self._caller)
-        try:
-            yield
-        finally:
-            users.remove(self._caller)
-            if not users:
-                _users.pop(self._database.identity, None)
+    def __enter__(self) -> None:
+        """Note that the caller uses the connection."""
+        self._users = _users.setdefault(self._database.identity, [])
+        self._users.append(self._caller)
+
+    def __exit__(self, *exception: object) -> None:
+        self._users.remove(self._caller)
+        if not self._users:
+            _users.pop(self._database.identity, None)
+        self._stop_checks()
 
     def _refuse_other_users(self) -> None:
         """A savepoint in another task's block would end with that block. A pooled dependency works for its request."""
@@ -241,15 +245,11 @@ class Flow:
             "for a row that this one has"
         )
 
-    @asynccontextmanager
-    async def _loaded(self, expire: bool) -> AsyncIterator[None]:
+    async def _load(self, expire: bool) -> None:
         """An object that was loaded before the guard has old values."""
-        await self._database.refresh(self._objects, expire)
-        stop_checks = self._database.check_saves()
-        try:
-            yield
-        finally:
-            stop_checks()
+        if expire or self._objects:
+            await self._database.refresh(self._objects, expire)
+        self._stop_checks = self._database.check_saves()
 
     async def _confirm(self) -> None:
         """After an error, PostgreSQL answers COMMIT with a silent rollback."""
