@@ -12,7 +12,9 @@ function(hf_private_archive result archive)
   endif()
   foreach(function IN LISTS ARGN)
     list(APPEND take --undefined=${function})
-    list(APPEND rename --redefine-sym=${function}=hf__${function} --keep-global-symbol=hf__${function})
+    # GNU's objcopy looks for the new name, and LLVM's for the old one.
+    list(APPEND rename --redefine-sym=${function}=hf__${function} --keep-global-symbol=hf__${function}
+                       --keep-global-symbol=${function})
   endforeach()
   cmake_path(GET archive STEM name)
   set(object ${CMAKE_CURRENT_BINARY_DIR}/${name}.o)
