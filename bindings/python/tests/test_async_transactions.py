@@ -262,8 +262,10 @@ async def test_a_task_of_the_holder_keeps_the_lock_until_its_commit(bank, way, l
         async with lock:
             task = asyncio.create_task(child(db))
             await entered.wait()
-        left.set()
-        assert not await task and is_free(local, name)
+        asyncio.get_running_loop().call_later(0.05, left.set)
+        async with lock:  # the owner now waits for its task, and not for itself
+            assert not await task
+    assert is_free(local, name)
 
 
 @only("sqlite3-plain")

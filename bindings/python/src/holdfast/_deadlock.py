@@ -88,7 +88,7 @@ def _is_endless(grant: Grant) -> bool:
 
 
 def _is_for_others(grant: Grant) -> bool:
-    return grant.owner.pooled and not grant.owner.generator
+    return (grant.owner.pooled and not grant.owner.generator) or grant.loans == grant.depth
 
 
 def _shares_thread(grant: Grant, caller: Caller) -> bool:

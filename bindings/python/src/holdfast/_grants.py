@@ -27,6 +27,7 @@ class Grant:
         "home",
         "job",
         "joins",
+        "loans",
         "owner",
         "parts",
         "pinned",
@@ -43,6 +44,7 @@ class Grant:
         self.home: Grants | None = None  # the list that has it, until its release
         self.job: object = None  # of a reentrant lock: the job of a thread pool that acquired it
         self.joins = 0  # how many of the levels end with a transaction
+        self.loans = 0  # how many of those a helper of the owner has
         self.watches: list[Watch] = []
         self.callbacks: list[object] = []  # the on_lost functions of the watches
         self.parts: Sequence[Grant] = ()  # of `all`: the same claims, as the members' grants

@@ -7,7 +7,7 @@ from collections.abc import Coroutine, Iterable
 from typing import TYPE_CHECKING, Any
 
 from . import _aio, _claims
-from ._caller import Caller
+from ._caller import Caller, runner
 from ._errors import Busy, Error
 from ._grants import Grant
 from ._guards.flow import DEFAULT_WAIT_MS, Flow
@@ -20,17 +20,19 @@ if TYPE_CHECKING:
 class Hold:
     """One level of a grant, which a transaction owns."""
 
-    def __init__(self, lock: Lock, grant: Grant) -> None:
+    def __init__(self, lock: Lock, grant: Grant, is_loan: bool = False) -> None:
         self.lock = lock
         self._grant = grant
         self.stamps: dict[object, str] = {}
+        self._is_loan = is_loan
         grant.joins += 1
+        grant.loans += is_loan
 
     @classmethod
     def extend(cls, lock: Lock, grant: Grant) -> Hold:
         """Add a level, so that the owner's release does not come before the commit."""
         grant.depth += 1
-        return cls(lock, grant)
+        return cls(lock, grant, is_loan=lock._own(runner()) is not grant)
 
     def note_stamps(self) -> None:
         self.stamps = {_key(target): claim.stamp for target, claim in zip(self._grant.targets, self._grant.claims)}
@@ -38,6 +40,7 @@ class Hold:
     async def release(self, awaited: bool) -> None:
         """The transaction's own outcome stands, so a loss is only logged."""
         self._grant.joins -= 1
+        self._grant.loans -= self._is_loan
         try:
             if awaited:
                 await self.lock._exit_async(self._grant, None)
