@@ -51,7 +51,7 @@ static void write_pid(const char *path)
 
 int main(int argc, char *argv[])
 {
-    EXPECT(argc < 3 || daemon(1, 1) == 0);
+    EXPECT(argc < 3 || (daemon(1, 1) == 0 && (getpgrp() == getpid() || setpgid(0, 0) == 0))); /* musl forks twice */
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = on_sigterm, .sa_flags = SA_RESTART}, NULL);
     hf_client *client = example_open(argc, argv);
     hf_lock   *master;
