@@ -1,14 +1,9 @@
-# Listed from the bottom up: a file calls only files that are listed before it.
+# Listed from the bottom up: a folder uses only those that are listed before it.
 target_sources(holdfast_objects PRIVATE
-  # values
-  holder.c job.c once.c stamp.c stop.c token.c url_review.c
-  # state
-  client.c lock.c stats.c waiters.c local_queue.c schedule.c window.c callbacks.c call.c scan.c
-  # grants
-  held_grant.c reentry.c accessors.c pending_release.c job_record.c
-  # state machines
-  job_acquire.c acquire.c release.c
-  # drivers
-  worker.c acquire_blocking.c all.c detach.c job_admin.c renewer.c
-  # public functions
-  api/handle.c api/locking.c api/async.c api/once.c api/tokens.c api/admin.c api/metrics.c api/open.c)
+  values/holder.c values/job.c values/stamp.c values/stats.c values/stop.c values/token.c values/url_review.c
+  client/call.c client/callbacks.c client/client.c client/local_queue.c client/lock.c client/once.c client/scan.c
+  client/schedule.c client/waiters.c client/window.c
+  grants/accessors.c grants/held_grant.c grants/job_record.c grants/pending_release.c grants/reentry.c
+  machines/acquire.c machines/job_acquire.c machines/release.c
+  drivers/acquire_blocking.c drivers/all.c drivers/detach.c drivers/job_admin.c drivers/renewer.c drivers/worker.c
+  api/admin.c api/async.c api/handle.c api/locking.c api/metrics.c api/once.c api/open.c api/tokens.c)

@@ -1,10 +1,10 @@
-# One folder per store, and the registry of all stores.
+# One folder per store, the parts that they share, and the registry of all stores.
 target_sources(holdfast_objects PRIVATE registry.c)
-add_subdirectory(common)
+add_subdirectory(shared)
+add_subdirectory(shared/trace)
+add_subdirectory(shared/sql)
+add_subdirectory(shared/database)
 add_subdirectory(memory)
-add_subdirectory(trace)
-add_subdirectory(sql)
-add_subdirectory(database)
 
 set(stores sqlite redis zookeeper etcd mysql postgresql kubernetes)
 set(unknown ${HF_STORES})
@@ -80,7 +80,7 @@ endif()
 hf_store(zookeeper "${HF_ZOOKEEPER}" "libssl-dev 3" zookeeper)
 
 if(HIREDIS_FOUND OR NGHTTP2_FOUND OR HF_ZOOKEEPER)
-  add_subdirectory(transport)
+  add_subdirectory(shared/transport)
 endif()
 
 hf_wants(mysql MARIADB_FOUND)
@@ -100,5 +100,5 @@ hf_wants(kubernetes KUBERNETES_FOUND)
 if(wanted)
   pkg_check_modules(KUBERNETES QUIET IMPORTED_TARGET GLOBAL libcurl>=7.88 jansson>=2.14 yaml-0.1)
 endif()
-hf_store(kubernetes "${KUBERNETES_FOUND}" "libcurl4-openssl-dev 7.88, libjansson-dev 2.14 and libyaml-dev" record
-         kubernetes)
+hf_store(kubernetes "${KUBERNETES_FOUND}" "libcurl4-openssl-dev 7.88, libjansson-dev 2.14 and libyaml-dev"
+         shared/record kubernetes)

@@ -11,13 +11,13 @@
 
 #include <cmocka.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/heap.h"
 #include "base/id.h"
 #include "base/name.h"
 #include "base/options.h"
-#include "base/password.h"
+#include "base/time/clock.h"
+#include "base/url/password.h"
 
 static void after_ms_never_overflows(void **state)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Periods and time zones. The C library is the reference for offsets. */
-#include "base/calendar.h"
+#include "base/time/calendar.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "base/resolve.h"
+#include "base/io/resolve.h"
 
 #define TRIES 20 /* a loaded machine may stall a lookup for longer than a fork waits */
 

@@ -15,11 +15,11 @@
 
 #include <cmocka.h>
 
-#include "base/clock.h"
-#include "base/fair_mutex.h"
-#include "base/fork.h"
-#include "base/loop.h"
-#include "base/thread.h"
+#include "base/threads/fair_mutex.h"
+#include "base/threads/fork.h"
+#include "base/threads/loop.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
 
 static void *take_record(void *arg)
 {

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "base/url.h"
-#include "base/url_options.h"
+#include "base/url/url.h"
+#include "base/url/url_options.h"
 
 typedef struct expectation {
     const char *text, *scheme, *user, *password, *host, *path, *shown;

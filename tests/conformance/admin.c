@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/id.h"
+#include "base/time/clock.h"
 #include "conformance/suite.h"
 
 static void list_shows_the_queue(suite_state *s)

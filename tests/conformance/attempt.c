@@ -2,8 +2,8 @@
 /* Attempts: contract rules 1, 2, 5, 7 and 11. */
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/id.h"
+#include "base/time/clock.h"
 #include "conformance/suite.h"
 
 static void idle_name_is_granted(suite_state *s)

@@ -2,8 +2,8 @@
 /* Marks: contracts 15 to 18, 22 and 23. */
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/id.h"
+#include "base/time/clock.h"
 #include "conformance/suite.h"
 
 #define KEEP_MS 600000

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/clock.h"
 #include "base/id.h"
+#include "base/time/clock.h"
 #include "conformance/suite.h"
 
 const suite_kind kind_mutex = {"mutex", HF_KIND_MUTEX, HF_MODE_EXCLUSIVE, HF_MODE_EXCLUSIVE, false, 0, 1};

@@ -9,9 +9,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/id.h"
-#include "base/url.h"
+#include "base/time/clock.h"
+#include "base/url/url.h"
 #include "conformance/suite.h"
 
 #define MAX_COUNTERS 64 /* notifications for further names or claims count for all claims */

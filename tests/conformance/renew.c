@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "conformance/suite.h"
 
 static void renewal_extends(suite_state *s)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Short leases whose length adapts to the speed of the machine; see suite.h. */
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "conformance/suite.h"
 
 #define INITIAL_MS 80

@@ -14,9 +14,9 @@
 
 #include <holdfast/store.h>
 
-#include "base/clock.h"
-#include "core/accessors.h"
-#include "core/held_grant.h"
+#include "base/time/clock.h"
+#include "core/grants/accessors.h"
+#include "core/grants/held_grant.h"
 
 enum fault { NONE, DONE_TWICE, NEVER_DONE, POSTS_UNDER_THE_MUTEX, COUNTS_FROM_THE_REPLY };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Hand-overs, counted exactly: inside a local queue, and by a posted grant (contract 21). */
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "hooked_store.h"
 
 #define LOCAL_GRANTS_MAX 16

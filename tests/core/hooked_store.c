@@ -2,7 +2,7 @@
 /* See hooked_store.h. */
 #include "hooked_store.h"
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "core/api/open.h"
 
 extern const hf_store_ops hf__memory_ops;

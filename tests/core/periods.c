@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Jobs beside lost requests, pauses, cancels and the passing of periods. */
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "hooked_store.h"
 
 #define MINUTE_MS INT64_C(60000)

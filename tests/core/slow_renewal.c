@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "hooked_store.h"
 
 static void hold_the_reply_for_slow(hf_request *request)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Stamps and epochs. */
-#include "core/stamp.h"
+#include "core/values/stamp.h"
 
 #include <string.h>
 

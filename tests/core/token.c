@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The text of tokens. */
-#include "core/token.h"
+#include "core/values/token.h"
 
 #include <string.h>
 

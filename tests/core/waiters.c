@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "base/id.h"
-#include "core/waiters.h"
+#include "core/client/waiters.h"
 
 static unsigned woken;
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "core/api/open.h"
 #include "lib/apitest.h"
 

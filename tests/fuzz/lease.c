@@ -3,11 +3,11 @@
  * Arbitrary bytes as a Lease object, and as the record in its annotation. What is accepted must pass through the rules,
  * and a record must be accepted again after it was written back.
  */
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "fuzz/fuzz.h"
 #include "stores/kubernetes/lease/object.h"
-#include "stores/record/format.h"
-#include "stores/record/rules.h"
+#include "stores/shared/record/format.h"
+#include "stores/shared/record/rules.h"
 
 #define NOW_US (INT64_C(1800000000) * HF_US_PER_S)
 

@@ -8,15 +8,15 @@
  */
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
+#include "base/time/clock.h"
 #include "fuzz/fuzz.h"
-#include "stores/database/database.h"
-#include "stores/database/sweep.h"
 #include "stores/mysql/dialect.h"
 #include "stores/postgres/dialect.h"
-#include "stores/sqlite/transaction.h"
+#include "stores/shared/database/admin/sweep.h"
+#include "stores/shared/database/database.h"
+#include "stores/sqlite/locks/transaction.h"
 
 #define REQUESTS_MAX 24
 #define CLAIMS 4

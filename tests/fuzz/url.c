@@ -3,16 +3,16 @@
  * Arbitrary text as a store URL. It is either refused with a message, or its redacted form parses to the same parts
  * and does not contain the password.
  */
-#include "base/url.h"
+#include "base/url/url.h"
 
 #include <string.h>
 
-#include "base/ignored_options.h"
-#include "base/login.h"
-#include "base/tls_config.h"
-#include "base/url_paste.h"
+#include "base/url/ignored_options.h"
+#include "base/url/login.h"
+#include "base/url/tls_config.h"
+#include "base/url/url_paste.h"
 #include "core/stores.h"
-#include "core/url_review.h"
+#include "core/values/url_review.h"
 #include "fuzz/fuzz.h"
 
 #define SECRET "s3cretS3cret"

@@ -2,7 +2,7 @@
 /* Arbitrary bytes as a zone file and as a rule in $TZ. The days of a zone that is accepted must follow each other. */
 #include <string.h>
 
-#include "base/calendar.h"
+#include "base/time/calendar.h"
 #include "fuzz/file.h"
 #include "fuzz/fuzz.h"
 

@@ -1,5 +1,5 @@
 # The tests of each store that is built.
-add_subdirectory(common)
+add_subdirectory(shared)
 add_subdirectory(memory)
 add_subdirectory(example)
 add_subdirectory(sql)

@@ -49,25 +49,25 @@ function(timeline_mutant name rule source)
 endfunction()
 
 timeline_mutant(
-  counter-read-after-the-attempt liveness core/acquire.c
+  counter-read-after-the-attempt liveness core/machines/acquire.c
   OLD "    a->seen = a->waiter.count;" NEW ""
   OLD2 "    count_failures(a, 0);" NEW2 "    count_failures(a, 0), a->seen = a->waiter.count;")
 timeline_mutant(no-post-on-a-fresh-watch liveness stores/memory/memory.c
                 OLD "at_once = row == NULL || row->pending" NEW "at_once = false")
-timeline_mutant(unknown-resets-the-deadline deadline core/held_grant.c
+timeline_mutant(unknown-resets-the-deadline deadline core/grants/held_grant.c
                 OLD "schedule_renewal(held, retry_us"
                 NEW "held->deadline_us = hf__held_grant_deadline(held, renewal->lease_ms, sent_us), \
                      schedule_renewal(held, retry_us")
-timeline_mutant(deadline-counted-from-the-answer deadline core/held_grant.c
+timeline_mutant(deadline-counted-from-the-answer deadline core/grants/held_grant.c
                 OLD "hf__held_grant_deadline(held, lease_ms, sent_us)"
                 NEW "hf__held_grant_deadline(held, lease_ms, now_us)")
 timeline_mutant(release-without-a-tombstone orphan stores/memory/operations.c
                 OLD "request->unanswered && !add_tombstone(table, request)"
                 NEW "false && !add_tombstone(table, request)")
-timeline_mutant(failed-attempt-is-forgotten orphan core/acquire.c
+timeline_mutant(failed-attempt-is-forgotten orphan core/machines/acquire.c
                 OLD "    if (!a->needs_undo)" NEW "    if (true)")
 timeline_mutant(renewal-shortens-the-lease deadline stores/memory/operations.c
                 OLD "    return HF_RENEWAL_RENEWED" NEW "    row->expires_us -= 300000; return HF_RENEWAL_RENEWED")
-timeline_mutant(next-head-is-not-woken liveness core/local_queue.c UNORDERED
+timeline_mutant(next-head-is-not-woken liveness core/client/local_queue.c UNORDERED
                 OLD "    if (was_head && queue->members != NULL && queue->holder == NULL)"
                 NEW "    if (false && was_head)")

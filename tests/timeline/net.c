@@ -12,8 +12,8 @@
 #include <string.h>
 #include <utlist.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 
 extern const hf_store_ops hf__memory_ops;
 

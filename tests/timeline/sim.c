@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/id.h"
+#include "base/time/clock.h"
 #include "core/api/open.h"
-#include "core/client.h"
+#include "core/client/client.h"
 #include "timeline/net.h"
 
 #define LOG_MAX (1024 * 1024)

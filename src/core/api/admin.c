@@ -4,15 +4,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
 #include "base/name.h"
 #include "base/options.h"
-#include "core/call.h"
-#include "core/client.h"
-#include "core/job_admin.h"
-#include "core/scan.h"
+#include "base/time/clock.h"
+#include "core/client/call.h"
+#include "core/client/client.h"
+#include "core/client/scan.h"
+#include "core/drivers/job_admin.h"
 
 /* `name` may be NULL. */
 static int check_target(const hf_client *client, const char *name, hf_error *err)

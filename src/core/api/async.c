@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* The non-blocking functions. Each validates its arguments and passes the call to the worker. */
 #include "core/api/handle.h"
-#include "core/client.h"
-#include "core/lock.h"
-#include "core/worker.h"
+#include "core/client/client.h"
+#include "core/client/lock.h"
+#include "core/drivers/worker.h"
 
 static int check_start(const hf_lock *lock, hf_done_fn *done)
 {

@@ -9,13 +9,13 @@
 #include "base/error.h"
 #include "base/name.h"
 #include "base/options.h"
-#include "base/thread.h"
-#include "core/all.h"
-#include "core/callbacks.h"
-#include "core/client.h"
-#include "core/lock.h"
-#include "core/release.h"
-#include "core/worker.h"
+#include "base/threads/thread.h"
+#include "core/client/callbacks.h"
+#include "core/client/client.h"
+#include "core/client/lock.h"
+#include "core/drivers/all.h"
+#include "core/drivers/worker.h"
+#include "core/machines/release.h"
 
 #define KEEP_MS INT64_C(86400000)
 #define NOTE_MAX (sizeof((hf_holder *)0)->note - 1)

@@ -3,17 +3,17 @@
 #include <inttypes.h>
 #include <utlist.h>
 
-#include "base/clock.h"
 #include "base/error.h"
-#include "core/accessors.h"
-#include "core/acquire.h"
-#include "core/acquire_blocking.h"
-#include "core/all.h"
+#include "base/time/clock.h"
 #include "core/api/handle.h"
-#include "core/client.h"
-#include "core/held_grant.h"
-#include "core/lock.h"
-#include "core/release.h"
+#include "core/client/client.h"
+#include "core/client/lock.h"
+#include "core/drivers/acquire_blocking.h"
+#include "core/drivers/all.h"
+#include "core/grants/accessors.h"
+#include "core/grants/held_grant.h"
+#include "core/machines/acquire.h"
+#include "core/machines/release.h"
 
 int hf_acquire_stoppable(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_grant *grant, hf_error *err)
 {

@@ -2,19 +2,19 @@
 /* Work that is done once: hf_once(), hf_complete(), hf_forget(), hf_result() and hf_once_period(). */
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/name.h"
 #include "base/options.h"
 #include "base/sha256.h"
+#include "base/time/clock.h"
 #include "core/api/handle.h"
-#include "core/call.h"
-#include "core/client.h"
-#include "core/job.h"
-#include "core/lock.h"
-#include "core/once.h"
-#include "core/release.h"
-#include "core/worker.h"
+#include "core/client/call.h"
+#include "core/client/client.h"
+#include "core/client/lock.h"
+#include "core/client/once.h"
+#include "core/drivers/worker.h"
+#include "core/machines/release.h"
+#include "core/values/job.h"
 
 static int name_period(hf_lock *lock, const char *label, hf_error *err)
 {

@@ -4,10 +4,10 @@
 
 #include "base/error.h"
 #include "core/api/handle.h"
-#include "core/client.h"
-#include "core/detach.h"
-#include "core/lock.h"
-#include "core/token.h"
+#include "core/client/client.h"
+#include "core/client/lock.h"
+#include "core/drivers/detach.h"
+#include "core/values/token.h"
 
 /* If it returns HF_OK, the mutex is locked until leave(). */
 static int enter(hf_client *client, hf_error *err)

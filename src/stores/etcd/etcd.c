@@ -2,10 +2,9 @@
 /* The hf_store_ops of the etcd store. A request runs on the thread that drives it, or else on a worker. */
 #include <sys/param.h>
 
-#include "base/clock.h"
 #include "base/error.h"
-#include "base/thread.h"
-#include "stores/common/executor.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
 #include "stores/etcd/admin/admin.h"
 #include "stores/etcd/locks/locks.h"
 #include "stores/etcd/locks/token.h"
@@ -14,6 +13,7 @@
 #include "stores/etcd/session/session.h"
 #include "stores/etcd/session/timer.h"
 #include "stores/etcd/session/watches.h"
+#include "stores/shared/executor.h"
 
 #define CONCURRENCY 12     /* of requests that no caller drives */
 #define WAITERS_AT_ONCE 64 /* further attempts of waiters that their callers drive */

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* The hf_store_ops of the Kubernetes store: the record layer, with a Lease for each record. */
-#include "base/clock.h"
-#include "base/url_options.h"
-#include "stores/common/findings.h"
+#include "base/time/clock.h"
+#include "base/url/url_options.h"
 #include "stores/kubernetes/lease/calls.h"
 #include "stores/kubernetes/lease/sweeper.h"
-#include "stores/record/store.h"
+#include "stores/shared/findings.h"
+#include "stores/shared/record/store.h"
 
 #define SKEW_DEFAULT_MS 1000
 #define SKEW_MAX_MS 3600000

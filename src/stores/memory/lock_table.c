@@ -6,10 +6,10 @@
 #include <string.h>
 #include <utlist.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
-#include "base/thread.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
 #include "stores/memory/state.h"
 
 static pthread_mutex_t tables_mutex = PTHREAD_MUTEX_INITIALIZER;

@@ -16,9 +16,9 @@
 #include <holdfast/store.h>
 
 #include "base/table.h"
-#include "stores/common/listing.h"
-#include "stores/common/queue_rule.h"
 #include "stores/memory/marks.h"
+#include "stores/shared/listing.h"
+#include "stores/shared/queue_rule.h"
 
 struct memory_store;
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 
 mark_row *hf__mark_table_find(mark_table *marks, const char *name, size_t len)
 {

@@ -7,7 +7,7 @@
 
 #include "base/heap.h"
 #include "base/table.h"
-#include "stores/common/mark_rule.h"
+#include "stores/shared/mark_rule.h"
 
 typedef struct mark_row {
     hf__timer       expiry; /* first, so that a timer is also its row */

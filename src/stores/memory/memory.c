@@ -8,12 +8,12 @@
  */
 #include <stdlib.h>
 
-#include "base/clock.h"
 #include "base/error.h"
-#include "base/url_options.h"
-#include "stores/common/findings.h"
+#include "base/time/clock.h"
+#include "base/url/url_options.h"
 #include "stores/memory/lock_table.h"
 #include "stores/memory/state.h"
+#include "stores/shared/findings.h"
 
 static int memory_open(hf_store *base, const hf_url *url, hf_error *err)
 {

@@ -4,12 +4,12 @@
 #include <string.h>
 #include <utlist.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
-#include "stores/common/note.h"
+#include "base/time/clock.h"
 #include "stores/memory/lock_table.h"
 #include "stores/memory/state.h"
+#include "stores/shared/note.h"
 
 #define RENEWALS_PER_LEASE 3 /* of a place in the queue */
 

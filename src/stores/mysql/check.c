@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "stores/database/check.h"
 #include "stores/mysql/named_lock_notify.h"
+#include "stores/shared/database/admin/check.h"
 
 #define UNPURGED_MAX 5000 /* transactions */
 #define CRASH_WARNING                                                                                                  \

@@ -3,7 +3,7 @@
 #ifndef HF_STORES_MYSQL_CHECK_H
 #define HF_STORES_MYSQL_CHECK_H
 
-#include "stores/database/state.h"
+#include "stores/shared/database/client/state.h"
 
 int hf__mysql_check(hf__db *db, hf__db_conn *conn, hf_request *request);
 

@@ -8,8 +8,8 @@
 
 #include <mysql.h>
 
-#include "stores/database/driver.h"
 #include "stores/mysql/target.h"
+#include "stores/shared/database/driver/driver.h"
 
 typedef struct hf__my_conn {
     MYSQL               *mysql;

@@ -10,15 +10,15 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/os/socket.h"
-#include "stores/database/failover.h"
-#include "stores/database/fork_lock.h"
-#include "stores/database/system_cas.h"
+#include "base/time/clock.h"
 #include "stores/mysql/dialect.h"
 #include "stores/mysql/errors.h"
 #include "stores/mysql/io.h"
+#include "stores/shared/database/driver/failover.h"
+#include "stores/shared/database/driver/fork_lock.h"
+#include "stores/shared/database/driver/system_cas.h"
 
 /* The stack of the client library's non-blocking calls. TLS needs more than the default. */
 #define STACK_SIZE ((size_t)256 << 10)

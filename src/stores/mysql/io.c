@@ -6,8 +6,8 @@
 #include <poll.h>
 #include <time.h>
 
-#include "base/clock.h"
 #include "base/os/poll.h"
+#include "base/time/clock.h"
 
 static bool pipe_pending(void)
 {

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "stores/database/database.h"
 #include "stores/mysql/check.h"
 #include "stores/mysql/named_lock_notify.h"
+#include "stores/shared/database/database.h"
 
 typedef struct hf__mysql {
     hf__db        db;

@@ -7,12 +7,12 @@
 #include <string.h>
 #include <utlist.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
-#include "base/thread.h"
-#include "stores/database/notify.h"
-#include "stores/database/round_trip.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
+#include "stores/shared/database/client/round_trip.h"
+#include "stores/shared/database/locks/notify.h"
 
 #define SLICE_S 600 /* timeout of one GET_LOCK, which is then repeated */
 #define SLACK_MS 10000

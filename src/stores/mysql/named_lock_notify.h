@@ -11,8 +11,8 @@
 #define HF_STORES_MYSQL_NAMED_LOCK_NOTIFY_H
 
 #include "base/os/wakeup.h"
-#include "stores/database/state.h"
 #include "stores/mysql/connect.h"
+#include "stores/shared/database/client/state.h"
 
 #define HF__MY_LISTENERS_MAX 2
 

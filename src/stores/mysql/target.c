@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "base/host_list.h"
-#include "base/ignored_options.h"
-#include "stores/database/pool.h"
+#include "base/url/host_list.h"
+#include "base/url/ignored_options.h"
+#include "stores/shared/database/client/pool.h"
 
 #define PORT 3306
 

@@ -7,8 +7,8 @@
 
 #include <holdfast/store.h>
 
-#include "base/login.h"
-#include "base/tls_config.h"
+#include "base/url/login.h"
+#include "base/url/tls_config.h"
 
 typedef struct hf__my_target {
     char          *url; /* without secrets */
@@ -24,7 +24,7 @@ typedef struct hf__my_target {
 
     int64_t connect_timeout_ms; /* for each address; 0: none */
 
-    atomic_int last; /* see stores/database/failover.h */
+    atomic_int last; /* see stores/shared/database/driver/failover.h */
 } hf__my_target;
 
 int  hf__my_target_open(hf__my_target *target, const hf_url *url, hf_error *err);

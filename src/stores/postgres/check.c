@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/tls_config.h"
-#include "stores/database/check.h"
+#include "base/time/clock.h"
+#include "base/url/tls_config.h"
 #include "stores/postgres/state.h"
+#include "stores/shared/database/admin/check.h"
 
 static void check_server(hf__db_check *c)
 {

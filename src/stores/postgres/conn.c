@@ -9,9 +9,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/os/poll.h"
+#include "base/time/clock.h"
 #include "stores/postgres/dialect.h"
 #include "stores/postgres/errors.h"
 #include "stores/postgres/pooled.h"

@@ -8,8 +8,8 @@
 
 #include <libpq-fe.h>
 
-#include "stores/database/driver.h"
 #include "stores/postgres/target.h"
+#include "stores/shared/database/driver/driver.h"
 
 typedef struct hf__pg_conn {
     PGconn              *pg;

@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
-#include "stores/database/failover.h"
-#include "stores/database/fork_lock.h"
+#include "base/time/clock.h"
 #include "stores/postgres/dialect.h"
 #include "stores/postgres/errors.h"
 #include "stores/postgres/pooled.h"
+#include "stores/shared/database/driver/failover.h"
+#include "stores/shared/database/driver/fork_lock.h"
 
 /* ---- The session ------------------------------------------------------------------------------------------------- */
 

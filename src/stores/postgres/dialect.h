@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* The SQL of PostgreSQL: the statements of stores/database/statements.h, and the tables. */
+/* The SQL of PostgreSQL: the statements of stores/shared/database/driver/statements.h, and the tables. */
 #ifndef HF_STORES_POSTGRES_DIALECT_H
 #define HF_STORES_POSTGRES_DIALECT_H
 
-#include "stores/database/batch.h"
-#include "stores/database/statements.h"
+#include "stores/shared/database/driver/batch.h"
+#include "stores/shared/database/driver/statements.h"
 
 extern const hf__dialect hf__postgres_dialect;
 

@@ -6,14 +6,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
-#include "base/thread.h"
-#include "stores/database/opening.h"
-#include "stores/database/round_trip.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
 #include "stores/postgres/connect.h"
 #include "stores/postgres/dialect.h"
+#include "stores/shared/database/client/opening.h"
+#include "stores/shared/database/client/round_trip.h"
 
 #define CHANNEL_SIZE 64
 #define RETRY_MS 1000

@@ -14,8 +14,8 @@
 
 #include "base/os/poll.h"
 #include "base/os/wakeup.h"
-#include "stores/database/state.h"
 #include "stores/postgres/connect.h"
+#include "stores/shared/database/client/state.h"
 
 typedef struct hf__pg_listener {
     hf__db       *db;

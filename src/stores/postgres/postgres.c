@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "stores/database/database.h"
 #include "stores/postgres/check.h"
 #include "stores/postgres/state.h"
+#include "stores/shared/database/database.h"
 
 extern const hf_store_ops hf__postgresql_ops, hf__postgres_ops;
 

@@ -10,14 +10,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/duration.h"
 #include "base/error.h"
-#include "base/host_list.h"
-#include "base/ignored_options.h"
-#include "base/tls_config.h"
-#include "base/url.h"
-#include "stores/database/pool.h"
-#include "stores/database/system_cas.h"
+#include "base/time/duration.h"
+#include "base/url/host_list.h"
+#include "base/url/ignored_options.h"
+#include "base/url/tls_config.h"
+#include "base/url/url.h"
+#include "stores/shared/database/client/pool.h"
+#include "stores/shared/database/driver/system_cas.h"
 
 static const hf__url_option options[] = {
     {"create", HF__AS_FLAG(hf__pg_target, create)},

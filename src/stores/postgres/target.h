@@ -8,8 +8,8 @@
 
 #include <holdfast/store.h>
 
-#include "base/login.h"
-#include "stores/database/failover.h"
+#include "base/url/login.h"
+#include "stores/shared/database/driver/failover.h"
 
 #define HF__PG_KEYWORDS_MAX 48
 #define HF__PG_HOSTS_MAX 32
@@ -40,7 +40,7 @@ typedef struct hf__pg_target {
     char      *ports[HF__PG_HOSTS_MAX];
     char      *addresses[HF__PG_HOSTS_MAX]; /* hostaddr; "": none was given */
     int        host_count;
-    atomic_int last; /* see stores/database/failover.h */
+    atomic_int last; /* see stores/shared/database/driver/failover.h */
 } hf__pg_target;
 
 int  hf__pg_target_open(hf__pg_target *target, const hf_url *url, hf_error *err);

@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 #include "stores/redis/admin/admin.h"
 #include "stores/redis/locks/confirm.h"
 #include "stores/redis/locks/operation.h"

@@ -10,13 +10,13 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/clock.h"
 #include "base/error.h"
-#include "base/thread.h"
-#include "stores/common/findings.h"
-#include "stores/common/listing.h"
-#include "stores/redlock/servers.h"
-#include "stores/redlock/votes.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
+#include "stores/redlock/quorum/servers.h"
+#include "stores/redlock/quorum/votes.h"
+#include "stores/shared/findings.h"
+#include "stores/shared/listing.h"
 
 #define LISTED_MAX (1u << 21) /* the merged claims, and those of one more server */
 

@@ -3,7 +3,7 @@
 #ifndef HF_STORES_REDLOCK_ADMIN_H
 #define HF_STORES_REDLOCK_ADMIN_H
 
-#include "stores/redlock/state.h"
+#include "stores/redlock/quorum/state.h"
 
 void hf__redlock_admin(hf__redlock *store, hf_request *request);
 

@@ -4,18 +4,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 #include "stores/redlock/admin.h"
-#include "stores/redlock/attempt.h"
-#include "stores/redlock/detach.h"
-#include "stores/redlock/quorum_request.h"
-#include "stores/redlock/release.h"
-#include "stores/redlock/renew.h"
-#include "stores/redlock/servers.h"
-#include "stores/redlock/undo.h"
-#include "stores/redlock/urls.h"
-#include "stores/redlock/waiters.h"
+#include "stores/redlock/locks/attempt.h"
+#include "stores/redlock/locks/detach.h"
+#include "stores/redlock/locks/release.h"
+#include "stores/redlock/locks/renew.h"
+#include "stores/redlock/locks/undo.h"
+#include "stores/redlock/quorum/quorum_request.h"
+#include "stores/redlock/quorum/servers.h"
+#include "stores/redlock/quorum/urls.h"
+#include "stores/redlock/quorum/waiters.h"
 
 #define TIMEOUT_DIVISOR 4 /* each server gets this fraction of the server timeout */
 

@@ -1,7 +1,10 @@
 # The embedded store: one SQLite file, for the processes of one machine.
-target_sources(holdfast_objects PRIVATE attempt.c check.c conn.c detach.c dialect.c fifo.c fork_registry.c group.c
-               list.c listener.c marks.c meta.c path.c release.c renew.c sqlite.c transaction.c vfs.c wal_files.c
-               write_queue.c)
+target_sources(holdfast_objects PRIVATE
+  files/fifo.c files/listener.c files/path.c files/vfs.c files/wal_files.c files/write_queue.c
+  locks/attempt.c locks/detach.c locks/group.c locks/list.c locks/marks.c locks/release.c locks/renew.c
+  locks/transaction.c
+  connection/conn.c connection/dialect.c connection/fork_registry.c connection/meta.c
+  check.c sqlite.c)
 target_link_libraries(holdfast_objects PUBLIC PkgConfig::SQLITE)
 target_compile_definitions(holdfast_objects PRIVATE HF_STORE_SQLITE)
 set_property(GLOBAL APPEND PROPERTY HF_PC_REQUIRES sqlite3)

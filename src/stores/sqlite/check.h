@@ -3,8 +3,8 @@
 #ifndef HF_STORES_SQLITE_CHECK_H
 #define HF_STORES_SQLITE_CHECK_H
 
-#include "stores/sqlite/conn.h"
-#include "stores/sqlite/fifo.h"
+#include "stores/sqlite/connection/conn.h"
+#include "stores/sqlite/files/fifo.h"
 
 /* Findings wait here while the connection's mutex is held. */
 typedef struct hf__sqlite_findings {

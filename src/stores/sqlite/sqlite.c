@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The sqlite: store: the ticket queue (stores/sql/queue.h) in one SQLite file, for the processes of one machine.
+ * The sqlite: store: the ticket queue (stores/shared/sql/queue.h) in one SQLite file, for the processes of one machine.
  *
  * Each operation runs inside begin() under the connection's mutex, in a transaction of its own or of a group. Waiters
  * are woken after the commit, with no lock held.
@@ -11,17 +11,17 @@
 
 #include <holdfast/store.h>
 
-#include "base/clock.h"
 #include "base/error.h"
-#include "base/fair_mutex.h"
 #include "base/id.h"
+#include "base/threads/fair_mutex.h"
+#include "base/time/clock.h"
 #include "stores/sqlite/check.h"
-#include "stores/sqlite/conn.h"
-#include "stores/sqlite/fifo.h"
-#include "stores/sqlite/fork_registry.h"
-#include "stores/sqlite/group.h"
-#include "stores/sqlite/listener.h"
-#include "stores/sqlite/path.h"
+#include "stores/sqlite/connection/conn.h"
+#include "stores/sqlite/connection/fork_registry.h"
+#include "stores/sqlite/files/fifo.h"
+#include "stores/sqlite/files/listener.h"
+#include "stores/sqlite/files/path.h"
+#include "stores/sqlite/locks/group.h"
 
 #define DEAD_AT_ONCE 64 /* dead clients that one open cleans up */
 

@@ -5,17 +5,17 @@
 
 #include <utlist.h>
 
-#include "base/clock.h"
 #include "base/error.h"
-#include "base/thread.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
 #include "stores/zookeeper/admin/admin.h"
 #include "stores/zookeeper/locks/locks.h"
+#include "stores/zookeeper/marks/sweep.h"
 #include "stores/zookeeper/session/claim.h"
 #include "stores/zookeeper/session/folders.h"
 #include "stores/zookeeper/session/io.h"
 #include "stores/zookeeper/session/operation.h"
 #include "stores/zookeeper/session/session.h"
-#include "stores/zookeeper/session/sweep.h"
 
 /* Resuming the session would not help: without a client it expires after its timeout, whatever the lease. */
 static const char no_tokens[] = "a ZooKeeper lock ends with its client's session, so it cannot be left to a token; "

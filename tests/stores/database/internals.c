@@ -6,11 +6,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "conformance/suite.h"
 #include "internals.h"
-#include "stores/database/database.h"
-#include "stores/database/sweep.h"
+#include "stores/shared/database/admin/sweep.h"
+#include "stores/shared/database/database.h"
 
 static suite_spec spec;
 static party     *a, *b;

@@ -9,11 +9,11 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "core/acquire.h"
-#include "core/client.h"
+#include "core/client/client.h"
+#include "core/machines/acquire.h"
 #include "fixture.h"
 #include "lib/proxy.h"
-#include "stores/database/group.h"
+#include "stores/shared/database/groups/group.h"
 
 #define CALLS 40
 #define PATIENCE_MS 60000

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "fixture.h"
 #include "lib/server.h"
 

@@ -9,9 +9,9 @@
 
 #include <cmocka.h>
 
-#include "base/clock.h"
-#include "base/thread.h"
-#include "base/url.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
+#include "base/url/url.h"
 #include "stores/kubernetes/client/client.h"
 
 #define PATIENCE_MS 30000

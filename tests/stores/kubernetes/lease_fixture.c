@@ -6,9 +6,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/clock.h"
-#include "base/url.h"
-#include "stores/record/state.h"
+#include "base/time/clock.h"
+#include "base/url/url.h"
+#include "stores/shared/record/state.h"
 
 extern const hf_store_ops hf__kubernetes_ops;
 

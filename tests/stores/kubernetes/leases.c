@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "lease_fixture.h"
 #include "stores/kubernetes/lease/calls.h"
 #include "stores/kubernetes/lease/object.h"

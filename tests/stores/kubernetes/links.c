@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/url.h"
+#include "base/time/clock.h"
+#include "base/url/url.h"
 #include "lease_fixture.h"
 #include "lib/kube_server.h"
 #include "lib/proxy.h"

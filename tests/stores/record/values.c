@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "lib/apitest.h"
-#include "stores/record/format.h"
-#include "stores/record/rules.h"
+#include "stores/shared/record/format.h"
+#include "stores/shared/record/rules.h"
 
 #define START_US (INT64_C(1800000000) * HF_US_PER_S)
 #define SKEW_MS 1000

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/url.h"
+#include "base/url/url.h"
 
 redis_server *fixture_server;
 int64_t       fixture_timeout_ms = PATIENCE_MS;

@@ -13,8 +13,8 @@
 
 #include <cmocka.h>
 
-#include "base/clock.h"
 #include "base/id.h"
+#include "base/time/clock.h"
 #include "lib/proxy.h"
 #include "lib/redis_server.h"
 #include "stores/redis/connection/multiplexer.h"

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "stores/redlock/votes.h"
+#include "stores/redlock/quorum/votes.h"
 
 static size_t count_of(const uint8_t *votes, size_t servers, uint8_t vote)
 {

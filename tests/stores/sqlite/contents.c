@@ -10,12 +10,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/url.h"
+#include "base/time/clock.h"
+#include "base/url/url.h"
 #include "fixture.h"
 #include "stores/sqlite/check.h"
-#include "stores/sqlite/conn.h"
-#include "stores/sqlite/path.h"
+#include "stores/sqlite/connection/conn.h"
+#include "stores/sqlite/files/path.h"
 
 static void a_foreign_file_is_refused_and_untouched(void **state)
 {

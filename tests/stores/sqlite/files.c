@@ -11,14 +11,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/id.h"
 #include "base/os/system/linux.h"
+#include "base/time/clock.h"
 #include "fixture.h"
 #include "helper.h"
 #include "roles.h"
-#include "stores/sqlite/fifo.h"
-#include "stores/sqlite/path.h"
+#include "stores/sqlite/files/fifo.h"
+#include "stores/sqlite/files/path.h"
 
 /* ---- Permissions ------------------------------------------------------------------------------------------------- */
 

@@ -20,7 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "conformance/suite.h"
 
 extern const hf_store_ops hf__sqlite_ops;

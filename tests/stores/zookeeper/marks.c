@@ -5,7 +5,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "fixture.h"
 #include "stores/zookeeper/protocol/mark_data.h"
 

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "core/client.h"
+#include "core/client/client.h"
 #include "lib/apitest.h"
 #include "stores/zookeeper/session/claim.h"
 #include "stores/zookeeper/session/operation.h"

@@ -4,13 +4,13 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#include "base/clock.h"
 #include "base/name.h"
-#include "stores/common/findings.h"
+#include "base/time/clock.h"
 #include "stores/etcd/admin/admin.h"
 #include "stores/etcd/admin/scan.h"
 #include "stores/etcd/net/http.h"
 #include "stores/etcd/session/session.h"
+#include "stores/shared/findings.h"
 
 #define DEFAULT_QUOTA (INT64_C(2) << 30)
 #define TINY_DATABASE (1 << 19)

@@ -5,10 +5,10 @@
  */
 #include <stdio.h>
 
-#include "stores/common/listing.h"
 #include "stores/etcd/admin/admin.h"
 #include "stores/etcd/admin/scan.h"
 #include "stores/etcd/session/overdue.h"
+#include "stores/shared/listing.h"
 
 #define RUN_KEYS_MAX 500
 

@@ -7,8 +7,8 @@
  */
 #include <sys/param.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 #include "stores/etcd/locks/locks.h"
 #include "stores/etcd/locks/once.h"
 #include "stores/etcd/session/lease.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The release. A plain release only deletes, so it works while the database is full. */
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/etcd/locks/locks.h"
 #include "stores/etcd/locks/once.h"
 #include "stores/etcd/locks/token.h"

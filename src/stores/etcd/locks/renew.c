@@ -5,7 +5,7 @@
  */
 #include <sys/param.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/etcd/locks/locks.h"
 #include "stores/etcd/locks/token.h"
 #include "stores/etcd/net/errors.h"

@@ -4,7 +4,7 @@
 
 #include <sys/param.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/etcd/session/history.h"
 #include "stores/etcd/session/lease.h"
 #include "stores/etcd/session/overdue.h"

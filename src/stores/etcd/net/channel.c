@@ -6,9 +6,9 @@
 #include <poll.h>
 #include <sys/param.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
+#include "base/time/clock.h"
 #include "stores/etcd/net/errors.h"
 #include "stores/etcd/net/race.h"
 

@@ -12,8 +12,8 @@
 
 #include <stdatomic.h>
 
-#include "base/fair_mutex.h"
 #include "base/os/wakeup.h"
+#include "base/threads/fair_mutex.h"
 #include "stores/etcd/net/grpc.h"
 #include "stores/etcd/protocol/config.h"
 

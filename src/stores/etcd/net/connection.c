@@ -10,11 +10,11 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/error.h"
-#include "base/resolve.h"
-#include "base/thread.h"
-#include "stores/transport/socket.h"
+#include "base/io/resolve.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
+#include "stores/shared/transport/socket.h"
 
 #define CHUNK_SIZE 4096
 

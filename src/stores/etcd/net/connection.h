@@ -4,8 +4,8 @@
 #define HF_ETCD_NET_CONNECTION_H
 
 #include "base/buffer.h"
-#include "base/host_list.h"
-#include "stores/transport/tls.h"
+#include "base/url/host_list.h"
+#include "stores/shared/transport/tls.h"
 
 typedef struct hf__etcd_endpoint {
     const hf__host_port  *host;

@@ -10,10 +10,10 @@
 
 #include <nghttp2/nghttp2.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/name.h"
-#include "base/thread.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
 #include "stores/etcd/protocol/protobuf.h"
 
 #define PREFIX_SIZE 5 /* of a message: a compression flag, and the length in network order */

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/etcd/net/race.h"
 
 #define HEADERS_MAX 2048

@@ -2,9 +2,9 @@
 /* See race.h. */
 #include "stores/etcd/net/race.h"
 
-#include "base/clock.h"
 #include "base/error.h"
-#include "stores/common/race.h"
+#include "base/time/clock.h"
+#include "stores/shared/race.h"
 
 typedef struct candidate {
     bool      tried;

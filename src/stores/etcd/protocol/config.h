@@ -3,9 +3,9 @@
 #ifndef HF_ETCD_PROTOCOL_CONFIG_H
 #define HF_ETCD_PROTOCOL_CONFIG_H
 
-#include "base/host_list.h"
-#include "base/login.h"
-#include "base/tls_config.h"
+#include "base/url/host_list.h"
+#include "base/url/login.h"
+#include "base/url/tls_config.h"
 #include "stores/etcd/protocol/layout.h"
 
 #define HF__ETCD_HOSTS_MAX 16

@@ -4,9 +4,9 @@
 
 #include <stdio.h>
 
-#include "base/clock.h"
 #include "base/id.h"
-#include "stores/common/note.h"
+#include "base/time/clock.h"
+#include "stores/shared/note.h"
 
 #define MAGIC "holdfast"
 

@@ -12,8 +12,8 @@
 
 #include <holdfast/store.h>
 
-#include "stores/common/mark_rule.h"
 #include "stores/etcd/protocol/txn.h"
+#include "stores/shared/mark_rule.h"
 
 #define HF__ETCD_FOLDER_MAX 256
 #define HF__ETCD_RESERVED "_holdfast/"

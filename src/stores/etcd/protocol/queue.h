@@ -4,8 +4,8 @@
 #define HF_ETCD_PROTOCOL_QUEUE_H
 
 #include "base/id.h"
-#include "stores/common/queue_rule.h"
 #include "stores/etcd/protocol/layout.h"
+#include "stores/shared/queue_rule.h"
 
 typedef struct hf__etcd_entry {
     char           suffix[HF_ID_HEX]; /* the part of the key after NAME/ */

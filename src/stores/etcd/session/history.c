@@ -2,7 +2,7 @@
 /* See history.h. */
 #include "stores/etcd/session/history.h"
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 enum { REQUEST_CREATE = 1, CREATE_KEY = 1, CREATE_END = 2, CREATE_FROM = 3, CREATE_FILTERS = 5, FILTER_NO_DELETE = 1 };
 enum { REPLY_CANCELED = 4, REPLY_EVENTS = 11, EVENT_KV = 2 };

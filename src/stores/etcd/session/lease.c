@@ -4,8 +4,8 @@
 
 #include <sys/param.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 #include "stores/etcd/net/errors.h"
 
 #define SLACK_DIVISOR 20 /* a shared lease is longer than needed by this fraction, up to SLACK_MAX_MS */

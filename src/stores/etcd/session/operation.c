@@ -2,8 +2,8 @@
 /* See operation.h. */
 #include "stores/etcd/session/operation.h"
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 
 enum { DELETE_KEY = 1, DELETE_COUNT = 2 };
 

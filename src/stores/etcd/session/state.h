@@ -4,7 +4,7 @@
 #define HF_ETCD_SESSION_STATE_H
 
 #include "base/heap.h"
-#include "base/loop.h"
+#include "base/threads/loop.h"
 #include "stores/etcd/net/channel.h"
 
 #define HF__ETCD_SHARED_LEASES 4

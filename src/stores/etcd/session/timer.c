@@ -4,8 +4,8 @@
 
 #include <sys/param.h>
 
-#include "base/clock.h"
-#include "base/thread.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
 #include "stores/etcd/session/claim.h"
 #include "stores/etcd/session/lease.h"
 #include "stores/etcd/session/session.h"

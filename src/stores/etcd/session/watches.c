@@ -4,9 +4,9 @@
 
 #include <sys/param.h>
 
-#include "base/clock.h"
 #include "base/table.h"
-#include "base/thread.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
 
 #define PAUSE_STEP_MS 50 /* between streams that fail without a message */
 #define PAUSE_MAX_MS 1000

@@ -2,13 +2,13 @@
 /* The findings of `holdfast doctor` about the server, the login and the namespace. See client.h. */
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/tls_config.h"
-#include "stores/common/findings.h"
+#include "base/time/clock.h"
+#include "base/url/tls_config.h"
 #include "stores/kubernetes/client/document.h"
 #include "stores/kubernetes/client/errors.h"
 #include "stores/kubernetes/client/rights.h"
 #include "stores/kubernetes/client/state.h"
+#include "stores/shared/findings.h"
 
 enum { NOT_FOUND = 404, CONFLICT = 409 };
 

@@ -11,7 +11,7 @@
 
 #include <holdfast/store.h>
 
-#include "base/url_options.h"
+#include "base/url/url_options.h"
 
 typedef struct hf__kube_client hf__kube_client;
 

@@ -10,8 +10,8 @@
 
 #include "base/buffer.h"
 #include "base/error.h"
-#include "base/file.h"
-#include "base/url_options.h"
+#include "base/io/file.h"
+#include "base/url/url_options.h"
 
 /* Aliases can make a document endless, or far larger than its file. */
 #define DEPTH_MAX 32

@@ -5,7 +5,7 @@
 
 #include <holdfast.h>
 
-#include "stores/common/json.h"
+#include "stores/shared/json.h"
 
 /* Reads the first document of a YAML or JSON file. Each scalar becomes a string or null. */
 int hf__kube_document_read(json_t **document, const char *path, hf_error *err);

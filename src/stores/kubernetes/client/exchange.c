@@ -7,8 +7,8 @@
 
 #include <sys/param.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 #include "stores/kubernetes/client/errors.h"
 
 #define IDLE_MAX 8

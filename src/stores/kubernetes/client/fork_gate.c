@@ -6,7 +6,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 #define FORK_WAIT_MS 10000 /* a thread may hang on a certificate's file */
 

@@ -9,12 +9,12 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/io/resolve.h"
 #include "base/os/poll.h"
 #include "base/os/socket.h"
-#include "base/resolve.h"
-#include "base/tls_config.h"
+#include "base/time/clock.h"
+#include "base/url/tls_config.h"
 #include "stores/kubernetes/client/document.h"
 #include "stores/kubernetes/client/fork_gate.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/base64url.h"
 #include "base/error.h"
-#include "base/password.h"
+#include "base/url/password.h"
 #include "stores/kubernetes/client/document.h"
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])

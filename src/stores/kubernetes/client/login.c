@@ -5,11 +5,11 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/clock.h"
-#include "base/date.h"
 #include "base/error.h"
 #include "base/os/poll.h"
-#include "base/thread.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
+#include "base/time/date.h"
 #include "stores/kubernetes/client/document.h"
 
 #define FIRST_RUN_MS 20000

@@ -5,7 +5,7 @@
 
 #include <pthread.h>
 
-#include "base/password.h"
+#include "base/url/password.h"
 #include "stores/kubernetes/client/plugin.h"
 
 typedef struct hf__kube_login {

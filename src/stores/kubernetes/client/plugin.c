@@ -14,10 +14,10 @@
 
 #include "base/base64url.h"
 #include "base/buffer.h"
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/os/poll.h"
-#include "base/tls_config.h"
+#include "base/time/clock.h"
+#include "base/url/tls_config.h"
 #include "stores/kubernetes/client/document.h"
 
 #define LIFE_MS 60000

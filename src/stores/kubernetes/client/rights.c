@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/kubernetes/client/document.h"
 #include "stores/kubernetes/client/state.h"
 

@@ -10,8 +10,8 @@
 
 #include "base/error.h"
 #include "base/os/system.h"
-#include "base/password.h"
-#include "base/tls_config.h"
+#include "base/url/password.h"
+#include "base/url/tls_config.h"
 #include "stores/kubernetes/client/document.h"
 #include "stores/kubernetes/client/kubeconfig.h"
 

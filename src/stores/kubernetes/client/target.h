@@ -5,8 +5,8 @@
 
 #include <jansson.h>
 
-#include "base/host_list.h"
-#include "base/url_options.h"
+#include "base/url/host_list.h"
+#include "base/url/url_options.h"
 
 typedef struct hf__kube_target {
     json_t *context;        /* owns what the next five point to */

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 #include "stores/kubernetes/client/document.h"
 #include "stores/kubernetes/client/errors.h"
 #include "stores/kubernetes/client/state.h"

@@ -7,11 +7,11 @@
 #include <sys/param.h>
 
 #include "base/buffer.h"
-#include "base/clock.h"
 #include "base/error.h"
-#include "stores/common/json.h"
+#include "base/time/clock.h"
 #include "stores/kubernetes/client/rights.h"
 #include "stores/kubernetes/lease/object.h"
+#include "stores/shared/json.h"
 
 #define PAGE "limit=200"
 

@@ -8,14 +8,14 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/clock.h"
-#include "base/date.h"
 #include "base/error.h"
 #include "base/id.h"
 #include "base/name.h"
 #include "base/sha256.h"
-#include "stores/common/json.h"
-#include "stores/record/format.h"
+#include "base/time/clock.h"
+#include "base/time/date.h"
+#include "stores/shared/json.h"
+#include "stores/shared/record/format.h"
 
 #define RECORD_KEY "holdfast/record"
 #define HOLDER_KEY "holdfast/holder" /* the holderIdentity that Holdfast wrote; any other is foreign */

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#include "base/clock.h"
-#include "base/thread.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
 #include "stores/kubernetes/lease/calls.h"
 #include "stores/kubernetes/lease/object.h"
 

@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 #include "stores/redis/connection/errors.h"
 #include "stores/redis/protocol/reply.h"
 

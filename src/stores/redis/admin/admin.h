@@ -12,13 +12,13 @@
 
 #include <holdfast/store.h>
 
-#include "stores/common/findings.h"
-#include "stores/common/listing.h"
 #include "stores/redis/protocol/config.h"
 #include "stores/redis/protocol/resp.h"
 #include "stores/redis/routing/node.h"
 #include "stores/redis/routing/router.h"
 #include "stores/redis/routing/slots.h"
+#include "stores/shared/findings.h"
+#include "stores/shared/listing.h"
 
 typedef struct hf__admin {
     hf__node               *node;

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/redis/admin/check_parts.h"
 #include "stores/redis/protocol/reply.h"
 

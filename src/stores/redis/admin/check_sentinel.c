@@ -11,10 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/redis/net/connection.h"
 #include "stores/redis/sentinel/sentinel.h"
-#include "stores/transport/socket.h"
+#include "stores/shared/transport/socket.h"
 
 #define SLOW_DOWN_MS 10000 /* the default lease of 30 s is renewed every 10 s */
 #define TRY_MS 1000        /* how much slower than the master a replica may answer */

@@ -8,13 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
+#include "base/time/clock.h"
 #include "stores/redis/admin/admin.h"
 #include "stores/redis/routing/cluster.h"
 #include "stores/redis/routing/single.h"
-#include "stores/transport/socket.h"
+#include "stores/shared/transport/socket.h"
 
 #define PAUSE_MS 20
 #define TRIES_MIN 3 /* for one name, however far away the nodes are */

@@ -12,10 +12,10 @@
 #include <sys/param.h>
 
 #include "base/error.h"
-#include "stores/common/name_window.h"
 #include "stores/redis/admin/admin.h"
 #include "stores/redis/connection/errors.h"
 #include "stores/redis/protocol/reply.h"
+#include "stores/shared/name_window.h"
 
 #define SCAN_COUNT 2000 /* keys examined per SCAN */
 #define LOCK_BATCH 50   /* names fetched per round trip */

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/id.h"
 #include "base/table.h"
+#include "base/time/clock.h"
 #include "stores/redis/admin/admin.h"
 #include "stores/redis/connection/errors.h"
 #include "stores/redis/protocol/reply.h"

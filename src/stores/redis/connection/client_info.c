@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/redis/protocol/resp.h"
 
 #define TTL_MS 90000

@@ -9,8 +9,8 @@
 #include <poll.h>
 #include <time.h>
 
-#include "base/clock.h"
 #include "base/os/poll.h"
+#include "base/time/clock.h"
 #include "stores/redis/connection/multiplexer_state.h"
 
 #define DEFER_US (5 * HF_US_PER_MS)

@@ -16,10 +16,10 @@
 #include <sys/param.h>
 #include <time.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 #include "stores/redis/connection/multiplexer_state.h"
-#include "stores/transport/socket.h"
+#include "stores/shared/transport/socket.h"
 
 #define BATCH 64
 #define WAKES 64

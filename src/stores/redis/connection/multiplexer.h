@@ -30,7 +30,7 @@
 #include "stores/redis/net/connection.h"
 #include "stores/redis/protocol/config.h"
 #include "stores/redis/protocol/script.h"
-#include "stores/transport/event_loop.h"
+#include "stores/shared/transport/event_loop.h"
 
 typedef struct hf__multiplexer hf__multiplexer;
 

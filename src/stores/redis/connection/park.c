@@ -2,9 +2,9 @@
 /* Futex sleep and wake. See park.h. */
 #include "stores/redis/connection/park.h"
 
-#include "base/clock.h"
 #include "base/os/futex.h"
-#include "base/thread.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
 
 int hf__park_sleep(hf__park *park, int64_t until_us)
 {

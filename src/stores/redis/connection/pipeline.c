@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 #define INITIAL_CAPACITY 64
 #define OVERTIME_STEP_MS 100 /* how often a command past its deadline checks whether it is still useful */

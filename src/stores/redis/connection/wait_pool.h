@@ -13,7 +13,7 @@
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/net/endpoint.h"
 #include "stores/redis/protocol/config.h"
-#include "stores/transport/event_loop.h"
+#include "stores/shared/transport/event_loop.h"
 
 typedef struct hf__wait_pool hf__wait_pool;
 

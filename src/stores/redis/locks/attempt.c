@@ -7,14 +7,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
 #include "base/name.h"
-#include "stores/common/queue_rule.h"
+#include "base/time/clock.h"
 #include "stores/redis/connection/errors.h"
 #include "stores/redis/locks/operation.h"
 #include "stores/redis/protocol/reply.h"
+#include "stores/shared/queue_rule.h"
 
 #define NO_EXPIRY_RETRY_MS 5000 /* retry interval if the blocking key never expires */
 #define POLL_MIN_MS 50

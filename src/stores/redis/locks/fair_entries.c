@@ -8,8 +8,8 @@
 
 #include <utlist.h>
 
-#include "base/clock.h"
 #include "base/id.h"
+#include "base/time/clock.h"
 #include "stores/redis/locks/locks.h"
 #include "stores/redis/protocol/reply.h"
 #include "stores/redis/protocol/resp.h"

@@ -16,7 +16,7 @@
 
 #include "base/table.h"
 #include "stores/redis/connection/multiplexer.h"
-#include "stores/transport/event_loop.h"
+#include "stores/shared/transport/event_loop.h"
 
 struct hf__redis;
 typedef struct hf__fair_entry hf__fair_entry;

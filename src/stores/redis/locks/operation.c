@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
+#include "base/time/clock.h"
 #include "stores/redis/locks/confirm.h"
 #include "stores/redis/protocol/reply.h"
 

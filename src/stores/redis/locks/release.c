@@ -3,7 +3,7 @@
  * records how the work of hf_once() has ended. */
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/redis/connection/errors.h"
 #include "stores/redis/locks/operation.h"
 #include "stores/redis/protocol/reply.h"

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 #include "stores/redis/connection/errors.h"
 #include "stores/redis/locks/renew_command.h"
 #include "stores/redis/protocol/reply.h"

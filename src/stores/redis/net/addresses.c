@@ -9,10 +9,10 @@
 #include <string.h>
 #include <sys/un.h>
 
-#include "base/clock.h"
 #include "base/error.h"
-#include "base/resolve.h"
-#include "stores/transport/socket.h"
+#include "base/io/resolve.h"
+#include "base/time/clock.h"
+#include "stores/shared/transport/socket.h"
 
 typedef struct lookup {
     const hf__host_port *host;

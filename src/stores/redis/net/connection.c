@@ -16,14 +16,14 @@
 #include <unistd.h>
 #include <utlist.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/os/socket.h"
+#include "base/time/clock.h"
 #include "stores/redis/net/addresses.h"
 #include "stores/redis/net/handshake.h"
 #include "stores/redis/protocol/reader.h"
-#include "stores/transport/socket.h"
-#include "stores/transport/tls.h"
+#include "stores/shared/transport/socket.h"
+#include "stores/shared/transport/tls.h"
 
 #define READ_BUFFER_SIZE 16384
 

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/name.h"
-#include "base/password.h"
+#include "base/time/clock.h"
+#include "base/url/password.h"
 #include "stores/redis/protocol/resp.h"
 
 #define FIXED_BYTES 400  /* upper bound of the handshake without user, password and client name */

@@ -9,7 +9,7 @@
 #include <sys/un.h>
 
 #include "base/error.h"
-#include "base/ignored_options.h"
+#include "base/url/ignored_options.h"
 
 #define PORT "6379"
 #define SENTINEL_PORT "26379"

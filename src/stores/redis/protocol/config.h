@@ -10,7 +10,7 @@
  * Several hosts are alternative addresses of one master: the client uses the one that is not a replica. In a Sentinel
  * URL, the options for login and TLS are for the servers. With the prefix "sentinel-" they are for the Sentinels.
  *
- * A config is immutable once parsed, so any thread may read it. A password file may change: see base/password.h.
+ * A config is immutable once parsed, so any thread may read it. A password file may change: see base/url/password.h.
  */
 #ifndef HF_REDIS_CONFIG_H
 #define HF_REDIS_CONFIG_H
@@ -21,9 +21,9 @@
 
 #include <holdfast/store.h>
 
-#include "base/host_list.h"
-#include "base/login.h"
-#include "base/tls_config.h"
+#include "base/url/host_list.h"
+#include "base/url/login.h"
+#include "base/url/tls_config.h"
 
 /* The scripts have the same defaults, so that the usual command needs no arguments for them. */
 #define HF__FAIR_WAIT_MS 5000

@@ -20,12 +20,12 @@
 
 #include <holdfast.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
 #include "base/os/poll.h"
 #include "base/os/wakeup.h"
-#include "base/thread.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
 #include "stores/redis/net/connection.h"
 #include "stores/redis/protocol/layout.h"
 #include "stores/redis/protocol/resp.h"

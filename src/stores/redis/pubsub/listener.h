@@ -31,7 +31,7 @@
 
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/protocol/config.h"
-#include "stores/transport/event_loop.h"
+#include "stores/shared/transport/event_loop.h"
 
 typedef struct hf__listener hf__listener;
 

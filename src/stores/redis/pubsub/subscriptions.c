@@ -6,7 +6,7 @@
 #include <string.h>
 #include <utlist.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 /* ---- channels ---- */
 

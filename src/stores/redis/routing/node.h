@@ -15,7 +15,7 @@
 #include "stores/redis/net/endpoint.h"
 #include "stores/redis/protocol/config.h"
 #include "stores/redis/pubsub/listener.h"
-#include "stores/transport/event_loop.h"
+#include "stores/shared/transport/event_loop.h"
 
 typedef struct hf__node {
     hf__endpoint     endpoint;

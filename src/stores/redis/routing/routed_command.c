@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/redis/protocol/resp.h"
 
 #define REPEATS_MAX 3 /* after lost connections */

@@ -2,8 +2,8 @@
 /* The router for one server. See single.h. */
 #include "stores/redis/routing/single.h"
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 #include "stores/redis/connection/errors.h"
 #include "stores/redis/connection/wait_pool.h"
 #include "stores/redis/protocol/resp.h"

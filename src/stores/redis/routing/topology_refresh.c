@@ -7,10 +7,10 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 #include "stores/redis/connection/errors.h"
-#include "stores/transport/socket.h"
+#include "stores/shared/transport/socket.h"
 
 #define FIRST_TIMEOUT_MS 250 /* after this, the refresh tries another node */
 #define DOUBLINGS_MAX 16

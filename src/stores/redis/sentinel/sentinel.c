@@ -17,18 +17,18 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
 #include "base/name.h"
-#include "base/thread.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
 #include "stores/redis/net/connection.h"
 #include "stores/redis/net/endpoint.h"
 #include "stores/redis/protocol/reason.h"
 #include "stores/redis/protocol/reply.h"
 #include "stores/redis/protocol/resp.h"
 #include "stores/redis/sentinel/vote.h"
-#include "stores/transport/event_loop.h"
+#include "stores/shared/transport/event_loop.h"
 
 #define HF__SENTINEL_AWAITS 12
 

@@ -19,7 +19,7 @@
 #include "stores/redis/net/endpoint.h"
 #include "stores/redis/protocol/config.h"
 #include "stores/redis/sentinel/vote.h"
-#include "stores/transport/event_loop.h"
+#include "stores/shared/transport/event_loop.h"
 
 #define HF__SENTINELS_MAX 24
 

@@ -9,10 +9,10 @@
 #include "base/id.h"
 #include "stores/zookeeper/admin/admin.h"
 #include "stores/zookeeper/admin/walk.h"
+#include "stores/zookeeper/marks/mark.h"
 #include "stores/zookeeper/protocol/node_data.h"
 #include "stores/zookeeper/protocol/queue.h"
 #include "stores/zookeeper/session/call.h"
-#include "stores/zookeeper/session/mark.h"
 #include "stores/zookeeper/session/operation.h"
 
 /* The first calls of a batch that removes the mark. */

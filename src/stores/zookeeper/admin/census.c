@@ -7,10 +7,10 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "stores/zookeeper/marks/mark_scan.h"
 #include "stores/zookeeper/net/probe.h"
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/session/call.h"
-#include "stores/zookeeper/session/mark_scan.h"
 
 #define SAMPLE_MAX 32
 #define NODE_BYTES 330                     /* of heap, besides the node's data, its path and its name */

@@ -3,7 +3,7 @@
 #ifndef HF_ZOOKEEPER_ADMIN_CENSUS_H
 #define HF_ZOOKEEPER_ADMIN_CENSUS_H
 
-#include "stores/common/findings.h"
+#include "stores/shared/findings.h"
 #include "stores/zookeeper/session/operation.h"
 
 /* op->state begins with this, zeroed. */

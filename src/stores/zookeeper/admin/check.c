@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "stores/common/findings.h"
+#include "stores/shared/findings.h"
 #include "stores/zookeeper/admin/admin.h"
 #include "stores/zookeeper/admin/census.h"
 #include "stores/zookeeper/session/call.h"

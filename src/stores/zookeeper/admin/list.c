@@ -3,7 +3,7 @@
  * The list operation. The thread that does the I/O collects the entries. The caller reports them in drive(), the
  * only place where the user's callback may run.
  */
-#include "stores/common/listing.h"
+#include "stores/shared/listing.h"
 #include "stores/zookeeper/admin/admin.h"
 #include "stores/zookeeper/admin/walk.h"
 #include "stores/zookeeper/protocol/path.h"

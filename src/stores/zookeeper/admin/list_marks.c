@@ -6,14 +6,14 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "base/clock.h"
-#include "stores/common/listing.h"
-#include "stores/common/name_window.h"
+#include "base/time/clock.h"
+#include "stores/shared/listing.h"
+#include "stores/shared/name_window.h"
 #include "stores/zookeeper/admin/admin.h"
+#include "stores/zookeeper/marks/mark_scan.h"
+#include "stores/zookeeper/marks/sweep.h"
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/session/call.h"
-#include "stores/zookeeper/session/mark_scan.h"
-#include "stores/zookeeper/session/sweep.h"
 
 #define PAGE_NAMES 20000 /* a batch lists as many buckets as have about this many names */
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/id.h"
-#include "stores/common/queue_rule.h"
+#include "stores/shared/queue_rule.h"
 #include "stores/zookeeper/protocol/node_data.h"
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/protocol/queue.h"

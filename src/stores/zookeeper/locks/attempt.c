@@ -7,10 +7,10 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/name.h"
-#include "stores/common/queue_rule.h"
+#include "base/time/clock.h"
+#include "stores/shared/queue_rule.h"
 #include "stores/zookeeper/protocol/node_data.h"
 #include "stores/zookeeper/protocol/queue.h"
 #include "stores/zookeeper/session/call.h"

@@ -6,9 +6,9 @@
  * depends on the bucket's version.
  */
 #include "stores/zookeeper/locks/locks.h"
+#include "stores/zookeeper/marks/mark.h"
 #include "stores/zookeeper/session/call.h"
 #include "stores/zookeeper/session/claim.h"
-#include "stores/zookeeper/session/mark.h"
 #include "stores/zookeeper/session/operation.h"
 
 #define ROUNDS_MAX 8

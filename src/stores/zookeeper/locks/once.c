@@ -9,11 +9,11 @@
 #include "base/error.h"
 #include "base/name.h"
 #include "stores/zookeeper/locks/attempt.h"
+#include "stores/zookeeper/marks/sweep.h"
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/session/call.h"
 #include "stores/zookeeper/session/claim.h"
 #include "stores/zookeeper/session/operation.h"
-#include "stores/zookeeper/session/sweep.h"
 
 #define FIRST_NUMBER "0000000000"
 

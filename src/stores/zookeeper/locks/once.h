@@ -8,7 +8,7 @@
 #ifndef HF_ZOOKEEPER_LOCKS_ONCE_H
 #define HF_ZOOKEEPER_LOCKS_ONCE_H
 
-#include "stores/zookeeper/session/mark.h"
+#include "stores/zookeeper/marks/mark.h"
 
 #define HF__ZK_ONCE_CREATE_CALLS (HF__ZK_MARK_FOLDER_CALLS + 7)
 #define HF__ZK_ONCE_RECREATE_CALLS 4

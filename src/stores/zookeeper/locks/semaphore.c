@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "stores/common/queue_rule.h"
+#include "stores/shared/queue_rule.h"
 #include "stores/zookeeper/locks/attempt.h"
 #include "stores/zookeeper/locks/locks.h"
 #include "stores/zookeeper/protocol/node_data.h"

@@ -9,9 +9,9 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/error.h"
-#include "stores/transport/socket.h"
+#include "base/time/clock.h"
+#include "stores/shared/transport/socket.h"
 
 #define CHUNK 16000    /* bytes per receive, which bounds the replies that one turn handles */
 #define KEPT_MAX 65536 /* an empty buffer that is larger than this is freed */

@@ -5,10 +5,10 @@
 #include <poll.h>
 #include <sys/param.h>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "base/os/poll.h"
-#include "stores/transport/socket.h"
+#include "base/time/clock.h"
+#include "stores/shared/transport/socket.h"
 
 #define CONNECT_MIN_MS 500 /* for TCP's handshake */
 #define STAGGER_DIVISOR 4  /* of the server timeout */

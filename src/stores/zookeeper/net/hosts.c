@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/id.h"
+#include "base/time/clock.h"
 
 #define REFRESH_MS 5000
 #define RETRY_MS 200 /* while there is no address */

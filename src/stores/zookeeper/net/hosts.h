@@ -8,8 +8,8 @@
 
 #include <sys/socket.h>
 
-#include "base/host_list.h"
-#include "base/resolve.h"
+#include "base/io/resolve.h"
+#include "base/url/host_list.h"
 
 typedef struct hf__zk_address {
     const hf__host_port    *host;

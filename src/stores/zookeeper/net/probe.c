@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "base/buffer.h"
-#include "base/clock.h"
-#include "stores/transport/socket.h"
+#include "base/time/clock.h"
+#include "stores/shared/transport/socket.h"
 
 #define QUIET_MS 300 /* a server that rejects a connection has closed it by then */
 #define ENVIRONMENT_MAX 65536

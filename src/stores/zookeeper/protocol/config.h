@@ -5,9 +5,9 @@
 
 #include <holdfast/store.h>
 
-#include "base/host_list.h"
-#include "base/login.h"
-#include "base/tls_config.h"
+#include "base/url/host_list.h"
+#include "base/url/login.h"
+#include "base/url/tls_config.h"
 #include "stores/zookeeper/protocol/queue.h"
 
 typedef struct hf__zk_config {

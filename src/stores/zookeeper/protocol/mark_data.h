@@ -17,7 +17,7 @@
 #include <holdfast/store.h>
 
 #include "base/buffer.h"
-#include "stores/common/mark_rule.h"
+#include "stores/shared/mark_rule.h"
 
 #define HF__ZK_MARKS_ROOT "holdfast%marks"
 #define HF__ZK_BUCKETS 64

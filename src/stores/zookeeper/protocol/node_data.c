@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "stores/common/note.h"
+#include "base/time/clock.h"
+#include "stores/shared/note.h"
 
 static const char first_line[] = "holdfast 1\n";
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "stores/common/queue_rule.h"
+#include "stores/shared/queue_rule.h"
 
 #define DIGITS 10
 

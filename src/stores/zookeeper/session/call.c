@@ -9,7 +9,7 @@
 
 #include <utlist.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/protocol/queue.h"
 #include "stores/zookeeper/session/claim.h"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/zookeeper/session/events.h"
 #include "stores/zookeeper/session/expiry.h"
 #include "stores/zookeeper/session/io.h"

@@ -4,7 +4,7 @@
 
 #include <utlist.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/zookeeper/session/call.h"
 #include "stores/zookeeper/session/claim.h"
 #include "stores/zookeeper/session/cleanup.h"

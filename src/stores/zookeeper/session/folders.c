@@ -7,7 +7,7 @@
 
 #include <utlist.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/zookeeper/session/call.h"
 
 #define KEPT_MS 30000      /* a name that is used again within this time finds its folder */

@@ -10,8 +10,8 @@
 
 #include <utlist.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 #include "stores/zookeeper/session/claim.h"
 
 /* The driver of a driven operation watches the time itself. */

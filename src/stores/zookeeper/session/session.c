@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/error.h"
-#include "base/thread.h"
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
 #include "stores/zookeeper/net/probe.h"
 #include "stores/zookeeper/session/claim.h"
 #include "stores/zookeeper/session/cleanup.h"

@@ -4,7 +4,7 @@
 
 #include <sys/param.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "stores/zookeeper/session/operation.h"
 
 #define HALF_TICK_DIVISOR 4 /* half a tick is at most this part of the session timeout */

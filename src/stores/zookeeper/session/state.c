@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "base/clock.h"
 #include "base/error.h"
+#include "base/time/clock.h"
 #include "stores/zookeeper/net/probe.h"
 
 #define DOUBLINGS_MAX 5

@@ -18,8 +18,8 @@
 #include <holdfast/store.h>
 
 #include "base/heap.h"
-#include "base/loop.h"
 #include "base/table.h"
+#include "base/threads/loop.h"
 #include "stores/zookeeper/net/dial.h"
 #include "stores/zookeeper/protocol/config.h"
 #include "stores/zookeeper/protocol/mark_data.h"

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "conformance/suite.h"
 #include "lib/proxy.h"
 #include "lib/redis_server.h"

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "base/url.h"
+#include "base/url/url.h"
 
 static hf__redis_config config;
 static hf_error         err;

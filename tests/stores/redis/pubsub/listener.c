@@ -13,8 +13,8 @@
 
 #include <cmocka.h>
 
-#include "base/clock.h"
 #include "base/id.h"
+#include "base/time/clock.h"
 #include "listener_fixture.h"
 
 static redis_server *server;

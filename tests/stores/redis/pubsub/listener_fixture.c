@@ -11,9 +11,9 @@
 
 #include <cmocka.h>
 
-#include "base/clock.h"
 #include "base/id.h"
-#include "base/url.h"
+#include "base/time/clock.h"
+#include "base/url/url.h"
 
 #define SLOWDOWN 20
 #define BARRIER "barrier"

@@ -15,7 +15,7 @@
 #include "stores/redis/protocol/config.h"
 #include "stores/redis/protocol/layout.h"
 #include "stores/redis/pubsub/listener.h"
-#include "stores/transport/event_loop.h"
+#include "stores/shared/transport/event_loop.h"
 
 #define SERVER_TIMEOUT_MS 1500 /* on the slow clock */
 

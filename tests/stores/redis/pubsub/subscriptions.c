@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "base/clock.h"
 #include "base/id.h"
+#include "base/time/clock.h"
 #include "stores/redis/pubsub/messages.h"
 #include "stores/redis/pubsub/subscriptions.h"
 

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: MIT */
+/* Reading and rereading a password file. */
+#include "base/url/password.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/error.h"
+#include "base/io/file.h"
+
+#define PASSWORD_MAX 4096
+
+struct hf__password {
+    char           *path; /* absolute, because the process may call chdir(); NULL: the file cannot be reread */
+    pthread_mutex_t mutex;
+    char           *last; /* the password that was read last */
+};
+
+/* Reads until a newline or `size` bytes. Returns the length, or -1 with errno set. */
+static ssize_t read_line(int fd, char *text, size_t size)
+{
+    size_t  len = 0;
+    ssize_t got = 1;
+
+    while (len < size && got != 0 && memchr(text, '\n', len) == NULL) {
+        got = hf__file_read(fd, text + len, size - len);
+        if (got < 0)
+            return -1;
+        len += (size_t)got;
+    }
+    return (ssize_t)len;
+}
+
+/* Sets *line to an allocated copy of the file's first line. */
+static int read_password(char **line, int fd, const char *path, hf_error *err)
+{
+    char    text[PASSWORD_MAX + 2];
+    ssize_t len = read_line(fd, text, sizeof text - 1);
+    int     status = HF_OK;
+
+    if (len < 0 && errno == ETIMEDOUT)
+        return hf__fail(err, HF_EREFUSED, "the password file %s is a pipe or terminal that gave no line in time", path);
+    if (len < 0)
+        return hf__fail_sys(err, HF_EINVALID, errno, "the password file %s cannot be read", path);
+    text[len] = '\0';
+    text[strcspn(text, "\r\n")] = '\0';
+    if (strlen(text) > PASSWORD_MAX)
+        status = hf__fail(err, HF_EINVALID, "the password file %s has a first line of more than %d bytes", path,
+                          PASSWORD_MAX);
+    else if ((*line = strdup(text)) == NULL)
+        status = hf__fail(err, HF_EEXHAUSTED, "out of memory for a password");
+    explicit_bzero(text, sizeof text);
+    return status;
+}
+
+/* Does not resolve symbolic links, because rotating a password often changes a link's target. */
+static char *absolute_path(const char *path)
+{
+    char *folder = path[0] != '/' ? getcwd(NULL, 0) : NULL, *result = NULL;
+
+    if (path[0] == '/')
+        return strdup(path);
+    if (folder != NULL && asprintf(&result, "%s/%s", folder, path) < 0)
+        result = NULL;
+    free(folder);
+    return result;
+}
+
+/* A pipe can be read only once. A descriptor's path, such as a shell's /dev/fd/63, may later refer to another file,
+ * whose contents must not be sent to a server. */
+static bool can_be_reread(const char *path, int fd)
+{
+    static const char *const descriptors[] = {"/dev/fd/", "/dev/stdin", "/proc/"};
+    struct stat              status;
+
+    for (size_t i = 0; i < sizeof descriptors / sizeof descriptors[0]; i++)
+        if (strncmp(path, descriptors[i], strlen(descriptors[i])) == 0)
+            return false;
+    return fstat(fd, &status) == 0 && S_ISREG(status.st_mode);
+}
+
+int hf__password_open(hf__password **result, const char *path, hf_error *err)
+{
+    int           fd = hf__file_open(path), status;
+    hf__password *password;
+
+    if (fd < 0)
+        return hf__fail_sys(err, HF_EINVALID, errno, "the password file %s cannot be read", path);
+    password = calloc(1, sizeof *password);
+    status = password != NULL ? read_password(&password->last, fd, path, err)
+                              : hf__fail(err, HF_EEXHAUSTED, "out of memory for a password");
+    if (status == HF_OK && can_be_reread(path, fd))
+        password->path = absolute_path(path);
+    close(fd);
+    if (status != HF_OK) {
+        free(password);
+        return status;
+    }
+    pthread_mutex_init(&password->mutex, NULL);
+    *result = password;
+    return HF_OK;
+}
+
+void hf__password_close(hf__password *password)
+{
+    if (password == NULL)
+        return;
+    hf__password_wipe(password->last);
+    free(password->path);
+    pthread_mutex_destroy(&password->mutex);
+    free(password);
+}
+
+void hf__password_wipe(char *text)
+{
+    if (text != NULL)
+        explicit_bzero(text, strlen(text));
+    free(text);
+}
+
+char *hf__password_get(hf__password *password)
+{
+    int   fd = password->path != NULL ? hf__file_open(password->path) : -1;
+    char *line = NULL, *copy;
+
+    if (fd >= 0 && can_be_reread(password->path, fd))
+        read_password(&line, fd, password->path, NULL);
+    if (fd >= 0)
+        close(fd);
+    pthread_mutex_lock(&password->mutex);
+    if (line != NULL && line[0] != '\0') {
+        char *before = password->last;
+        password->last = line;
+        line = before;
+    }
+    copy = strdup(password->last);
+    pthread_mutex_unlock(&password->mutex);
+    hf__password_wipe(line);
+    return copy;
+}
+
+static bool is_blank(char c)
+{
+    return c == ' ' || c == '\t';
+}
+
+const char *hf__password_hint(const char *text)
+{
+    size_t len = strlen(text);
+
+    if (strncmp(text, "\xef\xbb\xbf", 3) == 0 || strncmp(text, "\xff\xfe", 2) == 0 || strncmp(text, "\xfe\xff", 2) == 0)
+        return "the password file begins with a byte-order mark, which counts as part of the password: save it as "
+               "UTF-8 without one";
+    if (len > 0 && (is_blank(text[0]) || is_blank(text[len - 1])))
+        return "the password file's line begins or ends with a space, which counts as part of the password";
+    return NULL;
+}

@@ -1,0 +1,345 @@
+/* SPDX-License-Identifier: MIT */
+/* See url_paste.h. The text may hold a password anywhere, so no message quotes it. */
+#include "base/url/url_paste.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/error.h"
+#include "base/url/url.h"
+#include "base/url/url_options.h"
+
+#define BLANKS " \t\r\n"
+#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+#define UNSAFE "\"<>[\\]^`{|}" /* other parsers allow these in a query, and none of them has a meaning there */
+#define SCHEME_SIZE 48
+#define COUNT(array) (sizeof(array) / sizeof(array)[0])
+
+/* The rewritten URL. What does not fit is dropped, and hf__url_parse() then refuses the URL as too long. */
+typedef struct output {
+    char   text[HF__URL_MAX + 1];
+    size_t len;
+} output;
+
+/* The first match counts. A name that ends with '+' stands for that database with any driver, as SQLAlchemy has it. */
+static const struct {
+    const char *ours, *theirs[10];
+} aliases[] = {
+    {"postgresql", {"postgresql", "postgresql+", "postgres", "postgres+", "pgsql", "psql", "postgis", "timescale"}},
+    {"mysql", {"mysql", "mysql+", "mysql2", "mariadb", "mariadb+", "trilogy", "mysqlgis", "mysql-connector"}},
+    {"redis", {"valkey"}},
+    {"rediss", {"valkeys", "redis+ssl", "redis+tls"}},
+    {"redis+unix", {"redis+socket", "redis-socket", "valkey+socket", "valkey+unix", "unix"}},
+    {"redis-sentinel", {"redis+sentinel", "valkey+sentinel"}},
+    {"rediss-sentinel", {"rediss+sentinel", "valkeys+sentinel"}},
+    {"redis-cluster", {"redis+cluster", "valkey+cluster"}},
+    {"rediss-cluster", {"rediss+cluster", "valkeys+cluster"}},
+    {"sqlite", {"sqlite", "sqlite+", "sqlite3", "file"}},
+    {"zookeeper", {"zk"}},
+};
+
+/* They precede a whole URL, in Java and in Celery. */
+static const char *const wrappers[] = {"jdbc:", "r2dbc:", "db+", "sqla+"};
+
+static const struct {
+    const char *start, *why;
+} refusals[] = {
+    {"sentinel://", "is Celery's, which leaves out the master's name; write redis-sentinel://host1,host2/MASTER"},
+    {"prisma://", "names Prisma's HTTP proxy; give the database's own postgresql:// or mysql:// URL"},
+    {"prisma+", "names Prisma's HTTP proxy; give the database's own postgresql:// URL"},
+    {"http://", "names a web server; write the store's own scheme, such as redis:// or etcd://"},
+    {"https://", "names a web server; write the store's own scheme, such as rediss:// or etcds://"},
+    {"sqlite+pysqlcipher:", "names an encrypted database, which Holdfast cannot open; name another file by sqlite:"},
+    {"$", "begins with '$': a variable was not expanded"},
+    {"\"", "has a quote at its beginning and none at its end"},
+    {"'", "has a quote at its beginning and none at its end"},
+};
+
+static bool starts_with(const char *text, const char *start)
+{
+    return strncasecmp(text, start, strlen(start)) == 0;
+}
+
+static void put(output *out, const char *text)
+{
+    for (; *text != '\0' && out->len < HF__URL_MAX; text++)
+        out->text[out->len++] = *text;
+    out->text[out->len] = '\0';
+}
+
+static void put_escaped(output *out, const char *text, const char *special)
+{
+    for (; *text != '\0'; text++) {
+        char one[4] = {*text};
+        if (strchr(special, *text) != NULL)
+            snprintf(one, sizeof one, "%%%02X", (unsigned char)*text);
+        put(out, one);
+    }
+}
+
+static void put_url(output *out, const char *text)
+{
+    for (; *text != '\0' && *text != '?'; text++)
+        put(out, (char[]){*text, '\0'});
+    put_escaped(out, text, UNSAFE);
+}
+
+/* In the query of a JDBC URL, a '+' is a space. Modifies `text`. */
+static void put_jdbc_url(output *out, char *text)
+{
+    put(out, strsep(&text, "?"));
+    for (const char *before = "?"; text != NULL; before = "%20") {
+        put(out, before);
+        put_escaped(out, strsep(&text, "+"), UNSAFE);
+    }
+}
+
+static char *trim(char *text)
+{
+    size_t len = strlen(text += strspn(text, BLANKS));
+
+    while (len > 0 && strchr(BLANKS, text[len - 1]) != NULL)
+        text[--len] = '\0';
+    return text;
+}
+
+static bool is_comment(const char *text)
+{
+    return strspn(text, BLANKS) > 0 && text[strspn(text, BLANKS)] == '#';
+}
+
+/* `docker run --env-file` and others keep the quotes, the blanks, the comment and the CR of a line in a .env file. */
+static char *unquote(char *text)
+{
+    char *end;
+
+    text = trim(text);
+    if (text[0] != '"' && text[0] != '\'')
+        return text;
+    end = strchr(text + 1, text[0]);
+    while (end != NULL && end[1] != '\0' && !is_comment(end + 1))
+        end = strchr(end + 1, text[0]);
+    if (end == NULL)
+        return text;
+    *end = '\0';
+    return trim(text + 1);
+}
+
+/* ---- Connection strings ------------------------------------------------------------------------------------------ */
+
+/* StackExchange.Redis, as Azure shows it: "name.redis.cache.windows.net:6380,password=...,ssl=True". */
+static bool is_connection_string(const char *text)
+{
+    size_t      len = strspn(text, LETTERS "-_.:[]");
+    const char *port = memrchr(text, ':', len);
+
+    if (len == 0 || text[len] != ',' || strchr(text, '=') == NULL)
+        return false;
+    return port == NULL || text[len - 1] == ']' || port + 1 + strspn(port + 1, "0123456789") == text + len;
+}
+
+static bool has_port(const char *host)
+{
+    return strrchr(host, ':') != NULL && host[strlen(host) - 1] != ']';
+}
+
+/* The values are not percent-encoded, and the default port for TLS is 6380. Modifies `text`. */
+static void put_connection_string(output *out, char *text)
+{
+    static const hf__url_option tls[] = {{"ssl", HF__IGNORED, .when = "yes"}, {NULL}};
+    output                      query = {.len = 0};
+    const char                 *hosts[HF__URL_MAX / 2];
+    size_t                      count = 0;
+    bool                        has_tls = false;
+
+    for (char *value; (value = strsep(&text, ",")) != NULL;) {
+        char *key = trim(strsep(&value, "="));
+        if (value == NULL && key[0] != '\0')
+            hosts[count++] = key;
+        if (value == NULL)
+            continue;
+        value = trim(value);
+        has_tls = has_tls || hf__url_option_find(tls, &(hf_url_param){key, value}) != NULL;
+        put(&query, query.len == 0 ? "?" : "&");
+        put_escaped(&query, key, "%&#");
+        put(&query, "=");
+        put_escaped(&query, value, "%&# ");
+    }
+    put(out, has_tls ? "rediss://" : "redis://");
+    for (size_t i = 0; i < count; i++) {
+        put(out, i > 0 ? "," : "");
+        put(out, hosts[i]);
+        put(out, has_tls && !has_port(hosts[i]) ? ":6380" : "");
+    }
+    put_url(out, query.text);
+    explicit_bzero(&query, sizeof query);
+}
+
+/* ---- Schemes ----------------------------------------------------------------------------------------------------- */
+
+/* Returns what follows the scheme, from its ':' on, or NULL if the text has no scheme. */
+static char *read_scheme(char *text, char scheme[SCHEME_SIZE])
+{
+    size_t len = strspn(text, LETTERS "+-._");
+
+    if (len == 0 || len >= SCHEME_SIZE || text[len] != ':')
+        return NULL;
+    snprintf(scheme, SCHEME_SIZE, "%.*s", (int)len, text);
+    return text + len;
+}
+
+static void lower_case(char *text)
+{
+    for (; *text != '\0'; text++)
+        if (*text >= 'A' && *text <= 'Z')
+            *text = (char)(*text - 'A' + 'a');
+}
+
+static const char *our_scheme(const char *scheme)
+{
+    for (size_t i = 0; i < COUNT(aliases); i++)
+        for (const char *const *name = aliases[i].theirs; *name != NULL; name++)
+            if ((*name)[strlen(*name) - 1] == '+' ? starts_with(scheme, *name) : strcmp(scheme, *name) == 0)
+                return aliases[i].ours;
+    return scheme;
+}
+
+static char *unwrap(char *text)
+{
+    for (size_t i = 0; i < COUNT(wrappers); i++)
+        if (starts_with(text, wrappers[i]))
+            return text + strlen(wrappers[i]);
+    return text;
+}
+
+/* `rest` begins with the scheme's ':'. A wrong guess would open another file than the other clients do. */
+static int check_file(const char *scheme, const char *rest, bool by_sqlalchemy, hf_error *err)
+{
+    const char *name = rest + 1 + strspn(rest + 1, "/");
+
+    if (name[0] == '\0' || name[0] == '?' || starts_with(name, ":memory:"))
+        return hf__fail(err, HF_EINVALID,
+                        "the store URL names a database in memory; write memory: for locks within one process, or "
+                        "sqlite:///path/to/locks.db");
+    if ((by_sqlalchemy && name - rest == 4) || (strcmp(scheme, "file") == 0 && name == rest + 1))
+        return hf__fail(err, HF_EINVALID,
+                        "the store URL has a path that is relative to another program's folder; write the whole path, "
+                        "as in sqlite:///srv/app/locks.db");
+    return HF_OK;
+}
+
+/* Also refuses the lists of properties that Connector/J allows in place of a host. They may hold a password. */
+static int check_jdbc(const char *rest, hf_error *err)
+{
+    size_t      len = strcspn(rest, "?");
+    const char *at = memrchr(rest, '@', len), *host = at != NULL && strcspn(rest, "(;") >= len ? at : rest;
+
+    if (starts_with(rest, "://") && memchr(host, '=', len - (size_t)(host - rest)) == NULL)
+        return HF_OK;
+    return hf__fail(err, HF_EINVALID, "write a JDBC URL like jdbc:mysql://host:port/database?user=NAME&password=...");
+}
+
+/* Returns where the query has this "key=value", or NULL. */
+static char *find_option(char *rest, const char *option)
+{
+    for (char *at = strchr(rest, '?'); at != NULL; at = strchr(at + 1, '&'))
+        if (strcspn(at + 1, "&") == strlen(option) && strncmp(at + 1, option, strlen(option)) == 0)
+            return at + 1;
+    return NULL;
+}
+
+/* To libpq, ssl=true means no verification. To JDBC, R2DBC and asyncpg it means full verification, unless there is an
+ * sslmode=require. */
+static void rename_ssl(char *rest)
+{
+    char *ssl;
+
+    while (find_option(rest, "sslmode=require") == NULL && (ssl = find_option(rest, "ssl=true")) != NULL)
+        memcpy(ssl, "tls", 3);
+}
+
+static int put_alias(output *out, char *text, hf_error *err)
+{
+    char        scheme[SCHEME_SIZE], *inner = unwrap(text), *rest = read_scheme(inner, scheme);
+    bool        is_jdbc = starts_with(text, "jdbc:");
+    const char *ours;
+
+    if (rest == NULL) {
+        put_url(out, text);
+        return HF_OK;
+    }
+    lower_case(scheme);
+    ours = our_scheme(scheme);
+    if (strcmp(ours, "sqlite") == 0) {
+        if (check_file(scheme, rest, strcspn(text, "+") < strcspn(text, ":"), err) != HF_OK)
+            return HF_EINVALID;
+    } else if (is_jdbc && ours != scheme) {
+        if (check_jdbc(rest, err) != HF_OK)
+            return HF_EINVALID;
+    }
+    if (strcmp(ours, "postgresql") == 0)
+        rename_ssl(rest);
+    put(out, ours);
+    if (is_jdbc)
+        put_jdbc_url(out, rest);
+    else
+        put_url(out, rest);
+    return HF_OK;
+}
+
+static int refuse_known_mistakes(const char *text, hf_error *err)
+{
+    size_t      name_len = strspn(text, LETTERS "_ ");
+    const char *value = text + name_len + (text[name_len] == '=');
+
+    if (text[0] == '\0')
+        return hf__fail(err, HF_EINVALID, "the store URL has only blanks or quotes; a variable may not be set");
+    for (size_t i = 0; i < COUNT(refusals); i++)
+        if (starts_with(text, refusals[i].start))
+            return hf__fail(err, HF_EINVALID, "the store URL %s", refusals[i].why);
+    if (text[name_len] != '=')
+        return HF_OK;
+    if (starts_with(value + strspn(value, LETTERS "+-\"' "), "://"))
+        return hf__fail(err, HF_EINVALID,
+                        "the store URL begins with a variable's name; remove all up to the first '='");
+    return hf__fail(err, HF_EINVALID,
+                    "the store URL is a list of key=value pairs, which does not name its kind of database; write "
+                    "postgresql://user:password@host:port/database, or the same with mysql://");
+}
+
+static int rewrite(output *out, char *text, bool (*is_store)(const char *), hf_error *err)
+{
+    char scheme[SCHEME_SIZE];
+    bool is_ours = read_scheme(text, scheme) != NULL && is_store(scheme);
+
+    if (is_connection_string(text) && (!is_ours || strcmp(scheme, "redis") == 0)) { /* a host may be named redis */
+        put_connection_string(out, text);
+        return HF_OK;
+    }
+    if (is_ours) {
+        put_url(out, text);
+        return HF_OK;
+    }
+    if (is_store(text))
+        return hf__fail(err, HF_EINVALID, "the store URL has no colon after its scheme; begin it with \"%s:\"", text);
+    return refuse_known_mistakes(text, err) == HF_OK ? put_alias(out, text, err) : HF_EINVALID;
+}
+
+int hf__url_parse_pasted(hf_url *url, const char *text, bool (*is_store)(const char *scheme), hf_error *err)
+{
+    char   copy[HF__URL_MAX];
+    output out = {.len = 0};
+    int    status;
+
+    if (strlen(text) >= sizeof copy)
+        return hf__url_parse(url, text, err);
+    memset(url, 0, sizeof *url);
+    strcpy(copy, text);
+    status = rewrite(&out, unquote(starts_with(copy, "\xef\xbb\xbf") ? copy + 3 : copy), is_store, err);
+    if (status == HF_OK)
+        status = hf__url_parse(url, out.text, err);
+    explicit_bzero(copy, sizeof copy);
+    explicit_bzero(&out, sizeof out);
+    return status;
+}

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Local queues reduce the load on a store that does not order waiters. A client's waiters for the same name, kind,
+ * mode, weight and request (hf_once) form a queue, and only its head sends attempts.
+ *
+ * Every hand-over still goes through the store, so that the fence rises. When this client releases a grant, the
+ * head's attempt follows the release in the same write. After LOCAL_GRANTS_MAX such grants in a row, the head yields
+ * once to waiters of other clients. While this client holds the name exclusively, the head sends nothing for a third
+ * of the lease.
+ *
+ * All functions run under the client's mutex.
+ */
+#ifndef HF_CORE_LOCAL_QUEUE_H
+#define HF_CORE_LOCAL_QUEUE_H
+
+#include "base/table.h"
+#include "core/machines/acquire.h"
+
+struct hf__held_grant;
+
+/* Returns true if the acquire should join a local queue. */
+bool hf__local_queue_applies(const hf__acquire *acquire);
+
+/* Appends the acquire to its queue. Returns false if out of memory. */
+bool hf__local_queue_join(hf__acquire *acquire);
+
+/* Removes the acquire from its queue, if it is in one. `held` is the grant that it got, or NULL. Wakes the new head,
+ * unless this client holds the name exclusively. */
+void hf__local_queue_leave(hf__acquire *acquire, struct hf__held_grant *held);
+
+/* Empties the acquire's queue, if it is in one. All members then send their own attempts at once. */
+void hf__local_queue_dissolve(hf__acquire *acquire);
+
+/* Returns true while the acquire is not the head, or this client holds the name itself. */
+bool hf__local_queue_must_wait(const hf__acquire *acquire, int64_t now_us);
+
+/* Returns when the head sends an attempt even though this client holds the name; HF_NEVER_US for other members. */
+int64_t hf__local_queue_attempt_us(const hf__acquire *acquire);
+
+/* Saves a member's refusal or failure for the other members. */
+void hf__local_queue_save_status(const hf__acquire *acquire, int64_t now_us);
+
+/* Copies the saved status to a member that timed out without an attempt. Returns false if none is usable. */
+bool hf__local_queue_load_status(hf__acquire *acquire);
+
+/* Call when a grant is being released. Returns the head that may be granted the name next, or NULL. */
+hf__acquire *hf__local_queue_successor(struct hf__held_grant *held);
+
+/* Returns true if the next hand-over must yield to waiters of other clients. */
+bool hf__local_queue_must_yield(const hf__acquire *head);
+
+/* Call when the head's hand-over is prepared. A hand-over that yields restarts the count of local grants. */
+void hf__local_queue_handed_over(const hf__acquire *head);
+
+/* Call when a grant ends without a hand-over. */
+void hf__local_queue_grant_ended(struct hf__held_grant *held);
+
+#endif

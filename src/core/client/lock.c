@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: MIT */
+/* Waking a handle's acquires, and signalling losses on its descriptor. */
+#include "core/client/lock.h"
+
+#include <utlist.h>
+
+#include "core/client/client.h"
+#include "core/machines/acquire.h"
+#include "core/values/job.h"
+
+void hf__lock_wake_acquires(hf_lock *lock)
+{
+    hf__acquire *a;
+
+    DL_FOREACH (lock->acquires, a)
+        a->wake(a);
+}
+
+void hf__lock_lost_add(hf_lock *lock)
+{
+    if (lock->lost_count++ == 0 && !lock->lost_orphaned)
+        hf__wakeup_set(&lock->has_lost);
+    hf__lock_wake_acquires(lock); /* acquires in the handle queue end with HF_LOST */
+}
+
+void hf__lock_lost_remove(hf_lock *lock)
+{
+    if (--lock->lost_count == 0 && !lock->lost_orphaned)
+        hf__wakeup_clear(&lock->has_lost);
+}
+
+void hf__lock_lost_orphan(hf_lock *lock)
+{
+    lock->lost_count--;
+    lock->lost_orphaned = true;
+}
+
+void hf__lock_lost_clear(hf_lock *lock)
+{
+    if (!lock->lost_orphaned || lock->lost_count > 0)
+        return;
+    lock->lost_orphaned = false;
+    hf__wakeup_clear(&lock->has_lost);
+}
+
+int64_t hf__lock_lease_ms(const hf_lock *lock)
+{
+    int64_t lease_ms = lock->lease_ms > 0 ? lock->lease_ms : lock->client->watchdog_ms;
+
+    return lock->max_hold_ms > 0 && lock->max_hold_ms < lease_ms ? lock->max_hold_ms : lease_ms;
+}
+
+hf__period hf__lock_period(const hf_lock *lock)
+{
+    return lock->named.label[0] != '\0' ? lock->named : hf__job_period(lock->calendar, lock->begun_ms);
+}

@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: MIT */
+/* The state of a lock handle. api/handle.c creates and frees it. The client's mutex guards the mutable fields, and
+ * all functions here run under it. */
+#ifndef HF_CORE_LOCK_H
+#define HF_CORE_LOCK_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <holdfast/store.h>
+
+#include "base/os/wakeup.h"
+#include "base/time/calendar.h"
+
+struct hf__acquire;
+struct hf__all;
+struct hf__result;
+
+struct hf_lock {
+    hf_client  *client; /* NULL: hf_all */
+    hf_lost_fn *lost;
+    void       *lost_arg;
+    int64_t     lease_ms; /* fixed; 0: the watchdog's */
+    int64_t     max_hold_ms, min_hold_ms;
+    int64_t     limit, weight;
+    uint64_t    number; /* identifies the handle as an owner */
+    int         kind, mode;
+    bool        fair;
+    bool        breaks_itself; /* for hf_forget(), so its loss is not counted */
+    bool        by_handle;     /* owner = HF_OWNER_HANDLE */
+
+    bool                occupied;      /* by a handle-owned acquire or grant; further acquires queue */
+    bool                cancel_next;   /* hf_cancel() found no waiter */
+    bool                dropped;       /* by hf_free_start(): no callback runs, and the last op frees the handle */
+    struct hf__acquire *acquires;      /* in progress through this handle */
+    unsigned            ops;           /* non-blocking operations in progress */
+    unsigned            done_ops;      /* those that wait for hf_dispatch() */
+    unsigned            level_count;   /* levels held through this handle */
+    unsigned            grant_links;   /* hf__levels records that point to this handle */
+    bool                lost_orphaned; /* see hf__lock_lost_orphan() */
+    unsigned            lost_count;    /* lost grants that have not been released yet */
+    hf__wakeup          has_lost;      /* of hf_lost_fd(); closed until its first call */
+
+    bool               once; /* made by hf_once() */
+    hf_once_terms      terms;
+    struct hf__result *result;   /* of the last HF_DONE, or NULL */
+    hf__calendar      *calendar; /* NULL: not a job */
+    int64_t            begun_ms; /* as in hf_once_options */
+    hf__period         named;    /* by hf_once_options.period; otherwise all zero */
+    hf__period         period;   /* of the last acquire that occupied the handle */
+
+    struct hf__all *all; /* hf_all only */
+    size_t          name_len;
+    const char     *note;
+    char            name[]; /* followed by the note */
+};
+
+/* Wakes all acquires in progress through this handle. */
+void hf__lock_wake_acquires(hf_lock *lock);
+
+/* These count a lost grant and its release. The lost fd is readable while the count is above 0. */
+void hf__lock_lost_add(hf_lock *lock);
+void hf__lock_lost_remove(hf_lock *lock);
+
+/* A lost grant whose thread has ended is never released. The fd stays readable until the next grant clears it. */
+void hf__lock_lost_orphan(hf_lock *lock);
+void hf__lock_lost_clear(hf_lock *lock);
+
+/* Returns the period to which an acquire of a job belongs if it begins now. */
+hf__period hf__lock_period(const hf_lock *lock);
+
+/* Returns the lease with which a grant begins. */
+int64_t hf__lock_lease_ms(const hf_lock *lock);
+
+#endif

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * hf_all: acquires several locks, all or none. It blocks only while it holds no member: it waits for the member that
+ * was refused last, then tries the others without waiting. So two callers with opposite orders cannot deadlock.
+ */
+#ifndef HF_CORE_ALL_H
+#define HF_CORE_ALL_H
+
+#include <holdfast/store.h>
+
+#include "core/grants/accessors.h"
+
+/* Returns NULL if out of memory. */
+struct hf__all *hf__all_new(hf_lock *const members[], size_t count);
+
+/* Returns HF_EFORKED if any member belongs to the parent process, otherwise HF_OK. */
+int hf__all_check_fork(const hf_lock *lock, hf_error *err);
+
+/* These implement the public functions of the same names for a handle made by hf_all(). */
+int     hf__all_acquire(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_grant *grant, hf_error *err);
+int     hf__all_release(hf_lock *lock, hf_error *err);
+int64_t hf__all_left(hf_lock *lock, hf__left_fn *left);
+int     hf__all_renew(hf_lock *lock, int64_t lease_ms, hf_error *err);
+int     hf__all_cancel(hf_lock *lock);
+void    hf__all_free(hf_lock *lock);
+
+#endif

@@ -1,0 +1,583 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * A non-blocking operation (op) is in one state at a time: ready to be stepped, in flight at the store, asleep until
+ * a timer or notification, or done and waiting for hf_dispatch(). Only the worker's thread steps an op.
+ */
+#include "core/drivers/worker.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <utlist.h>
+
+#include "base/error.h"
+#include "base/heap.h"
+#include "base/threads/loop.h"
+#include "base/time/clock.h"
+#include "core/client/call.h"
+#include "core/client/callbacks.h"
+#include "core/client/client.h"
+#include "core/client/lock.h"
+#include "core/client/window.h"
+#include "core/machines/acquire.h"
+#include "core/machines/release.h"
+
+enum op_state { OP_UNLISTED, OP_READY, OP_IN_FLIGHT, OP_ASLEEP };
+enum op_kind { OP_ACQUIRE, OP_RELEASE };
+
+typedef struct hf__op {
+    struct hf__op *prev, *next;
+    hf_lock       *lock;
+    hf_client     *client;
+    hf_done_fn    *done;
+    void          *arg;
+    hf__timer      timer;
+    unsigned char  kind, state; /* under the mutex */
+    unsigned char  step;        /* enum hf__acquire_next */
+    bool           replied, deferred;
+    int            status;
+    union {
+        hf__acquire acquire;
+        struct {
+            hf__release release;
+            hf_error    err;
+        };
+    };
+} hf__op;
+
+void hf__worker_init(hf__worker *worker, hf_client *client)
+{
+    hf__loop_init(&worker->loop, hf__worker_step, client);
+    worker->loop.events = POLLIN;
+    worker->has_done = HF__WAKEUP_CLOSED;
+}
+
+void hf__worker_finish(hf__worker *worker)
+{
+    hf__loop_finish(&worker->loop);
+    hf__heap_finish(&worker->timers);
+    hf__wakeup_close(&worker->has_done);
+    hf__bell_give_back(worker->bell);
+}
+
+/* Under the mutex. */
+static void make_ready(hf__op *op)
+{
+    hf__worker *worker = &op->client->worker;
+
+    if (op->state == OP_ASLEEP)
+        hf__heap_remove(&worker->timers, &op->timer);
+    op->state = OP_READY;
+    DL_APPEND(worker->ready, op);
+    hf__loop_wake(&worker->loop);
+}
+
+static void op_wake(hf__acquire *acquire)
+{
+    hf__op *op = (hf__op *)((char *)acquire - offsetof(hf__op, acquire));
+
+    if (op->state == OP_ASLEEP)
+        make_ready(op);
+}
+
+static void release_wake(hf__window_entry *entry)
+{
+    hf__op *op = (hf__op *)((char *)entry - offsetof(hf__op, release.entry));
+
+    if (op->state == OP_ASLEEP)
+        make_ready(op);
+}
+
+static void op_on_reply(hf_request *request)
+{
+    hf__op    *op = request->owner;
+    hf_client *client = op->client;
+
+    hf__call_note_done(request);
+    hf__client_lock(client);
+    op->replied = true;
+    make_ready(op);
+    hf__client_unlock(client);
+}
+
+/* Under the mutex. */
+static void make_done(hf__op *op)
+{
+    hf__worker *worker = &op->client->worker;
+
+    op->state = OP_UNLISTED;
+    op->lock->ops--;
+    worker->pending--;
+    if (op->lock->dropped) {
+        free(op);
+        return;
+    }
+    op->lock->done_ops++;
+    DL_APPEND(worker->done, op);
+    hf__wakeup_set(&worker->has_done);
+    pthread_cond_broadcast(&op->client->idle); /* hf_free() may wait for it */
+}
+
+/* Under the mutex. An op that became due meanwhile is made ready instead. */
+static void put_to_sleep(hf__op *op)
+{
+    int64_t now_us = hf__now_us(), wake_us;
+
+    if (op->kind == OP_ACQUIRE) {
+        op->acquire.parked = true;
+        wake_us = hf__acquire_is_due(&op->acquire, now_us) ? 0 : op->acquire.wake_us;
+    } else {
+        wake_us = hf__release_waits_until(&op->release);
+    }
+    if (wake_us <= now_us) {
+        make_ready(op);
+        return;
+    }
+    op->state = OP_ASLEEP;
+    hf__heap_set(&op->client->worker.timers, &op->timer, wake_us);
+}
+
+static hf_request *op_request(hf__op *op)
+{
+    return op->kind == OP_ACQUIRE ? &op->acquire.request : &op->release.request;
+}
+
+/* Once its request is begun, the op may be completed, dispatched and freed. */
+static void send(hf__op *op)
+{
+    hf_request  *request = op_request(op);
+    hf_store    *store = op->client->store;
+    hf__acquire *next = op->kind == OP_RELEASE ? op->release.next : NULL;
+
+    request->owner = op;
+    request->done = op_on_reply;
+    hf__call_begin(store, request);
+    if (next != NULL)
+        hf__call_begin(store, &next->request);
+}
+
+/* Runs the op's state machine after a reply or a sleep. */
+static void advance(hf__op *op)
+{
+    bool replied = op->replied;
+
+    op->replied = false;
+    if (op->kind == OP_ACQUIRE) {
+        op->step = (unsigned char)(replied ? hf__acquire_on_reply(&op->acquire) : hf__acquire_on_wake(&op->acquire));
+        op->status = op->acquire.status;
+    } else if (!replied && hf__release_end_wait(&op->release)) {
+        op->step = HF__NEXT_SEND;
+    } else {
+        op->step = hf__release_on_reply(&op->release, &op->err) ? HF__NEXT_SEND : HF__NEXT_DONE;
+        op->status = op->release.status;
+    }
+}
+
+static void wind_up(hf_lock *lock);
+
+/* Runs on the worker's thread, while the op is in no list. */
+static void op_step(hf__op *op)
+{
+    hf_client    *client = op->client;
+    hf_lock      *lock = op->lock;
+    unsigned char step;
+    bool          winds_up;
+
+    if (op->replied || op->step == HF__NEXT_SLEEP)
+        advance(op);
+    else if (op->deferred)
+        hf__acquire_refresh(&op->acquire);
+    step = op->step;
+    hf__client_lock(client);
+    winds_up = step == HF__NEXT_DONE && lock->dropped;
+    lock->ops += winds_up;
+    if (step == HF__NEXT_DONE)
+        make_done(op);
+    else if (step == HF__NEXT_SLEEP)
+        put_to_sleep(op);
+    else
+        op->state = OP_IN_FLIGHT;
+    hf__client_unlock(client);
+    /* A done op may be freed by now. An op to be sent is still valid, because only its reply can move it on. */
+    if (step == HF__NEXT_SEND)
+        send(op);
+    else if (winds_up)
+        wind_up(lock);
+}
+
+static hf__op *op_of(hf__timer *timer)
+{
+    return (hf__op *)((char *)timer - offsetof(hf__op, timer));
+}
+
+/* Under the mutex. */
+static hf__op *take_ready(hf__worker *worker, int64_t now_us)
+{
+    hf__timer *top = hf__heap_top(&worker->timers);
+    hf__op    *op, **list;
+
+    if (top != NULL && top->at_us <= now_us)
+        make_ready(op_of(top));
+    list = worker->ready != NULL ? &worker->ready : &worker->deferred;
+    op = *list;
+    if (op != NULL) {
+        DL_DELETE(*list, op);
+        op->state = OP_UNLISTED;
+    }
+    return op;
+}
+
+/* Under the mutex. */
+static void notice_stops(hf_client *client)
+{
+    hf__worker *worker = &client->worker;
+
+    if (worker->bell == NULL)
+        return;
+    if (worker->ready == NULL) /* the worker may sleep next */
+        worker->loop.fd = hf__bell_arm(worker->bell);
+    if (hf__bell_has_rung(worker->bell))
+        hf__acquires_notice_stops(client);
+}
+
+int64_t hf__worker_step(void *arg)
+{
+    hf_client  *client = arg;
+    hf__worker *worker = &client->worker;
+    hf__timer  *top;
+    hf__op     *op;
+    int64_t     next_us;
+
+    for (;;) {
+        hf__client_lock(client);
+        notice_stops(client);
+        op = take_ready(worker, hf__now_us());
+        top = hf__heap_top(&worker->timers);
+        next_us = top != NULL ? top->at_us : HF_NEVER_US;
+        hf__client_unlock(client);
+        if (op == NULL)
+            return next_us;
+        op_step(op);
+    }
+}
+
+/* Under the mutex. */
+static int worker_start(hf_client *client, hf_error *err)
+{
+    int result = client->manual ? 0 : hf__loop_start(&client->worker.loop, "hf-worker");
+
+    if (result != 0)
+        return hf__fail_sys(err, HF_EEXHAUSTED, result,
+                            "cannot start the thread for stops and non-blocking operations");
+    return HF_OK;
+}
+
+/* Under the mutex. */
+static int take_bell(hf__worker *worker, hf_error *err)
+{
+    worker->bell = hf__bell_take();
+    if (worker->bell == NULL)
+        return hf__fail_sys(err, HF_EEXHAUSTED, errno, "cannot create the descriptor by which a stop ends a wait");
+    hf__loop_wake(&worker->loop);
+    return HF_OK;
+}
+
+int hf__worker_listen_for_stops(hf_client *client, hf_error *err)
+{
+    int status;
+
+    hf__client_lock(client);
+    status = client->closed ? hf__fail(err, HF_ECLOSED, "the client was closed") : worker_start(client, err);
+    if (status == HF_OK && client->worker.bell == NULL)
+        status = take_bell(&client->worker, err);
+    hf__client_unlock(client);
+    return status;
+}
+
+static int op_new(hf__op **op, hf_lock *lock, unsigned char kind, hf_done_fn *done, void *arg)
+{
+    hf_client *client = lock->client;
+    int        status;
+
+    *op = calloc(1, sizeof **op);
+    if (*op == NULL)
+        return HF_EEXHAUSTED;
+    (*op)->lock = lock;
+    (*op)->client = client;
+    (*op)->kind = kind;
+    (*op)->done = done;
+    (*op)->arg = arg;
+    hf__client_lock(client);
+    status = client->closed ? HF_ECLOSED : worker_start(client, NULL);
+    if (status == HF_OK && !hf__heap_reserve(&client->worker.timers, client->worker.pending + 1))
+        status = HF_EEXHAUSTED;
+    if (status == HF_OK) {
+        client->worker.pending++;
+        lock->ops++;
+    }
+    hf__client_unlock(client);
+    if (status != HF_OK)
+        free(*op);
+    return status;
+}
+
+/* Under the mutex. */
+static void cancel_acquires(hf_lock *lock)
+{
+    hf__acquire *acquire;
+
+    DL_FOREACH (lock->acquires, acquire) {
+        acquire->bounds.stop = NULL; /* its memory may go with the handle */
+        hf__acquire_cancel(acquire);
+    }
+}
+
+/* Under the mutex. */
+static void discard_outcomes(hf_lock *lock)
+{
+    hf__worker *worker = &lock->client->worker;
+    hf__op     *op, *next;
+
+    DL_FOREACH_SAFE (worker->done, op, next) {
+        if (lock->done_ops == 0)
+            break;
+        if (op->lock != lock)
+            continue;
+        lock->done_ops--;
+        DL_DELETE(worker->done, op);
+        free(op);
+    }
+}
+
+void hf__worker_cancel(hf_lock *lock)
+{
+    hf_client *client = lock->client;
+
+    hf__client_lock(client);
+    cancel_acquires(lock);
+    while (lock->ops > 0) {
+        if (!client->manual) {
+            pthread_cond_wait(&client->idle, &client->mutex);
+            continue;
+        }
+        hf__client_unlock(client);
+        hf__worker_step(client);
+        hf__client_lock(client);
+    }
+    discard_outcomes(lock);
+    hf__client_unlock(client);
+}
+
+/* Under the mutex. The backlog of a store with HF_CAP_IN_CALL is in the worker, and must not delay releases. */
+static void defer(hf__op *op)
+{
+    op->state = OP_READY;
+    op->deferred = true;
+    DL_APPEND(op->client->worker.deferred, op);
+    hf__loop_wake(&op->client->worker.loop);
+}
+
+/* Under the mutex. The worker may have to set an earlier timer. */
+static void await_window(hf__op *op)
+{
+    put_to_sleep(op);
+    if (op->state == OP_ASLEEP)
+        hf__loop_wake(&op->client->worker.loop);
+}
+
+static void op_launch(hf__op *op)
+{
+    hf_client *client = op->client;
+
+    hf__client_lock(client);
+    if (op->step == HF__NEXT_DONE)
+        make_done(op);
+    else if (op->kind == OP_RELEASE)
+        await_window(op);
+    else if (op->acquire.serial)
+        defer(op);
+    else
+        make_ready(op);
+    hf__client_unlock(client);
+}
+
+int hf__worker_acquire(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_done_fn *done, void *arg)
+{
+    const hf__bounds bounds = {.until_us = HF_NEVER_US, .stop = stop};
+    hf__op          *op;
+    int              status = stop != NULL ? hf__worker_listen_for_stops(lock->client, NULL) : HF_OK;
+
+    if (status != HF_OK || (status = op_new(&op, lock, OP_ACQUIRE, done, arg)) != HF_OK)
+        return status;
+    op->acquire.wake = op_wake;
+    op->acquire.serial = hf__client_can(lock->client, HF_CAP_IN_CALL);
+    op->step = (unsigned char)hf__acquire_begin(&op->acquire, lock, wait_ms, true, &bounds);
+    op->status = op->acquire.status;
+    op_launch(op);
+    return HF_OK;
+}
+
+static int release_op_new(hf__op **op, hf_lock *lock, hf_done_fn *done, void *arg)
+{
+    int status = op_new(op, lock, OP_RELEASE, done, arg);
+
+    if (status == HF_OK && !hf__client_can(lock->client, HF_CAP_IN_CALL))
+        (*op)->release.entry.wake = release_wake;
+    return status;
+}
+
+static void launch_release(hf__op *op)
+{
+    op->step = op->release.held != NULL ? HF__NEXT_SLEEP : HF__NEXT_DONE;
+    op_launch(op);
+}
+
+int hf__worker_release(hf_lock *lock, struct hf__result *result, hf_done_fn *done, void *arg)
+{
+    hf__op *op;
+    int     status = release_op_new(&op, lock, done, arg);
+
+    if (status != HF_OK) {
+        free(result);
+        return status;
+    }
+    op->status = hf__release_begin(&op->release, lock, result, &op->err);
+    launch_release(op);
+    return HF_OK;
+}
+
+int hf__worker_downgrade(hf_lock *lock, hf_done_fn *done, void *arg)
+{
+    hf__op *op;
+    int     status = release_op_new(&op, lock, done, arg);
+
+    if (status != HF_OK)
+        return status;
+    op->status = hf__release_begin_downgrade(&op->release, lock, &op->err);
+    launch_release(op);
+    return HF_OK;
+}
+
+static bool has_levels(hf_lock *lock)
+{
+    bool any;
+
+    hf__client_lock(lock->client);
+    any = lock->level_count > 0;
+    hf__client_unlock(lock->client);
+    return any;
+}
+
+/* Starts the releases of a dropped handle, and frees it if no op is left. The caller has added one to lock->ops, which
+ * keeps other threads from freeing it meanwhile. */
+static void wind_up(hf_lock *lock)
+{
+    hf_client *client = lock->client;
+    hf__op    *op;
+    bool       last;
+
+    while (has_levels(lock) && release_op_new(&op, lock, NULL, NULL) == HF_OK) {
+        hf__release_begin_drop(&op->release, lock);
+        launch_release(op);
+    }
+    hf__client_lock(client);
+    last = --lock->ops == 0;
+    hf__client_unlock(client);
+    if (!last)
+        return;
+    hf__release_and_free(lock);
+    hf__client_lock(client);
+    hf__client_leave(client);
+    hf__client_unlock(client);
+}
+
+/* A dropped handle counts as a call in progress, so hf_close() waits for it. */
+bool hf__worker_drop(hf_lock *lock)
+{
+    hf_client *client = lock->client;
+    bool       open;
+
+    hf__client_lock(client);
+    open = hf__client_enter(client, NULL) == HF_OK;
+    if (open) {
+        lock->dropped = true;
+        lock->ops++;
+        cancel_acquires(lock);
+        discard_outcomes(lock);
+        hf__callbacks_cancel(client, NULL, lock);
+        hf__wakeup_close(&lock->has_lost);
+    }
+    hf__client_unlock(client);
+    if (open)
+        wind_up(lock);
+    return open;
+}
+
+int hf__worker_fd(hf_client *client)
+{
+    hf__worker *worker = &client->worker;
+    int         fd;
+
+    hf__client_lock(client);
+    if (worker->has_done.fd < 0 && hf__wakeup_open(&worker->has_done) && worker->done != NULL)
+        hf__wakeup_set(&worker->has_done);
+    fd = worker->has_done.fd >= 0 ? worker->has_done.fd : HF_EEXHAUSTED;
+    hf__client_unlock(client);
+    return fd;
+}
+
+static void op_dispatch(hf__op *op)
+{
+    const hf_error *err = op->kind == OP_ACQUIRE ? &op->acquire.err : &op->err;
+    const hf_grant *grant = op->kind == OP_ACQUIRE && op->status == HF_OK ? &op->acquire.grant : NULL;
+
+    HF_ASSERT_UNLOCKED("the core holds no lock when it runs a callback");
+    op->done(op->lock, op->status, grant, op->status == HF_OK ? NULL : err, op->arg);
+    free(op);
+}
+
+/* Takes one op at a time, because a callback may free the handle of another op. */
+static hf__op *take_done(hf_client *client)
+{
+    hf__op *op;
+
+    hf__client_lock(client);
+    op = client->worker.done;
+    if (op != NULL) {
+        DL_DELETE(client->worker.done, op);
+        op->lock->done_ops--;
+    }
+    hf__client_unlock(client);
+    return op;
+}
+
+/* Under the mutex. Resets the fd and counts the done ops. Ops that finish later wait for the next dispatch. */
+static int begin_dispatch(hf__worker *worker)
+{
+    hf__op *op;
+    int     count;
+
+    hf__wakeup_clear(&worker->has_done);
+    DL_COUNT(worker->done, op, count);
+    return count;
+}
+
+int hf__worker_dispatch(hf_client *client)
+{
+    hf__op *op;
+    int     count;
+    int     called = 0;
+
+    hf__client_lock(client);
+    hf__client_ref(client); /* a callback may close it */
+    count = begin_dispatch(&client->worker);
+    hf__client_unlock(client);
+    while (called < count && (op = take_done(client)) != NULL) {
+        op_dispatch(op);
+        called++;
+    }
+    hf__client_unref(client);
+    return called;
+}

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The worker drives non-blocking acquires and releases, and queues their results for hf_dispatch(). It also wakes
+ * the acquires whose stop is requested. Its thread starts with the first such operation or stoppable acquire.
+ */
+#ifndef HF_CORE_WORKER_H
+#define HF_CORE_WORKER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <holdfast.h>
+
+#include "base/heap.h"
+#include "base/os/wakeup.h"
+#include "base/threads/bell.h"
+#include "base/threads/loop.h"
+
+struct hf__op;
+struct hf__result;
+
+typedef struct hf__worker {
+    hf__loop loop;
+
+    /* Under the client's mutex. */
+    struct hf__op *ready;    /* to be stepped */
+    struct hf__op *deferred; /* new acquires on a store with HF_CAP_IN_CALL; stepped when no other op is ready */
+    struct hf__op *done;     /* for hf_dispatch */
+    hf__heap       timers;   /* sleeping operations */
+    unsigned       pending;  /* begun and not done */
+    hf__wakeup     has_done; /* of hf_fd(); closed until its first call */
+    hf__bell      *bell;     /* rings when a stop is requested; NULL until the first stoppable acquire */
+} hf__worker;
+
+void    hf__worker_init(hf__worker *worker, struct hf_client *client);
+void    hf__worker_finish(hf__worker *worker);
+int64_t hf__worker_step(void *client);
+
+/* Call before an acquire with a stop. Returns HF_OK, HF_ECLOSED or HF_EEXHAUSTED. */
+int hf__worker_listen_for_stops(hf_client *client, hf_error *err);
+
+/* Cancels the operations of a handle that is about to be freed, and waits for them. Their `done` is not called. */
+void hf__worker_cancel(struct hf_lock *lock);
+
+/* Implements hf_free_start(). Returns false if the client is closed, and has then done nothing. */
+bool hf__worker_drop(struct hf_lock *lock);
+
+/* These implement the non-blocking functions for valid arguments. A release with a result, which it takes over, is
+ * hf_complete_start(). */
+int hf__worker_acquire(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_done_fn *done, void *arg);
+int hf__worker_release(hf_lock *lock, struct hf__result *result, hf_done_fn *done, void *arg);
+int hf__worker_downgrade(hf_lock *lock, hf_done_fn *done, void *arg);
+int hf__worker_fd(hf_client *client);
+int hf__worker_dispatch(hf_client *client);
+
+#endif

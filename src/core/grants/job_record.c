@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: MIT */
+/* The two requests that write a record. */
+#include "core/grants/job_record.h"
+
+#include <sys/param.h>
+
+#include "base/time/clock.h"
+#include "core/client/client.h"
+#include "core/client/lock.h"
+#include "core/client/once.h"
+#include "core/grants/pending_release.h"
+#include "core/values/job.h"
+
+#define KEEP_PERIODS 100
+#define KEEP_MIN_PERIODS 3 /* a success is missed only after two */
+#define KEEP_MIN_MS (35 * INT64_C(86400000))
+#define LEASE_MAX_MS 5000 /* a writer that dies blocks the record this long */
+
+static int64_t keep_ms(const hf__calendar *calendar)
+{
+    int64_t ms = MIN(KEEP_PERIODS * calendar->length_ms, HF_LEASE_MAX_MS);
+
+    return MAX(ms, MAX(KEEP_MIN_MS, KEEP_MIN_PERIODS * calendar->length_ms));
+}
+
+/* A period that is made up would move the job's last success back, and a future one would silence its alert. */
+static bool is_recorded(const hf_lock *lock, const hf__period *period)
+{
+    return lock->named.label[0] == '\0' || period->start_ms == hf__job_period(lock->calendar, lock->begun_ms).start_ms;
+}
+
+hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *prefix, const hf__period *period, hf_request *request,
+                                     int64_t deadline_us, bool later)
+{
+    hf_once_terms   terms = {.keep_ms = keep_ms(lock->calendar), .counted = true};
+    char            name[HF_NAME_MAX + 1], note[HF_JOB_NOTE_SIZE];
+    int64_t         now_us = hf__now_us();
+    hf__held_grant *record;
+
+    if (!is_recorded(lock, period))
+        return NULL;
+    hf__job_note_format(note, period);
+    record = hf__held_grant_new_derived(lock, hf__job_record_name(name, lock->name, prefix), &terms, note);
+    if (record == NULL) {
+        lock->client->stats.unrecorded++;
+        return NULL;
+    }
+    record->claim.fair = false;
+    if (record->claim.lease_ms > LEASE_MAX_MS)
+        record->claim.lease_ms = LEASE_MAX_MS;
+    if (later || now_us >= deadline_us) {
+        hf__pending_release_add_attempt(record, now_us);
+        return NULL;
+    }
+    hf__held_grant_fill_mark(record, request, deadline_us, now_us);
+    return record;
+}
+
+hf__held_grant *hf__job_record_on_reply(hf__held_grant *record, hf_request *request)
+{
+    int64_t now_us = hf__now_us();
+
+    record->client->stats.server_errors += request->status != HF_OK;
+    if (request->verb == HF_VERB_ATTEMPT) {
+        if (!hf__held_grant_mark_is_settled(record, request)) {
+            hf__pending_release_add_attempt(record, now_us);
+            return NULL;
+        }
+        hf__held_grant_fill_release(record, request, request->deadline_us);
+        if (now_us < request->deadline_us)
+            return record;
+        request->status = HF_EUNREACHABLE;
+    }
+    if (request->status == HF_OK)
+        hf__held_grant_unref(record);
+    else
+        hf__pending_release_add(record, request, now_us);
+    return NULL;
+}

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: MIT */
+/* The claim on a period, from the start of an acquire until the caller has the grant. */
+#include "core/machines/job_acquire.h"
+
+#include <sys/param.h>
+
+#include "base/error.h"
+#include "base/time/clock.h"
+#include "core/client/client.h"
+#include "core/client/lock.h"
+#include "core/grants/job_record.h"
+#include "core/values/job.h"
+
+void hf__job_acquire_init(hf__job_acquire *job, hf_lock *lock, int64_t now_us)
+{
+    *job = (hf__job_acquire){.lock = lock, .period = hf__lock_period(lock)};
+    job->end_us = now_us + (job->period.end_ms * HF_US_PER_MS - hf__wall_us());
+    job->undone_us = INT64_MIN; /* the period may have ended before this host booted */
+    if (lock->named.label[0] != '\0')
+        job->undone_us = now_us; /* the caller knows that it is late */
+}
+
+/* The claim is held while the caller waits for the name. So it gets a long lease only with the confirmation. */
+hf__held_grant *hf__job_acquire_claim(const hf__job_acquire *job, int64_t now_us)
+{
+    hf_lock        *lock = job->lock;
+    hf_once_terms   terms = lock->terms;
+    int64_t         keep_ms = hf__ms_until(job->end_us, now_us) + hf__job_grace_ms(lock->calendar);
+    hf_period       period;
+    hf__held_grant *held;
+
+    if (terms.keep_ms < keep_ms)
+        terms.keep_ms = keep_ms;
+    hf__job_describe_period(&period, lock->name, &job->period);
+    held = hf__held_grant_new_derived(lock, period.name, &terms, lock->note);
+    if (held != NULL)
+        held->claim.lease_ms = MIN(held->claim.lease_ms, lock->client->watchdog_ms);
+    return held;
+}
+
+/* The other half of the grace allows for the clocks of other hosts. */
+int hf__job_acquire_saw_undone(hf__job_acquire *job, int64_t sent_us, int64_t now_us, hf_error *err)
+{
+    int64_t from_us = job->undone_us > job->end_us ? job->undone_us : job->end_us;
+
+    if (now_us - from_us > hf__job_grace_ms(job->lock->calendar) / 2 * HF_US_PER_MS)
+        return hf__fail(err, HF_EUNREACHABLE,
+                        "the period %s ended while this waiter was paused or cut off from the store, so it may be done "
+                        "already; call again for the current period",
+                        job->period.label);
+    job->undone_us = sent_us;
+    return HF_OK;
+}
+
+bool hf__job_acquire_record(hf__job_acquire *job, hf_request *request, int64_t deadline_us, bool later)
+{
+    if (job->record != NULL)
+        job->record = hf__job_record_on_reply(job->record, request);
+    else if (!job->recorded && job->grant->state == HF__GRANT_HELD)
+        job->record = hf__job_record_begin(job->lock, HF_JOB_BEGUN, &job->period, request, deadline_us, later);
+    else
+        return false;
+    job->recorded = true; /* the renewer repeats a failed write */
+    return job->record != NULL;
+}
+
+void hf__job_acquire_confirm(hf__job_acquire *job, hf_request *request, int64_t deadline_us, int64_t now_us)
+{
+    hf__held_grant_fill_attempt(job->grant, request, deadline_us, now_us);
+    job->claim = job->grant->claim;
+    job->claim.lease_ms = hf__lock_lease_ms(job->lock);
+    hf__held_grant_note_request(job->grant, job->claim.lease_ms, deadline_us);
+    job->sent_us = now_us;
+    request->claim = &job->claim;
+}
+
+bool hf__job_acquire_confirmed(hf__job_acquire *job, const hf_request *request, int64_t now_us)
+{
+    const hf_verdict *verdict = &request->verdict;
+    hf__held_grant   *grant = job->grant;
+    hf_renewal        renewal = {
+               .answer = verdict->answer == HF_GRANTED ? HF_RENEWAL_RENEWED : HF_RENEWAL_GONE,
+               .lease_ms = MIN(verdict->lease_ms, job->claim.lease_ms),
+               .again_ms = verdict->again_ms,
+    };
+
+    grant->claim.mark = job->claim.mark; /* after a break, the store may have granted the claim anew */
+    if (request->status != HF_OK) {
+        if (request->not_after_us > grant->not_after_us)
+            grant->not_after_us = request->not_after_us;
+        return false;
+    }
+    if (verdict->answer == HF_GRANTED) {
+        grant->claim.fence = verdict->fence;
+        grant->claim.lease_ms = job->claim.lease_ms;
+    }
+    hf__held_grant_renewed(grant, &renewal, job->sent_us, now_us);
+    return grant->state == HF__GRANT_HELD;
+}
+
+/* No other caller had done the period when the last successful renewal was sent. */
+hf__held_grant *hf__job_acquire_drop(hf__job_acquire *job, int64_t now_us)
+{
+    hf__held_grant *grant = job->grant;
+
+    job->grant = NULL;
+    job->undone_us = grant->deadline_us - grant->claim.lease_ms * HF_US_PER_MS;
+    hf__held_grant_end(grant, now_us);
+    return grant;
+}

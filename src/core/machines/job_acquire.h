@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: MIT */
+/* What a job (job.h) adds to the state machine in acquire.c. All functions run under the mutex. */
+#ifndef HF_CORE_JOB_ACQUIRE_H
+#define HF_CORE_JOB_ACQUIRE_H
+
+#include "base/time/calendar.h"
+#include "core/grants/held_grant.h"
+
+#define HF_JOB_LOOK_MS 10000 /* a waiter attempts at least this often, which is well within hf__job_grace_ms() */
+
+typedef struct hf__job_acquire {
+    hf_lock        *lock;
+    hf__period      period;
+    hf__held_grant *grant;  /* of the period; renewed while the acquire waits for the name */
+    hf__held_grant *record; /* being written */
+    bool            recorded;
+    bool            restart;   /* the period's grant has ended: undo both claims, and begin again */
+    int64_t         end_us;    /* of the period */
+    int64_t         undone_us; /* the period was not done at this time */
+    hf_verdict      verdict;   /* that granted the name */
+    hf_claim        claim;     /* the confirmation's copy, because a renewal may run beside it */
+    int64_t         sent_us;   /* of the confirmation */
+} hf__job_acquire;
+
+/* Fixes the period. It needs no mutex. */
+void hf__job_acquire_init(hf__job_acquire *job, hf_lock *lock, int64_t now_us);
+
+/* Returns a new claim on the period, or NULL if out of memory. */
+hf__held_grant *hf__job_acquire_claim(const hf__job_acquire *job, int64_t now_us);
+
+/* Call when an attempt on the period has met no mark. Fails if one may have come and expired since the last look. */
+int hf__job_acquire_saw_undone(hf__job_acquire *job, int64_t sent_us, int64_t now_us, hf_error *err);
+
+/* Continues the record of this run, or leaves it for `later` (job_record.h). Returns true if *request is to be sent. */
+bool hf__job_acquire_record(hf__job_acquire *job, hf_request *request, int64_t deadline_us, bool later);
+
+/* The confirmation repeats the period's attempt. It counts the try (contract 22), renews the lease, and finds a break.
+ * The second function takes its reply, and returns true if the period is still held. */
+void hf__job_acquire_confirm(hf__job_acquire *job, hf_request *request, int64_t deadline_us, int64_t now_us);
+bool hf__job_acquire_confirmed(hf__job_acquire *job, const hf_request *request, int64_t now_us);
+
+/* Ends the period's grant locally, and returns it for the caller to release. */
+hf__held_grant *hf__job_acquire_drop(hf__job_acquire *job, int64_t now_us);
+
+#endif

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: MIT */
+/* Clients of all versions must agree on these names, notes and times. */
+#include "core/values/job.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/time/clock.h"
+
+#define TOLERANCE_MS 5000
+#define TOLERANCE_DIVISOR 10
+#define GRACE_MIN_MS 60000
+#define GRACE_LOCAL_MS (48 * INT64_C(3600000)) /* another host's zone may be 26 hours behind */
+
+hf__period hf__job_period(const hf__calendar *calendar, int64_t begun_ms)
+{
+    int64_t now_ms = hf__wall_us() / HF_US_PER_MS;
+    int64_t tolerance_ms = calendar->length_ms / TOLERANCE_DIVISOR;
+
+    if (begun_ms == 0 || begun_ms > now_ms)
+        begun_ms = now_ms;
+    return hf__calendar_period(calendar, begun_ms + (tolerance_ms < TOLERANCE_MS ? tolerance_ms : TOLERANCE_MS));
+}
+
+int64_t hf__job_grace_ms(const hf__calendar *calendar)
+{
+    if (hf__calendar_is_local(calendar))
+        return GRACE_LOCAL_MS;
+    return calendar->length_ms > GRACE_MIN_MS ? calendar->length_ms : GRACE_MIN_MS;
+}
+
+void hf__job_describe_period(hf_period *described, const char *job, const hf__period *period)
+{
+    *described = (hf_period){.start_ms = period->start_ms, .end_ms = period->end_ms};
+    snprintf(described->label, sizeof described->label, "%s", period->label);
+    snprintf(described->name, sizeof described->name, "%.*s" HF_PERIOD_INFIX "%s-%s", HF_JOB_NAME_MAX, job,
+             period->every, period->label);
+}
+
+const char *hf__job_record_name(char name[HF_NAME_MAX + 1], const char *job, const char *prefix)
+{
+    snprintf(name, HF_NAME_MAX + 1, "%s%.*s", prefix, HF_JOB_NAME_MAX, job);
+    return name;
+}
+
+void hf__job_note_format(char note[HF_JOB_NOTE_SIZE], const hf__period *period)
+{
+    snprintf(note, HF_JOB_NOTE_SIZE, "%s %s %" PRId64 " %" PRId64 " %" PRId64, period->every, period->label,
+             period->start_ms, period->end_ms, period->next_end_ms);
+}
+
+bool hf__job_note_parse(hf__period *period, const char *note)
+{
+    *period = (hf__period){0};
+    return sscanf(note, "%15[0-9a-z] %31[0-9QTWZ:.-] %15" SCNd64 " %15" SCNd64 " %15" SCNd64, period->every,
+                  period->label, &period->start_ms, &period->end_ms, &period->next_end_ms) == 5;
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The names, notes and times of a job: an hf_once() with `every`. A job needs nothing new from a store.
+ *
+ *      NAME                                a plain mutex, which keeps runs apart
+ *      NAME#holdfast-period-EVERY-LABEL    an ordinary once
+ *      #holdfast-job:NAME                  a record of the last run (job_record.h)
+ *      #holdfast-job-done:NAME             a record of the last success
+ *
+ * The records of all jobs sort together, so a list of jobs passes over no other marks.
+ *
+ * An acquire takes the period, then NAME, writes the record, and confirms the period. No caller waits for a period
+ * while it holds NAME. A release frees NAME, then completes or frees the period, and records a success.
+ */
+#ifndef HF_CORE_JOB_H
+#define HF_CORE_JOB_H
+
+#include "base/time/calendar.h"
+
+#define HF_JOB_BEGUN HF_JOB_PREFIX
+#define HF_JOB_DONE HF_JOB_INFIX "-done:"
+#define HF_JOB_NOTE_SIZE sizeof((hf_holder *)0)->note
+
+/* Returns the period of a call that began at begun_ms. A time that is 0 or in the future means now. */
+hf__period hf__job_period(const hf__calendar *calendar, int64_t begun_ms);
+
+/* A period's mark lasts at least this long after it was written, and after the period's end. */
+int64_t hf__job_grace_ms(const hf__calendar *calendar);
+
+/* These write derived names. A job's name has at most HF_JOB_NAME_MAX bytes. */
+void        hf__job_describe_period(hf_period *described, const char *job, const hf__period *period);
+const char *hf__job_record_name(char name[HF_NAME_MAX + 1], const char *job, const char *prefix);
+
+/* A record's note holds a period, so that its reader needs no time zone. */
+void hf__job_note_format(char note[HF_JOB_NOTE_SIZE], const hf__period *period);
+bool hf__job_note_parse(hf__period *period, const char *note);
+
+#endif

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Builds the SQL text of one round trip from a dialect's statements, with the arguments as literals. Bytes are
+ * written in hex. So is text, unless it has only safe characters. A name or a note can therefore never be parsed as
+ * SQL.
+ */
+#ifndef HF_STORES_DATABASE_BATCH_H
+#define HF_STORES_DATABASE_BATCH_H
+
+#include "stores/shared/sql/row.h"
+
+/* The SQL of one kind of server. */
+typedef struct hf__dialect {
+    const char *const *statements;                 /* by enum hf__db_statement; ?1.. are the arguments */
+    const char        *schema;                     /* creates the tables */
+    bool               has_idle_column;            /* the fast path uses holdfast_lock.idle */
+    bool               has_writable_cte;           /* HF__DB_MARK_DONE is a whole completion */
+    const char        *view;                       /* creates the view for operators */
+    const char        *rollback;                   /* follows a failed batch */
+    const char        *bytes_before, *bytes_after; /* enclose a hex literal of bytes */
+    const char        *text_before, *text_after;   /* enclose a hex literal of UTF-8 text */
+    const char        *row_before, *row_after;     /* enclose the values of a row in a set */
+    const char        *row_between;
+} hf__dialect;
+
+typedef struct hf__batch {
+    const hf__dialect *dialect;
+    bool               ascii; /* the server cannot store UTF-8 */
+    char              *text;
+    size_t             len, capacity;
+    size_t             count;     /* number of statements */
+    bool               failed;    /* out of memory: the text is incomplete */
+    char               undo[256]; /* SQL that cleans up after a partial failure */
+} hf__batch;
+
+void hf__batch_init(hf__batch *batch, const hf__dialect *dialect, bool ascii);
+void hf__batch_clear(hf__batch *batch);
+void hf__batch_free(hf__batch *batch);
+
+/* Adds one statement. */
+void hf__batch_add(hf__batch *batch, int statement, const hf__sql_value *args, int count);
+
+/* Adds a read that decides something (statements.h). At the start of a batch, it gets a transaction of its own. */
+void hf__batch_add_read(hf__batch *batch, int statement, const hf__sql_value *args, int count);
+
+/* Adds one statement on a set, whose text replaces ?0. `rows` holds only rows, or only the items of a list. */
+void hf__batch_add_set(hf__batch *batch, int statement, const hf__batch *rows, const hf__sql_value *args, int count);
+void hf__batch_add_row(hf__batch *rows, const hf__sql_value *values, size_t count);
+
+/* Appends value `index` of a parenthesized list of `count` values to the last statement. */
+void hf__batch_add_item(hf__batch *batch, hf__sql_value value, size_t index, size_t count);
+
+/* Adds trusted SQL text, which may contain several statements. */
+void hf__batch_add_text(hf__batch *batch, const char *sql);
+
+#endif

@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * In one transaction, new claims join their queues, and queued claims renew their places and enter if they fit. The
+ * same round trip then reads each member's queue and mark. attempt.c decides from them, as it does for a request that
+ * runs alone.
+ *
+ * The transaction can wait only where it inserts the rows of new names, and where it writes marks. It inserts first,
+ * in the order of the names, so two groups cannot deadlock.
+ *
+ * Claims that a mark refuses leave their queues together, in a second round trip. That is the common end of a duplicate
+ * that has waited. Alone, each would need two more turns on a connection.
+ */
+#include "stores/shared/database/groups/group_attempt.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/time/clock.h"
+#include "stores/shared/database/client/cookie.h"
+#include "stores/shared/database/client/round_trip.h"
+#include "stores/shared/database/driver/statements.h"
+#include "stores/shared/database/groups/group_release.h"
+#include "stores/shared/database/locks/attempt.h"
+#include "stores/shared/database/locks/notify.h"
+#include "stores/shared/note.h"
+#include "stores/shared/queue_rule.h"
+
+typedef struct group_reply {
+    size_t          count;
+    int64_t         started_us; /* the server's clock before the transaction */
+    hf__members     entered;
+    hf__members     marked; /* a mark refuses them, and their claims are still queued */
+    hf__db_sighting seen[];
+} group_reply;
+
+static bool has_used_share(const hf_request *request, int64_t divisor)
+{
+    int64_t lease_ms = request->claim->lease_ms;
+
+    return hf__ms_until(request->place_until_us, hf__now_us()) < lease_ms - lease_ms / divisor;
+}
+
+/* A queued claim for permits needs its own connection, to release its named lock when it enters. So a group takes it
+ * only when its place is due for a renewal, and leaves the entering to it. */
+bool hf__group_takes_attempt(const hf_request *request)
+{
+    const hf_claim *claim = request->claim;
+
+    return hf__claim_check_weight(claim, NULL) == HF_OK &&
+           (claim->mark == 0 || claim->kind != HF_KIND_SEMAPHORE || has_used_share(request, 4));
+}
+
+/* ---- The statements ---------------------------------------------------------------------------------------------- */
+
+static bool has_once(const hf__db_group *group)
+{
+    return group->requests[0]->claim->once != NULL;
+}
+
+static void claim_row(const hf__db_group *group, size_t index, hf__batch *rows)
+{
+    const hf_request *request = group->requests[index];
+    const hf_claim   *claim = request->claim;
+    char              named_lock[HF__NAMED_LOCK_SIZE] = "";
+
+    if (hf__db_takes_named_locks(group->db, group->conn))
+        hf__db_named_lock(&claim->id, named_lock);
+    hf__sql_value row[] = {
+        HF__NUMBER((int64_t)index),
+        HF__BYTES(claim->name, claim->name_len),
+        HF__BYTES(claim->id.bytes, sizeof claim->id.bytes),
+        HF__NUMBER(claim->kind),
+        HF__NUMBER(claim->mode),
+        HF__NUMBER(hf__claim_demand(claim).capacity),
+        HF__NUMBER(hf__claim_demand(claim).weight),
+        HF__NUMBER(hf__after_ms(0, claim->lease_ms)),
+        HF__TEXT(hf__claim_note(claim, group->db->base.env)),
+        HF__NUMBER(request->not_after_us > 0 ? request->not_after_us : INT64_MAX),
+        HF__NUMBER(request->queue),
+        HF__TEXT(named_lock),
+    };
+    hf__batch_add_row(rows, row, sizeof row / sizeof row[0]);
+}
+
+static hf__members new_claims(const hf__db_group *group)
+{
+    hf__members members = 0;
+
+    for (size_t i = 0; i < group->count; i++)
+        members |= group->requests[i]->claim->mark == 0 ? hf__member(i) : 0;
+    return members;
+}
+
+static hf__members counted_claims(const hf__db_group *group)
+{
+    hf__members members = 0;
+
+    for (size_t i = 0; i < group->count && has_once(group); i++)
+        members |= group->requests[i]->claim->once->counted ? hf__member(i) : 0;
+    return members;
+}
+
+/* Those that have used a twelfth of their lease. attempt.c would renew them alone after a sixth. */
+static hf__members stale_places(const hf__db_group *group)
+{
+    hf__members members = 0;
+
+    for (size_t i = 0; i < group->count; i++)
+        members |= has_used_share(group->requests[i], 12) ? hf__member(i) : 0;
+    return members;
+}
+
+static hf__members claims_for_permits(const hf__db_group *group)
+{
+    hf__members members = 0;
+
+    for (size_t i = 0; i < group->count; i++)
+        members |= group->requests[i]->claim->kind == HF_KIND_SEMAPHORE ? hf__member(i) : 0;
+    return members;
+}
+
+static bool same_name(const hf_claim *a, const hf_claim *b)
+{
+    return a->name_len == b->name_len && memcmp(a->name, b->name, a->name_len) == 0;
+}
+
+static hf__members first_of_each_name(const hf__db_group *group, hf__members members)
+{
+    for (size_t i = 0; i < group->count; i++)
+        for (size_t later = i + 1; (members & hf__member(i)) && later < group->count; later++)
+            if (same_name(group->requests[i]->claim, group->requests[later]->claim))
+                members &= ~hf__member(later);
+    return members;
+}
+
+/* A statement draws one ticket for each name, so further claims of a name join in further statements. */
+static void add_joins(hf__db_group *group, hf__members members)
+{
+    bool              once = has_once(group);
+    hf__group_row_fn *row = once ? hf__group_outcome_row : hf__group_key_row;
+
+    hf__group_add(group, once ? HF__DB_SET_CREATE_ROWS_ONCE : HF__DB_SET_CREATE_ROWS, members, row);
+    while (members != 0) {
+        hf__members next = first_of_each_name(group, members);
+        hf__group_add(group, once ? HF__DB_SET_TICKETS_ONCE : HF__DB_SET_TICKETS, next, row);
+        hf__group_add(group, HF__DB_SET_JOIN, next, claim_row);
+        hf__group_add(group, HF__DB_SET_COUNT_TRIES, next & counted_claims(group), hf__group_outcome_row);
+        members &= ~next;
+    }
+}
+
+static void add_statements(hf__db_group *group)
+{
+    hf__members all = hf__group_all(group), joining = new_claims(group), queued = all & ~joining;
+
+    hf__batch_add(&group->batch, HF__DB_BEGIN_GROUP, NULL, 0);
+    add_joins(group, joining);
+    hf__group_add(group, HF__DB_SET_RENEW, queued & stale_places(group), hf__group_key_row);
+    hf__group_add(group, HF__DB_SET_ENTER, queued & ~claims_for_permits(group), hf__group_key_row);
+    hf__group_add(group, HF__DB_SET_COUNT_TRIES, queued & counted_claims(group), hf__group_outcome_row);
+    if (has_once(group))
+        hf__batch_add(&group->batch, HF__DB_PROVE_RIGHTS, NULL, 0);
+    hf__batch_add(&group->batch, HF__DB_COMMIT_GROUP, NULL, 0);
+    hf__group_add(group, HF__DB_SET_QUEUES, all, hf__group_key_row);
+    hf__group_add(group, HF__DB_SET_MARKS, has_once(group) ? all : 0, hf__group_key_row);
+}
+
+/* ---- The reply --------------------------------------------------------------------------------------------------- */
+
+static bool on_row(void *arg, const hf__sql_value *columns, int count)
+{
+    group_reply *read = arg;
+    uint64_t     first = (uint64_t)columns[0].number;
+
+    if (count == 1) {
+        read->entered |= first;
+    } else if (count == HF__DB_BEGIN_GROUP_COLUMNS) {
+        read->started_us = hf__sql_time_read(&columns[0]);
+    } else if (first < read->count) {
+        hf__db_queue_row(&read->seen[first].q, columns + 1, count - 1);
+        hf__sql_mark_row(&read->seen[first].mark, columns + 1, count - 1);
+    }
+    return true;
+}
+
+static void discard_rows(void *arg)
+{
+    group_reply *read = arg;
+
+    read->entered = 0;
+    for (size_t i = 0; i < read->count; i++) {
+        hf__db_queue_restart(&read->seen[i].q);
+        hf__sql_mark_clear(&read->seen[i].mark);
+    }
+}
+
+static void settle_member(hf__db_group *group, size_t index, group_reply *read)
+{
+    hf__db_progress progress = hf__db_attempt_settle(group->db, group->requests[index], &read->seen[index]);
+
+    if (progress == HF__DB_ATTEMPT_SETTLED)
+        hf__group_settle(group, index, group->requests[index]->status);
+    else if (progress == HF__DB_ATTEMPT_MARKED)
+        read->marked |= hf__member(index);
+}
+
+/* ---- Claims that a mark refuses ---------------------------------------------------------------------------------- */
+
+/* Contract 15. A member whose claim may still exist continues alone. If the claim is gone by then, the lone attempt
+ * releases nothing. So the named lock is given up here in either case. */
+static void answer_marked(hf__db_group *group, size_t index, const hf__db_sighting *seen, bool removed)
+{
+    hf_request *request = group->requests[index];
+    int         number = hf__db_conn_of(group->db, request->claim);
+
+    if (!removed || number != group->conn->number)
+        hf__group_unlock_later(group, index, number);
+    if (!removed)
+        return;
+    hf__db_waiters_remove(&group->db->waiters, group->db->base.env, &request->claim->id);
+    request->claim->mark = 0;
+    hf__answer_marked(request, seen->mark.found);
+    hf__group_settle(group, index, HF_OK);
+}
+
+static void remove_marked(hf__db_group *group, const group_reply *read)
+{
+    hf__db_group leaving = {.db = group->db, .conn = group->conn, .deadline_us = group->deadline_us};
+    hf_request  *releases = calloc(group->count, sizeof *releases); /* by the index in `group` */
+
+    if (releases == NULL)
+        return;
+    for (size_t i = 0; i < group->count; i++) {
+        releases[i].verb = HF_VERB_RELEASE;
+        releases[i].claim = group->requests[i]->claim;
+        if ((read->marked & hf__member(i)) && hf__group_takes_release(&releases[i]))
+            leaving.requests[leaving.count++] = &releases[i];
+    }
+    hf__batch_init(&leaving.batch, group->batch.dialect, group->batch.ascii);
+    if (leaving.count > 0)
+        hf__group_release(&leaving);
+    for (size_t k = 0; k < leaving.count; k++) {
+        size_t index = (size_t)(leaving.requests[k] - releases);
+        bool   removed = (leaving.settled & hf__member(k)) && releases[index].status == HF_OK;
+        answer_marked(group, index, &read->seen[index], removed);
+    }
+    hf__batch_free(&leaving.batch);
+    free(releases);
+}
+
+/* ---- The group --------------------------------------------------------------------------------------------------- */
+
+static void free_reply(group_reply *read)
+{
+    for (size_t i = 0; i < read->count; i++) {
+        hf__sql_mark_clear(&read->seen[i].mark);
+        hf__queue_free(&read->seen[i].q.queue);
+    }
+    free(read);
+}
+
+void hf__group_attempt(hf__db_group *group)
+{
+    group_reply *read = calloc(1, sizeof *read + group->count * sizeof read->seen[0]);
+    hf__reply    reply = {.row = on_row, .arg = read, .restart = discard_rows};
+    uint64_t     wake_count = hf__db_waiters_wake_count(&group->db->waiters);
+    bool         complete;
+
+    if (read == NULL)
+        return;
+    read->count = group->count;
+    for (size_t i = 0; i < group->count; i++)
+        read->seen[i].q.id = &group->requests[i]->claim->id;
+    add_statements(group);
+    complete = hf__group_round_trip(group, &reply);
+    if (complete)
+        hf__db_record_clock(group->db, read->seen[0].q.now_us);
+    for (size_t i = 0; i < group->count; i++) {
+        hf__db_sighting *seen = &read->seen[i];
+        seen->complete = complete && !seen->q.failed && !seen->mark.failed;
+        seen->entered = (read->entered & hf__member(i)) != 0;
+        seen->in_doubt = reply.in_doubt;
+        seen->started_us = read->started_us;
+        seen->wake_count = wake_count;
+        seen->conn = group->conn->number;
+        if (!complete && group->requests[i]->claim->mark == 0)
+            hf__group_unlock_later(group, i, group->conn->number);
+        if (!(group->settled & hf__member(i)))
+            settle_member(group, i, read);
+    }
+    if (read->marked != 0)
+        remove_marked(group, read);
+    free_reply(read);
+}

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * One transaction deletes the members' claims, and writes the marks of completions. The same round trip then notifies
+ * the waiters. A claim that has expired, is missing or is locked is left to release.c.
+ */
+#include "stores/shared/database/groups/group_release.h"
+
+#include "stores/shared/database/client/cookie.h"
+#include "stores/shared/database/driver/statements.h"
+#include "stores/shared/database/locks/notify.h"
+
+#define RESULT_MOST 4096 /* a longer result would delay the other members */
+
+typedef struct group_reply {
+    const hf_store_env *env;
+    hf__members         deleted;
+} group_reply;
+
+/* Only a release that removes a known row, and leaves nothing in its place. */
+bool hf__group_takes_release(const hf_request *request)
+{
+    const hf_claim *claim = request->claim;
+
+    if (request->unanswered || hf__cookie_in_doubt(claim->mark) || claim->mark == 0 || claim->detached)
+        return false;
+    return request->try_end == HF_TRY_NONE && !request->to_shared && request->keep_ms <= 0 &&
+           request->result_len <= RESULT_MOST;
+}
+
+static void unlock_row(const hf__db_group *group, size_t index, hf__batch *rows)
+{
+    hf__group_unlock_row(rows, &group->requests[index]->claim->id);
+}
+
+/* The members whose named lock this connection holds. */
+static hf__members locked_here(const hf__db_group *group)
+{
+    hf__members members = 0;
+
+    for (size_t i = 0; i < group->count; i++)
+        members |= hf__db_conn_of(group->db, group->requests[i]->claim) == group->conn->number ? hf__member(i) : 0;
+    return members;
+}
+
+static void add_statements(hf__db_group *group)
+{
+    hf__members all = hf__group_all(group);
+
+    hf__batch_add(&group->batch, HF__DB_BEGIN_GROUP, NULL, 0);
+    if (group->requests[0]->complete)
+        hf__group_add(group, HF__DB_SET_COMPLETE, all, hf__group_outcome_row);
+    else
+        hf__group_add(group, HF__DB_SET_DELETE, all, hf__group_key_row);
+    hf__batch_add(&group->batch, HF__DB_COMMIT_GROUP, NULL, 0);
+    hf__group_add(group, HF__DB_SET_UNLOCK, locked_here(group), unlock_row);
+    hf__group_add(group, HF__DB_SET_NOTIFY, group->db->has_notify ? all : 0, hf__group_key_row);
+}
+
+/* The rows of HF__DB_SET_NOTIFY name this client's own waiters. They arrive after the commit. */
+static bool on_row(void *arg, const hf__sql_value *columns, int count)
+{
+    group_reply *read = arg;
+    hf_id        waiter;
+
+    if (count == 1) {
+        read->deleted |= (uint64_t)columns[0].number;
+    } else if (count != HF__DB_BEGIN_GROUP_COLUMNS && columns[0].len == sizeof waiter) {
+        hf__sql_bytes_read(&waiter, sizeof waiter, &columns[0]);
+        read->env->post_claim(read->env->core, &waiter);
+    }
+    return true;
+}
+
+static void discard_rows(void *arg)
+{
+    ((group_reply *)arg)->deleted = 0;
+}
+
+static void settle_deleted(hf__db_group *group, size_t index)
+{
+    hf__db         *db = group->db;
+    const hf_claim *claim = group->requests[index]->claim;
+
+    if (hf__db_conn_of(db, claim) != group->conn->number)
+        hf__group_unlock_later(group, index, hf__db_conn_of(db, claim));
+    hf__db_wake_successors(db, claim);
+    hf__group_settle(group, index, HF_OK);
+}
+
+/* An unsettled member keeps `found` if this batch may have deleted its row: see hf__db_release(). */
+void hf__group_release(hf__db_group *group)
+{
+    group_reply read = {.env = group->db->base.env};
+    hf__reply   reply = {.row = on_row, .arg = &read, .restart = discard_rows};
+    bool        complete;
+
+    add_statements(group);
+    complete = hf__group_round_trip(group, &reply);
+    for (size_t i = 0; i < group->count; i++) {
+        bool deleted = (read.deleted & hf__member(i)) != 0;
+        group->requests[i]->verdict.found = deleted || reply.in_doubt;
+        if (complete && deleted)
+            settle_deleted(group, i);
+    }
+}

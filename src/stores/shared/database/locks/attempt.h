@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: MIT */
+/* The attempt operation. */
+#ifndef HF_STORES_DATABASE_ATTEMPT_H
+#define HF_STORES_DATABASE_ATTEMPT_H
+
+#include "stores/shared/database/locks/queue.h"
+#include "stores/shared/sql/mark.h"
+
+/* What the round trip of a group has found out for one attempt. */
+typedef struct hf__db_sighting {
+    bool         in_doubt; /* the batch was sent twice */
+    bool         complete; /* the batch has succeeded, so the fields below are valid */
+    bool         entered;  /* the claim was queued, and is now granted and renewed */
+    hf__db_queue q;
+    hf__sql_mark mark;
+    int64_t      started_us; /* the server's clock before the batch */
+    uint64_t     wake_count; /* the waiters' wake count before the batch */
+    int          conn;
+} hf__db_sighting;
+
+int hf__db_attempt(hf__db *db, hf_request *request);
+
+typedef enum hf__db_progress {
+    HF__DB_ATTEMPT_SETTLED, /* its status is set */
+    HF__DB_ATTEMPT_OPEN,    /* hf__db_attempt() must continue it */
+    HF__DB_ATTEMPT_MARKED,  /* open too, but the mark that was seen answers it as soon as its claim is removed */
+} hf__db_progress;
+
+/* Decides an attempt without a round trip. */
+hf__db_progress hf__db_attempt_settle(hf__db *db, hf_request *request, const hf__db_sighting *seen);
+
+#endif

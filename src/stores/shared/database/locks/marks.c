@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The table of marks. Only a transaction that has locked the row of a granted claim adds a mark. The successor
+ * reads the mark after it has seen that row deleted, so it cannot miss a completion.
+ *
+ * An older database lacks the table, and a user may lack privileges on it. Only a claim with `once` needs it.
+ */
+#include "stores/shared/database/locks/marks.h"
+
+#include "base/error.h"
+#include "stores/shared/database/client/round_trip.h"
+#include "stores/shared/database/driver/statements.h"
+#include "stores/shared/database/locks/queue.h"
+#include "stores/shared/sql/mark.h"
+
+bool hf__db_marks_unavailable(const hf__db_conn *conn)
+{
+    return conn->error_class == HF__ERROR_NO_TABLE || conn->error_class == HF__ERROR_DENIED;
+}
+
+int hf__db_explain_marks(const hf__db *db, const hf__db_conn *conn, int status, hf_error *err)
+{
+    int sys = err->sys;
+
+    if (status == HF_OK || !hf__db_marks_unavailable(conn))
+        return status;
+    hf__fail(err, status,
+             "the lock database %.160s: %s; `once` needs the table holdfast_mark. Have the owner run the output of"
+             " `holdfast schema %s` and grant SELECT, INSERT, UPDATE and DELETE on it and on holdfast_claim",
+             db->url, conn->error_class == HF__ERROR_DENIED ? "permission denied" : "a table is missing",
+             db->base.ops->scheme);
+    err->sys = sys;
+    return status;
+}
+
+int hf__db_create_marks(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request)
+{
+    hf__reply reply = {.row = NULL};
+
+    request->err = (hf_error){0};
+    hf__batch_clear(batch);
+    hf__batch_add(batch, HF__DB_CREATE_MARKS, NULL, 0);
+    return hf__db_round_trip(db, conn, batch, request->deadline_us, &reply, &request->err);
+}
+
+void hf__db_add_write_mark(hf__batch *batch, int statement, const hf_request *request)
+{
+    hf__sql_value args[] = {[HF__SQL_OUTCOME_ARGS] = HF__NUMBER(request->claim->once->tries)};
+
+    hf__sql_outcome_args(request, args);
+    hf__batch_add(batch, statement, args, HF__SQL_OUTCOME_ARGS + 1);
+}
+
+static int read_mark(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request, hf__sql_value name,
+                     hf__sql_mark *mark)
+{
+    hf__reply reply = {.row = hf__sql_mark_row, .arg = mark, .restart = hf__sql_mark_clear};
+    int       status;
+
+    hf__batch_clear(batch);
+    hf__batch_add_read(batch, HF__DB_MARK, &name, 1);
+    status = hf__db_round_trip(db, conn, batch, request->deadline_us, &reply, &request->err);
+    return status == HF_OK ? hf__sql_mark_status(mark, &request->err) : status;
+}
+
+int hf__db_find_completion(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request)
+{
+    const hf_claim *claim = request->claim;
+    hf__sql_mark    mark = {.found = NULL};
+    int             status = read_mark(db, conn, batch, request, HF__BYTES(claim->name, claim->name_len), &mark);
+
+    request->verdict.found = hf__mark_done_by(mark.found, claim);
+    hf__sql_mark_clear(&mark);
+    return status;
+}
+
+int hf__db_ignore_unavailable_marks(const hf__db_conn *conn, int status, hf_error *err)
+{
+    if (!hf__db_marks_unavailable(conn))
+        return status;
+    *err = (hf_error){0};
+    return HF_OK;
+}
+
+/* Contract 23, before the claim is removed. A long try may have outlasted its mark. */
+int hf__db_keep_failed_try(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request)
+{
+    hf__reply reply = {.row = NULL};
+    int       status;
+
+    hf__batch_clear(batch);
+    hf__db_add_write_mark(batch, HF__DB_KEEP_TRY, request);
+    hf__batch_add(batch, HF__DB_BEGIN, NULL, 0);
+    hf__db_add_enter(batch, request->claim, 0);
+    hf__db_add_write_mark(batch, HF__DB_FIRST_TRY, request);
+    hf__batch_add(batch, HF__DB_COMMIT, NULL, 0);
+    status = hf__db_round_trip(db, conn, batch, request->deadline_us, &reply, &request->err);
+    hf__batch_clear(batch);
+    return hf__db_ignore_unavailable_marks(conn, status, &request->err);
+}
+
+/* A mark that the user can see but not delete makes the break fail. */
+static int refuse_if_marked(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request)
+{
+    hf__sql_mark mark = {.found = NULL};
+    int          status;
+
+    request->err = (hf_error){0};
+    status = read_mark(db, conn, batch, request, HF__BYTES(request->name, request->name_len), &mark);
+    if (mark.found != NULL)
+        status = hf__fail(&request->err, HF_EREFUSED,
+                          "the lock database %s: removing the mark needs DELETE on holdfast_mark", db->url);
+    hf__sql_mark_clear(&mark);
+    return status;
+}
+
+int hf__db_remove_mark(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request)
+{
+    int64_t   changed = 0;
+    hf__reply reply = {.changed = &changed, .capacity = 1};
+    int       status;
+
+    hf__batch_clear(batch);
+    hf__batch_add(batch, HF__DB_DELETE_MARK, &HF__BYTES(request->name, request->name_len), 1);
+    status = hf__db_round_trip(db, conn, batch, request->deadline_us, &reply, &request->err);
+    request->verdict.removed = changed > 0;
+    if (conn->error_class == HF__ERROR_DENIED)
+        status = refuse_if_marked(db, conn, batch, request);
+    return hf__db_ignore_unavailable_marks(conn, status, &request->err);
+}

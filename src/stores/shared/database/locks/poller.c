@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: MIT */
+/* See poller.h. */
+#include "stores/shared/database/locks/poller.h"
+
+#include <string.h>
+#include <sys/param.h>
+#include <utlist.h>
+
+#include "base/threads/thread.h"
+#include "base/time/clock.h"
+#include "stores/shared/database/client/round_trip.h"
+#include "stores/shared/database/driver/statements.h"
+
+#define WAITERS_MAX 500 /* of one request. MariaDB plans a list of 1,000 names as a join */
+#define RETRY_MS 300
+#define BUSY_MS 1000
+
+enum { COLUMN_NAME, COLUMN_ID, COLUMN_WEIGHT, COLUMN_CAPACITY, COLUMNS };
+
+/* One request. */
+typedef struct tick {
+    hf__db   *db;
+    hf__batch batch;
+    hf_id     ids[WAITERS_MAX];
+    size_t    count;
+
+    /* The queue whose rows are arriving. */
+    char    name[HF_NAME_MAX];
+    size_t  name_len;
+    int64_t taken, position;
+} tick;
+
+static void schedule(hf__db_waiter *waiter, int64_t now_us, int64_t ms)
+{
+    waiter->poll_us = hf__after_ms(now_us, ms);
+    waiter->poll_early_us = now_us / 2 + waiter->poll_us / 2;
+    waiter->in_poll = false;
+}
+
+/* ---- The request ------------------------------------------------------------------------------------------------- */
+
+/* Takes those that are nearly due as well, so that they fall into step. They move to the end of the list, so that a
+ * full request starves no waiter. The caller holds the mutex. */
+static void choose_waiters(tick *t)
+{
+    hf__db_waiters *waiters = &t->db->waiters;
+    hf__db_waiter  *chosen = NULL, *waiter, *next;
+    int64_t         now_us = hf__now_us();
+    size_t          index = 0;
+    hf__batch       names;
+
+    t->count = 0;
+    DL_FOREACH_SAFE (waiters->list, waiter, next) {
+        if (waiter->poll_us == 0 || waiter->poll_early_us > now_us || t->count == WAITERS_MAX)
+            continue;
+        DL_DELETE(waiters->list, waiter);
+        DL_APPEND(chosen, waiter);
+        waiter->in_poll = true;
+        t->ids[t->count++] = waiter->id;
+    }
+    hf__batch_init(&names, t->batch.dialect, false);
+    DL_FOREACH (chosen, waiter)
+        hf__batch_add_item(&names, HF__BYTES(waiter->name, waiter->name_len), index++, t->count);
+    hf__batch_clear(&t->batch);
+    hf__batch_add_set(&t->batch, HF__DB_POLL, &names, NULL, 0);
+    hf__batch_free(&names);
+    DL_CONCAT(waiters->list, chosen);
+}
+
+static void note_blocked(hf__db_waiters *waiters, const hf_id *id, int64_t position)
+{
+    int64_t        now_us = hf__now_us();
+    hf__db_waiter *waiter;
+
+    pthread_mutex_lock(&waiters->mutex);
+    waiter = hf__db_waiters_find(waiters, id);
+    if (waiter != NULL && waiter->in_poll)
+        schedule(waiter, now_us, hf__db_pace_poll_ms(&waiter->pace, position, now_us));
+    pthread_mutex_unlock(&waiters->mutex);
+}
+
+static void forget_queue(void *arg)
+{
+    ((tick *)arg)->name_len = 0;
+}
+
+static bool on_row(void *arg, const hf__sql_value *columns, int count)
+{
+    tick                *t = arg;
+    const hf__sql_value *name = &columns[COLUMN_NAME];
+    hf_id                id;
+
+    if (count != COLUMNS || name->len == 0 || name->len > sizeof t->name)
+        return true;
+    if (name->len != t->name_len || memcmp(name->bytes, t->name, name->len) != 0) {
+        memcpy(t->name, name->bytes, name->len);
+        t->name_len = name->len;
+        t->taken = t->position = 0;
+    }
+    if (__builtin_add_overflow(t->taken, columns[COLUMN_WEIGHT].number, &t->taken))
+        t->taken = INT64_MAX;
+    if (t->taken <= columns[COLUMN_CAPACITY].number)
+        return true;
+    hf__sql_bytes_read(&id, sizeof id, &columns[COLUMN_ID]);
+    note_blocked(&t->db->waiters, &id, ++t->position);
+    return true;
+}
+
+/* A request that waits for a locked row may keep the only open connection for long. */
+static hf__db_conn *take_conn(hf__db *db)
+{
+    hf__pool_wish wish = {.number = HF__POOL_ANY, .urgent = true, .last = true, .polls = true};
+    hf__db_conn  *conn = hf__pool_take(&db->pool, wish, hf__after_ms(hf__now_us(), BUSY_MS));
+
+    wish.polls = false;
+    return conn != NULL ? conn : hf__pool_take(&db->pool, wish, 0);
+}
+
+static bool read_queues(tick *t)
+{
+    hf__db      *db = t->db;
+    hf__reply    reply = {.row = on_row, .arg = t, .restart = forget_queue};
+    hf__db_conn *conn = take_conn(db);
+    int          status;
+
+    if (conn == NULL)
+        return false;
+    conn->stop_fd = db->closing.fd;
+    forget_queue(t);
+    status = hf__db_round_trip(db, conn, &t->batch, hf__db_deadline(db), &reply, NULL);
+    hf__pool_return(&db->pool, conn);
+    return status == HF_OK;
+}
+
+/* Keeps the ids of the waiters that the reply did not show as blocked. The caller holds the mutex. */
+static void select_woken(tick *t, bool answered)
+{
+    size_t woken = 0;
+
+    for (size_t i = 0; i < t->count; i++) {
+        hf__db_waiter *waiter = hf__db_waiters_find(&t->db->waiters, &t->ids[i]);
+        if (waiter == NULL || !waiter->in_poll)
+            continue;
+        if (answered) {
+            hf__db_waiter_stop_polling(waiter);
+            t->ids[woken++] = waiter->id;
+        } else {
+            schedule(waiter, hf__now_us(), RETRY_MS);
+        }
+    }
+    t->count = woken;
+}
+
+/* Called with the mutex held. Releases it during the request and the posts. */
+static void poll_once(tick *t)
+{
+    pthread_mutex_t    *mutex = &t->db->waiters.mutex;
+    const hf_store_env *env = t->db->base.env;
+    bool                answered;
+
+    choose_waiters(t);
+    pthread_mutex_unlock(mutex);
+    answered = read_queues(t);
+    pthread_mutex_lock(mutex);
+    select_woken(t, answered);
+    pthread_mutex_unlock(mutex);
+    for (size_t i = 0; i < t->count; i++)
+        env->post_claim(env->core, &t->ids[i]);
+    pthread_mutex_lock(mutex);
+}
+
+/* ---- The thread -------------------------------------------------------------------------------------------------- */
+
+/* The caller holds the mutex. */
+static int64_t first_due_us(const hf__db_waiters *waiters)
+{
+    const hf__db_waiter *waiter;
+    int64_t              due_us = HF_NEVER_US;
+
+    DL_FOREACH (waiters->list, waiter)
+        if (waiter->poll_us != 0)
+            due_us = MIN(due_us, waiter->poll_us);
+    return due_us;
+}
+
+static void *poller_run(void *arg)
+{
+    hf__db        *db = arg;
+    hf__db_poller *poller = &db->poller;
+    tick           t = {.db = db};
+
+    hf__batch_init(&t.batch, db->driver->dialect, false);
+    pthread_mutex_lock(&db->waiters.mutex);
+    while (!poller->closing) {
+        poller->next_us = first_due_us(&db->waiters);
+        if (poller->next_us <= hf__now_us())
+            poll_once(&t);
+        else
+            hf__cond_wait_until(&poller->wake, &db->waiters.mutex, poller->next_us);
+    }
+    pthread_mutex_unlock(&db->waiters.mutex);
+    hf__batch_free(&t.batch);
+    return NULL;
+}
+
+bool hf__db_poller_add(hf__db *db, hf__db_waiter *waiter, int64_t ms)
+{
+    hf__db_poller *poller = &db->poller;
+
+    if (!poller->started && !poller->closing)
+        poller->started = hf__thread_start(&poller->thread, poller_run, db, "hf-db-poller") == 0;
+    if (!poller->started)
+        return false;
+    schedule(waiter, hf__now_us(), ms);
+    if (waiter->poll_us < poller->next_us)
+        pthread_cond_signal(&poller->wake);
+    return true;
+}
+
+void hf__db_poller_init(hf__db *db)
+{
+    db->poller = (hf__db_poller){.started = false};
+    hf__cond_init(&db->poller.wake);
+}
+
+void hf__db_poller_finish(hf__db *db)
+{
+    pthread_mutex_lock(&db->waiters.mutex);
+    db->poller.closing = true;
+    pthread_cond_signal(&db->poller.wake);
+    pthread_mutex_unlock(&db->waiters.mutex);
+    if (db->poller.started)
+        pthread_join(db->poller.thread, NULL);
+    pthread_cond_destroy(&db->poller.wake);
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Polls for all waiters of a client that get no notification. One request reads the queues of those that are due, and
+ * the poller wakes each waiter that now fits or has lost its row. A poll decides nothing: the waiter's attempt does.
+ */
+#ifndef HF_STORES_DATABASE_POLLER_H
+#define HF_STORES_DATABASE_POLLER_H
+
+#include "stores/shared/database/client/state.h"
+
+void hf__db_poller_init(hf__db *db);
+
+/* Ends the thread. db->closing has cancelled its request. */
+void hf__db_poller_finish(hf__db *db);
+
+/* Polls for the waiter from `ms` on, until it is woken or its poll_us is cleared. Returns false if the thread cannot be
+ * started. The caller holds the waiters' mutex. */
+bool hf__db_poller_add(hf__db *db, hf__db_waiter *waiter, int64_t ms);
+
+#endif

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: MIT */
+/* Runs a request on one name: reads the record, applies the rule, writes it back, and starts over after a lost race. */
+#ifndef HF_RECORD_SWAP_H
+#define HF_RECORD_SWAP_H
+
+#include "stores/shared/record/state.h"
+
+/* Both return the status. `renewal` is one of the request's. */
+int hf__record_swap(hf__record_store *store, const char *name, size_t len, hf_request *request);
+int hf__record_swap_renewal(hf__record_store *store, hf_request *request, hf_renewal *renewal,
+                            hf__record_deadline deadline);
+
+#endif
