@@ -38,7 +38,7 @@
  *  - Coroutines and fibers that share a thread are one owner: they re-enter a thread-owned lock, and do not exclude
  *    each other. Give them HF_OWNER_HANDLE.
  *  - If a thread ends while it owns a lock, renewal stops. The name is free when the lease ends.
- *  - docs/safety.md lists the failures that each store does and does not survive.
+ *  - docs/stores/README.md lists the failures that each store does and does not survive.
  *
  *
  * EXAMPLE
@@ -81,7 +81,12 @@
  *  An hf_error argument may be NULL. It belongs to the caller and is written only when the result is not HF_OK. Its
  *  text is a printable sentence that says what failed, on which server, and what to do.
  *
- *  Times are in milliseconds unless a name says otherwise.
+ *
+ * ARGUMENTS
+ *
+ *  Times are in milliseconds unless a name says otherwise. Each struct of options begins with its size, which macros
+ *  such as HF_OPTIONS() and HF_OPTIONS_INIT set. Zero in any other field is its default, and NULL in place of the
+ *  options means all defaults.
  */
 
 #include <stdbool.h>
@@ -93,7 +98,7 @@ extern "C" {
 #endif
 
 #define HF_VERSION_MAJOR 0
-#define HF_VERSION_MINOR 2
+#define HF_VERSION_MINOR 3
 #define HF_VERSION_PATCH 0
 #define HF_VERSION ((HF_VERSION_MAJOR << 16) | (HF_VERSION_MINOR << 8) | HF_VERSION_PATCH)
 
@@ -184,6 +189,7 @@ typedef struct hf_error {
 
 /* ------------------------------------------------------------------ clients ----------------------------------- */
 
+/* With grace_ms, a lease is renewed after a third of the rest. At most a third of a lease counts as grace. */
 typedef struct hf_client_options {
     uint32_t    size;              /* set by HF_CLIENT_OPTIONS */
     const char *note;              /* shown to clients that find a name busy; at most 95 bytes are kept */
@@ -337,7 +343,8 @@ typedef struct hf_grant {
 HF_API int hf_acquire(hf_lock *lock, int64_t wait_ms, hf_grant *grant, hf_error *err);
 
 /*
- * Releases one level of the lock. Only the outermost level sends a request to the store.
+ * Releases one level of the lock. Only the outermost level sends a request to the store. Whatever the result, the
+ * handle can be used again.
  *
  * Returns HF_OK; HF_LOST (the grant had already ended; the local state is still cleaned up); HF_NOT_OWNER (nothing
  * was done); HF_EUNREACHABLE (no reply; the client retries the release in the background).
@@ -367,7 +374,8 @@ HF_API int64_t hf_fence(hf_lock *lock);
 
 /*
  * A store's fences fall when it is restored from a backup or replaced. The option "epoch=N" of any store URL adds N
- * times HF_EPOCH_FENCES to each fence that the client reports. Raise it for all clients after such an event.
+ * times HF_EPOCH_FENCES to each fence that the client reports. Raise it for all clients after such an event; see
+ * docs/restore.md.
  */
 #define HF_EPOCH_MAX 899
 #define HF_EPOCH_FENCES INT64_C(10000000000000000)
@@ -506,8 +514,12 @@ typedef struct hf_once_options {
  * HF_GAVE_UP   `tries` grants have ended without hf_complete().
  *
  * A holder that dies between its work and hf_complete() leaves the name undone, and no fence stops the repeat. Commit
- * a mark with the work (<holdfast/guard.h>), or make the work safe to repeat. A failed try is remembered for keep_ms
- * from its release. min_hold_ms applies only to a try that fails.
+ * a mark with the work (<holdfast/guard.h>), or make the work safe to repeat.
+ *
+ * A failed try is remembered for keep_ms from its release. A holder that dies has used its try, which is remembered for
+ * one lease plus keep_ms from its grant. min_hold_ms applies only to a try that fails, so it spaces out the tries. An
+ * ordinary mutex of the same name excludes the work and ignores the mark. A store that cannot keep marks safely
+ * refuses with HF_EUNSUPPORTED.
  */
 HF_API int hf_once(hf_lock **lock, hf_client *client, const char *name, const hf_once_options *once,
                    const hf_options *options, hf_error *err);
@@ -547,7 +559,9 @@ HF_API int hf_forget(hf_lock *lock, int64_t wait_ms, hf_error *err);
  *    periods count elapsed time and have labels in UTC; only a zone that is given moves their start.
  *  - `period` names any period that begins within 366 days. An old one runs again if its mark has expired. Only a run
  *    of the current period counts for hf_list_jobs().
- *  - The name has at most HF_JOB_NAME_MAX bytes. hf_detach() returns HF_EUNSUPPORTED.
+ *  - `begun_ms` is for a call that began earlier, for example with a wait for hf_open(). An acquire returns
+ *    HF_EUNREACHABLE if that period ended so long ago that its mark may have expired.
+ *  - The name has at most HF_JOB_NAME_MAX bytes. An unknown zone is HF_EINVALID. hf_detach() returns HF_EUNSUPPORTED.
  */
 typedef struct hf_period {
     char    label[32];             /* "2026", "2026-Q1", "2026-03", "2026-W13", "2026-03-29", "2026-03-29T01:15Z" */
@@ -572,7 +586,8 @@ HF_API int hf_once_period(hf_lock *lock, hf_period *period);
 
 /*
  * Turns the calling owner's grant into a token: one word of letters, digits, '-' and '_'. The grant then outlives the
- * client and its process, and is not renewed. It lasts at least lease_ms from now (0: the lock's own lease).
+ * client and its process, and is not renewed. It lasts at least lease_ms from now (0: the lock's own lease). A token
+ * begins with "hf1-". It contains the lock's name and a checksum, but no URL or password.
  *
  * Returns HF_OK (the handle holds nothing now); HF_LOST; HF_NOT_OWNER; HF_EINVALID (a re-entered grant);
  * HF_EUNSUPPORTED (by the store, or for an hf_all, min_hold_ms or max_hold_ms); or another failure. Unless it returns
@@ -583,7 +598,7 @@ HF_API int hf_detach(hf_lock *lock, int64_t lease_ms, char token[HF_TOKEN_SIZE],
 /*
  * Creates a handle that owns the grant of a token, in any client of the same store. The token stays valid. Only
  * hf_renew() extends that grant, and only hf_release() or hf_complete() releases it: hf_free() and hf_close() leave it
- * in the store. The handle does not learn of renewals through other handles.
+ * in the store. The handle does not learn of renewals through other handles. White space around the token is ignored.
  *
  * Returns HF_OK; HF_LOST (the grant has ended, or is of an earlier epoch); HF_EINVALID (not a token); or another
  * failure. *lock is NULL unless HF_OK. `grant` may be NULL.
@@ -747,7 +762,8 @@ typedef struct hf_snapshot {
 HF_API int hf_stats(hf_client *client, hf_snapshot *snapshot);
 
 /* Writes the same figures as OpenMetrics text, the way snprintf() does: at most `size` bytes including a NUL. Returns
- * the length of the whole text, or a status below 0. Sends no request. */
+ * the length of the whole text, or a status below 0. The text does not depend on the locale, and fits in 16 KiB.
+ * `buffer` may be NULL if `size` is 0. Sends no request. */
 HF_API int64_t hf_metrics(hf_client *client, char *buffer, size_t size);
 
 #ifdef __cplusplus
