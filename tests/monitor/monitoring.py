@@ -13,7 +13,8 @@ from prometheus_client.openmetrics import parser as openmetrics
 from conftest import pytest_collection_modifyitems, pytest_sessionfinish, sandbox  # noqa: F401
 from redis_sandbox import RedisSandbox
 
-OPERATE = pathlib.Path(__file__).parents[2] / "docs" / "operate"
+ROOT = pathlib.Path(__file__).parents[2]
+EXAMPLE = ROOT / "examples" / "prometheus"
 RUN_FILE = f"metrics/holdfast-run-{os.geteuid()}.prom"
 
 # Names, and their label values.

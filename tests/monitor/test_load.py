@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Prints the screen and the figures of docs/operate."""
+"""Prints a screen of top under load, and the cost of metrics for docs/bench.md."""
 import re
 import statistics
 import time

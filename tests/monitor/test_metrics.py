@@ -8,7 +8,7 @@ import urllib.error
 import pytest
 
 from conftest import until
-from monitoring import HOSTILE, OPERATE, Samples, get, queue_up, run_samples, scrape, start_example
+from monitoring import HOSTILE, ROOT, Samples, get, queue_up, run_samples, scrape, start_example
 
 
 def test_sums_by_prefix(sandbox):
@@ -76,8 +76,17 @@ def test_example_serves_openmetrics(sandbox):
     until(lambda: Samples(get(url))["client_hold_seconds_sum"] >= 0.1, "the example has worked")
 
 
+def documented_metrics():
+    """Yields the name and type of each metric in the lists of the manual."""
+    page = (ROOT / "docs" / "operation.md").read_text()
+    for names, meaning in re.findall(r"(?m)^- ((?:`\w+`(?:, )?)+): (.*)", page):
+        for name in re.findall(r"\w+", names):
+            kind = "counter" if name.endswith("_total") else "histogram" if "histogram" in meaning else "gauge"
+            yield "holdfast_" + name, kind
+
+
 def test_the_table_documents_exactly_the_metrics(sandbox):
     assert sandbox.code("run", "--metrics-dir", "metrics", "name", "true") == 0
     sources = scrape(sandbox, "--marks"), run_samples(sandbox), Samples(get(start_example(sandbox)))
     found = {(f.name + "_total" * (f.type == "counter"), f.type) for source in sources for f in source.families}
-    assert found == set(re.findall(r"(?m)^\| `(holdfast_\w+)` \| (\w+)", (OPERATE / "metrics.md").read_text()))
+    assert found == set(documented_metrics())

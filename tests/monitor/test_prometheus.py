@@ -9,7 +9,7 @@ import time
 import urllib.parse
 
 from conftest import CLOSED_ADDRESS, SHORT_LEASE, until
-from monitoring import HOSTILE, OPERATE, get, queue_up, start_example
+from monitoring import EXAMPLE, HOSTILE, get, queue_up, start_example
 
 for program in ("promtool", "prometheus", "prometheus-node-exporter"):
     assert shutil.which(program), f"{program} is missing; run scripts/install-packages ci"
@@ -59,7 +59,7 @@ def start_prometheus(sandbox):
     targets = [exporter, urllib.parse.urlsplit(start_example(sandbox)).netloc]
     pathlib.Path(sandbox.path("prometheus.yml")).write_text(json.dumps({
         "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
-        "rule_files": [str(OPERATE / "alerts.yml")],
+        "rule_files": [str(EXAMPLE / "alerts.yml")],
         "scrape_configs": [{"job_name": "test", "static_configs": [{"targets": targets}]}]}))
     address = serve(sandbox, "/-/ready", "prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data")
     url = f"http://{address}/api/v1/query?query="
@@ -67,7 +67,7 @@ def start_prometheus(sandbox):
 
 
 def test_rules():
-    promtool("check", "rules", OPERATE / "alerts.yml")
+    promtool("check", "rules", EXAMPLE / "alerts.yml")
     promtool("test", "rules", pathlib.Path(__file__).with_name("alerts_test.yml"))
 
 
@@ -84,7 +84,7 @@ def test_from_the_locks_to_the_dashboard(redis):
     until(lambda: labels("holdfast_store_held", "prefix") >= set(HOSTILE.values()), "the prefixes arrive")
     until(lambda: labels("holdfast_run_finished_total", "name") >= set(HOSTILE.values()), "the names arrive")
 
-    panels = json.loads((OPERATE / "dashboard.json").read_text())["panels"]
+    panels = json.loads((EXAMPLE / "dashboard.json").read_text())["panels"]
     expressions = [target["expr"] for panel in panels for target in panel.get("targets", [])]
     for expression in expressions:
         filled = expression.replace("$store", redis.store).replace("$__rate_interval", "1m")
