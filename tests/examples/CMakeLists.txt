@@ -43,7 +43,7 @@ if(TARGET holdfast_cli)
                           ${CMAKE_CURRENT_BINARY_DIR}/readme.sh)
 endif()
 
-# --- docs/guide: its commands are run, on the embedded store and on a server ---
+# --- the manual: its commands are run, on the embedded store and on a server ---
 if(TARGET holdfast_cli AND HF_TEST_REDIS)
   hf_test_command(NAME guide TIMEOUT 240 LONG
                   COMMAND with_store redis --durable
@@ -51,7 +51,7 @@ if(TARGET holdfast_cli AND HF_TEST_REDIS)
                           ${PROJECT_SOURCE_DIR} @URL@)
 endif()
 
-# --- docs/guide/recipes.md on each other store, if the variable `needs` is set ---
+# --- docs/recipes.md on each other store, if the variable `needs` is set ---
 function(recipes_test store needs url)
   if(NOT TARGET holdfast_cli OR NOT ${needs})
     return()

@@ -1,22 +1,22 @@
 # SPDX-License-Identifier: MIT
-"""Runs every command in docs/guide and compares its output with the page.
+"""Runs every command of the manual's practical pages, and compares its output with the page.
 
   run_guide.py HOLDFAST ROOT REDIS-URL
   run_guide.py HOLDFAST ROOT URL recipes
 
-Each page runs twice, on SQLite and on Redis, in its own directory and database. Each block starts with an empty store.
-Its output must match the ```output block that follows it, where "..." matches any text, or any lines if it stands
-alone. systemd units are checked with systemd-analyze. The commands in units, crontabs and Kubernetes YAML are run. A
-block in any other language fails, unless "<!-- not run: REASON -->" precedes it. HF_CASE selects runs by name, such as
-"recipes-redis".
+Each page runs twice, on SQLite and on Redis, in its own directory and database. Each block starts with an empty store,
+except in the tutorial. Its output must match the ```output block that follows it, where "..." matches any text, or any
+lines if it stands alone. systemd units are checked with systemd-analyze. The commands in units, crontabs and Kubernetes
+YAML are run. A block in any other language fails, unless "<!-- not run: REASON -->" precedes it. HF_CASE selects runs
+by name, such as "recipes-redis".
 
-The second form runs the recipes on any store. It leaves out those that need a feature which, by the guide's own table,
-the store lacks.
+The second form runs recipes.md and once.md on any store. It leaves out the blocks that need a feature which, by the
+table in stores/README.md, the store lacks.
 
 The test substitutes the host locks.example, the group lockers, /var/lib/locks, the program directories and the default
 store. "report", "mailer" and "docker" only record that they ran. "sleep" is replaced, so that load does not matter:
-"sleep 1" waits until a lock is held, and other sleeps wait until the block reaches its "wait". Only "sleep 60" really
-sleeps, because the example terminates it. Zones and offsets keep each block within one period.
+"sleep 1" waits until a longer sleep has begun, and that lasts until the block reaches its "wait". Only "sleep 60"
+really sleeps, because the example terminates it. Zones and offsets keep each block within one period.
 """
 import concurrent.futures
 import ctypes
@@ -34,21 +34,27 @@ import yaml
 HOLDFAST, ROOT, URL = sys.argv[1:4]
 ONLY_RECIPES = sys.argv[4:] == ["recipes"]
 SCHEME = URL.partition(":")[0]
-GUIDE = os.path.join(ROOT, "docs", "guide")
+DOCS = os.path.join(ROOT, "docs")
+PAGES = ["tutorial.md", "recipes.md", "migration.md", "once.md", "operation.md"]
+PROSE_PAGES = ["concepts.md", "guards.md"]  # only their text is checked
 HERE = os.environ.get("HF_TEST_DIR", os.getcwd())
 CASE = os.environ.get("HF_CASE", "")
 LIBC = ctypes.CDLL(None)
 TIMEOUT = 60  # seconds per block; generous, for a busy machine
 NOON_ZONE = f"Etc/GMT{time.gmtime().tm_hour - 12:+}"  # no day ends there while the test runs
 
-# The rows of the guide's table of features that say "no" for some store, and the commands that need them.
+# The rows of the table of features that say "no" for some store, and the commands that need them.
 FEATURES = {"semaphore": r"--permits", "`once`": r"holdfast\W+once", "tokens": r"holdfast lock"}
 
 SLEEP = """#!/bin/sh
-[ "$1" != 60 ] || exec /bin/sleep 60
+case $1 in
+0) exit 0 ;;
+1) awaited=asleep ;;
+60) : >asleep; exec /bin/sleep 60 ;;
+*) : >asleep; awaited=go ;;
+esac
 try=0
-while [ $try -lt 1200 ]; do
-    if [ "$1" = 1 ]; then [ -z "$(holdfast ls --names)" ] || exit 0; elif [ -e go ]; then exit 0; fi
+while [ $try -lt 1200 ] && [ ! -e $awaited ]; do
     /bin/sleep 0.05
     try=$((try + 1))
 done
@@ -73,7 +79,7 @@ class Block:
 
 def blocks_of(page):
     found, text, start, language, before = [], None, 0, None, ""
-    with open(os.path.join(GUIDE, page)) as file:
+    with open(os.path.join(DOCS, page)) as file:
         for number, line in enumerate(file, 1):
             if text is not None and line.rstrip() == "```":
                 if language == "output":
@@ -120,12 +126,14 @@ class Sandbox:
             file.write(text)
         os.chmod(self.path("bin/" + name), 0o755)
 
-    def reset(self):
-        """Empties the store and the record of the programs that ran."""
-        self.count += 1
-        for name in "go", "ran":
+    def forget_programs(self):
+        """Removes the record of the programs that ran and slept."""
+        for name in "go", "asleep", "ran":
             if os.path.exists(self.path(name)):
                 os.unlink(self.path(name))
+
+    def empty_store(self):
+        self.count += 1
         if SCHEME == "redis":
             subprocess.run(["redis-cli", "-u", self.url, "FLUSHDB"], check=True, stdout=subprocess.DEVNULL)
             return
@@ -269,8 +277,8 @@ RUNNERS = {"sh": run_sh, "python": run_python, "crontab": run_crontab, "ini": ru
 
 
 def missing_features():
-    with open(os.path.join(GUIDE, "README.md")) as file:
-        table = file.read().split("Features by store:")[1].strip().split("\n\n")[0]
+    with open(os.path.join(DOCS, "stores", "README.md")) as file:
+        (table,) = (part for part in file.read().split("\n\n") if part.startswith("| | `sqlite:`"))
     heads, *rows = ([text.strip() for text in line.split("|")] for line in table.splitlines())
     (column,) = (number for number, head in enumerate(heads) if f"`{SCHEME}:`" in head)
     return [feature for feature in FEATURES for row in rows if row[1].startswith(feature) and row[column] == "no"]
@@ -297,7 +305,9 @@ def run_page(page, blocks, number, on_url):
         try:
             if block.language not in RUNNERS:
                 raise Failure(f"{block.where}: '{block.language}' is not run, and no reason is given")
-            sandbox.reset()
+            sandbox.forget_programs()
+            if page != "tutorial.md":
+                sandbox.empty_store()
             RUNNERS[block.language](sandbox, block)
         except Failure as failure:
             failures.append(f"{name}: {failure}")
@@ -312,24 +322,23 @@ def check_text(page, text, manual, header):
             yield f"{page}: holdfast(1) does not document {option}"
     for word in re.findall(r"\b(?:hf|HF)_\w+", prose):
         if not re.search(rf"\b{word}\b", header):
-            yield f"{page}: holdfast.h does not declare {word}"
+            yield f"{page}: no public header declares {word}"
     for link in re.findall(r"\]\(([^)#]+)", prose):
-        if "://" not in link and not os.path.exists(os.path.join(GUIDE, link)):
+        if "://" not in link and not os.path.exists(os.path.join(DOCS, link)):
             yield f"{page}: broken link to {link}"
 
 
 def check_texts(pages):
     with open(os.path.join(ROOT, "docs", "man", "holdfast.1")) as file:
         manual = file.read()
-    with open(os.path.join(ROOT, "include", "holdfast.h")) as file:
-        header = file.read()
-    texts = {page: open(os.path.join(GUIDE, page)).read() for page in pages}
+    header = "".join(open(os.path.join(ROOT, "include", name)).read() for name in ("holdfast.h", "holdfast/guard.h"))
+    texts = {page: open(os.path.join(DOCS, page)).read() for page in pages}
     for page, text in texts.items():
         yield from check_text(page, text, manual, header)
     known = subprocess.run([HOLDFAST, "--version"], check=True, capture_output=True, text=True).stdout
     for scheme in re.findall(r"`([a-z][a-z+-]+):(?:/[^`]*)?`", "".join(texts.values())):
         if not re.search(rf"[ (]{re.escape(scheme)}[ )\n]", known):
-            yield f"the guide mentions {scheme}:, which holdfast --version does not list"
+            yield f"the manual mentions {scheme}:, which holdfast --version does not list"
     for status in re.findall(r"(?m)^    (HF_\w+) = -?\d+,? +/\*", header[:header.index("hf_status_name")]):
         if f"`{status}`" not in texts["operation.md"]:
             yield f"operation.md: {status} is not documented"
@@ -339,14 +348,14 @@ def check_texts(pages):
 
 
 def main():
-    pages = sorted(name for name in os.listdir(GUIDE) if name.endswith(".md"))
-    blocks = {page: blocks_of(page) for page in pages}
-    failures = list(check_texts(pages))
-    jobs = [(page, on_url) for page in pages for on_url in (False, True) if CASE in case_name(page, on_url)]
+    blocks = {page: blocks_of(page) for page in PAGES}
+    failures = list(check_texts(PAGES + PROSE_PAGES))
+    jobs = [(page, on_url) for page in PAGES for on_url in (False, True) if CASE in case_name(page, on_url)]
     if ONLY_RECIPES:
         jobs = [("recipes.md", True)]
+        blocks["recipes.md"] += blocks["once.md"]
         leave_out_unserved(blocks["recipes.md"])
-    with concurrent.futures.ThreadPoolExecutor(2 * len(pages)) as pool:
+    with concurrent.futures.ThreadPoolExecutor(2 * len(PAGES)) as pool:
         running = [pool.submit(run_page, page, blocks[page], number, on_url)
                    for number, (page, on_url) in enumerate(jobs)]
         for one in running:

@@ -3,7 +3,7 @@
 
     scheduled_year.py HOLDFAST SKEW-LIBRARY ROOT
 
-The recipes are read from the guide and from examples/kubernetes. Each scheduled time gets a first start that is on
+The recipes are read from the manual and examples/kubernetes. Each scheduled time gets a first start that is on
 time, early or late, and repeated starts until shortly before the next one. A third of the first runs fail. Each
 scheduled time must have exactly one success, at its first start that does not fail. A recipe that fires more often than
 daily is run for a day. The marks never expire here; tests/core/year.c has that, and slow runs.
@@ -47,7 +47,7 @@ def of_cronjob(title, text):
 
 
 def recipes():
-    guide = (ROOT / "docs/guide/recipes.md").read_text()
+    guide = (ROOT / "docs/recipes.md").read_text()
     for cron, command in re.findall(r"(?m)^(\S+ \S+) \* \* \* +(holdfast once .*)", guide):
         yield Recipe("crontab", cron, shlex.split(command))
     hour, minute = re.search(r"OnCalendar=\*-\*-\* (\d+):(\d+)", guide).groups()
