@@ -38,7 +38,7 @@
  *  - Coroutines and fibers that share a thread are one owner: they re-enter a thread-owned lock, and do not exclude
  *    each other. Give them HF_OWNER_HANDLE.
  *  - If a thread ends while it owns a lock, renewal stops. The name is free when the lease ends.
- *  - docs/safety.md lists the failures that each store does and does not survive.
+ *  - docs/stores/README.md lists the failures that each store does and does not survive.
  *
  *
  * EXAMPLE

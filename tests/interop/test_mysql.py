@@ -8,14 +8,14 @@ import subprocess
 import pytest
 
 from agents import environment
-from conftest import DIR, ROWS, label, peer_path
+from conftest import DIR, HERE, ROWS, label, peer_path
 
 TESTS = os.environ.get("HF_TESTS", "")
 GROUPS = "basic rw permits all queues loss operator".split()
 PROGRAMS = {
     "contract": ["lib/with_store", "mysql", "stores/database/test_conformance-mysql", "@URL@"],
     "api": ["lib/with_store", "mysql", "api/test_api", "@URL@", *GROUPS],
-    "faults": ["stores/database/test_database_faults", "mysql"],
+    "faults": ["stores/database/test_database_faults", "mysql", f"{HERE}/../../docs/stores/databases.md"],
     "crowd": ["stores/database/test_database_crowd", "mysql", "5"],
 }
 

@@ -12,6 +12,8 @@ from pathlib import Path
 
 from factors import COMMANDS, FLAGS, FRAME, MISUSES, REDIS, STORES, URL_OPTIONS, WITH_LOGIN, factors_of
 
+SHARED_PAGES = {"redis-sentinel": "redis", "redis-cluster": "redis", "mysql": "databases", "postgresql": "databases"}
+
 
 def flags_in_help(holdfast: str, command: str) -> set[str]:
     text = subprocess.run([holdfast, command, "--help"], check=True, capture_output=True, text=True).stdout
@@ -24,10 +26,11 @@ def flags_in_matrix(command: str) -> set[str]:
     return set(re.findall(r"--[a-z-]+", " ".join(texts).replace("{renewed}", "--watchdog")))
 
 
-def options_in_tables(page: Path, heading: str) -> set[str]:
-    """The options in the first column of each table of a section."""
+def options_in_tables(page: Path, heading: str, store: str) -> set[str]:
+    """The options in the first column of each table of a section, except those marked "OTHER-STORE only:"."""
     section = re.search(rf"(?ms)^## {heading}\n(.*?)(?=^## |\Z)", page.read_text())
-    columns = re.findall(r"(?m)^\| (.*?) \|", section[1] if section else "")
+    rows = re.findall(r"(?m)^\| (.*?) \|(?: (\w+) only:)?", section[1] if section else "")
+    columns = [column for column, only in rows if only.lower() in ("", store)]
     options = set(re.findall(r"[`?&]([a-z][a-z_-]*)=", " ".join(columns)))
     if not options:
         sys.exit(f"{page} has no table of options under '{heading}' any more")
@@ -36,10 +39,13 @@ def options_in_tables(page: Path, heading: str) -> set[str]:
 
 def options_in_docs(docs: Path, store: str) -> set[str]:
     shared = docs / "urls.md"
-    options = options_in_tables(docs / "stores" / f"{'redis' if store == 'redis-cluster' else store}.md", "URL")
+    page = docs / "stores" / f"{SHARED_PAGES.get(store, store)}.md"
+    options = options_in_tables(page, "URL", store)
+    if store == "redis-sentinel":
+        options |= options_in_tables(page, "Sentinel", store)
     options |= set(re.findall(r"`([a-z-]+)=", shared.read_text().partition("\n- ")[0]))  # of every store
     if store in WITH_LOGIN:
-        options |= options_in_tables(shared, "Passwords") | options_in_tables(shared, "TLS")
+        options |= options_in_tables(shared, "Passwords", store) | options_in_tables(shared, "TLS", store)
     return options
 
 

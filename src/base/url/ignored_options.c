@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* An option belongs here only if it affects neither security nor which locks are meant. docs/urls.md lists them. */
+/* An option belongs here only if it affects neither security nor which locks are meant. */
 #include "base/url/ignored_options.h"
 
 const hf__url_option hf__ignored_options[] = {

@@ -92,7 +92,7 @@ static const char *advice(unsigned number, hf__error_class error_class, const ch
     default:
         if (number == HF__MY_TLS_FAILED)
             return tls_advice(text);
-        return "see the privileges and settings in docs/stores/mysql.md";
+        return "see the privileges and settings in docs/stores/databases.md";
     }
 }
 

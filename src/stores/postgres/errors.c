@@ -57,7 +57,7 @@ static const char *advice(hf__error_class error_class, const char *state, const 
         return strcmp(state, "25006") == 0 ? "a server that takes writes is needed"
                                            : "is it running, and reachable from here?";
     default:
-        return "see the privileges and settings in docs/stores/postgresql.md";
+        return "see the privileges and settings in docs/stores/databases.md";
     }
 }
 

@@ -3,7 +3,7 @@
  * Faults of a database server: cut connections, crashes and restarts, foreign row locks, transient errors and
  * missing privileges.
  *
- * Usage: test_database_faults mysql|postgresql
+ * Usage: test_database_faults mysql|postgresql [docs/stores/databases.md]
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -182,6 +182,21 @@ static void deadlocks_are_retried(void **state)
     must_close(a);
 }
 
+static const char *page_path;
+
+/* Runs the page's GRANT statements, which are for the user "locker". */
+static void grant_documented_privileges(void)
+{
+    char  line[256];
+    FILE *page = fopen(page_path, "r");
+
+    assert_non_null(page);
+    while (fgets(line, sizeof line, page))
+        if (strncmp(line, "GRANT ", 6) == 0)
+            db_do(line);
+    fclose(page);
+}
+
 /* The privileges that the docs list are enough with create=no. */
 static void the_documented_privileges_are_enough(void **state)
 {
@@ -194,15 +209,13 @@ static void the_documented_privileges_are_enough(void **state)
 
     must_close(db_open(server.url)); /* creates the tables */
     if (server.postgres) {
-        db_do("CREATE ROLE plain LOGIN; GRANT SELECT, INSERT, UPDATE, DELETE ON holdfast_claim, holdfast_lock TO plain;"
-              " GRANT SELECT, UPDATE ON holdfast_meta TO plain");
-        snprintf(url, sizeof url, "postgresql://plain@127.0.0.1:%d/postgres?create=no", server.port);
+        db_do("CREATE ROLE locker LOGIN");
+        snprintf(url, sizeof url, "postgresql://locker@127.0.0.1:%d/postgres?create=no", server.port);
     } else {
-        db_do("CREATE USER plain@'%'; GRANT SELECT, INSERT, UPDATE, DELETE ON locks.holdfast_claim TO plain@'%';"
-              " GRANT SELECT, INSERT, UPDATE, DELETE ON locks.holdfast_lock TO plain@'%';"
-              " GRANT SELECT, UPDATE ON locks.holdfast_meta TO plain@'%'");
-        snprintf(url, sizeof url, "mysql://plain@127.0.0.1:%d/locks?create=no", server.port);
+        db_do("CREATE USER locker");
+        snprintf(url, sizeof url, "mysql://locker@127.0.0.1:%d/locks?create=no", server.port);
     }
+    grant_documented_privileges();
     assert_status_err(wanted, hf_open(&a, url, DB_OPTIONS(), &err), &err);
     lock = tracked_mutex(a, "plain", NULL);
     must_acquire(lock, HF_NOWAIT);
@@ -215,11 +228,9 @@ static void the_documented_privileges_are_enough(void **state)
         must_acquire(lock, 5000);
         must_release(lock);
     }
-    db_do(server.postgres ? "REVOKE INSERT ON holdfast_claim FROM plain"
-                          : "REVOKE INSERT ON locks.holdfast_claim FROM plain@'%'");
+    db_do("REVOKE INSERT ON holdfast_claim FROM locker");
     assert_status_err(HF_EREFUSED, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
-    db_do(server.postgres ? "GRANT INSERT ON holdfast_claim TO plain"
-                          : "GRANT INSERT ON locks.holdfast_claim TO plain@'%'");
+    db_do("GRANT INSERT ON holdfast_claim TO locker");
     assert_status(HF_OK, hf_close(a, 10000)); /* delivers the pending release */
 }
 
@@ -323,5 +334,6 @@ static int run_cases(void)
 
 int main(int argc, char **argv)
 {
+    page_path = argc > 2 ? argv[2] : "docs/stores/databases.md";
     return db_main(argc, argv, run_cases);
 }

@@ -122,7 +122,15 @@ int64_t scripts_run(redis_server *server)
     return redis_calls(server, "evalsha") + redis_calls(server, "eval");
 }
 
-void create_documented_user(redis_server *server, const char *page_path)
+static void read_until(FILE *page, const char *start, char *line, int size)
+{
+    while (fgets(line, size, page))
+        if (strncmp(line, start, strlen(start)) == 0)
+            return;
+    fail_msg("the page has no line that begins with %s", start);
+}
+
+void run_documented_acl(redis_server *server, const char *page_path, const char *heading)
 {
     char        line[2000] = "";
     const char *words[ACL_WORDS_MAX];
@@ -131,8 +139,8 @@ void create_documented_user(redis_server *server, const char *page_path)
     FILE       *page = fopen(page_path, "r");
 
     assert_non_null(page);
-    while (fgets(line, sizeof(line), page) && strncmp(line, "ACL SETUSER", 11) != 0)
-        continue;
+    read_until(page, heading, line, sizeof(line));
+    read_until(page, "ACL SETUSER", line, sizeof(line));
     fclose(page);
     for (char *word = strtok(line, " \n"); word && count < ACL_WORDS_MAX; word = strtok(NULL, " \n"), count++) {
         words[count] = word;

@@ -67,8 +67,8 @@ void all_kinds_release(all_kinds *all);
 
 int64_t scripts_run(redis_server *server); /* calls of EVAL and EVALSHA */
 
-/* Runs the first line of a documentation page that begins with "ACL SETUSER", and clears the ACL log. */
-void create_documented_user(redis_server *server, const char *page_path);
+/* Runs the first "ACL SETUSER" line after a heading of a documentation page, and clears the ACL log. */
+void run_documented_acl(redis_server *server, const char *page_path, const char *heading);
 
 /* A loopback port that refuses connections. It stays bound until the program ends, so no other test can use it. */
 int closed_port(void);

@@ -234,7 +234,7 @@ static bool any_entry(const hf_entry *entry, void *arg)
     return true;
 }
 
-/* The permissions listed in docs/safety.md suffice for every operation, and the check reports no danger. */
+/* The permissions in docs/stores/zookeeper.md suffice for every operation, and the check reports no danger. */
 static void the_minimal_permissions_are_enough(void **state)
 {
     (void)state;

@@ -3,7 +3,7 @@ hf_test(NAME faults-redis-failover-sentinel SOURCES failover.c LIBS test_redis_f
 hf_test_command(NAME faults-redis-failover-cluster COMMAND test_faults-redis-failover-sentinel cluster
                 GUARDS redis/routing TIMEOUT 240)
 
-# These programs measure the figures in docs/safety.md. The tests run them with fewer rounds and wider time bounds.
+# These programs measure failovers for the manual. The tests run them with fewer rounds and wider time bounds.
 foreach(program switches moves survival)
   hf_test_program(${program} SOURCES ${program}.c churn.c LIBS test_redis_fixture)
 endforeach()

@@ -471,8 +471,10 @@ static void the_documented_acl_is_sufficient(void **state)
     int  slot, from = owner_of(TAG, &slot), to = topology_other_master(&servers, from);
 
     (void)state;
-    for (int i = 0; i < redis_cluster_count(cluster); i++)
-        create_documented_user(redis_cluster_node(cluster, i), page_path);
+    for (int i = 0; i < redis_cluster_count(cluster); i++) {
+        run_documented_acl(redis_cluster_node(cluster, i), page_path, "## Permissions");
+        run_documented_acl(redis_cluster_node(cluster, i), page_path, "## Cluster");
+    }
     snprintf(url, sizeof(url), "redis-cluster://locker:secret@%s", redis_cluster_hosts(cluster));
     hf_client *a = open_client(url), *b = open_client(url);
     hf_lock   *lock = must_mutex(a, TAG "shared", NULL), *other = must_mutex(b, TAG "shared", NULL);
@@ -510,7 +512,7 @@ static void the_documented_acl_is_sufficient(void **state)
 
 int main(int argc, char **argv)
 {
-    page_path = argc > 1 ? argv[1] : "docs/stores/redis-cluster.md";
+    page_path = argc > 1 ? argv[1] : "docs/stores/redis.md";
     const struct CMUnitTest tests[] = {
         cluster_test(names_with_braces_work_for_every_kind),
         cluster_test(unreachable_seed_nodes_are_skipped),

@@ -211,7 +211,7 @@ static void the_documented_acl_is_sufficient(void **state)
 
     (void)state;
     for (int i = 0; i < 3; i++)
-        create_documented_user(redis_sentinels_of(sentinels, i), page_path);
+        run_documented_acl(redis_sentinels_of(sentinels, i), page_path, "## Sentinel");
     snprintf(url, sizeof(url), "%s?sentinel-user=locker&sentinel-password=secret", servers.url);
     hf_client *client = must_connect(url, TIMEOUT_MS, LEASE_MS);
     hf_lock   *lock = must_mutex(client, "rights", NULL);
@@ -285,7 +285,7 @@ static void without_a_master_the_error_quotes_the_sentinels(void **state)
 
 int main(int argc, char **argv)
 {
-    page_path = argc > 1 ? argv[1] : "docs/stores/redis-sentinel.md";
+    page_path = argc > 1 ? argv[1] : "docs/stores/redis.md";
     const struct CMUnitTest tests[] = {
         sentinel_test(locks_work_while_all_sentinels_are_down),
         sentinel_test(a_stale_sentinel_misleads_no_client),
