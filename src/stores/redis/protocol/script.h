@@ -2,6 +2,9 @@
 /*
  * The Lua scripts. The client calls a script by its SHA1. If the server replies NOSCRIPT (after a restart or SCRIPT
  * FLUSH), the client sends the source with the same arguments, which also loads the script.
+ *
+ * A script declares its keys, except where it cannot: it finds the keys of other clients and of other readers in the
+ * lock, an ACL may allow only one of the twins N and {N}, and a cluster's listing spans all slots.
  */
 #ifndef HF_REDIS_SCRIPT_H
 #define HF_REDIS_SCRIPT_H
