@@ -227,13 +227,7 @@ static int decrypt_and_feed(hf__connection *conn, const void *bytes, size_t len,
 
 int hf__connection_fill(hf__connection *conn, int64_t until_us, hf_error *err)
 {
-    return hf__connection_fill_with(conn, until_us, NULL, NULL, err);
-}
-
-int hf__connection_fill_with(hf__connection *conn, int64_t until_us, hf__fast_parser *parse, void *arg, hf_error *err)
-{
     int64_t got = hf__socket_receive(conn->fd, conn->in, sizeof conn->in, until_us);
-    size_t  taken = 0;
     int     status;
 
     if (got == HF__SOCKET_NOTHING)
@@ -243,12 +237,8 @@ int hf__connection_fill_with(hf__connection *conn, int64_t until_us, hf__fast_pa
     if (got < 0)
         return hf__fail_sys(err, HF_EUNREACHABLE, (int)-got, "lost the connection to the %s %s", peer_kind(conn),
                             conn->address.text);
-    if (parse != NULL && conn->tls == NULL && hf__reader_is_idle(conn->reader))
-        taken = parse(arg, conn->in, (size_t)got);
-    if (taken == (size_t)got)
-        return 1;
-    status = conn->tls != NULL ? decrypt_and_feed(conn, conn->in, (size_t)got, err)
-                               : feed(conn, conn->in + taken, (size_t)got - taken, err);
+    status =
+        conn->tls != NULL ? decrypt_and_feed(conn, conn->in, (size_t)got, err) : feed(conn, conn->in, (size_t)got, err);
     if (status < 0 && conn->stage == HF__STAGE_OPEN) {
         status = HF_EUNREACHABLE; /* it worked before, so a new connection may work too */
         if (err != NULL)

@@ -91,12 +91,6 @@ bool hf__connection_has_unsent(const hf__connection *conn); /* if true, flush ag
  * hf__connection_next(), 0 if none did, or a negative status if the connection broke or was closed. */
 int hf__connection_fill(hf__connection *conn, int64_t until_us, hf_error *err);
 
-/* hf__connection_fill_with() adds a fast path. If the received bytes start a new reply, `parse` sees them first. It
- * consumes complete replies and returns their length. The rest goes to hf__connection_next(). `parse` may be NULL,
- * and is not used with TLS. */
-typedef size_t hf__fast_parser(void *arg, const char *bytes, size_t len);
-int hf__connection_fill_with(hf__connection *conn, int64_t until_us, hf__fast_parser *parse, void *arg, hf_error *err);
-
 /* Sets *reply to the next complete reply, or to NULL. The caller frees it with freeReplyObject(). Fails if the input
  * is not RESP or exceeds the reader's limits. */
 int hf__connection_next(hf__connection *conn, redisReply **reply, hf_error *err);

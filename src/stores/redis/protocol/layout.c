@@ -180,14 +180,6 @@ bool hf__layout_prefix(hf__buffer *buffer, const char *prefix, const char *name,
            (tagged || add_string(buffer, "}"));
 }
 
-bool hf__layout_suffix(hf__buffer *buffer, const char *name, size_t len, const char *suffix)
-{
-    bool tagged = has_tag(name, len);
-
-    return (tagged || add_string(buffer, "{")) && hf__buffer_add(buffer, name, len) &&
-           add_string(buffer, tagged ? ":" : "}:") && add_string(buffer, suffix);
-}
-
 size_t hf__layout_brackets(const char *name, size_t len)
 {
     return has_tag(name, len) ? 0 : 2;

@@ -155,10 +155,9 @@ bool hf__layout_key(hf__buffer *buffer, const char *prefix, size_t prefix_len, c
 /* Unescapes a key into prefix and name. Returns false if the key is not escaped, or if out of memory. */
 bool hf__layout_key_read(hf__buffer *buffer, const char *key, size_t len);
 
-/* Append a key by Redisson's rules. `name` is the lock's key, with the URL's prefix. They return false if out of
+/* Appends a key by Redisson's rules. `name` is the lock's key, with the URL's prefix. Returns false if out of
  * memory. */
 bool hf__layout_prefix(hf__buffer *buffer, const char *prefix, const char *name, size_t len);
-bool hf__layout_suffix(hf__buffer *buffer, const char *name, size_t len, const char *suffix);
 
 /* The number of braces that those rules add to the name: 2 or 0. */
 size_t hf__layout_brackets(const char *name, size_t len);

@@ -125,8 +125,3 @@ bool hf__reader_next(hf__reader *reader, redisReply **reply, const char **reason
     }
     return true;
 }
-
-bool hf__reader_is_idle(const hf__reader *reader)
-{
-    return reader->reader->ridx < 0 && reader->reader->pos == reader->reader->len && reader->reader->err == 0;
-}

@@ -35,7 +35,4 @@ bool hf__reader_feed(hf__reader *reader, const void *bytes, size_t len);
  * RESP or exceeds a limit. The reader is unusable after that. */
 bool hf__reader_next(hf__reader *reader, redisReply **reply, const char **reason);
 
-/* Whether all input has been consumed, so that the next byte starts a new reply. */
-bool hf__reader_is_idle(const hf__reader *reader);
-
 #endif

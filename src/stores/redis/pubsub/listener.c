@@ -28,7 +28,6 @@
 #include "base/time/clock.h"
 #include "stores/redis/net/connection.h"
 #include "stores/redis/protocol/layout.h"
-#include "stores/redis/protocol/resp.h"
 #include "stores/redis/pubsub/messages.h"
 #include "stores/redis/pubsub/subscriptions.h"
 
@@ -55,7 +54,6 @@ struct hf__listener {
     hf__multiplexer        *mux; /* may be NULL */
     hf__event_source        source;
     hf__wakeup              wakeup;
-    hf__buffer              head;         /* RESP prefix of messages on the own channel */
     atomic_bool             dozing;       /* a thread is in doze() */
     atomic_bool             wake_pending; /* ends the current or the next doze() */
 
@@ -544,27 +542,12 @@ static int on_reply(hf__listener *listener, const redisReply *reply, hf_error *e
     return HF_OK;
 }
 
-/* Fast path for the client's own channel, which every hand-over uses. It avoids allocating a redisReply. */
-static size_t parse_own_messages(void *arg, const char *bytes, size_t len)
-{
-    hf__listener *listener = arg;
-    hf__message   message;
-    size_t        used = 0, more;
-
-    while ((more = hf__message_parse_fast(&message, listener->head.bytes, listener->head.len, bytes + used,
-                                          len - used)) > 0) {
-        on_own_message(listener, message.text, message.len);
-        used += more;
-    }
-    return used;
-}
-
 /* Receives once and posts the notifications. Returns a negative status if the connection is broken. Only the reader
  * calls this, without the mutex. */
 static int receive(hf__listener *listener, hf__connection *conn, hf_error *err)
 {
     redisReply *reply;
-    int         filled = hf__connection_fill_with(conn, 0, parse_own_messages, listener, err), status = HF_OK;
+    int         filled = hf__connection_fill(conn, 0, err), status = HF_OK;
 
     if (filled <= 0)
         return filled;
@@ -920,22 +903,15 @@ bool hf__listener_unavailable_reason(hf__listener *listener, char *reason, size_
     return unavailable;
 }
 
-/* Enters the client's channel into the table, and prepares the prefix for the fast path. Returns false if out of
- * memory. */
+/* Enters the client's channel into the table. Returns false if out of memory. */
 static bool init_own_channel(hf__listener *listener)
 {
     hf__buffer own = {0};
     bool       ok = hf__layout_own_channel(&own, &listener->env->client) &&
               hf__subscriptions_init(&listener->subs, own.bytes, own.len);
 
-    if (ok) {
-        hf__resp_begin(&listener->head, 3);
-        hf__resp_text(&listener->head, "message");
-        hf__resp_bytes(&listener->head, own.bytes, own.len);
-        hf__buffer_add(&listener->head, "$", 1);
-    }
     hf__buffer_finish(&own);
-    return ok && !listener->head.failed;
+    return ok;
 }
 
 static int init(hf__listener *listener, hf_error *err)
@@ -947,10 +923,8 @@ static int init(hf__listener *listener, hf_error *err)
         status = hf__fail(err, HF_EEXHAUSTED, "out of memory for the pub/sub listener");
     else if (!hf__wakeup_open(&listener->wakeup))
         status = hf__fail_sys(err, HF_EEXHAUSTED, errno, "no descriptor left for waiting");
-    if (status != HF_OK) {
+    if (status != HF_OK)
         hf__subscriptions_finish(&listener->subs);
-        hf__buffer_finish(&listener->head);
-    }
     return status;
 }
 
@@ -990,7 +964,6 @@ void hf__listener_close(hf__listener *listener)
     hf__connection_close(listener->conn);
     hf__pending_queue_finish(&listener->queue);
     hf__subscriptions_finish(&listener->subs);
-    hf__buffer_finish(&listener->head);
     hf__wakeup_close(&listener->wakeup);
     pthread_mutex_destroy(&listener->mutex);
     free(listener);

@@ -8,7 +8,6 @@
 #include "stores/redis/protocol/resp.h"
 
 #define INITIAL_CAPACITY 16
-#define DIGITS_MAX 6 /* in a payload's length */
 
 bool hf__pending_queue_reserve(hf__pending_queue *queue)
 {
@@ -119,21 +118,6 @@ hf__message hf__message_read(const redisReply *reply)
     if (equals(reply, "PONG"))
         message = (hf__message){.type = HF__MESSAGE_ACK, .pong = true};
     return message;
-}
-
-size_t hf__message_parse_fast(hf__message *message, const char *head, size_t head_len, const char *bytes, size_t len)
-{
-    size_t at = head_len, count = 0;
-
-    if (len <= head_len || memcmp(bytes, head, head_len) != 0)
-        return 0;
-    for (; at < len && at < head_len + DIGITS_MAX && bytes[at] >= '0' && bytes[at] <= '9'; at++)
-        count = count * 10 + (size_t)(bytes[at] - '0');
-    if (at == head_len || len - at < count + 4 || memcmp(bytes + at, "\r\n", 2) != 0 ||
-        memcmp(bytes + at + 2 + count, "\r\n", 2) != 0)
-        return 0;
-    *message = (hf__message){.type = HF__MESSAGE_PUBLISHED, .text = bytes + at + 2, .len = count};
-    return at + count + 4;
 }
 
 bool hf__message_matches(const hf__message *message, const hf__pending_subscribe *pending)

@@ -61,11 +61,6 @@ typedef struct hf__message {
 
 hf__message hf__message_read(const redisReply *reply);
 
-/* Parses a published message at the start of `bytes` without allocating. `head` is the expected RESP before the
- * payload's length: "*3", "message", the channel and "$". Returns the length of the message, or 0 if it is
- * incomplete or something else. */
-size_t hf__message_parse_fast(hf__message *message, const char *head, size_t head_len, const char *bytes, size_t len);
-
 /* Whether the message is the reply to `pending`. */
 bool hf__message_matches(const hf__message *message, const hf__pending_subscribe *pending);
 

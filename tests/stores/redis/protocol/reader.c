@@ -55,7 +55,8 @@ static void a_reply_keeps_its_shape(void **state)
     assert_int_equal(reply->element[2]->elements, 0);
     assert_string_equal(reply->element[3]->str, "OK");
     freeReplyObject(reply);
-    assert_true(hf__reader_is_idle(&reader));
+    assert_true(hf__reader_next(&reader, &reply, &reason));
+    assert_null(reply);
     hf__reader_finish(&reader);
 }
 

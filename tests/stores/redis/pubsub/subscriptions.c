@@ -415,33 +415,6 @@ static hf__message message_of(const char *text)
     return hf__message_read(reply);
 }
 
-static void the_fast_parser_takes_only_complete_messages(void **state)
-{
-    static const char        head[] = "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$";
-    static const char        two[] = "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$11\r\nc0123456789\r\n"
-                                     "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$2\r\nn\r\r\n";
-    static const char *const others[] = {
-        "*3\r\n$7\r\nmessage\r\n$2\r\nca\r\n$1\r\n0\r\n",     "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$x\r\n0\r\n",
-        "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$-1\r\n",         "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$1\r\n0ab",
-        "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$9999999999\r\n", "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$1\n0\r\n\r\n"};
-    size_t      first, second;
-    hf__message message;
-
-    (void)state;
-    first = hf__message_parse_fast(&message, head, sizeof head - 1, two, sizeof two - 1);
-    assert_int_equal(first, sizeof head - 1 + 2 + 2 + 11 + 2);
-    assert_int_equal(message.len, 11);
-    assert_memory_equal(message.text, "c0123456789", 11);
-    second = hf__message_parse_fast(&message, head, sizeof head - 1, two + first, sizeof two - 1 - first);
-    assert_int_equal(first + second, sizeof two - 1);
-    assert_int_equal(message.len, 2);
-    assert_memory_equal(message.text, "n\r", 2);
-    for (size_t len = 0; len < first; len++) /* an incomplete message is left to the reader */
-        assert_int_equal(hf__message_parse_fast(&message, head, sizeof head - 1, two, len), 0);
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        assert_int_equal(hf__message_parse_fast(&message, head, sizeof head - 1, others[i], strlen(others[i])), 0);
-}
-
 static void replies_are_classified(void **state)
 {
     hf__subscription      sub = {.text = (char *)"ch", .len = 2};
@@ -490,7 +463,6 @@ int main(void)
         cmocka_unit_test(random_steps_agree_with_a_model_of_the_server),
         cmocka_unit_test(pending_commands_keep_their_order),
         cmocka_unit_test(replies_are_classified),
-        cmocka_unit_test(the_fast_parser_takes_only_complete_messages),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
