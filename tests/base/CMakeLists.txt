@@ -1,6 +1,7 @@
 hf_test(NAME unit-base SOURCES base.c INTERNAL)
 hf_test(NAME unit-calendar SOURCES calendar.c INTERNAL)
 hf_test(NAME unit-encodings SOURCES encodings.c INTERNAL)
+hf_test(NAME unit-fork-gate SOURCES fork_gate.c INTERNAL)
 hf_test(NAME unit-os SOURCES os.c INTERNAL)
 hf_test(NAME unit-resolve SOURCES resolve.c INTERNAL)
 hf_test(NAME unit-url SOURCES url.c INTERNAL)

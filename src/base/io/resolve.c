@@ -11,17 +11,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <time.h>
 
 #include "base/error.h"
 #include "base/os/wakeup.h"
+#include "base/threads/fork_gate.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
 
 #define THREADS_MAX 16   /* per process, so that silent name servers do not cost threads for each try */
 #define RETRY_MS 10      /* between tries to start a thread while at the limit */
 #define FORK_WAIT_MS 250 /* a lookup that is older than this waits for a name server, and holds no lock */
-#define FORK_POLL_US 200
 
 struct hf__resolve {
     atomic_int       refs;
@@ -35,9 +34,9 @@ struct hf__resolve {
 static atomic_int     thread_count;
 static pthread_once_t forks_once = PTHREAD_ONCE_INIT;
 
-static pthread_mutex_t fork_gate = PTHREAD_MUTEX_INITIALIZER; /* no lookup begins while fork() holds it */
-static int64_t         last_lookup_us;                        /* when it began; under the gate */
-static atomic_int      lookup_count;                          /* that are running */
+/* glibc's resolver takes locks. A child that inherits one of them can never resolve a name. */
+static hf__fork_gate fork_gate = {
+    .mutex = PTHREAD_MUTEX_INITIALIZER, .wait_ms = FORK_WAIT_MS, .counts_from_entry = true};
 
 static const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
 
@@ -75,15 +74,12 @@ static void look_up(hf__resolve *resolve)
 {
     pthread_t thread;
 
-    pthread_mutex_lock(&fork_gate);
-    last_lookup_us = hf__now_us();
-    atomic_fetch_add(&lookup_count, 1);
-    pthread_mutex_unlock(&fork_gate);
+    hf__fork_gate_enter(&fork_gate);
     if (hf__thread_start(&thread, call_resolver, resolve, "hf-lookup") == 0)
         pthread_join(thread, NULL);
     else
         call_resolver(resolve);
-    atomic_fetch_sub(&lookup_count, 1);
+    hf__fork_gate_leave(&fork_gate);
 }
 
 static void *run(void *arg)
@@ -100,32 +96,17 @@ static void *run(void *arg)
     return NULL;
 }
 
-/* glibc's resolver takes locks. A child that inherits one of them can never resolve a name. */
-static void before_fork(void)
-{
-    const struct timespec pause = hf__timespec(FORK_POLL_US);
-
-    pthread_mutex_lock(&fork_gate);
-    while (atomic_load(&lookup_count) > 0 && hf__now_us() < hf__after_ms(last_lookup_us, FORK_WAIT_MS))
-        nanosleep(&pause, NULL);
-}
-
-static void in_parent(void)
-{
-    pthread_mutex_unlock(&fork_gate);
-}
-
 /* A forked child does not inherit the threads. */
 static void in_child(void)
 {
     atomic_store(&thread_count, 0);
-    atomic_store(&lookup_count, 0);
-    pthread_mutex_unlock(&fork_gate);
 }
 
+/* Runs before the first thread starts, because its caller may fork at once. */
 static void watch_forks(void)
 {
-    pthread_atfork(before_fork, in_parent, in_child);
+    hf__fork_gate_install(&fork_gate);
+    pthread_atfork(NULL, NULL, in_child);
 }
 
 static int start_thread(hf__resolve *resolve)

@@ -1,6 +1,6 @@
 # The Kubernetes store. libcurl provides HTTP, jansson JSON, and libyaml reads kubeconfig files.
 target_sources(holdfast_objects PRIVATE client/check.c client/client.c client/document.c client/errors.c
-                                        client/exchange.c client/fork_gate.c client/http.c client/kubeconfig.c
+                                        client/exchange.c client/http.c client/kubeconfig.c
                                         client/login.c client/plugin.c client/rights.c client/target.c client/watch.c)
 target_sources(holdfast_objects PRIVATE lease/calls.c lease/object.c lease/sweeper.c kubernetes.c)
 

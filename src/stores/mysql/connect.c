@@ -12,12 +12,12 @@
 
 #include "base/error.h"
 #include "base/os/socket.h"
+#include "base/threads/fork_gate.h"
 #include "base/time/clock.h"
 #include "stores/mysql/dialect.h"
 #include "stores/mysql/errors.h"
 #include "stores/mysql/io.h"
 #include "stores/shared/database/driver/failover.h"
-#include "stores/shared/database/driver/fork_lock.h"
 #include "stores/shared/database/driver/system_cas.h"
 
 /* The stack of the client library's non-blocking calls. TLS needs more than the default. */
@@ -31,6 +31,9 @@
 
 #define LENIENT_TLS_VERSION 30400                /* the client library's version: see check_tls() */
 #define TLS_VERIFY_STATUS (enum mariadb_value)37 /* MARIADB_TLS_VERIFY_STATUS, which older headers do not have */
+
+/* During a step of connecting, the library may have a socket without close-on-exec. */
+static hf__fork_gate fork_gate = {.mutex = PTHREAD_MUTEX_INITIALIZER};
 
 static pthread_once_t init_once = PTHREAD_ONCE_INIT;
 
@@ -76,10 +79,10 @@ static int wait_in_handshake(my_socket fd, my_bool reads, int timeout_ms)
     if (self == NULL)
         return 0;
     set_up_socket(self->conn);
-    hf__db_fork_unlock();
+    hf__fork_gate_unlock(&fork_gate);
     self->timed_out =
         hf__my_wait(self->conn, reads ? MYSQL_WAIT_READ : MYSQL_WAIT_WRITE, self->patience->deadline_us) == 0;
-    hf__db_fork_lock();
+    hf__fork_gate_lock(&fork_gate);
     if (reads && !self->timed_out)
         hf__patience_note_reply(self->patience);
     return !self->timed_out;
@@ -222,17 +225,17 @@ static void stop_verifying(hf__my_conn *conn, int64_t deadline_us)
         mysql_options(conn->mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &no);
 }
 
-/* Any step of connecting may create a socket, so each step holds the fork lock. */
+/* Any step of connecting may create a socket, so each step locks the fork gate. */
 static int connect_start(hf__my_conn *conn, const char *host, const char *password, MYSQL **made)
 {
     const hf__my_target *t = conn->target;
     int                  wait;
 
-    hf__db_fork_lock();
+    hf__fork_gate_lock(&fork_gate);
     wait = mysql_real_connect_start(made, conn->mysql, host, t->login.user, password, t->database, t->port, t->socket,
                                     CLIENT_FOUND_ROWS | CLIENT_MULTI_STATEMENTS);
     set_up_socket(conn);
-    hf__db_fork_unlock();
+    hf__fork_gate_unlock(&fork_gate);
     return wait;
 }
 
@@ -242,10 +245,10 @@ static int connect_resume(hf__my_conn *conn, hf__patience *patience, MYSQL **mad
 
     if (ready & MYSQL_WAIT_READ)
         hf__patience_note_reply(patience);
-    hf__db_fork_lock();
+    hf__fork_gate_lock(&fork_gate);
     wait = mysql_real_connect_cont(made, conn->mysql, ready);
     set_up_socket(conn);
-    hf__db_fork_unlock();
+    hf__fork_gate_unlock(&fork_gate);
     return wait;
 }
 

@@ -8,12 +8,15 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/threads/fork_gate.h"
 #include "base/time/clock.h"
 #include "stores/postgres/dialect.h"
 #include "stores/postgres/errors.h"
 #include "stores/postgres/pooled.h"
 #include "stores/shared/database/driver/failover.h"
-#include "stores/shared/database/driver/fork_lock.h"
+
+/* During a step of connecting, libpq holds locks that would stay locked in a child. */
+static hf__fork_gate fork_gate = {.mutex = PTHREAD_MUTEX_INITIALIZER};
 
 /* ---- The session ------------------------------------------------------------------------------------------------- */
 
@@ -86,9 +89,9 @@ static int connect_by(hf__pg_conn *conn, hf__patience patience, hf_error *err)
             return hf__pg_timed_out(conn, NULL, err);
         if (step == PGRES_POLLING_READING)
             hf__patience_note_reply(&patience);
-        hf__db_fork_lock();
+        hf__fork_gate_lock(&fork_gate);
         step = PQconnectPoll(conn->pg);
-        hf__db_fork_unlock();
+        hf__fork_gate_unlock(&fork_gate);
     }
     return check_tls(conn, err);
 }
@@ -97,9 +100,9 @@ void hf__pg_close(void *arg)
 {
     hf__pg_conn *conn = arg;
 
-    hf__db_fork_lock();
+    hf__fork_gate_lock(&fork_gate);
     PQfinish(conn->pg);
-    hf__db_fork_unlock();
+    hf__fork_gate_unlock(&fork_gate);
     free(conn->scratch);
     conn->pg = NULL;
     conn->scratch = NULL;
@@ -134,9 +137,9 @@ static PGconn *start(const hf__pg_target *t, int host, const char *address)
     values[count++] = password; /* libpq skips a NULL */
     keywords[count] = NULL;
     values[count] = NULL;
-    hf__db_fork_lock();
+    hf__fork_gate_lock(&fork_gate);
     PGconn *pg = PQconnectStartParams(keywords, values, 0);
-    hf__db_fork_unlock();
+    hf__fork_gate_unlock(&fork_gate);
     hf__password_wipe(password);
     return pg;
 }

@@ -13,19 +13,24 @@
 #include "base/io/resolve.h"
 #include "base/os/poll.h"
 #include "base/os/socket.h"
+#include "base/threads/fork_gate.h"
 #include "base/time/clock.h"
 #include "base/url/tls_config.h"
 #include "stores/kubernetes/client/document.h"
-#include "stores/kubernetes/client/fork_gate.h"
 
 #define BODY_MAX (256 << 20)
 #define SLICE_MS 1000 /* libcurl's waits do not count a suspend */
 #define MULTI_TRIES 8
 #define KEEP_ALIVE_S 15
+#define FORK_WAIT_MS 10000 /* a thread may hang on a certificate's file */
 
 #define SET(http, option, value) (curl_easy_setopt((http)->easy, option, value) == CURLE_OK)
 
 static pthread_once_t curl_once = PTHREAD_ONCE_INIT;
+
+/* Inside libcurl, OpenSSL takes process-wide locks. A child that inherits one hangs at its first connection. No thread
+ * waits for the network inside the gate. */
+static hf__fork_gate fork_gate = {.mutex = PTHREAD_MUTEX_INITIALIZER, .wait_ms = FORK_WAIT_MS};
 
 /* There is no cleanup, since the program may use libcurl too. */
 static void start_curl(void)
@@ -215,11 +220,11 @@ int hf__kube_http_open(hf__kube_http **result, const hf__kube_target *target, in
 
     if (list == NULL)
         return HF_EUNREACHABLE;
-    hf__kube_fork_gate_enter();
+    hf__fork_gate_enter(&fork_gate);
     pthread_once(&curl_once, start_curl);
     if ((http = calloc(1, sizeof *http)) != NULL)
         *http = (hf__kube_http){.target = target, .multi = new_multi(), .easy = curl_easy_init()};
-    hf__kube_fork_gate_leave();
+    hf__fork_gate_leave(&fork_gate);
     ok = http != NULL && http->multi != NULL && http->easy != NULL && set_options(http) && set_addresses(http, list) &&
          set_tls(http);
     freeaddrinfo(list);
@@ -234,11 +239,11 @@ void hf__kube_http_close(hf__kube_http *http)
 {
     if (http == NULL)
         return;
-    hf__kube_fork_gate_enter();
+    hf__fork_gate_enter(&fork_gate);
     curl_multi_remove_handle(http->multi, http->easy);
     curl_easy_cleanup(http->easy);
     curl_multi_cleanup(http->multi);
-    hf__kube_fork_gate_leave();
+    hf__fork_gate_leave(&fork_gate);
     curl_slist_free_all(http->addresses);
     curl_slist_free_all(http->route);
     curl_slist_free_all(http->headers);
@@ -292,9 +297,9 @@ static bool set_headers(hf__kube_http *http, const char *token)
 int hf__kube_http_begin(hf__kube_http *http, const char *method, const char *path, const char *body,
                         const hf__kube_credential *credential, hf_error *err)
 {
-    hf__kube_fork_gate_enter();
+    hf__fork_gate_enter(&fork_gate);
     curl_multi_remove_handle(http->multi, http->easy);
-    hf__kube_fork_gate_leave();
+    hf__fork_gate_leave(&fork_gate);
     hf__buffer_finish(&http->body);
     http->body = (hf__buffer){0};
     http->code = http->sends = 0;
@@ -347,9 +352,9 @@ int hf__kube_http_step(hf__kube_http *http, int stop_fd, int64_t until_us, hf_er
         return hf__kube_no_memory(err);
     if (stop.revents != 0)
         return HF_CANCELLED;
-    hf__kube_fork_gate_enter();
+    hf__fork_gate_enter(&fork_gate);
     code = curl_multi_perform(http->multi, &count);
-    hf__kube_fork_gate_leave();
+    hf__fork_gate_leave(&fork_gate);
     if (code != CURLM_OK)
         return hf__kube_no_memory(err);
     if ((message = curl_multi_info_read(http->multi, &count)) == NULL)

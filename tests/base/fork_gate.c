@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: MIT */
+/* What fork() waits for at a gate, and what the child finds there. */
+#include "base/threads/fork_gate.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#define LONG_MS 600000 /* longer than the test may run */
+#define STAY_US 50000
+
+static hf__fork_gate patient = {.mutex = PTHREAD_MUTEX_INITIALIZER, .wait_ms = LONG_MS};
+static hf__fork_gate hasty = {.mutex = PTHREAD_MUTEX_INITIALIZER, .wait_ms = 20};
+static hf__fork_gate exclusive = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+
+static atomic_bool has_begun, has_ended;
+
+static void work(void)
+{
+    has_begun = true;
+    usleep(STAY_US);
+    has_ended = true;
+}
+
+static void *work_entered(void *gate)
+{
+    hf__fork_gate_enter(gate);
+    work();
+    hf__fork_gate_leave(gate);
+    return NULL;
+}
+
+static void *work_locked(void *gate)
+{
+    hf__fork_gate_lock(gate);
+    work();
+    hf__fork_gate_unlock(gate);
+    return NULL;
+}
+
+static void expect_success(pid_t child)
+{
+    int status;
+
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+}
+
+static void expect_fork_to_wait(void *(*run)(void *), hf__fork_gate *gate)
+{
+    pthread_t thread;
+    pid_t     child;
+
+    has_begun = has_ended = false;
+    assert_int_equal(pthread_create(&thread, NULL, run, gate), 0);
+    pthread_detach(thread);
+    while (!has_begun)
+        usleep(200);
+    child = fork();
+    if (child == 0) {
+        hf__fork_gate_lock(gate);
+        _exit(!has_ended);
+    }
+    expect_success(child);
+}
+
+static void a_fork_waits_for_a_thread_that_has_entered(void **state)
+{
+    (void)state;
+    expect_fork_to_wait(work_entered, &patient);
+}
+
+static void a_fork_waits_for_a_thread_that_has_locked(void **state)
+{
+    (void)state;
+    expect_fork_to_wait(work_locked, &exclusive);
+}
+
+static void a_fork_gives_up_and_the_child_finds_the_gate_empty(void **state)
+{
+    pid_t child;
+
+    (void)state;
+    hf__fork_gate_enter(&hasty);
+    child = fork();
+    if (child == 0)
+        _exit(atomic_load(&hasty.inside));
+    assert_int_equal(atomic_load(&hasty.inside), 1);
+    hf__fork_gate_leave(&hasty);
+    expect_success(child);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_fork_waits_for_a_thread_that_has_entered),
+        cmocka_unit_test(a_fork_waits_for_a_thread_that_has_locked),
+        cmocka_unit_test(a_fork_gives_up_and_the_child_finds_the_gate_empty),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
