@@ -16,8 +16,6 @@
 #include "base/time/clock.h"
 #include "stores/shared/transport/socket.h"
 
-#define CHUNK_SIZE 4096
-
 /* The times of a connection that is being opened. */
 typedef struct steps {
     int64_t step_us, until_us, deadline_us, patience_ms;
@@ -32,83 +30,46 @@ static void next_step(steps *s, bool replied)
     s->until_us = MIN(now_us + s->step_us, s->deadline_us);
 }
 
-static int no_memory(hf_error *err)
+/* Turns a failure of the stream into a status. */
+static int explain(const hf__etcd_connection *c, int failure, hf_error *err)
 {
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection to etcd");
-}
-
-static int closed_by_peer(const hf__etcd_connection *c, hf_error *err)
-{
-    return hf__fail(err, HF_EUNREACHABLE, "etcd at %s closed the connection", c->address);
-}
-
-static int broken(const hf__etcd_connection *c, int sys, hf_error *err)
-{
-    return hf__fail_sys(err, HF_EUNREACHABLE, sys, "the connection to etcd at %s broke", c->address);
+    switch (failure) {
+    case HF__STREAM_END:
+        return hf__fail(err, HF_EUNREACHABLE, "etcd at %s closed the connection", c->address);
+    case HF__STREAM_NO_MEMORY:
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection to etcd");
+    case HF__STREAM_REFUSED:
+        return HF_EREFUSED;
+    default:
+        return hf__fail_sys(err, HF_EUNREACHABLE, -failure, "the connection to etcd at %s broke", c->address);
+    }
 }
 
 bool hf__etcd_connection_wait(const hf__etcd_connection *c, short events, int64_t until_us)
 {
-    struct pollfd fds[] = {{.fd = c->fd, .events = events}, {.fd = c->stop_fd, .events = POLLIN}};
+    struct pollfd fds[] = {{.fd = c->stream.fd, .events = events}, {.fd = c->stop_fd, .events = POLLIN}};
     int64_t       left_ms = hf__ms_until(until_us, hf__now_us());
 
     poll(fds, 2, (int)MIN(left_ms, HF_WAIT_SLICE_MS) + 1);
     return fds[1].revents == 0;
 }
 
-static bool encode_output(hf__etcd_connection *c)
-{
-    char   chunk[CHUNK_SIZE];
-    size_t len = c->plaintext.len;
-
-    c->plaintext.len = 0;
-    if (c->tls == NULL)
-        return len == 0 || hf__buffer_add(&c->unsent, c->plaintext.bytes, len);
-    if (!hf__tls_write(c->tls, c->plaintext.bytes, len))
-        return false;
-    while ((len = hf__tls_drain(c->tls, chunk, sizeof chunk)) > 0)
-        hf__buffer_add(&c->unsent, chunk, len);
-    return !c->unsent.failed;
-}
-
 int hf__etcd_connection_flush(hf__etcd_connection *c, hf_error *err)
 {
-    int64_t sent;
+    bool queued = !c->plaintext.failed && hf__stream_queue(&c->stream, c->plaintext.bytes, c->plaintext.len);
+    int  result = queued ? hf__stream_flush(&c->stream) : HF__STREAM_NO_MEMORY;
 
-    if (c->plaintext.failed || !encode_output(c))
-        return no_memory(err);
-    if (c->unsent.len == 0)
-        return HF_OK;
-    sent = hf__socket_send(c->fd, c->unsent.bytes, c->unsent.len);
-    if (sent < 0)
-        return broken(c, (int)-sent, err);
-    c->unsent.len -= (size_t)sent;
-    memmove(c->unsent.bytes, c->unsent.bytes + sent, c->unsent.len);
-    return HF_OK;
+    c->plaintext.len = 0;
+    return result < 0 ? explain(c, result, err) : HF_OK;
 }
 
-/* With TLS, the bytes also go to the TLS session. */
-static int64_t receive(hf__etcd_connection *c, char *bytes, size_t size, hf_error *err)
+int hf__etcd_connection_read(hf__etcd_connection *c, hf__stream_sink *sink, void *arg, hf_error *err)
 {
-    int64_t got = hf__socket_receive(c->fd, bytes, size, 0);
+    int got = hf__stream_receive(&c->stream, 0, sink, arg, c->address, err);
 
-    if (got < 0)
-        return got == HF__SOCKET_END ? closed_by_peer(c, err) : broken(c, (int)-got, err);
-    return got == 0 || c->tls == NULL || hf__tls_feed(c->tls, bytes, (size_t)got) ? got : no_memory(err);
-}
-
-int64_t hf__etcd_connection_read(hf__etcd_connection *c, char *bytes, size_t size, hf_error *err)
-{
-    int64_t got = receive(c, bytes, size, err);
-    size_t  used = 0;
-
-    if (got < 0 || c->tls == NULL)
-        return got;
-    while (used < size && (got = hf__tls_read(c->tls, bytes + used, size - used, c->address, err)) > 0)
-        used += (size_t)got;
-    if (got == HF__TLS_END)
-        return closed_by_peer(c, err);
-    return got < 0 ? got : (int64_t)used;
+    if (got < 0 && got != HF__STREAM_NOT_TAKEN)
+        explain(c, got, err);
+    return got;
 }
 
 /* Returns 0 or an errno. */
@@ -116,12 +77,12 @@ static int connect_address(hf__etcd_connection *c, const struct addrinfo *addres
 {
     int sys;
 
-    if (c->fd >= 0)
-        close(c->fd);
-    c->fd = hf__socket_connect(address->ai_addr, address->ai_addrlen);
-    if (c->fd < 0)
-        return -c->fd;
-    while ((sys = hf__socket_connected(c->fd)) == EINPROGRESS)
+    if (c->stream.fd >= 0)
+        close(c->stream.fd);
+    c->stream.fd = hf__socket_connect(address->ai_addr, address->ai_addrlen);
+    if (c->stream.fd < 0)
+        return -c->stream.fd;
+    while ((sys = hf__socket_connected(c->stream.fd)) == EINPROGRESS)
         if (hf__now_us() >= until_us || !hf__etcd_connection_wait(c, POLLOUT, until_us))
             return ETIMEDOUT;
     return sys;
@@ -143,23 +104,21 @@ static int connect_any(hf__etcd_connection *c, const struct addrinfo *list, size
 /* The server sends one flight, or two before TLS 1.3. */
 static int handshake(hf__etcd_connection *c, steps *s, hf_error *err)
 {
-    char    chunk[CHUNK_SIZE];
-    int64_t got;
-    int     done;
+    bool replied = false;
+    int  result;
 
-    for (bool replied = false; (done = hf__tls_handshake(c->tls, c->address, err)) == 0; replied |= got > 0) {
-        if (hf__etcd_connection_flush(c, err) != HF_OK)
-            return err->status;
-        if (hf__now_us() >= s->until_us || !hf__etcd_connection_wait(c, POLLIN, s->until_us))
-            return hf__fail(err, HF_EUNREACHABLE, "etcd at %s did not finish the TLS handshake in time", c->address);
-        if ((got = receive(c, chunk, sizeof chunk, err)) == HF_EUNREACHABLE)
-            return hf__fail(err, HF_EUNREACHABLE, "etcd at %s ended the TLS handshake; if it has no TLS, use etcd://",
-                            c->address);
-        if (got > 0 && !replied)
+    while ((result = hf__stream_secure(&c->stream, c->address, err)) == 0) {
+        if (c->stream.has_answered && !replied)
             next_step(s, true);
+        replied = c->stream.has_answered;
+        if (hf__now_us() >= s->until_us || !hf__etcd_connection_wait(c, hf__stream_events(&c->stream), s->until_us))
+            return hf__fail(err, HF_EUNREACHABLE, "etcd at %s did not finish the TLS handshake in time", c->address);
     }
+    if (result < 0 && explain(c, result, err) == HF_EUNREACHABLE)
+        return hf__fail(err, HF_EUNREACHABLE, "etcd at %s ended the TLS handshake; if it has no TLS, use etcd://",
+                        c->address);
     next_step(s, true);
-    return done < 0 ? done : HF_OK;
+    return result < 0 ? err->status : HF_OK;
 }
 
 int hf__etcd_connection_open(hf__etcd_connection *c, const hf__etcd_endpoint *endpoint, int64_t *until_us,
@@ -170,10 +129,10 @@ int hf__etcd_connection_open(hf__etcd_connection *c, const hf__etcd_endpoint *en
     struct addrinfo     *list;
     int                  sys, status;
 
-    *c = (hf__etcd_connection){.fd = -1, .stop_fd = endpoint->stop_fd};
+    *c = (hf__etcd_connection){.stream.fd = -1, .stop_fd = endpoint->stop_fd};
     snprintf(c->address, sizeof c->address, strchr(host->name, ':') != NULL ? "[%s]:%s" : "%s:%s", host->name,
              host->port);
-    if (endpoint->tls != NULL && hf__tls_new(&c->tls, endpoint->tls, host->name, err) != HF_OK)
+    if (endpoint->tls != NULL && hf__tls_new(&c->stream.tls, endpoint->tls, host->name, err) != HF_OK)
         return err->status;
     list = hf__resolve_until(host->name, host->port, c->stop_fd, s.deadline_us, err);
     if (list == NULL)
@@ -184,16 +143,13 @@ int hf__etcd_connection_open(hf__etcd_connection *c, const hf__etcd_endpoint *en
     if (sys != 0)
         return hf__fail_sys(err, HF_EUNREACHABLE, sys, "cannot connect to etcd at %s", c->address);
     next_step(&s, false); /* the kernel of a stopped server accepts connections too */
-    status = c->tls != NULL ? handshake(c, &s, err) : HF_OK;
+    status = c->stream.tls != NULL ? handshake(c, &s, err) : HF_OK;
     *until_us = s.until_us;
     return status;
 }
 
 void hf__etcd_connection_close(hf__etcd_connection *c)
 {
-    if (c->fd >= 0)
-        close(c->fd);
-    hf__tls_free(c->tls);
+    hf__stream_close(&c->stream);
     hf__buffer_finish(&c->plaintext);
-    hf__buffer_finish(&c->unsent);
 }

@@ -5,7 +5,7 @@
 
 #include "base/buffer.h"
 #include "base/url/host_list.h"
-#include "stores/shared/transport/tls.h"
+#include "stores/shared/transport/stream.h"
 
 typedef struct hf__etcd_endpoint {
     const hf__host_port  *host;
@@ -17,11 +17,10 @@ typedef struct hf__etcd_endpoint {
 } hf__etcd_endpoint;
 
 typedef struct hf__etcd_connection {
-    int        fd, stop_fd;
-    hf__tls   *tls;
-    hf__buffer plaintext;    /* the caller adds its output here */
-    hf__buffer unsent;       /* bytes that the socket has not accepted yet */
+    int        stop_fd;
+    hf__buffer plaintext;    /* the caller adds its output here, so that one TLS record takes all of it */
     char       address[272]; /* host:port */
+    hf__stream stream;
 } hf__etcd_connection;
 
 /* Each step of the handshake gets as much time as the first, which ends at *until_us. Afterwards that is the end of one
@@ -33,8 +32,9 @@ void hf__etcd_connection_close(hf__etcd_connection *c);
 /* Sends as much as the socket accepts. */
 int hf__etcd_connection_flush(hf__etcd_connection *c, hf_error *err);
 
-/* Returns the number of bytes, possibly 0, or a status. If that number is `size`, call it again without waiting. */
-int64_t hf__etcd_connection_read(hf__etcd_connection *c, char *bytes, size_t size, hf_error *err);
+/* Receives once without blocking. Returns what hf__stream_receive() does, and fills in `err` for every failure but that
+ * of the sink. */
+int hf__etcd_connection_read(hf__etcd_connection *c, hf__stream_sink *sink, void *arg, hf_error *err);
 
 /* Polls the socket, and may return early. Returns false if stop_fd is readable. */
 bool hf__etcd_connection_wait(const hf__etcd_connection *c, short events, int64_t until_us);

@@ -28,8 +28,7 @@ struct hf__grpc {
     hf__grpc_stream    *streams; /* by id, oldest first */
     int64_t             greeting_us;
     bool                has_settings, has_reader;
-    bool                has_input; /* the last read was full, so TLS may hold more than the socket shows */
-    hf_error            failure;   /* its status is HF_OK while the connection works */
+    hf_error            failure; /* its status is HF_OK while the connection works */
 };
 
 static void consume(hf__buffer *buffer, size_t len)
@@ -150,7 +149,7 @@ static void fail(hf__grpc *grpc, const char *reason)
     if (!has_failed(grpc))
         hf__fail(&grpc->failure, HF_EUNREACHABLE, "the connection to etcd at %s ended: %s", grpc->connection.address,
                  reason);
-    shutdown(grpc->connection.fd, SHUT_RDWR);
+    shutdown(grpc->connection.stream.fd, SHUT_RDWR);
 }
 
 static void flush(hf__grpc *grpc)
@@ -167,17 +166,19 @@ static void flush(hf__grpc *grpc)
         fail(grpc, "HTTP/2 cannot continue");
 }
 
-/* At its deadline, the reader leaves the rest to its successor. */
+static bool feed_session(void *session, const char *bytes, size_t len)
+{
+    return nghttp2_session_mem_recv(session, (const uint8_t *)bytes, len) >= 0;
+}
+
+/* At its deadline, the reader leaves the rest in the socket for its successor. */
 static void read_input(hf__grpc *grpc, int64_t until_us)
 {
-    char bytes[16384];
-
     while (!has_failed(grpc)) {
-        int64_t got = hf__etcd_connection_read(&grpc->connection, bytes, sizeof bytes, &grpc->failure);
-        if (got < 0 || nghttp2_session_mem_recv(grpc->session, (const uint8_t *)bytes, (size_t)got) < 0)
+        int got = hf__etcd_connection_read(&grpc->connection, feed_session, grpc->session, &grpc->failure);
+        if (got < 0)
             fail(grpc, "a reply is malformed or does not fit in memory");
-        grpc->has_input = got == sizeof bytes;
-        if (!grpc->has_input || hf__now_us() >= until_us)
+        if (got < HF__STREAM_CHUNK || hf__now_us() >= until_us)
             return;
     }
 }
@@ -185,12 +186,12 @@ static void read_input(hf__grpc *grpc, int64_t until_us)
 /* Waits for the socket once. If another thread is the reader, this one only sends. */
 static void exchange(hf__grpc *grpc, int64_t until_us)
 {
-    bool  reads = !grpc->has_reader, waits = !reads || !grpc->has_input, running;
-    short events = (short)((reads ? POLLIN : 0) | (grpc->connection.unsent.len > 0 ? POLLOUT : 0));
+    bool  reads = !grpc->has_reader, running;
+    short events = (short)((reads ? POLLIN : 0) | (hf__stream_has_unsent(&grpc->connection.stream) ? POLLOUT : 0));
 
     grpc->has_reader = true;
     pthread_mutex_unlock(&grpc->mutex);
-    running = hf__etcd_connection_wait(&grpc->connection, events, waits ? until_us : 0);
+    running = hf__etcd_connection_wait(&grpc->connection, events, until_us);
     pthread_mutex_lock(&grpc->mutex);
     if (!running)
         fail(grpc, "the client was closed");
@@ -207,7 +208,7 @@ static void await_stream(hf__grpc *grpc, hf__grpc_stream *stream, int64_t until_
 
     stream->waiting = true;
     while (!is_ready(stream) && hf__now_us() < until_us) {
-        if (grpc->has_reader && grpc->connection.unsent.len == 0)
+        if (grpc->has_reader && !hf__stream_has_unsent(&grpc->connection.stream))
             hf__cond_wait_until(&stream->changed, &grpc->mutex, until_us);
         else
             exchange(grpc, until_us);
@@ -258,8 +259,8 @@ static int exchange_settings(hf__grpc *grpc, int64_t until_us, hf_error *err)
     if (!has_failed(grpc))
         return hf__fail(err, HF_EUNREACHABLE, "etcd at %s did not reply in time", grpc->connection.address);
     return hf__fail(err, grpc->failure.status, "%s; check that this is a client port, and %s", grpc->failure.text,
-                    grpc->connection.tls != NULL ? "the client certificate (cert=, key=)"
-                                                 : "use etcds:// if it has TLS");
+                    grpc->connection.stream.tls != NULL ? "the client certificate (cert=, key=)"
+                                                        : "use etcds:// if it has TLS");
 }
 
 int hf__grpc_open(hf__grpc **result, const hf__etcd_endpoint *endpoint, int64_t until_us, hf_error *err)
@@ -331,7 +332,7 @@ void hf__grpc_start(hf__grpc_stream *stream, hf__grpc *grpc, const char *method,
     const nghttp2_data_provider body = {.read_callback = provide_data};
     const nghttp2_nv            headers[] = {
                    header(":method", "POST"),
-                   header(":scheme", grpc->connection.tls != NULL ? "https" : "http"),
+                   header(":scheme", grpc->connection.stream.tls != NULL ? "https" : "http"),
                    header(":authority", grpc->connection.address),
                    header(":path", method),
                    header("content-type", "application/grpc"),

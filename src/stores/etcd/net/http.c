@@ -45,19 +45,23 @@ static bool is_answered(const question *q, const hf__buffer *reply)
     return start != NULL && strstr(start + strlen(q->start), q->end) != NULL;
 }
 
+static bool add_to_reply(void *reply, const char *bytes, size_t len)
+{
+    return hf__buffer_add(reply, bytes, len);
+}
+
 static bool ask(hf__etcd_connection *c, const question *q, hf__buffer *reply, int64_t until_us, hf_error *err)
 {
-    char request[sizeof c->address + 64], part[HEADERS_MAX];
+    char request[sizeof c->address + 64];
 
     snprintf(request, sizeof request, "GET %s\r\nHost: %s\r\n\r\n", q->target, c->address);
     hf__buffer_add(&c->plaintext, request, strlen(request));
-    for (int64_t got = 0; !is_answered(q, reply);) {
+    for (int got = 0; !is_answered(q, reply);) {
         if (reply->len >= q->max || hf__now_us() >= until_us || hf__etcd_connection_flush(c, err) != HF_OK ||
             (got == 0 && !hf__etcd_connection_wait(c, POLLIN, until_us)))
             return false;
-        if ((got = hf__etcd_connection_read(c, part, sizeof part, err)) < 0 ||
-            !hf__buffer_add(reply, part, (size_t)got))
-            return false;
+        if ((got = hf__etcd_connection_read(c, add_to_reply, reply, err)) < 0)
+            return is_answered(q, reply); /* the end of the connection may arrive with the reply */
     }
     return true;
 }

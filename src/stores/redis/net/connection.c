@@ -13,7 +13,6 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/socket.h>
-#include <unistd.h>
 #include <utlist.h>
 
 #include "base/error.h"
@@ -23,12 +22,7 @@
 #include "stores/redis/net/handshake.h"
 #include "stores/redis/protocol/reader.h"
 #include "stores/shared/transport/socket.h"
-#include "stores/shared/transport/tls.h"
-
-#define READ_BUFFER_SIZE 16384
-
-#define DRAIN_STEP 16384
-#define OUT_KEEP (256u << 10) /* a larger output buffer is freed when it becomes empty */
+#include "stores/shared/transport/stream.h"
 
 #define STAGGER_US (250 * HF_US_PER_MS) /* the most time between two candidates, as in RFC 8305 */
 #define STAGGERED_HOSTS 8               /* so many hosts have their turn within half the timeout */
@@ -52,8 +46,6 @@ struct hf__connection {
     const hf__redis_config *config;
     hf__endpoint           *endpoint;
     hf__hosts              *hosts; /* the endpoint's hosts when opening began */
-    int                     fd;    /* -1: none */
-    hf__tls                *tls;
     hf__server_info         info;
     hf__address             address;
 
@@ -74,13 +66,8 @@ struct hf__connection {
     int64_t         redial_us; /* HF_NEVER_US: no second candidate for this address */
     hf__handshake   handshake;
 
-    /* The write side. */
-    char  *out;
-    size_t out_from, out_len, out_capacity;
-
-    /* The read side. */
-    hf__reader *reader;
-    char        in[READ_BUFFER_SIZE];
+    hf__reader *reader; /* part of the read side */
+    hf__stream  stream;
 };
 
 void hf__connection_set_stale(const hf__connection *conn)
@@ -95,7 +82,7 @@ static const char *peer_kind(const hf__connection *conn)
 
 int hf__connection_fd(const hf__connection *conn)
 {
-    return conn->fd;
+    return conn->stream.fd;
 }
 
 const hf__server_info *hf__connection_server_info(const hf__connection *conn)
@@ -110,141 +97,71 @@ const char *hf__connection_address(const hf__connection *conn)
 
 void hf__connection_interrupt(hf__connection *conn)
 {
-    if (conn->fd >= 0)
-        shutdown(conn->fd, SHUT_RDWR);
+    if (conn->stream.fd >= 0)
+        shutdown(conn->stream.fd, SHUT_RDWR);
 }
 
 void hf__connection_set_ack_timeout(hf__connection *conn)
 {
-    hf__socket_set_ack_timeout(conn->fd, conn->config->server_timeout_ms);
+    hf__socket_set_ack_timeout(conn->stream.fd, conn->config->server_timeout_ms);
 }
 
-/* ---- writing ---- */
+/* ---- writing and reading ---- */
 
-static bool reserve_output(hf__connection *conn, size_t more)
+/* Turns a failure of the stream into a status. */
+static int explain(const hf__connection *conn, int failure, hf_error *err)
 {
-    size_t capacity = conn->out_capacity > 0 ? conn->out_capacity : 4096;
-    char  *longer;
+    const char *kind = peer_kind(conn), *address = conn->address.text;
 
-    if (conn->out_from > 0 && conn->out_from + conn->out_len + more > conn->out_capacity) {
-        memmove(conn->out, conn->out + conn->out_from, conn->out_len);
-        conn->out_from = 0;
+    switch (failure) {
+    case HF__STREAM_END:
+        return hf__fail(err, HF_EUNREACHABLE, "the %s %s closed the connection", kind, address);
+    case HF__STREAM_NO_MEMORY:
+    case HF__STREAM_NOT_TAKEN:
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a reply from the %s %s", kind, address);
+    case HF__STREAM_REFUSED:
+        return HF_EREFUSED;
+    default:
+        return hf__fail_sys(err, HF_EUNREACHABLE, -failure, "lost the connection to the %s %s", kind, address);
     }
-    if (conn->out_len + more <= conn->out_capacity)
-        return true;
-    while (capacity < conn->out_len + more)
-        capacity *= 2;
-    longer = realloc(conn->out, capacity);
-    if (longer == NULL)
-        return false;
-    conn->out = longer;
-    conn->out_capacity = capacity;
-    return true;
 }
 
 bool hf__connection_queue(hf__connection *conn, const void *text, size_t len)
 {
-    if (conn->tls != NULL)
-        return hf__tls_write(conn->tls, text, len);
-    if (!reserve_output(conn, len))
-        return false;
-    memcpy(conn->out + conn->out_from + conn->out_len, text, len);
-    conn->out_len += len;
-    return true;
+    return hf__stream_queue(&conn->stream, text, len);
 }
 
-/* Moves encrypted bytes into the output buffer. If memory runs out, they stay in the TLS layer. */
-static void drain_tls(hf__connection *conn)
-{
-    size_t got;
-
-    while (conn->tls != NULL && reserve_output(conn, DRAIN_STEP)) {
-        got = hf__tls_drain(conn->tls, conn->out + conn->out_from + conn->out_len, DRAIN_STEP);
-        conn->out_len += got;
-        if (got == 0)
-            return;
-    }
-}
-
+/* If memory runs out, the data remains unsent until the next flush. */
 int hf__connection_flush(hf__connection *conn, hf_error *err)
 {
-    drain_tls(conn);
-    while (conn->out_len > 0) {
-        int64_t sent = hf__socket_send(conn->fd, conn->out + conn->out_from, conn->out_len);
+    int result = hf__stream_flush(&conn->stream);
 
-        if (sent < 0)
-            return hf__fail_sys(err, HF_EUNREACHABLE, (int)-sent, "lost the connection to the %s %s", peer_kind(conn),
-                                conn->address.text);
-        if (sent == 0)
-            return HF_OK;
-        conn->out_from += (size_t)sent;
-        conn->out_len -= (size_t)sent;
-    }
-    conn->out_from = 0;
-    if (conn->out_capacity > OUT_KEEP) {
-        free(conn->out);
-        conn->out = NULL;
-        conn->out_capacity = 0;
-    }
-    return HF_OK;
+    return result == 0 || result == HF__STREAM_NO_MEMORY ? HF_OK : explain(conn, result, err);
 }
 
 bool hf__connection_has_unsent(const hf__connection *conn)
 {
-    return conn->out_len > 0 || (conn->tls != NULL && hf__tls_to_drain(conn->tls) > 0);
+    return hf__stream_has_unsent(&conn->stream);
 }
 
-/* ---- reading ---- */
-
-static int fail_closed(const hf__connection *conn, hf_error *err)
+static bool feed_reader(void *reader, const char *bytes, size_t len)
 {
-    return hf__fail(err, HF_EUNREACHABLE, "the %s %s closed the connection", peer_kind(conn), conn->address.text);
-}
-
-static int feed(hf__connection *conn, const void *bytes, size_t len, hf_error *err)
-{
-    if (hf__reader_feed(conn->reader, bytes, len))
-        return HF_OK;
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a reply from the %s %s", peer_kind(conn),
-                    conn->address.text);
-}
-
-static int decrypt_and_feed(hf__connection *conn, const void *bytes, size_t len, hf_error *err)
-{
-    char    plain[READ_BUFFER_SIZE];
-    int64_t got;
-
-    if (!hf__tls_feed(conn->tls, bytes, len))
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a reply from the %s %s", peer_kind(conn),
-                        conn->address.text);
-    while ((got = hf__tls_read(conn->tls, plain, sizeof plain, conn->address.text, err)) > 0)
-        if (feed(conn, plain, (size_t)got, err) != HF_OK)
-            return HF_EEXHAUSTED;
-    if (got == HF__TLS_END)
-        return fail_closed(conn, err);
-    return (int)got;
+    return hf__reader_feed(reader, bytes, len);
 }
 
 int hf__connection_fill(hf__connection *conn, int64_t until_us, hf_error *err)
 {
-    int64_t got = hf__socket_receive(conn->fd, conn->in, sizeof conn->in, until_us);
-    int     status;
+    int got = hf__stream_receive(&conn->stream, until_us, feed_reader, conn->reader, conn->address.text, err);
+    int status;
 
-    if (got == HF__SOCKET_NOTHING)
-        return 0;
-    if (got == HF__SOCKET_END)
-        return fail_closed(conn, err);
-    if (got < 0)
-        return hf__fail_sys(err, HF_EUNREACHABLE, (int)-got, "lost the connection to the %s %s", peer_kind(conn),
-                            conn->address.text);
-    status =
-        conn->tls != NULL ? decrypt_and_feed(conn, conn->in, (size_t)got, err) : feed(conn, conn->in, (size_t)got, err);
-    if (status < 0 && conn->stage == HF__STAGE_OPEN) {
-        status = HF_EUNREACHABLE; /* it worked before, so a new connection may work too */
-        if (err != NULL)
-            err->status = status;
-    }
-    return status < 0 ? status : 1;
+    if (got >= 0)
+        return got > 0;
+    status = explain(conn, got, err);
+    if (conn->stage != HF__STAGE_OPEN)
+        return status;
+    if (err != NULL)
+        err->status = HF_EUNREACHABLE;
+    return HF_EUNREACHABLE; /* it worked before, so a new connection may work too */
 }
 
 int hf__connection_next(hf__connection *conn, redisReply **reply, hf_error *err)
@@ -262,9 +179,9 @@ bool hf__connection_is_dead(const hf__connection *conn)
 {
     char byte;
 
-    if (recv(conn->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
+    if (recv(conn->stream.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
         return false;
-    return hf__os_peer_has_closed(conn->fd);
+    return hf__os_peer_has_closed(conn->stream.fd);
 }
 
 /* ---- closing ---- */
@@ -286,23 +203,18 @@ void hf__connection_close(hf__connection *conn)
     if (conn == NULL)
         return;
     end_opening(conn);
-    if (conn->fd >= 0)
-        close(conn->fd);
-    hf__tls_free(conn->tls);
+    hf__stream_close(&conn->stream);
     if (conn->reader != NULL)
         hf__reader_finish(conn->reader);
     free(conn->reader);
-    if (conn->out != NULL)
-        explicit_bzero(conn->out, conn->out_capacity);
-    free(conn->out);
     hf__hosts_unref(conn->hosts);
     free(conn);
 }
 
 void hf__connection_reset(hf__connection *conn)
 {
-    if (conn != NULL && conn->fd >= 0)
-        hf__socket_reset_on_close(conn->fd);
+    if (conn != NULL && conn->stream.fd >= 0)
+        hf__socket_reset_on_close(conn->stream.fd);
     hf__connection_close(conn);
 }
 
@@ -340,14 +252,14 @@ static enum outcome dial(hf__connection *conn)
         return STAGE_BLOCKED;
     if (fd < 0)
         return fail_sys(conn, -fd, "cannot connect to");
-    conn->fd = fd;
+    conn->stream.fd = fd;
     conn->stage = HF__STAGE_CONNECT;
     return STAGE_DONE;
 }
 
 static enum outcome await_connect(hf__connection *conn)
 {
-    int result = hf__socket_connected(conn->fd);
+    int result = hf__socket_connected(conn->stream.fd);
 
     if (result == EINPROGRESS)
         return STAGE_BLOCKED;
@@ -359,39 +271,31 @@ static enum outcome await_connect(hf__connection *conn)
         return fail_sys(conn, ENOMEM, "no connection to");
     if (!conn->config->tls.on)
         return enter_stage(conn, HF__STAGE_HANDSHAKE);
-    if (hf__tls_new(&conn->tls, &conn->config->tls, conn->address.host, &conn->cause) != HF_OK)
+    if (hf__tls_new(&conn->stream.tls, &conn->config->tls, conn->address.host, &conn->cause) != HF_OK)
         return STAGE_FAILED;
     return enter_stage(conn, HF__STAGE_TLS);
 }
 
 /* ---- TLS ---- */
 
-/* Passes received bytes to TLS. Returns STAGE_BLOCKED if there are none. */
-static enum outcome receive_for_tls(hf__connection *conn)
-{
-    int64_t got = hf__socket_receive(conn->fd, conn->in, sizeof conn->in, 0);
-
-    if (got == HF__SOCKET_NOTHING)
-        return STAGE_BLOCKED;
-    if (got == HF__SOCKET_END)
-        return fail_sys(conn, ECONNRESET, "no TLS: the connection was closed by");
-    if (got < 0)
-        return fail_sys(conn, (int)-got, "no TLS with");
-    if (!hf__tls_feed(conn->tls, conn->in, (size_t)got))
-        return fail_sys(conn, ENOMEM, "no TLS with");
-    return STAGE_DONE;
-}
-
 static enum outcome run_tls_handshake(hf__connection *conn)
 {
     hf_error err;
-    int      done = hf__tls_handshake(conn->tls, conn->address.text, &err);
+    int      result = hf__stream_secure(&conn->stream, conn->address.text, &err);
 
-    if (hf__connection_flush(conn, done < 0 ? NULL : &err) < 0 && done >= 0) /* also sends the alert after a failure */
+    switch (result) {
+    case 0:
+        return STAGE_BLOCKED;
+    case 1:
+        return hf__connection_flush(conn, &err) == HF_OK ? enter_stage(conn, HF__STAGE_HANDSHAKE) : fail(conn, &err);
+    case HF__STREAM_REFUSED:
+        hf__connection_flush(conn, NULL); /* sends the alert */
         return fail(conn, &err);
-    if (done < 0)
-        return fail(conn, &err);
-    return done == 1 ? enter_stage(conn, HF__STAGE_HANDSHAKE) : receive_for_tls(conn);
+    case HF__STREAM_END:
+        return fail_sys(conn, ECONNRESET, "no TLS: the connection was closed by");
+    default:
+        return fail_sys(conn, result == HF__STREAM_NO_MEMORY ? ENOMEM : -result, "no TLS with");
+    }
 }
 
 /* ---- handshake ---- */
@@ -500,7 +404,7 @@ static hf__connection *connection_new(const hf__redis_config *config)
     if (conn == NULL)
         return NULL;
     conn->config = config;
-    conn->fd = -1;
+    conn->stream.fd = -1;
     conn->started_us = hf__now_us();
     return conn;
 }
@@ -570,7 +474,7 @@ static void add_due_candidates(hf__connection *conn)
         if (candidate->redial_us > now_us)
             continue;
         candidate->redial_us = HF_NEVER_US;
-        if (candidate->stage == HF__STAGE_CONNECT && hf__socket_wait(candidate->fd, POLLOUT, 0) == 0)
+        if (candidate->stage == HF__STAGE_CONNECT && hf__socket_wait(candidate->stream.fd, POLLOUT, 0) == 0)
             add_candidate(conn, &candidate->address, HF_NEVER_US);
     }
     while ((result = hf__addresses_next(conn->addresses, now_us >= conn->next_us, &address, &err)) !=
@@ -583,16 +487,17 @@ static void add_due_candidates(hf__connection *conn)
     }
 }
 
-/* Takes over the socket of the candidate that has won, and closes the others. */
+/* Takes over the socket of the candidate that has won, and closes the others. Its output buffer, which held the
+ * password, is wiped with it. */
 static void adopt(hf__connection *conn, hf__connection *winner)
 {
     conn->stage = HF__STAGE_OPEN;
     conn->address = winner->address;
-    conn->fd = winner->fd;
-    conn->tls = winner->tls;
+    conn->stream.fd = winner->stream.fd;
+    conn->stream.tls = winner->stream.tls;
     conn->reader = winner->reader;
-    winner->fd = -1;
-    winner->tls = NULL;
+    winner->stream.fd = -1;
+    winner->stream.tls = NULL;
     winner->reader = NULL;
     end_opening(conn);
 }
@@ -663,7 +568,7 @@ int hf__connection_advance(hf__connection *conn, hf_error *err)
 
 static void poll_socket(const hf__connection *conn, struct pollfd *want)
 {
-    want->fd = conn->fd;
+    want->fd = conn->stream.fd;
     want->events = conn->stage == HF__STAGE_CONNECT ? POLLOUT : POLLIN;
     if (hf__connection_has_unsent(conn))
         want->events |= POLLOUT;
@@ -686,7 +591,7 @@ int64_t hf__connection_poll_for(const hf__connection *conn, struct pollfd *want)
     }
     if (hf__addresses_remain(conn->addresses))
         due_us = MIN(due_us, conn->next_us);
-    if (first != NULL ? lookups > 0 || first->next != NULL || first->fd < 0 : lookups > 1)
+    if (first != NULL ? lookups > 0 || first->next != NULL || first->stream.fd < 0 : lookups > 1)
         return MIN(due_us, hf__after_ms(hf__now_us(), RECHECK_MS));
     return due_us;
 }

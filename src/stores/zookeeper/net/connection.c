@@ -7,13 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include <unistd.h>
 
 #include "base/error.h"
 #include "base/time/clock.h"
 #include "stores/shared/transport/socket.h"
 
-#define CHUNK 16000    /* bytes per receive, which bounds the replies that one turn handles */
 #define KEPT_MAX 65536 /* an empty buffer that is larger than this is freed */
 
 static int no_memory(hf_error *err)
@@ -31,101 +29,51 @@ static void consume(hf__buffer *buffer, size_t len)
         hf__buffer_finish(buffer);
 }
 
-/* ---- output ---- */
-
-/* Also takes what TLS itself has to send. */
-static bool encrypt_output(hf__zk_connection *connection)
+/* Turns a failure of the stream into a status. */
+static int explain(const hf__zk_connection *connection, int failure, hf_error *err)
 {
-    hf__buffer *to = &connection->encrypted;
-    size_t      len;
-
-    if (!hf__tls_write(connection->tls, connection->out.bytes, connection->out.len))
-        return false;
-    consume(&connection->out, connection->out.len);
-    len = hf__tls_to_drain(connection->tls);
-    if (!hf__buffer_reserve(to, len))
-        return false;
-    to->len += hf__tls_drain(connection->tls, to->bytes + to->len, len);
-    return true;
+    switch (failure) {
+    case HF__STREAM_END:
+        return hf__fail(err, HF_EUNREACHABLE, "%s has closed the connection", connection->peer);
+    case HF__STREAM_NO_MEMORY:
+    case HF__STREAM_NOT_TAKEN:
+        return no_memory(err);
+    case HF__STREAM_REFUSED:
+        return HF_EREFUSED;
+    default:
+        return hf__fail_sys(err, HF_EUNREACHABLE, -failure, "the connection to %s broke", connection->peer);
+    }
 }
 
-static bool send_some(int fd, hf__buffer *buffer)
-{
-    int64_t sent = buffer->len > 0 ? hf__socket_send(fd, buffer->bytes, buffer->len) : 0;
-
-    consume(buffer, sent >= 0 ? (size_t)sent : buffer->len);
-    return sent >= 0;
-}
+/* ---- output and input ---- */
 
 void hf__zk_connection_flush(hf__zk_connection *connection)
 {
-    bool sent = connection->tls == NULL
-                    ? send_some(connection->fd, &connection->out)
-                    : encrypt_output(connection) && send_some(connection->fd, &connection->encrypted);
+    bool queued = hf__stream_queue(&connection->stream, connection->out.bytes, connection->out.len);
 
-    if (!sent)
+    consume(&connection->out, connection->out.len);
+    if (!queued || hf__stream_flush(&connection->stream) < 0)
         hf__zk_connection_shut_down(connection);
 }
 
 short hf__zk_connection_events(const hf__zk_connection *connection)
 {
-    return connection->out.len > 0 || connection->encrypted.len > 0 ? POLLIN | POLLOUT : POLLIN;
+    return connection->out.len > 0 || hf__stream_has_unsent(&connection->stream) ? POLLIN | POLLOUT : POLLIN;
 }
 
-/* ---- input ---- */
-
-static int fail_closed(const hf__zk_connection *connection, hf_error *err)
+static bool add_input(void *in, const char *bytes, size_t len)
 {
-    return hf__fail(err, HF_EUNREACHABLE, "%s has closed the connection", connection->peer);
-}
-
-/* Receives into the free space of `in`. Returns the number of bytes, or a negative status. */
-static int receive_chunk(hf__zk_connection *connection, hf_error *err)
-{
-    hf__buffer *in = &connection->in;
-    int64_t     got;
-
-    if (!hf__buffer_reserve(in, CHUNK))
-        return no_memory(err);
-    got = hf__socket_receive(connection->fd, in->bytes + in->len, CHUNK, 0);
-    if (got == HF__SOCKET_END)
-        return fail_closed(connection, err);
-    if (got < 0)
-        return hf__fail_sys(err, HF_EUNREACHABLE, (int)-got, "the connection to %s broke", connection->peer);
-    if (connection->tls == NULL)
-        in->len += (size_t)got;
-    else if (got > 0 && !hf__tls_feed(connection->tls, in->bytes + in->len, (size_t)got))
-        return no_memory(err);
-    return (int)got;
-}
-
-/* Takes all that TLS has, because poll() would not report it. */
-static int decrypt_input(hf__zk_connection *connection, hf_error *err)
-{
-    hf__buffer *in = &connection->in;
-    int64_t     got;
-
-    do {
-        if (!hf__buffer_reserve(in, CHUNK))
-            return no_memory(err);
-        got = hf__tls_read(connection->tls, in->bytes + in->len, CHUNK, connection->peer, err);
-        in->len += got > 0 ? (size_t)got : 0;
-    } while (got > 0);
-    return got == HF__TLS_END ? fail_closed(connection, err) : (int)got;
+    return hf__buffer_add(in, bytes, len);
 }
 
 int hf__zk_connection_receive(hf__zk_connection *connection, hf_error *err)
 {
-    int got, status = HF_OK;
+    int got;
 
     consume(&connection->in, connection->in.len - connection->unread.left);
-    got = receive_chunk(connection, err);
-    if (got > 0 && connection->tls != NULL)
-        status = decrypt_input(connection, err);
+    got = hf__stream_receive(&connection->stream, 0, add_input, &connection->in, connection->peer, err);
     connection->unread = (hf__zk_input){.at = connection->in.bytes, .left = connection->in.len};
-    if (got < 0)
-        return got;
-    return status != HF_OK ? status : got > 0;
+    return got < 0 ? explain(connection, got, err) : got > 0;
 }
 
 /* ---- opening and closing ---- */
@@ -142,9 +90,9 @@ int hf__zk_connection_new(hf__zk_connection **result, const hf__zk_address *addr
     if (connection == NULL)
         return no_memory(err);
     hf__zk_address_text(address, connection->peer);
-    connection->fd = hf__socket_connect((const struct sockaddr *)&address->socket, address->len);
-    if (connection->fd < 0) {
-        fail_unconnected(connection, -connection->fd, err);
+    connection->stream.fd = hf__socket_connect((const struct sockaddr *)&address->socket, address->len);
+    if (connection->stream.fd < 0) {
+        fail_unconnected(connection, -connection->stream.fd, err);
         free(connection);
         return HF_EUNREACHABLE;
     }
@@ -154,24 +102,22 @@ int hf__zk_connection_new(hf__zk_connection **result, const hf__zk_address *addr
 
 int hf__zk_connection_connect(hf__zk_connection *connection, int64_t server_timeout_ms, hf_error *err)
 {
-    int error = hf__socket_connected(connection->fd);
+    int error = hf__socket_connected(connection->stream.fd);
 
     if (error != 0)
         return error == EINPROGRESS ? 0 : fail_unconnected(connection, error, err);
-    hf__socket_set_ack_timeout(connection->fd, server_timeout_ms);
+    hf__socket_set_ack_timeout(connection->stream.fd, server_timeout_ms);
     return 1;
 }
 
 int hf__zk_connection_secure(hf__zk_connection *connection, const hf__tls_config *tls, const char *host, hf_error *err)
 {
-    int result =
-        connection->tls == NULL ? hf__tls_new(&connection->tls, tls, host, err) : receive_chunk(connection, err);
+    int result = connection->stream.tls == NULL ? hf__tls_new(&connection->stream.tls, tls, host, err) : HF_OK;
 
-    if (result >= 0)
-        result = hf__tls_handshake(connection->tls, connection->peer, err);
-    if (result == 0)
-        hf__zk_connection_flush(connection);
-    return result;
+    if (result != HF_OK)
+        return result;
+    result = hf__stream_secure(&connection->stream, connection->peer, err);
+    return result < 0 ? explain(connection, result, err) : result;
 }
 
 static int fail_foreign(const hf__zk_connection *connection, hf_error *err)
@@ -203,23 +149,21 @@ void hf__zk_connection_drain(hf__zk_connection *connection, int64_t until_us)
 {
     do {
         hf__zk_connection_flush(connection);
-        hf__socket_wait(connection->fd, hf__zk_connection_events(connection), until_us);
+        hf__socket_wait(connection->stream.fd, hf__zk_connection_events(connection), until_us);
         connection->unread.left = 0;
     } while (hf__zk_connection_receive(connection, NULL) >= 0 && hf__now_us() < until_us);
 }
 
 void hf__zk_connection_shut_down(const hf__zk_connection *connection)
 {
-    shutdown(connection->fd, SHUT_RDWR);
+    shutdown(connection->stream.fd, SHUT_RDWR);
 }
 
 void hf__zk_connection_free(hf__zk_connection *connection)
 {
     hf__zk_connection_shut_down(connection);
-    close(connection->fd);
-    hf__tls_free(connection->tls);
+    hf__stream_close(&connection->stream);
     hf__buffer_finish(&connection->out);
-    hf__buffer_finish(&connection->encrypted);
     hf__buffer_finish(&connection->in);
     free(connection);
 }

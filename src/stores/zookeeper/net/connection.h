@@ -3,19 +3,17 @@
 #ifndef HF_ZOOKEEPER_NET_CONNECTION_H
 #define HF_ZOOKEEPER_NET_CONNECTION_H
 
-#include "stores/shared/transport/tls.h"
+#include "stores/shared/transport/stream.h"
 #include "stores/zookeeper/net/hosts.h"
 #include "stores/zookeeper/protocol/wire.h"
 
 typedef struct hf__zk_connection {
-    int          fd;
-    hf__tls     *tls;       /* NULL: plain TCP */
-    hf__buffer   out;       /* messages to send; callers append to it */
-    hf__buffer   encrypted; /* the next stage of `out`, with TLS */
+    hf__buffer   out; /* messages for the next flush; callers append to it */
     hf__buffer   in;
     bool         has_greeted; /* the handshake has been sent */
     hf__zk_input unread;      /* the end of `in` */
     char         peer[HF__ZK_PEER_SIZE];
+    hf__stream   stream;
 } hf__zk_connection;
 
 /* Starts to connect. Returns HF_OK, HF_EUNREACHABLE or HF_EEXHAUSTED. */

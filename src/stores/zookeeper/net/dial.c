@@ -117,7 +117,7 @@ static bool await(const hf__zk_round *round)
         until_us = MIN(until_us, deadline_us(round, dial));
         if (dial->stage == READY || count == POLLED_MAX)
             continue;
-        sockets[count] = (struct pollfd){.fd = dial->connection->fd, .events = POLLOUT};
+        sockets[count] = (struct pollfd){.fd = dial->connection->stream.fd, .events = POLLOUT};
         if (dial->stage != CONNECTING)
             sockets[count].events = hf__zk_connection_events(dial->connection);
         count++;

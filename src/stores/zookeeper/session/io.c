@@ -86,7 +86,7 @@ static void poll_once(hf__zk *zk, int64_t until_us)
     short              ready = hf__zk_connection_events(connection);
 
     hf__zk_unlock(zk);
-    ready = hf__socket_wait(connection->fd, ready, until_us);
+    ready = hf__socket_wait(connection->stream.fd, ready, until_us);
     hf__zk_lock(zk);
     if (zk->connected && (ready & POLLOUT) != 0)
         hf__zk_connection_flush(connection);
@@ -168,7 +168,7 @@ int64_t hf__zk_io_background_step(hf__zk *zk)
     next_us = keep_alive(zk);
     zk->timer_polling = zk->connected;
     if (zk->connected) {
-        zk->timer_loop.fd = zk->connection->fd;
+        zk->timer_loop.fd = zk->connection->stream.fd;
         zk->timer_loop.events = hf__zk_connection_events(zk->connection);
     }
     return next_us;

@@ -1,0 +1,1 @@
+hf_test(NAME unit-stream SOURCES stream.c INTERNAL)
