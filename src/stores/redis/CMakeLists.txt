@@ -2,7 +2,7 @@
 # Each folder uses only the folders listed before it.
 target_sources(holdfast_objects PRIVATE protocol/config.c protocol/layout.c protocol/reader.c
                                         protocol/reason.c protocol/reply.c protocol/resp.c)
-target_sources(holdfast_objects PRIVATE net/addresses.c net/connection.c net/endpoint.c net/handshake.c)
+target_sources(holdfast_objects PRIVATE net/addresses.c net/connection.c net/endpoint.c net/handshake.c net/reconnect.c)
 target_sources(holdfast_objects PRIVATE connection/client_info.c connection/errors.c
                                         connection/group.c connection/multiplexer.c connection/park.c
                                         connection/pipeline.c connection/silent_connection.c

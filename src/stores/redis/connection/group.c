@@ -38,8 +38,8 @@ static void update_poll(member *m)
 
     m->want = (struct pollfd){.fd = -1};
     m->due_us = mux->queue.due_us;
-    if (m->leads && mux->conn == NULL && mux->queue.head < mux->queue.tail && mux->pause_us < m->due_us)
-        m->due_us = mux->pause_us; /* the next connection attempt */
+    if (m->leads && mux->conn == NULL && mux->queue.head < mux->queue.tail && mux->reconnect.pause_us < m->due_us)
+        m->due_us = mux->reconnect.pause_us; /* the next connection attempt */
     if (!m->leads || mux->conn == NULL)
         return;
     if (mux->opening) {

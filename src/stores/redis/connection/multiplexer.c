@@ -26,13 +26,7 @@
 #define LATE_BATCH 512
 #define LATE_CHECK_MS 100     /* how often to check whether a replaced connection is still needed */
 #define UNSENT_MAX (1u << 20) /* bytes buffered at once; a buffered command cannot be withdrawn at its deadline */
-#define STALE_MS 500          /* a reply that is this late makes a movable endpoint stale */
-#define STALE_REPEAT_MS 250   /* and again at this interval */
 #define IDLE_US 500           /* a connection that was idle this long is checked before use */
-
-/* Rate limit for connection attempts: ten per second, after a burst of three. */
-#define CONNECT_INTERVAL_MS 100
-#define CONNECT_BURST 3
 
 #define PAUSE_MS 50      /* between connection attempts while commands wait for a new address */
 #define PAUSE_POLL_MS 10 /* how often the leader checks whether the pause has ended */
@@ -214,12 +208,6 @@ static void tear_down(hf__multiplexer *mux)
 
 /* ---- connecting ---- */
 
-/* The earliest time at which the rate limit allows a connection. */
-static int64_t next_connect_us(const hf__multiplexer *mux)
-{
-    return mux->rate_limit_us - (CONNECT_BURST - 1) * CONNECT_INTERVAL_MS * HF_US_PER_MS;
-}
-
 /* Connecting has failed. Commands wait if a new address may be announced or they await a late reply. Others fail. */
 static void pause_or_fail(hf__multiplexer *mux)
 {
@@ -227,7 +215,7 @@ static void pause_or_fail(hf__multiplexer *mux)
     bool     may_move = mux->endpoint->describe_outage != NULL && cause.status == HF_EUNREACHABLE;
 
     if (may_move || hf__pipeline_awaits_late(&mux->queue))
-        mux->pause_us = hf__after_ms(hf__now_us(), PAUSE_MS);
+        mux->reconnect.pause_us = hf__after_ms(hf__now_us(), PAUSE_MS);
     if (!may_move)
         fail_commands(mux, hf__pipeline_take_late(&mux->queue, 0, 0), &cause);
 }
@@ -251,7 +239,7 @@ static void throttle_connect(hf__multiplexer *mux)
     if (mux->connect_failed)
         pause_or_fail(mux);
     else
-        mux->pause_us = next_connect_us(mux);
+        mux->reconnect.pause_us = hf__reconnect_allowed_us(&mux->reconnect);
 }
 
 static void start_connect(hf__multiplexer *mux, int64_t until_us)
@@ -260,16 +248,15 @@ static void start_connect(hf__multiplexer *mux, int64_t until_us)
 
     if (mux->queue.head == mux->queue.tail)
         return;
-    if (now_us < mux->pause_us) {
+    if (now_us < mux->reconnect.pause_us) {
         sleep_in_pause(mux, now_us, until_us);
         return;
     }
-    if (next_connect_us(mux) > now_us) {
+    if (hf__reconnect_allowed_us(&mux->reconnect) > now_us) {
         throttle_connect(mux);
         return;
     }
-    mux->rate_limit_us =
-        (mux->rate_limit_us > now_us ? mux->rate_limit_us : now_us) + CONNECT_INTERVAL_MS * HF_US_PER_MS;
+    hf__reconnect_count_attempt(&mux->reconnect, now_us);
     mux->conn = hf__connection_new(mux->config, mux->endpoint, hf__after_ms(now_us, mux->config->server_timeout_ms));
     mux->opening = mux->conn != NULL;
     mux->started_us = now_us;
@@ -312,29 +299,23 @@ static void resume_previous(hf__multiplexer *mux)
     mux->conn = mux->previous.conn;
     mux->previous = (hf__silent_connection){.conn = NULL};
     mux->connect_failed = false;
-    mux->pause_us = 0;
+    mux->reconnect.pause_us = 0;
 }
 
-/* When an overdue reply or connection makes the endpoint stale, or HF_NEVER_US. */
-static int64_t stale_due_us(const hf__multiplexer *mux)
+/* When a healthy server would have answered. HF_NEVER_US if no answer is expected, or the endpoint cannot move. */
+static int64_t answer_due_us(const hf__multiplexer *mux)
 {
     int64_t trip_us = atomic_load(&mux->round_trip_us);
-    int64_t due_us = mux->opening ? mux->started_us + HF__OPENING_TRIPS * trip_us : mux->last_reply_us + trip_us;
-    int64_t stale_us = hf__after_ms(due_us, STALE_MS);
 
     if (mux->endpoint->on_stale == NULL || (mux->queue.head == mux->queue.sent && !mux->opening))
         return HF_NEVER_US;
-    return stale_us > mux->next_stale_us ? stale_us : mux->next_stale_us;
+    return mux->opening ? mux->started_us + HF__OPENING_TRIPS * trip_us : mux->last_reply_us + trip_us;
 }
 
 static void set_stale_if_silent(hf__multiplexer *mux)
 {
-    int64_t now_us = hf__now_us();
-
-    if (now_us < stale_due_us(mux))
-        return;
-    mux->next_stale_us = hf__after_ms(now_us, STALE_REPEAT_MS);
-    hf__connection_set_stale(mux->conn);
+    if (hf__reconnect_take_stale(&mux->reconnect, answer_due_us(mux), hf__now_us()))
+        hf__connection_set_stale(mux->conn);
 }
 
 static void continue_connect(hf__multiplexer *mux, int64_t until_us)
@@ -553,13 +534,14 @@ void hf__multiplexer_step(hf__multiplexer *mux, int64_t until_us, bool readable)
  * if data is unsent. */
 static int64_t loop_poll_for(hf__multiplexer *mux, struct pollfd *want)
 {
-    int64_t due_us = mux->queue.due_us, stall_us;
+    int64_t due_us = mux->queue.due_us, stall_us, stale_us;
 
     want->fd = -1;
     if (mux->conn == NULL || (mux->leading && !mux->unsent))
         return due_us;
+    stale_us = hf__reconnect_stale_us(&mux->reconnect, answer_due_us(mux));
     if (mux->opening) {
-        int64_t next_us = hf__connection_poll_for(mux->conn, want), stale_us = stale_due_us(mux);
+        int64_t next_us = hf__connection_poll_for(mux->conn, want);
         due_us = next_us < due_us ? next_us : due_us;
         return stale_us < due_us ? stale_us : due_us;
     }
@@ -573,8 +555,8 @@ static int64_t loop_poll_for(hf__multiplexer *mux, struct pollfd *want)
     stall_us = hf__after_ms(mux->last_reply_us, mux->config->server_timeout_ms);
     if (!mux->leading && mux->queue.head < mux->queue.sent && stall_us < due_us)
         due_us = stall_us;
-    if (!mux->leading && stale_due_us(mux) < due_us)
-        due_us = stale_due_us(mux);
+    if (!mux->leading && stale_us < due_us)
+        due_us = stale_us;
     return due_us;
 }
 
@@ -610,7 +592,8 @@ static int64_t loop_step(void *arg, struct pollfd *poll)
     mux->loop_due_us = loop_poll_for(mux, poll);
     /* There is work but no descriptor to poll: a connection must be opened, or a broken one torn down. */
     if (!mux->leading && (mux->broken || (mux->conn == NULL && mux->queue.head < mux->queue.tail)))
-        mux->loop_due_us = mux->broken || mux->pause_us < mux->loop_due_us ? mux->pause_us : mux->loop_due_us;
+        mux->loop_due_us =
+            mux->broken || mux->reconnect.pause_us < mux->loop_due_us ? mux->reconnect.pause_us : mux->loop_due_us;
     pthread_mutex_unlock(&mux->mutex);
     return mux->loop_due_us;
 }
@@ -963,7 +946,7 @@ void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *cause)
     mux->server_moved = mux->conn != NULL;
     mux->previous.server_moved = true;
     hf__pipeline_forget_late(&mux->queue);
-    mux->rate_limit_us = mux->pause_us = 0;
+    hf__reconnect_reset(&mux->reconnect);
     mux->info.run_id[0] = '\0'; /* the listener may reach the new server first */
     if (!mux->leading)
         hf__event_loop_wake(mux->loop, &mux->source);

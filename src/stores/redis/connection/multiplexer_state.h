@@ -17,6 +17,7 @@
 #include "stores/redis/connection/park.h"
 #include "stores/redis/connection/pipeline.h"
 #include "stores/redis/connection/silent_connection.h"
+#include "stores/redis/net/reconnect.h"
 
 /* A thread that waits for its command while another one leads. */
 typedef struct hf__follower hf__follower;
@@ -65,9 +66,7 @@ struct hf__multiplexer {
     int64_t         last_trip_us;   /* the latest such measurement */
     int64_t         last_reply_us;  /* or when the first command went out after an idle period */
     int64_t         started_us;     /* when `conn` started to open */
-    int64_t         next_stale_us;  /* earliest time to set the endpoint stale again */
-    int64_t         rate_limit_us;  /* when the next connection would be due at the steady rate */
-    int64_t         pause_us;       /* no connection attempt before this time; commands wait */
+    hf__reconnect   reconnect;      /* commands wait during its pause */
     hf_error        cause;          /* why there is no connection */
 
     hf__silent_connection previous; /* kept until a new connection opens and no renewal awaits a reply on it */

@@ -17,16 +17,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include <holdfast.h>
 
 #include "base/error.h"
-#include "base/id.h"
 #include "base/os/poll.h"
 #include "base/os/wakeup.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
 #include "stores/redis/net/connection.h"
+#include "stores/redis/net/reconnect.h"
 #include "stores/redis/protocol/layout.h"
 #include "stores/redis/pubsub/messages.h"
 #include "stores/redis/pubsub/subscriptions.h"
@@ -39,12 +40,9 @@
 /* The listener sends PING after this long without traffic, to detect a broken proxy. TCP keepalive detects a dead
  * peer sooner and costs the server nothing (net/socket.c). Waiters also retry on their own timers. */
 #define PING_MS 75000
-#define FAILURES_MAX 16
 
 /* In a cluster, a hung node may be replaced without any message reaching the listener. */
 #define CLUSTER_PING_MS 1500
-#define STALE_MS 500        /* a reply that is this late makes the endpoint stale */
-#define STALE_REPEAT_MS 250 /* and again at this interval */
 
 struct hf__listener {
     const hf__redis_config *config;
@@ -73,15 +71,13 @@ struct hf__listener {
     int64_t           unsubscribed_us; /* since when waiters have lacked a working connection, or 0 */
     bool              was_confirmed;   /* this connection has confirmed a subscription */
     bool              server_moved;    /* the connection, open or not, must be dropped */
-    int64_t           connect_us;      /* no connection before this time */
-    int64_t           subscribe_us;    /* no SUBSCRIBE before this time after a denial, or 0 */
-    int64_t           loop_due_us;     /* the event loop's next scheduled step */
-    short             loop_events;     /* the events that the event loop polls for */
-    unsigned          failures;        /* consecutive */
-    int64_t           next_stale_us;   /* earliest time to set the endpoint stale again */
-    atomic_size_t     watched;         /* number of watchers, readable without the mutex */
-    uint64_t          generation;      /* the multiplexer's generation when the servers were last compared */
-    char              reason[256];     /* why notifications are unavailable */
+    hf__reconnect     reconnect;
+    int64_t           subscribe_us; /* no SUBSCRIBE before this time after a denial, or 0 */
+    int64_t           loop_due_us;  /* the event loop's next scheduled step */
+    short             loop_events;  /* the events that the event loop polls for */
+    atomic_size_t     watched;      /* number of watchers, readable without the mutex */
+    uint64_t          generation;   /* the multiplexer's generation when the servers were last compared */
+    char              reason[256];  /* why notifications are unavailable */
 };
 
 static int64_t ping_ms(const hf__listener *listener)
@@ -119,7 +115,7 @@ __attribute__((format(printf, 2, 3))) static bool set_unavailable(hf__listener *
 static void on_confirmed(hf__listener *listener)
 {
     export_event_count(listener);
-    listener->failures = 0;
+    listener->reconnect.failures = 0;
     listener->unsubscribed_us = 0;
     listener->was_confirmed = true;
 }
@@ -143,16 +139,9 @@ static bool on_denied(hf__listener *listener, hf__subscription *sub, const char 
 
 /* ---- the connection ---- */
 
-/* Delays the next connection attempt, with exponential backoff and jitter. */
 static void back_off(hf__listener *listener, int64_t now_us)
 {
-    int64_t backoff_ms = BACKOFF_MS << (listener->failures < 5 ? listener->failures : 5);
-
-    if (backoff_ms > BACKOFF_MAX_MS)
-        backoff_ms = BACKOFF_MAX_MS;
-    if (listener->failures < FAILURES_MAX)
-        listener->failures++;
-    listener->connect_us = hf__after_ms(now_us, backoff_ms / 2 + hf__random_below(backoff_ms / 2 + 1));
+    hf__reconnect_back_off(&listener->reconnect, BACKOFF_MS, BACKOFF_MAX_MS, now_us);
 }
 
 static void forget_subscriptions(hf__listener *listener, int64_t now_us)
@@ -174,7 +163,7 @@ static void on_connection_lost(hf__listener *listener, int64_t now_us)
     if (listener->server_moved)
         listener->server_moved = false;
     else if (listener->was_confirmed)
-        listener->connect_us = hf__after_ms(listener->opened_us, BACKOFF_MS);
+        listener->reconnect.pause_us = hf__after_ms(listener->opened_us, BACKOFF_MS);
     else
         back_off(listener, now_us);
 }
@@ -322,24 +311,24 @@ static void retry_denied(hf__listener *listener, int64_t now_us)
     hf__subscriptions_retry(&listener->subs);
 }
 
-/* When a cluster node's silence makes its endpoint stale. */
-static int64_t stale_us(const hf__listener *listener)
+/* When a healthy cluster node would have answered. Only there does silence make the endpoint stale. */
+static int64_t node_due_us(const hf__listener *listener)
 {
-    const hf__pending_subscribe *oldest = listener->config->cluster ? hf__pending_queue_oldest(&listener->queue) : NULL;
-    int64_t from_us = oldest != NULL ? hf__after_ms(reply_due_us(listener, oldest), STALE_MS) : HF_NEVER_US;
+    const hf__pending_subscribe *oldest = hf__pending_queue_oldest(&listener->queue);
 
-    if (listener->config->cluster && listener->conn == NULL && listener->unsubscribed_us != 0) /* still connecting */
-        from_us = hf__after_ms(subscription_due_us(listener), STALE_MS);
-    return from_us > listener->next_stale_us ? from_us : listener->next_stale_us;
+    if (!listener->config->cluster)
+        return HF_NEVER_US;
+    if (listener->conn == NULL && listener->unsubscribed_us != 0) /* still connecting */
+        return subscription_due_us(listener);
+    return oldest != NULL ? reply_due_us(listener, oldest) : HF_NEVER_US;
 }
 
 static void set_stale_if_silent(hf__listener *listener, int64_t now_us)
 {
     hf__hosts *hosts;
 
-    if (now_us < stale_us(listener))
+    if (!hf__reconnect_take_stale(&listener->reconnect, node_due_us(listener), now_us))
         return;
-    listener->next_stale_us = hf__after_ms(now_us, STALE_REPEAT_MS);
     hosts = hf__endpoint_hosts(listener->endpoint);
     hf__endpoint_set_stale(listener->endpoint, hosts);
     hf__hosts_unref(hosts);
@@ -383,7 +372,6 @@ static int64_t conn_due_us(const hf__listener *listener)
                    : sooner(due_us, hf__after_ms(listener->last_reply_us, ping_ms(listener)));
     if (oldest->sub != NULL && !atomic_load(&listener->unavailable))
         due_us = sooner(due_us, hf__after_ms(reply_due_us(listener, oldest), SILENT_MS));
-    due_us = sooner(due_us, stale_us(listener));
     return sooner(due_us, hf__after_ms(oldest->sent_us, listener->config->server_timeout_ms));
 }
 
@@ -395,7 +383,7 @@ static int64_t maintenance_due_us(const hf__listener *listener)
         due_us = conn_due_us(listener);
     if (listener->unsubscribed_us != 0 && !atomic_load(&listener->unavailable))
         due_us = sooner(due_us, hf__after_ms(subscription_due_us(listener), SILENT_MS));
-    due_us = sooner(due_us, stale_us(listener));
+    due_us = sooner(due_us, hf__reconnect_stale_us(&listener->reconnect, node_due_us(listener)));
     if (listener->subscribe_us != 0 && listener->subs.watchers != NULL)
         due_us = sooner(due_us, listener->subscribe_us);
     return due_us;
@@ -568,7 +556,7 @@ static int64_t connect_due_us(const hf__listener *listener)
 {
     if (listener->conn != NULL || listener->opening != NULL || listener->subs.watchers == NULL)
         return HF_NEVER_US;
-    return listener->connect_us > listener->subscribe_us ? listener->connect_us : listener->subscribe_us;
+    return MAX(listener->reconnect.pause_us, listener->subscribe_us);
 }
 
 /* The event loop reads for asynchronous waiters. Without any waiter it reads the outstanding replies, which would seem
@@ -608,7 +596,7 @@ static bool on_connect_failed(hf__listener *listener, const hf_error *err, int64
     listener->opening = NULL;
     back_off(listener, now_us);
     if (err->status == HF_EREFUSED)
-        listener->connect_us = hf__after_ms(now_us, DENIED_MS);
+        listener->reconnect.pause_us = hf__after_ms(now_us, DENIED_MS);
     return set_unavailable(listener, "%s", err->text);
 }
 
@@ -870,8 +858,7 @@ void hf__listener_switch_server(hf__listener *listener)
 {
     pthread_mutex_lock(&listener->mutex);
     listener->server_moved = listener->conn != NULL || listener->opening != NULL;
-    listener->failures = 0;
-    listener->connect_us = 0;
+    hf__reconnect_reset(&listener->reconnect);
     if (listener->conn != NULL && listener->reading)
         hf__connection_interrupt(listener->conn);
     else if (listener->conn != NULL)

@@ -18,12 +18,12 @@
 #include <strings.h>
 
 #include "base/error.h"
-#include "base/id.h"
 #include "base/name.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
 #include "stores/redis/net/connection.h"
 #include "stores/redis/net/endpoint.h"
+#include "stores/redis/net/reconnect.h"
 #include "stores/redis/protocol/reason.h"
 #include "stores/redis/protocol/reply.h"
 #include "stores/redis/protocol/resp.h"
@@ -38,7 +38,6 @@
 #define QUERY_POLL_MS 1000 /* the maximum if the Sentinel denies SUBSCRIBE */
 #define BACKOFF_MS 100     /* pause between connection attempts, doubled after each failure */
 #define BACKOFF_MAX_MS 2000
-#define FAILURES_MAX 6
 
 #define AGREEMENT_TIMEOUT_MS 1000 /* after this long without agreement, and a round trip, the newest view wins */
 
@@ -58,8 +57,8 @@ typedef struct sentinel_peer {
     hf__sentinel_view new_view; /* collected from the replies to the current query */
     hf__sentinel_info new_info;
     char              refusal[160];
-    int64_t           queried_us, connect_us;
-    unsigned          failures;
+    int64_t           queried_us;
+    hf__reconnect     reconnect;
 
     /* Guarded by sentinel->mutex. */
     hf__sentinel_view view;
@@ -302,12 +301,9 @@ static void disconnect(sentinel_peer *peer)
 
 static void fail(sentinel_peer *peer, const hf_error *err, int64_t now_us)
 {
-    int64_t backoff_ms = BACKOFF_MS << (peer->failures < FAILURES_MAX ? peer->failures : FAILURES_MAX);
+    int64_t first_ms = err->status == HF_EREFUSED ? BACKOFF_MAX_MS : BACKOFF_MS;
 
-    if (backoff_ms > BACKOFF_MAX_MS || err->status == HF_EREFUSED)
-        backoff_ms = BACKOFF_MAX_MS;
-    peer->failures++;
-    peer->connect_us = hf__after_ms(now_us, backoff_ms / 2 + hf__random_below(backoff_ms / 2 + 1));
+    hf__reconnect_back_off(&peer->reconnect, first_ms, BACKOFF_MAX_MS, now_us);
     disconnect(peer);
     on_peer_failed(peer->sentinel, peer, err->text, err->status == HF_EREFUSED);
 }
@@ -465,7 +461,7 @@ static void finish_query(sentinel_peer *peer)
 {
     char reason[200];
 
-    peer->failures = 0;
+    peer->reconnect.failures = 0;
     if (peer->new_view.has_master) {
         on_master_reported(peer->sentinel, peer);
         return;
@@ -567,7 +563,7 @@ static void service(sentinel_peer *peer, int64_t now_us)
 static int64_t poll_for(const sentinel_peer *peer, struct pollfd *want)
 {
     if (peer->conn == NULL)
-        return peer->connect_us;
+        return peer->reconnect.pause_us;
     if (!peer->open)
         return hf__connection_poll_for(peer->conn, want);
     want->fd = hf__connection_fd(peer->conn);
@@ -587,7 +583,7 @@ static int64_t step(void *arg, struct pollfd *want)
         disconnect(peer);
         return HF_NEVER_US;
     }
-    if (peer->conn == NULL && peer->connect_us <= now_us)
+    if (peer->conn == NULL && peer->reconnect.pause_us <= now_us)
         start_connect(peer, now_us);
     if (peer->conn != NULL && !peer->open)
         continue_connect(peer, now_us);

@@ -1,3 +1,4 @@
+hf_test(NAME unit-redis-reconnect SOURCES reconnect.c INTERNAL)
 hf_test(NAME unit-redis-resolve SOURCES resolve.c INTERNAL LIBS test_redis_unit_fixture)
 hf_test(NAME faults-redis-tls SOURCES tls.c LIBS test_redis_fixture TIMEOUT 120)
 hf_test(NAME faults-redis-passwords SOURCES passwords.c LIBS test_redis_fixture TIMEOUT 120)
