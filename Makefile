@@ -8,8 +8,8 @@
 #   make test-all   the same, with the long sweeps
 #   make test-kubernetes   the tests of the Kubernetes store, on a kube-apiserver that it fetches with micromamba
 #   make check T=redis/pubsub   builds, and runs the tests that guard one source folder (CASE=text: only these cases)
-#   make bench      builds and runs the benchmarks (BENCH=--full: those of minutes too; BENCH=sqlite: one of them)
-#   make bench-redis  the same for the Redis store, on servers that it starts (BENCH=--full, BENCH=pair)
+#   make bench      runs `holdfast bench` on a new SQLite store (BENCH=--full: for two minutes; BENCH=handoff: one scenario)
+#   make bench-redis  the same on a Redis server that it starts (BENCH=--help lists the names)
 #   make bench-peers  Holdfast beside other lock libraries, fetched by their ordinary clients (BENCH=--quick)
 #   make bench-service, make bench-sale  only its last two parts, on distant servers: a new name for each order, and
 #                   200 threads on a few names (BENCH=--help)
@@ -152,36 +152,24 @@ spring:
 	$(step) "spring"
 	@tests/spring/run $(BUILD)
 
-bench bench-redis:
+bench:
 	$(step) "packages"
-	@scripts/install-packages $(if $(filter bench-redis,$@),test,build)
-	$(step) "configure $(BUILD)/"
-	@$(configure) -DHF_BENCH=ON
-	$(step) "build"
-	@$(run_build)
-	$(step) "bench"
-	@$(BUILD)/bench/$@ --folder $(BUILD) $(BENCH)
+	@scripts/install-packages build
+	@$(MAKE) --no-print-directory all
+	$(step) "$@"
+	@bench/run $(BUILD) sqlite $(BENCH)
 
-bench-peers bench-sale bench-service:
-	$(step) "packages"
-	@scripts/install-packages test
-	$(step) "configure $(BUILD)/"
-	@$(configure) -DHF_TESTS=ON -DHF_BENCH=ON
-	$(step) "build"
-	@$(run_build)
-	$(step) "bench"
-	@if [ $@ = bench-peers ]; then bench/peers/run $(BUILD) --json $(BUILD)/peers.json $(BENCH); fi
-	@if [ $@ = bench-service ] || [ "$@$(BENCH)" = bench-peers ]; then \
-	    bench/peers/service.py $(BUILD) --json $(BUILD)/service.json $(BENCH); fi
-	@if [ $@ = bench-sale ] || [ "$@$(BENCH)" = bench-peers ]; then bench/peers/sale.py $(BUILD) $(BENCH); fi
-
-bench-marks: test-build
-	$(step) "bench"
-	@python3 -B tests/cli/measure_marks.py $(BUILD) $(BENCH)
-
+run_bench-redis   = bench/run $(BUILD) redis
+run_bench-peers   = bench/peers/run $(BUILD) --json $(BUILD)/peers.json
+run_bench-service = bench/peers/service.py $(BUILD) --json $(BUILD)/service.json
+run_bench-sale    = bench/peers/sale.py $(BUILD)
+run_bench-marks   = python3 -B tests/cli/measure_marks.py $(BUILD)
+run_bench-python  = scripts/with-wheel $(BUILD) $(BUILD)/tests/lib/with_store redis python bindings/python/bench/bench.py @URL@
 bench-python: test-build wheel
-	$(step) "bench"
-	@scripts/with-wheel $(BUILD) $(BUILD)/tests/lib/with_store redis python bindings/python/bench/bench.py @URL@
+bench-redis bench-peers bench-service bench-sale bench-marks bench-python: test-build
+	$(step) "$@"
+	@$(run_$@) $(BENCH)
+	@$(if $(filter bench-peers,$@),$(if $(BENCH),,$(run_bench-service) && $(run_bench-sale)))
 
 install: all
 	$(step) "install"

@@ -6,7 +6,7 @@ lock. No script that runs these commands reaches a target below it.
 
 The server must have no other clients. Pin both processes to one processor for steady figures:
 
-    taskset -c 0 build/tests/lib/with_store redis python3 bench/redis/floor.py @URL@
+    taskset -c 0 build/tests/lib/with_store redis python3 bench/peers/floor.py @URL@
 """
 
 import argparse

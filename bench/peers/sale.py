@@ -4,6 +4,10 @@
 
 Four processes with 50 threads each want one name, or 100 names of unequal demand, and work for 1 ms under it. A proxy
 delays each direction. The benchmark starts its own servers, and prints grants per second. See docs/bench.md.
+
+Servers, proxy and libraries are those of service.py, and Holdfast has its default lease. Grants are counted for 3 s,
+after a second of warming up. The nth name has 1/n of the first one's demand (Zipf). The most popular name limits the
+others, and the random choice makes that column vary by about a tenth. The longest wait is that for the one hot name.
 """
 
 import argparse

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""The scenarios of bench/peers. Each uses the agents of one library and returns its results by name. All except
-`memory` run in rounds in which the libraries alternate. A result is the median of the rounds."""
+"""The scenarios of bench/peers. Each uses the agents of one library and returns its results by name. They run
+in rounds in which the libraries alternate. A result is the median of the rounds."""
 import itertools
 import random
 import statistics
@@ -75,6 +75,16 @@ def many(subject):
 
 def uncontended(subject):
     return {"pair_us": per_item(subject.agents[0].request("pairs", new_name(), subject.options.round_ms), 1000)}
+
+
+def pause(subject: Subject) -> dict[str, float]:
+    """An acquire after 15 ms of idleness. Like a hand-over, it finds the processors asleep."""
+    agent, name, took = subject.agents[0], new_name(), []
+    for _ in range(subject.options.handoffs):
+        time.sleep(0.015)
+        took.append(per_item(agent.request("hold", name, 1), 1000))
+        agent.request("free", "x")
+    return {"paused_us": statistics.median(took)}
 
 
 def reentry(subject):
@@ -164,7 +174,8 @@ def idle(subject):
     return {"idle_requests": None if requests is None else requests / seconds}
 
 
-ONCE = [memory]
-ROUNDS = {"uncontended": uncontended, "many": many, "reentry": reentry, "handoff": handoff, "herd": herd,
-          "idle": idle}
+ROUNDS = {"memory": memory, "uncontended": uncontended, "pause": pause, "many": many, "reentry": reentry,
+          "handoff": handoff, "herd": herd, "idle": idle}
+ONCE = {"memory", "idle"}  # these have one round
+ALONE = {"uncontended", "pause"}  # all that a baseline can do if it cannot wait
 REDIS_ROUNDS = {**ROUNDS, "server": server, "full": full, "delay": delay}

@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: MIT
 """The servers of bench/peers: their start, version, request count and round-trip time, and the delaying proxy."""
 import contextlib
-import shutil
+import os
+import re
 import socket
 import statistics
 import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from urllib.parse import urlsplit
 
 
 def query(port, request, until=None):
@@ -61,40 +63,33 @@ class ZooKeeper:
         return trips_us(lambda: query(self.port, b"ruok"))
 
 
-class Etcd:
-    """An etcd server. It is started here because the tests have no helper for it."""
+class Database:
+    """Counts statements with the database's own client. PostgreSQL has pg_stat_statements only if it is durable."""
 
-    def __init__(self, folder):
-        if shutil.which("etcd") is None:
-            raise OSError("etcd is not installed")
-        port, peers = free_ports(2)
-        self.url = f"etcd://127.0.0.1:{port}"
-        self.log = open(folder + ".log", "wb")
-        self.process = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", "--", "etcd", "--data-dir", folder,
-             "--listen-client-urls", f"http://127.0.0.1:{port}", "--advertise-client-urls", f"http://127.0.0.1:{port}",
-             "--listen-peer-urls", f"http://127.0.0.1:{peers}", "--log-outputs", "stderr",
-             "--initial-advertise-peer-urls", f"http://127.0.0.1:{peers}",
-             "--initial-cluster", f"default=http://127.0.0.1:{peers}"],
-            stdout=self.log, stderr=self.log)
-        self.port = port
-        self.wait()
+    OWN_REQUESTS = 1
 
-    def wait(self):
-        until = time.monotonic() + 15
-        while time.monotonic() < until:
-            try:
-                if '"health":"true"' in query(self.port, b"GET /health HTTP/1.0\r\n\r\n"):
-                    return
-            except OSError:
-                pass
-            time.sleep(0.1)
-        raise OSError(f"etcd did not start (see {self.log.name})")
+    def __init__(self, url: str) -> None:
+        at = urlsplit(url)
+        if at.scheme == "mysql":
+            self.client = ["mariadb", "--no-defaults", "-N", f"-h{at.hostname}", f"-P{at.port}", f"-u{at.username}", "-e"]
+            self.counter = "SHOW GLOBAL STATUS LIKE 'Questions'"
+        else:
+            self.client = ["psql", "-XAt", url, "-c"]
+            self.counter = "SELECT sum(calls) FROM pg_stat_statements"
+            self.run("CREATE EXTENSION pg_stat_statements")
+        self.about = f"version {self.run('SELECT version()').removeprefix('PostgreSQL ').split()[0]}, with fsync"
 
-    def close(self):
-        self.process.kill()
-        self.process.wait()
-        self.log.close()
+    def run(self, sql: str) -> str:
+        return subprocess.run([*self.client, sql], check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout
+
+    def requests(self) -> int:
+        return int(self.run(self.counter).split()[-1])
+
+
+def pin_redis(url: str, cores: set[int]) -> None:
+    """Confines every server of the URL to these cores."""
+    for port in re.findall(r":(\d+)", url):
+        os.sched_setaffinity(int(Redis(f"redis://127.0.0.1:{port}").info("process_id")), cores)
 
 
 @contextlib.contextmanager
@@ -106,7 +101,8 @@ def private(with_store: str, store: str, fsync: bool, folder: Path) -> Iterator[
         url = process.stdout.readline().strip()
         if not url:
             raise SystemExit(f"the {store} server did not start")
-        yield url
+        # Otherwise Redlock's new servers would not vote for a while.
+        yield url + ("?durable=yes" if store == "redlock" else "")
 
 
 @contextlib.contextmanager
@@ -121,16 +117,6 @@ def delayed(proxy: str, port: int, delay_us: int, sleep: bool = False) -> Iterat
                 raise SystemExit("the proxy ended during the measurement")
         finally:
             process.kill()
-
-
-def free_ports(count):
-    sockets = [socket.socket() for _ in range(count)]
-    for sock in sockets:
-        sock.bind(("127.0.0.1", 0))
-    ports = [sock.getsockname()[1] for sock in sockets]
-    for sock in sockets:
-        sock.close()
-    return ports
 
 
 def trips_us(trip):

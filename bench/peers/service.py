@@ -4,6 +4,17 @@
 
 Many threads of one client lock a new name for each order, through a proxy that delays each direction. The benchmark
 starts its own servers, with and without fsync, and prints pairs per second and their ratios. See docs/bench.md.
+
+The servers are those of the tests, so the databases have 32 MB of buffers. SQLite has no server and no proxy. After
+warming up, the libraries alternate in rounds with 1 and with 64 threads, of which the median counts. Last, each runs
+once with 512 threads. A rate is the successful pairs divided by the time until the last thread has finished.
+
+All libraries keep their defaults. Holdfast also holds 100 other locks with a lease of 3 s, and "lost locks" is the most
+that one measurement lost. The locks by hand and Spring's JdbcLockRegistry have a pool of 10 connections, and neither
+renewal nor fence. An order does no work while it holds its lock, which favours advisory locks.
+
+Client, proxy and server share the machine. --delay 0 shows the processor's cost, which the delay otherwise hides. A JVM
+has not finished compiling after its 2 s of warming up, and --scale gives it longer.
 """
 
 import argparse
@@ -138,8 +149,7 @@ def distant_server(options: argparse.Namespace, store: str, fsync: bool) -> Iter
         def far_port(port: re.Match[str]) -> str:
             return str(stack.enter_context(servers.delayed(proxy, int(port[0]), delay_us, sleep=True)))
 
-        # Otherwise Redlock's new servers would not vote for a while.
-        yield re.sub(r"(?<=:)\d+", far_port, url) + ("?durable=yes" if store == "redlock" else "")
+        yield re.sub(r"(?<=:)\d+", far_port, url)
 
 
 class Subject:
@@ -284,15 +294,19 @@ def comparison_options(description: str, stores: list[str]) -> argparse.Argument
     return parser
 
 
+def speed_up_zookeeper(folder: Path) -> None:
+    """The tests' ZooKeeper has no optimising compiler, and too small a heap for this many names."""
+    (folder / "zookeeper.options").write_text("-Xmx1g\n")
+    os.environ["HF_ZK_JIT"] = f"@{folder}/zookeeper.options"
+
+
 def prepare_servers(options: argparse.Namespace, folder: str) -> None:
     if options.delay < 0:
         sys.exit("--delay must not be negative")
     options.folder = Path(os.environ.get("HF_TEST_DIR", options.build / "bench" / "peers")).resolve() / folder
     shutil.rmtree(options.folder, ignore_errors=True)
     options.folder.mkdir(parents=True)
-    # The tests' ZooKeeper has no optimising compiler, and too small a heap for this many names.
-    (options.folder / "zookeeper.options").write_text("-Xmx1g\n")
-    os.environ["HF_ZK_JIT"] = f"@{options.folder}/zookeeper.options"
+    speed_up_zookeeper(options.folder)
     os.environ.pop("HOLDFAST_TRACE", None)
 
 

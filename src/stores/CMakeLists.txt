@@ -69,7 +69,7 @@ if(wanted AND OPENSSL_FOUND)
 endif()
 hf_store(etcd "${NGHTTP2_FOUND}" "libnghttp2-dev 1.40 and libssl-dev 3" etcd)
 
-# Only the tests and the benchmark use ZooKeeper's C client, as an independent peer.
+# Only the tests use ZooKeeper's C client, as an independent peer.
 hf_wants(zookeeper HF_ZOOKEEPER ZOOKEEPER_LIB)
 if(wanted AND OPENSSL_FOUND)
   set(HF_ZOOKEEPER ON CACHE INTERNAL "the store zookeeper is built")

@@ -13,7 +13,7 @@ if(HF_TEST_REDIS AND HF_CLI)
 endif()
 
 # A smoke test of bench/peers with Debian's libraries: the table must be complete.
-if(HF_BENCH AND HF_TEST_REDIS AND ZOOKEEPER_LIB)
+if(HF_BENCH AND HF_TEST_REDIS AND ZOOKEEPER_LIB AND NGHTTP2_FOUND AND MARIADB_FOUND AND POSTGRES_FOUND)
   hf_test_command(NAME interop-peers TIMEOUT 400 LONG
                   COMMAND ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/peers_table.py
                           ${PROJECT_SOURCE_DIR}/bench/peers/run ${PROJECT_BINARY_DIR}

@@ -1,9 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * The agent for the C libraries. ../agents.py describes the protocol.
- *
- *   peers_agent holdfast|bare|flock
- */
+/* The agent for the C libraries. ../agents.py describes the protocol. */
 #include "agent.h"
 
 #include <pthread.h>
@@ -23,8 +19,7 @@ typedef struct turn {
     int64_t in_ns, out_ns;
 } turn;
 
-static const library *all[] = {&library_holdfast, &library_bare, &library_flock};
-static const library *lib;
+static const library *const lib = &agent_library;
 
 static owner **held;
 static int     held_count;
@@ -35,13 +30,6 @@ static struct workload {
     turn       done[MAX_TURNS];
     atomic_int count;
 } workload;
-
-void agent_fail(const char *what, const char *reason)
-{
-    printf("failed %s: %s\n", what, reason);
-    fflush(stdout);
-    exit(1);
-}
 
 static int64_t wall_ns(void)
 {
@@ -181,17 +169,10 @@ static void execute(const char *command, const char *name, const int n[4])
     fflush(stdout);
 }
 
-int main(int argc, char **argv)
+int main(void)
 {
     char line[1024], command[16], name[NAME_SIZE];
 
-    for (size_t i = 0; argc > 1 && i < sizeof all / sizeof all[0]; i++)
-        if (strcmp(argv[1], all[i]->name) == 0)
-            lib = all[i];
-    if (lib == NULL) {
-        fprintf(stderr, "usage: peers_agent holdfast|bare|flock\n");
-        return 2;
-    }
     while (fgets(line, sizeof line, stdin) != NULL) {
         int n[4] = {0};
         if (sscanf(line, "%15s %511s %d %d %d %d", command, name, &n[0], &n[1], &n[2], &n[3]) >= 2)

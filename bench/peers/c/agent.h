@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* The interface through which agent.c uses a lock library. */
+/* The interface through which agent.c uses a lock library. Each program links one. */
 #ifndef HF_BENCH_PEERS_AGENT_H
 #define HF_BENCH_PEERS_AGENT_H
 
 #include <stdbool.h>
 
+#include "fail.h"
+
 /* One owner of one name. */
 typedef struct owner owner;
 
 typedef struct library {
-    const char *name;
     const char *(*version)(void);
     void (*open)(const char *url); /* opens the process's client; exits on failure */
     owner *(*owner_new)(const char *name);
@@ -19,9 +20,6 @@ typedef struct library {
     bool reentrant; /* the holder may acquire the lock again */
 } library;
 
-extern const library library_holdfast, library_bare, library_flock;
-
-/* Replies "failed WHAT: REASON" and exits. */
-void agent_fail(const char *what, const char *reason) __attribute__((noreturn));
+extern const library agent_library;
 
 #endif

@@ -93,4 +93,4 @@ static void owner_free(owner *o)
     free(o);
 }
 
-const library library_bare = {"bare", version, open_client, owner_new, acquire, release, owner_free, false};
+const library agent_library = {version, open_client, owner_new, acquire, release, owner_free, false};

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "by_hand.h"
-#include "orders.h"
+#include "fail.h"
 
 /* The name goes between the two parts. The benchmark's names need no escaping. */
 static const char *const statements[STATEMENTS][2] = {
@@ -29,11 +29,11 @@ connection *by_hand_connect(const char *url)
     unsigned port;
 
     if (sscanf(url, "mysql://%63[^@]@%63[^:]:%u/%63s", user, host, &port, database) != 4)
-        orders_fail("URL", url);
+        agent_fail("URL", url);
     if (mysql_real_connect(mysql, host, user, NULL, database, port, NULL, 0) == NULL ||
         mysql_query(mysql, "CREATE TABLE IF NOT EXISTS by_hand (name VARBINARY(64) PRIMARY KEY, owner VARBINARY(64))"
                            " ENGINE=InnoDB") != 0)
-        orders_fail("connect", mysql_error(mysql));
+        agent_fail("connect", mysql_error(mysql));
     return (connection *)mysql;
 }
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "by_hand.h"
-#include "orders.h"
+#include "fail.h"
 
 static const struct {
     const char *name, *sql;
@@ -19,7 +19,7 @@ static const struct {
 static void must(PGconn *pg, PGresult *result)
 {
     if (PQresultStatus(result) != PGRES_COMMAND_OK)
-        orders_fail("prepare", PQerrorMessage(pg));
+        agent_fail("prepare", PQerrorMessage(pg));
     PQclear(result);
 }
 
@@ -36,7 +36,7 @@ connection *by_hand_connect(const char *url)
     PGconn *pg = PQconnectdb(url);
 
     if (PQstatus(pg) != CONNECTION_OK)
-        orders_fail("connect", PQerrorMessage(pg));
+        agent_fail("connect", PQerrorMessage(pg));
     must(pg, PQexec(pg, "CREATE TABLE IF NOT EXISTS by_hand (name text PRIMARY KEY, owner text)"));
     for (int i = 0; i < STATEMENTS; i++)
         must(pg, PQprepare(pg, statements[i].name, statements[i].sql, 1, NULL));

@@ -59,4 +59,4 @@ static void owner_free(owner *o)
     hf_free((hf_lock *)o);
 }
 
-const library library_holdfast = {"holdfast", version, open_client, owner_new, acquire, release, owner_free, true};
+const library agent_library = {version, open_client, owner_new, acquire, release, owner_free, true};

@@ -28,13 +28,6 @@ static struct {
 } sale;
 static _Thread_local int64_t asked_ns;
 
-void orders_fail(const char *what, const char *reason)
-{
-    printf("failed %s: %.*s\n", what, (int)strcspn(reason, "\n"), reason);
-    fflush(stdout);
-    _Exit(1);
-}
-
 static int64_t now_ns(void)
 {
     struct timespec t;
@@ -96,12 +89,12 @@ static int64_t run_threads(void *(*run)(void *), int threads, int warm_up_ms, in
     static pthread_t thread[MAX_THREADS];
 
     if (threads < 1 || threads > MAX_THREADS)
-        orders_fail("orders", "invalid number of threads");
+        agent_fail("orders", "invalid number of threads");
     orders = failed = 0;
     pthread_barrier_init(&start, NULL, (unsigned)threads + 1);
     for (int i = 0; i < threads; i++)
         if (pthread_create(&thread[i], NULL, run, NULL) != 0)
-            orders_fail("orders", "cannot start a thread");
+            agent_fail("orders", "cannot start a thread");
     begin_ns = now_ns() + warm_up_ms * NS_PER_MS;
     end_ns = begin_ns + ms * NS_PER_MS;
     pthread_barrier_wait(&start);
@@ -141,7 +134,7 @@ int main(int argc, char **argv)
         else if (count == 6 && strcmp(command, "sale") == 0)
             measure_sale(n[0], n[1], n[2], n[3]);
         else
-            orders_fail("unknown command", line);
+            agent_fail("unknown command", line);
         fflush(stdout);
     }
     _Exit(0); /* the server is discarded too */

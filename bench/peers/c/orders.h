@@ -5,6 +5,8 @@
 
 #include <stdbool.h>
 
+#include "fail.h"
+
 /* Opens the process's client, and returns the library's version. `method` is the program's argument. */
 const char *orders_open(const char *url, const char *method);
 
@@ -16,8 +18,5 @@ void orders_work(void);
 /* These enclose each measurement. orders_end() returns how many held locks were lost, or -1 if none is held. */
 void orders_begin(void);
 int  orders_end(void);
-
-/* Replies "failed WHAT: REASON" and exits. */
-void orders_fail(const char *what, const char *reason) __attribute__((noreturn));
 
 #endif

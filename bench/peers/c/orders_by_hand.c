@@ -50,7 +50,7 @@ const char *orders_open(const char *url, const char *method)
 {
     advisory = strcmp(method, "advisory") == 0;
     if (!advisory && strcmp(method, "rows") != 0)
-        orders_fail("the argument must be rows or advisory", method);
+        agent_fail("the argument must be rows or advisory", method);
     for (int i = 0; i < POOL; i++)
         give_back(by_hand_connect(url));
     return by_hand_version();

@@ -28,7 +28,7 @@ const char *orders_open(const char *url, const char *method)
 
     for (int i = 1; hf_open(&client, url, HF_CLIENT_OPTIONS(.watchdog_ms = lease_ms), &err) != HF_OK; i++)
         if (err.status != HF_EUNREACHABLE || i == TRIES)
-            orders_fail("open", err.text);
+            agent_fail("open", err.text);
     snprintf(version, sizeof version, "%u.%u.%u", number >> 16, number >> 8 & 255, number & 255);
     return version;
 }
@@ -58,10 +58,10 @@ static hf_lock *hold_new_name(void)
 
     snprintf(name, sizeof name, "held-%d-%d", (int)getpid(), number++);
     if (hf_mutex(&lock, client, name, NULL, &err) != HF_OK)
-        orders_fail("hold", err.text);
+        agent_fail("hold", err.text);
     for (int i = 1; hf_acquire(lock, WAIT_MS, NULL, &err) != HF_OK; i++)
         if (i == TRIES)
-            orders_fail("hold", err.text);
+            agent_fail("hold", err.text);
     return lock;
 }
 

@@ -143,6 +143,37 @@ static void a_release_wakes_only_the_next_waiter(void **state)
     }
 }
 
+static long requests_of_hand_overs(int count)
+{
+    static acquirer waiters[200];
+    hf_client      *client = open_quiet();
+    hf_lock        *first = held_mutex(client, "queue");
+
+    for (int i = 0; i < count; i++) {
+        acquirer_start(&waiters[i], mutex_of(client, "queue"), 10 * WAIT_MS, 0);
+        WAIT_UNTIL(must_list(client, "queue")->waiting == i + 1);
+    }
+    sleep_ms(300);                                /* lets the last waiter start its watch */
+    long before = etcd_requests(&server, "") + 1; /* the last release hands nothing over */
+    must_release(first);
+    for (int i = 0; i < count; i++) {
+        assert_enters(&waiters[i]);
+        assert_true(i == 0 || waiters[i].entered_us >= waiters[i - 1].left_us);
+    }
+    return etcd_requests(&server, "") - before;
+}
+
+/* It takes three requests. A waiter that a busy machine keeps from releasing stores its fence, which adds two. */
+static void a_hand_over_costs_the_same_for_few_and_many(void **state)
+{
+    (void)state;
+    for (int count = 2; count <= 200; count *= 10) {
+        long requests = requests_of_hand_overs(count);
+        printf("%d waiters: %.1f requests at the server for each hand-over\n", count, (double)requests / count);
+        assert_in_range(requests, count, 5 * count + 8);
+    }
+}
+
 static void the_list_shows_the_fence_of_a_former_waiter(void **state)
 {
     hf_client *client = open_quiet();
@@ -280,6 +311,7 @@ int main(void)
         CASE(a_pair_takes_two_requests_and_a_refusal_one),
         CASE(once_takes_two_requests_and_a_done_name_one),
         CASE(a_release_wakes_only_the_next_waiter),
+        CASE(a_hand_over_costs_the_same_for_few_and_many),
         CASE(the_list_shows_the_fence_of_a_former_waiter),
         CASE(the_list_shows_the_fences_of_many_former_waiters),
         CASE(waiters_that_time_out_leave_no_key),

@@ -119,7 +119,7 @@ static void check_turns(void)
 static void mixed_rounds_exclude_each_other(void **state)
 {
     hf_lock    *lock = mutex_of(open_url(WAIT_MS, "etcd://%s" QUIET, server.address), "mixed");
-    const char *go_argv[] = {go_peer, server.address, "mixed", "turns", NULL};
+    const char *go_argv[] = {go_peer, server.address, "mixed", NULL};
 
     (void)state;
     assert_true(server_write_file(".", "counter", "0\n") && server_write_file(".", "turns", ""));

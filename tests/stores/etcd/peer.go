@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-// Go's concurrency.Mutex, for the interoperability test and the benchmark.
+// Go's concurrency.Mutex, for the interoperability test.
 //
-//	peer ADDRESS NAME turns    takes turns as interop.c describes, until the file "stop" exists
-//	peer ADDRESS NAME pairs    for each number on its input, locks and unlocks that often and prints the nanoseconds
+//	peer ADDRESS NAME    takes turns as interop.c describes, until the file "stop" exists
 package main
 
 import (
@@ -11,7 +10,6 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
@@ -44,27 +42,7 @@ func turns(mutex *concurrency.Mutex) {
 	}
 }
 
-func pairs(mutex *concurrency.Mutex) {
-	for {
-		var count int
-		if _, err := fmt.Scan(&count); err != nil {
-			return
-		}
-		began := time.Now()
-		for i := 0; i < count; i++ {
-			check(mutex.Lock(context.Background()))
-			check(mutex.Unlock(context.Background()))
-		}
-		fmt.Println(time.Since(began).Nanoseconds())
-	}
-}
-
 func main() {
 	client := must(clientv3.New(clientv3.Config{Endpoints: os.Args[1:2]}))
-	mutex := concurrency.NewMutex(must(concurrency.NewSession(client)), os.Args[2])
-	if os.Args[3] == "turns" {
-		turns(mutex)
-	} else {
-		pairs(mutex)
-	}
+	turns(concurrency.NewMutex(must(concurrency.NewSession(client)), os.Args[2]))
 }

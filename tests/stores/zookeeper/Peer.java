@@ -91,18 +91,6 @@ public class Peer {
         return broken.get() != null ? broken.get() : "done";
     }
 
-    // For the benchmark: "bench PATH SECONDS" replies with the rate of uncontended acquire/release pairs.
-    static String bench(CuratorFramework client, String[] word) throws Exception {
-        InterProcessMutex mutex = new InterProcessMutex(client, word[1]);
-        long from = System.nanoTime(), until = from + (long) (Double.parseDouble(word[2]) * 1e9), count = 0;
-        while (System.nanoTime() < until) {
-            mutex.acquire();
-            mutex.release();
-            count++;
-        }
-        return "rate " + count * 1e9 / (System.nanoTime() - from);
-    }
-
     public static void main(String[] args) throws Exception {
         CuratorFramework client = CuratorFrameworkFactory.builder()
             .connectString("127.0.0.1:" + args[0])
@@ -114,8 +102,7 @@ public class Peer {
         client.blockUntilConnected();
         System.out.println("ready");
         for (String line = in.readLine(); line != null; line = in.readLine()) {
-            String[] word = line.split(" ");
-            System.out.println(word[0].equals("bench") ? bench(client, word) : compete(client, word));
+            System.out.println(compete(client, line.split(" ")));
         }
         System.exit(0);
     }
