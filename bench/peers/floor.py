@@ -1,3 +1,4 @@
+#!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """Measures the server time of an uncontended acquire and release: by hand, at the floor, and with Holdfast's scripts.
 
@@ -6,7 +7,7 @@ lock. No script that runs these commands reaches a target below it.
 
 The server must have no other clients. Pin both processes to one processor for steady figures:
 
-    taskset -c 0 build/tests/lib/with_store redis python3 bench/peers/floor.py @URL@
+    taskset -c 0 build/tests/lib/with_store redis bench/peers/floor.py @URL@
 """
 
 import argparse

@@ -342,6 +342,7 @@ def options_read():
     unknown = set(options.scenario or ()) - set(scenarios.REDIS_ROUNDS)
     if unknown:
         parser.error(f"unknown scenario {', '.join(sorted(unknown))}; one of: {', '.join(scenarios.REDIS_ROUNDS)}")
+    options.proxy = f"{options.build}/bench/peers/peers_delay_proxy"
     options.warm_ms, options.round_ms, options.names, options.idle_s = 2000, 600, 1000, 4
     options.handoffs, options.herd_turns = 12, 6
     if options.quick:
