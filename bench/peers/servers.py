@@ -66,14 +66,15 @@ class ZooKeeper:
 class Database:
     """Counts statements with the database's own client. PostgreSQL has pg_stat_statements only if it is durable."""
 
-    OWN_REQUESTS = 1
-
     def __init__(self, url: str) -> None:
         at = urlsplit(url)
         if at.scheme == "mysql":
-            self.client = ["mariadb", "--no-defaults", "-N", f"-h{at.hostname}", f"-P{at.port}", f"-u{at.username}", "-e"]
+            self.OWN_REQUESTS = 2  # leaving counts too
+            server = [f"-h{at.hostname}", f"-P{at.port}", f"-u{at.username}"]
+            self.client = ["mariadb", "--no-defaults", *server, "-Ne"]
             self.counter = "SHOW GLOBAL STATUS LIKE 'Questions'"
         else:
+            self.OWN_REQUESTS = 1
             self.client = ["psql", "-XAt", url, "-c"]
             self.counter = "SELECT sum(calls) FROM pg_stat_statements"
             self.run("CREATE EXTENSION pg_stat_statements")
