@@ -7,8 +7,11 @@
 #include <stdlib.h>
 
 #include "agent.h"
+#include "base/time/clock.h"
 #include "stores/etcd/net/grpc.h"
 #include "stores/etcd/protocol/txn.h"
+
+#define PATIENCE_US 60000000
 
 enum { GRANT_TTL = 1, GRANTED_ID = 2, DELETE_KEY = 1 }; /* numbers of fields */
 
@@ -26,7 +29,7 @@ static void call(const char *method, const hf__buffer *request)
 
     hf__grpc_start(&stream, grpc, method, NULL, true);
     hf__grpc_send(&stream, request);
-    if (hf__grpc_receive(&stream, &reply, INT64_MAX) != HF__GRPC_OK) /* the driver has the deadline */
+    if (hf__grpc_receive(&stream, &reply, hf__now_us() + PATIENCE_US) != HF__GRPC_OK)
         agent_fail(method, stream.reason);
     hf__grpc_end(&stream);
 }
@@ -45,7 +48,7 @@ static void open_client(const char *url)
 
     if (sscanf(url, "etcd://%63[^:]:%7[0-9]", name, port) != 2)
         agent_fail("URL", url);
-    if (hf__grpc_open(&grpc, &endpoint, INT64_MAX, &err) != HF_OK)
+    if (hf__grpc_open(&grpc, &endpoint, hf__now_us() + PATIENCE_US, &err) != HF_OK)
         agent_fail("connect", err.text);
     hf__pb_add_int(&grant, GRANT_TTL, 3600);
     call("/etcdserverpb.Lease/LeaseGrant", &grant);
