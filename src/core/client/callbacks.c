@@ -8,8 +8,8 @@
 
 #include "base/threads/thread.h"
 #include "core/client/client.h"
+#include "core/client/grant_state.h"
 #include "core/client/lock.h"
-#include "core/grants/held_grant.h"
 
 typedef struct hf__callback {
     struct hf__callback *prev, *next;

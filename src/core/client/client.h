@@ -16,11 +16,11 @@
 #include "base/assert.h"
 #include "base/threads/fork.h"
 #include "core/client/callbacks.h"
+#include "core/client/grant_state.h"
+#include "core/client/renewer_state.h"
 #include "core/client/waiters.h"
 #include "core/client/window.h"
-#include "core/drivers/renewer.h"
-#include "core/drivers/worker.h"
-#include "core/grants/held_grant.h"
+#include "core/client/worker_state.h"
 #include "core/values/url_review.h"
 
 struct hf_client {

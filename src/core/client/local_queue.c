@@ -8,10 +8,10 @@
 #include <utlist.h>
 
 #include "base/time/clock.h"
+#include "core/client/acquire_state.h"
 #include "core/client/client.h"
+#include "core/client/grant_state.h"
 #include "core/client/lock.h"
-#include "core/grants/held_grant.h"
-#include "core/machines/acquire.h"
 
 #define LOCAL_GRANTS_MAX 16 /* local hand-overs in a row before the head yields to other clients */
 #define ATTEMPT_DIVISOR 3   /* after this fraction of its lease, a grant should be renewed or lost */

@@ -14,7 +14,7 @@
 #define HF_CORE_LOCAL_QUEUE_H
 
 #include "base/table.h"
-#include "core/machines/acquire.h"
+#include "core/client/acquire_state.h"
 
 struct hf__held_grant;
 

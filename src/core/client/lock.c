@@ -4,8 +4,8 @@
 
 #include <utlist.h>
 
+#include "core/client/acquire_state.h"
 #include "core/client/client.h"
-#include "core/machines/acquire.h"
 #include "core/values/job.h"
 
 void hf__lock_wake_acquires(hf_lock *lock)

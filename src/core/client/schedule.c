@@ -6,8 +6,8 @@
 #include "base/threads/loop.h"
 #include "base/time/clock.h"
 #include "core/client/client.h"
-#include "core/drivers/renewer.h"
-#include "core/grants/held_grant.h"
+#include "core/client/grant_state.h"
+#include "core/client/renewer_state.h"
 
 void hf__schedule_step(hf__renewer *renewer, int64_t at_us)
 {

@@ -13,9 +13,9 @@
 #include "base/time/clock.h"
 #include "core/client/call.h"
 #include "core/client/client.h"
+#include "core/client/renewer_state.h"
 #include "core/client/schedule.h"
 #include "core/client/window.h"
-#include "core/drivers/renewer.h"
 #include "core/grants/held_grant.h"
 
 #define BACKOFF_MIN_MS 50

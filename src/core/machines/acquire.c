@@ -33,6 +33,7 @@
 #include "core/grants/held_grant.h"
 #include "core/grants/pending_release.h"
 #include "core/grants/reentry.h"
+#include "core/machines/job_acquire.h"
 #include "core/values/holder.h"
 #include "core/values/stats.h"
 

@@ -3,24 +3,9 @@
 #ifndef HF_CORE_JOB_ACQUIRE_H
 #define HF_CORE_JOB_ACQUIRE_H
 
-#include "base/time/calendar.h"
-#include "core/grants/held_grant.h"
+#include "core/client/acquire_state.h"
 
 #define HF_JOB_LOOK_MS 10000 /* a waiter attempts at least this often, which is well within hf__job_grace_ms() */
-
-typedef struct hf__job_acquire {
-    hf_lock        *lock;
-    hf__period      period;
-    hf__held_grant *grant;  /* of the period; renewed while the acquire waits for the name */
-    hf__held_grant *record; /* being written */
-    bool            recorded;
-    bool            restart;   /* the period's grant has ended: undo both claims, and begin again */
-    int64_t         end_us;    /* of the period */
-    int64_t         undone_us; /* the period was not done at this time */
-    hf_verdict      verdict;   /* that granted the name */
-    hf_claim        claim;     /* the confirmation's copy, because a renewal may run beside it */
-    int64_t         sent_us;   /* of the confirmation */
-} hf__job_acquire;
 
 /* Fixes the period. It needs no mutex. */
 void hf__job_acquire_init(hf__job_acquire *job, hf_lock *lock, int64_t now_us);

@@ -3,7 +3,7 @@ target_sources(holdfast_objects PRIVATE
   files/fifo.c files/listener.c files/path.c files/vfs.c files/wal_files.c files/write_queue.c
   locks/attempt.c locks/detach.c locks/group.c locks/list.c locks/marks.c locks/release.c locks/renew.c
   locks/transaction.c
-  connection/conn.c connection/dialect.c connection/fork_registry.c connection/meta.c
+  connection/conn.c connection/dialect.c connection/fork_registry.c connection/meta.c connection/query.c
   check.c sqlite.c)
 target_link_libraries(holdfast_objects PUBLIC PkgConfig::SQLITE)
 target_compile_definitions(holdfast_objects PRIVATE HF_STORE_SQLITE)

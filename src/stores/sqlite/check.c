@@ -10,6 +10,7 @@
 #include "base/os/futex.h"
 #include "base/os/system.h"
 #include "stores/shared/findings.h"
+#include "stores/sqlite/connection/query.h"
 
 #define WAL_LARGE (INT64_C(64) << 20)
 #define FREE_SPACE_LOW (INT64_C(16) << 20)

@@ -28,6 +28,8 @@ struct hf__confirm {
     int64_t          confirmed;    /* number of replicas; -1 after an error */
     hf_error         err;          /* why WAIT failed */
     hf_request       undo;
+
+    void (*complete)(hf__operation *op);
 };
 
 bool hf__confirm_applies(const hf__redis *store, const hf_request *request)
@@ -39,13 +41,14 @@ bool hf__confirm_applies(const hf__redis *store, const hf_request *request)
     return request->verb == HF_VERB_ATTEMPT || request->verb == HF_VERB_DETACH || request->complete;
 }
 
-bool hf__confirm_begin(hf__operation *op)
+bool hf__confirm_begin(hf__operation *op, void (*complete)(hf__operation *op))
 {
     hf__confirm *confirm = calloc(1, sizeof *confirm);
 
     if (confirm == NULL)
         return false;
     confirm->op = op;
+    confirm->complete = complete;
     confirm->store = op->store;
     confirm->node = op->routed.node;
     confirm->wait_pool = confirm->node->wait_pool;
@@ -65,6 +68,15 @@ static void confirm_free(hf__confirm *confirm)
     hf__wait_pool_put(confirm->wait_pool, confirm->mux);
     confirm->store->router->ops->unref(confirm->node);
     free(confirm);
+}
+
+static void finish(hf__confirm *confirm)
+{
+    hf__operation *op = confirm->op;
+    void (*complete)(hf__operation * op) = confirm->complete;
+
+    confirm_free(confirm);
+    complete(op);
 }
 
 /* ---- unconfirmed grants ---- */
@@ -98,8 +110,7 @@ static void fail(hf__confirm *confirm, const char *outcome)
                      "%s by %s, but only %" PRId64 " of %d replicas confirmed it in %" PRId64
                      " ms; %s (replicas= and replicas-timeout= of the URL)",
                      what, address, confirm->confirmed, op->store->config.replicas, confirm->wait_ms, outcome);
-    confirm_free(confirm);
-    hf__operation_complete(op);
+    finish(confirm);
 }
 
 static void undone(hf_request *undo)
@@ -112,6 +123,7 @@ static void undo(hf__confirm *confirm)
 {
     hf_request          *request = confirm->op->request;
     const hf_once_terms *once = request->claim->once;
+    hf_store            *store = &confirm->store->base;
 
     confirm->undo = (hf_request){.verb = HF_VERB_RELEASE,
                                  .deadline_us = request->deadline_us,
@@ -119,7 +131,7 @@ static void undo(hf__confirm *confirm)
                                  .try_end = once != NULL && once->counted ? HF_TRY_UNUSED : HF_TRY_NONE,
                                  .done = undone,
                                  .owner = confirm};
-    hf__redis_release(confirm->op->store, &confirm->undo);
+    store->ops->begin(store, &confirm->undo);
 }
 
 /* ---- replies ---- */
@@ -134,14 +146,12 @@ static void conclude(hf__confirm *confirm)
     } else if (!confirm->wait_replied) { /* the outcome is unknown */
         request->err = confirm->err;
         request->status = confirm->err.status;
-        confirm_free(confirm);
-        hf__operation_complete(op);
+        finish(confirm);
     } else if (confirm->resend) {
         confirm->resend = false;
-        hf__operation_resend(op);
+        hf__confirm_submit(confirm, NULL, false);
     } else if (confirm->confirmed >= op->store->config.replicas) {
-        confirm_free(confirm);
-        hf__operation_complete(op);
+        finish(confirm);
     } else if (request->verdict.answer != HF_GRANTED) {
         fail(confirm, "a failover may lose it");
     } else if (request->queue) { /* the caller retries, and a late release would remove its next grant */

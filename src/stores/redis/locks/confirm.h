@@ -15,14 +15,15 @@
 
 #include <stdbool.h>
 
-#include "stores/redis/locks/operation.h"
+#include "stores/redis/locks/operation_state.h"
 
 typedef struct hf__confirm hf__confirm;
 
 bool hf__confirm_applies(const hf__redis *store, const hf_request *request);
 
-/* Sets op->confirm and op->wait_mux before the operation is sent. Returns false if out of memory. */
-bool hf__confirm_begin(hf__operation *op);
+/* Sets op->confirm and op->wait_mux before the operation is sent. complete() is to complete its request with
+ * request->status. Returns false if out of memory. */
+bool hf__confirm_begin(hf__operation *op, void (*complete)(hf__operation *op));
 
 /* Sends `before` (may be NULL), the operation and WAIT. From then on the confirmation frees itself. */
 void hf__confirm_submit(hf__confirm *confirm, hf__command *before, bool driven);
@@ -30,7 +31,7 @@ void hf__confirm_submit(hf__confirm *confirm, hf__command *before, bool driven);
 /* Call when the operation has a reply or has failed. Returns true if the confirmation will complete it. */
 bool hf__confirm_on_reply(hf__confirm *confirm);
 
-/* Call after NOSCRIPT. op->eval is sent once WAIT has returned. */
+/* Call after NOSCRIPT. The operation's new command is sent once WAIT has returned. */
 void hf__confirm_resend(hf__confirm *confirm);
 
 #endif

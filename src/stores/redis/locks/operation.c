@@ -37,7 +37,7 @@ void hf__operation_free(hf__operation *op)
 }
 
 /* The core may free the request, and a driver the operation, as soon as they see the completion. */
-void hf__operation_complete(hf__operation *op)
+static void complete(hf__operation *op)
 {
     hf_request  *request = op->request;
     atomic_bool *finished = op->driven ? &op->routed.finished : NULL;
@@ -79,20 +79,12 @@ static bool resend_with_source(hf__operation *op)
     hf__resp_eval(&op->eval, &op->text, op->script);
     if (op->eval.failed)
         return false;
+    set_command(op, &op->eval);
     if (op->confirm != NULL)
         hf__confirm_resend(op->confirm);
     else
-        hf__operation_resend(op);
-    return true;
-}
-
-void hf__operation_resend(hf__operation *op)
-{
-    set_command(op, &op->eval);
-    if (op->confirm != NULL)
-        hf__confirm_submit(op->confirm, NULL, false);
-    else
         hf__routed_send(&op->routed, NULL, false);
+    return true;
 }
 
 static void operation_done(hf__command *command, redisReply *reply, const hf_error *err)
@@ -120,7 +112,7 @@ static void operation_done(hf__command *command, redisReply *reply, const hf_err
     if (reply != NULL)
         freeReplyObject(reply);
     if (op->confirm == NULL || !hf__confirm_on_reply(op->confirm))
-        hf__operation_complete(op);
+        complete(op);
 }
 
 static void fail_request(hf_request *request)
@@ -270,7 +262,7 @@ void hf__operation_send(hf__operation *op)
     op->send_source = op->send_source || saves_a_slow_trip(op);
     if (op->send_source)
         hf__resp_eval(&op->eval, &op->text, op->script);
-    if (op->text.failed || op->eval.failed || (confirmed && !hf__confirm_begin(op))) {
+    if (op->text.failed || op->eval.failed || (confirmed && !hf__confirm_begin(op, complete))) {
         hf_request *request = op->request;
         hf__operation_free(op);
         fail_request(request);

@@ -3,43 +3,7 @@
 #ifndef HF_REDIS_OPERATION_H
 #define HF_REDIS_OPERATION_H
 
-#include <stdatomic.h>
-#include <stdbool.h>
-#include <stdint.h>
-
-#include <holdfast/store.h>
-
-#include "stores/redis/locks/locks.h"
-#include "stores/redis/protocol/resp.h"
-#include "stores/redis/routing/routed_command.h"
-
-typedef struct hf__operation hf__operation;
-
-/* Sets the request's status and verdict from a reply, which is neither NULL nor an error. */
-typedef void hf__reply_handler(hf__operation *op, const redisReply *reply);
-
-struct hf__operation {
-    hf__routed_command routed;
-    hf__redis         *store;
-    hf_request        *request;
-
-    hf__multiplexer    *wait_mux; /* from the wait pool; NULL: use the node's multiplexer */
-    struct hf__confirm *confirm;  /* NULL unless replicas must confirm this operation */
-
-    const hf__script  *script;
-    hf__reply_handler *on_reply;
-    hf__buffer         text;
-    hf__buffer         eval; /* the command with the script's source, if needed */
-    const char        *name; /* the lock's key, with the URL's prefix */
-    size_t             name_len;
-    char               owner[HF__OWNER_TEXT];
-    int64_t            sent_us;
-    int64_t            seen;            /* attempt: hf__listener_event_count() before sending */
-    bool               driven;          /* drive() frees the operation; otherwise its completion does */
-    bool               send_source;     /* use EVAL from the start */
-    void (*compose)(hf__operation *op); /* builds `text` */
-    char storage[];                     /* initial space for the key and the command */
-};
+#include "stores/redis/locks/operation_state.h"
 
 /* Creates an operation for the request's claim, with space for `keys` keys. If memory runs out, it completes the
  * request and returns NULL. compose() runs again if the operation is redirected. If it is NULL, the caller builds
@@ -73,12 +37,6 @@ void hf__operation_free(hf__operation *op);
 
 /* Builds and sends the command. From then on its completion or drive() owns the operation. */
 void hf__operation_send(hf__operation *op);
-
-/* Completes the request with request->status. */
-void hf__operation_complete(hf__operation *op);
-
-/* Sends op->eval after a NOSCRIPT error. */
-void hf__operation_resend(hf__operation *op);
 
 /* Implements drive() for an operation on one claim. */
 void hf__operation_drive(hf_request *request);

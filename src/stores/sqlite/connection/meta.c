@@ -8,8 +8,8 @@
 
 #include "base/error.h"
 #include "base/time/clock.h"
-#include "stores/sqlite/connection/conn.h"
 #include "stores/sqlite/connection/dialect.h"
+#include "stores/sqlite/connection/query.h"
 #include "stores/sqlite/files/fifo.h"
 
 #define CEILING_AHEAD_US (60 * HF_US_PER_S)

@@ -14,28 +14,13 @@
 #ifndef HF_STORES_SQLITE_META_H
 #define HF_STORES_SQLITE_META_H
 
-#include <sqlite3.h>
-#include <stdint.h>
-
-#include <holdfast.h>
-
-#include "base/os/system.h"
-
-struct hf__conn;
-
-typedef struct hf__meta {
-    char          boot[HF__BOOT_ID_SIZE];
-    int64_t       base_us;
-    int64_t       ceiling;
-    sqlite3_stmt *read_tickets;
-    sqlite3_stmt *write_ceiling;
-} hf__meta;
+#include "stores/sqlite/connection/state.h"
 
 /* Makes or checks the tables; after a reboot removes the claims that are not detached, and sets the base. */
-int  hf__meta_open(struct hf__conn *conn, hf_error *err);
+int  hf__meta_open(hf__conn *conn, hf_error *err);
 void hf__meta_close(hf__meta *meta);
 
 /* A new ticket, above `above`. Inside a write transaction. */
-int hf__meta_ticket(struct hf__conn *conn, int64_t above, int64_t *ticket, hf_error *err);
+int hf__meta_ticket(hf__conn *conn, int64_t above, int64_t *ticket, hf_error *err);
 
 #endif

@@ -7,7 +7,7 @@
 
 #include <utlist.h>
 
-#include "stores/zookeeper/session/claim.h"
+#include "stores/zookeeper/session/claim_state.h"
 
 hf__zk_watch *hf__zk_watch_get(hf__zk *zk, const char *path)
 {

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+/* The state of the worker (drivers/worker.h), which is a part of the client. */
+#ifndef HF_CORE_WORKER_STATE_H
+#define HF_CORE_WORKER_STATE_H
+
+#include "base/heap.h"
+#include "base/os/wakeup.h"
+#include "base/threads/bell.h"
+#include "base/threads/loop.h"
+
+struct hf__op;
+
+typedef struct hf__worker {
+    hf__loop loop;
+
+    /* Under the client's mutex. */
+    struct hf__op *ready;    /* to be stepped */
+    struct hf__op *deferred; /* new acquires on a store with HF_CAP_IN_CALL; stepped when no other op is ready */
+    struct hf__op *done;     /* for hf_dispatch */
+    hf__heap       timers;   /* sleeping operations */
+    unsigned       pending;  /* begun and not done */
+    hf__wakeup     has_done; /* of hf_fd(); closed until its first call */
+    hf__bell      *bell;     /* rings when a stop is requested; NULL until the first stoppable acquire */
+} hf__worker;
+
+#endif
