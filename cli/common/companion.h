@@ -2,6 +2,9 @@
 /*
  * A companion is a numbered mutex that goes with a lock, such as "gpus#holdfast-permit-0". Companions give permits
  * their numbers and --queue its places, on every store. Listings leave them out.
+ *
+ * --supersede breaks such a place. A nested waiter names its outer runs by one, so that a listing shows a cycle through
+ * them.
  */
 #ifndef CLI_COMPANION_H
 #define CLI_COMPANION_H

@@ -6,6 +6,10 @@
  * A client has at most two listeners, each with a thread and a connection. A listener holds no lock while it
  * blocks, so listeners cannot deadlock. If a claim outlives its named lock because its connection was lost, the
  * waiter polls.
+ *
+ * A release does not wait for the reply to RELEASE_LOCK, because its delete is committed by then. The client reads that
+ * reply before the connection's next use. A group releases the claims of any connection, and the connection that holds
+ * a named lock releases it with its next group.
  */
 #ifndef HF_STORES_MYSQL_NAMED_LOCK_NOTIFY_H
 #define HF_STORES_MYSQL_NAMED_LOCK_NOTIFY_H

@@ -4,6 +4,9 @@
  *
  * Each operation runs inside begin() under the connection's mutex, in a transaction of its own or of a group. Waiters
  * are woken after the commit, with no lock held.
+ *
+ * There is no table of names, which would cost a second page write per acquire. The file's write lock orders all
+ * writers, and tickets come from a clock (connection/meta.h). So an idle name leaves nothing behind.
  */
 #include <stdatomic.h>
 #include <stdlib.h>

@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* The hf_store_ops of the ZooKeeper store. */
+/*
+ * The hf_store_ops of the ZooKeeper store.
+ *
+ * The store speaks the protocol itself. Debian's C client has no TLS, and other builds do not verify the host name.
+ * That client opens sockets without close-on-exec, resolves names without a deadline, and does not check malloc(). Its
+ * two variants export the same symbols, so one in the program would collide with the other.
+ */
 #include <stdlib.h>
 #include <sys/param.h>
 

@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: MIT
-"""The lock object."""
+"""The lock object.
+
+Each acquisition has its own handle. So threads and tasks that share a lock object exclude each other, and each wait is
+cancelled alone. Re-entry and `all` are written in Python, because tasks need them too.
+"""
 
 from __future__ import annotations
 

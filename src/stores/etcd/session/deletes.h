@@ -3,6 +3,9 @@
  * Deletes the keys of released claims. Each request costs the cluster a write, whatever its size. So while many deletes
  * are in flight, a further one waits a millisecond and takes those that arrive meanwhile into its transaction. If that
  * fails, each delete is repeated alone.
+ *
+ * Attempts share no transaction. Their claims would have the same revision, which is both their place in the queue and
+ * their fence.
  */
 #ifndef HF_ETCD_SESSION_DELETES_H
 #define HF_ETCD_SESSION_DELETES_H

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* The requests on Leases, in terms of records. record/backend.h says what each must do. */
+/*
+ * The requests on Leases, in terms of records. record/backend.h says what each must do.
+ *
+ * A watch names no version. It then begins with the present state, so no version can be too old or too new.
+ */
 #ifndef HF_KUBERNETES_LEASE_CALLS_H
 #define HF_KUBERNETES_LEASE_CALLS_H
 

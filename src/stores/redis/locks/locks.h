@@ -2,6 +2,9 @@
 /*
  * The lock operations: attempt, release, renew and detach. Each is one Lua script per claim. begin() builds the
  * command, the router sends it, and the reply completes the request on whichever thread reads it.
+ *
+ * A release only wakes a waiter. Granting it the lock would save a round trip, but the server cannot tell a stopped
+ * waiter from one that has entered. A whole lease would block the lock, and a short one would not survive a stall.
  */
 #ifndef HF_REDIS_LOCKS_H
 #define HF_REDIS_LOCKS_H

@@ -4,6 +4,9 @@
  *
  * The calls block until their deadline at the latest, and any number of threads may make them at once. A record that a
  * call fills is empty before, and the caller finishes it even after a failure.
+ *
+ * A record is created empty, and its first ticket comes from its version. So it may be deleted whenever it is idle. A
+ * server whose versions do not rise would need another rule.
  */
 #ifndef HF_RECORD_BACKEND_H
 #define HF_RECORD_BACKEND_H

@@ -3,6 +3,8 @@
  * A record that somebody has deleted or replaced. Its holders learn that only at their next renewals. So a waiter that
  * was in its queue writes them into the new record as ousted, and everybody waits for their release, expiry or break.
  * Pure computation.
+ *
+ * Waiting them out in the waiter's own memory would not stop other callers, and a break could not end that wait.
  */
 #ifndef HF_RECORD_ERASED_H
 #define HF_RECORD_ERASED_H

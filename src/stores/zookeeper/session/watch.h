@@ -4,6 +4,7 @@
  *
  * The server keeps a watch until the node changes or the connection ends. After a reconnect each waiter repeats its
  * attempt, which sets its watch again. So the store does not need the protocol's request that restores watches.
+ * That request could also exceed the server's message limit, and the server would then close every new connection.
  */
 #ifndef HF_ZOOKEEPER_SESSION_WATCH_H
 #define HF_ZOOKEEPER_SESSION_WATCH_H

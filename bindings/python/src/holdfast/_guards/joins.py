@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""What an open transaction has joined, and the methods by which it ends."""
+"""What an open transaction has joined, and the methods by which it ends.
+
+A join replaces those methods, because no hook of Django or SQLAlchemy follows every end of a transaction.
+"""
 
 from __future__ import annotations
 
