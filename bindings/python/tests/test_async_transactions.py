@@ -90,6 +90,22 @@ async def test_commit_rollback_and_refusal(bank, way, local, name):
     assert bank.balance == 3 and is_free(local, name)
 
 
+@through("psycopg-plain")
+@in_loop
+async def test_the_guard_by_hand(bank, way, local, name):
+    async def deposit(lock):
+        async with db.transaction():
+            await db.execute("SELECT holdfast_guard(%s)", [lock.stamp])
+            await db.execute(DEPOSIT)
+
+    async with opened(bank, way) as db:
+        with superseded(local, name) as (stale, successor):
+            await deposit(successor)
+            with pytest.raises(psycopg.Error, match="LK001"):
+                await deposit(stale)
+    assert bank.balance == 1
+
+
 @through("")
 @in_loop
 async def test_both_forms_of_once(bank, way, local, name):

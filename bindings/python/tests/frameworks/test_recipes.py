@@ -83,6 +83,9 @@ def test_fastapi(db, monkeypatch):
         db.execute("INSERT INTO account VALUES(2, 0); ALTER TABLE orders ADD CONSTRAINT once CHECK (account < 2)")
         assert order("a", account=2).status_code == 500
         db.execute("ALTER TABLE orders DROP CONSTRAINT once")
+        db.execute("ALTER TABLE orders ADD CONSTRAINT late UNIQUE (cents) DEFERRABLE INITIALLY DEFERRED")
+        assert order("a", account=2).status_code == 500  # the insert succeeds, and the commit fails
+        db.execute("ALTER TABLE orders DROP CONSTRAINT late")
         assert order("a", account=2).status_code == 200
     assert column(db, "SELECT account FROM orders ORDER BY id") == [1, 2]
 
