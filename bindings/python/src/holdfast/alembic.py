@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from ._errors import Unsupported
+from ._guards.databases import require_dialect
 from ._guards.schema import statements
 
 TABLES = frozenset(
@@ -23,8 +23,8 @@ def install_guards() -> None:
 
     context = op.get_context()
     dialect = context.dialect.name.replace("mariadb", "mysql")
-    if not (schema := list(statements(dialect))):
-        raise Unsupported(f"there are guards for PostgreSQL, MySQL, MariaDB and SQLite, but not for {dialect}")
+    require_dialect(dialect)
+    schema = statements(dialect)
     if context.as_sql and dialect == "mysql":  # the server's shell would end a routine at its first semicolon
         context.impl.static_output("DELIMITER //\n" + "//\n".join(schema) + "//\nDELIMITER ;")
         return

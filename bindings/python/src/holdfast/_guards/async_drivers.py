@@ -13,7 +13,9 @@ from .._errors import TransactionError
 from .drivers import (
     DriverState,
     MySQLState,
+    PsycopgState,
     Row,
+    SQLiteState,
     class_names,
     has_rows,
     refuse_early_end,
@@ -158,24 +160,14 @@ class Asyncpg(AsyncDriver):
         await self.execute(sql)
 
 
-class AsyncPsycopg(AsyncDriver):
-    dialect = "postgresql"
-    _IDLE, _IN_TRANSACTION, _BROKEN = 0, 2, 4
-
+class AsyncPsycopg(PsycopgState, AsyncDriver):
     async def is_idle(self, may_ask: bool) -> bool:
-        return self.connection.info.transaction_status in (self._IDLE, self._BROKEN)
-
-    def autocommits(self) -> bool:
-        return bool(self.connection.autocommit)
-
-    def can_commit(self) -> bool:
-        return bool(self.connection.info.transaction_status == self._IN_TRANSACTION)
+        return self._has_no_transaction()
 
     @asynccontextmanager
     async def _transaction(self) -> AsyncIterator[None]:
         """As for the blocking driver."""
-        if self.connection.pgconn.pipeline_status:
-            raise TransactionError("a pipeline would delay the guard's refusal; open it inside the transaction")
+        self._refuse_pipeline()
         finished = False
         async with self._autocommit(), self.connection.transaction():
             yield
@@ -190,7 +182,7 @@ class AsyncPsycopg(AsyncDriver):
         try:
             yield
         finally:
-            if self.connection.info.transaction_status == self._IDLE:
+            if self._status() == self._IDLE:
                 await self.connection.set_autocommit(before)
 
     async def execute(self, sql: str, parameters: Row = ()) -> Row | None:
@@ -198,36 +190,22 @@ class AsyncPsycopg(AsyncDriver):
 
         client_side = issubclass(self.connection.cursor_factory, psycopg.AsyncClientCursor)
         kind = psycopg.AsyncClientCursor if client_side else psycopg.AsyncCursor
-        return await _first_row(kind(self.connection, row_factory=psycopg.rows.tuple_row), sql, parameters)
+        async with kind(self.connection, row_factory=psycopg.rows.tuple_row) as cursor:
+            return await _first_row(cursor, sql, parameters)
 
     async def execute_alone(self, sql: str) -> None:
         async with self._autocommit():
             await self.execute(sql)
 
 
-class Aiosqlite(AsyncDriver):
-    """As with the blocking driver, the transaction is a savepoint."""
-
-    dialect, placeholder = "sqlite", "?"
-
+class Aiosqlite(SQLiteState, AsyncDriver):
     async def is_idle(self, may_ask: bool) -> bool:
         return not self.connection.in_transaction
 
-    def autocommits(self) -> bool:
-        return not self.connection.in_transaction and self.connection.isolation_level is None
-
-    def can_commit(self) -> bool:
-        return bool(self.connection.in_transaction)
-
-    def admit(self, sql: object) -> None:
-        super().admit(sql)
-        if not self.can_commit():
-            refuse_early_end()
-
     async def execute(self, sql: str, parameters: Row = ()) -> Row | None:
-        cursor = await self.connection.cursor()
-        cursor.row_factory = None
-        return await _first_row(cursor, sql, parameters)
+        async with self.connection.cursor() as cursor:
+            cursor.row_factory = None
+            return await _first_row(cursor, sql, parameters)
 
     async def _begin(self) -> None:
         await self.execute("SAVEPOINT holdfast")
@@ -283,11 +261,8 @@ class Asyncmy(_AsyncMySQL):
 
 
 async def _first_row(cursor: Any, sql: str, parameters: Row) -> Row | None:
-    try:
-        await cursor.execute(sql, *([parameters] if parameters else []))
-        rows = await cursor.fetchall() if has_rows(cursor) else ()
-    finally:
-        await cursor.close()
+    await cursor.execute(sql, *([parameters] if parameters else []))
+    rows = await cursor.fetchall() if has_rows(cursor) else ()
     return rows[0] if rows else None
 
 

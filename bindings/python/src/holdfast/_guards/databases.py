@@ -133,6 +133,11 @@ def _async(db: Any, names: list[str]) -> AsyncDatabase | None:
     return async_driver_of(db)
 
 
+def require_dialect(dialect: str) -> None:
+    if dialect not in ("postgresql", "mysql", "sqlite"):
+        raise Unsupported(f"there are guards for PostgreSQL, MySQL, MariaDB and SQLite, but not for {dialect}")
+
+
 def database_of(db: Any, awaited: bool) -> AsyncDatabase:
     names = class_names(db.__class__)
     database = _async(db, names) or _Blocking(_blocking(db, names))
@@ -143,6 +148,5 @@ def database_of(db: Any, awaited: bool) -> AsyncDatabase:
         )
     if not awaited and type(database) is not _Blocking:
         raise TypeError(f"{names[0]} is async; use async with, or await the method whose name ends in _async")
-    if database.dialect not in ("postgresql", "mysql", "sqlite"):
-        raise Unsupported(f"there are guards for PostgreSQL, MySQL, MariaDB and SQLite, but not for {database.dialect}")
+    require_dialect(database.dialect)
     return database

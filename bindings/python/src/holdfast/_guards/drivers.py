@@ -23,7 +23,7 @@ Row = Sequence[Any]
 _BLANKS = r"(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
 _ENDS = r"COMMIT|END|ABORT|ROLLBACK(?!\s+((WORK|TRANSACTION)\s+)?TO)"
 
-_in_use: dict[int, DriverState] = {}  # by the id of the connection
+_in_use: dict[int, DriverState] = {}  # by the id of the driver's connection, which several sessions may share
 _savepoints = count()
 
 
@@ -224,19 +224,14 @@ class Driver(DriverState, Database):
         self.connection.rollback()
 
 
-class SQLite(Driver):
+class SQLiteState(DriverState):
     """The transaction is a savepoint. Its release commits, and fails if the block has begun another transaction."""
 
-    dialect, placeholder = "sqlite", "?"
+    dialect = "sqlite"
+    placeholder: str | None = "?"
 
     def _mode(self) -> object:
         return getattr(self.connection, "autocommit", None)  # of Python 3.12; with False, a transaction is always open
-
-    def is_idle(self, may_ask: bool) -> bool:
-        return not self.connection.in_transaction or self._mode() is False
-
-    def in_transaction(self) -> bool:
-        return bool(self.connection.in_transaction)
 
     def autocommits(self) -> bool:
         return not self.connection.in_transaction and (self.connection.isolation_level is None or self._mode() is True)
@@ -248,6 +243,14 @@ class SQLite(Driver):
         super().admit(sql)
         if not self.can_commit():  # some errors roll back, such as a full disk
             refuse_early_end()
+
+
+class SQLite(SQLiteState, Driver):
+    def is_idle(self, may_ask: bool) -> bool:
+        return not self.connection.in_transaction or self._mode() is False
+
+    def in_transaction(self) -> bool:
+        return bool(self.connection.in_transaction)
 
     def _cursor(self) -> Any:
         cursor = self.connection.cursor()
@@ -274,11 +277,11 @@ class SQLite(Driver):
         self.connection.rollback()
 
 
-class _PostgreSQL(Driver):
+class PostgreSQLState(DriverState):
     dialect = "postgresql"
     _IDLE, _IN_TRANSACTION, _BROKEN = 0, 2, 4
 
-    def is_idle(self, may_ask: bool) -> bool:
+    def _has_no_transaction(self) -> bool:
         return self._status() in (self._IDLE, self._BROKEN)
 
     def _status(self) -> int:
@@ -290,6 +293,11 @@ class _PostgreSQL(Driver):
     def can_commit(self) -> bool:
         """After an error, the server would answer COMMIT with a silent rollback."""
         return self._status() == self._IN_TRANSACTION
+
+
+class _PostgreSQL(PostgreSQLState, Driver):
+    def is_idle(self, may_ask: bool) -> bool:
+        return self._has_no_transaction()
 
     def execute_alone(self, sql: str) -> None:
         with self._autocommit(True):
@@ -305,14 +313,19 @@ class _PostgreSQL(Driver):
                 self.connection.autocommit = before
 
 
-class Psycopg(_PostgreSQL):
+class PsycopgState(PostgreSQLState):
     def _status(self) -> int:
         return int(self.connection.pgconn.transaction_status)
 
-    @contextmanager
-    def _transaction(self) -> Iterator[None]:
+    def _refuse_pipeline(self) -> None:
         if self.connection.pgconn.pipeline_status:
             raise TransactionError("a pipeline would delay the guard's refusal; open it inside the transaction")
+
+
+class Psycopg(PsycopgState, _PostgreSQL):
+    @contextmanager
+    def _transaction(self) -> Iterator[None]:
+        self._refuse_pipeline()
         finished = False
         # Without autocommit, psycopg would hide a COMMIT statement by beginning the next transaction.
         with self._autocommit(True), self.connection.transaction(), self.watch():

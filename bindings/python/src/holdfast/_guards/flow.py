@@ -35,7 +35,7 @@ _ADVICE = (
 Job = TypeVar("Job", bound=Outcome)
 Opening = Callable[[], Awaitable[None]]
 
-_users: dict[int, list[Caller]] = {}  # by connection: the callers of its open blocks, from the outermost
+_users: dict[int, list[Caller]] = {}  # by connection or session: the callers of its open blocks, from the outermost
 
 log = logging.getLogger("holdfast")
 
