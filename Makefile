@@ -8,6 +8,7 @@
 #   make test-all   the same, with the long sweeps
 #   make test-kubernetes   the tests of the Kubernetes store, on a kube-apiserver that it fetches with micromamba
 #   make check T=redis/pubsub   builds, and runs the tests that guard one source folder (CASE=text: only these cases)
+#   make coverage   runs most tests, and prints by folder which share of the lines they reach (COVERAGE='-L sqlite': these)
 #   make bench      builds and runs the benchmarks (BENCH=--full: those of minutes too; BENCH=sqlite: one of them)
 #   make bench-redis  the same for the Redis store, on servers that it starts (BENCH=--full, BENCH=pair)
 #   make bench-peers  Holdfast beside other lock libraries, fetched by their ordinary clients (BENCH=--quick)
@@ -60,6 +61,7 @@ step      = @printf '\n==> %s\n'
 .PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
 .PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-sale bench-service bench-python spring
 .PHONY: bank-web bank-cancel bench-once
+.PHONY: coverage
 .PHONY: install static deb wheel clean
 
 all:
@@ -100,6 +102,12 @@ test-kubernetes: test-build
 check: test-build
 	$(step) "test $(T)"
 	@JOBS=$(TEST_JOBS) scripts/select-tests $(BUILD) '$(T)' '$(CASE)'
+
+coverage:
+	$(step) "packages"
+	@scripts/install-packages coverage
+	$(step) "coverage"
+	@env -u MAKEFLAGS -u MFLAGS -u MAKELEVEL JOBS=$(TEST_JOBS) scripts/coverage $(COVERAGE)
 
 torture:
 	$(step) "packages"
