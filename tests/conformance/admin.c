@@ -153,8 +153,12 @@ static void break_of_a_waiter(suite_state *s)
     again.place_until_us = hf__after_ms(hf__now_us(), two.lease_ms);
     must_wait(s->b, &two);
     list_name(s->a, name, strlen(name), &l);
-    if (l.count < 2)
-        return; /* this store does not list waiters */
+    if (!has_queue_entries(s) && l.count == 1) { /* an unlisted waiter has no id to break, and still gets its turn */
+        assert_true(release(s->a, &one).found);
+        must_grant(s->b, &two);
+        return;
+    }
+    assert_int_equal(l.count, 2);
     assert_int_equal(break_claims(s->a, name, l.entries[1].claim), 1);
     party_request(s->b, &again);
     assert_int_equal(again.status, HF_CANCELLED);

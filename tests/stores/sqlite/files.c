@@ -162,7 +162,7 @@ static void a_wal_of_another_user_is_refused(void **state)
 
     (void)state;
     if (geteuid() != 0)
-        return;
+        skip();
     assert_int_equal(chmod(folder, 01777), 0);
     write_file(folder, "l.db-wal", "");
     snprintf(path, sizeof path, "%s/l.db-wal", folder);
@@ -177,7 +177,7 @@ static void another_group_needs_a_setgid_folder(void **state)
 
     (void)state;
     if (geteuid() != 0)
-        return;
+        skip();
     expect_refusal(url_in(folder, "l.db?mode=0660&group=daemon"), HF_EREFUSED, "chmod g+s");
     assert_int_equal(chown(folder, 0, other), 0);
     assert_int_equal(chmod(folder, 02770), 0);
@@ -416,7 +416,7 @@ static void a_clients_folder_of_a_group_member_is_trusted(void **state)
 
     (void)state;
     if (geteuid() != 0 || getgrnam("nogroup") == NULL || getgrnam("nogroup")->gr_gid != UNPRIVILEGED_ID)
-        return;
+        skip();
     assert_int_equal(chown(folder, 0, UNPRIVILEGED_ID), 0);
     assert_int_equal(chmod(folder, 02770), 0);
     party_close(open_url(url_in(folder, "l.db?mode=0660&group=nogroup")));
