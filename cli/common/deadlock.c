@@ -89,6 +89,7 @@ static size_t first_edge_of(const struct waits *waits, const hf_holder *process)
 }
 
 /* Returns true if the path, with this edge, leads to a cycle. */
+/* NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX bounds it */
 static bool follow(const struct waits *waits, struct path *path, struct wait_edge *edge)
 {
     if (edge->visited || path->length == DEPTH_MAX)

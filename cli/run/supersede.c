@@ -25,6 +25,7 @@ static bool is_newer(const hf_holder *holder, const struct run_options *options)
 {
     int64_t started_ms;
 
+    /* NOLINTNEXTLINE(cert-err34-c): 18 digits cannot overflow */
     return sscanf(holder->note, "started %18" SCNd64, &started_ms) == 1 && started_ms > options->started_ms &&
            started_ms <= clock_epoch_ms();
 }

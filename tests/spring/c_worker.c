@@ -52,7 +52,8 @@ static void serve(const char *database, const char *store)
     if (hf_open(&job.client, store, HF_CLIENT_OPTIONS(.watchdog_ms = SHORT_WATCHDOG_MS), &err) != HF_OK)
         die("%s", err.text);
     setvbuf(stdout, NULL, _IOLBF, 0);
-    while (scanf("%23s %" SCNd64 " %15s", order, &cents, point) == 3)
+    /* NOLINTNEXTLINE(cert-err34-c): 18 digits cannot overflow */
+    while (scanf("%23s %18" SCNd64 " %15s", order, &cents, point) == 3)
         puts(replies[settle(&job, order, cents, SETTLE_WAIT_MS)]);
     hf_close(job.client, 1000);
     ledger_close(job.ledger);

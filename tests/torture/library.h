@@ -13,7 +13,7 @@
     X(hf_close)                                                                                                        \
     X(hf_fence) X(hf_free) X(hf_left) X(hf_mutex) X(hf_open) X(hf_reader) X(hf_release) X(hf_semaphore) X(hf_writer)
 
-#define LIBRARY_MEMBER(name) __typeof__(name) *name;
+#define LIBRARY_MEMBER(name) __typeof__(name) *(name);
 extern struct library {
     LIBRARY_FUNCTIONS(LIBRARY_MEMBER)
 } library;

@@ -8,6 +8,7 @@
  *                                              prints: REFUSED LOST STAYED
  */
 #include <err.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -171,10 +172,21 @@ static void measure_held(const char *url, int seconds)
     hf_close(observer, WAIT_MS);
 }
 
+/* Returns 0 unless the text is a positive number. */
+static int positive(const char *text)
+{
+    char *end;
+    long  number = strtol(text, &end, 10);
+
+    return *end == '\0' && number > 0 && number <= INT_MAX ? (int)number : 0;
+}
+
 int main(int argc, char **argv)
 {
-    if (argc != 5 || (count = atoi(argv[3])) < 1 || atoi(argv[4]) < 1)
+    int pace = argc == 5 ? positive(argv[4]) : 0;
+
+    if (pace == 0 || (count = positive(argv[3])) == 0)
         errx(64, "usage: peers_crowd URL waiters COUNT PER_SECOND | URL held COUNT SECONDS");
-    (strcmp(argv[2], "waiters") == 0 ? measure_waiters : measure_held)(argv[1], atoi(argv[4]));
+    (strcmp(argv[2], "waiters") == 0 ? measure_waiters : measure_held)(argv[1], pace);
     return 0;
 }

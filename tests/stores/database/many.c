@@ -116,7 +116,7 @@ static void close_all(locks *all)
 
 static int claims_in_table(void)
 {
-    return atoi(db_query("SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0"));
+    return (int)strtol(db_query("SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0"), NULL, 10);
 }
 
 /* ---- Waiters ----------------------------------------------------------------------------------------------------- */
