@@ -278,6 +278,63 @@ static void a_conflict_in_one_member_leaves_none_held(void **state)
     must_close(other);
 }
 
+/* A rival takes one member before it gives up the other, so that each round fails, and the set pauses between them. */
+static void a_set_is_granted_after_many_failed_rounds(void **state)
+{
+    (void)state;
+    const char *names[2] = {"rounds/1", "rounds/2"};
+    hf_client  *client = open_client(), *other = open_client();
+    hf_lock    *members[2] = {must_mutex(client, names[0], NULL), must_mutex(client, names[1], NULL)};
+    hf_lock    *rivals[2] = {must_mutex(other, names[0], NULL), must_mutex(other, names[1], NULL)};
+    hf_lock    *all = must_all(members, 2);
+    acquirer    a;
+
+    must_acquire(rivals[0], HF_NOWAIT);
+    acquirer_start(&a, all, HF_FOREVER, 0);
+    for (int round = 0; round < 4; round++) {
+        must_wait_for_waiters(client, names[round % 2], 1);
+        must_acquire(rivals[1 - round % 2], WAIT_MS);
+        must_release(rivals[round % 2]);
+        must_reach(other, NULL, 1, 1);
+    }
+    must_release(rivals[0]);
+    acquirer_join(&a);
+    assert_status_err(HF_OK, a.status, &a.err);
+    assert_status(HF_OK, a.released);
+    hf_free(all);
+    for (int i = 0; i < 2; i++) {
+        hf_free(members[i]);
+        hf_free(rivals[i]);
+    }
+    must_close(client);
+    must_close(other);
+}
+
+static void a_renewal_reaches_every_member(void **state)
+{
+    (void)state;
+    const hf_options *fixed = HF_OPTIONS(.lease_ms = 30000);
+    hf_client        *client = open_client(), *other = open_client();
+    hf_lock          *members[2] = {must_mutex(client, "renew/1", fixed), must_mutex(client, "renew/2", fixed)};
+    hf_lock          *all = must_all(members, 2);
+
+    assert_status(HF_NOT_OWNER, hf_renew(all, 0, NULL));
+    must_acquire(all, HF_NOWAIT);
+    assert_status(HF_OK, hf_renew(all, 60000, NULL));
+    for (int i = 0; i < 2; i++)
+        assert_true(hf_left(members[i]) > 30000);
+    assert_status(HF_OK, hf_break(other, "renew/2", NULL, NULL, NULL));
+    assert_status(HF_LOST, hf_renew(all, 60000, NULL));
+    assert_int_equal(hf_left(all), 0);
+    assert_status(HF_LOST, hf_release(all, NULL));
+    must_reach(other, NULL, 0, 0);
+    hf_free(all);
+    hf_free(members[0]);
+    hf_free(members[1]);
+    must_close(client);
+    must_close(other);
+}
+
 static void count_loss(hf_lock *lock, void *arg)
 {
     (void)lock;
@@ -538,6 +595,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_cancel_leaves_no_member_behind),
     cmocka_unit_test(members_may_belong_to_several_clients),
     QUEUE_CASE(a_conflict_in_one_member_leaves_none_held),
+    QUEUE_CASE(a_set_is_granted_after_many_failed_rounds),
+    cmocka_unit_test(a_renewal_reaches_every_member),
     cmocka_unit_test(the_loss_of_a_member_is_reported),
     cmocka_unit_test(all_has_no_non_blocking_form),
     cmocka_unit_test(a_cancel_ends_every_wait),

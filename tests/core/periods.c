@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Jobs beside lost requests, pauses, cancels and the passing of periods. */
+#include <string.h>
+
 #include "base/time/clock.h"
 #include "hooked_store.h"
 
@@ -110,6 +112,33 @@ static void any_request_or_reply_may_be_lost(void **state)
         assert_status(HF_DONE, run_elsewhere());
         assert_int_equal(due_in_ms(), 2 * MINUTE_MS - 4000);
         must_hold(hooked.other, NULL, 0, 0);
+    }
+    hf_free(lock);
+}
+
+static void answer_one_late(hf_request *request)
+{
+    hooked_execute(request);
+    if (until_fault-- == 0)
+        hooked_jump(2500); /* more than the server timeout */
+}
+
+/* Until the period is confirmed, a job has no grant. It must not go on asking after its time is up. */
+static void a_reply_after_the_timeout_ends_the_acquire(void **state)
+{
+    (void)state;
+    hf_lock *lock = must_job(hooked.client, NULL);
+    hf_error err;
+
+    for (int late = 0; late < 2; late++) {
+        next_minute();
+        hooked.hook = answer_one_late;
+        until_fault = late;
+        assert_status_err(HF_EUNREACHABLE, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
+        assert_non_null(strstr(err.text, "too late"));
+        hooked_pass(2000);
+        must_hold(hooked.other, NULL, 0, 0);
+        assert_status(HF_OK, run_elsewhere()); /* the only try was not used */
     }
     hf_free(lock);
 }
@@ -416,6 +445,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         HOOKED_TEST(any_request_or_reply_may_be_lost),
+        HOOKED_TEST(a_reply_after_the_timeout_ends_the_acquire),
         HOOKED_TEST(a_distant_store_gets_the_records_later),
         HOOKED_TEST(a_failed_acquire_uses_no_try),
         HOOKED_TEST(a_wait_for_the_name_uses_no_try),

@@ -100,6 +100,34 @@ static void nonsense_with_a_right_checksum_is_refused(void **state)
     }
 }
 
+static void a_claim_that_no_handle_makes_is_refused(void **state)
+{
+    (void)state;
+    static const hf_once_terms terms = {.keep_ms = 1000};
+    const hf_claim             mutex = {.name = "n",
+                                        .note = "",
+                                        .kind = HF_KIND_MUTEX,
+                                        .mode = HF_MODE_EXCLUSIVE,
+                                        .limit = 1,
+                                        .weight = 1,
+                                        .lease_ms = 1000};
+    hf_claim                   claims[] = {mutex, mutex, mutex, mutex, mutex};
+    char                       text[HF_TOKEN_SIZE];
+
+    hf__token_format(text, &mutex, (hf__issue){0}, 0);
+    assert_status(HF_OK, hf__token_parse(&token, text, NULL));
+    claims[0].lease_ms = 0;
+    claims[1].limit = 2;
+    claims[2].weight = 2;
+    claims[3].mode = HF_MODE_SHARED;
+    claims[4].kind = HF_KIND_RW;
+    claims[4].once = &terms;
+    for (size_t i = 0; i < sizeof claims / sizeof claims[0]; i++) {
+        hf__token_format(text, &claims[i], (hf__issue){0}, 0);
+        assert_refused(text, "does not describe a lock");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -108,6 +136,7 @@ int main(void)
         cmocka_unit_test(every_cut_and_every_wrong_character_is_refused),
         cmocka_unit_test(a_refusal_says_what_is_wrong),
         cmocka_unit_test(nonsense_with_a_right_checksum_is_refused),
+        cmocka_unit_test(a_claim_that_no_handle_makes_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -99,6 +99,27 @@ static void a_stopped_minority_is_not_waited_for(void **state)
     must_close(client);
 }
 
+static void a_majority_that_answers_after_the_lease_grants_nothing(void **state)
+{
+    (void)state;
+    hf_client *client = must_connect(url_with("durable=yes"), 2 * SOON_MS, 0);
+    hf_lock   *lock = must_mutex(client, "slow", HF_OPTIONS(.lease_ms = SHORT_LEASE_MS));
+    acquirer   a;
+
+    await_all_votes(client);
+    stop(2, 4);
+    acquirer_start(&a, lock, HF_NOWAIT, 0);
+    assert_soon(holds(0, "slow") == 1);
+    assert_soon(holds(0, "slow") == 0);
+    resume(2, 4);
+    acquirer_join(&a);
+    assert_status_err(HF_ENOQUORUM, a.status, &a.err);
+    assert_non_null(strstr(a.err.text, "longer to answer than the lease"));
+    assert_soon(holding("slow") == 0);
+    hf_free(lock);
+    must_close(client);
+}
+
 static void without_a_majority_nothing_is_granted(void **state)
 {
     (void)state;
@@ -371,6 +392,9 @@ static void a_restarted_server_does_not_vote_for_max_lease(void **state)
     assert_within(5000 + SOON_MS, hf_acquire(lock, HF_NOWAIT, NULL, NULL) == HF_OK);
     assert_true(hf_left(lock) > 0);
     assert_true(now_ms() - restarted_ms >= 5000);
+    assert_status_err(HF_EINVALID, hf_renew(lock, 5100, &err), &err);
+    assert_non_null(strstr(err.text, "max-lease"));
+    assert_true(hf_left(lock) <= 4500);
     must_release(lock);
     resume(3, 4);
     longer = must_mutex(client, "long", HF_OPTIONS(.lease_ms = 5100));
@@ -459,6 +483,26 @@ static void other_kinds_are_refused_with_the_reason(void **state)
     assert_status(HF_EUNSUPPORTED, hf_mutex(&lock, client, "f", HF_OPTIONS(.fair = true), &err));
     assert_non_null(strstr(err.text, "no common order"));
     must_close(client);
+}
+
+static void a_name_in_use_as_another_kind_conflicts(void **state)
+{
+    (void)state;
+    hf_client *client = open_durable(), *other = open_durable();
+    hf_lock   *mutex = must_mutex(client, "kinds", NULL), *writer = must_writer(other, "kinds", NULL);
+    hf_error   err;
+
+    must_acquire(mutex, HF_NOWAIT);
+    assert_soon(holding("kinds") == SERVERS);
+    assert_status_err(HF_ECONFLICT, hf_acquire(writer, SOON_MS, NULL, &err), &err);
+    assert_non_null(strstr(err.text, "mutex"));
+    must_release(mutex);
+    must_acquire(writer, SOON_MS);
+    must_release(writer);
+    hf_free(mutex);
+    hf_free(writer);
+    must_close(client);
+    must_close(other);
 }
 
 /* ---- lost replies ---- */
@@ -710,6 +754,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_stopped_minority_is_not_waited_for),
         TEST(without_a_majority_nothing_is_granted),
+        TEST(a_majority_that_answers_after_the_lease_grants_nothing),
         TEST(a_release_waits_for_busy_servers),
         TEST(an_undo_carries_its_script_to_stay_in_order),
         TEST(a_refused_release_is_retried_with_backoff),
@@ -719,6 +764,7 @@ int main(void)
         TEST(a_release_reaches_servers_that_a_renewal_added),
         TEST(invalid_server_lists_and_options_are_refused),
         TEST(other_kinds_are_refused_with_the_reason),
+        TEST(a_name_in_use_as_another_kind_conflicts),
         TEST(a_distant_break_is_not_undone_by_renewals),
         TEST(lost_replies_leave_no_keys),
         TEST(a_release_wakes_a_waiter),
