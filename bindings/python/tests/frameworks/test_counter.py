@@ -26,11 +26,15 @@ def each_store(request, monkeypatch):
 
 
 def check_counts(run):
-    counts = {}
-    for way in ("new", "shared", "none"):
+    def count(way):
         Path(way).write_text(f"{0:8}")  # at its final length, or a read without a lock may see it grow
         run(way)
-        counts[way] = int(Path(way).read_text())
+        return int(Path(way).read_text())
+
+    counts = {way: count(way) for way in ("new", "shared", "none")}
+    deadline = time.monotonic() + TIMEOUT
+    while counts["none"] == CALLS and time.monotonic() < deadline:  # on a busy machine, the calls may not have met
+        counts["none"] = count("none")
     print(counts)
     assert 0 < counts["none"] < counts["new"] == counts["shared"] == CALLS
 
