@@ -55,7 +55,8 @@ def connect(driver, url, autocommit=False, dicts=False):
         return db
     module = pymysql if driver == "pymysql" else MySQLdb
     cursor = module.cursors.DictCursor if dicts else module.cursors.Cursor
-    return module.connect(**login(url), autocommit=autocommit, cursorclass=cursor)
+    plain = {"ssl_disabled": True} if module is pymysql else {}  # or it loads the system's certificates each time
+    return module.connect(**login(url), **plain, autocommit=autocommit, cursorclass=cursor)
 
 
 def login(url):
