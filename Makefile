@@ -60,8 +60,7 @@ step      = @printf '\n==> %s\n'
 
 .PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
 .PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-sale bench-service bench-python spring
-.PHONY: bank-web bank-cancel bench-once
-.PHONY: coverage
+.PHONY: bank-web bank-cancel bench-once coverage
 .PHONY: install static deb wheel clean
 
 all:
