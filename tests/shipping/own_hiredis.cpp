@@ -8,7 +8,9 @@
 #include <iostream>
 #include <string>
 
+#ifndef __clang_analyzer__ /* the linter reads the header of the system */
 static_assert(HIREDIS_MAJOR >= 1, "this needs the sources of hiredis 1.x");
+#endif
 
 int main(int, char **argv)
 {
