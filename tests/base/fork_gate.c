@@ -13,9 +13,9 @@
 #define LONG_MS 600000 /* longer than the test may run */
 #define STAY_US 50000
 
-static hf__fork_gate patient = {.mutex = PTHREAD_MUTEX_INITIALIZER, .wait_ms = LONG_MS};
-static hf__fork_gate hasty = {.mutex = PTHREAD_MUTEX_INITIALIZER, .wait_ms = 20};
-static hf__fork_gate exclusive = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+HF__FORK_GATE(patient, .wait_ms = LONG_MS);
+HF__FORK_GATE(hasty, .wait_ms = 20);
+HF__FORK_GATE(exclusive, .wait_ms = 0);
 
 static atomic_bool has_begun, has_ended;
 

@@ -35,8 +35,7 @@ static atomic_int     thread_count;
 static pthread_once_t forks_once = PTHREAD_ONCE_INIT;
 
 /* glibc's resolver takes locks. A child that inherits one of them can never resolve a name. */
-static hf__fork_gate fork_gate = {
-    .mutex = PTHREAD_MUTEX_INITIALIZER, .wait_ms = FORK_WAIT_MS, .counts_from_entry = true};
+HF__FORK_GATE(fork_gate, .wait_ms = FORK_WAIT_MS, .counts_from_entry = true);
 
 static const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
 
@@ -105,7 +104,7 @@ static void in_child(void)
 /* Runs before the first thread starts, because its caller may fork at once. */
 static void watch_forks(void)
 {
-    hf__fork_gate_install(&fork_gate);
+    hf__fork_gates_activate();
     pthread_atfork(NULL, NULL, in_child);
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fork() holds the list of gates, and then the mutex of each. See fork_gate.h. */
+/* fork() holds the mutex of each gate, in the order of the list. See fork_gate.h. */
 #include "base/threads/fork_gate.h"
 
 #include <time.h>
@@ -8,13 +8,12 @@
 
 #define POLL_US 200
 
-static pthread_mutex_t gates_mutex = PTHREAD_MUTEX_INITIALIZER;
-static hf__fork_gate  *gates;
+static hf__fork_gate *gates; /* complete once the library is loaded */
 
-static void close_gate(hf__fork_gate *gate)
+static void close_gate(hf__fork_gate *gate, int64_t fork_us)
 {
     const struct timespec pause = hf__timespec(POLL_US);
-    int64_t               fork_us = hf__now_us(), until_us;
+    int64_t               until_us;
 
     pthread_mutex_lock(&gate->mutex);
     until_us = hf__after_ms(gate->counts_from_entry ? gate->entered_us : fork_us, gate->wait_ms);
@@ -24,16 +23,16 @@ static void close_gate(hf__fork_gate *gate)
 
 static void before_fork(void)
 {
-    pthread_mutex_lock(&gates_mutex);
+    int64_t fork_us = hf__now_us();
+
     for (hf__fork_gate *gate = gates; gate != NULL; gate = gate->next)
-        close_gate(gate);
+        close_gate(gate, fork_us);
 }
 
 static void open_gates(void)
 {
     for (hf__fork_gate *gate = gates; gate != NULL; gate = gate->next)
         pthread_mutex_unlock(&gate->mutex);
-    pthread_mutex_unlock(&gates_mutex);
 }
 
 /* A child does not inherit the threads that are still inside. */
@@ -44,30 +43,27 @@ static void in_child(void)
     open_gates();
 }
 
-static void watch_forks(void)
+static void install_handlers(void)
 {
     pthread_atfork(before_fork, open_gates, in_child);
 }
 
-void hf__fork_gate_install(hf__fork_gate *gate)
+void hf__fork_gate_add(hf__fork_gate *gate)
+{
+    gate->next = gates;
+    gates = gate;
+}
+
+void hf__fork_gates_activate(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
-    if (atomic_load(&gate->is_installed))
-        return;
-    pthread_once(&once, watch_forks);
-    pthread_mutex_lock(&gates_mutex);
-    if (!atomic_load(&gate->is_installed)) {
-        gate->next = gates;
-        gates = gate;
-        atomic_store(&gate->is_installed, true);
-    }
-    pthread_mutex_unlock(&gates_mutex);
+    pthread_once(&once, install_handlers);
 }
 
 void hf__fork_gate_lock(hf__fork_gate *gate)
 {
-    hf__fork_gate_install(gate);
+    hf__fork_gates_activate();
     pthread_mutex_lock(&gate->mutex);
 }
 

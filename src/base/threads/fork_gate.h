@@ -11,7 +11,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A gate is a static variable. Its initializer sets the mutex, and the next two fields if threads enter it. */
 typedef struct hf__fork_gate {
     pthread_mutex_t mutex;             /* no thread enters while fork() holds it */
     int64_t         wait_ms;           /* how long fork() waits for the threads that have entered */
@@ -19,12 +18,23 @@ typedef struct hf__fork_gate {
 
     int64_t               entered_us; /* the latest entry; under the mutex */
     atomic_int            inside;
-    atomic_bool           is_installed;
     struct hf__fork_gate *next;
 } hf__fork_gate;
 
-/* Makes the gate known to fork(). Its first use does that too. */
-void hf__fork_gate_install(hf__fork_gate *gate);
+/* Defines a static gate; the further arguments set its fields. It is listed when the library is loaded, so that no
+ * first use has to wait for a fork() that waits at another gate. */
+#define HF__FORK_GATE(name, ...)                                                                                       \
+    static hf__fork_gate                          name;                                                                \
+    __attribute__((constructor(101))) static void add_##name(void)                                                     \
+    {                                                                                                                  \
+        hf__fork_gate_add(&(name));                                                                                    \
+    }                                                                                                                  \
+    static hf__fork_gate name = {.mutex = PTHREAD_MUTEX_INITIALIZER, __VA_ARGS__}
+
+void hf__fork_gate_add(hf__fork_gate *gate);
+
+/* Makes fork() stop at the gates from now on. The first use of a gate does that too. */
+void hf__fork_gates_activate(void);
 
 /* For any number of threads at once. */
 void hf__fork_gate_enter(hf__fork_gate *gate);

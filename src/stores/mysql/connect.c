@@ -33,7 +33,7 @@
 #define TLS_VERIFY_STATUS (enum mariadb_value)37 /* MARIADB_TLS_VERIFY_STATUS, which older headers do not have */
 
 /* During a step of connecting, the library may have a socket without close-on-exec. */
-static hf__fork_gate fork_gate = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+HF__FORK_GATE(fork_gate, .wait_ms = 0);
 
 static pthread_once_t init_once = PTHREAD_ONCE_INIT;
 

@@ -16,7 +16,7 @@
 #include "stores/shared/database/driver/failover.h"
 
 /* During a step of connecting, libpq holds locks that would stay locked in a child. */
-static hf__fork_gate fork_gate = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+HF__FORK_GATE(fork_gate, .wait_ms = 0);
 
 /* ---- The session ------------------------------------------------------------------------------------------------- */
 

@@ -30,7 +30,7 @@ static pthread_once_t curl_once = PTHREAD_ONCE_INIT;
 
 /* Inside libcurl, OpenSSL takes process-wide locks. A child that inherits one hangs at its first connection. No thread
  * waits for the network inside the gate. */
-static hf__fork_gate fork_gate = {.mutex = PTHREAD_MUTEX_INITIALIZER, .wait_ms = FORK_WAIT_MS};
+HF__FORK_GATE(fork_gate, .wait_ms = FORK_WAIT_MS);
 
 /* There is no cleanup, since the program may use libcurl too. */
 static void start_curl(void)
