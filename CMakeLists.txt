@@ -1,7 +1,7 @@
 # Holdfast: the library, the command, the examples, the tests and the benchmarks.
 #
 # What is built where:  src/ the library   cli/ the command   examples/ tests/ bench/ each their own.
-# Each store is built where its client library is there; docs/building.md lists the packages.
+# Each store is built where its client library is there; scripts/packages/build.txt lists the packages.
 # Inside another project (add_subdirectory, FetchContent) only the library is built, and nothing is installed.
 cmake_minimum_required(VERSION 3.25)
 project(holdfast VERSION 0.3.0 DESCRIPTION "Locks that hold across machines" LANGUAGES C)
@@ -20,6 +20,7 @@ option(HF_TESTS "build the tests" ${with_programs})
 option(HF_BENCH "build the benchmarks" ${with_programs})
 option(HF_INSTALL "install what is built" ${PROJECT_IS_TOP_LEVEL})
 option(HF_STATIC "link every program statically, and build no shared library" OFF)
+option(HF_SELF_CONTAINED "link the libraries below the shared library into it, except SQLite" OFF)
 option(HF_POSIX "use the POSIX variant of src/base/os on Linux too" OFF)
 option(HF_WERROR "treat warnings as errors" OFF)
 set(HF_STORES "${default_stores}" CACHE STRING
@@ -42,9 +43,11 @@ set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)
 include(GNUInstallDirs)
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
-if(HF_STATIC)
+if(HF_STATIC OR HF_SELF_CONTAINED)
   set(PKG_CONFIG_ARGN --static)
   add_link_options(LINKER:--gc-sections)
+endif()
+if(HF_STATIC)
   set(CMAKE_FIND_LIBRARY_SUFFIXES .a)
   string(APPEND CMAKE_EXE_LINKER_FLAGS " -static")
 endif()

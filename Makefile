@@ -1,4 +1,4 @@
-# A thin front to CMake: what a newcomer types. Everything else is CMake's (see docs/building.md).
+# A thin front to CMake: what a newcomer types. Everything else is CMake's (see docs/install.md).
 #
 #   make            builds into build/
 #   make demo       installs what is missing, builds, and settles the orders of examples/settlement
@@ -32,8 +32,11 @@
 #   make spring     tests examples/spring beside the C workers, and prints its figures (needs Maven's packages)
 #   make install    [PREFIX=/usr/local] [DESTDIR=...]
 #   make static     builds the command as one file that runs on any Linux (ARCH=aarch64 or x86_64: for that processor)
+#   make self-contained  builds a libholdfast.so.0 that needs only libc and SQLite into build/self-contained/
 #   make deb        builds Debian packages into build/deb/
 #   make wheel      builds the Python package, with the library and the command inside, into build/wheel/
+#   make portable-wheels  builds the wheels for Alpine and older Linuxes into build/portable/wheels/
+#   make dist       builds all of these into build/dist/, with checksums, licence notices and sources
 #   make clean      removes build/
 #
 # BUILD=<folder>, JOBS=<n>, TEST_JOBS=<n> and CONFIGURE=<options for cmake> override the defaults.
@@ -61,7 +64,7 @@ step      = @printf '\n==> %s\n'
 .PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
 .PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-sale bench-service bench-python spring
 .PHONY: bank-web bank-cancel bench-once coverage
-.PHONY: install static deb wheel clean
+.PHONY: install static self-contained deb wheel portable-wheels dist clean
 
 all:
 	$(step) "configure $(BUILD)/"
@@ -189,9 +192,17 @@ static:
 	$(step) "packages"
 	@scripts/install-packages static
 	$(step) "build the static command for $(ARCH)"
-	@file=$$(JOBS=$(JOBS) LIBRARIES=$(MUSL) scripts/make-static $(BUILD) $(ARCH) $(CONFIGURE)) && \
+	@file=$$(JOBS=$(JOBS) LIBRARIES=$(MUSL) scripts/build-portable $(BUILD) command $(ARCH)-linux-musl $(CONFIGURE)) && \
 	    install "$$file" $(static_file)
 	@printf '\n%s: %s bytes, needs no other file\n' $(static_file) "$$(stat -c %s $(static_file))"
+
+self-contained:
+	$(step) "packages"
+	@scripts/install-packages static
+	$(step) "build the self-contained library in $(BUILD)/self-contained/"
+	@file=$$(JOBS=$(JOBS) scripts/build-portable $(BUILD) library $$(uname -m)-linux-gnu.2.28 $(CONFIGURE)) && \
+	    install -D "$$file" $(BUILD)/self-contained/libholdfast.so.0
+	@ln -sf libholdfast.so.0 $(BUILD)/self-contained/libholdfast.so
 
 deb:
 	$(step) "packages"
@@ -204,6 +215,19 @@ wheel:
 	@scripts/install-packages wheel
 	$(step) "build the wheel in $(BUILD)/wheel/"
 	@JOBS=$(JOBS) scripts/make-wheel $(BUILD)
+
+portable-wheels:
+	$(step) "packages"
+	@scripts/install-packages static && scripts/install-packages wheel
+	$(step) "build the portable wheels in $(BUILD)/portable/wheels/"
+	@JOBS=$(JOBS) scripts/make-portable-wheels $(BUILD)
+
+dist:
+	@$(MAKE) --no-print-directory static ARCH=x86_64
+	@$(MAKE) --no-print-directory static ARCH=aarch64
+	@$(MAKE) --no-print-directory -j 1 self-contained portable-wheels wheel deb
+	$(step) "gather the files in $(BUILD)/dist/"
+	@scripts/make-dist $(BUILD)
 
 clean:
 	rm -rf $(BUILD)

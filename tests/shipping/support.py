@@ -14,6 +14,7 @@ ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ.get("HF_BUILD", ROOT / "build")).resolve()
 NATIVE = platform.machine()
 NOBODY = 65532
+HOST = "locks.test"
 
 
 def static_command(processor: str = NATIVE) -> Path:
@@ -22,6 +23,10 @@ def static_command(processor: str = NATIVE) -> Path:
 
 def output(*command: object) -> str:
     return subprocess.check_output([str(word) for word in command], text=True, timeout=300).strip()
+
+
+def conda(*packages: str) -> Path:
+    return Path(output(ROOT / "scripts/conda-packages", *packages))
 
 
 @contextmanager

@@ -2,10 +2,11 @@
 """The static commands in an empty root, as a user without a name."""
 
 import os
+import pty
 import re
+import select
 import shutil
 import subprocess
-import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -13,28 +14,9 @@ from urllib.parse import urlsplit
 import pytest
 
 from mocks import large_dns, tls_front
-from support import NOBODY, ROOT, Image, output, server, static_command
+from support import HOST, NOBODY, ROOT, Image, output, server, static_command
 
 BUNDLE = "/etc/ssl/certs/ca-certificates.crt"
-HOST = "locks.test"
-
-
-@pytest.fixture(scope="module")
-def keys():
-    """A certificate for HOST that is its own CA. The servers' users may read it."""
-    with tempfile.TemporaryDirectory() as name:
-        certificate, key = Path(name, "certificate.pem"), Path(name, "key.pem")
-        request = f"req -x509 -newkey rsa:2048 -nodes -subj /CN={HOST} -addext subjectAltName=DNS:{HOST}"
-        output("openssl", *request.split(), "-out", certificate, "-keyout", key)
-        output("chmod", "-R", "a+rX", name)
-        yield certificate, key
-
-
-@pytest.fixture(scope="module", params=["redis", "etcd", "zookeeper", "postgresql", "mysql", "kubernetes"])
-def store(request, keys):
-    tls = [f"--argument=--ssl-cert={keys[0]}", f"--argument=--ssl-key={keys[1]}"]
-    with server(request.param, *(tls if request.param == "mysql" else [])) as (url, kubeconfig):
-        yield request.param, url, Path(kubeconfig)
 
 
 @pytest.fixture(params=["x86_64", "aarch64"])
@@ -108,6 +90,24 @@ def test_a_lone_ca_bundle_is_found(image, store, keys):
             assert "certificate" in image.run(each, "--nonblock").stderr
             image.copy(authority, BUNDLE)
             succeeds(image.run(each))
+
+
+def test_logs_in_to_mysql_8(image, mysql8_url):
+    succeeds(image.run(mysql8_url))
+
+
+def test_top_draws_a_screen(tmp_path):
+    options = ["--store", f"sqlite://{tmp_path}/locks.db"]
+    output(static_command(), "lock", *options, "--lease", "10m", "watched")
+    terminal, device = pty.openpty()
+    streams = {"stdin": device, "stdout": device}
+    with subprocess.Popen([static_command(), "top", *options], env={"TERM": "xterm"}, **streams) as top:
+        screen = b""
+        while b"watched" not in screen and select.select([terminal], [], [], 60)[0]:
+            screen += os.read(terminal, 1 << 16)
+        os.write(terminal, b"q")
+    assert b"\x1b[?1049h" in screen and b"watched" in screen
+    assert top.returncode == 0
 
 
 def test_a_large_dns_answer_resolves(image):

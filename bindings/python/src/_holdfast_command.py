@@ -18,8 +18,23 @@ def _original_environment() -> dict[bytes, bytes]:
     return {name: value for name, _, value in entries if name}
 
 
+def _program() -> str:
+    """The portable wheels have the command as their script. `pip install --target` misreports where it puts that."""
+    site = os.path.dirname(__file__)
+    for path in (os.path.join(site, "holdfast", "bin", "holdfast"), os.path.join(site, "bin", "holdfast")):
+        if os.path.exists(path):
+            return path
+
+    from importlib.metadata import files
+
+    for file in files("holdfast-locks") or []:
+        if file.name == "holdfast":
+            return str(file.locate())
+    sys.exit("holdfast: the command is missing; install the package holdfast-locks again")
+
+
 def main() -> None:
     for number in (signal.SIGPIPE, signal.SIGXFSZ):  # Python ignores them, and exec would pass that on to the job
         signal.signal(number, signal.SIG_DFL)
-    program = os.path.join(os.path.dirname(__file__), "holdfast", "bin", "holdfast")
+    program = _program()
     os.execve(program, [program, *sys.argv[1:]], _original_environment())

@@ -1,0 +1,37 @@
+# SPDX-License-Identifier: MIT
+"""The folder that make dist writes."""
+
+import tarfile
+from pathlib import Path
+
+from support import BUILD, NATIVE, ROOT, output
+
+DIST = BUILD / "dist"
+
+
+def test_each_file_has_its_checksum():
+    checked = output("env", "-C", DIST, "LC_ALL=C", "sha256sum", "--check", "SHA256SUMS").splitlines()
+    assert sorted(checked) == sorted(f"{file.name}: OK" for file in DIST.iterdir() if file.name != "SHA256SUMS")
+
+
+def test_the_sources_have_what_the_lgpl_asks_for():
+    (sources,) = DIST.glob("holdfast-*-sources.tar.gz")
+    with tarfile.open(sources) as archive:
+        names = {name.partition("/")[2] for name in archive.getnames()}
+    assert {"libraries/mariadb.tar.gz", "libraries/util-linux.tar.gz", "scripts/static-libraries", "Makefile"} <= names
+    assert "holdfast-VERSION-sources.tar.gz" in (DIST / "NOTICES").read_text()
+
+
+def test_pip_prefers_the_wheel_with_kerberos():
+    pip = Path(output(ROOT / "scripts/python-tools")) / "pip"
+    said = output(pip, "install", "--dry-run", "--no-index", "--find-links", DIST, "holdfast-locks")
+    assert ".whl" in said and "manylinux_2_28" not in said and "musllinux" not in said
+
+
+def test_a_program_builds_with_the_archive_of_the_library(tmp_path):
+    (library,) = DIST.glob(f"libholdfast-*-linux-{NATIVE}.tar.gz")
+    output("tar", "-xf", library, "--strip-components=1", "-C", tmp_path)
+    source, program = tmp_path / "order.c", tmp_path / "order"
+    source.write_text((ROOT / "README.md").read_text().partition("```c\n")[2].partition("```")[0])
+    output("cc", source, f"-I{tmp_path}/include", f"-L{tmp_path}/lib", "-lholdfast", f"-Wl,-rpath,{tmp_path}/lib", "-o", program)
+    assert output("env", f"HOLDFAST_STORE=sqlite://{tmp_path}/locks.db", program) == "one at a time"

@@ -1,0 +1,62 @@
+# SPDX-License-Identifier: MIT
+"""The portable wheels as users install them. scripts/check-portable-wheels runs the package's own tests on them."""
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from support import BUILD, NATIVE, ROOT, conda, output
+
+WHEELS = BUILD / "portable/wheels"
+LOCK = """
+import holdfast, sys
+with holdfast.Store(sys.argv[1], server_timeout=30) as store, store.lock("name", timeout=30):
+    print("held")
+"""
+
+
+def make_environment(folder, python):
+    """Returns the bin folder of a virtual environment with the wheel that suits this Python."""
+    base = Path(output(ROOT / "scripts/other-python", python)) / "python"
+    output(base, "-m", "venv", "--without-pip", folder)
+    pip = [base, "-m", "pip", "--python", folder / "bin/python"]
+    output(*pip, "install", "--quiet", "--no-index", "--find-links", WHEELS, "holdfast-locks")
+    return folder / "bin"
+
+
+@pytest.fixture(scope="module", params=["3.9", "musl"])
+def environment(request, tmp_path_factory):
+    return make_environment(tmp_path_factory.mktemp("environment"), request.param)
+
+
+def test_the_script_is_the_native_command(environment):
+    assert (environment / "holdfast").read_bytes()[:4] == b"\x7fELF"
+    assert output(environment / "python", "-m", "holdfast", "--version") == output(environment / "holdfast", "--version")
+
+
+def test_the_module_locks_on_a_server(environment, store):
+    assert output(environment / "python", "-c", LOCK, store[1]) == "held"
+
+
+def test_the_module_logs_in_to_mysql_8(environment, mysql8_url):
+    assert output(environment / "python", "-c", LOCK, mysql8_url) == "held"
+
+
+def test_the_module_works_with_the_glibc_and_the_sqlite_of_rhel_8(tmp_path):
+    python = make_environment(tmp_path, "3.9") / "python"
+    sysroot = conda("--no-deps", f"sysroot_linux-{'64' if NATIVE == 'x86_64' else NATIVE}=2.28")
+    (glibc,) = sysroot.glob("*/sysroot/lib64")
+    (loader,) = glibc.glob("ld-linux-*")
+    sqlite = conda("--no-deps", "sqlite=3.26") / "lib/libsqlite3.so.0"
+    versions = "import os, sqlite3; print(os.confstr('CS_GNU_LIBC_VERSION'), sqlite3.sqlite_version)"
+    command = [loader, "--library-path", glibc, python, "-c", versions + LOCK, f"sqlite://{tmp_path}/locks.db"]
+    done = subprocess.run(command, env={**os.environ, "LD_PRELOAD": sqlite}, capture_output=True, text=True, timeout=120)
+    assert done.stdout.splitlines() == ["glibc 2.28 3.26.0", "held"], done.stderr
+
+
+def test_auditwheel_confirms_the_tag():
+    (wheel,) = WHEELS.glob("*manylinux*")
+    report = output(Path(output(ROOT / "scripts/python-tools")) / "auditwheel", "show", wheel)
+    assert f'consistent with the following platform tag: "manylinux_2_28_{NATIVE}"' in " ".join(report.split())
