@@ -2,6 +2,7 @@
 """Guarded transactions through each async driver, bare and under SQLAlchemy."""
 
 import asyncio
+import sys
 import uuid
 from contextlib import ExitStack, asynccontextmanager, suppress
 
@@ -189,6 +190,9 @@ async def test_a_cancellation_ends_the_wait_for_the_guard(bank, way, local, name
 @pytest.mark.parametrize("everyone", [False, True])
 @in_loop
 async def test_a_cancellation_waits_for_the_commit(bank, way, local, name, everyone):
+    if everyone and "psycopg" in way and sys.version_info < (3, 12) and hasattr(psycopg.waiting, "wait_for"):
+        pytest.xfail("this psycopg waits in a task of its own, which no shield reaches")
+
     async def joined():
         await local.lock(name).join_async(db)
         await run(db, insert)

@@ -42,7 +42,8 @@ def test_the_client_libraries_come_from_the_wheel(url):
     )
     libraries = re.findall(r"/\S*/lib(?:hiredis|pq|mariadb)\S*", maps)
     assert {Path(library).parent.name for library in libraries} <= {"holdfast_locks.libs", "lib"}
-    assert libraries
+    is_portable = not Path(holdfast.__file__).parents[1].joinpath("holdfast_locks.libs").exists()
+    assert not libraries if is_portable else libraries
 
 
 def test_the_command_shares_locks(local, name):
