@@ -35,7 +35,7 @@ static const struct subcommand {
     {"top", top_main, "[options] [FILTER]", "watch the locks live"},
     {"metrics", metrics_main, "[options]", "print the state of the store for Prometheus"},
     {"bench", bench_main, "[options] [SCENARIO...]", "benchmark the store"},
-    {"schema", schema_main, "[--guards] mysql|postgresql|sqlite",
+    {"schema", schema_main, "[--guards] mysql|postgresql|sqlite|redis",
      "print the SQL that creates a store's tables, or the guards"},
     {NULL, NULL, NULL, NULL},
 };

@@ -142,7 +142,8 @@ void help_once(void)
     put_variables();
     put_command_codes();
     put("Exit codes if NAME has a mark:\n"
-        "  0    already done; on a terminal or with --verbose, it says by whom and when\n"
+        "  0    already done; it says by whom and when on a terminal, with --verbose,\n"
+        "       or if the default --keep applied\n"
         "  65   NAME is bound to another request\n"
         "  80   all tries have failed\n"
         "  81   already done, but the output of --result is cut\n"
@@ -281,7 +282,7 @@ void help_doctor(void)
         "      --help\n"
         "\n"
         "Exit codes:\n"
-        "  0    nothing endangers locks\n"
+        "  0    no finding is a danger; a note may still name a risk, such as a crash\n"
         "  64   invalid command line\n"
         "  69   the store cannot be reached, is not in this build, or refuses\n"
         "  71   out of memory or descriptors\n"

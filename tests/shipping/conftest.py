@@ -2,6 +2,7 @@
 """The servers of the tests, and their certificate."""
 
 import tempfile
+import uuid
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -38,9 +39,9 @@ def mysql8():
 
 
 @pytest.fixture(params=["caching_sha2_password", "sha256_password"])
-def mysql8_url(request, mysql8, tmp_path):
+def mysql8_url(request, mysql8):
     """Only a user's first login takes the full exchange of keys, so each test has a new user."""
-    user = tmp_path.name[-32:]
+    user = f"user{uuid.uuid4().hex[:16]}"
     create = f"CREATE USER {user} IDENTIFIED WITH {request.param} BY 'secret'; GRANT ALL ON *.* TO {user}"
     output("mariadb", "--no-defaults", "-h", mysql8.hostname, "-P", mysql8.port, "-u", mysql8.username, "-e", create)
     return mysql8._replace(netloc=f"{user}:secret@{mysql8.hostname}:{mysql8.port}").geturl()

@@ -2,6 +2,7 @@
 """Programs that have their own copies of the libraries below Holdfast."""
 
 import re
+import subprocess
 from contextlib import ExitStack
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -89,3 +90,10 @@ def test_the_self_contained_library_replaces_the_usual_one(store):
     assert f"{SELF_CONTAINED}/libholdfast.so.0" in output(*replaced, "ldd", BUILD / "cli/holdfast")
     run = ["run", "--store", store[1], "--server-timeout", "30s", "name", "--", "echo", "held"]
     assert output(*replaced, BUILD / "cli/holdfast", *run) == "held"
+
+
+def test_an_sqlite_that_is_too_old_is_named(tmp_path):
+    folders = f"{SELF_CONTAINED}:{conda('--no-deps', 'sqlite=3.26')}/lib"
+    run = [BUILD / "cli/holdfast", "run", "--store", f"sqlite://{tmp_path}/locks.db", "name", "--", "true"]
+    done = subprocess.run(run, env={"LD_LIBRARY_PATH": folders}, capture_output=True, text=True, timeout=120)
+    assert "needs 3.35" in done.stderr

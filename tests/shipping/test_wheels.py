@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The portable wheels as users install them. scripts/check-portable-wheels runs the package's own tests on them."""
 
-import os
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -50,11 +48,11 @@ def test_the_module_works_with_the_glibc_and_the_sqlite_of_rhel_8(tmp_path):
     (glibc,) = sysroot.glob("*/sysroot/lib64")
     (loader,) = glibc.glob("ld-linux-*")
     sqlite = conda("--no-deps", "sqlite=3.26") / "lib/libsqlite3.so.0"
-    versions = "import os, sqlite3; print(os.confstr('CS_GNU_LIBC_VERSION'), sqlite3.sqlite_version)"
-    command = [loader, "--library-path", glibc, python, "-c", versions + LOCK, f"sqlite://{tmp_path}/locks.db"]
-    env = {**os.environ, "LD_PRELOAD": sqlite}
-    done = subprocess.run(command, env=env, capture_output=True, text=True, timeout=120)
-    assert done.stdout.splitlines() == ["glibc 2.28 3.26.0", "held"], done.stderr
+    load = f"import ctypes, os; ctypes.CDLL('{sqlite}'); import sqlite3\n"
+    versions = "print(os.confstr('CS_GNU_LIBC_VERSION'), sqlite3.sqlite_version)"
+    program = load + versions + LOCK
+    said = output(loader, "--library-path", glibc, python, "-c", program, f"sqlite://{tmp_path}/locks.db")
+    assert said.splitlines() == ["glibc 2.28 3.26.0", "held"]
 
 
 def test_auditwheel_confirms_the_tag():

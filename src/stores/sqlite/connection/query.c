@@ -46,7 +46,8 @@ static const char *advice(int result)
     case SQLITE_NOTADB:
         return "the file is damaged or is not an SQLite database; stop all its users, then move it away";
     default:
-        return "see https://sqlite.org/rescode.html";
+        return sqlite3_libversion_number() < 3035000 ? "this program's SQLite is too old; Holdfast needs 3.35"
+                                                     : "see https://sqlite.org/rescode.html";
     }
 }
 
