@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """The portable wheels as users install them. scripts/check-portable-wheels runs the package's own tests on them."""
 
+import shutil
 from pathlib import Path
 
 import pytest
@@ -42,16 +43,23 @@ def test_the_module_logs_in_to_mysql_8(environment, mysql8_url):
     assert output(environment / "python", "-c", LOCK, mysql8_url) == "held"
 
 
+def give_old_sqlite(python, folder):
+    """Puts a copy of this Python's extension module into the folder, linked with SQLite 3.26."""
+    module = shutil.copy(output(python, "-c", "import _sqlite3; print(_sqlite3.__file__)"), folder)
+    patchelf = Path(output(ROOT / "scripts/python-tools")) / "patchelf"
+    output(patchelf, "--replace-needed", "libsqlite3.so", "libsqlite3.so.0", module)
+    output(patchelf, "--set-rpath", conda("--no-deps", "sqlite=3.26") / "lib", module)
+
+
 def test_the_module_works_with_the_glibc_and_the_sqlite_of_rhel_8(tmp_path):
     python = make_environment(tmp_path, "3.9") / "python"
     sysroot = conda("--no-deps", f"sysroot_linux-{'64' if NATIVE == 'x86_64' else NATIVE}=2.28")
     (glibc,) = sysroot.glob("*/sysroot/lib64")
     (loader,) = glibc.glob("ld-linux-*")
-    sqlite = conda("--no-deps", "sqlite=3.26") / "lib/libsqlite3.so.0"
-    load = f"import ctypes, os; ctypes.CDLL('{sqlite}'); import sqlite3\n"
-    versions = "print(os.confstr('CS_GNU_LIBC_VERSION'), sqlite3.sqlite_version)"
-    program = load + versions + LOCK
-    said = output(loader, "--library-path", glibc, python, "-c", program, f"sqlite://{tmp_path}/locks.db")
+    give_old_sqlite(python, tmp_path)
+    program = "import os, sqlite3; print(os.confstr('CS_GNU_LIBC_VERSION'), sqlite3.sqlite_version)" + LOCK
+    command = [loader, "--library-path", glibc, python, "-c", program, f"sqlite://{tmp_path}/locks.db"]
+    said = output("env", f"PYTHONPATH={tmp_path}", *command)
     assert said.splitlines() == ["glibc 2.28 3.26.0", "held"]
 
 
