@@ -42,8 +42,11 @@ def test_the_client_libraries_come_from_the_wheel(url):
     )
     libraries = re.findall(r"/\S*/lib(?:hiredis|pq|mariadb)\S*", maps)
     assert {Path(library).parent.name for library in libraries} <= {"holdfast_locks.libs", "lib"}
-    is_portable = not Path(holdfast.__file__).parents[1].joinpath("holdfast_locks.libs").exists()
-    assert not libraries if is_portable else libraries
+    entry_points = importlib.metadata.distribution("holdfast-locks").entry_points
+    if any(entry.group == "console_scripts" for entry in entry_points):
+        assert libraries
+    else:  # a portable wheel, whose script is the command itself, has them inside its own library
+        assert not libraries
 
 
 def test_the_command_shares_locks(local, name):
