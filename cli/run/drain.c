@@ -31,23 +31,27 @@ static void await_members(struct drain *drain, bool reports)
 void drain_note_stop(struct drain *drain, int number)
 {
     drain->stop = number;
+    drain->members.only_timed = false;
     pids_free(&drain->members.told);
     members_note_sessions(&drain->members);
     await_members(drain, true);
 }
 
-/* Returns whether a script is one command or a chain of them, with nothing in the background. */
+/* Returns whether a script is one command or a chain of them, with no exit and nothing in the background. */
 static bool is_simple(const char *script)
 {
     for (const char *at = script; (at = strpbrk(at, ";\n&")) != NULL; at++)
         if (*at != '&' || at == script || (at[-1] != '>' && at[-1] != '&' && at[1] != '&'))
             return false;
-    return true;
+    return strstr(script, "exit ") == NULL;
 }
 
+/* With pipefail, a healthy script reports SIGPIPE. */
 static bool reports_signal(int status)
 {
-    return WEXITSTATUS(status) > CODE_SIGNAL && WEXITSTATUS(status) <= CODE_SIGNAL + SIGTERM;
+    int number = WEXITSTATUS(status) - CODE_SIGNAL;
+
+    return number > 0 && number <= SIGTERM && number != SIGPIPE;
 }
 
 /* The shell of -c tells by its exit code that its command has died. */

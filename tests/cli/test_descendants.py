@@ -81,6 +81,13 @@ def test_a_worker_that_was_left_on_purpose_keeps_no_lock(box, code):
     until(lambda: box.lines("log") == ["start", "end"], "the worker ends by itself")
 
 
+@pytest.mark.parametrize("script, code", [("sh launcher", 141), ("sh launcher || exit 130", 130)])
+def test_a_script_chooses_the_code_of_a_signal(box, script, code):
+    with open(box.path("launcher"), "w") as file:
+        file.write("./worker & exit 141")
+    assert box.wait(start(box, "run", box.name, "-c", script)) == code and box.is_free(box.name)
+
+
 def test_the_shell_of_a_script_reports_a_killed_wrapper(box):
     run = start(box, "run", box.name, "-c", "cd . && ./wrapper 2>&1")
     os.kill(int(box.read("wrapper.pid")), signal.SIGKILL)
@@ -95,6 +102,19 @@ def test_timeout_ends_before_its_job(box, command):
     os.kill(next(pid for pid, line in box.processes().items() if line.startswith("timeout")), signal.SIGALRM)
     await_drain(box)
     assert finish(box, run) == 124
+
+
+def test_a_stop_after_a_timeout_waits_for_the_whole_job(box):
+    run = start(box, "run", box.name, "-c", "./worker -left & timeout 60 ./wrapper", workers=2)
+    time.sleep(SURVEYS)
+    timed = os.getpgid(int(box.read("wrapper.pid")))
+    os.kill(timed, signal.SIGALRM)
+    await_drain(box)
+    run.terminate()
+    until(lambda: "signal-left" in box.lines("log"), "the stop is forwarded")
+    os.killpg(timed, signal.SIGKILL)
+    time.sleep(1)
+    assert not box.is_free(box.name) and finish(box, run) == 124
 
 
 def test_a_loss_ends_a_slow_shutdown(box):
@@ -161,7 +181,7 @@ def test_a_reload_kills_no_job_that_is_starting(box):
     assert box.wait(run, input=b"\n") == 0
 
 
-@pytest.mark.parametrize("line", ["run --f", "once --for", "run --rel HUP", "once --reload HUP"])
+@pytest.mark.parametrize("line", ["run --f", "once --for", "run --rel HUP", "once --reload HUP", "run --se 5"])
 def test_released_abbreviations_keep_working(box, line):
     assert box.code(*line.split(), box.name, "true") == 0
 
