@@ -13,7 +13,8 @@
 static const char *const suffixes[] = {[COMPANION_PERMIT] = "#holdfast-permit-",
                                        [COMPANION_QUEUE] = "#holdfast-queue-",
                                        [COMPANION_INSIDE] = "#holdfast-inside-",
-                                       [COMPANION_WHOLE] = "#holdfast-whole-"};
+                                       [COMPANION_WHOLE] = "#holdfast-whole-",
+                                       [COMPANION_NEWEST] = "#holdfast-newest-"};
 
 static uint64_t fnv1a(const char *text)
 {

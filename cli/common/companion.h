@@ -18,6 +18,7 @@ enum companion_kind {
     COMPANION_QUEUE,
     COMPANION_INSIDE, /* held by a waiter that runs inside the `run` with this pid */
     COMPANION_WHOLE,  /* a mark: the result that the `once` with this pid has stored is not cut */
+    COMPANION_NEWEST, /* remembers the newest caller with --supersede */
     COMPANION_KINDS
 };
 

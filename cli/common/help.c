@@ -24,7 +24,8 @@ static void put_wait_options(void)
     put("  -n, --nonblock          fail at once if the lock is busy\n"
         "  -w, --wait TIME         wait at most TIME (default: no limit)\n"
         "      --queue N           fail if N others are already waiting with --queue\n"
-        "      --supersede         replace the caller that is waiting with --supersede; it exits with 77\n"
+        "      --supersede         the newest caller wins: an older one that waits or comes late exits with 77\n"
+        "      --sequence N        with --supersede: the higher N is newer, such as a build number\n"
         "      --fair              first come, first served\n"
         "  -E, --conflict-exit-code [OWN=]CODE\n"
         "                          exit with CODE instead of holdfast's own code OWN (default: 75, not acquired)\n"
@@ -104,7 +105,8 @@ void help_run(void)
     put("Usage: holdfast run [options] NAME [--] COMMAND [argument...]\n"
         "       holdfast run [options] NAME -c 'SHELL COMMAND'\n"
         "\n"
-        "Waits for the lock NAME, runs COMMAND, releases the lock when COMMAND ends.\n"
+        "Waits for the lock NAME, runs COMMAND, and releases the lock when COMMAND exits.\n"
+        "After a stop or a fatal signal, the lock also waits for the processes that COMMAND has started.\n"
         "\n");
     put_wait_options();
     put_kind_options();

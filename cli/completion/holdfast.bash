@@ -51,7 +51,7 @@ _holdfast_takes_value()
             --max-hold | --lease | --watchdog | --on-loss | --on-end | --grace | --note | --store | --claim | --threads | \
             --seconds | --queue | --keep | --tries | --request | --request-file | --request-text | --metrics-dir | \
             --sort | --interval | --output | --top | --depth | --separators | --label | --every | --zone | --offset | \
-            --server-timeout | --period | --reload-signal | --reload-master | --probe-file) ;;
+            --server-timeout | --period | --reload-signal | --reload-master | --probe-file | --sequence) ;;
         --stamp) [[ $subcommand == guard ]] ;;
         *) return 1 ;;
     esac
@@ -115,7 +115,7 @@ _holdfast()
     _holdfast_takes_value "$prev" && return
 
     local waiting='--nonblock --wait --queue --fair --conflict-exit-code --quiet --lease --note --verbose --server-timeout'
-    waiting+=' --supersede'
+    waiting+=' --supersede --sequence'
     local kinds='--shared --exclusive --permits --weight'
     local running='--command --max-hold --watchdog --on-loss --on-end --grace --revocable --heed --metrics-dir'
     running+=' --reload-signal --reload-master --forking'

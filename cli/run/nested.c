@@ -14,8 +14,6 @@
 
 #include "run/process.h"
 
-#define ANCESTORS_MAX 1000
-
 struct search {
     const struct run_options *options;
     char                      host[64];
@@ -135,13 +133,13 @@ static bool find_reading_ancestor(const hf_entry *entry, void *arg)
     return search->holder == 0;
 }
 
-int nested_find_reader(hf_client *client, const char *name, struct outer_reader *reader, hf_error *err)
+int nested_find_reader(hf_client *client, const char *name, struct outer_reader *reader)
 {
     struct search  search = {0};
     struct process self, outer;
 
     gethostname(search.host, sizeof(search.host) - 1);
-    int status = hf_list(client, name, find_reading_ancestor, &search, err);
+    int status = hf_list(client, name, find_reading_ancestor, &search, NULL);
     *reader = (struct outer_reader){.pid = search.holder};
     if (reader->pid == 0)
         return status;

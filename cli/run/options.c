@@ -24,6 +24,7 @@
 #define SESSION_MIN_MS 5000 /* a shorter session could end before a short --lease on a busy machine */
 #define DEFAULT_GRACE_MS 5000
 #define SERVER_TIMEOUT_MIN_MS 10
+#define SEQUENCE_MAX INT64_C(999999999999999999)
 #define QUEUE_MAX 1000 /* each place costs a request */
 
 enum {
@@ -45,6 +46,7 @@ enum {
     OPTION_ON_END,
     OPTION_STANDBY,
     OPTION_SUPERSEDE,
+    OPTION_SEQUENCE,
     OPTION_RELOAD_SIGNAL,
     OPTION_RELOAD_MASTER,
     OPTION_FORKING,
@@ -100,6 +102,7 @@ static const struct {
     {{"on-end", required_argument, NULL, OPTION_ON_END}, RUN | ONCE},
     {{"standby", no_argument, NULL, OPTION_STANDBY}, RUN},
     {{"supersede", no_argument, NULL, OPTION_SUPERSEDE}, ALL},
+    {{"sequence", required_argument, NULL, OPTION_SEQUENCE}, ALL},
     {{"reload-signal", required_argument, NULL, OPTION_RELOAD_SIGNAL}, RUN | ONCE},
     {{"reload-master", required_argument, NULL, OPTION_RELOAD_MASTER}, RUN | ONCE},
     {{"forking", no_argument, NULL, OPTION_FORKING}, RUN | ONCE},
@@ -122,6 +125,7 @@ static const struct {
     {{"q", no_argument, NULL, 'q'}, RUN},
     {{"qu", no_argument, NULL, 'q'}, RUN},
     {{"s", required_argument, NULL, OPTION_STORE}, ONCE},
+    {{"se", required_argument, NULL, OPTION_SERVER_TIMEOUT}, ALL},
     {{"st", required_argument, NULL, OPTION_STORE}, RUN},
     {{"m", required_argument, NULL, OPTION_MAX_HOLD}, RUN},
     {{"o", required_argument, NULL, OPTION_ON_LOSS}, RUN},
@@ -409,6 +413,8 @@ static bool parse_option(struct run_options *options, int option)
         options->supersede = true;
         options->started_ms = clock_epoch_ms();
         return true;
+    case OPTION_SEQUENCE:
+        return read_number("--sequence", 0, SEQUENCE_MAX, &options->sequence);
     case OPTION_FENCE:
         options->fence = true;
         return true;
@@ -431,6 +437,11 @@ int64_t options_watchdog_ms(const struct run_options *options)
     if (options->lease_ms == 0 || options->lease_ms >= WATCHDOG_MS)
         return options->watchdog_ms;
     return options->lease_ms > SESSION_MIN_MS ? options->lease_ms : SESSION_MIN_MS;
+}
+
+int64_t options_renewed_lease_ms(const struct run_options *options)
+{
+    return options_watchdog_ms(options) > 0 ? options_watchdog_ms(options) : WATCHDOG_MS;
 }
 
 int64_t options_lead_ms(const struct run_options *options)
@@ -493,6 +504,8 @@ static int check(struct run_options *options)
         return log_usage(options->subcommand, "--zone and --offset require --every");
     if (options->every == NULL && options->period != NULL)
         return log_usage(options->subcommand, "--period requires --every");
+    if (options->sequence >= 0 && !options->supersede)
+        return log_usage(options->subcommand, "--sequence requires --supersede");
     if (options->supersede && excludes_supersede(options) != NULL)
         return log_usage(options->subcommand, "--supersede excludes %s", excludes_supersede(options));
     if (options->force && options->queue >= 0)
@@ -557,7 +570,8 @@ static int parse_options(struct run_options *options, int argc, char **argv)
 
 int options_parse(struct run_options *options, int argc, char **argv)
 {
-    *options = (struct run_options){.subcommand = argv[0], .wait_ms = HF_FOREVER, .grace_ms = -1, .queue = -1};
+    *options =
+        (struct run_options){.subcommand = argv[0], .wait_ms = HF_FOREVER, .grace_ms = -1, .queue = -1, .sequence = -1};
     options->mode = strcmp(argv[0], "once") == 0 ? MODE_ONCE : strcmp(argv[0], "lock") == 0 ? MODE_LOCK : MODE_RUN;
     int code = parse_options(options, argc, argv);
     if (code < 0)

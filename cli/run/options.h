@@ -33,6 +33,7 @@ struct run_options {
     bool              forking;
     bool              supersede;
     int64_t           started_ms;     /* with --supersede: the wall clock at the start of the call */
+    int64_t           sequence;       /* -1: none */
     uint32_t          reload_signals; /* 1 << number for each */
     uint32_t          master_signals; /* the same for --reload-master */
     int64_t           queue;          /* -1: no limit */
@@ -84,5 +85,8 @@ int64_t options_lead_ms(const struct run_options *options);
 
 /* Returns the client's watchdog, from which etcd and ZooKeeper derive the time that a dead holder blocks others. */
 int64_t options_watchdog_ms(const struct run_options *options);
+
+/* Returns the lease of a companion that is renewed: that watchdog, or the library's default. */
+int64_t options_renewed_lease_ms(const struct run_options *options);
 
 #endif

@@ -8,8 +8,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define ANCESTORS_MAX 1000
-
 bool pids_have(const struct pids *pids, pid_t pid)
 {
     for (size_t i = 0; i < pids->count; i++)

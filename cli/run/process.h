@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <sys/types.h>
 
+#define ANCESTORS_MAX 1000 /* bounds a walk up the parents, whose ids may be reused meanwhile */
+
 struct process {
     pid_t    pid, parent;
     char     program[17];              /* the kernel's name of the process; empty if it is unknown */

@@ -27,7 +27,7 @@ struct run {
     bool                 borrowed; /* the command runs under the grant of an outer run, and `lock` is not held */
     hf_client           *client;
     hf_lock             *lock;
-    hf_lock             *place; /* of --supersede; held until the end, so that an older caller that is slow finds it */
+    hf_lock             *place; /* of --supersede; see supersede.h */
     hf_grant             grant;
     int64_t              began_us;       /* start of the wait */
     int64_t              granted_us;     /* time of the grant; 0 before it */

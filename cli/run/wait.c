@@ -64,6 +64,12 @@ static bool is_temporary(int status)
     return status == HF_BUSY || store_is_down(status);
 }
 
+/* For a caller that has begun to wait, which also outlasts a store that is full. */
+static bool may_pass(const struct wait *wait, int status)
+{
+    return status == HF_BUSY || (status < 0 && hf_error_is_temporary(&wait->err));
+}
+
 /* A signal ends the pause, and stays pending for the next acquire. */
 static void pause_for(const struct run *run, int pause_ms)
 {
@@ -208,59 +214,12 @@ static int acquire_queued(struct wait *wait)
     return status;
 }
 
-static int take_over_place(struct wait *wait)
-{
-    struct run *run = wait->run;
-
-    for (;;) {
-        int status = acquire_companion(wait, &run->place, COMPANION_QUEUE, 0, HF_NOWAIT);
-        if (!is_temporary(status) || run_wait_left_ms(run) == 0)
-            return status;
-        if (status == HF_BUSY)
-            status = supersede_remove_older(run->client, &run->options, &wait->err);
-        if (status != HF_OK && !is_temporary(status))
-            return status;
-        if (status != HF_OK)
-            pause_for(run, status == HF_BUSY ? RIVAL_PAUSE_MS : PAUSE_MAX_MS);
-    }
-}
-
-/* Only the store knows whether the place was taken a moment ago. */
-static int confirm_place(struct wait *wait)
-{
-    hf_lock *place = wait->run->place;
-    int      status;
-
-    while (store_is_down(status = hf_renew(place, 0, &wait->err)) && hf_left(place) > 0)
-        poll(NULL, 0, LAST_PLACE_MS);
-    if (status != HF_OK)
-        hf_release(wait->run->lock, NULL);
-    return status;
-}
-
-/* The place comes first even if the lock is free, or the waiter that had it would run after this caller. */
-static int acquire_superseding(struct wait *wait)
-{
-    struct run *run = wait->run;
-    int         status = run->place == NULL ? take_over_place(wait) : HF_OK;
-
-    if (status == HF_OK)
-        status = acquire(wait, run->lock, run_wait_left_ms(run));
-    if (status == HF_OK)
-        status = confirm_place(wait);
-    if (status != HF_LOST && (status != HF_CANCELLED || hf_left(run->place) > 0))
-        return status;
-    snprintf(wait->err.text, sizeof(wait->err.text),
-             "a newer caller has superseded this wait for %.200s, or an outage has ended it", run->escaped_name);
-    return HF_CANCELLED;
-}
-
 /* Returns HF_BUSY if the caller should wait as usual. A borrowed grant cannot be kept for --at-least. */
 static int borrow(struct wait *wait, const struct outer_reader *outer)
 {
     struct run *run = wait->run;
 
-    run->borrowed = run->options.min_hold_ms == 0 && loan_take(run->loan, outer->pid);
+    run->borrowed = run->options.min_hold_ms == 0 && !run->options.supersede && loan_take(run->loan, outer->pid);
     if (run->borrowed)
         return HF_OK;
     snprintf(wait->err.text, sizeof(wait->err.text),
@@ -281,7 +240,7 @@ static int try_reader(struct wait *wait, int64_t wait_ms, struct outer_reader *o
 
     for (;; pause_for(run, PAUSE_MAX_MS)) {
         int status = acquire(wait, run->lock, MIN(wait_ms, run_wait_left_ms(run)));
-        int listed = status == HF_BUSY ? nested_find_reader(run->client, run->options.name, outer, NULL) : status;
+        int listed = status == HF_BUSY ? nested_find_reader(run->client, run->options.name, outer) : status;
         if (!store_is_down(listed) || run_wait_left_ms(run) == 0)
             return status;
     }
@@ -296,6 +255,95 @@ static int acquire_or_borrow(struct wait *wait)
     if (status == HF_BUSY && outer.pid != 0 && !outer.waits)
         status = try_reader(wait, BACKGROUND_MS, &outer);
     return status == HF_BUSY && outer.pid != 0 ? borrow(wait, &outer) : status;
+}
+
+static int take_over_place(struct wait *wait)
+{
+    struct run *run = wait->run;
+
+    for (;;) {
+        int status = acquire_companion(wait, &run->place, COMPANION_QUEUE, 0, HF_NOWAIT);
+        if (!is_temporary(status) || run_wait_left_ms(run) == 0)
+            return status;
+        if (status == HF_BUSY)
+            status = supersede_remove_older(run, &wait->err);
+        if (status != HF_OK && !is_temporary(status))
+            return status;
+        if (status != HF_OK)
+            pause_for(run, status == HF_BUSY ? RIVAL_PAUSE_MS : PAUSE_MAX_MS);
+    }
+}
+
+static int try_record(struct wait *wait)
+{
+    hf_lock *record = NULL;
+    int      status = supersede_open_record(wait->run, &record, &wait->err);
+
+    if (status == HF_OK)
+        status = acquire(wait, record, run_wait_left_ms(wait->run));
+    hf_free(record);
+    return status == HF_GAVE_UP ? HF_BUSY : status;
+}
+
+static int write_record(struct wait *wait)
+{
+    struct run *run = wait->run;
+    int         status;
+
+    while (may_pass(wait, status = try_record(wait))) {
+        if (run_wait_left_ms(run) == 0)
+            return status;
+        pause_for(run, status == HF_BUSY ? RIVAL_PAUSE_MS : PAUSE_MAX_MS);
+        if ((wait->ended_by = next_signal(run)) != 0 || hf_left(run->place) == 0)
+            return HF_CANCELLED;
+    }
+    if ((status != HF_EREFUSED && status != HF_EUNSUPPORTED) || run->options.sequence >= 0)
+        return status;
+    supersede_warn_if_late(run, 0); /* the account may use locks, but no marks */
+    return HF_OK;
+}
+
+static int become_newest(struct wait *wait)
+{
+    int status = take_over_place(wait);
+
+    return status == HF_OK ? write_record(wait) : status;
+}
+
+static int acquire_from_place(struct wait *wait)
+{
+    struct run *run = wait->run;
+    int         status = run->options.kind == RUN_READER ? acquire_or_borrow(wait) : HF_BUSY;
+
+    return status == HF_BUSY ? acquire(wait, run->lock, run_wait_left_ms(run)) : status;
+}
+
+/* Only the store knows whether the place was taken a moment ago. */
+static int confirm_place(struct wait *wait)
+{
+    hf_lock *place = wait->run->place;
+    int      status;
+
+    while (may_pass(wait, status = hf_renew(place, 0, &wait->err)) && hf_left(place) > 0)
+        poll(NULL, 0, LAST_PLACE_MS);
+    if (status != HF_OK)
+        hf_release(wait->run->lock, NULL);
+    return status;
+}
+
+/* The place comes first even if the lock is free, or the waiter that had it would run after this caller. */
+static int acquire_superseding(struct wait *wait)
+{
+    struct run *run = wait->run;
+    int         status = run->place == NULL ? become_newest(wait) : HF_OK;
+
+    if (status == HF_OK)
+        status = acquire_from_place(wait);
+    if (status == HF_OK)
+        status = confirm_place(wait);
+    if (status == HF_LOST || (status == HF_CANCELLED && run->place != NULL && hf_left(run->place) == 0))
+        return supersede_give_way(run, &wait->err);
+    return status;
 }
 
 /* To systemd, a standby is ready when it has to wait. If the lock is free, the command says when it is ready. */

@@ -82,3 +82,14 @@ foreach(store redis redis-sentinel redis-cluster redlock zookeeper etcd mysql po
                     DEPENDS holdfast_cli test_skew WORKING_DIRECTORY ${dir} USES_TERMINAL VERBATIM)
   add_dependencies(check-hosts check-hosts-${store})
 endforeach()
+
+set(supersede ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_supersede.py TIMEOUT 240 ENV ${env})
+hf_test_command(NAME cli-supersede COMMAND ${supersede})
+foreach(store redis:HF_TEST_REDIS redlock:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND etcd:HF_TEST_ETCD
+              zookeeper:ZOOKEEPER_LIB)
+  string(REGEX MATCH "(.*):(.*)" store ${store})
+  if(${CMAKE_MATCH_2})
+    hf_test_command(NAME cli-supersede-${CMAKE_MATCH_1}
+                    COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@${query_${CMAKE_MATCH_1}} ${supersede} LONG)
+  endif()
+endforeach()

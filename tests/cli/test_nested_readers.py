@@ -61,7 +61,8 @@ def test_a_borrower_ends_with_a_killed_lender(box):
     ("", f"{HOLDFAST} lock -s --lease 1m $N", 76 if HAS_TOKENS else 69),
     ("--on-loss ignore", f"{INNER} $N true", 76),
     ("", f"{INNER} --max-hold 1s $N sleep 60", 79),
-], ids=["-n", "--at-least", "lock", "ignore", "--max-hold"])
+    ("", f"{INNER} --supersede $N true", 76),
+], ids=["-n", "--at-least", "lock", "ignore", "--max-hold", "--supersede"])
 def test_the_options_of_both_readers_hold(box, outer_options, inner, code):
     outer, writer = start(box, inner, *outer_options.split())
     assert (box.wait(outer), box.wait(writer)) == (code, 0)

@@ -121,7 +121,7 @@ class Cell:
 
     @property
     def further_locks(self) -> int:
-        return self.has("queue") + self.has("supersede") + self.has("every") + 2 * (self["kind"] == "permits")
+        return self.has("queue") + 2 * self.has("supersede") + self.has("every") + 2 * (self["kind"] == "permits")
 
     @property
     def hand_over(self) -> float:

@@ -53,7 +53,7 @@ FRAME = (
 FLAGS = (
     Factor("wait", {"forever": "", "nonblock": "--nonblock", "bounded": "--wait=10m"}),
     Factor("queue", switch("--queue=1")),
-    Factor("supersede", switch("--supersede")),
+    Factor("supersede", {"no": "", "yes": "--supersede", "sequence": "--supersede --sequence=7"}),
     Factor("fair", switch("--fair"), but("redlock")),
     Factor("code", switch("--conflict-exit-code=9")),
     Factor("talk", {"normal": "", "quiet": "--quiet", "verbose": "--verbose"}),
@@ -192,6 +192,7 @@ URL_OPTIONS = (
 APART = (
     ("store:redlock", "command:once"),
     ("store:redlock", "kind:permits"),
+    ("store:redlock", "supersede:sequence"),
     ("store:zookeeper", "command:lock"),
     ("store:sqlite", "delay:40,150"),
     ("command:lock", "term:fixed,max-hold"),  # a token has one term, and the cell renews it
@@ -202,16 +203,16 @@ APART = (
     ("layout:plain", "kind:reader,writer,permits"),
     ("layout:plain", "fair:yes"),
     ("revocable:yes,heed", "kind:reader,writer,permits"),
-    ("supersede:yes", "queue:yes"),
-    ("supersede:yes", "wait:nonblock"),
-    ("supersede:yes", "standby:yes"),
-    ("supersede:yes", "at-least:yes"),
-    ("supersede:yes", "tries:yes"),
-    ("supersede:yes", "request:guess,file,text"),
-    ("force:yes", "supersede:yes"),
+    ("supersede:yes,sequence", "queue:yes"),
+    ("supersede:yes,sequence", "wait:nonblock"),
+    ("supersede:yes,sequence", "standby:yes"),
+    ("supersede:yes,sequence", "at-least:yes"),
+    ("supersede:yes,sequence", "tries:yes"),
+    ("supersede:yes,sequence", "request:guess,file,text"),
+    ("force:yes", "supersede:yes,sequence"),
     ("force:yes", "queue:yes"),
-    ("supersede:yes", "fair:yes"),  # the stories need two waiters for these two
-    ("supersede:yes", "story:dead-waiter"),
+    ("supersede:yes,sequence", "fair:yes"),  # the stories need two waiters for these two
+    ("supersede:yes,sequence", "story:dead-waiter"),
     ("polite:yes", "kind:reader,writer,permits"),
     ("address:socket", "tls:yes,client,unverified,name,chain"),
     ("votes:aged", "at-least:yes"),  # it may exceed max-lease=
@@ -238,6 +239,8 @@ MISUSES = {
     "heavy": Misuse("run --permits=2 --weight=3", 64),
     "standby-stop": Misuse("run --standby --on-loss=stop", 64),
     "supersede-queue": Misuse("run --supersede --queue=1", 64),
+    "sequence-alone": Misuse("run --sequence=7", 64),
+    "sequence-redlock": Misuse("run --supersede --sequence=7", 69, ("redlock",)),
     "two-results": Misuse("once --result --no-result", 64),
     "zone-alone": Misuse("once --zone=UTC", 64),
     "idle-grace": Misuse("run --on-loss=kill --grace=1", 0),
