@@ -123,12 +123,15 @@ static const char view[] =
 #define UNMARKED NO_MARK("m.done=1 OR m.digest<>?2 OR (" GIVEN_UP ")")
 #define OWN_TRY "name=?1 AND id=?2 AND done=0 AND expires_us>" NOW
 #define JUST_ENTERED "c.name=?1 AND c.id=?2 AND c.entered_us>0 AND ROW_COUNT()=1"
+/* If the client has gone, MariaDB runs the rest of its batch with a ROW_COUNT() of -1. Other writes may be skipped
+ * then, but a completion goes on to delete its claim. */
+#define COMPLETES "c.name=?1 AND c.id=?2 AND c.entered_us>0 AND ROW_COUNT()<>0 AND c." IS_LIVE
 
 /* The assignments run from left to right, so `tries` sees the old row. */
 #define WRITE_MARK(condition)                                                                                          \
     "INSERT INTO holdfast_mark (name,id,digest,done,tries,fence,expires_us,written_us,host,program,note,pid,result)"   \
     " SELECT c.name,c.id,?3,?4,1,c.ticket," NOW "+?5," NOW ",c.host,c.program,c.note,c.pid,?6"                         \
-    " FROM holdfast_claim c WHERE " JUST_ENTERED condition " ON DUPLICATE KEY UPDATE"                                  \
+    " FROM holdfast_claim c WHERE " condition " ON DUPLICATE KEY UPDATE"                                               \
     " tries=IF(holdfast_mark.expires_us>VALUES(written_us),tries+(holdfast_mark.id<>?2),1),id=?2,digest=?3,done=?4,"   \
     "fence=VALUES(fence),expires_us=VALUES(expires_us),written_us=VALUES(written_us),host=VALUES(host),"               \
     "program=VALUES(program),note=VALUES(note),pid=VALUES(pid),result=VALUES(result)"
@@ -268,9 +271,10 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_IDLE] = "SELECT name FROM holdfast_lock WHERE tail<?1 LIMIT ?2",
     [HF__DB_DELETE_ROWS] = "DELETE FROM holdfast_lock WHERE tail<?1 AND name IN ",
     [HF__DB_DETACH] = "UPDATE holdfast_claim c SET client=X'" HF__SQL_DETACHED_HEX "',bell=0 WHERE " JUST_ENTERED,
-    [HF__DB_COUNT_TRY] = WRITE_MARK(NO_MARK("m.done=1 OR m.digest<>?3 OR m.id=?2 OR (?7>0 AND m.tries>=?7)")),
-    [HF__DB_FIRST_TRY] = WRITE_MARK(NO_MARK("TRUE")),
-    [HF__DB_MARK_DONE] = WRITE_MARK(""),
+    [HF__DB_COUNT_TRY] =
+        WRITE_MARK(JUST_ENTERED NO_MARK("m.done=1 OR m.digest<>?3 OR m.id=?2 OR (?7>0 AND m.tries>=?7)")),
+    [HF__DB_FIRST_TRY] = WRITE_MARK(JUST_ENTERED NO_MARK("TRUE")),
+    [HF__DB_MARK_DONE] = WRITE_MARK(COMPLETES),
     [HF__DB_CREATE_ROW_ONCE] = CREATE_ROW(UNMARKED),
     [HF__DB_TICKET_ONCE] = "UPDATE holdfast_lock SET tail=GREATEST(tail+1," NOW ") WHERE name=?1" UNMARKED,
     [HF__DB_MARK] = "SELECT " MARK ",result FROM holdfast_mark WHERE name=?1 AND expires_us>" NOW,
