@@ -24,9 +24,12 @@ static int64_t deadline_of(const hf__db *db, const hf__db_conn *conn, int64_t de
                          : deadline_us;
 }
 
+/* The margin has a limit. Otherwise a slow first reply would keep back every attempt, and none could correct it. */
 int64_t hf__db_last_send_us(const hf__db *db, int64_t deadline_us)
 {
-    return deadline_us - atomic_load_explicit(&db->trip_us, memory_order_relaxed) / 4 * 5;
+    int64_t margin_us = atomic_load_explicit(&db->trip_us, memory_order_relaxed) / 4 * 5;
+
+    return deadline_us - MIN(margin_us, hf__after_ms(0, db->base.env->server_timeout_ms) / 4 * 3);
 }
 
 static int check_time(const hf__db *db, const hf__db_conn *conn, int64_t deadline_us, hf_error *err)
