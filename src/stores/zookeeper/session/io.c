@@ -38,15 +38,18 @@ static void receive(hf__zk *zk)
 
 /* When to give a silent server up. A third of the session is then left to find another. If another is known, the
  * client moves as soon as its requests have timed out. If that one is silent too, although it has just resumed the
- * session, the ensemble is slow and gets more time. */
+ * session, the ensemble is slow and gets more time. A single address may be a proxy that has lost only this
+ * connection. It gets a quarter of the session, which is the outage that a holder survives. */
 static int64_t give_up_at_us(const hf__zk *zk)
 {
     int64_t at_us = hf__after_ms(zk->last_input_us, zk->session_ms - zk->session_ms / 3), failover_us;
 
-    if (zk->sent_calls == NULL || zk->hosts.count < 2)
+    if (zk->sent_calls == NULL)
         return at_us;
     failover_us = hf__after_ms(MAX(zk->last_input_us, zk->pending_since_us),
                                hf__zk_patience_ms(zk->base.env->server_timeout_ms, zk->timeouts));
+    if (zk->hosts.count < 2)
+        failover_us = MAX(failover_us, hf__after_ms(zk->last_input_us, zk->session_ms / 4));
     return MIN(at_us, failover_us);
 }
 
