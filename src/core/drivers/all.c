@@ -124,6 +124,14 @@ static int try_others(hf__all *all, size_t *blocking_member, const hf__bounds *b
     return HF_OK;
 }
 
+/* As for a single lock, a full store fails only a caller that has not begun to wait (contract 31). */
+static bool is_worth_another_round(int status, unsigned rounds, const hf_error *err)
+{
+    if (status == HF_BUSY || status == HF_EUNREACHABLE || status == HF_ENOQUORUM)
+        return true;
+    return status < 0 && rounds > 1 && hf_error_is_temporary(err);
+}
+
 /* Repeats rounds until all members are held or the wait ends. A round also fails if a lease expired during it. */
 static int try_rounds(hf_lock *lock, int64_t until_us, const hf__bounds *bounds, hf_error *err)
 {
@@ -145,7 +153,7 @@ static int try_rounds(hf_lock *lock, int64_t until_us, const hf__bounds *bounds,
             release_range(all, 0, all->count, bounds->until_us, NULL);
             status = hf__fail(err, HF_BUSY, "a member's lease ended while the other members were being acquired");
         }
-    } while (status == HF_BUSY && hf__now_us() < until_us);
+    } while (is_worth_another_round(status, rounds, err) && hf__now_us() < until_us);
     return status;
 }
 
