@@ -20,6 +20,8 @@
 #                   (TORTURE='--seconds 600': for longer; '--on redis': that store alone; '--help': all options)
 #   make matrix     crosses the command's options with all stores, URL options, distances and an outage, in 15 minutes
 #                   (MATRIX='--on etcd': that store alone; '--help': all options)
+#   make sweep      cuts, delays and refuses each message of each operation on every server store, in half an hour
+#                   (SWEEP='--on etcd --share 0.1': a tenth, on that store alone; '--help': all options)
 #   make neighbours runs the command under real shells, systemd, cron and sudo; needs root (NEIGHBOURS='--quick etcd')
 #   make mutants    puts faults into the library, one at a time; the short tortures must catch each
 #   make model      checks the model of the guards with spin
@@ -64,7 +66,7 @@ step      = @printf '\n==> %s\n'
 
 .PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
 .PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-sale bench-service bench-python spring
-.PHONY: bank-web bank-cancel bench-once coverage neighbours
+.PHONY: bank-web bank-cancel bench-once coverage neighbours sweep
 .PHONY: install static self-contained deb wheel portable-wheels dist clean
 
 all:
@@ -127,6 +129,11 @@ matrix: test-build
 	$(step) "matrix"
 	@$(if $(if $(filter --on --on=% --cell --cell=% --list --help,$(MATRIX)),$(findstring kubernetes,$(MATRIX)),all),\
 	    HF_KUBE_APISERVER=$$(scripts/kube-apiserver)) tests/matrix/matrix.py $(BUILD) $(MATRIX)
+
+sweep: test-build
+	$(step) "sweep"
+	@$(if $(if $(filter --on --on=% --help,$(SWEEP)),$(findstring kubernetes,$(SWEEP)),all),\
+	    HF_KUBE_APISERVER=$$(scripts/kube-apiserver)) tests/sweep/sweep.py $(BUILD) $(SWEEP)
 
 neighbours: test-build
 	$(step) "neighbours"

@@ -120,6 +120,6 @@ find_program(HF_PYTHON NAMES python3 PATHS /usr/bin NO_DEFAULT_PATH)
 find_program(HF_PYTHON NAMES python3 REQUIRED)
 
 foreach(folder lib conformance base core timeline stores api torture once guards interop cli monitor python examples install
-               matrix fuzz spring)
+               matrix sweep fuzz spring)
   add_subdirectory(${folder})
 endforeach()
