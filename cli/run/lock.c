@@ -15,6 +15,8 @@
 #include "common/subcommands.h"
 #include "run/run.h"
 
+#define RETRY_MS 250
+
 /* A store without tokens refuses even a handle that holds nothing, so the user learns it before the wait. */
 static int check_support(struct run *run)
 {
@@ -61,14 +63,27 @@ static void release_token(struct run *run, const char *token)
     hf_free(lock);
 }
 
+/* A failure that may pass does not cost a caller the rest of its wait. */
+static int detach(struct run *run, char token[HF_TOKEN_SIZE], int *ended_by, hf_error *err)
+{
+    for (;;) {
+        int status = hf_detach(run->lock, run->options.token_lease_ms, token, err);
+        if (status >= 0 || !hf_error_is_temporary(err) || run_wait_left_ms(run) == 0)
+            return status;
+        *ended_by = signals_pause(&run->signals, RETRY_MS);
+        if (*ended_by != 0 || hf_left(run->lock) == 0)
+            return status;
+    }
+}
+
 static int detach_and_print(struct run *run, struct outcome *outcome)
 {
     char     token[HF_TOKEN_SIZE];
     hf_error err;
-    int      status = hf_detach(run->lock, run->options.token_lease_ms, token, &err);
+    int      ended_by = 0, status = detach(run, token, &ended_by, &err);
 
     if (status != HF_OK) {
-        int code = log_error(&err);
+        int code = ended_by != 0 ? run_ended(run, outcome, ended_by) : log_error(&err);
         /* A detach without a reply may have extended the lease. */
         session_release(run, run->options.token_lease_ms);
         return code;

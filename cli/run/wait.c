@@ -413,12 +413,12 @@ static int acquire_numbers(struct wait *wait)
     int64_t     at_least_until_us = clock_now_us() + NUMBER_WAIT_US;
     int         status, pause_ms = 5;
 
-    while (is_temporary(status = try_numbers(wait)) && hf_left(run->lock) > 0 &&
+    while (may_pass(wait, status = try_numbers(wait)) && hf_left(run->lock) > 0 &&
            (run_wait_left_ms(run) > 0 || clock_now_us() < at_least_until_us)) {
         pause_ms = 2 * pause_ms < PAUSE_MAX_MS ? 2 * pause_ms : PAUSE_MAX_MS;
         pause_for(run, pause_ms);
     }
-    if (status != HF_EREFUSED)
+    if (status != HF_EREFUSED || may_pass(wait, status))
         return status;
     /* The account may use the semaphore, but not the names of its companions. */
     if (!run->options.quiet)
@@ -440,7 +440,7 @@ static int acquire_all(struct wait *wait)
         status = acquire_numbers(wait);
         if (status != HF_OK)
             hf_release(wait->run->lock, NULL);
-    } while (is_temporary(status) && run_wait_left_ms(wait->run) > 0);
+    } while (may_pass(wait, status) && run_wait_left_ms(wait->run) > 0);
     return status;
 }
 
