@@ -551,6 +551,10 @@ HF_API int hf_once(hf_lock **lock, hf_client *client, const char *name, const hf
 HF_API int hf_complete(hf_lock *lock, const void *result, size_t result_len, hf_error *err);
 HF_API int hf_complete_start(hf_lock *lock, const void *result, size_t result_len, hf_done_fn *done, void *arg);
 
+/* Like hf_complete(), but the mark gets this note instead of the grant's, unless it is NULL or empty. Listings and
+ * later callers see it in hf_holder. At most 95 bytes are kept. A store of a third party may ignore it. */
+HF_API int hf_complete_with_note(hf_lock *lock, const void *result, size_t result_len, const char *note, hf_error *err);
+
 /* Copies at most `size` bytes of the result that came with this handle's last HF_DONE, and adds no NUL. Returns the
  * result's whole length, or HF_EINVALID if there was no HF_DONE. Sends no request. */
 HF_API int64_t hf_result(hf_lock *lock, void *buffer, size_t size);
@@ -703,6 +707,10 @@ typedef struct hf_job {
     hf_period   done;      /* of the last success; all zero if there is none */
     hf_holder   success;   /* its host and program; since_ms is its time */
     int64_t     due_ms;    /* since 1970: without another success by then, the job has missed a period */
+
+    /* The host of the last run or success, if its clock was wrong; otherwise empty and 0. due_ms allows for that. */
+    char    skewed_host[64];
+    int64_t skew_ms; /* how far it was ahead of the store's clock; negative: behind */
 } hf_job;
 
 /* Return false to stop. */

@@ -276,6 +276,8 @@ struct hf_request {
     /* Break: the caller holds the name itself, and only wants the mark removed (contract 30). Without HF_CAP_FORGET,
      * this is a break of all grants, even in a store that is set to ask holders instead of removing them. */
     bool forgets;
+
+    const char *note; /* release with `complete`: unless NULL, the mark gets this note instead of the claim's */
 };
 
 /* The core's services to a store. Valid until close() returns. */

@@ -16,6 +16,7 @@ typedef struct hf__calendar {
 typedef struct hf__period {
     char    every[16], label[32];
     int64_t start_ms, end_ms, next_end_ms;
+    int64_t boot_ms; /* the wall clock that chose this period, less the steady clock; 0: unknown */
 } hf__period;
 
 /* Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. The caller frees the calendar even after a failure. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Work that is done once: hf_once(), hf_complete(), hf_result() and hf_once_period(). */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/error.h"
@@ -98,12 +99,19 @@ static int copy_result(hf__result **copy, const hf_lock *lock, const void *resul
     return *copy != NULL ? HF_OK : hf__fail(err, HF_EEXHAUSTED, "out of memory for a result");
 }
 
-int hf_complete(hf_lock *lock, const void *result, size_t result_len, hf_error *err)
+int hf_complete_with_note(hf_lock *lock, const void *result, size_t result_len, const char *note, hf_error *err)
 {
     hf__result *copy = NULL;
     int         status = copy_result(&copy, lock, result, result_len, err);
 
+    if (copy != NULL && note != NULL)
+        snprintf(copy->note, sizeof copy->note, "%s", note);
     return status == HF_OK ? hf__complete(lock, copy, err) : status;
+}
+
+int hf_complete(hf_lock *lock, const void *result, size_t result_len, hf_error *err)
+{
+    return hf_complete_with_note(lock, result, result_len, NULL, err);
 }
 
 int hf_complete_start(hf_lock *lock, const void *result, size_t result_len, hf_done_fn *done, void *arg)

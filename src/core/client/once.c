@@ -20,6 +20,7 @@ hf__result *hf__result_new(const void *bytes, size_t len)
 
     if (result == NULL)
         return NULL;
+    result->note[0] = '\0';
     result->len = len;
     if (len > 0)
         memcpy(result->bytes, bytes, len);
@@ -57,6 +58,7 @@ void hf__once_fill_release(const hf__once *once, hf_request *release)
     release->complete = true;
     release->result = once->result->bytes;
     release->result_len = once->result->len;
+    release->note = once->result->note[0] != '\0' ? once->result->note : NULL;
     release->keep_ms = 0; /* the mark keeps other callers out */
 }
 

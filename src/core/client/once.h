@@ -6,6 +6,7 @@
 #include <holdfast/store.h>
 
 typedef struct hf__result {
+    char   note[sizeof((hf_holder *)0)->note]; /* for the mark; empty: that of the claim */
     size_t len;
     char   bytes[];
 } hf__result;

@@ -13,6 +13,7 @@
 #include "core/client/call.h"
 #include "core/client/client.h"
 #include "core/values/job.h"
+#include "core/values/job_clock.h"
 
 typedef struct series {
     hf_client *client;
@@ -22,8 +23,9 @@ typedef struct series {
 } series;
 
 typedef struct record {
-    hf__period period;
-    hf_mark    mark;
+    hf__period    period;
+    hf_mark       mark;
+    hf__job_times times;
 } record;
 
 /* The names that a scan of marks has selected, each with a NUL. */
@@ -63,12 +65,16 @@ static hf_mark read_mark(series *s, const char *name)
 
 static bool read_record(series *s, const char *job, const char *prefix, record *found)
 {
-    char name[HF_NAME_MAX + 1];
+    char    name[HF_NAME_MAX + 1];
+    int64_t clock_ms;
 
     if (strlen(job) > HF_JOB_NAME_MAX)
         return false;
     found->mark = read_mark(s, hf__job_record_name(name, job, prefix));
-    return hf__job_note_parse(&found->period, found->mark.holder.note);
+    if (!hf__job_note_parse(&found->period, &clock_ms, found->mark.holder.note))
+        return false;
+    found->times = hf__job_times_of(&found->period, clock_ms, &found->mark.holder);
+    return true;
 }
 
 static bool copy_holder(const hf_entry *entry, void *copy)
@@ -110,12 +116,12 @@ static bool has_same_length(const record *a, const record *b)
 }
 
 /* A success under an earlier schedule counts for the period of the new one in which it happened. */
-static int64_t due_after_change(series *s, const hf_job *job)
+static int64_t due_after_change(series *s, const hf_job *job, const hf__job_times *begun)
 {
-    int64_t before_ms = job->begun.start_ms - (job->begun.end_ms - job->begun.start_ms);
+    int64_t before_ms = begun->start_ms - (begun->end_ms - begun->start_ms);
     bool    has_time = job->success.since_ms >= before_ms || read_holder(s, job->begun.name).held;
 
-    return has_time ? job->begun.end_ms : job->begun.start_ms;
+    return has_time ? begun->end_ms : begun->start_ms;
 }
 
 /* The period's own mark stands in for a record that its writer did not get to. */
@@ -124,12 +130,20 @@ static bool read_success(series *s, const hf_job *job, const record *begun, reco
     bool    recorded = read_record(s, job->name, HF_JOB_DONE, done);
     hf_mark mark;
 
-    if (recorded && has_same_length(done, begun) && done->period.end_ms >= begun->period.end_ms)
+    if (recorded && has_same_length(done, begun) && done->times.end_ms >= begun->times.end_ms)
         return true;
     mark = read_mark(s, job->begun.name);
     if (mark.done)
-        *done = (record){begun->period, mark};
+        *done = (record){begun->period, mark, begun->times};
     return mark.done || recorded;
+}
+
+static void note_skew(hf_job *job, const record *written)
+{
+    if (written->times.skew_ms == 0)
+        return;
+    job->skew_ms = written->times.skew_ms;
+    snprintf(job->skewed_host, sizeof job->skewed_host, "%s", written->mark.holder.host);
 }
 
 /* Returns false to stop. */
@@ -142,16 +156,18 @@ static bool report_job(series *s, const char *name, hf_job_fn *each, void *arg)
         return s->status == HF_OK;
     memcpy(job.every, begun.period.every, sizeof job.every);
     hf__job_describe_period(&job.begun, name, &begun.period);
+    note_skew(&job, &begun);
     if (read_success(s, &job, &begun, &done)) {
+        note_skew(&job, &done);
         hf__job_describe_period(&job.done, name, &done.period);
         job.success = done.mark.holder;
         job.success.note[0] = '\0';
-        job.due_ms = has_same_length(&done, &begun) ? done.period.next_end_ms : due_after_change(s, &job);
+        job.due_ms = has_same_length(&done, &begun) ? done.times.next_end_ms : due_after_change(s, &job, &begun.times);
     } else { /* otherwise a job that fails in every period would never be due */
-        job.due_ms = begun.mark.tries > 1 ? begun.period.start_ms : begun.period.end_ms;
+        job.due_ms = begun.mark.tries > 1 ? begun.times.start_ms : begun.times.end_ms;
     }
-    if (job.due_ms == begun.period.end_ms && read_holder(s, job.begun.name).held)
-        job.due_ms = begun.period.next_end_ms; /* a run may outlast its period */
+    if (job.due_ms > begun.times.start_ms && job.due_ms <= begun.times.end_ms && read_holder(s, job.begun.name).held)
+        job.due_ms = begun.times.next_end_ms; /* a run may outlast its period */
     return s->status == HF_OK && each(&job, arg);
 }
 

@@ -2,26 +2,12 @@
 /* The two requests that write a record. */
 #include "core/grants/job_record.h"
 
-#include <sys/param.h>
-
 #include "base/time/clock.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
 #include "core/client/once.h"
 #include "core/grants/pending_release.h"
 #include "core/values/job.h"
-
-#define KEEP_PERIODS 100
-#define KEEP_MIN_PERIODS 3 /* a success is missed only after two */
-#define KEEP_MIN_MS (35 * INT64_C(86400000))
-#define LEASE_MAX_MS 5000 /* a writer that dies blocks the record this long */
-
-static int64_t keep_ms(const hf__calendar *calendar)
-{
-    int64_t ms = MIN(KEEP_PERIODS * calendar->length_ms, HF_LEASE_MAX_MS);
-
-    return MAX(ms, MAX(KEEP_MIN_MS, KEEP_MIN_PERIODS * calendar->length_ms));
-}
 
 /* A period that is made up would move the job's last success back, and a future one would silence its alert. */
 static bool is_recorded(const hf_lock *lock, const hf__period *period)
@@ -32,7 +18,7 @@ static bool is_recorded(const hf_lock *lock, const hf__period *period)
 hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *prefix, const hf__period *period, hf_request *request,
                                      int64_t deadline_us, bool later)
 {
-    hf_once_terms   terms = {.keep_ms = keep_ms(lock->calendar), .counted = true};
+    hf_once_terms   terms = {.keep_ms = hf__job_record_keep_ms(lock->calendar), .counted = true};
     char            name[HF_NAME_MAX + 1], note[HF_JOB_NOTE_SIZE];
     int64_t         now_us = hf__now_us();
     hf__held_grant *record;
@@ -46,8 +32,8 @@ hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *prefix, const hf
         return NULL;
     }
     record->claim.fair = false;
-    if (record->claim.lease_ms > LEASE_MAX_MS)
-        record->claim.lease_ms = LEASE_MAX_MS;
+    if (record->claim.lease_ms > HF_JOB_RECORD_LEASE_MS)
+        record->claim.lease_ms = HF_JOB_RECORD_LEASE_MS;
     if (later || now_us >= deadline_us) {
         hf__pending_release_add_attempt(record, now_us);
         return NULL;

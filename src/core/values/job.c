@@ -4,22 +4,29 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "base/time/clock.h"
 
 #define TOLERANCE_MS 5000
 #define TOLERANCE_DIVISOR 10
+#define KEEP_PERIODS 100
+#define KEEP_MIN_PERIODS 3 /* a success is missed only after two */
+#define KEEP_MIN_MS (35 * INT64_C(86400000))
 #define GRACE_MIN_MS 60000
 #define GRACE_LOCAL_MS (48 * INT64_C(3600000)) /* another host's zone may be 26 hours behind */
 
 hf__period hf__job_period(const hf__calendar *calendar, int64_t begun_ms)
 {
-    int64_t now_ms = hf__wall_us() / HF_US_PER_MS;
-    int64_t tolerance_ms = calendar->length_ms / TOLERANCE_DIVISOR;
+    int64_t    now_ms = hf__wall_us() / HF_US_PER_MS;
+    int64_t    tolerance_ms = calendar->length_ms / TOLERANCE_DIVISOR;
+    hf__period period;
 
     if (begun_ms == 0 || begun_ms > now_ms)
         begun_ms = now_ms;
-    return hf__calendar_period(calendar, begun_ms + (tolerance_ms < TOLERANCE_MS ? tolerance_ms : TOLERANCE_MS));
+    period = hf__calendar_period(calendar, begun_ms + MIN(tolerance_ms, TOLERANCE_MS));
+    period.boot_ms = now_ms - hf__now_us() / HF_US_PER_MS;
+    return period;
 }
 
 int64_t hf__job_grace_ms(const hf__calendar *calendar)
@@ -27,6 +34,13 @@ int64_t hf__job_grace_ms(const hf__calendar *calendar)
     if (hf__calendar_is_local(calendar))
         return GRACE_LOCAL_MS;
     return calendar->length_ms > GRACE_MIN_MS ? calendar->length_ms : GRACE_MIN_MS;
+}
+
+int64_t hf__job_record_keep_ms(const hf__calendar *calendar)
+{
+    int64_t ms = MIN(KEEP_PERIODS * calendar->length_ms, HF_LEASE_MAX_MS);
+
+    return MAX(ms, MAX(KEEP_MIN_MS, KEEP_MIN_PERIODS * calendar->length_ms));
 }
 
 void hf__job_describe_period(hf_period *described, const char *job, const hf__period *period)
@@ -45,13 +59,17 @@ const char *hf__job_record_name(char name[HF_NAME_MAX + 1], const char *job, con
 
 void hf__job_note_format(char note[HF_JOB_NOTE_SIZE], const hf__period *period)
 {
-    snprintf(note, HF_JOB_NOTE_SIZE, "%s %s %" PRId64 " %" PRId64 " %" PRId64, period->every, period->label,
-             period->start_ms, period->end_ms, period->next_end_ms);
+    int64_t clock_ms = period->boot_ms + (period->boot_ms != 0 ? hf__now_us() : hf__wall_us()) / HF_US_PER_MS;
+
+    snprintf(note, HF_JOB_NOTE_SIZE, "%s %s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64, period->every, period->label,
+             period->start_ms, period->end_ms, period->next_end_ms, clock_ms);
 }
 
-bool hf__job_note_parse(hf__period *period, const char *note)
+bool hf__job_note_parse(hf__period *period, int64_t *clock_ms, const char *note)
 {
     *period = (hf__period){0};
-    return sscanf(note, "%15[0-9a-z] %31[0-9QTWZ:.-] %15" SCNd64 " %15" SCNd64 " %15" SCNd64, period->every,
-                  period->label, &period->start_ms, &period->end_ms, &period->next_end_ms) == 5;
+    *clock_ms = 0;
+    return sscanf(note, "%15[0-9a-z] %31[0-9QTWZ:.-] %15" SCNd64 " %15" SCNd64 " %15" SCNd64 " %15" SCNd64,
+                  period->every, period->label, &period->start_ms, &period->end_ms, &period->next_end_ms,
+                  clock_ms) >= 5;
 }

@@ -20,6 +20,7 @@
 #define HF_JOB_BEGUN HF_JOB_PREFIX
 #define HF_JOB_DONE HF_JOB_INFIX "-done:"
 #define HF_JOB_NOTE_SIZE sizeof((hf_holder *)0)->note
+#define HF_JOB_RECORD_LEASE_MS 5000 /* a writer that dies blocks the record this long at most */
 
 /* Returns the period of a call that began at begun_ms. A time that is 0 or in the future means now. */
 hf__period hf__job_period(const hf__calendar *calendar, int64_t begun_ms);
@@ -27,12 +28,16 @@ hf__period hf__job_period(const hf__calendar *calendar, int64_t begun_ms);
 /* A period's mark lasts at least this long after it was written, and after the period's end. */
 int64_t hf__job_grace_ms(const hf__calendar *calendar);
 
+/* A record lasts this long, plus its writer's lease. */
+int64_t hf__job_record_keep_ms(const hf__calendar *calendar);
+
 /* These write derived names. A job's name has at most HF_JOB_NAME_MAX bytes. */
 void        hf__job_describe_period(hf_period *described, const char *job, const hf__period *period);
 const char *hf__job_record_name(char name[HF_NAME_MAX + 1], const char *job, const char *prefix);
 
-/* A record's note holds a period, so that its reader needs no time zone. */
+/* A record's note holds a period, so that its reader needs no time zone. It also holds the time of writing, by the
+ * clock that chose the period; *clock_ms is 0 for a record of 0.3.0 or earlier. */
 void hf__job_note_format(char note[HF_JOB_NOTE_SIZE], const hf__period *period);
-bool hf__job_note_parse(hf__period *period, const char *note);
+bool hf__job_note_parse(hf__period *period, int64_t *clock_ms, const char *note);
 
 #endif

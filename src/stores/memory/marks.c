@@ -7,6 +7,7 @@
 
 #include "base/error.h"
 #include "base/time/clock.h"
+#include "stores/shared/note.h"
 
 mark_row *hf__mark_table_find(mark_table *marks, const char *name, size_t len)
 {
@@ -66,6 +67,7 @@ static mark_row *row_new(const hf_request *request, const hf_holder *holder, int
         .result_len = request->result_len,
         .holder = *holder,
     };
+    hf__replace_note(&row->mark.info.holder, request);
     row->mark.info.holder.since_ms = hf__wall_us() / HF_US_PER_MS;
     return row;
 }

@@ -130,7 +130,7 @@ static const char view[] =
 /* The assignments run from left to right, so `tries` sees the old row. */
 #define WRITE_MARK(condition)                                                                                          \
     "INSERT INTO holdfast_mark (name,id,digest,done,tries,fence,expires_us,written_us,host,program,note,pid,result)"   \
-    " SELECT c.name,c.id,?3,?4,1,c.ticket," NOW "+?5," NOW ",c.host,c.program,c.note,c.pid,?6"                         \
+    " SELECT c.name,c.id,?3,?4,1,c.ticket," NOW "+?5," NOW ",c.host,c.program,COALESCE(NULLIF(?8,''),c.note),c.pid,?6" \
     " FROM holdfast_claim c WHERE " condition " ON DUPLICATE KEY UPDATE"                                               \
     " tries=IF(holdfast_mark.expires_us>VALUES(written_us),tries+(holdfast_mark.id<>?2),1),id=?2,digest=?3,done=?4,"   \
     "fence=VALUES(fence),expires_us=VALUES(expires_us),written_us=VALUES(written_us),host=VALUES(host),"               \

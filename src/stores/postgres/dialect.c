@@ -168,7 +168,7 @@ const char hf__postgres_prepare[] =
 /* Statements on holdfast_mark are not prepared, because the table may be added during the session. */
 #define WRITE_MARK(from)                                                                                               \
     "INSERT INTO holdfast_mark (name,id,digest,done,tries,fence,expires_us,written_us,host,program,note,pid,result)"   \
-    " SELECT c.name,c.id,?3,?4,1,c.ticket," NOW "+?5," NOW ",c.host,c.program,c.note,c.pid,?6"                         \
+    " SELECT c.name,c.id,?3,?4,1,c.ticket," NOW "+?5," NOW ",c.host,c.program,COALESCE(NULLIF(?8,''),c.note),c.pid,?6" \
     " FROM " from " ON CONFLICT (name) DO UPDATE SET"                                                                  \
     " tries=CASE WHEN holdfast_mark.expires_us>excluded.written_us"                                                    \
     " THEN holdfast_mark.tries+(holdfast_mark.id<>?2)::int ELSE 1 END,id=?2,digest=?3,done=?4,"                        \

@@ -3,6 +3,8 @@
 #ifndef HF_STORES_COMMON_NOTE_H
 #define HF_STORES_COMMON_NOTE_H
 
+#include <stdio.h>
+
 #include <holdfast/store.h>
 
 /* The claim's own, or else its client's. Never NULL. */
@@ -11,6 +13,13 @@ static inline const char *hf__claim_note(const hf_claim *claim, const hf_store_e
     const char *note = claim->note != NULL ? claim->note : env->note;
 
     return note != NULL ? note : "";
+}
+
+/* For the holder of a mark, if the completion has a note of its own. */
+static inline void hf__replace_note(hf_holder *holder, const hf_request *request)
+{
+    if (request->note != NULL)
+        snprintf(holder->note, sizeof holder->note, "%s", request->note);
 }
 
 #endif

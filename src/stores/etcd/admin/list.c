@@ -115,6 +115,7 @@ static void add_mark(reading *r, const hf__etcd_kv *kv)
 
     if (!hf__etcd_value_read(&key.value, kv->value) || !cut_prefix(r, &name) || hf__etcd_entry_is_overdue(r->op, &key))
         return;
+    hf__etcd_correct_times(r->op, &key.value);
     mark = hf__etcd_mark_of(&key.value).info;
     mark.name = name.at;
     mark.name_len = name.len;

@@ -4,6 +4,7 @@
 
 #include "stores/etcd/session/lease.h"
 #include "stores/etcd/session/overdue.h"
+#include "stores/shared/note.h"
 
 #define DELETE_LATER_MAX_MS 10000 /* for longer times the rounding is not worth a request */
 
@@ -167,6 +168,7 @@ static int write_result(hf__etcd_op *op, const hf_request *request, hf__etcd_cla
     value.lease_ms = hf__mark_lifetime_ms(request);
     value.fence = claim->value.fence;
     memcpy(value.holder.note, claim->value.holder.note, sizeof value.holder.note);
+    hf__replace_note(&value.holder, request);
     value.result = (hf__bytes){request->result, request->result_len};
     return write_mark(op, claim, key, &value, &claim->finished);
 }

@@ -136,9 +136,9 @@ static bool read_array(hf__bytes message, int field, void *array, size_t size)
 }
 
 /* Renewals write nothing, so an active claim that is older than its lease must have been renewed. */
-static int64_t estimate_left_ms(const hf__etcd_value *value, int64_t written_ms)
+static int64_t estimate_left_ms(const hf__etcd_value *value)
 {
-    int64_t age_ms = hf__wall_us() / HF_US_PER_MS - written_ms;
+    int64_t age_ms = hf__wall_us() / HF_US_PER_MS - value->written_ms;
 
     if (age_ms >= value->lease_ms)
         return value->state == HF__ETCD_ACTIVE ? value->lease_ms : 0;
@@ -158,8 +158,9 @@ bool hf__etcd_value_read(hf__etcd_value *value, hf__bytes bytes)
     value->limit = read_number(bytes, LIMIT, 0, HF_LIMIT_MAX);
     value->weight = read_number(bytes, WEIGHT, 1, HF_LIMIT_MAX);
     value->fence = read_number(bytes, FENCE, 0, INT64_MAX);
-    value->lease_ms = read_number(bytes, LEASE_MS, 0, 2 * HF_LEASE_MAX_MS);
-    holder->left_ms = estimate_left_ms(value, read_number(bytes, WRITTEN_MS, 0, INT64_MAX));
+    value->lease_ms = read_number(bytes, LEASE_MS, 0, 4 * HF_LEASE_MAX_MS); /* a yearly job is recorded for three */
+    value->written_ms = read_number(bytes, WRITTEN_MS, 0, INT64_MAX / 2);
+    holder->left_ms = estimate_left_ms(value);
     holder->since_ms = read_number(bytes, SINCE_MS, 0, INT64_MAX);
     holder->pid = read_number(bytes, PID, 0, INT64_MAX);
     hf__bytes_copy(holder->host, sizeof holder->host, hf__pb_bytes(bytes, HOST));

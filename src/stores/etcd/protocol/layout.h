@@ -48,12 +48,13 @@ typedef struct hf__etcd_value {
     hf__etcd_state state;
     int            kind, mode; /* kind 0: another library's claim */
     int64_t        limit, weight;
-    int64_t        fence;    /* 0: the revision that wrote this value */
-    int64_t        lease_ms; /* counted from the write */
-    hf_holder      holder;   /* left_ms is an estimate from the wall clocks of writer and reader */
-    int64_t        end_ms;   /* on the servers' wall clock; 0: only the lease ends the key */
-    int64_t        term;     /* in which that lease was granted */
-    int64_t        token_at; /* for a kept name that was an overdue token: the revision that wrote the token */
+    int64_t        fence;      /* 0: the revision that wrote this value */
+    int64_t        lease_ms;   /* counted from the write */
+    hf_holder      holder;     /* left_ms is an estimate from the wall clocks of writer and reader */
+    int64_t        written_ms; /* as read: on the writer's wall clock */
+    int64_t        end_ms;     /* on the servers' wall clock; 0: only the lease ends the key */
+    int64_t        term;       /* in which that lease was granted */
+    int64_t        token_at;   /* for a kept name that was an overdue token: the revision that wrote the token */
     int64_t        tries;
     unsigned char  digest[HF_DIGEST_SIZE];
     hf__bytes      result;

@@ -2,6 +2,7 @@
 /* See overdue.h. */
 #include "stores/etcd/session/overdue.h"
 
+#include <stdlib.h>
 #include <sys/param.h>
 
 #include "base/time/clock.h"
@@ -10,6 +11,7 @@
 
 #define CLOCK_VALID_MS 60000
 #define CLOCK_RETRY_MS 5000
+#define CLOCK_ERROR_MS 5000 /* of a measurement: the servers tell whole seconds, and may be far away */
 
 static int64_t now_ms(void)
 {
@@ -108,4 +110,19 @@ int64_t hf__etcd_limit_to_end(hf__etcd_op *op, const hf__etcd_value *value, int6
     clock = server_clock(op);
     rest_ms = clock.known ? value->end_ms - now_ms() - clock.max_offset_ms : value->holder.left_ms;
     return MIN(left_ms, rest_ms);
+}
+
+void hf__etcd_correct_times(hf__etcd_op *op, hf__etcd_value *value)
+{
+    int64_t        written_ms = value->end_ms - value->lease_ms, left_ms;
+    hf__etcd_clock clock;
+
+    if (value->end_ms == 0)
+        return;
+    if (llabs(written_ms - value->written_ms) > CLOCK_ERROR_MS)
+        value->holder.since_ms = written_ms;
+    clock = server_clock(op);
+    left_ms = value->end_ms - (clock.known ? now_ms() + clock.max_offset_ms : hf__wall_us() / HF_US_PER_MS);
+    if (llabs(left_ms - value->holder.left_ms) > CLOCK_ERROR_MS || value->holder.since_ms == written_ms)
+        value->holder.left_ms = MAX(left_ms, 0);
 }

@@ -22,4 +22,7 @@ int hf__etcd_end_overdue(hf__etcd_op *op, const char *key, const hf__etcd_entry 
 /* Shortens the rest of a key's lease to the time for which no client finds the key overdue. */
 int64_t hf__etcd_limit_to_end(hf__etcd_op *op, const hf__etcd_value *value, int64_t left_ms);
 
+/* For a listing: gives a mark's times by the servers' clock, if that of its writer or its reader is wrong. */
+void hf__etcd_correct_times(hf__etcd_op *op, hf__etcd_value *value);
+
 #endif

@@ -84,7 +84,7 @@ static void add_last_args(hf__operation *op, const hf__script *script)
     hf__resp_digest(&op->text, claim->once->digest);
     hf__resp_number(&op->text, claim->fence);
     hf__resp_number(&op->text, claim->once->keep_ms);
-    hf__client_info_write(&op->store->client_info, &op->text, "", claim->note);
+    hf__client_info_write(&op->store->client_info, &op->text, "", request->note != NULL ? request->note : claim->note);
     hf__resp_bytes(&op->text, request->result_len > 0 ? request->result : "", request->result_len);
     hf__resp_text(&op->text, request->complete ? "done" : request->try_end == HF_TRY_FAILED ? "failed" : "unused");
 }

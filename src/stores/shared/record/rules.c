@@ -63,6 +63,7 @@ static int write_mark(hf__change *change, const hf__record_claim *own)
                           .fence = request->claim->fence,
                           .result_len = request->result_len,
                           .holder = own->holder};
+    hf__replace_note(&mark.info.holder, request);
     mark.info.holder.since_ms = change->at.likely_us / HF_US_PER_MS;
     hf__record_remove_mark(record);
     record->mark = mark;

@@ -58,12 +58,14 @@ void hf__zk_mark_note_folders(hf__zk_op *op, int rc)
 /* The write raises the bucket's version, which the sweep checks. A mark without a try expires at once. */
 static void write_mark(hf__zk_op *op, hf__zk_change guard, int bucket_version, hf__stored_mark *mark)
 {
-    const hf_claim *requested = op->request->claim;
-    hf__buffer      data = {0};
+    hf_claim   requested = *op->request->claim;
+    hf__buffer data = {0};
 
+    if (op->request->note != NULL)
+        requested.note = op->request->note;
     mark->info.holder.left_ms = mark->info.done || mark->info.tries > 0 ? hf__mark_lifetime_ms(op->request) : 0;
-    memcpy(mark->digest, requested->once->digest, HF_DIGEST_SIZE);
-    if (hf__zk_mark_format(mark, op->zk->base.env, requested, &data)) {
+    memcpy(mark->digest, requested.once->digest, HF_DIGEST_SIZE);
+    if (hf__zk_mark_format(mark, op->zk->base.env, &requested, &data)) {
         int           type = op->claim->has_mark ? HF__ZK_SET_OP : HF__ZK_CREATE_OP;
         hf__zk_change changes[] = {
             guard,

@@ -54,11 +54,11 @@ enum hf__db_statement {
     HF__DB_DELETE_ROWS,       /* (before) and a list of names: deletes the rows that are still that old */
 
     /* These directly follow a JOIN or an ENTER in its transaction, and act only if it has entered the claim.
-     * `outcome` and `mark` are the groups of stores/shared/sql/mark.h. */
+     * `outcome` and `mark` are the groups of stores/shared/sql/mark.h. An empty `note` stands for the claim's. */
     HF__DB_DETACH,    /* (name id) */
-    HF__DB_COUNT_TRY, /* (outcome tries): writes the mark, unless it refuses the claim or has counted it */
-    HF__DB_FIRST_TRY, /* (outcome): writes the mark if the name has none */
-    HF__DB_MARK_DONE, /* (outcome); with a writable CTE it needs no ENTER, and also does CLEAR */
+    HF__DB_COUNT_TRY, /* (outcome tries note): writes the mark, unless it refuses the claim or has counted it */
+    HF__DB_FIRST_TRY, /* (the same): writes the mark if the name has none */
+    HF__DB_MARK_DONE, /* (the same); with a writable CTE it needs no ENTER, and also does CLEAR */
 
     HF__DB_CREATE_ROW_ONCE, /* (name digest tries id): CREATE_ROW, unless the mark refuses the claim */
     HF__DB_TICKET_ONCE,     /* (name digest tries id): TICKET, on the same condition */

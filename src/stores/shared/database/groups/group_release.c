@@ -24,7 +24,7 @@ bool hf__group_takes_release(const hf_request *request)
     if (request->unanswered || hf__cookie_in_doubt(claim->mark) || claim->mark == 0 || claim->detached)
         return false;
     return request->try_end == HF_TRY_NONE && !request->to_shared && request->keep_ms <= 0 &&
-           request->result_len <= RESULT_MOST;
+           request->result_len <= RESULT_MOST && request->note == NULL;
 }
 
 static void unlock_row(const hf__db_group *group, size_t index, hf__batch *rows)

@@ -45,10 +45,11 @@ int hf__db_create_marks(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_requ
 
 void hf__db_add_write_mark(hf__batch *batch, int statement, const hf_request *request)
 {
-    hf__sql_value args[] = {[HF__SQL_OUTCOME_ARGS] = HF__NUMBER(request->claim->once->tries)};
+    const char   *note = request->note != NULL ? request->note : "";
+    hf__sql_value args[] = {[HF__SQL_OUTCOME_ARGS] = HF__NUMBER(request->claim->once->tries), HF__TEXT(note)};
 
     hf__sql_outcome_args(request, args);
-    hf__batch_add(batch, statement, args, HF__SQL_OUTCOME_ARGS + 1);
+    hf__batch_add(batch, statement, args, HF__SQL_OUTCOME_ARGS + 2);
 }
 
 static int read_mark(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request, hf__sql_value name,
