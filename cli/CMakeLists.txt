@@ -39,6 +39,7 @@ add_executable(holdfast_cli
   common/help.c
   common/holder.c
   common/log.c
+  common/lost_output.c
   common/probe_file.c
   common/run_metrics.c
   common/secret.c

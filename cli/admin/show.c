@@ -11,10 +11,12 @@
 #include "admin/marks.h"
 #include "common/clock.h"
 #include "common/deadlock.h"
+#include "common/duration.h"
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/holder.h"
 #include "common/log.h"
+#include "common/lost_output.h"
 #include "common/store.h"
 #include "common/subcommands.h"
 #include "common/table.h"
@@ -41,12 +43,15 @@ static const struct table_column job_keys[] = {
     {"last_success_host", TABLE_TEXT},
     {"due_ms", TABLE_NUMBER},
     {"missed", TABLE_BOOLEAN},
+    {"output_lost", TABLE_BOOLEAN},
+    {"skewed_host", TABLE_TEXT},
+    {"skew_ms", TABLE_NUMBER},
 };
 
 static const struct table_column deadlock_keys[] = {{"text", TABLE_TEXT}};
 
 struct listing {
-    bool         json;
+    bool         json, output_lost;
     int64_t      seen, waiters;
     struct table table;
     struct table marks, jobs, deadlocks; /* used for JSON only */
@@ -123,6 +128,7 @@ static bool add_mark(const hf_mark *mark, void *arg)
     struct listing *listing = arg;
 
     listing->seen++;
+    listing->output_lost = listing->output_lost || lost_output(&mark->holder);
     if (listing->json)
         marks_add_json(&listing->marks, mark);
     else
@@ -143,7 +149,7 @@ static bool has_missed(const hf_job *job)
     return clock_epoch_ms() > job->due_ms;
 }
 
-static void add_job_row(struct table *table, const hf_job *job)
+static void add_job_row(struct table *table, const hf_job *job, bool output_lost)
 {
     char *cells[COUNT(job_keys)] = {
         strdup(job->every),
@@ -153,9 +159,22 @@ static void add_job_row(struct table *table, const hf_job *job)
         cell_text(job->success.host, strnlen(job->success.host, sizeof(job->success.host)), true),
         cell_number(job->due_ms),
         cell_number(has_missed(job)),
+        cell_number(output_lost),
+        cell_text(job->skewed_host, strlen(job->skewed_host), true),
+        cell_number(job->skew_ms),
     };
 
     table_row(table, cells);
+}
+
+static void print_skew(const hf_job *job)
+{
+    char *host = text_escape(job->skewed_host, strlen(job->skewed_host)), skew[32];
+
+    duration_format(llabs(job->skew_ms), skew, sizeof(skew));
+    printf("wrong clock:  %s was %s %s the store; synchronise both clocks\n", host != NULL ? host : "a host", skew,
+           job->skew_ms > 0 ? "ahead of" : "behind");
+    free(host);
 }
 
 static void print_job(const hf_job *job)
@@ -169,6 +188,8 @@ static void print_job(const hf_job *job)
         printf("last success: none\n");
     printf("next success: %s by %s\n", has_missed(job) ? "MISSED, was due" : "due",
            holder_time(job->due_ms, due, sizeof(due)));
+    if (job->skew_ms != 0)
+        print_skew(job);
     free(holder);
 }
 
@@ -192,8 +213,10 @@ static int collect(hf_client *client, const char *name, struct listing *listing)
     if (job->name_len > 0 && (hf_list(client, job->begun.name, add_period_claim, listing, &err) != HF_OK ||
                               hf_list_marks(client, job->begun.name, add_mark, listing, &err) != HF_OK))
         return log_error(&err);
+    if (lost_output_of(client, job->done.name, &listing->output_lost, &err) != HF_OK)
+        return log_error(&err);
     if (job->name_len > 0 && listing->json)
-        add_job_row(&listing->jobs, job);
+        add_job_row(&listing->jobs, job, listing->output_lost);
     return marks_outcome(hf_list_marks(client, name, add_mark, listing, &err), &err);
 }
 
@@ -209,6 +232,8 @@ static int print(hf_client *client, const char *name, struct listing *listing, c
         return log_errno("cannot print the claims");
     if (listing->job.name_len > 0 && !listing->json)
         print_job(&listing->job);
+    if (listing->output_lost && !listing->json)
+        printf("\nOUTPUT LOST: the work is done, but its output is incomplete; " LOST_OUTPUT_REMEDY "\n");
     if (deadlock != NULL && !listing->json)
         printf("\n%s\n", deadlock);
     return CODE_OK;

@@ -152,7 +152,7 @@ void help_once(void)
         "       or if the default --keep applied\n"
         "  65   NAME is bound to another request\n"
         "  80   all tries have failed\n"
-        "  81   already done, but the output of --result is cut\n"
+        "  81   already done, but that run lost output, or the output of --result is cut\n"
         "\n");
     help_store();
 }

@@ -11,6 +11,7 @@
 #include "common/exit.h"
 #include "common/holder.h"
 #include "common/log.h"
+#include "common/lost_output.h"
 #include "run/run.h"
 
 #define CONFIRM_MAX_MS 30000 /* longest wait for a store that has not answered a completion */
@@ -24,6 +25,10 @@ static int report_done(struct run *run, const hf_error *err, const char *holder,
     bool                      tells = options->verbose || (!options->quiet && (by_default || isatty(STDERR_FILENO)));
     hf_period                 period = once_period(run);
 
+    if (lost_output(&err->holder) && !options->result) {
+        log_message("%s was done %s, but its output is incomplete; " LOST_OUTPUT_REMEDY, run->escaped_name, holder);
+        return CODE_CUT;
+    }
     if (tells && options->every != NULL)
         log_message("%s was already done for %s %s in store %s", run->escaped_name, period.label, holder, run->store);
     else if (tells)
@@ -122,13 +127,21 @@ static int confirm(struct run *run, struct outcome *outcome, int64_t until_us)
     return status;
 }
 
+static const char *note_loss(int error, char *note, size_t size)
+{
+    snprintf(note, size, LOST_OUTPUT_NOTE "%s", strerror(error));
+    return error != 0 ? note : NULL;
+}
+
 int once_complete(struct run *run, struct outcome *outcome)
 {
-    hf_error err;
-    size_t   length = result_collect(run);
-    int64_t  left_ms = hf_left(run->lock);
-    int64_t  until_us = clock_now_us() + 1000 * (left_ms < CONFIRM_MAX_MS ? left_ms : CONFIRM_MAX_MS);
-    int      status = hf_complete(run->lock, length > 0 ? run->relay.page->record : "", length, &err);
+    hf_error    err;
+    char        text[sizeof(err.holder.note)];
+    size_t      length = result_collect(run);
+    const char *note = note_loss(result_find_loss(run, outcome), text, sizeof(text));
+    int64_t     left_ms = hf_left(run->lock);
+    int64_t     until_us = clock_now_us() + 1000 * (left_ms < CONFIRM_MAX_MS ? left_ms : CONFIRM_MAX_MS);
+    int status = hf_complete_with_note(run->lock, length > 0 ? run->relay.page->record : "", length, note, &err);
 
     if (status < 0 && hf_error_is_temporary(&err))
         status = confirm(run, outcome, until_us);

@@ -82,6 +82,15 @@ static bool is_drained(const struct copy *copy)
     return copy->written == copy->filled && (copy->closed || (poll(&input, 1, 0) == 1 && input.revents == POLLHUP));
 }
 
+/* NFS reports a full disk only when a descriptor is closed. */
+static void check_close(struct relay_page *page)
+{
+    int fd = dup(STDOUT_FILENO);
+
+    if (fd >= 0 && close(fd) != 0)
+        page->write_errno = errno;
+}
+
 static void report_progress(struct copy *copy)
 {
     int64_t passed_on = copy->received - (int64_t)(copy->filled - copy->written);
@@ -91,6 +100,7 @@ static void report_progress(struct copy *copy)
         copy->state = FLUSHING;
     }
     if (copy->state == FLUSHING && (passed_on >= copy->total || is_drained(copy))) {
+        check_close(copy->page);
         copy->page->needed = !is_drained(copy);
         helper_send(SOCKET, FLUSHED);
         copy->state = LINGERING;
@@ -167,17 +177,19 @@ int relay_start(struct relay *relay)
 int relay_record(struct relay *relay)
 {
     shutdown(relay->socket, SHUT_WR);
+    relay->recorded = true;
     return helper_receive(relay->socket, RECORD_TIMEOUT_MS);
 }
 
-static int await_flush(struct relay *relay, const struct signals *signals)
+static int await_flush(struct relay *relay, const struct signals *signals, int timeout_ms)
 {
     struct pollfd fds[] = {{relay->socket, POLLIN, 0}, {signals->fd, POLLIN, 0}};
     int           answer = 0;
 
     shutdown(relay->socket, SHUT_WR);
     while (answer >= 0 && answer != FLUSHED) {
-        poll(fds, 2, -1);
+        if (poll(fds, 2, timeout_ms) == 0)
+            return ETIME;
         if (fds[0].revents != 0)
             answer = helper_receive(relay->socket, 0);
         else if (signals_is_termination(signals, signals_next(signals)))
@@ -186,13 +198,21 @@ static int await_flush(struct relay *relay, const struct signals *signals)
     return answer == FLUSHED ? relay->page->write_errno : EIO;
 }
 
+int relay_flush(struct relay *relay, const struct signals *signals, int timeout_ms)
+{
+    if (!relay->flushed)
+        relay->error = await_flush(relay, signals, timeout_ms);
+    relay->flushed = relay->error != ETIME;
+    return relay->error;
+}
+
 int relay_finish(struct relay *relay, const struct signals *signals)
 {
     int error = 0;
 
     if (relay->pid > 0) {
-        error = await_flush(relay, signals);
-        if (relay->page->needed)
+        error = relay_flush(relay, signals, -1);
+        if (relay->page->needed || (error == EINTR && relay->recorded))
             close(relay->socket);
         else
             helper_end(relay->pid, relay->socket);

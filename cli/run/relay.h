@@ -27,6 +27,9 @@ struct relay {
     struct relay_page *page;
     pid_t              pid;
     int                socket;
+    bool               recorded; /* the work is done, so the relay outlasts a stop until its reader has the rest */
+    bool               flushed;  /* the output is written or lost, or no longer waited for */
+    int                error;    /* then: 0 or an errno value */
 };
 
 /* Forks the relay. Returns the descriptor that the command writes to, or -1 with errno set. The caller closes it. */
@@ -35,6 +38,10 @@ int relay_start(struct relay *relay);
 /* Call it once, after the command has exited. Returns the length of page->record; HF_RESULT_MAX + 1 if the output was
  * longer; or -1 if the relay has died. It does not wait for the reader. */
 int relay_record(struct relay *relay);
+
+/* Waits at most this long (-1: no limit) until the output is written, or a termination signal arrives. Returns 0,
+ * ETIME if it may be called again, or another errno value. */
+int relay_flush(struct relay *relay, const struct signals *signals, int timeout_ms);
 
 /* Waits until the reader has the command's output, or a termination signal arrives. Returns 0 or an errno value. */
 int relay_finish(struct relay *relay, const struct signals *signals);

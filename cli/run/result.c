@@ -8,14 +8,17 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/clock.h"
 #include "common/companion.h"
 #include "common/exit.h"
 #include "common/log.h"
+#include "common/lost_output.h"
 #include "run/run.h"
 
+#define FLUSH_STEP_MS 50
 #define MARGIN_MS (3 * INT64_C(86400000)) /* covers the default --keep, and the grace of a period */
 
 static const char *companion_of(const struct run *run, int64_t writer, char name[HF_NAME_MAX + 1])
@@ -56,6 +59,35 @@ size_t result_collect(struct run *run)
     return HF_RESULT_MAX;
 }
 
+static bool output_has_reader(void)
+{
+    struct stat file;
+
+    return isatty(STDOUT_FILENO) ||
+           (fstat(STDOUT_FILENO, &file) == 0 && (S_ISFIFO(file.st_mode) || S_ISSOCK(file.st_mode)));
+}
+
+/* A lease that is not renewed must leave time for the mark. */
+static int await_file(struct run *run)
+{
+    int64_t needed_ms = hf_left(run->lock) / 3;
+    int     error;
+
+    while ((error = relay_flush(&run->relay, &run->signals, FLUSH_STEP_MS)) == ETIME && hf_left(run->lock) > needed_ms)
+        ;
+    return error;
+}
+
+int result_find_loss(struct run *run, struct outcome *outcome)
+{
+    if (run->options.no_result)
+        return 0;
+    bool has_reader = output_has_reader();
+    int  error = has_reader ? relay_flush(&run->relay, &run->signals, 0) : await_file(run);
+    outcome->ended = outcome->ended || error == EINTR;
+    return has_reader && error != EIO ? 0 : error; /* a reader may be slow, or close early */
+}
+
 static bool copy_done(const hf_mark *mark, void *done)
 {
     *(bool *)done = mark->done;
@@ -91,8 +123,11 @@ int result_print(struct run *run, const hf_holder *writer)
     sigprocmask(SIG_SETMASK, &blocked, NULL);
     if (length < HF_RESULT_MAX || is_whole(run, writer))
         return result_check_output(error);
-    log_message("%s is done, but its result is cut: the output reached 64 KiB, or could not be recorded; let the "
-                "command save long output elsewhere, or accept it with -E %d=0",
-                run->escaped_name, CODE_CUT);
+    log_message("%s is done, but its result is cut: the output reached 64 KiB, or could not be recorded; %s, or accept "
+                "it with -E %d=0",
+                run->escaped_name,
+                lost_output(writer) ? "the run lost output too, so repeat it with --force"
+                                    : "let the command save long output elsewhere",
+                CODE_CUT);
     return CODE_CUT;
 }

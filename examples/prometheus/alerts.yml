@@ -81,6 +81,26 @@ groups:
             Run "holdfast show NAME". If the job is held, it may hang. If its last run is recent, read the job's log.
             Otherwise repair its timer. If the job is retired, run "holdfast break 'NAME#holdfast-job'".
 
+      - alert: HoldfastOutputLost
+        expr: max by (store, name) (holdfast_job_output_lost) == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: "The job {{ $labels.name }} has succeeded, but its output is incomplete"
+          action: >-
+            Run "holdfast show NAME" for the host and the cause, such as a full disk. Then print the output with
+            "holdfast once --result", or repeat the job with --force if that is safe.
+
+      - alert: HoldfastClockWrong
+        expr: max by (store, host) (abs(holdfast_job_clock_skew_seconds)) > 60
+        labels:
+          severity: warning
+        annotations:
+          summary: "The clock of {{ $labels.host }} differed from the store's when it ran a periodic job"
+          action: >-
+            Synchronise the clocks of that host and of the store. Its run may have had the wrong period; "holdfast show
+            NAME" gives the label. The alert ends when each such job has succeeded with a right clock.
+
       - alert: HoldfastJobsUnknown
         expr: max by (store) (holdfast_store_jobs_listed) == 0
         for: 5m

@@ -83,13 +83,25 @@ foreach(store redis redis-sentinel redis-cluster redlock zookeeper etcd mysql po
   add_dependencies(check-hosts check-hosts-${store})
 endforeach()
 
-set(supersede ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_supersede.py TIMEOUT 240 ENV ${env})
-hf_test_command(NAME cli-supersede COMMAND ${supersede})
-foreach(store redis:HF_TEST_REDIS redlock:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND etcd:HF_TEST_ETCD
+# What a run leaves in the store for later callers.
+set(records test_supersede.py test_lost_output.py)
+if(NOT HF_SANITIZE AND NOT HF_STATIC)
+  list(APPEND records test_wrong_clock.py)
+endif()
+list(TRANSFORM records PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+hf_test_command(NAME cli-records COMMAND ${pytest} ${records} TIMEOUT 240 ENV ${env})
+foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND etcd:HF_TEST_ETCD
               zookeeper:ZOOKEEPER_LIB)
   string(REGEX MATCH "(.*):(.*)" store ${store})
   if(${CMAKE_MATCH_2})
-    hf_test_command(NAME cli-supersede-${CMAKE_MATCH_1}
-                    COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@${query_${CMAKE_MATCH_1}} ${supersede} LONG)
+    hf_test_command(NAME cli-records-${CMAKE_MATCH_1}
+                    COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${pytest} ${records}
+                    TIMEOUT 400 ENV ${env} LONG)
   endif()
 endforeach()
+if(HF_TEST_REDIS)
+  hf_test_command(NAME cli-records-redlock
+                  COMMAND with_store redlock env HF_STORE=@URL@${query_redlock} ${pytest}
+                          ${CMAKE_CURRENT_SOURCE_DIR}/test_supersede.py
+                  TIMEOUT 240 ENV ${env} LONG)
+endif()

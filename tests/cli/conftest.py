@@ -11,6 +11,7 @@ import shutil
 import signal
 import socket
 import sqlite3
+import struct
 import subprocess
 import tempfile
 import time
@@ -89,6 +90,12 @@ class Sandbox:
                 return file.read()
         except FileNotFoundError:
             return ""
+
+    def with_clock(self, seconds):
+        """Returns an environment whose wall clock is this far ahead. A further call moves the same clock."""
+        with open(os.open(self.path("clock"), os.O_WRONLY | os.O_CREAT, 0o600), "wb") as file:
+            file.write(struct.pack("q", seconds * 1_000_000))
+        return dict(self.env, LD_PRELOAD=os.environ["HF_SKEW_LIBRARY"], HF_SKEW=self.path("clock"))
 
     def touch(self, name):
         """Creates an empty file, which a script may wait for."""

@@ -57,7 +57,7 @@ if SKEW_LIBRARY:
 
     @pytest.mark.parametrize("seconds", [-3600, 3600])
     def test_a_wrong_clock_blocks_no_later_caller(box, seconds):
-        wrong = dict(box.env, LD_PRELOAD=SKEW_LIBRARY, HF_SKEW=str(seconds))
+        wrong = box.with_clock(seconds)
         assert [box.wait(deploy(box, 1, env=env)) for env in (box.env, wrong, box.env)] == [0, 0, 0]
 
 

@@ -96,3 +96,16 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: '{store="denied"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_job_output_lost{store="s", name="cut"}', values: 1x10}
+      - {series: 'holdfast_job_output_lost{store="s", name="whole"}', values: 0x10}
+      - {series: 'holdfast_job_clock_skew_seconds{store="s", name="cut", host="behind"}', values: -3600x10}
+      - {series: 'holdfast_job_clock_skew_seconds{store="s", name="whole", host="close"}', values: 15x10}
+    promql_expr_test:
+      - expr: count by (alertname, name, host) (ALERTS{alertstate="firing", store="s"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="HoldfastOutputLost", name="cut"}', value: 1}
+          - {labels: '{alertname="HoldfastClockWrong", host="behind"}', value: 1}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: MIT */
+/* If `once` could not write the output of work that is done, the note of the mark says so, and why. */
+#ifndef CLI_LOST_OUTPUT_H
+#define CLI_LOST_OUTPUT_H
+
+#include <holdfast.h>
+
+#define LOST_OUTPUT_NOTE "holdfast lost output: "
+#define LOST_OUTPUT_REMEDY "print its first 64 KiB with 'holdfast once --result', or run the job again with --force"
+
+bool lost_output(const hf_holder *writer);
+
+/* Reads the mark of this name, unless the name is empty. Returns HF_OK or a failure. */
+int lost_output_of(hf_client *client, const char *name, bool *lost, hf_error *err);
+
+#endif

@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: MIT
+"""When a job is due if one host's clock is wrong, on the store $HF_STORE (default: SQLite)."""
+
+import json
+import os
+import socket
+import time
+
+import pytest
+
+from conftest import AWAIT_GO, until
+
+HOUR, DAY = 3600, 86400
+SKEWS = [8 * HOUR, -8 * HOUR, 3650 * DAY, -3650 * DAY]
+HOURLY = ("--every=hour", f"--offset={int(time.time() + HOUR / 2) % HOUR}s")  # now is the middle of these two
+DAILY = ("--every=day", "--zone=UTC", f"--offset={int(time.time() + DAY / 2) % DAY}s")
+
+
+def job_of(box, name=None, **how):
+    return json.loads(box.run("show", "--json", name or box.name, **how).out)["jobs"][0]
+
+
+def due_of_control(box, schedule, command="true"):
+    box.run("once", *schedule, f"{box.name}-control", command)
+    return job_of(box, f"{box.name}-control")["due_ms"]
+
+
+@pytest.mark.parametrize("every, seconds", [("1s", 1), ("day", DAY), ("7d", 7 * DAY), ("360d", 360 * DAY)])
+def test_a_right_clock_moves_nothing(box, every, seconds):
+    assert box.code("once", "--every", every, "--zone=UTC", box.name, "true") == 0
+    job = job_of(box)
+    assert (job["skew_ms"], job["skewed_host"]) == (0, None)
+    assert seconds - 30 < (job["due_ms"] - job["last_success_ms"]) / 1000 < 2 * seconds + 30
+
+
+@pytest.mark.parametrize("skew", [8 * HOUR, 3650 * DAY])
+def test_a_clock_that_is_ahead_silences_nothing(box, skew):
+    assert box.code("once", "--every=1s", box.name, "true", env=box.with_clock(skew)) == 0
+    until(lambda: job_of(box)["missed"], "the job is missed")
+    assert box.code("once", "--every=1s", box.name, "false") == 1
+    shown = box.run("show", box.name).out.decode()
+    assert "MISSED" in shown and f"wrong clock:  {socket.gethostname()} was " in shown
+    assert f'name="{box.name}",host="{socket.gethostname()}"' in box.run("metrics").out.decode()
+
+
+if os.environ.get("HF_STORE"):  # SQLite has no clock of its own
+
+    @pytest.mark.parametrize("command", ["true", "false"])
+    @pytest.mark.parametrize("skew", SKEWS)
+    def test_a_run_counts_for_the_time_of_the_store(box, skew, command):
+        box.run("once", *HOURLY, box.name, command, env=box.with_clock(skew))
+        job = job_of(box)
+        assert job["due_ms"] == due_of_control(box, HOURLY, command) and not job["missed"]
+        assert abs(job["skew_ms"] / 1000 - skew) < 60
+        assert box.code("once", *HOURLY, box.name, "true") == 0 and job_of(box)["skew_ms"] == 0
+
+    @pytest.mark.parametrize("skew", SKEWS)
+    def test_the_clock_is_corrected_during_the_run(box, skew):
+        run = box.hold(box.name, *HOURLY, subcommand="once", script=AWAIT_GO, env=box.with_clock(skew))
+        box.with_clock(0)
+        box.touch("go")
+        assert box.wait(run) == 0 and job_of(box)["due_ms"] == due_of_control(box, HOURLY)
+
+    @pytest.mark.parametrize("skew", SKEWS[:2])
+    def test_a_wrong_clock_with_the_right_label_moves_nothing(box, skew):
+        assert box.code("once", *DAILY, box.name, "true", env=box.with_clock(skew)) == 0
+        assert job_of(box)["due_ms"] == due_of_control(box, DAILY)
+
+    @pytest.mark.parametrize("skew", SKEWS)
+    def test_the_clock_of_the_monitor_is_wrong(box, skew):
+        assert box.code("once", *HOURLY, box.name, "true") == 0
+        seen = job_of(box, env=box.with_clock(skew))
+        assert (seen["due_ms"] - skew * 1000, seen["missed"], seen["skew_ms"]) == (job_of(box)["due_ms"], False, 0)
