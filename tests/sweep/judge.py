@@ -2,6 +2,7 @@
 """Reads the log that the jobs have written. Its lines are:
 
 begin WHO, end WHO   a job's first and last step. A job that has lost its lock is stopped, and has no end
+unnumbered WHO       the job has a permit, but not its number
 force WHO            WHO may remove one mark from now on
 forgot WHO           WHO has removed the mark, and all earlier callers have ended
 """
@@ -11,10 +12,10 @@ import itertools
 
 def overlaps(log):
     running = set()
-    for event, who in log:
+    for at, (event, who) in enumerate(log):
         if event == "begin":
             yield from (f"overlap: {who} began during the job of {other}" for other in running)
-            if ["end", who] in log:
+            if [step for step, name in log[at + 1 :] if name == who][:1] == ["end"]:  # a standby may begin again
                 running.add(who)
         elif event == "end":
             running.remove(who)

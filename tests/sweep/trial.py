@@ -14,8 +14,16 @@ from pathlib import Path
 import judge
 from library import Failed
 from relay import Relay
+from rows import VIEWS
 
-JOB = 'echo begin $0 >>$1; echo $0; echo working >&2; read -r code && echo end $0 >>$1; exit "$code"'
+JOB = """
+[ "${HOLDFAST_PERMIT-none}" ] || echo unnumbered $0 >>$1
+echo begin $0 >>$1
+echo $0
+echo working >&2
+read -r code && echo end $0 >>$1
+exit "$code"
+"""
 serial = itertools.count()
 
 
@@ -70,6 +78,7 @@ class Trial:
 
     def judge(self):
         self.wrongs += [*judge.overlaps(self.lines), *judge.older_releases(self.lines)]
+        self.require(["unnumbered", "subject"] not in self.lines, "HOLDFAST_PERMIT is empty")
         if runs := self.scene.runs_per_mark:  # a lease that ends between the work and its mark permits a second run
             (self.doubts if self.was_slow else self.wrongs).extend(judge.surplus_runs(self.lines, runs))
         if self.failure and not self.may_fail():
@@ -113,7 +122,8 @@ class Trial:
 
     def returned(self, function, overtime):
         self.called.add(function)
-        if overtime > self.timeout + self.slack:
+        replies = len(self.relay.messages) if self.row in VIEWS else 1  # these have a timeout for each
+        if overtime > replies * self.timeout + self.slack:
             self.doubts.append(f"deadline: {function} took {overtime:.1f} s beyond its wait")
 
     def command(self, line, url, who, work, expect):
