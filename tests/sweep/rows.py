@@ -21,7 +21,10 @@ from subjects import acquire, command, end_wait, free_while_held, job, listings,
 
 
 class Row:
-    """`kind` is that of the lock. A subject that `persists` must succeed in spite of the fault."""
+    """`kind` is that of the lock. A subject that `persists` must succeed in spite of the fault.
+
+    `covers` has only what the subject calls itself. A function that a subcommand calls needs a row of its own.
+    """
 
     def __init__(self, name, covers, subject, scene=Scene, kind="mutex", needs="", persists=True):
         self.name, self.subject, self.scene, self.kind, self.persists = name, subject, scene, kind, persists
@@ -58,7 +61,7 @@ COMMANDS = [
     single("run-busy", "run", command("run -n --watchdog {lease} {name} {job}", expect=(75,)), Busy),
     Row("supersede", "run", job("run --supersede", expect=(0, 77)), Overtaken),
     Row("sequence", "run", job("run --supersede --sequence 2"), Numbered, needs="once --sequence"),
-    Row("once", "once hf_complete_with_note", job("once"), kind="once"),
+    Row("once", "once", job("once"), kind="once"),
     Row("once-force", "once", job("once --force"), Forced, "once"),
     Row("once-tries", "once", job("once --tries 2", expect=(1, 80)), kind="tries"),
     Row("once-every", "once", job(f"once {DAILY}"), kind="job"),
@@ -86,6 +89,7 @@ FUNCTIONS = [
     single("hf_cancel", "hf_cancel", end_wait("hf_cancel"), Busy),
     single("hf_stop", "hf_acquire_stoppable hf_stop_request", end_wait("hf_stop_request"), Busy, "writer"),
     Row("hf_once", "hf_once hf_complete", acquire, kind="once"),
+    Row("hf_once-note", "hf_complete_with_note", subjects.complete_with_note, kind="once"),
     Row("hf_once-waiter", "hf_once", acquire, Queue, "once"),
     Row("hf_forget", "hf_forget", subjects.forget, Forced, "once"),
     Row("hf_forget-period", "hf_forget_stoppable", subjects.forget_stoppable, Forced, "job"),

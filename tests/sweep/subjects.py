@@ -105,6 +105,13 @@ acquire = program(run_job)
 
 
 @program
+def complete_with_note(trial, client, lock):
+    if enter(trial, client, lock):
+        work_under(trial, client, lock)
+        client.call("hf_complete_with_note", lock, b"subject", c_size_t(7), b"a note", expect=OK_OR_PENDING)
+
+
+@program
 def close_while_held(trial, client, lock):
     enter(trial, client, lock)
     work_under(trial, client, lock)
