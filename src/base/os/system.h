@@ -43,8 +43,9 @@ bool hf__os_wipe_on_fork(void *pages, size_t size);
 /* ---- Files ---- */
 
 typedef struct hf__file_system {
-    bool    local;    /* file locks and shared mappings are known to work on it */
-    char    type[24]; /* its name, or else its number */
+    bool    local;     /* file locks and shared mappings are known to work on it */
+    char    type[24];  /* its name, or else its number */
+    bool    unlimited; /* it has no size, and reports no free bytes */
     int64_t free_bytes;
 } hf__file_system;
 
@@ -53,6 +54,18 @@ int hf__os_file_system(const char *path, hf__file_system *fs);
 
 /* Opens a folder for fstatat(). Returns the descriptor, or -1 with errno. */
 int hf__os_open_folder(const char *path);
+
+/* Creates a file without a name on the folder's file system. Returns the descriptor, or -1. */
+int hf__os_open_unnamed(const char *folder);
+
+/* Gives blocks to the first bytes of a file. Others may write to it meanwhile. Returns 0 or an errno. */
+int hf__os_allocate(int fd, int64_t bytes);
+
+/* fdatasync(), or else fsync(). */
+bool hf__os_sync_data(int fd);
+
+/* Renames a file atomically, unless `to` exists or the system has no such call. */
+bool hf__os_rename_no_replace(const char *from, const char *to);
 
 struct stat;
 

@@ -11,6 +11,7 @@
 #include "base/os/system.h"
 #include "stores/shared/findings.h"
 #include "stores/sqlite/connection/query.h"
+#include "stores/sqlite/connection/reserve.h"
 
 #define WAL_LARGE (INT64_C(64) << 20)
 #define FREE_SPACE_LOW (INT64_C(16) << 20)
@@ -59,8 +60,7 @@ static void check_file(const hf__conn *conn, hf__findings *findings)
         hf__report(findings, fs.local ? HF_FINE : HF_DANGER, "file system", "%s",
                    fs.local ? fs.type : "not known to be local: locks may not exclude each other");
         hf__report(findings, left < FREE_SPACE_LOW ? HF_DANGER : HF_FINE, "free space", "%lld MiB%s",
-                   (long long)(left >> 20),
-                   left < FREE_SPACE_LOW ? ": on a full disk, locks cannot be acquired or released" : "");
+                   (long long)(left >> 20), left < FREE_SPACE_LOW ? ": on a full disk, only the reserve is left" : "");
     }
 }
 
@@ -75,6 +75,25 @@ static void check_wal(const hf__conn *conn, hf__findings *findings)
     hf__report(findings, st.st_size > WAL_LARGE ? HF_NOTABLE : HF_FINE, "write-ahead log", "%lld KiB%s",
                (long long)(st.st_size >> 10),
                st.st_size > WAL_LARGE ? ": a long-running or stopped reader prevents checkpoints" : "");
+}
+
+static int check_reserve(hf__conn *conn, hf__findings *findings, hf_error *err)
+{
+    int64_t left;
+    int     status = hf__reserve_left(conn, &left, err);
+    bool    low = left < HF__ROOM_FOR_ONCE;
+
+    if (status == HF_OK)
+        hf__report(findings, low ? HF_NOTABLE : HF_FINE, "reserve", "%lld KiB for locks and marks%s",
+                   (long long)(left >> 10), low ? ": on a full disk, new names are refused" : "");
+    return status;
+}
+
+static void check_fifo(const hf__fifos *fifos, hf__findings *findings)
+{
+    if (fifos->self.inode == 0)
+        hf__report(findings, HF_DANGER, "inodes",
+                   "none left: waiters poll, and a dead holder's locks last until their leases end");
 }
 
 static int check_pragmas(hf__conn *conn, hf__findings *findings, hf_error *err)
@@ -150,9 +169,12 @@ int hf__sqlite_check(hf__conn *conn, const hf__fifos *fifos, int64_t deadline_us
     if (status != HF_OK)
         return status;
     check_file(conn, &findings);
+    check_fifo(fifos, &findings);
+    status = check_reserve(conn, &findings, err);
     check_wal(conn, &findings);
     check_write_queue(&findings);
-    status = check_pragmas(conn, &findings, err);
+    if (status == HF_OK)
+        status = check_pragmas(conn, &findings, err);
     if (status == HF_OK)
         status = check_claims(conn, fifos, &findings, err);
     if (status == HF_OK)

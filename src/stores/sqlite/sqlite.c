@@ -21,6 +21,7 @@
 #include "stores/sqlite/check.h"
 #include "stores/sqlite/connection/conn.h"
 #include "stores/sqlite/connection/fork_registry.h"
+#include "stores/sqlite/connection/reserve.h"
 #include "stores/sqlite/files/fifo.h"
 #include "stores/sqlite/files/listener.h"
 #include "stores/sqlite/files/path.h"
@@ -174,16 +175,26 @@ static int sync_completion(sqlite_store *store, const hf__sqlite_operation *op)
 
 /* ---- Operations -------------------------------------------------------------------------------------------------- */
 
-/* Unlocks the mutex. A group that has failed may have left a verdict. */
+/* A failed transaction may have left a verdict. */
+static int run_alone(sqlite_store *store, hf__sqlite_operation *op)
+{
+    int status, tries = 0;
+
+    do {
+        op->request->verdict = (hf_verdict){.answer = HF_REFUSED};
+        status = op->run(&store->txn, op->request, &op->wakes);
+    } while (status != HF_OK && hf__reserve_recover(&store->conn, &op->request->err, &tries));
+    return status;
+}
+
 static int run_and_unlock(sqlite_store *store, hf__sqlite_operation *op, bool in_group)
 {
     uint64_t commit = ++store->commits.committed;
     int      status = HF_OK;
 
     if (!in_group || !hf__sqlite_group_run(&store->txn, &store->mutex, op, commit)) {
-        op->request->verdict = (hf_verdict){.answer = HF_REFUSED};
         op->commit = commit;
-        status = op->run(&store->txn, op->request, &op->wakes);
+        status = run_alone(store, op);
     }
     hf__fair_mutex_unlock(&store->mutex);
     return status;
@@ -219,12 +230,16 @@ static void run_and_wake(sqlite_store *store, hf_request *request, hf__sqlite_op
 
 static void do_renew(sqlite_store *store, hf_request *request)
 {
+    int tries = 0;
+
     for (size_t i = 0; i < request->count; i++)
         request->renewals[i].answer = HF_RENEWAL_UNKNOWN;
     request->status = lock_for(store, request);
     if (request->status != HF_OK)
         return;
-    request->status = hf__txn_renew(&store->txn, request);
+    do {
+        request->status = hf__txn_renew(&store->txn, request);
+    } while (request->status != HF_OK && hf__reserve_recover(&store->conn, &request->err, &tries));
     hf__fair_mutex_unlock(&store->mutex);
 }
 
@@ -442,7 +457,7 @@ static int sqlite_open(hf_store *base, const hf_url *url, hf_error *err)
                            .env = base->env,
                            .self = store->fifos.self};
     hf__write_queue_open(&store->conn.write_queue, &store->fifos, &store->path);
-    if (base->env->set_life_fd != NULL)
+    if (base->env->set_life_fd != NULL && store->fifos.read_fd >= 0)
         base->env->set_life_fd(base->env->core, store->fifos.read_fd);
     clean_up_dead_clients(store, deadline_us);
     return HF_OK;

@@ -62,3 +62,29 @@ bool hf__os_pin_file(const char *path, struct stat *st, int *pin)
     *pin = -1;
     return lstat(path, st) == 0;
 }
+
+int hf__os_open_unnamed(const char *folder)
+{
+    (void)folder;
+    return -1;
+}
+
+/* APFS and ZFS copy on write, so blocks cannot be set aside. */
+int hf__os_allocate(int fd, int64_t bytes)
+{
+    (void)fd;
+    (void)bytes;
+    return ENOTSUP;
+}
+
+bool hf__os_sync_data(int fd)
+{
+    return fsync(fd) == 0;
+}
+
+bool hf__os_rename_no_replace(const char *from, const char *to)
+{
+    (void)from;
+    (void)to;
+    return false;
+}

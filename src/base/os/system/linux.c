@@ -10,6 +10,7 @@
 #include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -127,6 +128,7 @@ int hf__os_file_system(const char *path, hf__file_system *fs)
         return errno;
     name = hf__linux_local_fs((unsigned long)found.f_type);
     fs->local = name != NULL;
+    fs->unlimited = found.f_blocks == 0;
     fs->free_bytes = (int64_t)found.f_bavail * found.f_bsize;
     if (fs->local)
         snprintf(fs->type, sizeof fs->type, "%s", name);
@@ -138,6 +140,29 @@ int hf__os_file_system(const char *path, hf__file_system *fs)
 int hf__os_open_folder(const char *path)
 {
     return open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+}
+
+int hf__os_open_unnamed(const char *folder)
+{
+    return open(folder, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+}
+
+int hf__os_allocate(int fd, int64_t bytes)
+{
+    return fallocate(fd, 0, 0, (off_t)bytes) == 0 ? 0 : errno;
+}
+
+bool hf__os_sync_data(int fd)
+{
+    return fdatasync(fd) == 0;
+}
+
+/* musl and older glibcs have no renameat2(). */
+bool hf__os_rename_no_replace(const char *from, const char *to)
+{
+    const unsigned no_replace = 1;
+
+    return syscall(SYS_renameat2, AT_FDCWD, from, AT_FDCWD, to, no_replace) == 0;
 }
 
 bool hf__os_pin_file(const char *path, struct stat *st, int *pin)

@@ -12,6 +12,8 @@
 #include "stores/sqlite/connection/dialect.h"
 #include "stores/sqlite/connection/meta.h"
 #include "stores/sqlite/connection/query.h"
+#include "stores/sqlite/connection/reserve.h"
+#include "stores/sqlite/files/spares.h"
 #include "stores/sqlite/files/vfs.h"
 
 #define ROLLBACKS 3 /* tries in a row; the next operation tries again */
@@ -82,11 +84,18 @@ static int conn_commit(void *arg, hf_error *err)
 {
     int status = step_control(arg, HF__CONN_COMMIT, err);
 
-    if (status == HF_OK)
-        end_write(arg);
-    else
+    if (status != HF_OK) {
         conn_rollback(arg);
-    return status;
+        return status;
+    }
+    end_write(arg);
+    hf__reserve_allocate(arg);
+    return HF_OK;
+}
+
+static int conn_require_room(void *arg, int64_t bytes, hf_error *err)
+{
+    return hf__reserve_require(arg, bytes, err);
 }
 
 /* Syncs the write-ahead log. If a checkpoint has reset the log since the commit, it has synced the database. */
@@ -197,6 +206,7 @@ const hf__txn_conn_ops hf__conn_ops = {
     .commit = conn_commit,
     .rollback = conn_rollback,
     .sync = conn_sync,
+    .require_room = conn_require_room,
     .now = conn_now,
     .ticket = conn_ticket,
     .run = conn_run,
@@ -230,6 +240,7 @@ static int set_up(hf__conn *conn, hf_error *err)
     char mode[16];
     int  status = HF_OK;
 
+    hf__spares_clear_way(conn->path, conn->db);
     for (int i = 0; i < HF__CONN_CONTROLS && status == HF_OK; i++)
         status = prepare(conn, control_texts[i], &conn->control[i], err);
     if (status == HF_OK)
@@ -266,12 +277,16 @@ int hf__conn_open(hf__conn *conn, const hf__sqlite_path *path, int64_t deadline_
     if (result == SQLITE_OK) {
         sqlite3_busy_handler(conn->db, keep_waiting, conn);
         status = hf__sqlite_path_same(path, err);
+        hf__vfs_set_opening(path);
         if (status == HF_OK)
             status = set_up(conn, err);
+        hf__vfs_set_opening(NULL);
     } else {
         status = hf__conn_fail(conn, result, err);
     }
-    if (status != HF_OK)
+    if (status == HF_OK)
+        hf__spares_grow_wal(path);
+    else
         hf__conn_close(conn);
     return status;
 }
@@ -283,9 +298,12 @@ void hf__conn_close(hf__conn *conn)
     for (int i = 0; i < HF__SQL_STATEMENTS; i++)
         sqlite3_finalize(conn->statements[i]);
     hf__meta_close(&conn->meta);
+    hf__reserve_close(&conn->reserve);
     hf__write_queue_close(&conn->write_queue);
     hf__wal_files_close(conn->wal_files);
+    hf__vfs_set_closing(conn->path);
     sqlite3_close(conn->db);
+    hf__vfs_set_closing(NULL);
     memset(conn, 0, sizeof *conn);
     hf__wal_files_init(conn->wal_files);
 }

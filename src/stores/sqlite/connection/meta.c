@@ -10,6 +10,7 @@
 #include "base/time/clock.h"
 #include "stores/sqlite/connection/dialect.h"
 #include "stores/sqlite/connection/query.h"
+#include "stores/sqlite/connection/reserve.h"
 #include "stores/sqlite/files/fifo.h"
 
 #define CEILING_AHEAD_US (60 * HF_US_PER_S)
@@ -179,9 +180,26 @@ static int init_state(hf__conn *conn, hf_error *err)
     if (status == HF_OK)
         status = check_state(conn, err);
     if (status == HF_OK)
+        status = hf__reserve_open(conn, err);
+    if (status == HF_OK)
         status = hf__conn_exec(conn, "COMMIT", err);
     if (status != HF_OK && !sqlite3_get_autocommit(conn->db))
         hf__conn_exec(conn, "ROLLBACK", NULL);
+    return status;
+}
+
+static int init_state_within_reserve(hf__conn *conn, hf_error *err)
+{
+    hf_error failure = {.status = HF_OK};
+    int      status, tries = 0;
+
+    do {
+        status = init_state(conn, &failure);
+    } while (status != HF_OK && hf__reserve_recover(conn, &failure, &tries));
+    if (status == HF_OK)
+        hf__reserve_allocate(conn);
+    else if (err != NULL)
+        *err = failure;
     return status;
 }
 
@@ -193,7 +211,7 @@ int hf__meta_open(hf__conn *conn, hf_error *err)
     if (status == HF_OK)
         status = check_time_namespace(err);
     if (status == HF_OK)
-        status = init_state(conn, err);
+        status = init_state_within_reserve(conn, err);
     if (status != HF_OK)
         return status;
     if (sqlite3_prepare_v3(conn->db,

@@ -29,12 +29,20 @@ typedef struct hf__meta {
     sqlite3_stmt *write_ceiling;
 } hf__meta;
 
+/* See reserve.h. */
+typedef struct hf__reserve {
+    sqlite3_stmt *count_free;
+    int64_t       page_size;
+    bool          unallocated; /* some free pages are only in the log */
+} hf__reserve;
+
 typedef struct hf__conn {
     sqlite3               *db;
     sqlite3_stmt          *control[HF__CONN_CONTROLS];
     sqlite3_stmt          *statements[HF__SQL_STATEMENTS];
     const hf__sqlite_path *path;
     hf__meta               meta;
+    hf__reserve            reserve;
     int64_t                deadline_us; /* of the current transaction */
     bool                   writes;      /* the current transaction writes */
     hf__write_queue        write_queue;

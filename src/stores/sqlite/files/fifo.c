@@ -136,8 +136,8 @@ int hf__fifos_open(hf__fifos *fifos, const hf__sqlite_path *path, const hf_id *c
     fifos->self.client = *client;
     hf__id_hex(client, name);
     status = open_folder(fifos, path, err);
-    if (status == HF_OK && (sys = make_fifo(fifos, path, name)) != 0)
-        status = hf__fail_sys(err, sys == ENOSPC || sys == EMFILE || sys == ENFILE ? HF_EEXHAUSTED : HF_EREFUSED, sys,
+    if (status == HF_OK && (sys = make_fifo(fifos, path, name)) != 0 && sys != ENOSPC && sys != EDQUOT)
+        status = hf__fail_sys(err, sys == EMFILE || sys == ENFILE ? HF_EEXHAUSTED : HF_EREFUSED, sys,
                               "cannot create a FIFO in %s", fifos->folder);
     if (status == HF_OK)
         open_spare(fifos);

@@ -10,6 +10,8 @@
  *
  * A FIFO gets its name after it is opened for reading, and loses it before it is closed. ENXIO thus never means "not
  * open yet". If a claim's FIFO is missing or has another inode, only the lease decides.
+ *
+ * A client that finds no room for a FIFO does without. Its claims have inode 0, and its waiters poll.
  */
 #ifndef HF_STORES_SQLITE_FIFO_H
 #define HF_STORES_SQLITE_FIFO_H
@@ -22,7 +24,7 @@
 typedef struct hf__fifos {
     char         folder[PATH_MAX];
     int          dir_fd;
-    int          read_fd;
+    int          read_fd;  /* -1: no FIFO */
     int          write_fd; /* keeps the read end from reporting end of file */
     atomic_int   spare_fd; /* closed to send a wake when descriptors run out; -1: in use or unavailable */
     hf__liveness self;

@@ -213,7 +213,7 @@ int hf__sqlite_listener_open(hf__sqlite_listener *listener, const hf_store_env *
     listener->stopped = HF__WAKEUP_CLOSED;
     listener->polled = hf__poll_set_new();
     if (listener->polled == NULL || !hf__wakeup_open(&listener->stopped) ||
-        !hf__poll_set_add(listener->polled, fifos->read_fd, true, EVENT_FIFO) ||
+        (fifos->read_fd >= 0 && !hf__poll_set_add(listener->polled, fifos->read_fd, true, EVENT_FIFO)) ||
         !hf__poll_set_add(listener->polled, listener->stopped.fd, true, EVENT_STOP)) {
         int sys = errno;
         hf__poll_set_free(listener->polled);

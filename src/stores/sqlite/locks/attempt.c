@@ -13,9 +13,16 @@
 /* A refused claim watches at most this many blockers. For the others it relies on their leases. */
 #define WATCHED_MAX 64
 
+#define POLL_MS 250 /* of a client without a FIFO, which nobody can wake */
+
 static int64_t left_ms(const hf__txn *txn, const hf__place *place)
 {
     return hf__ms_until(place->expires_us, txn->now_us);
+}
+
+static int require_room(hf__txn *txn, const hf_claim *claim)
+{
+    return txn->ops->require_room(txn->conn, claim->once != NULL ? HF__ROOM_FOR_ONCE : HF__ROOM_FOR_CLAIM, txn->err);
 }
 
 /* Appends the claim to the queue. The ticket is drawn under the write lock, so tickets are in commit order. */
@@ -24,9 +31,11 @@ static int join(hf__txn *txn, hf_claim *claim, hf__place **place)
     const hf_store_env *env = txn->env;
     hf__demand          demand = hf__claim_demand(claim);
     int64_t             ticket, expires_us = hf__after_ms(txn->now_us, claim->lease_ms);
-    int                 status =
-        txn->ops->ticket(txn->conn, claim->name, claim->name_len, hf__queue_tail(&txn->queue), &ticket, txn->err);
+    int                 status = require_room(txn, claim);
 
+    if (status == HF_OK)
+        status =
+            txn->ops->ticket(txn->conn, claim->name, claim->name_len, hf__queue_tail(&txn->queue), &ticket, txn->err);
     if (status != HF_OK)
         return status;
     *place = hf__queue_add(&txn->queue);
@@ -123,6 +132,8 @@ static int64_t again_ms(const hf__txn *txn, const hf_claim *claim, const blocker
 
     if (queued && ms > claim->lease_ms / 3)
         ms = claim->lease_ms / 3;
+    if (txn->self.inode == 0 && ms > POLL_MS)
+        ms = POLL_MS;
     return ms > 0 ? ms : 1;
 }
 

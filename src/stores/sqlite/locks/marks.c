@@ -25,6 +25,8 @@ int hf__txn_write_mark(hf__txn *txn, const hf_request *request)
 {
     int status = hf__txn_run(txn, HF__SQL_SWEEP_MARKS, &HF__NUMBER(hf__wall_us()), 1);
 
+    if (status == HF_OK)
+        status = txn->ops->require_room(txn->conn, HF__ROOM_FOR_MARK + (int64_t)request->result_len, txn->err);
     return status == HF_OK ? write_outcome(txn, HF__SQL_WRITE_MARK, request) : status;
 }
 

@@ -49,6 +49,12 @@ enum hf__sql_statement {
     HF__SQL_STATEMENTS
 };
 
+/* The bytes that must be left for each kind of new row. On a full disk, claims that would leave a mark are refused
+ * first, then other claims, and last the outcomes of holders. */
+#define HF__ROOM_FOR_ONCE (256 << 10)
+#define HF__ROOM_FOR_CLAIM (160 << 10)
+#define HF__ROOM_FOR_MARK (32 << 10) /* besides its result */
+
 /* A connection. Each function returns HF_OK or an error by the deadline that was given to begin(). */
 typedef struct hf__txn_conn_ops {
     /* Opens a transaction. With `write` it takes the write lock and holds it until the transaction ends. */
@@ -58,6 +64,9 @@ typedef struct hf__txn_conn_ops {
 
     /* Makes the commits so far survive a power failure. It holds no lock on the file. */
     int (*sync)(void *conn, hf_error *err);
+
+    /* Fails unless that many bytes are left, in the file or on its disk. It needs a write transaction. */
+    int (*require_room)(void *conn, int64_t bytes, hf_error *err);
 
     /* The store's clock, and a ticket above both `above` and the name's earlier tickets. ticket() needs a write
      * transaction. */
