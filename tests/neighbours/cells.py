@@ -9,14 +9,11 @@ import os
 import signal
 import sqlite3
 import subprocess
-import sys
-from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from job import TIMEOUT, Job, happens
+from job import MODES, TIMEOUT, Job, happens, report
 
-MODES = {"run": ["run"], "once": ["once"], "standby": ["run", "--standby"]}
 SHAPES = {
     "direct": lambda job, worker: ["--", *worker.split()],
     "dash": lambda job, worker: ["-c", f"{worker}; exit $?"],
@@ -145,11 +142,8 @@ def main():
     if (options.store or "").startswith("redlock:"):
         cells = [cell for cell in cells if "once" not in cell]  # it has no marks
     with ThreadPoolExecutor(16) as pool:
-        failures = Counter(filter(None, pool.map(functools.partial(run_cell, options.store), cells)))
-    print(f"neighbours: {(options.store or 'sqlite').partition(':')[0]}: {len(cells)} cells, {failures.total()} failed")
-    for failure, count in failures.most_common():
-        print(f"{count:6} {failure}")
-    sys.exit(bool(failures))
+        results = list(pool.map(functools.partial(run_cell, options.store), cells))
+    report((options.store or "sqlite").partition(":")[0], results)
 
 
 main()

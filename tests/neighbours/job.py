@@ -8,12 +8,14 @@ import shutil
 import subprocess
 import tempfile
 import time
+from collections import Counter
 from pathlib import Path
 
 if "HF_PRIVATE_MACHINE" not in os.environ:
     raise SystemExit("these tests write to /etc, so start them with tests/neighbours/run")
 
 TIMEOUT = 40  # seconds; generous, for a busy machine
+MODES = {"run": ["run"], "once": ["once"], "standby": ["run", "--standby"]}
 
 
 def happens(condition, timeout):
@@ -33,6 +35,15 @@ def is_alive(pid):
     with contextlib.suppress(OSError):
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
     return False
+
+
+def report(title, results):
+    """Counts the cells' failures, and exits."""
+    failures = Counter(filter(None, results))
+    print(f"neighbours: {title}: {len(results)} cells, {failures.total()} failed")
+    for failure, count in failures.most_common():
+        print(f"{count:6} {failure}")
+    raise SystemExit(bool(failures))
 
 
 class Job:
