@@ -25,7 +25,21 @@ static int inherited(void)
     return count;
 }
 
-/* The baseline includes the descriptors of the test's own raw client, which closes its socket after a stall. */
+/* The test's own raw client would disturb the count, because it closes its socket after a stall. */
+static int close_raw(void **state)
+{
+    (void)state;
+    zookeeper_close(raw);
+    return 0;
+}
+
+static int open_raw(void **state)
+{
+    (void)state;
+    raw = raw_open(server.port, 60000, NULL);
+    return raw != NULL ? 0 : -1;
+}
+
 static void no_descriptor_reaches_a_child(void **state)
 {
     (void)state;
@@ -36,11 +50,11 @@ static void no_descriptor_reaches_a_child(void **state)
     for (int i = 0; i < 5; i++) {
         int64_t connections = proxy_get_stats(server_proxy).accepted;
         must_acquire(lock, 20000);
-        assert_in_range(inherited(), 0, before);
+        assert_int_equal(inherited(), before);
         must_release(lock);
         proxy_drop(server_proxy, PROXY_RST);
         assert_eventually(proxy_get_stats(server_proxy).accepted > connections);
-        assert_in_range(inherited(), 0, before);
+        assert_int_equal(inherited(), before);
     }
     hf_free(lock);
     close_client(client);
@@ -679,7 +693,7 @@ static void the_session_follows_the_watchdog(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_descriptor_reaches_a_child),
+        cmocka_unit_test_setup_teardown(no_descriptor_reaches_a_child, close_raw, open_raw),
         cmocka_unit_test(nothing_is_written_to_stderr),
         cmocka_unit_test(urls_are_validated),
         cmocka_unit_test(a_hanging_resolver_blocks_nothing),
