@@ -200,7 +200,9 @@ static bool stand_by(struct run *run, struct outcome *outcome)
         run_ended(run, outcome, ended_by);
         return false;
     }
-    log_message("standing by for %s", run->escaped_name);
+    if (outcome->lost || !run->stands_by)
+        log_message("standing by for %s", run->escaped_name);
+    run->was_refused = outcome->unreachable;
     *outcome = (struct outcome){0};
     run->began_us = clock_now_us();
     run->granted_us = 0;

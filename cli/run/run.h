@@ -32,6 +32,7 @@ struct run {
     int64_t              began_us;       /* start of the wait */
     int64_t              granted_us;     /* time of the grant; 0 before it */
     bool                 stands_by;      /* this turn of --standby is not the first */
+    bool                 was_refused;    /* the store refused the turn before, and the log has the reason */
     int64_t              taken_until_ms; /* after a failed release: wall-clock expiry of the lock; otherwise 0 */
     hf_error             release_error;  /* why the release failed */
     int                  probe_fd;       /* of --probe-file, or -1 */

@@ -497,7 +497,7 @@ static int report(const struct wait *wait, struct outcome *outcome, int status)
         return once_report_mark(wait->run, &wait->err);
     default:
         outcome->unreachable = store_is_down(status) || (wait->run->stands_by && hf_error_is_temporary(&wait->err));
-        return log_error(&wait->err);
+        return outcome->unreachable && wait->run->was_refused ? exit_code_of(status) : log_error(&wait->err);
     }
 }
 

@@ -52,6 +52,17 @@ foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND 
   endif()
 endforeach()
 
+foreach(store redis:HF_TEST_REDIS redis-cluster:HF_TEST_REDIS redlock:HF_TEST_REDIS mysql:MARIADB_FOUND
+              postgresql:POSTGRES_FOUND etcd:HF_TEST_ETCD zookeeper:ZOOKEEPER_LIB)
+  string(REGEX MATCH "(.*):(.*)" store ${store})
+  if(${CMAKE_MATCH_2})
+    hf_test_command(NAME cli-refusals-${CMAKE_MATCH_1}
+                    COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${pytest}
+                            ${CMAKE_CURRENT_SOURCE_DIR}/test_refusals.py
+                    TIMEOUT 400 ENV ${env} JAVA_TOOL_OPTIONS=-Dzookeeper.enforceQuota=true LONG)
+  endif()
+endforeach()
+
 # These stores have a session, which is shorter than the tests' leases.
 set(times ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_times.py TIMEOUT 240 ENV ${env})
 if(HF_TEST_ETCD)

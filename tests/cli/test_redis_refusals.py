@@ -44,5 +44,5 @@ def test_a_leader_that_lost_its_lock_stands_by(redis):
     with open(redis.path("messages"), "w") as messages:
         redis.hold("n", "--standby", *SHORT_LEASE, script="echo led >>log; sleep 60", stderr=messages)
     with failed_snapshot(redis):
-        until(lambda: redis.read("messages").count("standing by") >= 2, "it outlasts a refused turn")
+        until(lambda: "MISCONF" in redis.read("messages").partition("standing by")[2], "a turn is refused")
     until(lambda: len(redis.lines("log")) >= 2, "it leads again")

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The refusals that pass, for every store. docs/stores/README.md has them in the servers' own words. */
 #include <errno.h>
+#include <string.h>
 
 #include <holdfast.h>
 
@@ -26,6 +27,12 @@ static const struct {
     {HF_EREFUSED, 1637}, /* ER_TOO_MANY_CONCURRENT_TRXS */
 };
 
+/* Kubernetes answers 403 for a missing right too. Only its words differ, and the store quotes them. */
+static bool is_kubernetes_quota(const hf_error *err)
+{
+    return err->status == HF_EREFUSED && err->sys == 403 && strstr(err->text, "exceeded quota: ") != NULL;
+}
+
 bool hf_error_is_temporary(const hf_error *err)
 {
     if (err == NULL)
@@ -33,5 +40,5 @@ bool hf_error_is_temporary(const hf_error *err)
     for (size_t i = 0; i < sizeof passing / sizeof passing[0]; i++)
         if (err->status == passing[i].status && err->sys == passing[i].sys)
             return true;
-    return err->status == HF_EUNREACHABLE || err->status == HF_ENOQUORUM;
+    return err->status == HF_EUNREACHABLE || err->status == HF_ENOQUORUM || is_kubernetes_quota(err);
 }

@@ -45,10 +45,12 @@ static int explain_missing_right(const hf__kube_target *t, const char *user, con
 /* RBAC says: ... User "NAME" cannot VERB resource "leases" in API group ... An admission rule or a quota does not. */
 static int explain_forbidden(const hf__kube_target *t, const char *message, hf_error *err)
 {
-    const char *start = strstr(message, "User \"");
+    const char *start = strstr(message, "User \""), *quota = strstr(message, "exceeded quota: ");
     char        user[200], verb[20];
     int         end = 0;
 
+    if (quota != NULL) /* hf_error_is_temporary() needs these words, which a long name would push out of the text */
+        message = quota;
     if (start != NULL)
         sscanf(start, "User \"%199[^\"']\" cannot %19s resource \"leases\"%n", user, verb, &end);
     if (end == 0)

@@ -5,6 +5,7 @@
  */
 #include "stores/redlock/quorum/round.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -162,6 +163,19 @@ static int permanent_status(const hf__round *round)
     return count > servers - hf__majority(servers) ? status : HF_ENOQUORUM;
 }
 
+/* Whether a majority is left once the servers that are only full have recovered (store.h, contract 31). */
+static bool lacks_only_space(const hf__round *round)
+{
+    size_t lasting = 0, servers = round->quorum.store->count;
+
+    for (size_t i = 0; i < servers; i++) {
+        const hf_request *request = &round->requests[i].request;
+        lasting +=
+            round->votes[i] == HF__VOTE_FAILED && request->status != HF_EUNREACHABLE && request->err.sys != ENOSPC;
+    }
+    return lasting <= servers - hf__majority(servers);
+}
+
 int hf__round_no_quorum(hf__round *round, const char *what, hf_error *err)
 {
     size_t servers = round->quorum.store->count, used;
@@ -175,5 +189,7 @@ int hf__round_no_quorum(hf__round *round, const char *what, hf_error *err)
         if (i + 1 < servers && used + 1 < sizeof text)
             text[used++] = ';';
     }
-    return hf__fail(err, permanent_status(round), "%s", text);
+    if (hf__fail(err, permanent_status(round), "%s", text) != HF_ENOQUORUM && lacks_only_space(round))
+        err->sys = ENOSPC;
+    return err->status;
 }
