@@ -6,7 +6,7 @@ target_sources(holdfast_objects PRIVATE net/addresses.c net/connection.c net/end
 target_sources(holdfast_objects PRIVATE connection/client_info.c connection/errors.c
                                         connection/group.c connection/multiplexer.c connection/multiplexer_io.c
                                         connection/park.c connection/pipeline.c connection/silent_connection.c
-                                        connection/wait_pool.c)
+                                        connection/pace.c connection/wait_pool.c)
 target_sources(holdfast_objects PRIVATE pubsub/listener.c pubsub/messages.c pubsub/subscriptions.c)
 target_sources(holdfast_objects PRIVATE sentinel/sentinel.c sentinel/vote.c)
 target_sources(holdfast_objects PRIVATE routing/cluster.c routing/node.c routing/routed_command.c routing/single.c
@@ -45,7 +45,7 @@ endif()
 # The Lua scripts are compiled in: hf__script_<name> is lua/<name>.lua with its includes expanded.
 set(scripts
     attempt_mutex attempt_fair attempt_rw attempt_permits attempt_plain attempt_once
-    release_mutex release_rw release_permits release_plain release_once
+    release_mutex release_rw release_permits release_plain release_once undo_mutex undo_rw undo_plain
     renew_mutex renew_rw renew_permits renew_plain detach
     fair_entries raise_fence list list_marks scan_locks break check)
 file(GLOB lua CONFIGURE_DEPENDS lua/*.lua)

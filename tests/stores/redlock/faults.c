@@ -638,6 +638,54 @@ static void a_late_undo_removes_no_vote(void **state)
     proxy_end(server_proxy);
 }
 
+/* The waiter gets only server 0 at first. Its undo is held back while its connection ends, and arrives once the claim
+ * holds the lock with servers 0 and 1. */
+static void delay_an_undo(const char *layout,
+                          int (*create)(hf_lock **, hf_client *, const char *, const hf_options *, hf_error *))
+{
+    proxy   *link = proxy_start(redis_upstream(redis_set_of(set, 0)));
+    char     url[300];
+    hf_lock *lock, *other;
+    acquirer waiter;
+
+    snprintf(url, sizeof url, "redlock://127.0.0.1:%d,%s,%s?durable=yes&layout=%s", proxy_port(link),
+             redis_upstream(redis_set_of(set, 1)), redis_upstream(redis_set_of(set, 2)), layout);
+    hf_client *client = open_url(url), *rival = open_url(url);
+    assert_status(HF_OK, create(&lock, client, "undo", HF_OPTIONS(.owner = HF_OWNER_HANDLE), NULL));
+    assert_status(HF_OK, create(&other, rival, "undo", HF_OPTIONS(.lease_ms = 600000), NULL));
+    must_acquire(other, SOON_MS);
+    assert_soon(holding("undo") == 3);
+    redis_do(redis_set_of(set, 0), "DEL undo");
+    assert_status(HF_BUSY, hf_acquire(lock, 100, NULL, NULL)); /* loads the scripts */
+    assert_soon(holds(0, "undo") == 0);
+
+    proxy_rule hold = {.way = PROXY_UP, .what = PROXY_HOLD, .match = "{undo}", .skip = 1, .times = 1};
+    int        rule = proxy_add(link, &hold);
+    acquirer_start(&waiter, lock, HF_FOREVER, -1);
+    assert_true(proxy_await(link, rule, 1, SOON_MS));
+    redis_do(redis_set_of(set, 1), "DEL undo");
+    proxy_drop_clients(link, PROXY_RST);
+    acquirer_join(&waiter);
+    assert_status_err(HF_OK, waiter.status, &waiter.err);
+    proxy_release(link);
+    for (int i = 0; i < 20; i++, sleep_ms(10))
+        assert_int_equal(holds(0, "undo"), 1);
+    hf_free(lock);
+    hf_free(other);
+    must_close(client);
+    must_close(rival);
+    proxy_end(link);
+    assert_soon(holding("undo") == 0);
+}
+
+static void an_undo_that_outlives_its_connection_removes_no_vote(void **state)
+{
+    (void)state;
+    delay_an_undo("redisson", hf_mutex);
+    delay_an_undo("redisson", hf_writer);
+    delay_an_undo("plain", hf_mutex);
+}
+
 /* Four clients split the votes, so they must undo their partial grants. */
 static void contending_clients_acquire_one_after_another(void **state)
 {
@@ -769,6 +817,7 @@ int main(void)
         TEST(lost_replies_leave_no_keys),
         TEST(a_release_wakes_a_waiter),
         TEST(a_late_undo_removes_no_vote),
+        TEST(an_undo_that_outlives_its_connection_removes_no_vote),
         TEST(contending_clients_acquire_one_after_another),
         TEST(a_listing_shows_the_fence_of_the_grant),
         TEST(the_fence_of_a_majority_rises),

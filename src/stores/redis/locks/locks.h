@@ -22,8 +22,6 @@ typedef struct hf__redis {
     hf__fair_entries fair_entries;
     hf__client_info  client_info;
     size_t           prefix_len; /* length of config.prefix */
-
-    atomic_size_t renewals_max; /* the claims of one renewal that the server answers in time; 0: unknown */
 } hf__redis;
 
 /* These implement begin(). */
@@ -46,7 +44,8 @@ void hf__redis_renew_drive(hf_request *request);
 void hf__redis_raise(hf_store *store, hf_request *request, int64_t fence);
 
 /* For Redlock: begins a release after which the claim may try again. With `in_order`, later commands must not overtake
- * it. It then carries its script's source, because a retry after NOSCRIPT would change the order. */
+ * it. It then carries its script's source, because a retry after NOSCRIPT would change the order. The server
+ * ignores it after request->not_after_us. */
 void hf__redis_undo(hf_store *store, hf_request *request, bool in_order);
 
 /* Appends the key of the claim's lock. Returns false if out of memory. */

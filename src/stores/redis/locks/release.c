@@ -55,10 +55,12 @@ static bool has_defaults(const hf__operation *op)
     return !changes_mark(op->request) && op->request->keep_ms <= 0 && late_until_us(op) == 0;
 }
 
-/* A release that changes the mark runs inside lua/release_once.lua, with more keys and arguments. */
-static void begin_mutex(hf__operation *op, const hf__script *script, size_t keys, size_t args)
+/* An undo, and a release that changes the mark, run `script` inside another one that has more arguments. */
+static void begin_script(hf__operation *op, const hf__script *script, const hf__script *undo, size_t keys, size_t args)
 {
-    if (changes_mark(op->request))
+    if (op->is_undo)
+        hf__operation_script(op, undo, keys, args + 1);
+    else if (changes_mark(op->request))
         hf__operation_script(op, &hf__script_release_once, keys + 1, args + 7);
     else
         hf__operation_script(op, script, keys, args);
@@ -95,7 +97,8 @@ static void compose_mutex(hf__operation *op)
     bool    brief = has_defaults(op);
     bool    with_wait = !brief || wait_ms != HF__FAIR_WAIT_MS || op->store->config.cluster;
 
-    begin_mutex(op, &hf__script_release_mutex, brief ? 4 : 6, 2 + (with_wait ? 1U : 0U) + (brief ? 0U : 2U));
+    begin_script(op, &hf__script_release_mutex, &hf__script_undo_mutex, brief ? 4 : 6,
+                 2 + (with_wait ? 1U : 0U) + (brief ? 0U : 2U));
     hf__operation_lock_key(op);
     hf__operation_key(op, HF__WAKE);
     hf__operation_key(op, HF__QUEUE);
@@ -114,7 +117,7 @@ static void compose_rw(hf__operation *op)
 {
     const hf_request *request = op->request;
 
-    hf__operation_script(op, &hf__script_release_rw, request->claim->fair ? 6 : 5, 7);
+    begin_script(op, &hf__script_release_rw, &hf__script_undo_rw, request->claim->fair ? 6 : 5, 7);
     hf__operation_lock_key(op);
     hf__operation_key(op, HF__WAKE);
     hf__operation_reader_key(op);
@@ -155,7 +158,7 @@ static void compose_plain(hf__operation *op)
     char token[HF__TOKEN_TEXT];
 
     hf__plain_token(op->store, op->request->claim, token);
-    begin_mutex(op, &hf__script_release_plain, brief ? 2 : 4, brief ? 2 : 4);
+    begin_script(op, &hf__script_release_plain, &hf__script_undo_plain, brief ? 2 : 4, brief ? 2 : 4);
     hf__operation_lock_key(op);
     hf__operation_key(op, HF__WAKE);
     if (!brief)
@@ -178,6 +181,8 @@ static void compose(hf__operation *op)
         compose_permits(op);
     else
         compose_mutex(op);
+    if (op->is_undo)
+        hf__resp_number(&op->text, hf__operation_not_after(op));
 }
 
 static void release(hf__redis *store, hf_request *request, bool send_source, bool is_undo)
@@ -207,5 +212,5 @@ void hf__redis_release(hf__redis *store, hf_request *request)
 
 void hf__redis_undo(hf_store *store, hf_request *request, bool in_order)
 {
-    release((hf__redis *)store, request, in_order || request->unanswered, true);
+    release((hf__redis *)store, request, in_order, true);
 }

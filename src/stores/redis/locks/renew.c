@@ -6,12 +6,11 @@
  * A batch is one allocation plus its command buffer. Its commands may complete on several threads, so their shared
  * state is atomic. They outlast their deadline until one claim has an answer (store.h, contract 26).
  *
- * A command that is answered too late only delays the others. So a batch has no more claims than the server has lately
- * been able to answer, and defers the rest (contract 28).
+ * A command that is answered too late only delays the others. So each node gets no more claims than its pace allows,
+ * and the rest is deferred (contract 28). Redlock keeps one pace for all its servers, which need the same claims.
  */
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "base/error.h"
 #include "base/time/clock.h"
@@ -20,15 +19,25 @@
 #include "stores/redis/protocol/reply.h"
 
 #define CHUNK 128
-#define BATCH_MIN 32
 
 typedef struct batch batch;
+
+/* The claims of a batch that belong to one node. */
+typedef struct share {
+    struct share        *next;
+    hf__node            *node; /* a reference */
+    size_t               room; /* for further claims */
+    int64_t              lease_ms;
+    atomic_size_t        answered, timed_out;
+    atomic_int_least64_t ended_us;
+} share;
 
 typedef struct item {
     hf__routed_command routed;
     batch             *batch;
+    share             *share;
     hf_renewal        *renewal;
-    const hf__script  *script;
+    const hf__script  *script;    /* NULL: the claim is deferred */
     size_t             from, len; /* the command's position in batch->text */
     hf__buffer         eval;
     unsigned           tries;
@@ -38,13 +47,14 @@ struct batch {
     hf__redis    *store;
     hf_request   *request;
     hf__buffer    text;
+    share        *shares;
     hf__node     *node; /* the node whose multiplexer the caller drives */
     int64_t       begun_us, deadline_us;
     bool          driven;
     atomic_bool   finished;
     atomic_bool   loaded; /* one item has resent the script's source */
     atomic_bool   failed; /* the thread that sets this writes request->err */
-    size_t        count;  /* of items: the request's last claims */
+    size_t        count;  /* of items, the most urgent first */
     atomic_size_t left;
     atomic_size_t answered; /* claims with a valid reply */
 
@@ -56,8 +66,11 @@ struct batch {
 
 static void batch_free(batch *b)
 {
-    if (b->node != NULL)
-        b->store->router->ops->unref(b->node);
+    for (share *s = b->shares, *next; s != NULL; s = next) {
+        next = s->next;
+        b->store->router->ops->unref(s->node);
+        free(s);
+    }
     for (size_t i = 0; i < b->count; i++) {
         hf__routed_finish(&b->items[i].routed);
         hf__buffer_finish(&b->items[i].eval);
@@ -66,21 +79,23 @@ static void batch_free(batch *b)
     free(b);
 }
 
-/* Only a batch that ran out of time halfway lowers the limit: distance and a stall delay a small batch just as much.
- * With several servers, a slow one must not hold back the claims on the others. */
-static void note_pace(const batch *b)
+static void note_paces(const batch *b)
 {
-    const hf__redis_config *config = &b->store->config;
-    size_t                  answered = atomic_load(&b->answered), max = atomic_load(&b->store->renewals_max);
-    int64_t                 now_us = hf__now_us(), took_ms = hf__ms_until(now_us, b->begun_us) + 1;
-    size_t                  fit = (size_t)MIN((int64_t)answered * config->server_timeout_ms / 2 / took_ms, INT32_MAX);
+    for (const share *s = b->shares; s != NULL; s = s->next) {
+        hf__pace_sample sample = {.answered = atomic_load(&s->answered),
+                                  .timed_out = atomic_load(&s->timed_out),
+                                  .took_ms = hf__ms_until(atomic_load(&s->ended_us), b->begun_us) + 1,
+                                  .lease_ms = s->lease_ms};
+        hf__pace_note(&s->node->pace, &sample, b->store->config.server_timeout_ms);
+    }
+}
 
-    if (config->cluster || config->is_redlock_server || answered == 0)
-        return;
-    if (answered < b->count && now_us >= b->deadline_us)
-        atomic_store(&b->store->renewals_max, MAX(MAX(fit, answered / 2), BATCH_MIN));
-    else if (max > 0 && fit > max)
-        atomic_store(&b->store->renewals_max, fit);
+/* The claims of a dead node stay unknown, or the client would refuse new locks on the other nodes. */
+static void report_deferred(const batch *b)
+{
+    for (size_t i = 0; i < b->count; i++)
+        if (b->items[i].script == NULL && atomic_load(&b->items[i].share->answered) > 0)
+            b->items[i].renewal->answer = HF_RENEWAL_DEFERRED;
 }
 
 static void batch_complete(batch *b)
@@ -89,7 +104,9 @@ static void batch_complete(batch *b)
     atomic_bool *finished = b->driven ? &b->finished : NULL;
     int          status = atomic_load(&b->answered) > 0 ? HF_OK : request->err.status;
 
-    note_pace(b);
+    if (status == HF_OK && !b->store->config.is_redlock_server) /* an outage says nothing about the pace */
+        note_paces(b);
+    report_deferred(b);
     if (finished == NULL)
         batch_free(b);
     hf__redis_complete(request, status, finished);
@@ -152,7 +169,7 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
 {
     item   *it = command->owner;
     batch  *b = it->batch;
-    int64_t answer;
+    int64_t answer, now_us = hf__now_us();
 
     if (hf__reply_is_noscript(reply) && resend_item(it)) {
         freeReplyObject(reply);
@@ -164,10 +181,13 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
     if (answer >= HF_RENEWAL_RENEWED && answer <= HF_RENEWAL_GONE) {
         it->renewal->answer = (int)answer;
         atomic_fetch_add(&b->answered, 1);
+        atomic_fetch_add(&it->share->answered, 1);
         atomic_store(&b->own_useful_until_us, 0);
     } else {
         item_fail(it, reply, reply == NULL ? err : NULL);
+        atomic_fetch_add(&it->share->timed_out, now_us >= b->deadline_us);
     }
+    atomic_store(&it->share->ended_us, now_us);
     if (reply != NULL)
         freeReplyObject(reply);
     if (atomic_fetch_sub(&b->left, 1) == 1)
@@ -175,6 +195,24 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
 }
 
 /* ---- building and sending a batch ---- */
+
+/* Returns NULL if out of memory. */
+static share *share_of(batch *b, const item *it)
+{
+    share *s = b->shares;
+
+    while (s != NULL && s->node != it->routed.node)
+        s = s->next;
+    if (s != NULL || (s = calloc(1, sizeof *s)) == NULL)
+        return s;
+    s->node = it->routed.node;
+    s->room = hf__pace_limit(&s->node->pace);
+    s->lease_ms = it->renewal->claim->lease_ms;
+    s->next = b->shares;
+    b->shares = s;
+    b->store->router->ops->ref(s->node);
+    return s;
+}
 
 static void add_item(batch *b, item *it)
 {
@@ -185,12 +223,17 @@ static void add_item(batch *b, item *it)
 
     hf__redis_lock_key(b->store, claim, &name);
     hf__routed_init(&it->routed, b->store->router, name.bytes, name.len);
-    it->from = b->text.len;
-    it->script = command->script;
-    hf__resp_script(&b->text, command->script, command->keys, command->args);
-    command->write(&b->text, b->store, name.bytes, name.len, it->renewal);
-    it->len = b->text.len - it->from;
-    b->text.failed = b->text.failed || name.failed;
+    it->share = share_of(b, it);
+    if (it->share != NULL && it->share->room > 0) {
+        it->share->room--;
+        atomic_fetch_add(&b->left, 1);
+        it->from = b->text.len;
+        it->script = command->script;
+        hf__resp_script(&b->text, command->script, command->keys, command->args);
+        command->write(&b->text, b->store, name.bytes, name.len, it->renewal);
+        it->len = b->text.len - it->from;
+    }
+    b->text.failed = b->text.failed || name.failed || it->share == NULL;
     hf__buffer_finish(&name);
 }
 
@@ -220,19 +263,9 @@ static void allow_overtime(batch *b)
     b->useful_until_us = &b->own_useful_until_us;
 }
 
-/* Returns the number of claims to send. */
-static size_t defer_surplus(const hf__redis *store, hf_request *request)
-{
-    size_t max = atomic_load(&store->renewals_max), count = max > 0 ? MIN(max, request->count) : request->count;
-
-    for (size_t i = 0; i < request->count - count; i++)
-        request->renewals[i].answer = HF_RENEWAL_DEFERRED;
-    return count;
-}
-
 static batch *batch_new(hf__redis *store, hf_request *request, const atomic_int_least64_t *useful_until_us)
 {
-    size_t count = defer_surplus(store, request);
+    size_t count = request->count;
     batch *b = calloc(1, sizeof *b + count * sizeof b->items[0]);
 
     if (b == NULL)
@@ -244,18 +277,16 @@ static batch *batch_new(hf__redis *store, hf_request *request, const atomic_int_
     allow_overtime(b);
     b->begun_us = hf__now_us();
     b->count = count;
-    atomic_store(&b->left, count);
     for (size_t i = 0; i < count; i++) {
         item *it = &b->items[i];
         it->batch = b;
-        it->renewal = &request->renewals[request->count - count + i];
+        it->renewal = &request->renewals[count - 1 - i];
         it->renewal->answer = HF_RENEWAL_UNKNOWN;
         add_item(b, it);
     }
     if (!b->text.failed) {
         b->node = b->items[0].routed.node;
         b->deadline_us = batch_deadline_us(b);
-        store->router->ops->ref(b->node);
         return b;
     }
     batch_free(b);
@@ -286,16 +317,19 @@ static size_t send_chunk(item **left, size_t count, hf__command *before, bool dr
 static bool send_all(batch *b)
 {
     hf_request  *request = b->request;
-    size_t       count = b->count;
+    size_t       count = 0;
     bool         driven = request->driven;
     hf__node    *node = b->items[0].routed.node;
     hf__command *client_info = hf__redis_client_info_due(b->store, hf__now_us(), request->deadline_us);
-    item       **left = malloc(count * sizeof(item *));
+    item       **left = malloc(b->count * sizeof(item *));
 
     if (left == NULL)
         return false;
-    for (size_t i = 0; i < count; i++) {
-        item *it = left[i] = &b->items[count - 1 - i];
+    for (size_t i = 0; i < b->count; i++) {
+        item *it = &b->items[i];
+        if (it->script == NULL)
+            continue;
+        left[count++] = it;
         item_command(it, b->text.bytes + it->from, it->len);
         if (hf__multiplexer_first_use(it->routed.node->mux, it->script)) /* a slow server leaves no time for NOSCRIPT */
             add_source(it);

@@ -24,6 +24,7 @@ extern const hf__script hf__script_attempt_mutex, hf__script_attempt_fair, hf__s
     hf__script_attempt_permits, hf__script_attempt_plain;
 extern const hf__script hf__script_release_mutex, hf__script_release_rw, hf__script_release_permits,
     hf__script_release_plain;
+extern const hf__script hf__script_undo_mutex, hf__script_undo_rw, hf__script_undo_plain;
 extern const hf__script hf__script_renew_mutex, hf__script_renew_rw, hf__script_renew_permits, hf__script_renew_plain;
 extern const hf__script hf__script_attempt_once, hf__script_release_once, hf__script_list_marks, hf__script_detach;
 extern const hf__script hf__script_fair_entries;

@@ -12,6 +12,7 @@
 #include <holdfast/store.h>
 
 #include "stores/redis/connection/multiplexer.h"
+#include "stores/redis/connection/pace.h"
 #include "stores/redis/net/endpoint.h"
 #include "stores/redis/protocol/config.h"
 #include "stores/redis/pubsub/listener.h"
@@ -21,6 +22,7 @@ typedef struct hf__node {
     hf__endpoint     endpoint;
     hf__multiplexer *mux;
     hf__listener    *listener;
+    hf__pace         pace;
 
     struct hf__wait_pool *wait_pool; /* NULL without ?replicas= */
 } hf__node;

@@ -14,6 +14,7 @@
 #include "stores/redlock/locks/fence.h"
 #include "stores/redlock/locks/undo.h"
 #include "stores/redlock/quorum/cookie.h"
+#include "stores/redlock/quorum/doubts.h"
 #include "stores/redlock/quorum/quorum_request.h"
 #include "stores/redlock/quorum/round.h"
 #include "stores/redlock/quorum/servers.h"
@@ -166,9 +167,10 @@ static uint16_t to_undo(const hf__round *round, uint16_t *awaited)
 
 static void undo(hf__round *round, uint16_t servers, uint16_t awaited)
 {
-    hf__redlock *store = round->quorum.store;
-    bool    last = !round->original.queue && round->quorum.request->status == HF_OK; /* the core sends no release */
-    int64_t now_us = hf__now_us();
+    hf__redlock      *store = round->quorum.store;
+    const hf_request *request = round->quorum.request;
+    bool              last = !request->queue && request->status == HF_OK; /* the core sends no release */
+    int64_t           now_us = hf__now_us();
 
     for (size_t i = 0; i < store->count; i++) {
         bool     awaits = (awaited & 1u << i) != 0;
@@ -382,6 +384,8 @@ static uint8_t vote_of(const hf__server_request *sub)
         return HF__VOTE_FAILED;
     switch (request->verdict.answer) {
     case HF_GRANTED:
+        if (hf__doubts_apply(sub->server, &sub->claim.id, sub->round->quorum.started_us))
+            return HF__VOTE_VOID;
         return hf__server_votes(sub->server, NULL, 0) ? HF__VOTE_GRANTED : HF__VOTE_VOID;
     case HF_CONFLICTED:
         return HF__VOTE_CONFLICT;

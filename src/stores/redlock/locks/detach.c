@@ -8,6 +8,7 @@
 #include "stores/redlock/locks/detach.h"
 
 #include "stores/redlock/quorum/cookie.h"
+#include "stores/redlock/quorum/doubts.h"
 #include "stores/redlock/quorum/quorum_request.h"
 #include "stores/redlock/quorum/round.h"
 #include "stores/redlock/quorum/servers.h"
@@ -61,7 +62,8 @@ static uint8_t vote_of(const hf__server_request *sub)
 {
     if (sub->request.status != HF_OK)
         return HF__VOTE_FAILED;
-    if (!hf__server_votes(sub->server, NULL, 0))
+    if (!hf__server_votes(sub->server, NULL, 0) ||
+        hf__doubts_apply(sub->server, &sub->claim.id, sub->round->quorum.started_us))
         return HF__VOTE_VOID;
     return sub->request.verdict.found ? HF__VOTE_GRANTED : HF__VOTE_REFUSED;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The renew operation sends the whole batch to every server. A claim is renewed if a majority renewed it. It is gone
+ * The renew operation sends the same batch to every server. A claim is renewed if a majority renewed it. It is gone
  * if so many servers lack it that no majority is left. A server that lacks a held claim gets an attempt for the rest
  * of the lease, called a join. Joins spread a grant to all servers, and restore it on a server that lost it.
  *
@@ -17,6 +17,7 @@
 #include "base/table.h"
 #include "base/time/clock.h"
 #include "stores/redlock/locks/undo.h"
+#include "stores/redlock/quorum/doubts.h"
 #include "stores/redlock/quorum/quorum_request.h"
 #include "stores/redlock/quorum/servers.h"
 #include "stores/redlock/quorum/votes.h"
@@ -46,8 +47,10 @@ typedef struct server_batch {
 
 struct quorum_renewal {
     hf__quorum_request quorum;
+    hf_renewal        *rows; /* the request's last ones, as many as the pace allows */
     size_t             count;
     int64_t            deadline_us;
+    int64_t            majority_us; /* when a majority had answered; 0: not yet */
     bool               sending, decided;
     hf__renewed      **entries;
 
@@ -206,7 +209,7 @@ static int64_t common_lease_ms(const quorum_renewal *r, size_t row)
 static int64_t decide_claim(quorum_renewal *r, size_t row)
 {
     hf__redlock *store = r->quorum.store;
-    hf_renewal  *renewal = &r->quorum.request->renewals[row];
+    hf_renewal  *renewal = &r->rows[row];
     tally        t = tally_claim(r, row);
     int64_t      again_ms = (renewal->lease_ms > 0 ? renewal->lease_ms : renewal->claim->lease_ms) / AGAIN_DIVISOR;
 
@@ -249,6 +252,24 @@ static void fail_if_no_reply(quorum_renewal *r)
                      r->quorum.store->count, r->batches[i].request.err.text);
 }
 
+/* Notes the majority's pace, and answers the claims that were not sent (store.h, contract 28). */
+static void defer_rest(quorum_renewal *r)
+{
+    hf__redlock    *store = r->quorum.store;
+    hf__pace_sample sample = {.took_ms = hf__ms_until(r->majority_us, r->quorum.started_us) + 1};
+
+    for (size_t row = 0; row < r->count; row++) {
+        bool known = r->rows[row].answer != HF_RENEWAL_UNKNOWN;
+        sample.answered += known;
+        sample.timed_out += !known && r->majority_us >= r->deadline_us;
+        sample.lease_ms = r->rows[row].claim->lease_ms;
+    }
+    if (r->majority_us != 0 && sample.answered > 0)
+        hf__pace_note(&store->pace, &sample, store->base.env->server_timeout_ms);
+    for (hf_renewal *unsent = r->quorum.request->renewals; unsent < r->rows; unsent++)
+        unsent->answer = sample.answered > 0 ? HF_RENEWAL_DEFERRED : HF_RENEWAL_UNKNOWN;
+}
+
 /* Joins begin before the request completes, while its claims are still valid. */
 static void complete(quorum_renewal *r)
 {
@@ -259,8 +280,9 @@ static void complete(quorum_renewal *r)
         int64_t lease_ms = decide_claim(r, row) - took_ms;
         for (size_t i = 0; i < store->count && lease_ms > 0; i++)
             if (r->batches[i].answered && r->batches[i].rows[row].answer == HF_RENEWAL_GONE)
-                begin_join(&store->servers[i], r->quorum.request->renewals[row].claim, r->entries[row], lease_ms);
+                begin_join(&store->servers[i], r->rows[row].claim, r->entries[row], lease_ms);
     }
+    defer_rest(r);
     fail_if_no_reply(r);
     pthread_mutex_lock(&store->mutex);
     for (size_t row = 0; row < r->count; row++) {
@@ -283,6 +305,8 @@ static void limit_overtime(quorum_renewal *r)
         voters += r->batches[i].answered && hf__server_votes(r->batches[i].server, NULL, 0);
         over += !r->batches[i].begun || r->batches[i].ended;
     }
+    if (voters >= store->majority && r->majority_us == 0)
+        r->majority_us = now_us;
     if (voters >= store->majority)
         atomic_store(&r->useful_until_us, 0);
     else if (over >= store->majority && until_us > now_us)
@@ -306,11 +330,20 @@ static void evaluate(quorum_renewal *r)
         complete(r);
 }
 
+static void discard_doubtful(server_batch *b)
+{
+    for (size_t row = 0; row < b->request.count; row++)
+        if (b->rows[row].answer != HF_RENEWAL_GONE &&
+            hf__doubts_apply(b->server, &b->claims[row].id, b->parent->quorum.started_us))
+            b->rows[row].answer = HF_RENEWAL_UNKNOWN;
+}
+
 static void batch_done(hf_request *request)
 {
     server_batch   *b = request->owner;
     quorum_renewal *r = b->parent;
 
+    discard_doubtful(b);
     hf__server_on_done(b->server, request->status, request->deadline_us);
     pthread_mutex_lock(&r->quorum.mutex);
     b->ended = true;
@@ -334,7 +367,7 @@ static void renewal_free(hf__quorum_request *quorum)
     free(r);
 }
 
-static bool init_batch(quorum_renewal *r, size_t i, const hf_request *request)
+static bool init_batch(quorum_renewal *r, size_t i)
 {
     server_batch *b = &r->batches[i];
 
@@ -345,9 +378,9 @@ static bool init_batch(quorum_renewal *r, size_t i, const hf_request *request)
     if (b->rows == NULL || b->claims == NULL)
         return false;
     for (size_t row = 0; row < r->count; row++) {
-        b->claims[row] = *request->renewals[row].claim;
+        b->claims[row] = *r->rows[row].claim;
         b->claims[row].mark = 0;
-        b->rows[row] = request->renewals[row];
+        b->rows[row] = r->rows[row];
         b->rows[row].claim = &b->claims[row];
     }
     b->request.verb = HF_VERB_RENEW;
@@ -366,13 +399,14 @@ static quorum_renewal *renewal_new(hf__redlock *store, hf_request *request)
     if (r == NULL)
         return NULL;
     hf__quorum_init(&r->quorum, store, request, renewal_free);
-    r->count = request->count;
+    r->count = MIN(request->count, hf__pace_limit(&store->pace));
+    r->rows = request->renewals + (request->count - r->count);
     r->deadline_us = request->deadline_us;
     atomic_init(&r->useful_until_us, MAX(request->useful_until_us, request->deadline_us));
     r->entries = calloc(r->count + 1, sizeof *r->entries);
     ok = r->entries != NULL;
     for (size_t i = 0; i < store->count; i++)
-        ok = ok && init_batch(r, i, request);
+        ok = ok && init_batch(r, i);
     if (ok)
         return r;
     atomic_store(&r->quorum.refs, 1);
@@ -400,7 +434,7 @@ static void begin_all(quorum_renewal *r, bool driven)
 
     pthread_mutex_lock(&store->mutex);
     for (size_t row = 0; row < r->count; row++)
-        r->entries[row] = entry_ref(store, &r->quorum.request->renewals[row].claim->id);
+        r->entries[row] = entry_ref(store, &r->rows[row].claim->id);
     pthread_mutex_unlock(&store->mutex);
     r->sending = true;
     for (size_t i = 0; i < store->count; i++) {

@@ -15,6 +15,7 @@
 #include "base/id.h"
 #include "base/table.h"
 #include "base/time/clock.h"
+#include "stores/redlock/quorum/doubts.h"
 #include "stores/redlock/quorum/quorum_request.h"
 #include "stores/redlock/quorum/servers.h"
 
@@ -22,7 +23,7 @@
 #define RELEASES_AT_ONCE 16
 #define RETRY_PAUSE_MS 500 /* also the maximum backoff */
 #define REFUSED_PAUSE_MS 16
-#define CLOCK_MARGIN_MS 1000 /* added to a lease to allow for clock differences */
+#define CLOCK_MARGIN_MS 1000 /* added to a lease or a deadline to allow for clock differences */
 
 /* One release, either in flight or in its server's list of pending releases. */
 struct hf__server_release {
@@ -32,6 +33,7 @@ struct hf__server_release {
     hf__server         *server;
     hf__undo            undo;
     hf__round          *round; /* a reference; notified when the release ends */
+    hf__doubt          *doubt; /* NULL with must_deliver */
     bool                must_deliver;
     char                name[];
 };
@@ -96,6 +98,8 @@ static void release_done(hf_request *request)
     int                 status = request->status;
 
     release->round = NULL;
+    if (release->doubt != NULL)
+        hf__doubt_end(release->server, release->doubt, status == HF_OK);
     hf__server_on_done(release->server, status, request->deadline_us);
     update_backoff(release->server, status);
     if (status == HF_OK || !release->must_deliver)
@@ -106,6 +110,19 @@ static void release_done(hf_request *request)
         return;
     round->on_undone(round);
     hf__quorum_unref(&round->quorum);
+}
+
+/* Without a round, the claim may retry even before the reply. */
+static void send_undo(hf__server_release *release, int64_t now_us)
+{
+    int64_t until_us = hf__server_reply_deadline_us(release->server, now_us);
+
+    release->request.not_after_us = hf__server_not_after_us(release->server, until_us);
+    release->doubt = hf__doubt_begin(release->server, &release->claim.id, hf__after_ms(until_us, CLOCK_MARGIN_MS));
+    if (release->doubt != NULL)
+        hf__redis_undo(release->server->redis, &release->request, release->round == NULL);
+    else
+        hf__redis_complete(&release->request, HF_EEXHAUSTED, NULL);
 }
 
 static void send_release(hf__server_release *release)
@@ -127,8 +144,8 @@ static void send_release(hf__server_release *release)
     request->done = release_done;
     request->owner = release;
     hf__server_on_sent(release->server, now_us);
-    if (!release->must_deliver) /* without a round, the claim may retry even before the reply */
-        hf__redis_undo(release->server->redis, request, release->round == NULL);
+    if (!release->must_deliver)
+        send_undo(release, now_us);
     else
         hf__redis_ops.begin(release->server->redis, request);
 }
@@ -218,6 +235,7 @@ void hf__undo_drop_all(hf__redlock *store)
     hf__server_release *release, *next;
 
     for (size_t i = 0; i < store->count; i++) {
+        hf__doubts_free(&store->servers[i]);
         DL_FOREACH_SAFE (store->servers[i].pending_releases, release, next) {
             DL_DELETE(store->servers[i].pending_releases, release);
             free(release);

@@ -10,7 +10,7 @@
  * one left. A round without a majority undoes its grants before it reports the verdict. It waits for the release on
  * servers that granted. On servers that have not replied, the release follows the attempt on the same connection.
  * Neither release leaves a tombstone, so the claim can try again. A server that refused keeps the claim among its
- * waiters.
+ * waiters. doubts.h covers an undo that arrives late.
  *
  * The final release comes from the core, or ends a round that does not queue. It leaves a tombstone on each server
  * with an unanswered attempt, as recorded in the cookie. The store retries unanswered releases later (undo.c).
@@ -43,6 +43,7 @@
 typedef struct hf__redlock        hf__redlock;
 typedef struct hf__server_release hf__server_release;
 typedef struct hf__redlock_waiter hf__redlock_waiter;
+typedef struct hf__doubt          hf__doubt;
 typedef struct hf__renewed        hf__renewed;
 
 #define HF__LABEL 128
@@ -73,6 +74,11 @@ typedef struct hf__server {
     size_t              pending_release_count;
     int64_t             retry_from_us;  /* after an error reply, no release is retried before this time */
     int64_t             retry_pause_ms; /* backoff after the next error reply; 0 after a success */
+
+    /* See doubts.h. Written under the store's mutex. */
+    hf__doubt           *doubts;                  /* oldest first */
+    atomic_int_least64_t doubts_until_us;         /* the latest end of any doubt */
+    int64_t              dropped_doubts_until_us; /* the same, of those that were dropped without a reply */
 } hf__server;
 
 struct hf__redlock {
@@ -87,6 +93,7 @@ struct hf__redlock {
     pthread_mutex_t     mutex;
     hf__redlock_waiter *waiters;
     hf__renewed        *renewed;
+    hf__pace            pace; /* of the majority */
     atomic_uint         waiter_count, renewed_count;
     atomic_bool         closing;    /* the store starts no more requests of its own */
     hf__wakeup          wakeups[8]; /* cached for drivers */

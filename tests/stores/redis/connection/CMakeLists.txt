@@ -13,4 +13,7 @@ foreach(distance far slow)
   hf_test_command(NAME faults-redlock-${distance} COMMAND test_faults-redis-far redlock ${distance}
                   GUARDS redlock TIMEOUT 180 LONG)
 endforeach()
-hf_test(NAME faults-redis-narrow-link SOURCES narrow_link.c LIBS test_redis_fixture TIMEOUT 180 LONG)
+hf_test(NAME faults-redis-narrow-link SOURCES narrow_link.c LIBS test_redis_fixture TIMEOUT 400 LONG)
+foreach(scheme redis-cluster redlock)
+  hf_test_command(NAME faults-${scheme}-narrow-link COMMAND test_faults-redis-narrow-link ${scheme} TIMEOUT 400 LONG)
+endforeach()

@@ -1,0 +1,4 @@
+-- SPDX-License-Identifier: MIT
+-- release_mutex.lua with a deadline.
+--#include part_undo.lua
+--#include release_mutex.lua

@@ -1,0 +1,4 @@
+-- SPDX-License-Identifier: MIT
+-- release_plain.lua with a deadline.
+--#include part_undo.lua
+--#include release_plain.lua

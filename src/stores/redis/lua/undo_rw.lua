@@ -1,0 +1,4 @@
+-- SPDX-License-Identifier: MIT
+-- release_rw.lua with a deadline.
+--#include part_undo.lua
+--#include release_rw.lua
