@@ -3,7 +3,7 @@
 hf_test(NAME torture-checker SOURCES checker_test.c checker.c record.c)
 
 add_executable(torture torture.c run.c coordinator.c schedule.c nemesis.c processes.c final_checks.c report.c worker.c
-               rounds.c grant.c library.c names.c guarded.c record.c checker.c fixtures/registry.c)
+               programs.c rounds.c grant.c library.c names.c guarded.c record.c checker.c fixtures/registry.c)
 target_include_directories(torture PRIVATE ${PROJECT_SOURCE_DIR}/tests . ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(torture PRIVATE test_support Holdfast::holdfast ${CMAKE_DL_LIBS})
 
@@ -80,7 +80,7 @@ if(HF_TEST_REDIS)
   endif()
   torture_test(redlock 8 --on redlock ${SKEW} --processes 8 --min-grants 20 GUARDS redlock)
   torture_test(redlock-fences 6 --on redlock --variant fences --processes 6 GUARDS redlock)
-  torture_test(redlock-breaks 7 --on redlock --variant forget --only dark,process-stop --must-break --processes 8
+  torture_test(redlock-breaks 7 --on redlock --variant forget --only flush,process-stop --must-break --processes 8
                --threads 3 GUARDS redlock LONG)
 endif()
 set(database_options --processes 4 --threads 2 --lease 2500 --min-grants 30)
@@ -95,4 +95,12 @@ if(ZOOKEEPER_LIB)
 endif()
 if(HF_TEST_ETCD)
   torture_test(etcd 8 --on etcd --processes 4 --lease 2500 --min-grants 10 GUARDS etcd)
+endif()
+
+set(commands ${CMAKE_CURRENT_SOURCE_DIR}/commands)
+hf_test_command(NAME torture-commands-judge
+                COMMAND ${HF_PYTHON} -B -m pytest -q -p no:cacheprovider ${commands}/test_judge.py)
+if(HF_CLI AND HF_TEST_REDIS)
+  hf_test_command(NAME torture-commands TIMEOUT 400 LONG
+                  COMMAND ${HF_PYTHON} -B ${commands}/run ${PROJECT_BINARY_DIR} sqlite redis --jobs 2)
 endif()

@@ -109,7 +109,7 @@ static int nemesis_run(run *r)
         fprintf(stderr, "torture: %s did not recover\n", store->name);
     atomic_store(&shared->state, healthy ? NEMESIS_RECOVERED : NEMESIS_FAILED);
     state_await(r, NEMESIS_INSPECTED);
-    if (store->leftovers)
+    if (store->leftovers && r->program == NULL)
         atomic_store(&shared->leftovers, store->leftovers());
     atomic_store(&shared->state, NEMESIS_INSPECTED);
     state_await(r, NEMESIS_STATS_PRINTED);

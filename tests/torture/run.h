@@ -81,6 +81,7 @@ typedef struct run {
     bool              json, plan_only, keep;
     const char       *only;          /* comma-separated names of the faults to use; NULL: all */
     const char       *other_library; /* every second process uses this libholdfast; may be NULL */
+    char            **program;       /* runs in place of the workers (programs.h); may be NULL */
     shared_page      *shared;
 } run;
 

@@ -15,11 +15,12 @@
 #include "coordinator.h"
 #include "lib/apitest.h"
 #include "processes.h"
+#include "programs.h"
 #include "schedule.h"
 
 static void usage(FILE *out)
 {
-    fprintf(out, "usage: torture --on FIXTURE | --store URL [option...]\n"
+    fprintf(out, "usage: torture --on FIXTURE | --store URL [option...] [-- PROGRAM...]\n"
                  "       torture --list\n"
                  "\n"
                  "  --on FIXTURE      start a private store and inject faults into it; --list names the fixtures\n"
@@ -51,6 +52,7 @@ static void usage(FILE *out)
                  "  --json           print one line of JSON instead of the table\n"
                  "  --keep           keep the run's folder (log, counters, servers' data)\n"
                  "\n"
+                 "PROGRAM replaces the client processes and the checks. It gets HOLDFAST_STORE and TORTURE_SLOT.\n"
                  "Exit: 0 all checks pass; 1 a check failed; 2 usage; 3 the run could not start.\n");
 }
 
@@ -242,7 +244,9 @@ static void options_read(run *r, int argc, char **argv)
     for (int c; (c = getopt_long(argc, argv, "", known, NULL)) != -1;)
         if (!flag_read(r, c) && !number_read(r, c))
             text_read(r, c);
-    if (optind != argc || (r->fixture != NULL) == (r->store != NULL))
+    if (optind < argc && strcmp(argv[optind - 1], "--") == 0)
+        r->program = argv + optind;
+    if ((optind != argc && r->program == NULL) || (r->fixture != NULL) == (r->store != NULL))
         usage_fail(NULL, NULL);
     if (r->store)
         r->fixture = fixture_for_url(r->store);
@@ -294,7 +298,7 @@ int main(int argc, char **argv)
         perror("mmap");
         return 3;
     }
-    int result = coordinator_run(&r);
+    int result = r.program != NULL ? programs_run(&r) : coordinator_run(&r);
     if (r.keep)
         fprintf(stderr, "torture: kept %s\n", r.folder);
     else
