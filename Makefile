@@ -20,7 +20,7 @@
 #                   (TORTURE='--seconds 600': for longer; '--on redis': that store alone; '--help': all options)
 #   make matrix     crosses the command's options with all stores, URL options, distances and an outage, in 15 minutes
 #                   (MATRIX='--on etcd': that store alone; '--help': all options)
-#   make sweep      cuts, delays and refuses each message of each operation on every server store, in half an hour
+#   make sweep      cuts, delays and refuses each message of each operation on every server store: over 30,000 trials
 #                   (SWEEP='--on etcd --share 0.1': a tenth, on that store alone; '--help': all options)
 #   make neighbours runs the command under real shells, systemd, cron and sudo; needs root (NEIGHBOURS='--quick etcd')
 #   make mutants    puts faults into the library, one at a time; the short tortures must catch each

@@ -11,7 +11,8 @@ from library import BUSY, CANCELLED, OK, OK_OR_PENDING, Client, Done, Failed, Sc
 from scenes import LONG_LEASE
 
 
-def holdfast(trial, line, expect=(0,), wait=0):
+def holdfast(trial, line, expect=(0,)):
+    wait = trial.wait if "{wait}" in line else 0
     subcommand, _, rest = line.partition(" ")
     timeout = "--server-timeout" if subcommand in ("run", "once", "lock") else "--timeout"
     line, start = f"{subcommand} {timeout} {{timeout}} {rest}", time.monotonic()
@@ -26,8 +27,7 @@ def command(line, expect=(0,)):
 
 
 def job(line, expect=(0,)):
-    line += " -w {wait} --watchdog {lease} {name} {job}"
-    return lambda trial: holdfast(trial, line, expect, trial.wait)
+    return command(line + " -w {wait} --watchdog {lease} {name} {job}", expect)
 
 
 def view(line, text="{name}"):
@@ -54,7 +54,7 @@ def use_token(trial, token, start):
 
 def lock_command(trial):
     start = time.monotonic()
-    use_token(trial, holdfast(trial, "lock -w {wait} --lease {lease} {name}", wait=trial.wait), start)
+    use_token(trial, holdfast(trial, "lock -w {wait} --lease {lease} {name}"), start)
 
 
 @contextlib.contextmanager
