@@ -75,6 +75,8 @@ int hf__reserve_open(hf__conn *conn, hf_error *err)
     if (status != HF_OK)
         return status;
     reserve->page_size = strtoll(size, NULL, 10);
+    if (reserve->page_size == 0) /* SQLite could not allocate the text */
+        return hf__conn_fail(conn, SQLITE_NOMEM, err);
     if (reserve->count_free == NULL &&
         sqlite3_prepare_v2(conn->db, "PRAGMA freelist_count", -1, &reserve->count_free, NULL) != SQLITE_OK)
         return hf__conn_fail(conn, sqlite3_extended_errcode(conn->db), err);
