@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client.h"
+#include "forget.h"
 #include "loss.h"
 #include "object.h"
 #include "status.h"
@@ -13,7 +14,7 @@
 typedef struct Claim {
     PyObject    base;
     Client     *client; /* a reference */
-    hf_lock    *lock;   /* NULL if an interrupted wait has taken it over */
+    hf_lock    *lock;   /* NULL if an interrupted wait or a Forget has taken it over */
     atomic_bool held;   /* granted and not yet released, even if lost */
     operation   op;     /* the latest; there is one at a time */
 } Claim;
@@ -152,20 +153,6 @@ static PyObject *claim_release(Claim *self, PyObject *args)
     return status_result(status, &err);
 }
 
-static PyObject *claim_forget(Claim *self, PyObject *Py_UNUSED(args))
-{
-    hf_error err;
-    int      status = connection_enter(&self->client->conn);
-
-    if (status != HF_OK)
-        return status_result(status, NULL);
-    WITHOUT_GIL({
-        status = hf_forget(self->lock, HF_NOWAIT, &err);
-        connection_leave(&self->client->conn);
-    });
-    return status_result(status, &err);
-}
-
 static PyObject *claim_renew(Claim *self, PyObject *args)
 {
     long long lease_ms;
@@ -267,6 +254,17 @@ static PyObject *claim_start_release(Claim *self, PyObject *args)
     return status_result(status, NULL);
 }
 
+static PyObject *claim_start_forget(Claim *self, PyObject *args)
+{
+    hf_lock  *lock = self->lock;
+    long long wait_ms;
+
+    if (!PyArg_ParseTuple(args, "L", &wait_ms))
+        return NULL;
+    self->lock = NULL;
+    return forget_start(lock, wait_ms);
+}
+
 static PyObject *claim_check_outcome(Claim *self, PyObject *Py_UNUSED(args))
 {
     return status_result(self->op.status, &self->op.err);
@@ -357,12 +355,12 @@ static PyMethodDef methods[] = {
     {"attach", (PyCFunction)claim_attach, METH_VARARGS | METH_CLASS},
     {"acquire", (PyCFunction)claim_acquire, METH_VARARGS},
     {"release", (PyCFunction)claim_release, METH_VARARGS},
-    {"forget", (PyCFunction)claim_forget, METH_NOARGS},
     {"renew", (PyCFunction)claim_renew, METH_VARARGS},
     {"downgrade", (PyCFunction)claim_downgrade, METH_NOARGS},
     {"detach", (PyCFunction)claim_detach, METH_VARARGS},
     {"start_acquire", (PyCFunction)claim_start_acquire, METH_VARARGS},
     {"start_release", (PyCFunction)claim_start_release, METH_VARARGS},
+    {"start_forget", (PyCFunction)claim_start_forget, METH_VARARGS},
     {"check_outcome", (PyCFunction)claim_check_outcome, METH_NOARGS},
     {"cancel", (PyCFunction)claim_cancel, METH_NOARGS},
     {NULL},

@@ -3,6 +3,7 @@
 #include "claim.h"
 #include "client.h"
 #include "connection.h"
+#include "forget.h"
 #include "guarded.h"
 #include "guards.h"
 #include "loss.h"
@@ -51,7 +52,8 @@ static bool register_handlers(void)
 static bool add_members(PyObject *module)
 {
     client_type = PyType_FromSpec(&client_spec);
-    return client_type != NULL && PyObject_SetAttrString(module, "Client", client_type) == 0 &&
+    forget_type = client_type != NULL ? PyType_FromSpec(&forget_spec) : NULL;
+    return forget_type != NULL && PyObject_SetAttrString(module, "Forget", forget_type) == 0 && PyObject_SetAttrString(module, "Client", client_type) == 0 &&
            PyModule_AddObject(module, "Claim", PyType_FromSpec(&claim_spec)) == 0 &&
            PyModule_AddObject(module, "Guarded", PyType_FromSpec(&guarded_spec)) == 0 &&
            PyModule_AddIntConstant(module, "RESULT_MAX", HF_RESULT_MAX) == 0 &&

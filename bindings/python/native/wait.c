@@ -61,27 +61,33 @@ static void *helper_run(void *arg)
     return NULL;
 }
 
-static helper *helper_start(hf_lock *lock, int64_t wait_ms)
+bool start_thread(void *(*run)(void *), void *arg)
 {
-    helper   *h = malloc(sizeof *h);
     sigset_t  all, before;
     pthread_t thread;
     int       result;
+
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    result = pthread_create(&thread, NULL, run, arg);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (result == 0)
+        pthread_detach(thread);
+    return result == 0;
+}
+
+static helper *helper_start(hf_lock *lock, int64_t wait_ms)
+{
+    helper *h = malloc(sizeof *h);
 
     if (h == NULL)
         return NULL;
     *h = (helper){.lock = lock, .wait_ms = wait_ms};
     sem_init(&h->done, 0, 0);
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    result = pthread_create(&thread, NULL, helper_run, h);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (result != 0) {
-        free(h);
-        return NULL;
-    }
-    pthread_detach(thread);
-    return h;
+    if (start_thread(helper_run, h))
+        return h;
+    free(h);
+    return NULL;
 }
 
 static int helper_finish(helper *h, hf_error *err)

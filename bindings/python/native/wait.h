@@ -17,6 +17,9 @@ bool wait_for_post(sem_t *semaphore, int64_t wait_ms);
  */
 int wait_for_lock(hf_lock **lock, int64_t wait_ms, int64_t *granted_ms, hf_error *err);
 
+/* The thread is detached, and gets no signals. */
+bool start_thread(void *(*run)(void *), void *arg);
+
 int64_t now_ms(clockid_t clock);
 
 #endif

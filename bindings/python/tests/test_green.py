@@ -38,6 +38,11 @@ with store.fair("f") as lock:
         green.sleep(0.01)
 assert lock.acquire(False)
 
+with store.once("job", force=True):
+    forced = green.spawn(store.once("job", force=True)(lambda: "again"))
+    green.sleep(0.05)
+assert join(forced) == "again"
+
 lock = store.lock("leader", lease=0.3, on_lost=losses.append)
 lock.acquire()
 other = green.spawn(inside.append, "ran")

@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 import holdfast
-from support import BUILD, in_loop
+from support import BUILD, PATIENCE, in_loop, until, until_async, waiting
 
 
 def test_later_callers_get_the_first_result(store, other, name):
@@ -102,6 +102,49 @@ def test_force_runs_done_work_again(store, name):
 def test_force_ends_no_run(store, other, name):
     with store.once(name), pytest.raises(holdfast.Busy):
         other.once(name, force=True, timeout=0.2).__enter__()
+
+
+@pytest.mark.parametrize("awaited", [False, True])
+def test_force_waits_in_line(local, name, awaited):
+    async def work():
+        return "again"
+
+    forced = local.once(name, force=True, fair=True, timeout=PATIENCE)
+    with ThreadPoolExecutor() as pool, local.once(name, fair=True):
+        first = pool.submit(asyncio.run, forced(work)()) if awaited else pool.submit(forced(lambda: "again"))
+        until(lambda: waiting(local) == 1)
+        later = pool.submit(local.once(name, fair=True)(lambda: "again"))
+        until(lambda: waiting(local) == 2)
+    assert first.result() == "again" and not later.exception()
+
+
+@in_loop
+async def test_a_cancelled_force_leaves_the_line_and_the_mark(store, other, name):
+    async with store.once(name) as job:
+        forced = asyncio.create_task(other.once(name, force=True).__aenter__())
+        await until_async(lambda: waiting(other))
+        forced.cancel()
+        await asyncio.wait([forced])
+        assert forced.cancelled() and not waiting(other)
+        job.result = "first"
+    assert other.once(name)(lambda: "second")() == "first"
+
+
+def test_a_signal_or_a_close_ends_the_wait_of_force(local, name, python):
+    code = """
+        def when_waiting(action):
+            while "holdfast_client_waiting 0" in store.metrics():
+                time.sleep(0.01)
+            action()
+        for action in lambda: os.kill(os.getpid(), signal.SIGINT), store.close:
+            threading.Thread(target=when_waiting, args=[action]).start()
+            try:
+                store.once(name, force=True).__enter__()
+            except BaseException as error:
+                print(type(error).__name__)
+        """
+    with local.once(name):
+        assert python(None, code).communicate(timeout=PATIENCE)[0].split() == ["KeyboardInterrupt", "Closed"]
 
 
 def test_a_named_period_is_made_up_once(store, name, caplog):

@@ -5,10 +5,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from . import _aio, _green, _records, _result
+from . import _force, _records, _result
 from ._caller import Caller
 from ._claims import log, undo_async
-from ._errors import Busy, Done, ResultLost, Unreachable
+from ._errors import Done, ResultLost
 from ._grants import Grant, Target
 from ._guards.mark import Mark
 from ._guards.resources import Stamped
@@ -19,7 +19,6 @@ from ._options import Deadline, now_ms
 
 _HOUR_MS = 3_600_000
 _DAY_MS = 24 * _HOUR_MS
-_FORGET_PAUSE = 0.1
 
 
 class _JobLock(Lock):
@@ -107,30 +106,17 @@ class Job(_result.Outcome, Stamped):
             log.warning("%s is older than the marks of %r, so it may have been done before", label, self.name)
 
     def _forget(self) -> None:
-        deadline = Deadline(self._lock._wait_ms)
-        self._lock._resolve()[0][0].open(self._lock._wait_ms)
-        while not self._try_to_forget(deadline):
-            _green.sleep(_FORGET_PAUSE)
-
-    async def _forget_async(self) -> None:
-        import asyncio
-
-        deadline = Deadline(self._lock._wait_ms)
-        await self._lock._resolve()[0][0].open_async(self._lock._wait_ms)
-        while not await asyncio.to_thread(self._try_to_forget, deadline):
-            await _aio.sleep(_FORGET_PAUSE)
-
-    def _try_to_forget(self, deadline: Deadline) -> bool:
         """The acquire gets the rest of the wait."""
         connection, spec = self._lock._resolve()[0]
-        try:
-            Claim(connection.client(), spec).forget()
-        except (Busy, Unreachable):
-            if deadline.left_ms():
-                return False
-            raise
+        deadline = Deadline(connection.open(self._lock._wait_ms))
+        _force.forget(Claim(connection.client(), spec), deadline.left_ms())
         self._lock._wait_ms, self._forgot = deadline.left_ms(), True
-        return True
+
+    async def _forget_async(self) -> None:
+        connection, spec = self._lock._resolve()[0]
+        deadline = Deadline(await connection.open_async(self._lock._wait_ms))
+        await _force.forget_async(Claim(connection.client(), spec), deadline.left_ms())
+        self._lock._wait_ms, self._forgot = deadline.left_ms(), True
 
     def _exit(self, error: BaseException | None) -> None:
         if self._lock._grants:

@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: MIT
+"""Waits in line to remove a job's mark. A cancelled caller awaits the call's end, so that no removal comes later."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from importlib import import_module
+
+from . import _aio, _green
+from ._native import Claim, Forget
+
+_GREEN_SELECT = {"gevent": "gevent.select", "eventlet": "eventlet.green.select"}
+_SIGNAL_CHECK_MS = 100  # for a signal that arrived just before the sleep, or on another thread
+
+
+def forget(claim: Claim, wait_ms: int) -> None:
+    call = claim.start_forget(wait_ms)
+    try:
+        _wait(call)
+    except BaseException:
+        call.cancel()
+        if not claim.client.inherited:
+            _wait(call)
+        raise
+    call.check_outcome()
+
+
+async def forget_async(claim: Claim, wait_ms: int) -> None:
+    import asyncio
+
+    loop, ended = _aio.require_loop(), asyncio.Event()
+    call = claim.start_forget(wait_ms)
+    try:
+        loop.add_reader(call.fileno(), ended.set)
+        await ended.wait()
+    except asyncio.CancelledError:
+        call.cancel()
+        while not ended.is_set():
+            with suppress(asyncio.CancelledError), _aio.shield():
+                await ended.wait()
+        raise
+    finally:
+        call.cancel()
+        if not claim.client.inherited:  # a forked child shares the loop's epoll set with its parent
+            loop.remove_reader(call.fileno())
+    call.check_outcome()
+
+
+def _wait(call: Forget) -> None:
+    """eventlet's patches remove poll(), and select() itself takes only low descriptors."""
+    green = _green.library()
+    select = import_module(_GREEN_SELECT[green.__name__] if green else "select")
+    if not hasattr(select, "poll"):
+        select.select([call], [], [])
+        return
+    poller = select.poll()
+    poller.register(call, select.POLLIN)
+    while not poller.poll(_SIGNAL_CHECK_MS):
+        pass
