@@ -42,7 +42,7 @@ if(SKBUILD_SABI_COMPONENT) # a free-threaded Python has no stable ABI
 endif()
 python_add_library(_native MODULE WITH_SOABI ${stable_abi} native/claim.c native/client.c native/connection.c
                    native/forget.c native/guarded.c native/guards.c native/loss.c native/module.c native/status.c
-                   native/wait.c)
+                   native/subclass.c native/wait.c)
 target_compile_definitions(_native PRIVATE PY_SSIZE_T_CLEAN)
 target_compile_options(_native PRIVATE -Wall -Wextra -Wshadow -Wno-missing-field-initializers
                                        $<$<BOOL:${HF_WERROR}>:-Werror>)

@@ -8,6 +8,7 @@
 #include "guards.h"
 #include "loss.h"
 #include "status.h"
+#include "subclass.h"
 
 static PyObject *read_store_file(PyObject *module, PyObject *unused)
 {
@@ -27,6 +28,7 @@ static PyMethodDef functions[] = {
     {"guard_statement", guards_statement, METH_VARARGS},
     {"guard_file", guards_file, METH_VARARGS},
     {"read_store_file", read_store_file, METH_NOARGS},
+    {"set_class", subclass_move, METH_VARARGS},
     {NULL},
 };
 

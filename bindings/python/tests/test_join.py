@@ -5,12 +5,13 @@ import gc
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, nullcontext, suppress
+from contextlib import closing, suppress
 from types import SimpleNamespace
 
 import pytest
 import sqlalchemy.orm
 from django.db import models, router, transaction
+from django.db.migrations.recorder import MigrationRecorder
 
 import holdfast
 from databases import Bank, connect, only, pgbouncer
@@ -286,28 +287,61 @@ def test_the_last_connection_of_a_session_releases(bank, local, name, end):
     assert was_held == [True] * 30 and is_free(local, name)
 
 
-@only("django")
-@pytest.mark.parametrize("sign", [None, "router", "mirror", "same address"])
-def test_refresh_takes_objects_only_from_a_replica(bank, local, name, monkeypatch, sign):
-    url = bank.url if sign == "same address" else bank.url + "_other"
+@pytest.fixture
+def elsewhere(bank):
+    """Another writable database, whose account has another balance."""
+    url = f"{bank.url}_{uuid.uuid4().hex}"
+    if bank.dialect != "sqlite":
+        bank.outside(f"CREATE DATABASE {url.rpartition('/')[2]}")
     with closing(Bank(f"{bank.driver}-django", url)) as other:
-        if bank.dialect != "sqlite":
-            with suppress(Exception):  # it exists
-                bank.outside(f"CREATE DATABASE {url.rpartition('/')[2]}")
-        other.outside(
-            "CREATE TABLE IF NOT EXISTS account AS SELECT 1 AS id, 5000 AS balance" if url != bank.url else "SELECT 1"
-        )
-        account, deposit = (
-            load(other),
-            local.lock(name).transaction(bank.db, refresh=lambda account: [account])(add_one),
-        )
-        if sign == "router":
-            monkeypatch.setattr(router, "routers", [SimpleNamespace(db_for_write=lambda *_, **__: bank.db.alias)])
-        elif sign == "mirror":
-            other.db.settings_dict["TEST"] = {"MIRROR": bank.db.alias}
-        with nullcontext() if sign else pytest.raises(holdfast.TransactionError, match=other.db.alias):
-            deposit(bank, account)
-    assert bank.balance == bool(sign) and is_free(local, name)
+        other.outside("CREATE TABLE account AS SELECT 1 AS id, 5000 AS balance")
+        yield other
+
+
+def verdicts(bank, other, lock, caplog):
+    """Deposit through an object of the other database, without `within` and with it."""
+    model, found = type(load(other)), []
+    for within in None, PATIENCE:
+        before, each = bank.balance, model.objects.using(other.db.alias).get()
+        caplog.clear()
+        try:
+            lock.transaction(bank.db, refresh=[each], within=within)(add_one)(bank, each)
+            found.append("warned" if other.db.alias in caplog.text else "passed")
+        except holdfast.TransactionError as error:
+            found.append(other.db.alias in str(error) and "refused")
+        assert bank.balance == before + (found[-1] != "refused") and not lock.locked()
+    return found
+
+
+@only("django")
+def test_refresh_refuses_an_unrelated_database(bank, elsewhere, local, name, caplog):
+    holdfast.install_guards(elsewhere.db)
+    assert verdicts(bank, elsewhere, local.lock(name), caplog) == ["refused"] * 2
+    elsewhere.db.settings_dict["TEST"] = {"MIRROR": bank.db.alias}
+    with closing(Bank(f"{bank.driver}-django", bank.url)) as same_address:
+        for other in elsewhere, same_address:
+            assert verdicts(bank, other, local.lock(name), caplog) == ["passed"] * 2
+
+
+@only("sqlite3-django")
+@pytest.mark.parametrize("kind", ["bare table", "equal rows", "old dump"])
+def test_refresh_warns_of_what_may_be_a_copy(bank, elsewhere, local, name, caplog, kind):
+    if kind != "bare table":
+        for each in bank, elsewhere:
+            MigrationRecorder(each.db).record_applied("bank", "0001")
+        assert verdicts(bank, elsewhere, local.lock(name), caplog) == ["refused"] * 2
+    if kind == "old dump":
+        bank.db.connection.backup(elsewhere.db.connection)
+    elsewhere.outside(f"UPDATE account SET balance = {0 if kind == 'equal rows' else 7}")
+    assert verdicts(bank, elsewhere, local.lock(name), caplog) == ["warned", "refused"]
+
+
+@only("django")
+def test_refresh_behind_a_router_that_sends_all_writes_here(bank, elsewhere, local, name, caplog, monkeypatch):
+    monkeypatch.setattr(router, "routers", [SimpleNamespace(db_for_write=lambda *_, **__: bank.db.alias)])
+    assert verdicts(bank, elsewhere, local.lock(name), caplog) == ["warned", "refused"]
+    elsewhere.outside(f"UPDATE account SET balance = {bank.balance}")
+    assert verdicts(bank, elsewhere, local.lock(name), caplog) == ["passed"] * 2
 
 
 @only("psycopg-django")
@@ -316,7 +350,7 @@ def test_a_read_only_server_counts_as_a_replica(bank, local, name):
         replica.db.settings_dict["OPTIONS"] = {"options": "-c default_transaction_read_only=on -c search_path=copy"}
         bank.outside("CREATE SCHEMA copy", "CREATE TABLE copy.account AS TABLE account")
         account = load(replica)
-        local.lock(name).transaction(bank.db, refresh=[account])(add_one)(bank, account)
+        local.lock(name).transaction(bank.db, refresh=[account], within=PATIENCE)(add_one)(bank, account)
     assert bank.balance == 1
 
 
@@ -325,7 +359,7 @@ def test_a_writable_server_that_replicates_counts_as_a_replica(bank, local, name
     with server(bank.dialect) as url, closing(Bank(f"{bank.driver}-django", url.partition("?")[0])) as replica:
         replica.outside("CREATE TABLE account AS SELECT 1 AS id, 5000 AS balance")
         account = load(replica)
-        deposit = local.lock(name).transaction(bank.db, refresh=[account])(add_one)
+        deposit = local.lock(name).transaction(bank.db, refresh=[account], within=PATIENCE)(add_one)
         with pytest.raises(holdfast.TransactionError, match=replica.db.alias):
             deposit(bank, account)
         if bank.dialect == "postgresql":

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: MIT
 """Work that is done once by the database's row alone."""
 
+import gc
 import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor, wait
-from contextlib import closing, suppress
+from contextlib import closing, nullcontext, suppress
 from datetime import date, datetime, time, timezone
 from decimal import Decimal
 from functools import partial
@@ -150,10 +151,11 @@ def test_behind_pgbouncer(bank, name):
 def begin_implicitly(bank):
     if bank.layer == "django":
         bank.db.set_autocommit(False)
-    bank.run("SELECT balance FROM account")
+    needs_write = (bank.driver, bank.layer) == ("sqlite3", "plain")
+    bank.run("UPDATE account SET id = id" if needs_write else "SELECT balance FROM account")
 
 
-@only("psycopg-plain", "pymysql-plain", "mysqldb-plain", "sqlite3-session", "psycopg-core", "psycopg-django")
+@only("plain", "sqlite3-session", "psycopg-core", "psycopg-django")
 @pytest.mark.parametrize("end", ["commit", "rollback", None])
 def test_work_that_ends_without_a_commit_is_reported(bank, name, caplog, end):
     caplog.set_level("INFO", "holdfast")
@@ -168,7 +170,24 @@ def test_work_that_ends_without_a_commit_is_reported(bank, name, caplog, end):
     assert bank.balance == (end == "commit")
 
 
-@only("psycopg-plain", "mysqldb-plain")
+@only("sqlite3-plain", "psycopg2-plain")
+@pytest.mark.filterwarnings("ignore::ResourceWarning")
+def test_a_native_connection_in_its_with_statement_and_dropped(bank, name, caplog):
+    for loses in False, True:
+        own = Bank(f"{bank.driver}-plain", bank.url)
+        with own.db:
+            begin_implicitly(own)
+            holdfast.once_in(own.db, f"{name}{loses}")(own.deposit)()
+        begin_implicitly(own)
+        if loses:
+            holdfast.once_in(own.db, name)(own.deposit)()
+        del own
+        gc.collect()
+        assert ("without a commit" in caplog.text) == loses
+    assert bank.outside("UPDATE account SET id = id", "SELECT balance FROM account") == 2
+
+
+@only("plain")
 def test_a_commit_by_a_statement_and_an_exception_give_no_warning(bank, name, caplog):
     for key in "committed", "raised":
         with suppress(KeyError), bank.rival() as own:
@@ -237,6 +256,32 @@ def test_a_second_bind_ends_with_the_session(bank, second, name):
         with holdfast.once_in(bank.db, name + "read"):
             bank.db.query(Row).all()
         second.outside("DELETE FROM account")  # the read has left no lock
+
+
+@only("sqlite3-session")
+@pytest.mark.parametrize("form", ["own", "session", "connection"])
+@pytest.mark.filterwarnings("ignore:transaction already deassociated")  # as after any partial commit
+def test_the_mark_commits_after_a_second_bind(bank, second, name, caplog, form):
+    def deposit():
+        with closing(bank.db), nullcontext() if form == "own" else bank.begun():
+            with holdfast.once_in(bank.db.connection() if form == "connection" else bank.db, name) as job:
+                assert not job.done
+                bank.db.get(Row, 1).balance += 1
+
+    def fail(connection):
+        if connection.engine is failing:
+            connection.connection.rollback()
+            raise OSError
+
+    for each in bank, second:
+        sqlalchemy.event.listen(each.engine, "commit", fail)
+    for failing in [second.engine] * 20 + [bank.engine]:  # the session's own order is that of a set
+        with pytest.raises(OSError):
+            deposit()
+        assert second.balance == ("may repeat" in caplog.text) == (failing is bank.engine)
+    failing = None
+    deposit()
+    assert second.balance == 2 and bank.outside("SELECT count(*) FROM holdfast_done") == 1
 
 
 @only("sqlite3-session")

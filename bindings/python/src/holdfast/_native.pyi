@@ -8,6 +8,9 @@ VERSION: str
 def read_store_file() -> str:
     """Return the URL in the store file, or "" if there is no file."""
 
+def set_class(target: object, kind: type, /) -> bool:
+    """Move a native object to a subclass or back. Return False if their layouts differ."""
+
 def signal_loss() -> None: ...
 def wait_for_loss(wait_ms: int, /) -> None: ...
 def guard_schema(dialect: str, index: int, /) -> str | None: ...

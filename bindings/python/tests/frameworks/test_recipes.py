@@ -7,6 +7,7 @@ import subprocess
 import sys
 import uuid
 from contextlib import closing, suppress
+from functools import partial
 from pathlib import Path
 
 import psycopg
@@ -91,10 +92,13 @@ def test_fastapi(db, monkeypatch):
         replies = concurrently(lambda: order("a"), 24)
         assert {reply.text for reply in replies} == {order("a").text} == {'{"order":1}'}
         assert order("a", cents=6).status_code == order("").status_code == 422
+        send = partial(http.post, "/accounts/1/orders", json={"cents": 5}, headers={"Idempotency-Key": "b"})
         with holdfast.lock("account:1"):
-            assert (
-                http.post("/accounts/1/orders", json={"cents": 5}, headers={"Idempotency-Key": "b"}).status_code == 503
-            )
+            assert send().status_code == 503
+        with holdfast.once_in(db, "order:1:b", request={"cents": 5}) as in_progress:
+            assert send().status_code == 503
+            in_progress.result = {"order": "the first"}
+        assert order("b").json() == in_progress.result
 
         db.execute("INSERT INTO account VALUES(2, 0); ALTER TABLE orders ADD CONSTRAINT once CHECK (account < 2)")
         assert order("a", account=2).status_code == 500

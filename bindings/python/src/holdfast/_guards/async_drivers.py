@@ -49,13 +49,16 @@ class AsyncDatabase(ABC):
     async def refuse_other_binds(self) -> None:
         return
 
+    async def commit_last(self, name: str) -> None:
+        return
+
     def note_objects(self) -> None:
         return
 
     async def restore_objects(self) -> None:
         return
 
-    async def refresh(self, objects: Sequence[object], expire: bool) -> None:
+    async def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
         refuse_objects(objects)
 
     def check_saves(self) -> Callable[[], None]:

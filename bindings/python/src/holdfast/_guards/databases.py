@@ -69,8 +69,8 @@ class _Blocking(AsyncDatabase):
     async def execute_alone(self, sql: str) -> None:
         await self._call(self._database.execute_alone, sql)
 
-    async def refresh(self, objects: Sequence[object], expire: bool) -> None:
-        await self._call(self._database.refresh, objects, expire)
+    async def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
+        await self._call(self._database.refresh, objects, expire, strict)
 
     def is_enclosed(self) -> bool:
         return self._database.is_enclosed()
@@ -80,6 +80,9 @@ class _Blocking(AsyncDatabase):
 
     async def refuse_other_binds(self) -> None:
         await self._call(self._database.refuse_other_binds)
+
+    async def commit_last(self, name: str) -> None:
+        await self._call(self._database.commit_last, name)
 
     async def begin_join(self, strict: bool) -> None:
         await self._call(self._database.begin_join, strict)

@@ -3,34 +3,22 @@
 
 from __future__ import annotations
 
-import logging
-import traceback
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from functools import partial
 from typing import Any
 
 from .._errors import TransactionError
-from . import saves
+from . import saves, testcase
 from .attempt import attempt
 from .blocking import complete
 from .drivers import Database, Driver, Row, driver_of, first_row, refuse_early_end, undoing
 from .joins import Joins
 from .refusals import TIMEOUTS_ROLL_BACK, is_conflict, is_timeout
-from .replicas import refuse_foreign
+from .replicas import check_origin
 from .uncommitted import Ends, Work, expect_commit
 
 _END_METHODS = Ends(lambda connection: not connection.autocommit, ("_commit",), ("_rollback",), ("_close",))
-_NO_TRANSACTION = "join() needs an open transaction; call it inside atomic()"
-_ONLY_OF_TEST = f"{_NO_TRANSACTION}. That of the TestCase does not exist in production"
-
-log = logging.getLogger("holdfast")
-
-
-def _is_in_request() -> bool:
-    return any(
-        frame.f_globals.get("__name__") == "django.core.handlers.base" for frame, _ in traceback.walk_stack(None)
-    )
 
 
 class Django(Database):
@@ -114,24 +102,21 @@ class Django(Database):
     def execute_alone(self, sql: str) -> None:
         self.execute(sql)
 
-    def refresh(self, objects: Sequence[Any], expire: bool) -> None:
+    def refresh(self, objects: Sequence[Any], expire: bool, strict: bool) -> None:
         for instance in objects:
             if not hasattr(instance, "refresh_from_db"):
                 raise TypeError(f"refresh= takes instances of models, not {type(instance).__name__}")
-            refuse_foreign(instance, self._connection)
+            check_origin(instance, self._connection, strict)
             instance.refresh_from_db(using=self._connection.alias)  # a router might choose a replica
 
     def check_saves(self) -> Callable[[], None]:
         return saves.watch(self._connection)
 
     def begin_join(self, strict: bool) -> None:
-        """A test may rightly call a function whose callers have the atomic(), but a request has no further caller."""
         if not self.in_transaction():
-            raise TransactionError(_NO_TRANSACTION)
+            raise TransactionError("join() needs an open transaction; call it inside atomic()")
         if self.is_enclosed():
-            if strict or _is_in_request():
-                raise TransactionError(_ONLY_OF_TEST)
-            log.warning(_ONLY_OF_TEST)
+            testcase.refuse_or_warn(strict)
 
     def joins(self) -> Joins | None:
         return Joins.of(self._connection)

@@ -102,6 +102,10 @@ class Database(ABC):
         """Raise if the transaction spans several connections."""
         return
 
+    def commit_last(self, name: str) -> None:
+        """If the transaction spans several connections, let that of this job's mark commit after the others."""
+        return
+
     def note_objects(self) -> None:
         """Note what is loaded, before a rollback expires it."""
         return
@@ -110,7 +114,7 @@ class Database(ABC):
         """Load what note_objects() has seen, if it has expired."""
         return
 
-    def refresh(self, objects: Sequence[object], expire: bool) -> None:
+    def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
         """Load these objects again. With `expire`, any others are loaded again when they are used."""
         refuse_objects(objects)
 
@@ -195,7 +199,7 @@ class DriverState(ABC):
         return False
 
     def _implicit_ends(self) -> Ends | None:
-        """Return None if the transaction is explicit, or if the connection is a native object, which hides its end."""
+        """Return None if the transaction is explicit."""
         return None
 
     def expect_commit(self, job: Work) -> None:
@@ -300,6 +304,21 @@ class SQLiteState(DriverState):
 
 
 class SQLite(SQLiteState, Driver):
+    _END_METHODS = Ends(
+        lambda connection: connection.in_transaction, loses=lambda connection, key: SQLite(connection)._loses(key)
+    )
+
+    def _implicit_ends(self) -> Ends | None:
+        is_explicit = self._mode() is True or (self.connection.isolation_level is None and self._mode() is not False)
+        return None if is_explicit else self._END_METHODS
+
+    def _loses(self, key: str) -> bool:
+        """`with connection` commits without a call of commit(). The caller is about to roll back anyway."""
+        find = functools.partial(self.execute, "SELECT 1 FROM holdfast_done WHERE name = ?", (key,))
+        was_marked = find()
+        self.connection.rollback()
+        return bool(was_marked and not find())
+
     def is_idle(self, may_ask: bool) -> bool:
         return not self.connection.in_transaction or self._mode() is False
 
@@ -409,6 +428,15 @@ class Psycopg(PsycopgState, _PostgreSQL):
 
 
 class Psycopg2(_PostgreSQL):
+    _END_METHODS = Ends(
+        lambda connection: connection.info.transaction_status == PostgreSQLState._IN_TRANSACTION,
+        commits=("commit", "tpc_prepare", "tpc_commit"),
+        rollbacks=("rollback", "tpc_rollback", "reset"),
+    )
+
+    def _implicit_ends(self) -> Ends | None:
+        return None if self.autocommits() else self._END_METHODS
+
     def takes_scripts(self) -> bool:
         return True
 

@@ -154,7 +154,7 @@ class Flow:
                 if commit:
                     await self._database.refuse_other_binds()
             if is_nested and len(self._users) == 1:
-                self._database.expect_commit(Work(job.name, self._handled))
+                self._database.expect_commit(Work(job.name, mark.key, self._handled))
         if job.done:
             await self._database.restore_objects()
 
@@ -189,7 +189,7 @@ class Flow:
         """Unless this raises, the transaction's end releases `new`."""
         self._start(name)
         await self._guard_inside([*stamps, *(new.stamps.values() if new else ())])
-        await self._database.refresh(self._objects, expire=True)
+        await self._database.refresh(self._objects, expire=True, strict=self._total is not None)
         joins = await self._database.watch_end()
         if new:
             joins.at_end.append(self._database.check_saves())
@@ -316,7 +316,7 @@ class Flow:
     async def _load(self, expire: bool) -> None:
         """An object that was loaded before the guard has old values."""
         if expire or self._objects:
-            await self._database.refresh(self._objects, expire)
+            await self._database.refresh(self._objects, expire, strict=self._total is not None)
         self._stop_checks = self._database.check_saves()
 
     async def _confirm(self) -> None:
@@ -397,3 +397,4 @@ class Flow:
             await self._run("complete", mark.key, stored.hex() if self._database.dialect == "mysql" else stored)
         else:
             await self._confirm()
+        await self._database.commit_last(job.name)

@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import functools
+import logging
 from typing import Any
 
 from .._errors import TransactionError
@@ -25,21 +27,71 @@ _SOURCES = {  # a replica returns a row
     "mariadb": "SELECT 1 FROM information_schema.global_status WHERE variable_name IN ('SLAVES_RUNNING', "
     "'WSREP_CLUSTER_SIZE') AND (variable_value > 0 OR @@gtid_slave_pos <> '')",
 }
+_SAMPLE = 20
+
+log = logging.getLogger("holdfast")
+_routed: dict[object, bool] = {}  # whether a database behind a router seems to be a copy
 
 
-def refuse_foreign(instance: Any, guarded: Any) -> None:
-    """A refresh would turn the object into whichever row has its key in the guarded database."""
-    if instance._state.db in (None, guarded.alias):
+def check_origin(instance: Any, guarded: Any, strict: bool) -> None:
+    """A refresh turns the object into whichever row has its key in the guarded database.
+
+    Programs that do not pass `within` may use a copy that shows no sign of being one, so a doubt only warns them.
+    """
+    if (source := instance._state.db) in (None, guarded.alias):
         return
     from django.db import connections, router
 
-    home = router.db_for_write(type(instance), instance=instance)
-    if home != guarded.alias and not _is_copy(connections[home], guarded):
-        raise TransactionError(
-            f"this {type(instance).__name__} belongs to the database {home!r}, but the guard is in {guarded.alias!r}; "
-            f"pass connections[{home!r}]. If that is a replica, name its primary in a router's db_for_write() or in "
-            "its setting TEST['MIRROR']"
-        )
+    model = type(instance)
+    home = router.db_for_write(model, instance=instance)
+    if home != guarded.alias:
+        if not _is_copy(connections[home], guarded):
+            _report(model.__name__, home, guarded.alias, strict or _is_unrelated(model, connections[home], guarded))
+    elif source in connections and not _is_routed_copy(model, connections[source], guarded, strict):
+        _report(model.__name__, source, guarded.alias, strict)
+
+
+@functools.cache
+def _report(model: str, other: str, guarded: str, refuses: bool) -> None:
+    text = (
+        f"this {model} comes from the database {other!r}, but refresh= loads it from {guarded!r}, where its key may be "
+        f"that of an unrelated row; pass connections[{other!r}]. If that is a copy, name its primary in its setting "
+        "TEST['MIRROR']"
+    )
+    if refuses:
+        raise TransactionError(text)
+    log.warning("%s", text)
+
+
+def _is_routed_copy(model: Any, other: Any, guarded: Any, strict: bool) -> bool:
+    """A router may send a shard's writes here too. Most are replicas, which must not be needed for each refresh."""
+    key = model, *((each.alias, each.settings_dict["NAME"]) for each in (other, guarded))
+    if key not in _routed or (strict and not _routed[key]):
+        try:
+            _routed[key] = _is_copy(other, guarded) or _shares_rows(model, other, guarded)
+        except Exception:  # it is down, or a test forbids its use
+            _routed.setdefault(key, True)
+    return _routed[key]
+
+
+def _is_unrelated(model: Any, other: Any, guarded: Any) -> bool:
+    """Return whether it was set up for writes of its own, and has other rows. A dump keeps the times of migrations."""
+    from django.db.migrations.recorder import MigrationRecorder
+
+    if other.settings_dict["TEST"].get("MIRROR"):
+        return True
+    own = {"django_migrations", "holdfast_guards"}.intersection(other.introspection.table_names())
+    if not own or _shares_rows(model, other, guarded):
+        return False
+    are_migrated = "django_migrations" in own and MigrationRecorder(guarded).has_table()
+    return not (are_migrated and _shares_rows(MigrationRecorder.Migration, other, guarded))
+
+
+def _shares_rows(model: Any, other: Any, guarded: Any) -> bool:
+    """A copy may lag, so half of its first rows suffice."""
+    rows = model._base_manager.order_by("pk").values_list()
+    theirs, ours = (list(rows.using(each.alias)[:_SAMPLE]) for each in (other, guarded))
+    return 2 * sum(row in ours for row in theirs) >= max(len(theirs), 1)
 
 
 def _is_copy(other: Any, guarded: Any) -> bool:

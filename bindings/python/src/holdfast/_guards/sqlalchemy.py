@@ -12,11 +12,12 @@ from .._errors import TransactionError
 from . import saves
 from .async_drivers import AsyncDriver, async_driver_of
 from .attempt import attempt
+from .binds import commit_last
 from .blocking import complete
 from .drivers import Database, Driver, DriverState, Row, driver_of, first_row, refuse_early_end, replaced, undoing
 from .joins import Joins
 from .uncommitted import Ends, Work, expect_commit
-from .unflushed import covering_sessions
+from .unflushed import covering_sessions, sessions_of
 
 # The events commit and rollback come before the statement, so these methods of a Connection are replaced.
 _ENDS = ("_commit_impl", "_rollback_impl", "_commit_twophase_impl", "_rollback_twophase_impl")
@@ -132,6 +133,10 @@ class SQLAlchemyConnection(Database):
 
             wrapper = ReversibleProxy._retrieve_proxy_for_target(owner, regenerate=False)
         expect_commit(owner.get_transaction(), ends, job, wrapper)
+
+    def commit_last(self, name: str) -> None:
+        for session in sessions_of(self._source):
+            commit_last(session.get_transaction(), self._source, name)
 
     def _autocommits(self, driver: DriverState) -> bool:
         if self._is_asyncpg:  # SQLAlchemy sends its BEGIN itself, with the first statement
@@ -262,6 +267,10 @@ class SQLAlchemySession(SQLAlchemyConnection):
                 "commit=True, give once_in() a session of the work's database, and use another for other databases"
             )
 
+    def commit_last(self, name: str) -> None:
+        if (transaction := self._source.get_transaction()) and self._source.is_active:  # or the block's end raises
+            commit_last(transaction, self._connection(), name)
+
     def _has_outer_transaction(self) -> bool:
         return bool(getattr(self._bind(), "in_transaction", bool)())
 
@@ -320,7 +329,7 @@ class SQLAlchemySession(SQLAlchemyConnection):
                 with suppress(InvalidRequestError):  # the object or its row is gone
                     session.refresh(instance, names)
 
-    def refresh(self, objects: Sequence[object], expire: bool) -> None:
+    def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
         """All are expired before the first is loaded, because a query flushes the edits of the others."""
         for instance in objects:
             self._attach(instance)

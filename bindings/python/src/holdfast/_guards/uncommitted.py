@@ -15,6 +15,8 @@ import weakref
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
+from .._native import set_class
+
 log = logging.getLogger("holdfast")
 
 
@@ -26,10 +28,12 @@ class Ends(NamedTuple):
     rollbacks: tuple[str, ...] = ("rollback",)
     closes: tuple[str, ...] = ("close",)
     is_end: Callable[[Any], object] | None = None
+    loses: Callable[[Any, str], bool] | None = None  # where commits go unseen: whether a rollback removes this mark
 
 
 class Work(NamedTuple):
     name: str
+    key: str  # of its mark
     handled: object  # handled_exception() at its start
 
 
@@ -52,13 +56,22 @@ def handled_exception() -> object:
 
 def expect_commit(target: Any, ends: Ends, job: Work, wrapper: Any = None) -> None:
     """`wrapper` is the AsyncSession or AsyncConnection whose transaction is `target`."""
-    if id(target) not in _pending:
-        kind: type = type(target)
-        if target.__class__ is kind:  # and not a proxy
-            target.__class__ = _watching(kind, ends)
-            _pending[id(target)] = _Pending(kind, ends, os.getpid(), job, wrapper and weakref.ref(wrapper))
-            if wrapper:
-                wrapper.__class__ = _watching_wrapper(wrapper.__class__)
+    kind: type = type(target)
+    if pending := _pending.get(id(target)):
+        if ends.loses:
+            _pending[id(target)] = pending._replace(job=job)
+    elif target.__class__ is kind and _set_class(target, _watching(kind, ends)):  # a proxy claims another class
+        _pending[id(target)] = _Pending(kind, ends, os.getpid(), job, wrapper and weakref.ref(wrapper))
+        if wrapper:
+            wrapper.__class__ = _watching_wrapper(wrapper.__class__)
+
+
+def _set_class(target: object, kind: type) -> bool:
+    try:
+        target.__class__ = kind
+    except TypeError:
+        return set_class(target, kind)
+    return True
 
 
 @functools.cache
@@ -106,14 +119,24 @@ def _end(target: Any, level: int) -> None:
     """A program that calls rollback(), or has met an exception since the job, knows that its transaction has failed."""
     if not (pending := _pending.pop(id(target), None)):
         return
-    target.__class__ = pending.kind
+    _set_class(target, pending.kind)
     if pending.wrapper and (wrapper := pending.wrapper()):
         wrapper.__class__ = type(wrapper).__base__
-    if level and pending.pid == os.getpid() and pending.ends.is_open(target):
+    if level and handled_exception() not in (None, pending.job.handled):
+        level = logging.INFO
+    if level and log.isEnabledFor(level) and pending.pid == os.getpid() and _is_lost(target, pending):
         log.log(
-            level if handled_exception() in (None, pending.job.handled) else logging.INFO,
-            "the work of once_in(%r) is rolled back, with all that followed it: an earlier statement had begun a "
-            "transaction, which has ended without a commit. Put the block inside session.begin() or atomic(), commit "
-            "after it, or pass commit=True",
+            level,
+            "the work of once_in(%r) is rolled back, with the rest of its transaction: an earlier statement had "
+            "begun that, and it has ended without a commit. Put the block inside session.begin() or atomic(), "
+            "commit after it, or pass commit=True",
             pending.job.name,
         )
+
+
+def _is_lost(target: object, pending: _Pending) -> bool:
+    ends = pending.ends
+    try:
+        return bool(ends.is_open(target)) and (not ends.loses or ends.loses(target, pending.job.key))
+    except Exception:  # the connection is closed, or belongs to another thread
+        return False

@@ -19,7 +19,7 @@ Changes = dict[Any, list[object]]  # the old and new values, by the state of the
 @contextmanager
 def covering_sessions(connection: Any) -> Iterator[None]:
     """Extend the rollback of a savepoint to the sessions that use this connection."""
-    noted = [(session._transaction, _changes(session)) for session in _sessions_of(connection)]
+    noted = [(session._transaction, _changes(session)) for session in sessions_of(connection)]
     try:
         yield
     except BaseException:
@@ -29,7 +29,7 @@ def covering_sessions(connection: Any) -> Iterator[None]:
         raise
 
 
-def _sessions_of(connection: Any) -> Iterator[Any]:
+def sessions_of(connection: Any) -> Iterator[Any]:
     """A connection does not know its sessions. A sharded session cannot name the bind of a class."""
     module = sys.modules.get("sqlalchemy.orm.session")
     for reference in module._sessions.valuerefs() if module else ():

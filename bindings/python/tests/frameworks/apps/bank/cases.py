@@ -2,10 +2,12 @@
 """The tests of a Django project, which test_schema.py runs."""
 
 import runpy
+import warnings
 
 import pytest
 from bank.models import Account
 from django.contrib import admin
+from django.core.management import BaseCommand, call_command
 from django.db import connection, transaction
 from django.test import TestCase
 from django.urls import path
@@ -21,6 +23,11 @@ if not admin.site.is_registered(Account):
 @transaction.non_atomic_requests
 def without_atomic(request):
     holdfast.lock("account:1").join(connection)
+
+
+class WithoutAtomic(BaseCommand):
+    def handle(self, **options):
+        without_atomic(None)
 
 
 urlpatterns = [path("admin/", admin.site.urls), path("without-atomic", without_atomic)]
@@ -68,5 +75,9 @@ class InTestCase(TestCase):
             holdfast.lock("account:1").join(connection, within=10)
         with pytest.raises(holdfast.TransactionError, match="atomic"):
             self.client.get("/without-atomic")
-        with self.assertLogs("holdfast", "WARNING"):
+        with pytest.raises(holdfast.TransactionError, match="atomic"):
+            call_command(WithoutAtomic())
+        with warnings.catch_warnings(record=True) as shown:
+            warnings.simplefilter("error")
             assert holdfast.lock("account:1").join(connection).owned()
+        assert [warning.filename for warning in shown] == [__file__]
