@@ -13,7 +13,7 @@ import sqlalchemy.orm
 
 import holdfast
 from proxy import Trips, proxy
-from servers import connect, execute, unguarded
+from servers import connect, execute, unguarded, within_ten_seconds
 
 DRIVERS = {"postgresql": "psycopg", "mysql": "pymysql", "sqlite": "pysqlite"}
 GUARD = {
@@ -36,6 +36,7 @@ class Way(NamedTuple):
     """Each form acquires and releases, on the store memory:."""
 
     kind: str
+    connection: Any
     db: Any
     begin: Callable[[], Any]
     run: Callable[..., Any]
@@ -57,7 +58,8 @@ class Way(NamedTuple):
         """The floor of a guard whose wait is bounded, and whose refusal keeps the transaction."""
         with lock, self.begin():
             sql = JOIN[self.kind]
-            self.run(*([sql % lock.stamp] if self.kind == "postgresql" else [sql, lock.stamp]))
+            statement = [sql % lock.stamp] if self.kind == "postgresql" else [sql, lock.stamp]
+            within_ten_seconds(self.connection, self.run, *statement)
             self.deposit()
 
     def join(self, lock: holdfast.Lock) -> None:
@@ -68,10 +70,10 @@ class Way(NamedTuple):
 
 def forms_of(kind: str, layer: str, db: Any) -> list[Callable[[holdfast.Lock], None]]:
     if layer == "driver":
-        way = Way(kind, db, partial(unguarded, db), partial(execute, db))
+        way = Way(kind, db, db, partial(unguarded, db), partial(execute, db))
         return [way.by_hand, way.transaction]
     session = sqlalchemy.orm.Session(sqlalchemy.create_engine(f"{kind}+{DRIVERS[kind]}://", creator=lambda: db))
-    way = Way(kind, session, session.begin, lambda sql, *values: session.connection().exec_driver_sql(sql, values))
+    way = Way(kind, db, session, session.begin, lambda sql, *values: session.connection().exec_driver_sql(sql, values))
     return [way.by_hand, way.transaction, way.join_by_hand, way.join]
 
 

@@ -16,7 +16,7 @@ from typing import Any
 
 import holdfast
 from proxy import Trips, proxy
-from servers import connect, execute, server, unguarded
+from servers import connect, execute, server, unguarded, within_ten_seconds
 
 INSERT = {
     "postgresql": "INSERT INTO requests (name) VALUES (%s) ON CONFLICT DO NOTHING",
@@ -63,7 +63,7 @@ def routines(kind: str, db: Any, key: str) -> Any:
     """The floor: the statements of once_in(), without its checks of the connection and of the block."""
     with unguarded(db):
         try:
-            cursor = execute(db, TRY_ONCE[kind], key)
+            cursor = within_ten_seconds(db, execute, db, TRY_ONCE[kind], key)
             state, stored = cursor.fetchone() or ("run", None)
             cursor.close()
         except sqlite3.IntegrityError:

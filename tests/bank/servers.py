@@ -74,6 +74,18 @@ def unguarded(db):
     db.commit()
 
 
+def within_ten_seconds(db, run, *arguments):
+    """The servers' routines take a time limit. SQLite has only the connection's, which must be restored."""
+    if not isinstance(db, sqlite3.Connection):
+        return run(*arguments)
+    (own_ms,) = db.execute("PRAGMA busy_timeout").fetchone()
+    db.execute("PRAGMA busy_timeout = 10000")
+    try:
+        return run(*arguments)
+    finally:
+        db.execute(f"PRAGMA busy_timeout = {own_ms}")
+
+
 @contextmanager
 def lost_in_a_failover(url):
     """Keep the writes of the block from the replicas, and then end the master. The Sentinels do the rest."""

@@ -530,3 +530,25 @@ def test_a_session_leaves_the_transaction_of_its_connection_alone(bank, local, n
             holdfast.once_in(session, name)(bank.deposit)()
             session.rollback()
     assert bank.balance == 1
+
+
+@only("psycopg-session")
+def test_a_refusal_of_one_of_several_names_keeps_the_transaction(bank, local, name):
+    with bank.rival() as frozen, local.lock(name).transaction(frozen.db), bank.begun():
+        local.break_lock(name)
+        with pytest.raises(holdfast.Busy, match="another transaction"):
+            local.all(name, name + "b").join(bank.db, within=0)
+        bank.deposit()
+    assert bank.balance == 1
+
+
+@only("pymysql-session", "mysqldb-core")
+def test_a_join_inside_the_block_of_a_job(bank, local, name):
+    for key in "ab":
+        with bank.begun():
+            with holdfast.once_in(bank.db, name + key):
+                local.lock(name).join(bank.db)
+                bank.deposit()
+            assert local.holder(name)
+        assert is_free(local, name)
+    assert bank.balance == 2

@@ -134,7 +134,8 @@ class Job(_result.Outcome, Stamped):
             await undo_async(grant.claims)
 
     def _mark(self) -> Mark:
-        return Mark.of(self._lock._targets[0][1], self._lock.claim.period)
+        spec = self._lock._targets[0][1]
+        return Mark.of(spec.name, spec.request, spec.keep_ms, self._lock.claim.period)
 
     def _stamps(self) -> list[str]:
         """The mark orders the runs of one key. Runs of different periods need the guard too."""

@@ -9,9 +9,9 @@ from typing import Any, NamedTuple, Protocol
 from . import _aio, _claims, _deadlock
 from ._caller import Caller, current_job, runner
 from ._errors import Busy, Error
-from ._grants import Address, Grant, Grants, Target
+from ._grants import Address, Grant, Target
 from ._guards.flow import Flow
-from ._guards.waits import DEFAULT_WAIT_MS, Waits
+from ._guards.waits import DEFAULT_WAIT_MS, waits_of
 from ._options import FOREVER, Seconds, timeout_ms
 
 
@@ -19,7 +19,6 @@ class Joinable(Protocol):
     """What a join needs of a lock."""
 
     _targets: Sequence[Address]
-    _grants: Grants
     _wait_ms: int
 
     @property
@@ -27,6 +26,7 @@ class Joinable(Protocol):
     def _resolve(self) -> list[Target]: ...
     def _only(self, targets: Sequence[Address]) -> Joinable: ...
     def _own(self, current: object) -> Grant | None: ...
+    def _held_by(self, current: object) -> Grant | None: ...
     def _acquire_pinned(self, caller: Caller, wait_ms: int) -> Grant: ...
     async def _acquire_async(self, caller: Caller, wait_ms: int, pin: bool) -> Grant: ...
     def _exit(self, grant: Grant, error: None) -> None: ...
@@ -83,7 +83,7 @@ def start(
 ) -> Coroutine[Any, Any, Any]:
     """This is a plain function, so that it sees the calling task."""
     caller = Caller().register()
-    flow = Flow(caller, db, refresh, Waits.of(timeout, within, DEFAULT_WAIT_MS), awaited)
+    flow = Flow(caller, db, refresh, waits_of(timeout, within, DEFAULT_WAIT_MS), awaited)
     wait_ms = timeout_ms(timeout, DEFAULT_WAIT_MS if lock._wait_ms == FOREVER and within is None else lock._wait_ms)
     return _join(lock, flow, caller, wait_ms, awaited)
 
@@ -94,8 +94,6 @@ def _key(target: Address) -> object:
 
 
 def _split(lock: Joinable, held: dict[object, Hold]) -> Joined:
-    if not held:
-        return Joined(None, [], lock)
     stamps = [hold.stamps[key] for key, hold in held.items()]
     missing = [target for target in lock._targets if _key(target) not in held]
     first = held.get(_key(lock._targets[0]))
@@ -104,35 +102,39 @@ def _split(lock: Joinable, held: dict[object, Hold]) -> Joined:
 
 def enclosing(lock: Joinable, flow: Flow) -> Joined | None:
     """A test's transaction keeps its joins past the session's commit, so transaction() must not wait for them."""
-    held = flow.enclosing_holds(map(_key, lock._targets))
+    held = flow.holds(map(_key, lock._targets))
     return _split(lock, held) if held else None
 
 
 async def _join(lock: Joinable, flow: Flow, caller: Caller, wait_ms: int, awaited: bool) -> Any:
     """A name that the transaction has joined is only guarded again, since a savepoint may have undone its guard."""
     try:
-        joined = _split(lock, await flow.begin_join([_key(target) for target in lock._targets]))
-        new = await _hold(joined.rest, caller, flow.limit(wait_ms), awaited) if joined.rest else None
+        await flow.call(flow.database.begin_join, flow.is_strict)
+        held = flow.holds(map(_key, lock._targets))
+        joined, stamps, rest = _split(lock, held) if held else (None, [], lock)
+        if rest:
+            flow.database.refuse_changes()
+        new = await _hold(rest, caller, flow.limit(wait_ms), awaited) if rest else None
     except GeneratorExit:
         raise  # a coroutine that is being collected cannot await
     except BaseException:
         await flow.cancel_join()
         raise
-    guarding = _guard(flow, lock.name, joined.stamps, new, awaited)
+    guarding = _guard(flow, lock, stamps, new, awaited)
     if awaited:
         from ._guards.shield import ENTRY_PATIENCE, finish
 
         await finish(guarding, ENTRY_PATIENCE)
     else:
         await guarding
-    return (new or joined).lock
+    return new.lock if new else joined
 
 
-async def _guard(flow: Flow, name: str, stamps: list[str], new: Hold | None, awaited: bool) -> None:
+async def _guard(flow: Flow, lock: Joinable, stamps: list[str], new: Hold | None, awaited: bool) -> None:
     try:
         if new:
             new.note_stamps()
-        await flow.join(name, stamps, new)
+        await flow.join(lock, stamps, new)
     except BaseException:
         if new:
             await new.release(awaited)
@@ -140,7 +142,7 @@ async def _guard(flow: Flow, name: str, stamps: list[str], new: Hold | None, awa
 
 
 async def _hold(lock: Joinable, caller: Caller, wait_ms: int, awaited: bool) -> Hold:
-    if grant := lock._own(caller.runner) or lock._grants.inherited():
+    if grant := lock._held_by(caller.runner):
         return Hold.extend(lock, grant)
     is_futile = _deadlock.is_futile(caller, lock._resolve(), wait_ms, joining=True)
     try:

@@ -11,8 +11,7 @@ import sys
 import threading
 import warnings
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
-from contextlib import asynccontextmanager, contextmanager, nullcontext
-from types import FrameType
+from contextlib import AbstractContextManager, asynccontextmanager, contextmanager, nullcontext
 from typing import TYPE_CHECKING, Any, Optional
 from weakref import WeakValueDictionary
 
@@ -23,14 +22,15 @@ from ._decorator import Function, decorate, warn_of_template
 from ._errors import Busy, Deadlock, Error, InvalidArgument, LockLost, NotHeld, Unsupported
 from ._grants import Address, Grant, Grants, Target
 from ._guarded import guarded
-from ._guards.blocking import Completed, complete
-from ._guards.flow import Flow
+from ._guards.blocking import complete
+from ._guards.flow import Flow, refuse_open
 from ._guards.resources import Stamped
-from ._guards.waits import Waits
+from ._guards.scopes import Guarded
+from ._guards.waits import waits_of
 from ._loss import LostEvent, Watch
 from ._native import Claim
 from ._options import FOREVER, Seconds, Spec, decode_name, duration_ms, timeout_ms
-from ._transaction import Form, Refresh, Transaction
+from ._transaction import Refresh, Transaction
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -39,6 +39,7 @@ OnLost = Callable[["Lock"], object]
 Scheduler = Callable[[Callable[[], object]], Callable[[], None]]
 Level = tuple[Optional[Grant], int, Optional[Block[Grant]]]  # what a call enters or leaves: grant, depth and block
 Journal = list[Level]
+Inner = Callable[[Flow, Any, Sequence[str]], AbstractContextManager[Any]]  # takes the held lock and its stamps
 
 # The grants of acquire(). The garbage collector must not end a critical section that has dropped its lock object.
 _pinned: dict[Grant, Lock] = {}
@@ -59,7 +60,7 @@ def _finish_release(lock: Lock, journal: Journal) -> None:
 
 def _finish_exit(lock: Lock, journal: Journal) -> None:
     if not journal:
-        lock._close_block(sys._getframe(), journal)
+        lock._close_block(lock._blocks.take(sys._getframe(), journal), journal)
     lock._force_leave(*journal[0])
 
 
@@ -255,8 +256,7 @@ class Lock(Stamped):
 
         If a later holder has used the database, Stale is raised and the block does not run.
         """
-        form = Form(self._transaction, self._transaction_async, lambda function: warn_of_template(function, self.name))
-        return Transaction(form, db, refresh, Waits.of(timeout, within))
+        return Transaction(self, db, refresh, waits_of(timeout, within))
 
     def join(
         self, db: Any, *, refresh: Iterable[object] = (), timeout: Seconds | None = None, within: Seconds | None = None
@@ -279,22 +279,20 @@ class Lock(Stamped):
 
     @guarded(_undo_entry)
     def __enter__(self, journal: Journal) -> Self:
-        return self._enter(Caller().register(), journal, self._wait_ms)
-
-    def _enter(self, caller: Caller, journal: Journal, wait_ms: int) -> Self:
-        grant = self._acquire(caller, journal, wait_ms, pin=False)
+        caller = Caller().register()
+        grant = self._acquire(caller, journal, self._wait_ms, pin=False)
         return self._bind(grant) if caller.pooled and caller.generator else self
 
     @guarded(_finish_exit)
     def __exit__(self, journal: Journal, kind: object, error: BaseException | None, traceback: object, /) -> None:
-        self._exit(self._close_block(sys._getframe(), journal), error)
+        self._exit(self._close_block(self._blocks.take(sys._getframe(), journal), journal), error)
 
     async def __aenter__(self) -> Self:
         await self._acquire_async(Caller().register(), self._wait_ms, pin=False)
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        await self._exit_async(self._close_block(sys._getframe(), []), error)
+        await self._exit_async(self._close_block(self._blocks.take(sys._getframe(), object()), []), error)
 
     def __call__(self, function: Function) -> Function:
         """Decorate a function or a coroutine function, so that each call holds the lock."""
@@ -309,32 +307,37 @@ class Lock(Stamped):
         async with self:
             return await work()
 
-    @contextmanager
-    def _transaction(self, flow: Flow) -> Iterator[Self]:
-        complete(flow.require_idle(may_ask=False))
-        with self._around_transaction(flow) as (lock, stamps), Completed(flow.guarded(self.name, stamps)):
-            yield lock
+    # As a form of transaction
+
+    def _check(self, function: Any) -> None:
+        warn_of_template(function, self.name)
+
+    def _begin(self, flow: Flow) -> AbstractContextManager[Any]:
+        if not flow.database.is_idle(may_ask=False):
+            refuse_open()
+        return self._around_transaction(flow, Guarded, [])
 
     @asynccontextmanager
-    async def _transaction_async(self, flow: Flow) -> AsyncIterator[Self]:
+    async def _begin_async(self, flow: Flow) -> AsyncIterator[Any]:
         from ._guards.shield import Shielded
 
         await flow.require_idle(may_ask=False)
-        async with self._around_transaction_async(flow) as (lock, stamps), Shielded(flow.guarded(self.name, stamps)):
+        async with self._around_transaction_async(flow) as (lock, stamps), Shielded(Guarded(flow, lock, stamps)):
             yield lock
 
     @contextmanager
-    def _around_transaction(self, flow: Flow) -> Iterator[tuple[Self, list[str]]]:
-        """Acquire, unless the caller has a grant. Yield the held lock and its stamps."""
-        if joined := _join.enclosing(self, flow):
-            with joined.rest._around_transaction(flow) if joined.rest else nullcontext((joined.lock, [])) as rest:
-                yield rest[0], [*joined.stamps, *rest[1]]
+    def _around_transaction(self, flow: Flow, inner: Inner, stamps: list[str]) -> Iterator[Any]:
+        """Acquire, unless the caller has a grant. Then enter `inner`, with these stamps and the grant's."""
+        if flow.is_enclosed and (joined := _join.enclosing(self, flow)):
+            lock, stamps, rest = joined
+            with rest._around_transaction(flow, inner, stamps) if rest else inner(flow, lock, stamps) as value:
+                yield value
             return
-        current, committed = runner(), False
-        held = self._own(current) or self._grants.inherited()
+        held, committed = self._held_by(flow.caller.runner), False
         try:
-            with nullcontext(self) if held else self._limited(flow) as lock:
-                yield lock, [claim.stamp for claim in (held or lock._require()).claims]
+            with nullcontext((self, held)) if held else _Entry(self, flow) as (lock, grant):
+                with inner(flow, lock, stamps + [claim.stamp for claim in grant.claims]) as value:
+                    yield value
                 committed = True
         except Error as error:
             _claims.raise_unless_committed(error, committed)
@@ -342,14 +345,14 @@ class Lock(Stamped):
     @asynccontextmanager
     async def _around_transaction_async(self, flow: Flow) -> AsyncIterator[tuple[Self, list[str]]]:
         """A task that the owner has started may outlast the owner's block."""
-        if joined := _join.enclosing(self, flow):
+        if flow.is_enclosed and (joined := _join.enclosing(self, flow)):
             if joined.rest:
                 async with joined.rest._around_transaction_async(flow) as (lock, stamps):
                     yield lock, [*joined.stamps, *stamps]
             else:
                 yield joined.lock, joined.stamps
             return
-        if held := self._own(runner()) or self._grants.inherited():
+        if held := self._held_by(runner()):
             hold = _join.Hold.extend(self, held)
             try:
                 yield self, [claim.stamp for claim in held.claims]
@@ -358,15 +361,11 @@ class Lock(Stamped):
             return
         committed = False
         try:
-            async with self._limited(flow):
-                yield self, [claim.stamp for claim in self._require().claims]
+            async with _Entry(self, flow) as grant:
+                yield self, [claim.stamp for claim in grant.claims]
                 committed = True
         except Error as error:
             _claims.raise_unless_committed(error, committed)
-
-    def _limited(self, flow: Flow) -> Self | _Limited:
-        wait_ms = flow.limit(self._wait_ms)
-        return self if wait_ms == self._wait_ms else _Limited(self, wait_ms)
 
     def _only(self, targets: Sequence[Address]) -> Lock:
         """Return a lock on these of the targets."""
@@ -516,8 +515,7 @@ class Lock(Stamped):
             raise NotHeld(f"the lock {self.name!r} was released before the end of its with statement")
         return claims
 
-    def _close_block(self, method: FrameType, journal: Journal) -> Grant | None:
-        block = self._blocks.take(method, journal)
+    def _close_block(self, block: Block[Grant] | None, journal: Journal) -> Grant | None:
         grant = block.value if block else None
         if grant is None or grant.home is None:  # the block may have released and acquired, as Condition.wait() does
             grant = self._own(runner())
@@ -575,6 +573,10 @@ class Lock(Stamped):
     def _own(self, current: object) -> Grant | None:
         bound = self._bound
         return bound if bound and bound.home and bound.is_held() else self._grants.owned_by(current)
+
+    def _held_by(self, current: object) -> Grant | None:
+        """The caller's grant, or that of the caller that has started it."""
+        return (self._own(current) or self._grants.inherited()) if self._grants or self._bound else None
 
     def _visible(self, current: object) -> Grant | None:
         if (grant := self._own(current)) or self._bound:
@@ -665,26 +667,36 @@ class Lock(Stamped):
         event.set()
 
 
-def _undo_limited_entry(limited: _Limited, journal: Journal) -> None:
-    _undo_entry(limited._lock, journal)
+class _Entry:
+    """The with statement of a transaction's lock. It waits at most for the rest of `within`."""
 
+    def __init__(self, lock: Lock, flow: Flow) -> None:
+        self._lock, self._caller, self._wait_ms = lock, flow.caller, flow.limit(lock._wait_ms)
 
-class _Limited:
-    """The with statement of a lock, with a shorter wait."""
+    def _undo(self, journal: Journal) -> None:
+        _undo_entry(self._lock, journal)
 
-    def __init__(self, lock: Lock, wait_ms: int) -> None:
-        self._lock = lock
-        self._wait_ms = wait_ms
+    def _finish(self, journal: Journal) -> None:
+        if not journal:
+            self._lock._close_block(self._block, journal)
+        self._lock._force_leave(*journal[0])
 
-    @guarded(_undo_limited_entry)
-    def __enter__(self, journal: Journal) -> Any:
-        return self._lock._enter(Caller().register(), journal, self._wait_ms)
+    @guarded(_undo)
+    def __enter__(self, journal: Journal) -> tuple[Any, Grant]:
+        """If a pool's thread enters for other code, the transaction's generator is the owner, and not that thread."""
+        caller = Caller() if self._caller.pooled else self._caller
+        grant = self._lock._acquire(caller, journal, self._wait_ms, pin=False)
+        self._block = journal[0][2]
+        if self._block:
+            self._block.exits.append(None)  # no other exit may take it
+        return self._lock._bind(grant) if caller.pooled else self._lock, grant
 
-    def __exit__(self, *exception: Any) -> None:
-        self._lock.__exit__(*exception)
+    @guarded(_finish)
+    def __exit__(self, journal: Journal, kind: object, error: BaseException | None, traceback: object, /) -> None:
+        self._lock._exit(self._lock._close_block(self._block, journal), error)
 
-    async def __aenter__(self) -> None:
-        await self._lock._acquire_async(Caller().register(), self._wait_ms, pin=False)
+    async def __aenter__(self) -> Grant:
+        return await self._lock._acquire_async(Caller().register(), self._wait_ms, pin=False)
 
     async def __aexit__(self, *exception: Any) -> None:
         await self._lock.__aexit__(*exception)

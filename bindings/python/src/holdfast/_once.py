@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator, Sequence
-from contextlib import asynccontextmanager, contextmanager, nullcontext
+from contextlib import AbstractContextManager, asynccontextmanager, contextmanager
 from functools import partial
 from types import FrameType
 from typing import TYPE_CHECKING, Any, overload
@@ -15,13 +15,14 @@ from ._claims import raise_unless_committed
 from ._decorator import Check, Function, decorate, refuse_template
 from ._errors import Error, GaveUp, Mismatch, NotHeld, Unsupported
 from ._guarded import guarded
-from ._guards.blocking import Completed, complete
+from ._guards.blocking import complete
 from ._guards.flow import Flow
-from ._guards.waits import Waits
+from ._guards.scopes import OnceInStore
+from ._guards.waits import waits_of
 from ._job import Job
 from ._lock import Lock
 from ._options import Seconds
-from ._transaction import Form, Refresh, Transaction
+from ._transaction import Refresh, Transaction
 
 if TYPE_CHECKING:
     from typing_extensions import ParamSpec
@@ -75,8 +76,7 @@ class Once:
             raise TypeError(f"lock must be a lock, such as holdfast.lock(name), not {type(lock).__name__}")
         if self._force:
             raise Unsupported("force=True cannot undo the mark that a transaction has committed; use another name")
-        form = Form(partial(self._transaction, lock), partial(self._transaction_async, lock), self._check, is_job=True)
-        return Transaction(form, db, refresh, Waits.of(timeout, within))
+        return Transaction(_Form(self, lock), db, refresh, waits_of(timeout, within))
 
     @guarded(_undo_entry)
     def __enter__(self, journal: list[Block[Job]]) -> Job:
@@ -139,24 +139,33 @@ class Once:
         self._blocks.discard(block)
         return block.value
 
-    @contextmanager
-    def _transaction(self, lock: Lock | None, flow: Flow) -> Iterator[Job]:
+
+class _Form:
+    _stores_result = True
+
+    def __init__(self, once: Once, lock: Lock | None) -> None:
+        self._once, self._lock = once, lock
+
+    def _check(self, function: Any) -> Check | None:
+        return self._once._check(function)
+
+    def _begin(self, flow: Flow) -> AbstractContextManager[Job]:
         """The lock comes first, so that a failed wait for it costs the job no try."""
-        job = Job(self._template)
+        attempt = partial(_attempt, Job(self._once._template))
         complete(flow.require_idle(may_ask=True))
-        with lock._around_transaction(flow) if lock else nullcontext((None, ())) as (_, stamps):
-            yield from _attempt(job, flow, stamps)
+        return self._lock._around_transaction(flow, attempt, []) if self._lock else attempt(flow, None, [])
 
     @asynccontextmanager
-    async def _transaction_async(self, lock: Lock | None, flow: Flow) -> AsyncIterator[Job]:
-        job = Job(self._template)
+    async def _begin_async(self, flow: Flow) -> AsyncIterator[Job]:
+        job, lock = Job(self._once._template), self._lock
         await flow.require_idle(may_ask=True)
         around = lock._around_transaction_async(flow) if lock else _without_lock()
         async with around as (_, stamps), _attempt_async(job, flow, stamps):
             yield job
 
 
-def _attempt(job: Job, flow: Flow, stamps: Sequence[str]) -> Iterator[Job]:
+@contextmanager
+def _attempt(job: Job, flow: Flow, _lock: object, stamps: Sequence[str]) -> Iterator[Job]:
     job._lock._wait_ms = flow.limit(job._lock._wait_ms)
     committed = False
     try:
@@ -165,7 +174,7 @@ def _attempt(job: Job, flow: Flow, stamps: Sequence[str]) -> Iterator[Job]:
         except (GaveUp, Mismatch):  # the store does not know of a try that died after its commit
             if not complete(flow.find_row(job, job._mark())):
                 raise
-        with Completed(flow.once(job, job._mark(), [*stamps, *job._stamps()])):
+        with OnceInStore(flow, job, job._mark(), [*stamps, *job._stamps()]):
             yield job
         committed = True
         job._exit(None)
@@ -187,7 +196,7 @@ async def _attempt_async(job: Job, flow: Flow, stamps: Sequence[str]) -> AsyncIt
         except (GaveUp, Mismatch):
             if not await flow.find_row(job, job._mark()):
                 raise
-        async with Shielded(flow.once(job, job._mark(), [*stamps, *job._stamps()])):
+        async with Shielded(OnceInStore(flow, job, job._mark(), [*stamps, *job._stamps()])):
             yield
         committed = True
         await job._exit_async(None)

@@ -9,12 +9,12 @@ from datetime import tzinfo
 from typing import Any, overload
 
 from . import _result
-from ._decorator import PerCall, deferred, refuse_template
+from ._decorator import Check, PerCall, deferred, refuse_template
 from ._errors import InvalidArgument
-from ._guards.blocking import Completed
 from ._guards.flow import Flow
 from ._guards.mark import Mark, Period
-from ._guards.waits import DEFAULT_WAIT_MS, Waits
+from ._guards.scopes import OnceInDatabase
+from ._guards.waits import DEFAULT_WAIT_MS, waits_of
 from ._native import Claim, Client
 from ._options import (
     Name,
@@ -28,15 +28,15 @@ from ._options import (
     zone_name,
 )
 from ._request import Request, Requester, encode_request
-from ._transaction import Form, Refresh, Transaction
+from ._transaction import Refresh, Transaction
 
 
 class DatabaseJob(_result.Outcome):
     """One caller's view of a `once_in`. If `done`, an earlier caller did the work: see `result`."""
 
-    def __init__(self, spec: Spec, period: Period | None) -> None:
+    def __init__(self, name: bytes, period: Period | None) -> None:
         super().__init__()
-        self._name = decode_name(spec.name)
+        self._name = decode_name(name)
         self.period = period[0] if period else None
         """With `every`, the label of this run's period, such as "2026-03-29"."""
 
@@ -52,37 +52,44 @@ class DatabaseJob(_result.Outcome):
             stored = _result.encode(self._value)
             if (reason := _result.why_lost(stored)) is not None:
                 raise InvalidArgument(f"{self.name!r} is rolled back, because its result cannot be stored: {reason}")
-            self._stored, self._value = stored, _result.decode(stored, self.name)
+            self._stored, self._value = stored, _result.decode(stored, self._name)
         return self._stored
 
 
 def _period_of(spec: Spec) -> Period | None:
     """The library's calendar works on a handle, which sends no request."""
-    if not (spec.every or spec.zone or spec.offset_ms or spec.period):
-        return None
     with closing(Client("memory:", None, 0, 0)) as client:
         return Claim(client, spec).period
 
 
-def _run(spec: Spec, flow: Flow, commit: bool) -> AbstractAsyncContextManager[DatabaseJob]:
-    period = _period_of(spec)
-    any_run = Mark.of_any_run(spec) if period else None
-    return flow.once_in(DatabaseJob(spec, period), Mark.of(spec, period), any_run, commit)
+class _Form:
+    _stores_result = True
 
+    def __init__(self, key: Name, request: Request | None, keep_ms: int, calendar: Spec | None, commit: bool) -> None:
+        self._name, self._request = encode_name(key), encode_request(request)
+        self._keep_ms, self._calendar, self._commit = keep_ms, calendar, commit
 
-def _transaction(db: Any, refresh: Refresh, spec: Spec, waits: Waits, commit: bool) -> Transaction[DatabaseJob]:
-    def begin_async(flow: Flow) -> AbstractAsyncContextManager[DatabaseJob]:
+    def _check(self, function: Any) -> Check | None:
+        return refuse_template(function, decode_name(self._name), self._request)
+
+    def _begin(self, flow: Flow) -> OnceInDatabase[DatabaseJob]:
+        name, calendar = self._name, self._calendar
+        period = (
+            _period_of(calendar._replace(name=name, request=self._request, keep_ms=self._keep_ms)) if calendar else None
+        )
+        mark, any_run = Mark.of(name, self._request, self._keep_ms, period), Mark.of_any_run(name) if period else None
+        return OnceInDatabase(flow, DatabaseJob(name, period), mark, any_run, self._commit)
+
+    def _begin_async(self, flow: Flow) -> AbstractAsyncContextManager[DatabaseJob]:
         from ._guards.shield import Shielded
 
-        return Shielded(_run(spec, flow, commit))
+        return Shielded(self._begin(flow))
 
-    form: Form[DatabaseJob] = Form(
-        lambda flow: Completed(_run(spec, flow, commit)),
-        begin_async,
-        lambda function: refuse_template(function, decode_name(spec.name), spec.request),
-        is_job=True,
-    )
-    return Transaction(form, db, refresh, waits)
+
+def _calendar(every: str | Seconds | None, zone: str | tzinfo | None, offset: Seconds, period: object) -> Spec | None:
+    label = None if period is None else str(period)
+    spec = Spec("once", b"", every=period_text(every), zone=zone_name(zone), offset_ms=offset_ms(offset), period=label)
+    return spec if spec.every or spec.zone or spec.offset_ms or spec.period else None
 
 
 @overload
@@ -117,18 +124,13 @@ def once_in(  # type: ignore[misc]
 
     `db` and `refresh` are as for `Lock.transaction()`, and the other options as for `once()`.
     """
-    fields: dict[str, Any] = {
-        "keep_ms": duration_ms("keep", keep),
-        "every": period_text(every),
-        "zone": zone_name(zone),
-        "offset_ms": offset_ms(offset),
-        "period": None if period is None else str(period),
-    }
-    waits = Waits.of(timeout, within, DEFAULT_WAIT_MS)
+    keep_ms, waits = duration_ms("keep", keep), waits_of(timeout, within, DEFAULT_WAIT_MS)
+    calendar = (
+        None if (every, zone, offset, period) == (None, None, 0, None) else _calendar(every, zone, offset, period)
+    )
 
     def make(db: Any, refresh: Refresh, key: Name, request: Request | None) -> Transaction[DatabaseJob]:
-        spec = Spec("once", encode_name(key), request=encode_request(request), **fields)
-        return _transaction(db, refresh, spec, waits, commit)
+        return Transaction(_Form(key, request, keep_ms, calendar, commit), db, refresh, waits)
 
     if callable(key) or callable(request):
         return PerCall(make, deferred(db), deferred(refresh), key, request)

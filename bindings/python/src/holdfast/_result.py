@@ -83,11 +83,13 @@ def why_lost(stored: bytes) -> str | None:
 def decode(stored: bytes, name: str) -> Any:
     import json
 
+    if stored.startswith(_JSON):
+        return json.loads(stored.removeprefix(_JSON))
     if (reason := why_lost(stored)) is not None:
         raise ResultLost(f"{name!r} is done, but its result could not be stored: {reason}")
     if is_typed(stored):
         return json.loads(stored.removeprefix(_TYPED), object_hook=_from_object)
-    return json.loads(stored.removeprefix(_JSON)) if stored.startswith(_JSON) else stored.removeprefix(_BYTES)
+    return stored.removeprefix(_BYTES)
 
 
 class Outcome:

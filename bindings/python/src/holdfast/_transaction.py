@@ -4,10 +4,10 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from types import FrameType
-from typing import Any, Generic, TypeVar, Union, cast
+from typing import Any, Generic, Protocol, TypeVar, Union, cast
 
 from . import _aio
 from ._caller import Block, Blocks, Caller
@@ -18,23 +18,19 @@ from ._guards.waits import Waits
 from ._result import Outcome
 
 T = TypeVar("T")
+T_co = TypeVar("T_co", covariant=True)
 Refresh = Union[Iterable[object], Callable[..., Iterable[object]]]
 
 
-class Form(Generic[T]):
-    """One kind of transaction. `check` takes a decorated function, and returns the check of each call's arguments."""
+class Form(Protocol[T_co]):
+    """One kind of transaction."""
 
-    def __init__(
-        self,
-        begin: Callable[[Flow], AbstractContextManager[T]],
-        begin_async: Callable[[Flow], AbstractAsyncContextManager[T]],
-        check: Callable[[Any], Check | None],
-        is_job: bool = False,
-    ) -> None:
-        self.begin = begin
-        self.begin_async = begin_async
-        self.check = check
-        self.is_job = is_job
+    _stores_result: bool
+
+    def _begin(self, flow: Flow) -> AbstractContextManager[T_co]: ...
+    def _begin_async(self, flow: Flow) -> AbstractAsyncContextManager[T_co]: ...
+    def _check(self, function: Any) -> Check | None:
+        """Take a decorated function, and return the check of each call's arguments."""
 
 
 class Transaction(Generic[T]):
@@ -46,9 +42,9 @@ class Transaction(Generic[T]):
     def __init__(self, form: Form[T], db: Any, refresh: Any, waits: Waits) -> None:
         self._form = form
         self._db = db
-        self._refresh = tuple(refresh) if isinstance(refresh, Iterator) else refresh  # each use needs the objects
+        self._refresh = tuple(refresh) if hasattr(refresh, "__next__") else refresh  # each use needs the objects
         self._waits = waits
-        self._stores_result = form.is_job
+        self._stores_result = form._stores_result
         self._blocks: Blocks[Any] = Blocks()
 
     def __enter__(self) -> T:
@@ -64,7 +60,7 @@ class Transaction(Generic[T]):
     async def __aenter__(self) -> T:
         _aio.require_loop()
         caller = Caller().register()
-        block = Block(caller, self._form.begin_async(self._flow(caller, awaited=True)))
+        block = Block(caller, self._form._begin_async(Flow(caller, self._db, self._refresh, self._waits, awaited=True)))
         held = await block.value.__aenter__()
         self._blocks.append(block)
         return held
@@ -78,13 +74,10 @@ class Transaction(Generic[T]):
         def of_call(arguments: Arguments) -> Transaction[T]:
             return Transaction(self._form, db(arguments), refresh(arguments), self._waits)
 
-        return decorate(function, of_call, self._form.check(function))
-
-    def _flow(self, caller: Caller, awaited: bool) -> Flow:
-        return Flow(caller, self._db, self._refresh, self._waits, awaited)
+        return decorate(function, of_call, self._form._check(function))
 
     def _begin(self, caller: Caller) -> AbstractContextManager[T]:
-        return self._form.begin(self._flow(caller, awaited=False))
+        return self._form._begin(Flow(caller, self._db, self._refresh, self._waits, awaited=False))
 
     def _close_block(self, method: FrameType) -> Any:
         block = self._blocks.take(method, object())
@@ -95,8 +88,8 @@ class Transaction(Generic[T]):
 
     def _run(self, work: Callable[[], object]) -> object:
         with self._begin(Caller().register()) as held:
-            return cast(Outcome, held)._perform(work) if self._form.is_job else work()
+            return cast(Outcome, held)._perform(work) if self._stores_result else work()
 
     async def _run_async(self, work: Callable[[], Awaitable[object]]) -> object:
         async with self as held:
-            return await (cast(Outcome, held)._perform_async(work) if self._form.is_job else work())
+            return await (cast(Outcome, held)._perform_async(work) if self._stores_result else work())

@@ -5,13 +5,14 @@ from __future__ import annotations
 
 import functools
 import sys
-from abc import ABC, abstractmethod
-from collections.abc import AsyncIterator, Callable, Sequence
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
+from abc import abstractmethod
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, suppress
 from typing import Any
 
 from .._errors import TransactionError
 from .drivers import (
+    Database,
     DriverState,
     MySQLState,
     PsycopgState,
@@ -20,102 +21,29 @@ from .drivers import (
     class_names,
     has_rows,
     refuse_early_end,
-    refuse_join,
-    refuse_objects,
     savepoint_statements,
     undoing,
 )
-from .joins import Joins
-from .uncommitted import Ends, Work
+from .uncommitted import Ends
 
 
-class AsyncDatabase(ABC):
-    """A database as the flows see it. The methods are those of `Database`."""
-
-    dialect: str
-    identity: int
-    placeholder: str | None = "%s"
-    pool: object = None
-
-    def hides_failure(self) -> bool:
-        return False
+class AsyncDriver(DriverState, Database):
+    @abstractmethod
+    async def execute(self, sql: str, parameters: Row = ()) -> Row | None: ...
 
     async def in_transaction(self) -> bool:
         return not await self.is_idle(may_ask=True)
 
-    def is_enclosed(self) -> bool:
-        return False
-
-    async def refuse_other_binds(self) -> None:
-        return
-
-    async def commit_last(self, name: str) -> None:
-        return
-
-    def note_objects(self) -> None:
-        return
-
-    async def restore_objects(self) -> None:
-        return
-
-    async def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
-        refuse_objects(objects)
-
-    def check_saves(self) -> Callable[[], None]:
-        return lambda: None
-
-    async def begin_join(self, strict: bool) -> None:
-        refuse_join()
-
-    async def attempt(self, sql: str, parameters: Row) -> Row | None:
-        refuse_join()
-
-    async def pragma(self, sql: str) -> Row | None:
-        return await self.execute(sql)
-
-    async def cancel_join(self) -> None:
-        return
-
-    def joins(self) -> Joins | None:
-        return None
-
-    def has_changes(self) -> bool:
-        return False
-
-    def refuse_changes(self) -> None:
-        return
-
-    async def watch_end(self) -> Joins:
-        refuse_join()
-
-    @abstractmethod
-    def expect_commit(self, job: Work) -> None: ...
-
-    @abstractmethod
-    async def is_idle(self, may_ask: bool) -> bool: ...
-
-    @abstractmethod
-    def transaction(self) -> AbstractAsyncContextManager[None]: ...
-
-    @abstractmethod
-    def savepoint(self) -> AbstractAsyncContextManager[None]: ...
-
-    @abstractmethod
-    async def execute(self, sql: str, parameters: Row = ()) -> Row | None: ...
-
-    @abstractmethod
-    async def execute_alone(self, sql: str) -> None: ...
-
-
-class AsyncDriver(DriverState, AsyncDatabase):
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
-        with self._exclusively() as is_free:
-            if not is_free or not await self.is_idle(may_ask=False):
+        try:
+            if not self._occupy() or not await self.is_idle(may_ask=False):
                 raise TransactionError("other code has a transaction on this connection; give each task its own")
             async with self._transaction():
                 with self.watch():
                     yield
+        finally:
+            self._vacate()
 
     @asynccontextmanager
     async def savepoint(self) -> AsyncIterator[None]:
@@ -159,9 +87,7 @@ class AsyncDriver(DriverState, AsyncDatabase):
 
 class Asyncpg(AsyncDriver):
     dialect, placeholder = "postgresql", None
-
-    def hides_failure(self) -> bool:
-        return True
+    hides_failure = True
 
     async def is_idle(self, may_ask: bool) -> bool:
         return not self.can_commit()
@@ -248,6 +174,14 @@ class Aiosqlite(SQLiteState, AsyncDriver):
             cursor.row_factory = None
             return await _first_row(cursor, sql, parameters)
 
+    async def send_within(self, wait_ms: int, send: Callable[[str, Row], Any], sql: str, parameters: Row) -> None:
+        (own_ms,) = await self.execute("PRAGMA busy_timeout") or (0,)
+        try:
+            await self.execute(f"PRAGMA busy_timeout = {wait_ms}")
+            await send(sql, parameters)
+        finally:
+            await self.execute(f"PRAGMA busy_timeout = {own_ms}")
+
     async def _begin(self) -> None:
         await self.execute("SAVEPOINT holdfast")
 
@@ -282,7 +216,8 @@ class _AsyncMySQL(MySQLState, AsyncDriver):
         await self.connection.commit()
 
     async def _query(self, send: Callable[..., Any], sql: str | bytes, *args: object, **kwargs: object) -> object:
-        self._admit_query(sql)
+        if self._has_ended or self._is_end(sql):
+            self._end()
         try:
             return await send(sql, *args, **kwargs)
         except Exception as error:
@@ -318,10 +253,5 @@ _DRIVERS: dict[str, type[AsyncDriver]] = {
 
 
 @functools.lru_cache
-def _driver_class(kind: type) -> type[AsyncDriver] | None:
+def async_driver_class(kind: type) -> type[AsyncDriver] | None:
     return next((_DRIVERS[name] for name in class_names(kind) if name in _DRIVERS), None)
-
-
-def async_driver_of(connection: Any) -> AsyncDriver | None:
-    driver = _driver_class(connection.__class__)
-    return driver(connection) if driver else None

@@ -16,12 +16,12 @@ _SAVEPOINT = "SAVEPOINT holdfast_join"
 def attempt(database: Database, driver: DriverState, sql: str, parameters: Row) -> None:
     """The parameters are a stamp and a number, which need no escaping."""
     if database.dialect != "postgresql":
-        database.execute(sql, parameters)
+        database.send(sql, parameters)
     elif driver.takes_scripts():
         _under_savepoint(database, driver, sql % tuple(map(repr, parameters)))
     else:
         with database.savepoint():
-            database.execute(sql, parameters)
+            database.send(sql, parameters)
 
 
 def _under_savepoint(database: Database, driver: DriverState, sql: str) -> None:

@@ -12,7 +12,7 @@ from .._errors import TransactionError
 from . import saves, testcase
 from .attempt import attempt
 from .blocking import complete
-from .drivers import Database, Driver, Row, driver_of, first_row, refuse_early_end, undoing
+from .drivers import Database, Driver, Row, driver_class, first_row, refuse_early_end, undoing
 from .joins import Joins
 from .refusals import TIMEOUTS_ROLL_BACK, is_conflict, is_timeout
 from .replicas import check_origin
@@ -29,7 +29,8 @@ class Django(Database):
 
     def _driver(self) -> Driver:
         self._connection.ensure_connection()
-        return driver_of(self._connection.connection)
+        native = self._connection.connection
+        return driver_class(native.__class__)(native)
 
     def is_idle(self, may_ask: bool) -> bool:
         """Like atomic(durable=True), this overlooks the transaction of a TestCase."""
@@ -79,8 +80,8 @@ class Django(Database):
     def execute(self, sql: str, parameters: Row = ()) -> Row | None:
         return first_row(self._connection.cursor(), sql, parameters)
 
-    def pragma(self, sql: str) -> Row | None:
-        return self._driver().execute(sql)
+    def _cursor(self) -> Any:
+        return self._driver()._cursor()
 
     def attempt(self, sql: str, parameters: Row) -> None:
         """If the server has rolled back, atomic() must not commit what follows."""

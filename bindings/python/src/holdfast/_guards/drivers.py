@@ -7,8 +7,8 @@ import functools
 import re
 import sys
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, closing, contextmanager, suppress
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from itertools import count
 from typing import TYPE_CHECKING, Any, NoReturn
 
@@ -20,8 +20,10 @@ if TYPE_CHECKING:
     from .joins import Joins
 
 Row = Sequence[Any]
+Around = Generator[None, None, None]  # it yields for a block. `yield from` nests these faster than with statements
 
-_BLANKS = r"(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
+# The lookahead rejects most statements at their first letters.
+_BLANKS = r"(?!SE|UP|IN|DE|CA)(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
 _ENDS = r"COMMIT|END|ABORT|ROLLBACK(?!\s+((WORK|TRANSACTION)\s+)?TO)"
 
 _in_use: dict[int, DriverState] = {}  # by the id of the driver's connection, which several sessions may share
@@ -51,11 +53,6 @@ def undoing(error: BaseException) -> Iterator[None]:
             raise
 
 
-def refuse_objects(objects: Sequence[object]) -> None:
-    if objects:
-        raise TypeError("refresh= loads objects of an ORM; pass a Session of SQLAlchemy or a connection of Django")
-
-
 def refuse_join() -> NoReturn:
     raise TypeError(
         "join() cannot see the end of a bare driver's transaction; pass a Session or Connection of SQLAlchemy or a "
@@ -69,25 +66,24 @@ def has_rows(cursor: Any) -> bool:
 
 
 def first_row(cursor: Any, sql: str, parameters: Row) -> Row | None:
-    with closing(cursor):
-        cursor.execute(sql, *([parameters] if parameters else []))
+    try:
+        cursor.execute(sql, parameters) if parameters else cursor.execute(sql)
         rows = cursor.fetchall() if has_rows(cursor) else ()
+    finally:
+        cursor.close()
     return rows[0] if rows else None
 
 
 class Database(ABC):
-    """The application's way into its database."""
+    """The application's way into its database. An async driver has coroutines for the methods that return Any."""
 
     dialect: str
     identity: int  # of the connection or session
     placeholder: str | None = "%s"  # None keeps the numbers of PostgreSQL
     pool: object = None  # connections with the same pool lead to the same database
+    hides_failure = False  # whether a failed transaction would seem to commit
 
-    def hides_failure(self) -> bool:
-        """Return whether a failed transaction would seem to commit."""
-        return False
-
-    def in_transaction(self) -> bool:
+    def in_transaction(self) -> Any:
         return not self.is_idle(may_ask=True)
 
     def is_enclosed(self) -> bool:
@@ -116,10 +112,11 @@ class Database(ABC):
 
     def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
         """Load these objects again. With `expire`, any others are loaded again when they are used."""
-        refuse_objects(objects)
+        if objects:
+            raise TypeError("refresh= loads objects of an ORM; pass a Session of SQLAlchemy or a connection of Django")
 
     def check_saves(self) -> Callable[[], None]:
-        """Check each save, if that is turned on, until the returned function is called."""
+        """Check each save until the returned function is called."""
         return lambda: None
 
     def begin_join(self, strict: bool) -> None:
@@ -130,9 +127,26 @@ class Database(ABC):
         """Run a join's guard. Its refusal leaves the transaction usable."""
         refuse_join()
 
-    def pragma(self, sql: str) -> Row | None:
-        """Like execute(), but past a framework, which would take longer than SQLite."""
-        return self.execute(sql)
+    def send(self, sql: str, parameters: Row) -> Any:
+        """Like execute(), for a statement whose rows are of no use."""
+        return self.execute(sql, parameters)
+
+    def send_within(self, wait_ms: int, send: Callable[[str, Row], Any], sql: str, parameters: Row) -> Any:
+        """SQLite's statements cannot bound their own waits."""
+        cursor = self._cursor()
+        cursor.execute("PRAGMA busy_timeout")
+        (own_ms,) = cursor.fetchone()
+        try:
+            cursor.execute(f"PRAGMA busy_timeout = {wait_ms}")
+            cursor.fetchall()
+            send(sql, parameters)
+        finally:
+            cursor.execute(f"PRAGMA busy_timeout = {own_ms}")
+            cursor.close()
+
+    def _cursor(self) -> Any:
+        """Return a blocking cursor past any framework. Its rows are tuples, whatever the application prefers."""
+        raise NotImplementedError
 
     def cancel_join(self) -> None:
         """End the transaction, if begin_join() has begun it."""
@@ -155,22 +169,22 @@ class Database(ABC):
         refuse_join()
 
     @abstractmethod
-    def savepoint(self) -> AbstractContextManager[None]:
+    def savepoint(self) -> Any:
         """Like transaction(), inside an open one."""
 
     @abstractmethod
-    def is_idle(self, may_ask: bool) -> bool:
+    def is_idle(self, may_ask: bool) -> Any:
         """Return whether no transaction is open. Unless `may_ask`, the usual case costs no request."""
 
     @abstractmethod
-    def transaction(self) -> AbstractContextManager[None]:
+    def transaction(self) -> Any:
         """Begin. Then commit, or else roll back and raise."""
 
     @abstractmethod
-    def execute(self, sql: str, parameters: Row = ()) -> Row | None: ...
+    def execute(self, sql: str, parameters: Row = ()) -> Any: ...
 
     @abstractmethod
-    def execute_alone(self, sql: str) -> None:
+    def execute_alone(self, sql: str) -> Any:
         """Run a statement outside of any transaction."""
 
 
@@ -206,48 +220,45 @@ class DriverState(ABC):
         if ends := self._implicit_ends():
             expect_commit(self.connection, ends, job)
 
-    @contextmanager
-    def watch(self) -> Iterator[None]:
+    def watching(self) -> Around:
         """Raise if the transaction does not last to the end of the block. What follows its end would be unguarded."""
         yield
         if not self.can_commit():
             refuse_early_end()
 
     @contextmanager
-    def _exclusively(self) -> Iterator[bool]:
-        """Yield whether no other guarded transaction uses the connection."""
-        key = id(self.connection)
-        try:
-            yield _in_use.setdefault(key, self) is self
-        finally:
-            if _in_use.get(key) is self:
-                del _in_use[key]
+    def watch(self) -> Around:
+        return self.watching()
+
+    def _occupy(self) -> bool:
+        """Return whether no other guarded transaction uses the connection."""
+        return _in_use.setdefault(self.identity, self) is self
+
+    def _vacate(self) -> None:
+        if _in_use.get(self.identity) is self:
+            del _in_use[self.identity]
 
 
 class Driver(DriverState, Database):
-    @abstractmethod
-    def _cursor(self) -> Any:
-        """Return a cursor whose rows are tuples, whatever the application prefers."""
-
     def execute(self, sql: str, parameters: Row = ()) -> Row | None:
         return first_row(self._cursor(), sql, parameters)
 
     @contextmanager
     def transaction(self) -> Iterator[None]:
         """Other code may have taken the connection during the wait for the lock. Its work must not end with ours."""
-        with self._exclusively() as is_free:
-            if not is_free or not self.is_idle(may_ask=False):
+        try:
+            if not self._occupy() or not self.is_idle(may_ask=False):
                 raise TransactionError("other code has a transaction on this connection; give each thread its own")
-            with self._transaction():
-                yield
+            yield from self._transaction()
+        finally:
+            self._vacate()
 
     @contextmanager
     def savepoint(self) -> Iterator[None]:
         begin, undo, release = savepoint_statements()
         self.execute(begin)
         try:
-            with self.watch():
-                yield
+            yield from self.watching()
         except BaseException as error:
             with undoing(error):
                 self.execute(undo)
@@ -255,12 +266,10 @@ class Driver(DriverState, Database):
             raise
         self.execute(release)
 
-    @contextmanager
-    def _transaction(self) -> Iterator[None]:
+    def _transaction(self) -> Around:
         try:
             self._begin()
-            with self.watch():
-                yield
+            yield from self.watching()
             self._commit()
         except BaseException:
             with suppress(Exception):  # the connection may be broken
@@ -330,6 +339,9 @@ class SQLite(SQLiteState, Driver):
         cursor.row_factory = None
         return cursor
 
+    def send(self, sql: str, parameters: Row) -> None:
+        self.connection.cursor().execute(sql, parameters)
+
     def _begin(self) -> None:
         self.connection.execute("SAVEPOINT holdfast")
 
@@ -372,6 +384,9 @@ class _PostgreSQL(PostgreSQLState, Driver):
     def is_idle(self, may_ask: bool) -> bool:
         return self._has_no_transaction()
 
+    def send(self, sql: str, parameters: Row) -> None:
+        self._cursor().execute(sql, parameters)
+
     def execute_alone(self, sql: str) -> None:
         with self._autocommit(True):
             self.execute(sql)
@@ -407,20 +422,23 @@ class PsycopgState(PostgreSQLState):
 
 
 class Psycopg(PsycopgState, _PostgreSQL):
-    @contextmanager
-    def _transaction(self) -> Iterator[None]:
+    def _transaction(self) -> Around:
+        """Without autocommit, psycopg would hide a COMMIT statement by beginning the next transaction."""
         self._refuse_pipeline()
-        finished = False
-        # Without autocommit, psycopg would hide a COMMIT statement by beginning the next transaction.
-        with self._autocommit(True), self.connection.transaction(), self.watch():
-            yield
-            finished = True
+        connection, finished = self.connection, False
+        before = connection._autocommit  # the public setter would repeat is_idle(), slowly
+        try:
+            connection._autocommit = True
+            with connection.transaction():
+                yield from self.watching()
+                finished = True
+        finally:
+            connection._autocommit = before
         if not finished:  # psycopg swallows its exception Rollback
             refuse_early_end()
 
     def _cursor(self) -> Any:
-        import psycopg
-
+        psycopg = sys.modules["psycopg"]
         client_side = issubclass(self.connection.cursor_factory, psycopg.ClientCursor)
         return (psycopg.ClientCursor if client_side else psycopg.Cursor)(
             self.connection, row_factory=psycopg.rows.tuple_row
@@ -440,17 +458,14 @@ class Psycopg2(_PostgreSQL):
     def takes_scripts(self) -> bool:
         return True
 
-    @contextmanager
-    def _transaction(self) -> Iterator[None]:
-        with self._autocommit(False), super()._transaction():
-            yield
+    def _transaction(self) -> Around:
+        with self._autocommit(False):
+            yield from super()._transaction()
 
-    @contextmanager
-    def watch(self) -> Iterator[None]:
+    def watching(self) -> Around:
         """A named cursor knows of a commit or rollback since its creation. An empty query is never sent."""
         witness = self.connection.cursor("holdfast", cursor_factory=self._plain_cursor())
-        with super().watch():
-            yield
+        yield from super().watching()
         try:
             witness.execute("")
         except self.connection.ProgrammingError as error:
@@ -492,23 +507,18 @@ class MySQLState(DriverState):
     def autocommits(self) -> bool:
         return bool(self.connection.get_autocommit())
 
-    @contextmanager
-    def watch(self) -> Iterator[None]:
+    def watching(self) -> Around:
         """MySQL begins the next transaction without a sign, so the connection's methods are replaced meanwhile."""
         self._has_ended, end = False, self._end
         query = functools.partial(self._query, self.connection.query)
-        with replaced(self.connection, query=query, ping=self._ping, connect=end, begin=end, commit=end, rollback=end):
-            yield
+        methods = {"query": query, "ping": self._ping, "connect": end, "begin": end, "commit": end, "rollback": end}
+        yield from replacing(self.connection, methods)
         if self._has_ended:
             refuse_early_end()
 
     def _end(self, *_: object) -> NoReturn:
         self._has_ended = True
         refuse_early_end()
-
-    def _admit_query(self, sql: str | bytes) -> None:
-        if self._has_ended or self._is_end(sql):
-            self._end()
 
     def _note_error(self, error: Exception) -> None:
         self._has_ended = error.args[:1] in (*ROLLED_BACK, *self._DISCONNECTED)
@@ -523,7 +533,8 @@ class MySQLState(DriverState):
 
 class _MySQL(MySQLState, Driver):
     def _query(self, send: Callable[..., Any], sql: str | bytes, *args: object, **kwargs: object) -> object:
-        self._admit_query(sql)
+        if self._has_ended or self._is_end(sql):
+            self._end()
         try:
             return send(sql, *args, **kwargs)
         except Exception as error:
@@ -541,7 +552,7 @@ class PyMySQL(_MySQL):
     _package = "pymysql"
 
     def is_idle(self, may_ask: bool) -> bool:
-        if not self.autocommits() and getattr(self.connection, "_result", True) is not None:
+        if getattr(self.connection, "_result", True) is not None and not self.autocommits():
             self.connection.ping(False)  # a reply with rows does not update the status
         return not self.connection.server_status & 1
 
@@ -567,13 +578,12 @@ class MySQLdb(_MySQL):
         return True
 
 
-@contextmanager
-def replaced(target: object, **methods: object) -> Iterator[None]:
+def replacing(target: object, methods: Mapping[str, object], inner: Iterable[None] = (None,)) -> Around:
     own = vars(target)
-    before = {name: own[name] for name in methods if name in own}
+    before = () if own.keys().isdisjoint(methods) else [(name, own[name]) for name in methods if name in own]
     try:
         own.update(methods)
-        yield
+        yield from inner
     finally:
         for name in methods:
             own.pop(name, None)
@@ -595,11 +605,12 @@ def class_names(kind: type) -> list[str]:
     return [f"{base.__module__.partition('.')[0]}.{base.__name__}" for base in kind.__mro__]
 
 
-def driver_of(connection: Any) -> Driver:
-    names = class_names(connection.__class__)
+@functools.lru_cache
+def driver_class(kind: type) -> type[Driver]:
+    names = class_names(kind)
     for name in names:
         if name in _DRIVERS:
-            return _DRIVERS[name](connection)
+            return _DRIVERS[name]
     raise TypeError(
         f"cannot guard through {names[0]}: pass a connection of sqlite3, psycopg, psycopg2, PyMySQL, mysqlclient or "
         "Django, or a Session or Connection of SQLAlchemy; for async with, one of asyncpg, psycopg, aiomysql, asyncmy, "

@@ -6,14 +6,18 @@ A join replaces those methods, because no hook of Django or SQLAlchemy follows e
 
 from __future__ import annotations
 
+import sys
 import weakref
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Any, Protocol
 
 from .blocking import complete
+from .drivers import Around
 
 _ATTRIBUTE = "_holdfast_joins"
+
+_open: dict[int, object] = {}  # a weak reference calls back only if it outlives the collected objects
 
 
 class Held(Protocol):
@@ -27,17 +31,19 @@ class Joins:
 
     def __init__(self, connection: object, methods: Iterable[str], wrapper: Callable[..., object]) -> None:
         """`wrapper` gets these joins, the original method and its arguments. It calls end() when that is due."""
-        own = vars(connection)
-        replacements: dict[str, object] = {name: partial(wrapper, self, getattr(connection, name)) for name in methods}
-        replacements[_ATTRIBUTE] = self
         self.holds: list[Any] = []
         self.at_end: list[Callable[[], None]] = []
         self.peers: list[Iterable[Any]] = []  # of each session that has joined: a live view of its connections
-        self.connection = weakref.ref(connection)
+        self.connection = weakref.ref(connection, partial(_on_collection, id(self), self.holds))
+        _open[id(self)] = self.connection
+        own = vars(connection)
+        replacements: dict[str, object] = {_ATTRIBUTE: self}
+        self.before: dict[str, object] = {}  # the connection's own attributes, which the end restores
+        for name in methods:
+            replacements[name] = partial(wrapper, self, getattr(connection, name))
+            if name in own:
+                self.before[name] = own[name]
         self._replaced = list(replacements)
-        self._before = {name: own[name] for name in replacements if name in own}
-        self._on_collection = weakref.finalize(connection, _release_now, self.holds)
-        self._on_collection.atexit = False  # the exit releases all locks
         own.update(replacements)
 
     @staticmethod
@@ -52,11 +58,11 @@ class Joins:
         self.at_end.clear()
 
     async def end(self, awaited: bool) -> None:
-        if self._on_collection.detach():
+        if _open.pop(id(self), None):
             own = vars(self.connection())
             for name in self._replaced:
                 own.pop(name, None)
-            own.update(self._before)
+            own.update(self.before)
             for action in self.at_end:
                 action()
         await _release(self.holds, awaited)
@@ -74,5 +80,21 @@ async def _release(holds: list[Held], awaited: bool) -> None:
         raise interruption
 
 
-def _release_now(holds: list[Held]) -> None:
-    complete(_release(holds, awaited=False))
+def _on_collection(key: int, holds: list[Held], _: object) -> None:
+    if not sys.is_finalizing() and _open.pop(key, None):  # the exit releases all locks
+        complete(_release(holds, awaited=False))
+
+
+def replacing_ends(connection: object, methods: Mapping[str, object], inner: Around) -> Around:
+    """Like replacing(), for methods that a join inside the block may replace again, and for longer."""
+    own = vars(connection)
+    outer, before = own.get(_ATTRIBUTE), [(name, own[name]) for name in methods if name in own]
+    try:
+        own.update(methods)
+        yield from inner
+    finally:
+        joins = own.get(_ATTRIBUTE)
+        restored = joins.before if joins and joins is not outer else own
+        for name in methods:
+            restored.pop(name, None)
+        restored.update(before)

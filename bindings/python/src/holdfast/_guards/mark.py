@@ -5,8 +5,6 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from .._options import Spec
-
 Period = tuple[str, bytes, int, int]  # as in Claim.period
 
 _DAY_MS = 86_400_000
@@ -18,16 +16,16 @@ class Mark(NamedTuple):
     keep_ms: int
 
     @classmethod
-    def of(cls, spec: Spec, period: Period | None) -> Mark:
+    def of(cls, name: bytes, request: str | bytes | None, keep_ms: int, period: Period | None) -> Mark:
         if period is None:
-            return cls(_key(spec.name), _digest(spec.request), spec.keep_ms or _DAY_MS)
+            return cls(_key(name), _digest(request), keep_ms or _DAY_MS)
         _, name, length_ms, ended_ms = period
-        return cls(_key(name), _digest(spec.request), max(spec.keep_ms, max(length_ms, -ended_ms) + _DAY_MS))
+        return cls(_key(name), _digest(request), max(keep_ms, max(length_ms, -ended_ms) + _DAY_MS))
 
     @classmethod
-    def of_any_run(cls, spec: Spec) -> Mark:
+    def of_any_run(cls, name: bytes) -> Mark:
         """Each run of a periodic job locks this row, so that runs of different periods do not overlap."""
-        return cls(_key(spec.name + b"#holdfast-running"), "", _DAY_MS)
+        return cls(_key(name + b"#holdfast-running"), "", _DAY_MS)
 
 
 def _digest(request: str | bytes | None) -> str:

@@ -11,7 +11,7 @@ from typing import Any
 
 from .._errors import OutdatedObject
 
-_enabled = False
+is_enabled = False
 _guards: dict[int, list[int]] = {}  # by the id of a connection or session: when its guards began
 
 
@@ -21,16 +21,14 @@ def check_saves(enabled: bool = True) -> None:
     This covers Django and SQLAlchemy, and costs a query for each save of an object that was loaded before the guard.
     Call it before the objects are loaded. It is meant for tests.
     """
-    global _enabled
+    global is_enabled
     if enabled:
         _listen()
-    _enabled = enabled
+    is_enabled = enabled
 
 
 def watch(source: object) -> Callable[[], None]:
     """Check the saves of a connection or session, until the returned function is called."""
-    if not _enabled:
-        return lambda: None
     key, begun = id(source), _now()
     _guards.setdefault(key, []).append(begun)
 
@@ -98,7 +96,7 @@ def _fields(instance: Any, names: Iterable[str] | None) -> list[Any]:
 
 
 def _note_values(instance: Any, update_fields: Iterable[str] | None = None, **_: object) -> None:
-    if _enabled:
+    if is_enabled:
         noted = {} if update_fields is None else dict(getattr(instance._state, "holdfast_values", {}))
         for field in _fields(instance, update_fields):
             value = vars(instance)[field.attname]

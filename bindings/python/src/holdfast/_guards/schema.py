@@ -10,7 +10,7 @@ from typing import Any, cast
 from .. import _native
 from .blocking import complete
 from .databases import database_of
-from .flow import require_idle
+from .flow import refuse_open
 
 _INSTALL_ADVICE = "Use engine.connect(), not begin(); in an Alembic revision, holdfast.alembic.install_guards()"
 
@@ -20,17 +20,19 @@ def statements(dialect: str) -> Iterator[str]:
 
 
 async def _install(db: Any, awaited: bool) -> None:
-    database = database_of(db, awaited)
-    await require_idle(database, may_ask=True, advice=_INSTALL_ADVICE)
+    database, call = database_of(db, awaited)
+    if not await call(database.is_idle, True):
+        refuse_open(_INSTALL_ADVICE)
     for statement in statements(database.dialect):
-        await database.execute_alone(statement)
+        await call(database.execute_alone, statement)
 
 
 async def _prune(db: Any, awaited: bool) -> None:
-    database = database_of(db, awaited)
-    await require_idle(database, may_ask=True, advice="In Django, stay outside of atomic() and ATOMIC_REQUESTS")
+    database, call = database_of(db, awaited)
+    if not await call(database.is_idle, True):
+        refuse_open("In Django, stay outside of atomic() and ATOMIC_REQUESTS")
     if database.dialect != "sqlite":
-        await database.execute_alone("CALL holdfast_prune()")
+        await call(database.execute_alone, "CALL holdfast_prune()")
 
 
 def install_guards(db: Any) -> None:

@@ -3,43 +3,49 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext, suppress
-from functools import partial
+from collections.abc import Callable, Coroutine, Iterator, Sequence
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext, suppress
+from functools import cached_property, partial
+from itertools import chain
 from typing import Any
 
 from .._errors import TransactionError
 from . import saves
-from .async_drivers import AsyncDriver, async_driver_of
+from .async_drivers import AsyncDriver, async_driver_class
 from .attempt import attempt
 from .binds import commit_last
 from .blocking import complete
-from .drivers import Database, Driver, DriverState, Row, driver_of, first_row, refuse_early_end, replaced, undoing
-from .joins import Joins
+from .drivers import Around, Database, Driver, DriverState, Row, driver_class, refuse_early_end, replacing, undoing
+from .joins import Joins, replacing_ends
 from .uncommitted import Ends, Work, expect_commit
 from .unflushed import covering_sessions, sessions_of
 
 # The events commit and rollback come before the statement, so these methods of a Connection are replaced.
 _ENDS = ("_commit_impl", "_rollback_impl", "_commit_twophase_impl", "_rollback_twophase_impl")
+_STATEMENTS = ("execute", "scalar", "exec_driver_sql")
 _END_METHODS = Ends(lambda transaction: transaction.is_active)
 
 
 def _wait_for(result: object) -> object:
+    if not hasattr(result, "__await__"):
+        return result
     from sqlalchemy.util import await_only
 
-    return await_only(result) if isinstance(result, Awaitable) else result
+    return await_only(result)
 
 
 def _watch_end(connection: Any, awaited: bool) -> Joins:
     return Joins.of(connection) or Joins(connection, _ENDS, _end_after_async if awaited else _end_after)
 
 
-async def _end(joins: Joins, awaited: bool) -> None:
+def _end(joins: Joins, awaited: bool) -> Coroutine[Any, Any, None]:
     """A session commits its connections in any order, and the last one releases."""
-    peers = (entry[0] for entries in joins.peers for entry in entries)
-    if heir := next((peer for peer in peers if peer is not joins.connection() and peer.in_transaction()), None):
-        joins.pass_to(_watch_end(heir, awaited))
-    await joins.end(awaited)
+    own = joins.connection()
+    for peer, *_ in chain.from_iterable(joins.peers):
+        if peer is not own and peer.in_transaction():
+            joins.pass_to(_watch_end(peer, awaited))
+            break
+    return joins.end(awaited)
 
 
 def _end_after(joins: Joins, method: Callable[..., object], *arguments: object) -> object:
@@ -90,11 +96,32 @@ def _beginning_binds(transaction: Any) -> Iterator[None]:
             begun.append((driver, driver.total_changes))
         return connection
 
-    with replaced(transaction, _connection_for_bind=begin):
-        yield
+    yield from replacing(transaction, {"_connection_for_bind": begin})
     for driver, changes in begun:
         if driver.total_changes == changes:
             _wait_for(driver.commit())
+
+
+def _watching_statements(connection: Any, driver: DriverState) -> Around:
+    """A listener for each transaction would cost more than the guard."""
+
+    def admit(execute: Callable[..., object], statement: object, *args: object, **kwargs: object) -> object:
+        driver.admit(getattr(statement, "text", statement))
+        return execute(statement, *args, **kwargs)
+
+    return replacing(connection, {name: partial(admit, getattr(connection, name)) for name in _STATEMENTS})
+
+
+def _watching_mysql(connection: Any, driver: DriverState) -> Around:
+    """The block may return the driver's connection to the pool, so the watch ends when the transaction does."""
+
+    def stop(end: Callable[[], None]) -> None:
+        watching.close()
+        end()
+
+    methods = {name: partial(stop, getattr(connection, name)) for name in _ENDS[:2]}
+    watching = replacing_ends(connection, methods, driver.watching())
+    return watching
 
 
 class SQLAlchemyConnection(Database):
@@ -104,7 +131,8 @@ class SQLAlchemyConnection(Database):
         bind = self._bind()
         dialect, self.pool = bind.dialect, bind.engine.pool
         self.dialect = dialect.name.replace("mariadb", "mysql")
-        self._is_asyncpg: bool = dialect.driver == "asyncpg"
+        self._is_async: bool = dialect.is_async
+        self.hides_failure = self._is_asyncpg = dialect.driver == "asyncpg"
         self.placeholder = "?" if self.dialect == "sqlite" else None if "numeric" in dialect.paramstyle else "%s"
 
     def _bind(self) -> Any:
@@ -115,10 +143,9 @@ class SQLAlchemyConnection(Database):
 
     def _driver(self) -> Driver | AsyncDriver:
         pooled = self._connection().connection
-        return async_driver_of(pooled.driver_connection) or driver_of(pooled.dbapi_connection)
-
-    def hides_failure(self) -> bool:
-        return self._is_asyncpg
+        if self._is_async and (kind := async_driver_class(pooled.driver_connection.__class__)):
+            return kind(pooled.driver_connection)
+        return driver_class(pooled.dbapi_connection.__class__)(pooled.dbapi_connection)
 
     def is_idle(self, may_ask: bool) -> bool:
         return not self._source.in_transaction()
@@ -128,7 +155,7 @@ class SQLAlchemyConnection(Database):
 
     def _expect_commit_of(self, owner: Any, ends: Ends, job: Work) -> None:
         wrapper = None
-        if self._bind().dialect.is_async:
+        if self._is_async:
             from sqlalchemy.ext.asyncio.base import ReversibleProxy
 
             wrapper = ReversibleProxy._retrieve_proxy_for_target(owner, regenerate=False)
@@ -150,76 +177,48 @@ class SQLAlchemyConnection(Database):
         if self._autocommits(driver):
             raise TransactionError("a guard protects nothing with the isolation level AUTOCOMMIT; choose another")
         if self.dialect == "sqlite" and not driver.connection.in_transaction:
-            _wait_for(driver.execute("BEGIN"))  # sqlite3 would wait for a write
+            _wait_for(driver.send("BEGIN", ()))  # sqlite3 would wait for a write
         return driver
 
     @contextmanager
     def transaction(self) -> Iterator[None]:
-        with self._source.begin() as transaction, self._watch(transaction, self._begin_on_server()):
-            yield
+        with self._source.begin() as transaction:
+            yield from self._watching(transaction, self._begin_on_server())
 
     @contextmanager
     def savepoint(self) -> Iterator[None]:
         driver = self._begin_on_server()
-        with self._around_savepoint(), self._savepoint(driver):
-            yield
+        with self._around_savepoint():
+            yield from self._savepoint(driver)
 
     def _around_savepoint(self) -> AbstractContextManager[None]:
         return covering_sessions(self._source)
 
-    @contextmanager
-    def _savepoint(self, driver: DriverState) -> Iterator[None]:
+    def _savepoint(self, driver: DriverState) -> Around:
         savepoint = self._source.begin_nested()
         try:
-            with self._watch(savepoint, driver):
-                yield
+            yield from self._watching(savepoint, driver)
             savepoint.commit()
         except BaseException as error:
             with undoing(error):
                 savepoint.rollback()
             raise
 
-    @contextmanager
-    def _watch(self, transaction: Any, driver: DriverState) -> Iterator[None]:
-        watch = self._watch_mysql if self.dialect == "mysql" else self._watch_statements
-        with replaced(self._source, commit=refuse_early_end), watch(driver):
-            yield
+    def _watching(self, transaction: Any, driver: DriverState) -> Around:
+        watching = _watching_mysql if self.dialect == "mysql" else _watching_statements
+        yield from replacing(self._source, {"commit": refuse_early_end}, watching(self._connection(), driver))
         if not transaction.is_active or not driver.can_commit():
             refuse_early_end()
-
-    def _watch_statements(self, driver: DriverState) -> AbstractContextManager[None]:
-        """A listener for each transaction would cost more than the guard."""
-
-        def admit(execute: Callable[..., object], statement: object, *args: object, **kwargs: object) -> object:
-            driver.admit(getattr(statement, "text", statement))
-            return execute(statement, *args, **kwargs)
-
-        connection, methods = self._connection(), ("execute", "scalar", "exec_driver_sql")
-        return replaced(connection, **{name: partial(admit, getattr(connection, name)) for name in methods})
-
-    @contextmanager
-    def _watch_mysql(self, driver: DriverState) -> Iterator[None]:
-        """The block may return the driver's connection to the pool, so the watch ends when the transaction does."""
-        from sqlalchemy import event
-
-        with ExitStack() as listeners, ExitStack() as watch:
-            watch.enter_context(driver.watch())
-
-            def stop(_: object) -> None:
-                with suppress(TransactionError):
-                    watch.close()
-
-            for name in "commit", "rollback":
-                event.listen(self._connection(), name, stop)
-                listeners.callback(event.remove, self._connection(), name, stop)
-            yield
 
     def execute(self, sql: str, parameters: Row = ()) -> Row | None:
         result = self._connection().exec_driver_sql(sql, tuple(parameters))
         return result.first() if result.returns_rows else None
 
-    def pragma(self, sql: str) -> Row | None:
-        return first_row(self._connection().connection.cursor(), sql, ())
+    def send(self, sql: str, parameters: Row) -> None:
+        self._connection().exec_driver_sql(sql, tuple(parameters)).close()
+
+    def _cursor(self) -> Any:
+        return self._connection().connection.dbapi_connection.cursor()
 
     def attempt(self, sql: str, parameters: Row) -> None:
         attempt(self, self._begin_on_server(), sql, parameters)
@@ -240,21 +239,28 @@ class SQLAlchemyConnection(Database):
 
 
 class SQLAlchemySession(SQLAlchemyConnection):
-    def __init__(self, source: Any) -> None:
-        super().__init__(source)
-        self._has_begun = False
-        self._joined: Any = None  # the Connection, during a join
-        self._loaded: dict[Any, set[str]] = {}  # the attributes, by the state of their object
+    _has_begun = False
+    _connected: Any = None  # the Connection
+    _connected_in: Any = None  # the transaction or savepoint that has provided it
+
+    @cached_property
+    def _loaded(self) -> dict[Any, set[str]]:
+        """The attributes, by the state of their object."""
+        return {}
 
     def _bind(self) -> Any:
         return self._source.get_bind()
 
     def _connection(self) -> Any:
-        return self._joined or self._source.connection()
+        """A session sends a new savepoint only when it is asked for the connection."""
+        current = self._source._transaction
+        if current is None or current is not self._connected_in or not current.is_active:
+            self._connected, self._connected_in = self._source.connection(), self._source._transaction
+        return self._connected
 
     def is_idle(self, may_ask: bool) -> bool:
         """A session does not commit a transaction that its Connection has begun."""
-        return super().is_idle(may_ask) and (not self._has_outer_transaction() or self.is_enclosed())
+        return not self._source.in_transaction() and (not self._has_outer_transaction() or self.is_enclosed())
 
     def _around_savepoint(self) -> AbstractContextManager[None]:
         return _beginning_binds(self._source.get_nested_transaction() or self._source.get_transaction())
@@ -295,7 +301,7 @@ class SQLAlchemySession(SQLAlchemyConnection):
     def begin_join(self, strict: bool) -> None:
         """A holder that had no connection yet could find the pool emptied by its waiters."""
         self._has_begun = not (self._source.in_transaction() or self._has_outer_transaction())
-        self._joined = self._connection()
+        self._connection()
 
     def has_changes(self) -> bool:
         return not self._source._is_clean()
@@ -306,10 +312,10 @@ class SQLAlchemySession(SQLAlchemyConnection):
             self._source.get_transaction().close()
 
     def joins(self) -> Joins | None:
-        return Joins.of(self._joined or self._bind())
+        return Joins.of(self._connected or self._bind())
 
     def watch_end(self, awaited: bool) -> Joins:
-        joins = super().watch_end(awaited)
+        joins = _watch_end(self._connected, awaited)
         joins.peers.append(self._source.get_transaction()._connections.values())
         return joins
 
@@ -353,7 +359,7 @@ class SQLAlchemySession(SQLAlchemyConnection):
 
     def refuse_changes(self) -> None:
         """The join would flush them, although they may rest on old values."""
-        for instance in self._source.dirty:
+        for instance in self._source.dirty if self._source.identity_map.check_modified() else ():
             if self._source.is_modified(instance):
                 raise TransactionError(
                     f"an object of {type(instance).__name__} has changes from before the lock, which may rest on old "
