@@ -2,7 +2,9 @@
 """A test that asks for `url`, `store` or `other` runs on each store of $HF_STORES."""
 
 import functools
+import gc
 import os
+import shutil
 import subprocess
 import sys
 import textwrap
@@ -15,6 +17,11 @@ import holdfast
 from support import server
 
 STORES = os.environ.get("HF_STORES", "sqlite redis postgresql zookeeper mysql etcd").split()
+
+
+def pytest_collection_finish():
+    """Otherwise each gc.collect() of a test would walk through all frameworks."""
+    gc.freeze()
 
 
 @pytest.fixture(autouse=True)
@@ -68,19 +75,32 @@ def url_of():
         yield functools.cache(lambda dialect: stack.enter_context(server(dialect)).partition("?")[0])
 
 
-@pytest.fixture
-def bank(request, url_of):
-    """The tests choose its drivers with databases.only()."""
+@pytest.fixture(scope="session")
+def installed(url_of, tmp_path_factory):
+    """Install the guards once through each way, and return the URL or file."""
     from databases import DIALECTS, Bank
 
-    dialect = DIALECTS[request.param.split("-")[0]]
-    with closing(Bank(request.param, "bank.db" if dialect == "sqlite" else url_of(dialect))) as bank:
-        bank.outside(
-            "CREATE TABLE IF NOT EXISTS account(id INT PRIMARY KEY, balance INT)",
-            "DELETE FROM account",
-            "INSERT INTO account VALUES(1, 0)",
-        )
-        holdfast.install_guards(bank.db)
+    @functools.cache
+    def install(way):
+        dialect = DIALECTS[way.split("-")[0]]
+        url = str(tmp_path_factory.mktemp("bank") / "bank.db") if dialect == "sqlite" else url_of(dialect)
+        with closing(Bank(way, url)) as bank:
+            bank.outside("CREATE TABLE IF NOT EXISTS account(id INT PRIMARY KEY, balance INT)")
+            holdfast.install_guards(bank.db)
+            holdfast.prune_guards(bank.db)  # it raises if a transaction was left open
+        return url
+
+    return install
+
+
+@pytest.fixture
+def bank(request, installed):
+    """The tests choose its drivers with databases.only()."""
+    from databases import Bank
+
+    url = installed(request.param)
+    with closing(Bank(request.param, url if "://" in url else shutil.copy(url, "bank.db"))) as bank:
+        bank.outside("DELETE FROM account", "INSERT INTO account VALUES(1, 0)")
         yield bank
 
 

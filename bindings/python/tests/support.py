@@ -15,6 +15,11 @@ BUILD = Path(os.environ.get("HF_BUILD", ROOT / "build"))
 PATIENCE = 20  # seconds; below the default lease, so that an expiry cannot pass for a release
 
 
+def variants(first, *others):
+    """For a parameter that hardly interacts with the test's others. With HF_QUICK=1, only its first value is tried."""
+    return [first] if os.environ.get("HF_QUICK") else [first, *others]
+
+
 @contextmanager
 def server(kind):
     """Start a private server as the C tests do. It ends when its standard input is closed."""

@@ -11,7 +11,7 @@ import redis
 import trio
 
 import holdfast
-from support import is_free
+from support import is_free, variants
 
 SCRIPT = """
 import sys, holdfast
@@ -71,7 +71,7 @@ except holdfast.Closed:
     ],
     ids=["patched", "patched-late", "real-threads", "unpatched", "eventlet"],
 )
-@pytest.mark.parametrize("kind", ["sqlite", "redis"])
+@pytest.mark.parametrize("kind", variants("redis", "sqlite"))
 def test_greenlets(start, kind, redis_url):
     url = redis_url if kind == "redis" else "sqlite:locks.db"
     assert subprocess.check_output([sys.executable, "-c", start + SCRIPT, url], text=True, timeout=40) == "ran\n"

@@ -10,12 +10,12 @@ import httpx
 import pytest
 from servers import TIMEOUT, celery, concurrently, gunicorn, result_of, uvicorn
 
-from support import server, until
+from support import server, until, variants
 
 CALLS = 60
 
 
-@pytest.fixture(params=["sqlite", "redis"])
+@pytest.fixture(params=variants("redis", "sqlite"))
 def each_store(request, monkeypatch):
     if request.param == "sqlite":
         yield

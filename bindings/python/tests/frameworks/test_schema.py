@@ -18,6 +18,7 @@ from servers import TIMEOUT, environment, write_recipes
 import holdfast
 import holdfast.alembic
 from databases import Bank, only
+from support import variants
 
 
 def new_database(bank):
@@ -57,10 +58,10 @@ def test_alembic_prints_the_schema(dialect):
 
 
 @only("psycopg-plain")
-@pytest.mark.parametrize("options", [[], ["--nomigrations"]])
+@pytest.mark.parametrize("options", variants([], ["--nomigrations"]))
 def test_the_tests_of_a_django_project(bank, options):
     write_recipes()
     cases = Path(__file__).with_name("apps") / "bank/cases.py"
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-c", "/dev/null", "--rootdir", "."]
-    env = environment(DATABASE_URL=bank.url, DJANGO_SETTINGS_MODULE="bank.admin_settings", PYTHONDONTWRITEBYTECODE="1")
+    env = environment(DATABASE_URL=bank.url, DJANGO_SETTINGS_MODULE="bank.admin_settings")
     subprocess.run([*command, *options, cases], env=env, check=True, timeout=2 * TIMEOUT)
