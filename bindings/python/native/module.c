@@ -28,6 +28,7 @@ static PyMethodDef functions[] = {
     {"guard_statement", guards_statement, METH_VARARGS},
     {"guard_file", guards_file, METH_VARARGS},
     {"read_store_file", read_store_file, METH_NOARGS},
+    {"new_subclass", subclass_new, METH_VARARGS},
     {"set_class", subclass_move, METH_VARARGS},
     {NULL},
 };
@@ -55,7 +56,8 @@ static bool add_members(PyObject *module)
 {
     client_type = PyType_FromSpec(&client_spec);
     forget_type = client_type != NULL ? PyType_FromSpec(&forget_spec) : NULL;
-    return forget_type != NULL && PyObject_SetAttrString(module, "Forget", forget_type) == 0 && PyObject_SetAttrString(module, "Client", client_type) == 0 &&
+    return forget_type != NULL && PyObject_SetAttrString(module, "Forget", forget_type) == 0 &&
+           PyObject_SetAttrString(module, "Client", client_type) == 0 &&
            PyModule_AddObject(module, "Claim", PyType_FromSpec(&claim_spec)) == 0 &&
            PyModule_AddObject(module, "Guarded", PyType_FromSpec(&guarded_spec)) == 0 &&
            PyModule_AddIntConstant(module, "RESULT_MAX", HF_RESULT_MAX) == 0 &&

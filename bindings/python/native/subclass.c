@@ -3,6 +3,14 @@
 
 #include <stdbool.h>
 
+PyObject *subclass_new(PyObject *Py_UNUSED(module), PyObject *bases)
+{
+    static PyType_Slot slots[] = {{0}};
+    static PyType_Spec spec = {"holdfast.Connection", 0, 0, Py_TPFLAGS_DEFAULT, slots};
+
+    return PyType_FromSpecWithBases(&spec, bases);
+}
+
 static bool agree(PyTypeObject *a, PyTypeObject *b, const char *attribute)
 {
     PyObject *of_a = PyObject_GetAttrString((PyObject *)a, attribute);

@@ -5,6 +5,9 @@
 
 #include <Python.h>
 
+/* Unlike a class statement, this keeps the layout of a class that the garbage collector does not know. */
+PyObject *subclass_new(PyObject *module, PyObject *bases);
+
 /* Moves an object to a subclass or back, if both have one layout. Returns whether it did. */
 PyObject *subclass_move(PyObject *module, PyObject *args);
 

@@ -8,6 +8,7 @@ VERSION: str
 def read_store_file() -> str:
     """Return the URL in the store file, or "" if there is no file."""
 
+def new_subclass(base: type, /) -> type: ...
 def set_class(target: object, kind: type, /) -> bool:
     """Move a native object to a subclass or back. Return False if their layouts differ."""
 

@@ -12,10 +12,12 @@ import logging
 import os
 import sys
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
-from .._native import set_class
+from .._native import new_subclass, set_class
+
+_HAS_GC = 1 << 14  # a flag of classes, which the sqlite3 of Python 3.9 lacks
 
 log = logging.getLogger("holdfast")
 
@@ -82,7 +84,7 @@ def _watching_wrapper(kind: Any) -> type:
         _end(wrapper._proxied.get_transaction(), logging.WARNING)
         return kind.close(wrapper)
 
-    return type(kind.__name__, (kind,), {"__slots__": (), "__module__": kind.__module__, "close": close})
+    return _subclass(kind, {"close": close})
 
 
 @functools.cache
@@ -95,7 +97,16 @@ def _watching(kind: type, ends: Ends) -> type:
     methods = {name: _ending(kind, name, levels[name]) for name in levels if hasattr(kind, name) or name == "__del__"}
     if ends.is_end:
         methods["query"] = _querying(kind, ends.is_end)
-    return type(kind.__name__, (kind,), {"__slots__": (), "__module__": kind.__module__, **methods})
+    return _subclass(kind, methods)
+
+
+def _subclass(kind: type, methods: Mapping[str, object]) -> type:
+    if kind.__flags__ & _HAS_GC:
+        return type(kind.__name__, (kind,), {"__slots__": (), "__module__": kind.__module__, **methods})
+    subclass = new_subclass(kind)
+    for name, method in methods.items():
+        setattr(subclass, name, method)
+    return subclass
 
 
 def _ending(kind: type, name: str, level: int) -> Callable[..., object]:
