@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "common/clock.h"
@@ -16,7 +17,8 @@
 
 struct order {
     int64_t started_ms;
-    int64_t sequence; /* -1: none */
+    int64_t sequence;  /* -1: none */
+    bool    inherited; /* the caller had no number, and keeps that of an earlier one in the record */
 };
 
 struct record {
@@ -33,7 +35,8 @@ static const char *format_order(struct order order, char note[SUPERSEDE_NOTE_SIZ
     if (order.sequence < 0)
         snprintf(note, SUPERSEDE_NOTE_SIZE, "started %" PRId64, order.started_ms);
     else
-        snprintf(note, SUPERSEDE_NOTE_SIZE, "started %" PRId64 " sequence %" PRId64, order.started_ms, order.sequence);
+        snprintf(note, SUPERSEDE_NOTE_SIZE, "started %" PRId64 " %s %" PRId64, order.started_ms,
+                 order.inherited ? "after" : "sequence", order.sequence);
     return note;
 }
 
@@ -43,21 +46,24 @@ static struct order parse_order(const char *note)
     struct order order = {.sequence = -1};
 
     /* NOLINTNEXTLINE(cert-err34-c): 18 digits cannot overflow */
-    sscanf(note, "started %18" SCNd64 " sequence %18" SCNd64, &order.started_ms, &order.sequence);
+    sscanf(note, "started %18" SCNd64 " %*s %18" SCNd64, &order.started_ms, &order.sequence);
+    order.inherited = strstr(note, " after ") != NULL;
     return order;
 }
 
 /* A start that lies in the future comes from a clock that is ahead, and proves nothing. */
 static bool is_newer(struct order other, const struct run_options *own)
 {
-    if (other.sequence >= 0 && own->sequence >= 0 && other.sequence != own->sequence)
-        return other.sequence > own->sequence;
+    if (own->sequence >= 0 && other.sequence > own->sequence)
+        return true;
+    if (other.sequence >= 0 && other.sequence < own->sequence && !other.inherited)
+        return false;
     return other.started_ms > own->started_ms && other.started_ms <= clock_epoch_ms();
 }
 
 const char *supersede_note(const struct run_options *options, char note[SUPERSEDE_NOTE_SIZE])
 {
-    return format_order((struct order){options->started_ms, options->sequence}, note);
+    return format_order((struct order){options->started_ms, options->sequence, false}, note);
 }
 
 int supersede_give_way(const struct run *run, hf_error *err)
@@ -173,7 +179,8 @@ int supersede_open_record(const struct run *run, hf_lock **record, hf_error *err
 
     if (status != HF_OK)
         return status;
-    struct order order = {run->options.started_ms, MAX(run->options.sequence, seen.sequence)};
+    struct order order = {run->options.started_ms, MAX(run->options.sequence, seen.sequence),
+                          run->options.sequence < 0};
     int64_t      kept_ms = keep_ms(run, &seen, order);
     supersede_warn_if_late(run, kept_ms);
     format_order(order, note);

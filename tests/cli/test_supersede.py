@@ -69,6 +69,12 @@ if HAS_MARKS:
         assert [box.wait(higher), box.wait(deploy_build(box, 9)), box.wait(deploy_build(box, 10))] == [0, 77, 0]
         assert box.lines("deployed") == ["9", "10", "10"]
 
+    def test_a_slow_release_does_not_undo_a_later_rollback(box):
+        assert box.wait(deploy_build(box, 10)) == 0
+        with held_back(box, 12, "--sequence", "12") as slow:
+            assert box.wait(deploy(box, "rollback")) == 0
+        assert box.wait(slow) == 77 and box.lines("deployed") == ["10", "rollback"]
+
     def test_both_remedies_for_an_outdated_number_work(box):
         record = f"{box.name}#holdfast-newest-0"
         assert box.wait(deploy_build(box, 7)) == box.wait(deploy(box, "rollback")) == 0
