@@ -138,7 +138,7 @@ int once_complete(struct run *run, struct outcome *outcome)
     hf_error    err;
     char        text[sizeof(err.holder.note)];
     size_t      length = result_collect(run);
-    const char *note = note_loss(result_find_loss(run, outcome), text, sizeof(text));
+    const char *note = note_loss(result_find_loss(run, outcome, &length), text, sizeof(text));
     int64_t     left_ms = hf_left(run->lock);
     int64_t     until_us = clock_now_us() + 1000 * (left_ms < CONFIRM_MAX_MS ? left_ms : CONFIRM_MAX_MS);
     int status = hf_complete_with_note(run->lock, length > 0 ? run->relay.page->record : "", length, note, &err);

@@ -41,6 +41,7 @@ static void read_pipe(struct copy *copy)
         if (copy->received < HF_RESULT_MAX)
             memcpy(copy->page->record + copy->received, at, (size_t)length);
         copy->received += length;
+        copy->page->length = copy->received < HF_RESULT_MAX ? (int)copy->received : HF_RESULT_MAX;
         copy->filled += (size_t)length;
     }
     /* Without a reader, the command may still fill its record. After that it gets SIGPIPE, as in any pipeline. */
@@ -203,6 +204,15 @@ int relay_flush(struct relay *relay, const struct signals *signals, int timeout_
     if (!relay->flushed)
         relay->error = await_flush(relay, signals, timeout_ms);
     relay->flushed = relay->error != ETIME;
+    return relay->error;
+}
+
+int relay_await_rest(struct relay *relay, int timeout_ms)
+{
+    if (relay->page->needed)
+        helper_receive(relay->socket, timeout_ms); /* ends with the relay */
+    if (relay->error == 0)
+        relay->error = relay->page->write_errno;
     return relay->error;
 }
 

@@ -18,6 +18,7 @@
 /* Shared memory, which the relay writes. */
 struct relay_page {
     char         record[HF_RESULT_MAX];
+    _Atomic int  length; /* of the record, with what background processes have added */
     _Atomic int  write_errno;
     _Atomic bool needed; /* a background process still has the pipe */
 };
@@ -42,6 +43,9 @@ int relay_record(struct relay *relay);
 /* Waits at most this long (-1: no limit) until the output is written, or a termination signal arrives. Returns 0,
  * ETIME if it may be called again, or another errno value. */
 int relay_flush(struct relay *relay, const struct signals *signals, int timeout_ms);
+
+/* After the flush: waits at most this long for the output of background processes. Returns 0 or an errno value. */
+int relay_await_rest(struct relay *relay, int timeout_ms);
 
 /* Waits until the reader has the command's output, or a termination signal arrives. Returns 0 or an errno value. */
 int relay_finish(struct relay *relay, const struct signals *signals);

@@ -19,6 +19,7 @@
 #include "run/run.h"
 
 #define FLUSH_STEP_MS 50
+#define TRAILING_MS 250                   /* the tee of `exec > >(tee log)` writes just after the shell's exit */
 #define MARGIN_MS (3 * INT64_C(86400000)) /* covers the default --keep, and the grace of a period */
 
 static const char *companion_of(const struct run *run, int64_t writer, char name[HF_NAME_MAX + 1])
@@ -75,17 +76,20 @@ static int await_file(struct run *run)
 
     while ((error = relay_flush(&run->relay, &run->signals, FLUSH_STEP_MS)) == ETIME && hf_left(run->lock) > needed_ms)
         ;
-    return error;
+    return error == ETIME ? error : relay_await_rest(&run->relay, (int)MIN(TRAILING_MS, needed_ms / 2));
 }
 
-int result_find_loss(struct run *run, struct outcome *outcome)
+int result_find_loss(struct run *run, struct outcome *outcome, size_t *length)
 {
     if (run->options.no_result)
         return 0;
     bool has_reader = output_has_reader();
     int  error = has_reader ? relay_flush(&run->relay, &run->signals, 0) : await_file(run);
     outcome->ended = outcome->ended || error == EINTR;
-    return has_reader && error != EIO ? 0 : error; /* a reader may be slow, or close early */
+    if (error == 0 || (has_reader && error != EIO)) /* a reader may be slow, or close early */
+        return 0;
+    *length = MAX(*length, (size_t)run->relay.page->length);
+    return error;
 }
 
 static bool copy_done(const hf_mark *mark, void *done)

@@ -2,6 +2,7 @@
 /* `holdfast run` and `holdfast once`: acquire the lock, run the command, release, and compute the exit code. */
 #include "run/run.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -183,6 +184,8 @@ static int take_turn(struct run *run, struct outcome *outcome)
     int write_errno = end_helpers(run);
     if (code == CODE_OK)
         code = options_code(&run->options, result_check_output(write_errno));
+    else if (write_errno == ENOSPC || write_errno == EDQUOT || write_errno == EFBIG)
+        log_message("the command has failed, and its output cannot be written: %s", strerror(write_errno));
     record_metrics(run, outcome, code);
     return code;
 }

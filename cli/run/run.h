@@ -90,8 +90,8 @@ void periodic_await_records(struct run *run, struct outcome *outcome);
 size_t result_collect(struct run *run);
 
 /* result.c: call it next. Returns the errno value with which output was lost, or 0. It waits for a file, but not for a
- * reader. */
-int result_find_loss(struct run *run, struct outcome *outcome);
+ * reader. After a loss, the result also gets what background processes have written. */
+int result_find_loss(struct run *run, struct outcome *outcome, size_t *length);
 
 /* result.c: prints the result that came with HF_DONE, and returns the exit code. */
 int result_print(struct run *run, const hf_holder *writer);

@@ -43,6 +43,21 @@ def test_the_last_byte_counts(box, room, first, later):
     assert sample in box.run("metrics", "--label=s").out.decode()
 
 
+def test_output_just_after_the_exit_counts(box):
+    """Holdfast waits only for a moment, which a busy machine can miss."""
+
+    def notices_the_loss():
+        return box.wait(lose(box, "--force", script="(sleep 0.05; echo answer) &")) == 71
+
+    until(notices_the_loss, "the loss is noticed")
+    assert box.run("once", "--result", box.name, "false").out == b"answer\n"
+
+
+def test_a_job_that_dies_of_the_loss_is_told_the_cause(box):
+    first = lose(box, script="exec yes")
+    assert box.wait(first) == 141 and b"too large" in first.err
+
+
 def test_a_reader_that_closes_early_loses_nothing(box):
     first = box.hold(box.name, subcommand="once", script=f"{AWAIT_GO}; echo answer")
     first.stdout.close()

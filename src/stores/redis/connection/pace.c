@@ -32,7 +32,8 @@ void hf__pace_note(hf__pace *pace, const hf__pace_sample *batch, int64_t timeout
     if (batch->timed_out > 0) {
         latency_ms = 0;
         limit = MAX(batch->answered > 0 ? batch->answered / 2 : batch->timed_out / 4, LIMIT_MIN);
-    } else if ((halved_ms > 0 && batch->took_ms > halved_ms * 7 / 8) || (limit == LIMIT_MIN && batch->took_ms > aim_ms)) {
+    } else if ((halved_ms > 0 && batch->took_ms > halved_ms * 7 / 8) ||
+               (limit == LIMIT_MIN && batch->took_ms > aim_ms)) {
         latency_ms = batch->took_ms;
         limit = 2 * limit + 1;
     } else if (batch->took_ms > aim_ms + timeout_ms / 4 && may_halve(batch)) {
