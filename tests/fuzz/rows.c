@@ -334,11 +334,18 @@ static int conn_run(void *arg, int statement, const hf__sql_value *args, int cou
     return maybe_fail(err);
 }
 
+static int conn_require_room(void *conn, int64_t bytes, hf_error *err)
+{
+    NEED(conn != NULL && bytes > 0);
+    return maybe_fail(err);
+}
+
 static const hf__txn_conn_ops conn_ops = {
     .begin = conn_begin,
     .commit = conn_commit,
     .rollback = conn_rollback,
     .sync = conn_sync,
+    .require_room = conn_require_room,
     .now = conn_now,
     .ticket = conn_ticket,
     .run = conn_run,
