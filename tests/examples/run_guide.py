@@ -44,7 +44,7 @@ TIMEOUT = 60  # seconds per block; generous, for a busy machine
 NOON_ZONE = f"Etc/GMT{time.gmtime().tm_hour - 12:+}"  # no day ends there while the test runs
 
 # The rows of the table of features that say "no" for some store, and the commands that need them.
-FEATURES = {"semaphore": r"--permits", "`once`": r"holdfast\W+once", "tokens": r"holdfast lock"}
+FEATURES = {"semaphore": r"--permits", "`once`": r"holdfast\W+once|--sequence", "tokens": r"holdfast lock"}
 
 SLEEP = """#!/bin/sh
 case $1 in
