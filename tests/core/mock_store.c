@@ -2,6 +2,7 @@
 /* The mock store. One mutex guards its rows, and no thread sleeps while holding it. */
 #include "mock_store.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include <holdfast/store.h>
@@ -189,11 +190,21 @@ static void complete(hf_request *request, bool ok)
     request->done(request);
 }
 
+static void refuse_as_full(hf_request *request)
+{
+    request->err = (hf_error){.status = HF_EEXHAUSTED, .sys = ENOSPC, .text = "the mock is full"};
+    request->status = request->err.status;
+    request->done(request);
+}
+
 static void execute(hf_request *request)
 {
     switch (request->verb) {
     case HF_VERB_ATTEMPT:
-        complete(request, mock_attempt(request));
+        if (strcmp(request->claim->name, "full") == 0 && atomic_exchange(&mock.is_full, false))
+            refuse_as_full(request);
+        else
+            complete(request, mock_attempt(request));
         break;
     case HF_VERB_RELEASE:
         complete(request, mock_release(request));

@@ -27,6 +27,7 @@ typedef struct mock_settings {
     atomic_bool  fails_release;
     atomic_bool  fails_attempt; /* each failure sets the clock back by clock_back_ms */
     atomic_int   clock_back_ms;
+    atomic_bool  is_full;                      /* for the next attempt on the name "full" */
     atomic_llong late_us;                      /* the highest not_after_us of a failed attempt */
     atomic_bool  short_tombstone;              /* a release had a not_after_us below late_us */
     atomic_bool  fails_renewal;                /* the failed request still reports HF_RENEWAL_RENEWED */

@@ -205,6 +205,32 @@ static void a_release_passes_waiting_attempts(void **state)
     assert_int_equal(calls.released, 1);
 }
 
+/* Passes the time until the next renewal is at the server, and starts 20 attempts behind it. Returns those sent. */
+static int attempts_behind_the_next_renewal(int64_t renewal_ms)
+{
+    int before = server.attempts;
+
+    run(3000);
+    server.work_ms = renewal_ms;
+    while (server.count == 0)
+        run(1);
+    server.work_ms = 1;
+    start(20, "order", HF_FOREVER);
+    run(100);
+    return server.attempts - before;
+}
+
+static void attempts_wait_for_renewals_that_nearly_time_out(void **state)
+{
+    (void)state;
+    hold(40);
+    assert_int_equal(attempts_behind_the_next_renewal(1800), 20);
+    assert_in_range(attempts_behind_the_next_renewal(500), 0, 1);
+    run(500);
+    assert_int_equal(calls.released, 40);
+    assert_int_equal(attempts_behind_the_next_renewal(500), 20);
+}
+
 static void expect_release_first(hf_request *request)
 {
     assert_int_equal(request->verb, HF_VERB_RELEASE);
@@ -315,6 +341,7 @@ int main(void)
         TEST(calls_beyond_the_servers_speed_fail_unsent_and_name_the_queue),
         TEST(a_silent_server_gets_the_blame),
         TEST(a_release_passes_waiting_attempts),
+        TEST(attempts_wait_for_renewals_that_nearly_time_out),
         TEST(a_release_passes_new_acquires_on_a_store_that_blocks),
         TEST(the_wait_for_a_store_that_blocks_does_not_shorten_a_lease),
         TEST(releases_that_time_out_in_the_queue_are_delivered_later),

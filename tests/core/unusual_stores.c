@@ -156,6 +156,27 @@ static void hf_all_retries_when_a_member_expires(void **state)
     must_close(client);
 }
 
+static void hf_all_outlasts_a_full_store_once_it_has_waited(void **state)
+{
+    (void)state;
+    hf_client *client = open_mock("mock:", NULL), *other = open_mock("mock:", NULL);
+    hf_lock   *members[] = {must_mutex(client, "busy", NULL), must_mutex(client, "full", NULL)}, *all;
+    hf_lock   *rival = must_mutex(other, "busy", HF_OPTIONS(.lease_ms = 2000));
+
+    assert_status(HF_OK, hf_all(&all, members, 2, NULL, NULL));
+    mock.is_full = true;
+    assert_status(HF_EEXHAUSTED, hf_acquire(all, 20000, NULL, NULL));
+    mock.is_full = true;
+    must_acquire(rival, HF_NOWAIT);
+    must_acquire(all, 20000);
+    hf_free(all);
+    hf_free(members[0]);
+    hf_free(members[1]);
+    hf_free(rival);
+    must_close(client);
+    must_close(other);
+}
+
 /* Renewals keep the grant alive beyond its first lease. The retries of the downgrade must last as long. */
 static void a_downgrade_is_retried_while_the_grant_lives(void **state)
 {
@@ -415,6 +436,7 @@ int main(void)
         cmocka_unit_test_setup(again_ms_brings_a_renewal_forward, begin),
         cmocka_unit_test_setup(a_notification_during_a_renewal_is_not_lost, begin),
         cmocka_unit_test_setup(hf_all_retries_when_a_member_expires, begin),
+        cmocka_unit_test_setup(hf_all_outlasts_a_full_store_once_it_has_waited, begin),
         cmocka_unit_test_setup(a_downgrade_is_retried_while_the_grant_lives, begin),
         cmocka_unit_test_setup(a_tombstone_covers_every_unanswered_attempt, begin),
         cmocka_unit_test_setup(a_cancel_that_comes_too_late_ends_the_next_wait, begin),

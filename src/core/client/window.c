@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See window.h. While an entry waits, the window is full. */
+/* See window.h. While an entry waits, the window is full or closed. */
 #include "core/client/window.h"
 
 #include <sys/param.h>
@@ -20,8 +20,10 @@ static int64_t backlog_us(const hf_client *client)
     return MIN(client->server_timeout_ms, client->watchdog_ms / 2) * HF_US_PER_MS / BACKLOG_DIVISOR;
 }
 
-static bool has_room(const hf__window *window)
+static bool has_room(const hf__window *window, int rank, int64_t now_us)
 {
+    if (rank == HF__WINDOW_ATTEMPT && now_us < window->closed_until_us)
+        return false;
     return window->admitted_count < HF__WINDOW_MIN + (unsigned)window->extra;
 }
 
@@ -45,14 +47,24 @@ static void unlist(hf__window *window, hf__window_entry *entry)
     }
 }
 
+static int next_rank(const hf__window *window)
+{
+    return window->waiting[HF__WINDOW_RELEASE] != NULL ? HF__WINDOW_RELEASE : HF__WINDOW_ATTEMPT;
+}
+
 static void admit_next(hf__window *window, int64_t now_us)
 {
-    hf__window_entry *release = window->waiting[HF__WINDOW_RELEASE];
-    hf__window_entry *entry = release != NULL ? release : window->waiting[HF__WINDOW_ATTEMPT];
+    hf__window_entry *entry = window->waiting[next_rank(window)];
 
     unlist(window, entry);
     admit(window, entry, now_us);
     entry->wake(entry);
+}
+
+static void fill(hf__window *window, int64_t now_us)
+{
+    while (window->waiting_count > 0 && has_room(window, next_rank(window), now_us))
+        admit_next(window, now_us);
 }
 
 bool hf__window_enter(hf_client *client, hf__window_entry *entry, int rank, int64_t now_us)
@@ -61,7 +73,7 @@ bool hf__window_enter(hf_client *client, hf__window_entry *entry, int rank, int6
 
     HF_ASSERT(entry->state == HF__WINDOW_OUTSIDE, "a request leaves the window before it enters again");
     entry->rank = (uint8_t)rank;
-    if (entry->wake == NULL || has_room(window)) {
+    if (entry->wake == NULL || has_room(window, rank, now_us)) {
         admit(window, entry, now_us);
         return true;
     }
@@ -118,8 +130,7 @@ void hf__window_leave(hf_client *client, hf__window_entry *entry, bool answered,
                window->quickest_us + backlog_us(client) / 2); /* the feedback is late, and overshoots */
         discount_overtaken(window, entry->rank, entry->admitted_us - backlog_us(client));
     }
-    while (window->waiting_count > 0 && has_room(window))
-        admit_next(window, now_us);
+    fill(window, now_us);
 }
 
 int64_t hf__window_wait_until(const hf_client *client, int64_t deadline_us)
@@ -149,6 +160,7 @@ int64_t hf__window_step(hf_client *client, int64_t now_us)
 {
     hf__window *window = &client->window;
 
+    fill(window, now_us);
     if (window->waiting_count > 0 && now_us >= window->admitted_us + backlog_us(client))
         admit_next(window, now_us);
     return window->waiting_count > 0 ? window->admitted_us + backlog_us(client) : HF_NEVER_US;

@@ -10,6 +10,9 @@
  * Requests may be stuck on one name or on one node of a cluster. So a full window still lets a probe through now and
  * then, and a reply frees the room of much older requests.
  *
+ * Attempts behind a slow batch of renewals time out, and their repetitions slow down the next batch. So the renewer
+ * can close the window to attempts for a while. Probes still pass.
+ *
  * All functions run under the client's mutex.
  */
 #ifndef HF_CORE_WINDOW_H
@@ -48,6 +51,7 @@ typedef struct hf__window {
     double            extra;                    /* the room beyond HF__WINDOW_MIN */
     int64_t           quickest_us;              /* the time for a reply without a backlog; 0: unknown */
     int64_t           admitted_us, answered_us; /* of the latest request and the latest reply */
+    int64_t           closed_until_us;          /* to attempts */
 } hf__window;
 
 /* Returns true if the request may be begun now. Otherwise it waits until entry->wake(). */
@@ -62,7 +66,7 @@ int64_t hf__window_wait_until(const hf_client *client, int64_t deadline_us);
 /* Says why a request has waited in vain. Returns HF_EUNREACHABLE. */
 int hf__window_fail(const hf_client *client, int64_t now_us, hf_error *err);
 
-/* A part of the renewer's step. Admits a probe if one is due, and returns when the next one may be. */
+/* A part of the renewer's step. Admits what has room and a probe that is due, and returns when the next may be. */
 int64_t hf__window_step(hf_client *client, int64_t now_us);
 
 #endif

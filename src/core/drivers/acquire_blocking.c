@@ -69,6 +69,8 @@ static int sleep_until_due(blocking *run)
     hf_client   *client = a->lock->client;
 
     hf__client_lock(client);
+    if (a->bounds.has_waited != NULL && a->status != HF_OK)
+        *a->bounds.has_waited = true;
     a->parked = true;
     DL_APPEND2(client->blocked, a, blocked_prev, blocked_next);
     while (!hf__acquire_is_due(a, hf__now_us()))

@@ -125,11 +125,11 @@ static int try_others(hf__all *all, size_t *blocking_member, const hf__bounds *b
 }
 
 /* As for a single lock, a full store fails only a caller that has not begun to wait (contract 31). */
-static bool is_worth_another_round(int status, unsigned rounds, const hf_error *err)
+static bool is_worth_another_round(int status, bool has_waited, const hf_error *err)
 {
     if (status == HF_BUSY || status == HF_EUNREACHABLE || status == HF_ENOQUORUM)
         return true;
-    return status < 0 && rounds > 1 && hf_error_is_temporary(err);
+    return status < 0 && has_waited && hf_error_is_temporary(err);
 }
 
 /* Repeats rounds until all members are held or the wait ends. A round also fails if a lease expired during it. */
@@ -153,7 +153,7 @@ static int try_rounds(hf_lock *lock, int64_t until_us, const hf__bounds *bounds,
             release_range(all, 0, all->count, bounds->until_us, NULL);
             status = hf__fail(err, HF_BUSY, "a member's lease ended while the other members were being acquired");
         }
-    } while (is_worth_another_round(status, rounds, err) && hf__now_us() < until_us);
+    } while (is_worth_another_round(status, rounds > 1 || *bounds->has_waited, err) && hf__now_us() < until_us);
     return status;
 }
 
@@ -195,9 +195,11 @@ int hf__all_acquire(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_gran
     hf__all   *all = lock->all;
     int64_t    begun_us = hf__now_us();
     int64_t    until_us = hf__after_ms(begun_us, wait_ms);
-    hf__bounds bounds = {.until_us = hf__after_ms(until_us, all->server_timeout_ms), .stop = stop};
-    hf_error   failure;
-    int        status;
+    bool       has_waited = false;
+    hf__bounds bounds = {
+        .until_us = hf__after_ms(until_us, all->server_timeout_ms), .stop = stop, .has_waited = &has_waited};
+    hf_error failure;
+    int      status;
 
     if (!enter(all, &bounds))
         return hf__fail(err, HF_CANCELLED, "the wait was cancelled");

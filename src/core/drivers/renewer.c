@@ -22,6 +22,7 @@
  * request per period. */
 #define BATCH_WINDOW_DIVISOR 6
 #define BATCH_MAX 16384 /* so that a store can answer a whole request within one server timeout */
+#define LARGE_BATCH 32
 #define NO_MEMORY_PAUSE_MS 100
 
 bool hf__renewer_init(hf__renewer *renewer, hf_client *client)
@@ -201,6 +202,8 @@ static hf__renewal_batch *prepare_renewal(hf_client *client, int64_t now_us)
     batch->sent_us = now_us;
     batch->in_flight = true;
     client->stats.renewals++;
+    if (renewer->was_slow)
+        client->window.closed_until_us = batch->overdue_us;
     return batch;
 }
 
@@ -250,6 +253,16 @@ static void note_lateness(hf_client *client, bool late, int64_t now_us)
     client->renewer.was_late = late;
 }
 
+/* An unanswered claim may belong to a dead node, which must not delay the attempts on other nodes. */
+static bool is_slow(const hf__renewal_batch *batch, int64_t now_us)
+{
+    for (size_t i = 0; i < batch->request.count; i++)
+        if (batch->request.renewals[i].answer == HF_RENEWAL_UNKNOWN)
+            return false;
+    return batch->request.count >= LARGE_BATCH &&
+           now_us > hf__after_ms(batch->sent_us, batch->client->server_timeout_ms * 3 / 4);
+}
+
 /* Under the mutex. Skips grants that were released meanwhile. If the request failed, all results are unknown. */
 static void handle_reply(hf__renewal_batch *batch, int64_t now_us)
 {
@@ -265,6 +278,8 @@ static void handle_reply(hf__renewal_batch *batch, int64_t now_us)
         abandon_if_orphan(batch->grants[i]);
     }
     note_lateness(batch->client, is_late(batch, now_us), now_us);
+    batch->client->renewer.was_slow = is_slow(batch, now_us);
+    batch->client->window.closed_until_us = 0;
     free_batch(batch);
 }
 
