@@ -20,6 +20,7 @@
 
 #define FLUSHED INT32_MAX
 #define RECORD_TIMEOUT_MS 30000
+#define LAST_WRITE_MS 250 /* a stop must not turn a write that is about to end into lost output */
 #define PIPE STDIN_FILENO /* the relay's descriptors, beside standard output */
 #define SOCKET STDERR_FILENO
 
@@ -193,7 +194,7 @@ static int await_flush(struct relay *relay, const struct signals *signals, int t
             return ETIME;
         if (fds[0].revents != 0)
             answer = helper_receive(relay->socket, 0);
-        else if (signals_is_termination(signals, signals_next(signals)))
+        else if (poll(fds, 1, LAST_WRITE_MS) == 0 && signals_is_termination(signals, signals_next(signals)))
             return EINTR;
     }
     return answer == FLUSHED ? relay->page->write_errno : EIO;

@@ -155,12 +155,15 @@ int supersede_remove_older(const struct run *run, hf_error *err)
 
 void supersede_warn_if_late(const struct run *run, int64_t remembered_ms)
 {
-    int64_t late_ms = (clock_now_us() - run->began_us) / 1000;
+    static bool has_warned;
+    int64_t     late_ms = (clock_now_us() - run->began_us) / 1000;
 
-    if (late_ms > MAX(remembered_ms, LATE_MIN_MS))
-        log_message("warning: this call took %" PRId64 " s to reach the store, which cannot tell whether a newer "
-                    "caller of %s has run meanwhile; see --supersede in holdfast(1)",
-                    late_ms / 1000, run->escaped_name);
+    if (has_warned || late_ms <= MAX(remembered_ms, LATE_MIN_MS))
+        return;
+    has_warned = true;
+    log_message("warning: this call took %" PRId64 " s to reach the store, which cannot tell whether a newer "
+                "caller of %s has run meanwhile; see --supersede in holdfast(1)",
+                late_ms / 1000, run->escaped_name);
 }
 
 /* Without marks, only the lease of the place is known to be within the store's limit. */

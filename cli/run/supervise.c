@@ -355,6 +355,16 @@ static void serve_loans(struct supervisor *supervisor)
     atomic_store(&run->guardian.page->drains, supervisor->drain.awaits || run->lender.count > 0);
 }
 
+/* poll() fails if the limit of descriptors is lowered below their count. No reader blocks, so all may try. */
+static void await_events(struct pollfd fds[], nfds_t count, int timeout_ms)
+{
+    if (poll(fds, count, timeout_ms) >= 0 || errno == EINTR)
+        return;
+    poll(NULL, 0, MIN(timeout_ms, RETRY_MS));
+    for (nfds_t i = 0; i < count; i++)
+        fds[i].revents = fds[i].fd >= 0 ? POLLIN : 0;
+}
+
 void run_supervise(struct run *run, struct outcome *outcome)
 {
     struct supervisor supervisor = {.run = run, .outcome = outcome, .drain.run = run};
@@ -371,8 +381,8 @@ void run_supervise(struct run *run, struct outcome *outcome)
     supervisor.force_us = atomic_load(&run->guardian.page->deadline_us);
     while (!supervisor.ended) {
         fds[FD_LOANS] = (struct pollfd){run->lender.events, POLLIN, 0};
-        poll(fds, supervisor.lost ? FD_LOST : FD_NUMBERS + (nfds_t)run->numbers.count,
-             MIN(sleep_ms(&supervisor), drain_step_ms(&supervisor.drain)));
+        await_events(fds, supervisor.lost ? FD_LOST : FD_NUMBERS + (nfds_t)run->numbers.count,
+                     MIN(sleep_ms(&supervisor), drain_step_ms(&supervisor.drain)));
         check_lock(&supervisor);
         guardian_reap_others(&run->guardian);
         if (fds[FD_SIGNALS].revents != 0)

@@ -261,13 +261,13 @@ static int take_over_place(struct wait *wait)
 {
     struct run *run = wait->run;
 
-    for (;;) {
+    for (bool is_first = true;; is_first = false) {
         int status = acquire_companion(wait, &run->place, COMPANION_QUEUE, 0, HF_NOWAIT);
-        if (!is_temporary(status) || run_wait_left_ms(run) == 0)
+        if (!(is_first ? is_temporary(status) : may_pass(wait, status)) || run_wait_left_ms(run) == 0)
             return status;
         if (status == HF_BUSY)
             status = supersede_remove_older(run, &wait->err);
-        if (status != HF_OK && !is_temporary(status))
+        if (status != HF_OK && !may_pass(wait, status))
             return status;
         if (status != HF_OK)
             pause_for(run, status == HF_BUSY ? RIVAL_PAUSE_MS : PAUSE_MAX_MS);

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """For which of the command's descendants the lock is kept, and which of them get a reload."""
 import os
+import resource
 import signal
 import subprocess
 import time
@@ -223,3 +224,12 @@ def test_ctrl_c_reaches_a_daemon_under_forking(sandbox, shell):
     until(lambda: sandbox.lines("log"), "the daemon runs")
     shell.type("\x03")
     until(lambda: "signal" in sandbox.lines("log"), "the daemon is told to stop")
+
+
+def test_the_end_is_noticed_under_a_lowered_limit_of_descriptors(box):
+    run = box.hold(script=AWAIT_GO)
+    resource.prlimit(run.pid, resource.RLIMIT_NOFILE, (3, 3))
+    run.send_signal(signal.SIGCONT)  # it polls anew
+    time.sleep(0.2)
+    box.touch("go")
+    assert box.wait(run) == 0 and box.is_free()
