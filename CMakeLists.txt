@@ -6,7 +6,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(holdfast VERSION 0.3.0 DESCRIPTION "Locks that hold across machines" LANGUAGES C)
 
-# On other systems than Linux, the default is what compiles there: the library with two of its stores.
+# On other systems than Linux, the default is what compiles there: the library with two of its stores, and `serve`.
 set(with_programs ${PROJECT_IS_TOP_LEVEL})
 set(default_stores auto)
 if(NOT LINUX)
@@ -80,6 +80,8 @@ include(cmake/private_archive.cmake)
 add_subdirectory(src)
 if(HF_CLI)
   add_subdirectory(cli)
+elseif(PROJECT_IS_TOP_LEVEL AND NOT LINUX)
+  add_subdirectory(cli/serve)
 endif()
 if(HF_EXAMPLES)
   add_subdirectory(examples)

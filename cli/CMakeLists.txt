@@ -5,6 +5,7 @@
 #   guard/   holdfast guard
 #   bench/   holdfast bench
 #   monitor/ metrics and top
+#   serve/   the agent of the clients for Go, Node and Java
 #   common/  code that those share; they do not include each other
 hf_need_module(SMARTCOLS smartcols libsmartcols-dev)
 
@@ -86,6 +87,7 @@ add_executable(holdfast_cli
 target_include_directories(holdfast_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(holdfast_cli PRIVATE Holdfast::holdfast PkgConfig::SMARTCOLS)
 add_subdirectory(monitor)
+add_subdirectory(serve)
 
 set(HF_NOTICES "" CACHE FILEPATH "a file with the licences of the libraries in the command, for --notices")
 set(bytes "")

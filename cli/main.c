@@ -38,6 +38,7 @@ static const struct subcommand {
     {"bench", bench_main, "[options] [SCENARIO...]", "benchmark the store"},
     {"schema", schema_main, "[--guards] mysql|postgresql|sqlite|redis",
      "print the SQL that creates a store's tables, or the guards"},
+    {"serve", serve_main, "", "hold locks for a program in Go, Node or Java"},
     {NULL, NULL, NULL, NULL},
 };
 
@@ -80,7 +81,8 @@ static void print_version(void)
 static void print_help(void)
 {
     for (const struct subcommand *each = subcommands; each->name != NULL; each++)
-        printf("%-6s holdfast %s %s\n", each == subcommands ? "Usage:" : "", each->name, each->arguments);
+        printf("%-6s holdfast %s%s%s\n", each == subcommands ? "Usage:" : "", each->name,
+               *each->arguments != '\0' ? " " : "", each->arguments);
     puts("       holdfast --help | --version | --notices\n\n"
          "Holds a lock while a command runs, on one machine or across many.\n");
     for (const struct subcommand *each = subcommands; each->name != NULL; each++)

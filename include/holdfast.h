@@ -251,6 +251,13 @@ HF_API int hf_close(hf_client *client, int64_t drain_ms);
 /* Returns the store's URL without passwords. For the embedded store it has the full path. Valid until hf_close(). */
 HF_API const char *hf_client_url(const hf_client *client);
 
+/*
+ * For a process that holds locks on behalf of another. SQLite frees a dead client's locks at once, unless some process
+ * has this FIFO open for reading. It must not read from it. Returns NULL if only leases free the client's locks. Valid
+ * until hf_close().
+ */
+HF_API const char *hf_client_fifo(const hf_client *client);
+
 /* Returns a static, space-separated list of URL schemes. Schemes that this build leaves out are in parentheses. */
 HF_API const char *hf_schemes(void);
 

@@ -17,5 +17,6 @@ int top_main(int argc, char **argv);
 int metrics_main(int argc, char **argv);
 int bench_main(int argc, char **argv);
 int schema_main(int argc, char **argv);
+int serve_main(int argc, char **argv);
 
 #endif

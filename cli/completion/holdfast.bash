@@ -86,7 +86,7 @@ _holdfast()
     _init_completion -n :=@ || return
 
     if ((cword == 1)); then
-        local subcommands='run once lock renew unlock guard ls show break doctor probe top metrics bench schema'
+        local subcommands='run once lock renew unlock guard ls show break doctor probe top metrics bench schema serve'
         COMPREPLY=($(compgen -W "$subcommands --help --version --notices" -- "$cur"))
         return
     fi
@@ -130,6 +130,7 @@ _holdfast()
         renew) options+=' --lease --fence --stamp --wait --conflict-exit-code --timeout' ;;
         unlock) options+=' --wait --conflict-exit-code --timeout' ;;
         guard) options='--help --stamp' ;;
+        serve) options='--help' ;;
         schema) options='--help --guards' ;;
         ls) options+=' --json --marks --no-marks --names --null --timeout' ;;
         top) options+=' --once --sort --reverse --interval --marks --timeout' ;;
@@ -152,7 +153,7 @@ _holdfast()
     elif [[ $subcommand == bench ]]; then
         local scenarios='mutex fair reader semaphore reentry names renewal threads handoff herd waits service hot zipf'
         COMPREPLY=($(compgen -W "$scenarios" -- "$cur"))
-    elif [[ $subcommand != @(doctor|metrics|renew|unlock) ]] && ((operand >= cword)); then
+    elif [[ $subcommand != @(doctor|metrics|renew|unlock|serve) ]] && ((operand >= cword)); then
         _holdfast_names
     fi
 } && complete -F _holdfast holdfast

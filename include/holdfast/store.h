@@ -309,6 +309,9 @@ typedef struct hf_store_env {
     /* For open(): names the descriptor that keeps this client's claims alive while any process has it open. hf_close()
      * in a forked child closes the child's copy. May be NULL. */
     void (*set_life_fd)(void *core, int fd);
+
+    /* For open(): names the file of that descriptor, for hf_client_fifo(). The store keeps the string. May be NULL. */
+    void (*set_life_path)(void *core, const char *path);
 } hf_store_env;
 
 enum hf_capability {

@@ -108,7 +108,7 @@ SEND_NO_REQUEST = """
     hf_client_url hf_dispatch hf_error_is_temporary hf_fd hf_fence hf_guard_file hf_guard_replace hf_guard_schema
     hf_guard_statement hf_left hf_left_at_most hf_lost_fd hf_metrics hf_name hf_once_period hf_parse_duration
     hf_read_store_file hf_result hf_schema hf_schemes hf_stamp hf_stats hf_status_name hf_stop_requested hf_stop_reset
-    hf_store_register hf_version
+    hf_client_fifo hf_store_register hf_version
 """.split()
 
-ONLY_REPEAT_OTHER_ROWS = ["bench"]
+ONLY_REPEAT_OTHER_ROWS = ["bench", "serve"]

@@ -79,6 +79,11 @@ static void core_set_life_fd(void *core, int fd)
     ((hf_client *)core)->life_fd = hf__inherited_fd_of(fd);
 }
 
+static void core_set_life_path(void *core, const char *path)
+{
+    ((hf_client *)core)->life_path = path;
+}
+
 static int check_options(const hf_client_options *options, hf_error *err)
 {
     if (options->watchdog_ms != 0 && (options->watchdog_ms < HF_LEASE_MIN_MS || options->watchdog_ms > HF_LEASE_MAX_MS))
@@ -143,6 +148,7 @@ static hf_client *client_new(const hf_client_options *options, bool manual)
         .post_claim = core_post_claim,
         .post_grant = core_post_grant,
         .set_life_fd = core_set_life_fd,
+        .set_life_path = core_set_life_path,
         .host = client->info.host,
         .program = client->info.program,
         .note = client->info.note,
@@ -333,6 +339,11 @@ int hf_open(hf_client **client, const char *url, const hf_client_options *option
 const char *hf_client_url(const hf_client *client)
 {
     return client != NULL ? client->url : "";
+}
+
+const char *hf_client_fifo(const hf_client *client)
+{
+    return client != NULL ? client->life_path : NULL;
 }
 
 int64_t hf__client_step(hf_client *client)

@@ -72,6 +72,7 @@ struct hf_client {
 
     hf__url_review   url_review;
     hf__inherited_fd life_fd; /* see hf_store_env.set_life_fd */
+    const char      *life_path;
 };
 
 /* Frees the memory of a client whose threads and store have been stopped. */

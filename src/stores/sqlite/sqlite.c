@@ -459,6 +459,8 @@ static int sqlite_open(hf_store *base, const hf_url *url, hf_error *err)
     hf__write_queue_open(&store->conn.write_queue, &store->fifos, &store->path);
     if (base->env->set_life_fd != NULL && store->fifos.read_fd >= 0)
         base->env->set_life_fd(base->env->core, store->fifos.read_fd);
+    if (base->env->set_life_path != NULL && store->fifos.read_fd >= 0)
+        base->env->set_life_path(base->env->core, store->fifos.path);
     clean_up_dead_clients(store, deadline_us);
     return HF_OK;
 

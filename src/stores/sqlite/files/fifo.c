@@ -136,6 +136,7 @@ int hf__fifos_open(hf__fifos *fifos, const hf__sqlite_path *path, const hf_id *c
     fifos->self.client = *client;
     hf__id_hex(client, name);
     status = open_folder(fifos, path, err);
+    snprintf(fifos->path, sizeof fifos->path, "%s/%s", fifos->folder, name);
     if (status == HF_OK && (sys = make_fifo(fifos, path, name)) != 0 && sys != ENOSPC && sys != EDQUOT)
         status = hf__fail_sys(err, sys == EMFILE || sys == ENFILE ? HF_EEXHAUSTED : HF_EREFUSED, sys,
                               "cannot create a FIFO in %s", fifos->folder);

@@ -18,11 +18,13 @@
 
 #include <stdatomic.h>
 
+#include "base/id.h"
 #include "stores/shared/sql/row.h"
 #include "stores/sqlite/files/path.h"
 
 typedef struct hf__fifos {
     char         folder[PATH_MAX];
+    char         path[PATH_MAX + HF_ID_HEX]; /* of this client's FIFO */
     int          dir_fd;
     int          read_fd;  /* -1: no FIFO */
     int          write_fd; /* keeps the read end from reporting end of file */

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: MIT */
+/* The state that the main loop and the threads of the pool share. */
+#ifndef CLI_SERVE_AGENT_H
+#define CLI_SERVE_AGENT_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <sys/types.h>
+
+#include "serve/output.h"
+
+#define NEVER INT64_MAX
+
+struct agent {
+    pthread_mutex_t mutex;  /* guards all but the last two fields */
+    hf_client      *client; /* NULL before hello */
+    int64_t         watchdog_ms;
+    pid_t           parent; /* the application, if it has started the agent itself; otherwise 0 */
+    struct claim   *claims; /* by id */
+    int             blocking_calls;
+    int64_t         heard_us; /* when the last line came */
+    int64_t         ended_us; /* when the input or the output ended; 0: both are open */
+    int64_t         check_us; /* when claims_check() is due */
+    struct output   output;
+
+    atomic_bool has_losses;
+    int         wake[2]; /* a pipe */
+};
+
+int64_t agent_now_us(void);
+
+/* Makes the main loop run once more. It needs no mutex. */
+void agent_wake(struct agent *agent);
+
+/* Brings claims_check() forward to this time. */
+void agent_check_at(struct agent *agent, int64_t at_us);
+
+#endif

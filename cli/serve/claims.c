@@ -1,0 +1,293 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * A claim has one call of the library at a time. A blocking call passes through fewer threads, so it answers a lone
+ * caller sooner. Further calls use the non-blocking forms, in which a waiter costs no thread. hf_all has none.
+ */
+#include "serve/claims.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+#include <uthash.h>
+
+#include "serve/handle.h"
+#include "serve/pool.h"
+
+#define BLOCKING_CALLS_MAX 4
+#define MARGIN_DIVISOR 10
+#define DRIFT_DIVISOR 100
+
+enum state { WAITING, WITHDRAWING, HELD, LOST, RELEASING };
+
+struct claim {
+    struct task    task; /* first, so that a task is its claim */
+    struct agent  *agent;
+    struct handle  handle;
+    enum state     state;
+    bool           is_once;
+    int64_t        id, release_id; /* of the requests; 0: no release was asked for */
+    int64_t        wait_ms, asked_us, promised_us;
+    struct bytes   result;
+    UT_hash_handle hh;
+};
+
+static const hf_error exhausted = {.status = HF_EEXHAUSTED, .text = "the agent is out of memory or threads"};
+
+static void start_release(struct claim *claim);
+
+static struct claim *find(const struct agent *agent, int64_t id)
+{
+    struct claim *claim;
+
+    HASH_FIND(hh, agent->claims, &id, sizeof(id), claim);
+    return claim;
+}
+
+static void end_claim(struct claim *claim, int release_status, const hf_error *err)
+{
+    if (claim->release_id != 0)
+        output_reply(&claim->agent->output, claim->release_id, release_status, err, json_object());
+    HASH_DEL(claim->agent->claims, claim);
+    handle_free(&claim->handle);
+    free(claim->result.data);
+    free(claim);
+}
+
+/* A longer promise would let a stopped application keep a long fixed lease that it has never seen. */
+static int64_t left_ms(const struct claim *claim)
+{
+    int64_t in_store_ms = hf_left(claim->handle.lock);
+
+    return MIN(in_store_ms, claim->agent->watchdog_ms);
+}
+
+/* Returns `valid`, which counts from the request. An application that is not the parent may have another clock. */
+static int64_t promise(struct claim *claim, int64_t asked_us)
+{
+    int64_t now_us = agent_now_us(); /* before the time that is left */
+    int64_t until_us = now_us + 1000 * left_ms(claim), valid_ms = (until_us - asked_us) / 1000;
+
+    claim->promised_us = MAX(claim->promised_us, until_us);
+    agent_check_at(claim->agent, claim->promised_us);
+    return claim->agent->parent != 0 ? valid_ms : valid_ms - valid_ms / DRIFT_DIVISOR;
+}
+
+static void on_granted(struct claim *claim)
+{
+    int64_t valid_ms = promise(claim, claim->asked_us), margin_ms = left_ms(claim) / MARGIN_DIVISOR + 1;
+
+    claim->state = HELD;
+    output_reply(&claim->agent->output, claim->id, HF_OK, NULL,
+                 handle_describe_grant(&claim->handle, valid_ms, margin_ms));
+}
+
+static void on_refused(struct claim *claim, int status, const hf_error *err)
+{
+    output_reply(&claim->agent->output, claim->id, status, err,
+                 status == HF_DONE ? handle_describe_result(&claim->handle) : json_object());
+    end_claim(claim, HF_OK, NULL);
+}
+
+static void on_withdrawn(struct claim *claim, bool granted)
+{
+    if (claim->release_id != 0)
+        output_fail(&claim->agent->output, claim->id, HF_CANCELLED, "the wait was cancelled");
+    else
+        output_fail(&claim->agent->output, claim->id, HF_LOST, "the wait has ended, because no ping came");
+    if (granted)
+        start_release(claim);
+    else
+        end_claim(claim, HF_OK, NULL);
+}
+
+static void on_done(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+{
+    struct claim *claim = arg;
+
+    (void)lock, (void)grant;
+    if (claim->state == RELEASING)
+        end_claim(claim, status, err);
+    else if (claim->state == WITHDRAWING)
+        on_withdrawn(claim, status == HF_OK);
+    else if (status == HF_OK)
+        on_granted(claim);
+    else
+        on_refused(claim, status, err);
+}
+
+/* A release waits for this callback while it holds the agent's mutex. */
+static void on_lost(hf_lock *lock, void *arg)
+{
+    struct agent *agent = arg;
+
+    (void)lock;
+    atomic_store(&agent->has_losses, true);
+    agent_wake(agent);
+}
+
+/* ---- blocking calls, on the threads of the pool ---- */
+
+static void end_blocking(struct claim *claim, int status, const hf_error *err)
+{
+    struct agent *agent = claim->agent;
+
+    pthread_mutex_lock(&agent->mutex);
+    agent->blocking_calls--;
+    on_done(NULL, status, NULL, err, claim);
+    if (!output_flush(&agent->output) || agent->ended_us != 0)
+        agent_wake(agent);
+    pthread_mutex_unlock(&agent->mutex);
+}
+
+static void run_acquire(struct task *task)
+{
+    struct claim *claim = (struct claim *)task;
+    hf_error      err;
+
+    end_blocking(claim, hf_acquire(claim->handle.lock, claim->wait_ms, NULL, &err), &err);
+}
+
+static int release(struct claim *claim, hf_error *err)
+{
+    if (claim->result.data != NULL)
+        return hf_complete(claim->handle.lock, claim->result.data, claim->result.length, err);
+    return hf_release(claim->handle.lock, err);
+}
+
+static void run_release(struct task *task)
+{
+    struct claim *claim = (struct claim *)task;
+    hf_error      err;
+
+    end_blocking(claim, release(claim, &err), &err);
+}
+
+static bool start_blocking(struct claim *claim, void (*run)(struct task *task))
+{
+    claim->task.run = run;
+    if ((claim->handle.count == 1 && claim->agent->blocking_calls >= BLOCKING_CALLS_MAX) || !pool_start(&claim->task))
+        return false;
+    claim->agent->blocking_calls++;
+    return true;
+}
+
+/* ---- the requests ---- */
+
+/* Without memory or threads, the release holds up the whole agent for at most one server timeout. */
+static void start_release(struct claim *claim)
+{
+    hf_lock *lock = claim->handle.lock;
+    hf_error err;
+
+    claim->state = RELEASING;
+    if (start_blocking(claim, run_release))
+        return;
+    int status = claim->result.data != NULL
+                     ? hf_complete_start(lock, claim->result.data, claim->result.length, on_done, claim)
+                     : hf_release_start(lock, on_done, claim);
+    if (status != HF_OK)
+        end_claim(claim, release(claim, &err), &err);
+}
+
+static void give_up(struct claim *claim)
+{
+    if (claim->state == HELD || claim->state == LOST) {
+        start_release(claim);
+    } else if (claim->state == WAITING) {
+        claim->state = WITHDRAWING;
+        hf_cancel(claim->handle.lock);
+    }
+}
+
+static int64_t silent_from_us(const struct agent *agent)
+{
+    return agent->ended_us != 0 ? 0 : agent->heard_us + 1000 * agent->watchdog_ms;
+}
+
+static void start_acquire(struct claim *claim, struct agent *agent, struct serve_request *request)
+{
+    hf_error err;
+
+    *claim = (struct claim){.agent = agent,
+                            .is_once = request->op == OP_ONCE,
+                            .id = request->id,
+                            .wait_ms = request->wait_ms,
+                            .asked_us = agent->heard_us};
+    HASH_ADD(hh, agent->claims, id, sizeof(claim->id), claim);
+    agent_check_at(agent, silent_from_us(agent));
+    request->lock.owner = HF_OWNER_HANDLE;
+    request->lock.lost = on_lost;
+    request->lock.lost_arg = agent;
+    if (handle_open(&claim->handle, agent->client, request, &err) != HF_OK)
+        on_refused(claim, err.status, &err);
+    else if (!start_blocking(claim, run_acquire) &&
+             hf_acquire_start(claim->handle.lock, claim->wait_ms, on_done, claim) != HF_OK)
+        on_refused(claim, exhausted.status, &exhausted);
+}
+
+void claims_acquire(struct agent *agent, struct serve_request *request)
+{
+    struct claim *claim;
+
+    if (find(agent, request->id) != NULL)
+        output_fail(&agent->output, request->id, HF_EINVALID, "a wait or a grant has this id already");
+    else if ((claim = malloc(sizeof(*claim))) == NULL)
+        output_fail(&agent->output, request->id, exhausted.status, exhausted.text);
+    else
+        start_acquire(claim, agent, request);
+}
+
+void claims_release(struct agent *agent, struct serve_request *request)
+{
+    struct claim *claim = find(agent, request->of);
+
+    if (claim == NULL || claim->state == RELEASING || claim->state == WITHDRAWING) {
+        output_fail(&agent->output, request->id, HF_LOST, "the grant had ended before its release");
+    } else if (request->result.data != NULL && (!claim->is_once || claim->state == WAITING)) {
+        output_fail(&agent->output, request->id, HF_EINVALID, "only a grant of once takes a result");
+    } else {
+        claim->release_id = request->id;
+        claim->result = request->result;
+        request->result.data = NULL;
+        give_up(claim);
+    }
+}
+
+void claims_ping(struct agent *agent, const struct serve_request *request)
+{
+    json_t *grants = json_array();
+
+    for (struct claim *claim = agent->claims; claim != NULL; claim = claim->hh.next) {
+        if (claim->state != HELD)
+            continue;
+        json_int_t valid_ms = promise(claim, agent->heard_us);
+        json_array_append_new(grants, json_pack("[II]", (json_int_t)claim->id, valid_ms));
+    }
+    output_reply(&agent->output, request->id, HF_OK, NULL, json_pack("{so}", "grants", grants));
+}
+
+/* A lost hf_all keeps its other members until the promise ends. */
+static void check_claim(struct claim *claim, int64_t now_us)
+{
+    struct agent *agent = claim->agent;
+    int64_t       end_us = claim->state == WAITING ? silent_from_us(agent) : claim->promised_us;
+
+    if (claim->state == HELD && (now_us >= end_us || left_ms(claim) == 0)) {
+        claim->state = LOST;
+        output_send(&agent->output, json_pack("{sI}", "lost", (json_int_t)claim->id));
+    }
+    if (now_us >= end_us)
+        give_up(claim);
+    else
+        agent->check_us = MIN(agent->check_us, end_us);
+}
+
+void claims_check(struct agent *agent, bool application_is_dead)
+{
+    int64_t now_us = application_is_dead ? NEVER : agent_now_us();
+
+    agent->check_us = NEVER;
+    for (struct claim *claim = agent->claims, *next; claim != NULL; claim = next) {
+        next = claim->hh.next;
+        check_claim(claim, now_us);
+    }
+}

@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: MIT */
+/* `holdfast serve`: the agent that holds locks for an application in another language. See docs/protocol.md. */
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "common/exit.h"
+#include "common/store.h"
+#include "common/subcommands.h"
+#include "serve/claims.h"
+#include "serve/input.h"
+
+#define WATCHDOG_MS 30000
+#define DRAIN_MS 30000 /* for releases and marks that the store has not answered */
+#define DEATH_POLL_MAX_US 50000
+
+static const char usage[] =
+    "Usage: holdfast serve\n"
+    "\n"
+    "Holds locks for the program that has started it. The clients for Go, Node and Java do that by themselves.\n"
+    "Requests and replies are JSON lines on standard input and output; docs/protocol.md describes them. Try:\n"
+    "\n"
+    "  {\"id\":1,\"op\":\"hello\",\"version\":1}\n"
+    "  {\"id\":2,\"op\":\"mutex\",\"names\":[\"report\"]}\n"
+    "  {\"id\":3,\"op\":\"release\",\"of\":2}\n"
+    "\n"
+    "It ignores SIGTERM, and exits once its input has ended and its locks are free.\n";
+
+static void warn_of_empty_variable(const struct serve_request *request)
+{
+    const char *variable = getenv("HOLDFAST_STORE"), *file;
+    char        url[HF_URL_SIZE];
+
+    if (request->url == NULL && variable != NULL && *variable == '\0' &&
+        hf_read_store_file(url, &file, NULL) == HF_OK && file == NULL)
+        fputs("holdfast: warning: " STORE_EMPTY_TEXT "\n", stderr);
+}
+
+static int open_store(struct agent *agent, struct serve_request *request, hf_error *err)
+{
+    hf_client_options options = request->client;
+    char              note[32];
+
+    warn_of_empty_variable(request);
+    snprintf(note, sizeof(note), "for pid %" PRId64, request->pid);
+    options.note = request->pid != 0 ? note : NULL;
+    agent->watchdog_ms = options.watchdog_ms = options.watchdog_ms != 0 ? options.watchdog_ms : WATCHDOG_MS;
+    agent->parent = request->pid == getppid() ? (pid_t)request->pid : 0;
+    int status = hf_open(&agent->client, request->url, &options, err);
+    if (status != HF_OK || hf_fd(agent->client) >= 0)
+        return status;
+    hf_close(agent->client, 0);
+    agent->client = NULL;
+    *err = (hf_error){.status = HF_EEXHAUSTED, .text = "the agent is out of descriptors"};
+    return err->status;
+}
+
+static void hello(struct agent *agent, struct serve_request *request)
+{
+    hf_error    err;
+    int         status = open_store(agent, request, &err);
+    const char *fifo = hf_client_fifo(agent->client);
+
+    output_reply(&agent->output, request->id, status, &err,
+                 json_pack("{si sI so}", "version", PROTOCOL_VERSION, "watchdog", (json_int_t)agent->watchdog_ms, "pin",
+                           fifo != NULL ? json_string(fifo) : json_null()));
+}
+
+static void on_line(const char *line, size_t length, void *arg)
+{
+    struct agent        *agent = arg;
+    struct serve_request request;
+    hf_error             err;
+
+    agent->heard_us = agent_now_us();
+    if (serve_request_parse(&request, line, length, &err) != HF_OK)
+        output_reply(&agent->output, request.id, err.status, &err, json_object());
+    else if (request.op == OP_PING)
+        claims_ping(agent, &request);
+    else if ((request.op == OP_HELLO) != (agent->client == NULL))
+        output_fail(&agent->output, request.id, HF_EINVALID, "hello must succeed first, and only once");
+    else if (request.op == OP_HELLO)
+        hello(agent, &request);
+    else if (request.op == OP_RELEASE)
+        claims_release(agent, &request);
+    else
+        claims_acquire(agent, &request);
+    serve_request_free(&request);
+}
+
+/* A closed pipe proves nothing, but a new parent does. A dying process closes its pipes first. */
+static bool application_is_dead(const struct agent *agent)
+{
+    return agent->ended_us != 0 && agent->parent != 0 && getppid() != agent->parent;
+}
+
+static int sleep_ms(const struct agent *agent)
+{
+    int64_t now_us = agent_now_us(), left_us = MAX(agent->check_us - now_us, 0);
+
+    if (agent->ended_us != 0)
+        left_us = MIN(left_us, MIN((now_us - agent->ended_us) / 2, DEATH_POLL_MAX_US));
+    return (int)MIN(left_us / 1000 + 1, INT_MAX);
+}
+
+static void end_connection(struct agent *agent)
+{
+    if (agent->ended_us == 0)
+        agent->check_us = agent->ended_us = agent_now_us();
+}
+
+/* Under the mutex, which it unlocks while it sleeps. */
+static void step(struct agent *agent, struct input *input)
+{
+    enum { INPUT, OUTPUT, WAKE, CLIENT, FDS };
+    struct pollfd fds[FDS] = {
+        [INPUT] = {agent->ended_us == 0 ? STDIN_FILENO : -1, POLLIN, 0},
+        [OUTPUT] = {agent->output.length > 0 ? STDOUT_FILENO : -1, POLLOUT, 0},
+        [WAKE] = {agent->wake[0], POLLIN, 0},
+        [CLIENT] = {agent->client != NULL ? hf_fd(agent->client) : -1, POLLIN, 0},
+    };
+    int  timeout_ms = sleep_ms(agent);
+    char wakes[256];
+
+    pthread_mutex_unlock(&agent->mutex);
+    poll(fds, FDS, timeout_ms);
+    pthread_mutex_lock(&agent->mutex);
+    while (fds[WAKE].revents != 0 && read(agent->wake[0], wakes, sizeof(wakes)) > 0)
+        ;
+    if (fds[INPUT].revents != 0 && !input_read(input, STDIN_FILENO, on_line, agent))
+        end_connection(agent);
+    if (fds[CLIENT].revents != 0)
+        hf_dispatch(agent->client);
+    bool is_dead = application_is_dead(agent);
+    if (atomic_exchange(&agent->has_losses, false) || is_dead || agent_now_us() >= agent->check_us)
+        claims_check(agent, is_dead);
+    output_flush(&agent->output);
+    if (agent->output.broken)
+        end_connection(agent);
+}
+
+/* Terminals and supervisors signal the whole group, while the application still works under its locks. */
+static void block_signals(void)
+{
+    static const int numbers[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGPIPE, SIGTSTP};
+    sigset_t         set;
+
+    sigemptyset(&set);
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+        sigaddset(&set, numbers[i]);
+    sigprocmask(SIG_BLOCK, &set, NULL);
+}
+
+static bool prepare(struct agent *agent)
+{
+    if (isatty(STDIN_FILENO))
+        fputs("holdfast: reading requests; see 'holdfast serve --help'\n", stderr);
+    else
+        block_signals();
+    if (!isatty(STDOUT_FILENO))
+        fcntl(STDOUT_FILENO, F_SETFL, fcntl(STDOUT_FILENO, F_GETFL) | O_NONBLOCK);
+    if (pipe(agent->wake) != 0)
+        return false;
+    for (int i = 0; i < 2; i++) {
+        fcntl(agent->wake[i], F_SETFL, O_NONBLOCK);
+        fcntl(agent->wake[i], F_SETFD, FD_CLOEXEC);
+    }
+    return true;
+}
+
+static int close_store(hf_client *client)
+{
+    hf_snapshot stats = {.size = sizeof(stats)};
+
+    hf_stats(client, &stats);
+    return hf_close(client, MAX(DRAIN_MS, (int64_t)stats.lingers_ms)) == HF_OK ? CODE_OK : CODE_STORE;
+}
+
+int serve_main(int argc, char **argv)
+{
+    static struct agent agent = {.mutex = PTHREAD_MUTEX_INITIALIZER, .check_us = NEVER};
+    static struct input input;
+
+    if (argc > 1) {
+        bool is_help = strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0;
+        fputs(is_help ? usage : "holdfast: serve takes no arguments; give the store in hello, or in HOLDFAST_STORE\n",
+              is_help ? stdout : stderr);
+        return is_help ? CODE_OK : CODE_USAGE;
+    }
+    if (!prepare(&agent)) {
+        perror("holdfast: cannot start the agent");
+        return CODE_SYSTEM;
+    }
+    pthread_mutex_lock(&agent.mutex);
+    while (agent.ended_us == 0 || agent.claims != NULL)
+        step(&agent, &input);
+    pthread_mutex_unlock(&agent.mutex);
+    return close_store(agent.client);
+}

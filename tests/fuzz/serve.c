@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/* The input of `holdfast serve`: each line is a usable request, or is refused with a reason. */
+#include <fcntl.h>
+
+#include "fuzz/file.h"
+#include "serve/input.h"
+#include "serve/request.h"
+
+static void check_line(const char *line, size_t length, void *count)
+{
+    struct serve_request request;
+    hf_error             err;
+
+    ++*(size_t *)count;
+    if (serve_request_parse(&request, line, length, &err) == HF_OK) {
+        NEED(request.id > 0 && request.op < OPS && request.wait_ms >= 0 && request.result.length <= HF_RESULT_MAX);
+        NEED((request.op >= OP_MUTEX) == (json_array_size(request.names) > 0));
+        NEED((request.op == OP_RELEASE) == (request.of > 0) && (request.op == OP_SEMAPHORE) == (request.limit > 0));
+    } else {
+        NEED(request.id >= 0 && err.status < 0 && err.text[0] != '\0');
+    }
+    serve_request_free(&request);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static struct input input;
+    size_t              lines = 0, newlines = 0;
+    int                 fd = open(fuzz_file(data, size), O_RDONLY);
+
+    input.length = 0;
+    while (input_read(&input, fd, check_line, &lines))
+        ;
+    close(fd);
+    for (size_t i = 0; i < size; i++)
+        newlines += data[i] == '\n';
+    NEED(lines == newlines);
+    return 0;
+}
