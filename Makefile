@@ -12,8 +12,9 @@
 #   make bench      runs `holdfast bench` on a new SQLite store (BENCH=--full: for two minutes; BENCH=handoff: one scenario)
 #   make bench-redis  the same on a Redis server that it starts (BENCH=--help lists the names)
 #   make bench-peers  Holdfast beside other lock libraries, fetched by their ordinary clients (BENCH=--quick)
-#   make bench-service, make bench-sale  only its last two parts, on distant servers: a new name for each order, and
+#   make bench-service, make bench-sale  only its two parts on distant servers: a new name for each order, and
 #                   200 threads on a few names (BENCH=--help)
+#   make bench-clients  only its part on the clients for Go, Node and Java (BENCH=--help)
 #   make bench-marks  the views of each store with a million marks against a thousand (BENCH='--marks 100000 --on redis')
 #   make bench-python the Python package beside redis-py
 #   make torture    injects faults into the processes and servers of every store, for a minute each
@@ -33,6 +34,7 @@
 #   make bench-guards measures the cost of a guard
 #   make bench-once measures once_in() beside a hand-written table
 #   make spring     tests examples/spring beside the C workers, and prints its figures (needs Maven's packages)
+#   make test-clients tests the clients for Go, Node and Java (CLIENTS=--quick: the part that the gate runs)
 #   make install    [PREFIX=/usr/local] [DESTDIR=...]
 #   make static     builds the command as one file that runs on any Linux (ARCH=aarch64 or x86_64: for that processor)
 #   make self-contained  builds a libholdfast.so.0 that needs only libc and SQLite into build/self-contained/
@@ -66,7 +68,7 @@ step      = @printf '\n==> %s\n'
 
 .PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
 .PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-sale bench-service bench-python spring
-.PHONY: bank-web bank-cancel bench-once coverage neighbours sweep
+.PHONY: bank-web bank-cancel bench-once coverage neighbours sweep test-clients bench-clients
 .PHONY: install static self-contained deb wheel portable-wheels dist clean
 
 all:
@@ -103,6 +105,11 @@ test-all: test-build
 test-kubernetes: test-build
 	$(step) "test the Kubernetes store"
 	@JOBS=$(TEST_JOBS) scripts/check-kubernetes $(BUILD)
+
+test-clients: test-build wheel
+	$(step) "test the clients for Go, Node and Java"
+	@scripts/install-packages spring
+	@tests/clients/run $(BUILD) $(CLIENTS)
 
 check: test-build
 	$(step) "test $(T)"
@@ -186,13 +193,14 @@ run_bench-redis   = bench/run $(BUILD) redis
 run_bench-peers   = bench/peers/run $(BUILD) --json $(BUILD)/peers.json
 run_bench-service = bench/peers/service.py $(BUILD) --json $(BUILD)/service.json
 run_bench-sale    = bench/peers/sale.py $(BUILD)
+run_bench-clients = bench/peers/clients/run $(BUILD)
 run_bench-marks   = python3 -B tests/cli/measure_marks.py $(BUILD)
 run_bench-python  = scripts/with-wheel $(BUILD) $(BUILD)/tests/lib/with_store redis python bindings/python/bench/bench.py @URL@
 bench-python: test-build wheel
-bench-redis bench-peers bench-service bench-sale bench-marks bench-python: test-build
+bench-redis bench-peers bench-service bench-sale bench-clients bench-marks bench-python: test-build
 	$(step) "$@"
 	@$(run_$@) $(BENCH)
-	@$(if $(filter bench-peers,$@),$(if $(BENCH),,$(run_bench-service) && $(run_bench-sale)))
+	@$(if $(filter bench-peers,$@),$(if $(BENCH),,$(run_bench-service) && $(run_bench-sale) && $(run_bench-clients)))
 
 install: all
 	$(step) "install"

@@ -17,7 +17,7 @@
                                             replies: ok COUNT FAILED LONGEST_WAIT_NS
 
 `reenter`, `hold` and `free` reply like `pairs`. After an error, the agent replies "failed TEXT" and exits.
-Only service.py sends `orders`, and only sale.py `sale`. The agents in Java and Go and c/orders.c know these two.
+Only the agents in Java and Go and c/orders.c know `sale`. These and the one in Node know `orders`.
 """
 import contextlib
 import os

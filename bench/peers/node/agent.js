@@ -16,6 +16,10 @@ const wallNs = () => Math.round((performance.timeOrigin + performance.now()) * 1
 const sleep = (us) => (us ? new Promise((resolve) => setTimeout(resolve, us / 1000)) : undefined);
 
 async function open(url) {
+    if (process.argv[2]) { // a module that stands in for node-redlock
+        redlock = await (await import(process.argv[2])).connect(url);
+        return 'ok -';
+    }
     const client = new Redis(url);
     await client.ping();
     redlock = new Redlock([client], { retryCount: -1 });
@@ -64,7 +68,17 @@ async function turns(name, threads, count, holdUs, pauseUs) {
     return ['ok', ...done].join(' ');
 }
 
-const commands = { open, pairs, hold, free, turns, reenter: async () => 'none' };
+async function orders(prefix, threads, ms) {
+    const began = wallNs();
+    let count = 0;
+    await Promise.all(Array.from({ length: threads }, async () => {
+        do await (await redlock.lock(`${prefix}-${++count}`, LEASE_MS)).unlock();
+        while (wallNs() < began + ms * 1e6);
+    }));
+    return `ok ${count} ${wallNs() - began} 0 -1`;
+}
+
+const commands = { open, pairs, orders, hold, free, turns, reenter: async () => 'none' };
 let last = Promise.resolve();
 
 readline.createInterface({ input: process.stdin })

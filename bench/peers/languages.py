@@ -1,0 +1,117 @@
+# SPDX-License-Identifier: MIT
+"""Compares the clients for Go, Node and Java with each language's usual library, on one Redis server.
+
+A client and its peer alternate in each round. A cell has the two medians, and Holdfast's ratio to the peer.
+"""
+
+import argparse
+import statistics
+import sys
+import time
+from collections.abc import Callable
+from contextlib import ExitStack, closing
+from pathlib import Path
+from urllib.parse import urlsplit
+
+import scenarios
+import servers
+import service
+from agents import Agent
+
+Pair = tuple[list[str], list[str]]
+
+
+def libraries(build: Path) -> dict[str, Pair]:
+    clients, peers = build / "clients", build / "interop"
+    node = ["env", f"NODE_PATH={peers}/node-redlock/node_modules", "node", f"{Path(__file__).parent}/node/agent.js"]
+    classes = f"{clients}/java/classes:{clients}/bench:{peers}/redisson/jars/*"
+    java = ["java", "-Xmx256m", "-XX:+UseSerialGC", "-cp", classes]
+    return {
+        "Go / redsync": ([f"{clients}/bench/agent", "holdfast"], [f"{peers}/go-locks/agent", "redsync"]),
+        "Node / node-redlock": ([*node, f"{clients}/node/agent.mjs"], node),
+        "Java / Redisson": ([*java, "HoldfastAgent"], [*java, "RedissonAgent"]),
+    }
+
+
+def pair_us(agent: Agent) -> float:
+    return float(scenarios.per_item(agent.request("pairs", scenarios.new_name(), 400), 1000))
+
+
+def rate(agent: Agent, ms: int = 400) -> float:
+    return float(1 / scenarios.per_item(agent.request("orders", scenarios.new_name(), 64, ms), 1e9))
+
+
+def hand_over_us(agents: list[Agent]) -> float:
+    subject = scenarios.Subject("a library", agents[:2], None, argparse.Namespace(handoffs=4), None)
+    return scenarios.handoff(subject)["handoff_us"]
+
+
+# Each takes two agents next to the server, and a distant one.
+COLUMNS: dict[str, Callable[[list[Agent]], float]] = {
+    "64 callers, pairs/s": lambda agents: rate(agents[0]),
+    "lone pair, us": lambda agents: pair_us(agents[0]),
+    "1 ms each way, us": lambda agents: pair_us(agents[2]),
+    "hand-over, us": hand_over_us,
+}
+
+
+def compare(pair: Pair, urls: list[str], options: argparse.Namespace) -> list[str]:
+    with ExitStack() as stack:
+        sides = [[stack.enter_context(closing(Agent(argv, url, options.log))) for url in urls] for argv in pair]
+        for agent in sides[0] + sides[1]:
+            rate(agent, options.warm_up * (8 if pair[0][0] == "java" else 1))
+        cells = []
+        for measure in COLUMNS.values():
+            rounds = [[measure(side) for side in sides] for _ in range(options.rounds)]
+            ours, theirs = (statistics.median(each[side] for each in rounds) for side in (0, 1))
+            cells.append(f"{ours:.0f} / {theirs:.0f} ({ours / theirs:.2f})")
+        return cells
+
+
+def resident_mb(client: Agent) -> float:
+    pid = "".join(path.read_text() for path in Path(f"/proc/{client.process.pid}/task").glob("*/children")).strip()
+    return int(Path(f"/proc/{pid}/status").read_text().split("VmRSS:")[1].split()[0]) * 1024 / 1e6
+
+
+def first_lock_ms(client: Agent, url: str) -> float:
+    began = time.monotonic()
+    client.request("open", url)
+    client.request("hold", scenarios.new_name(), 1)
+    return 1000 * (time.monotonic() - began)
+
+
+def print_costs(argv: list[str], url: str, options: argparse.Namespace) -> None:
+    with closing(Agent(argv, url, options.log)) as client:
+        rate(client)
+        before, pairs = resident_mb(client), 0
+        while pairs < options.pairs:
+            pairs += int(client.request("orders", scenarios.new_name(), 64, 1000)[0])
+        print(f"\nholdfast serve has {before:.1f} MB resident, and {resident_mb(client):.1f} MB after {pairs} pairs.")
+        start_ms = statistics.median(first_lock_ms(client, url) for _ in range(9))
+        print(f"It takes {start_ms:.1f} ms from its start to the first lock.")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build", type=Path)
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--warm-up", type=int, default=1000, help="milliseconds; a JVM gets eight times as many")
+    parser.add_argument("--pairs", type=int, default=1_000_000, help="before the memory is read again")
+    parser.add_argument("--only", default="", help="Go, Node or Java")
+    options = parser.parse_args()
+    build, lines = options.build, [["", *COLUMNS]]
+    options.log = build / "clients/bench/log"
+    with ExitStack() as stack:
+        url = stack.enter_context(servers.private(f"{build}/tests/lib/with_store", "redis", False, options.log.parent))
+        proxy = servers.delayed(f"{build}/bench/peers/peers_delay_proxy", urlsplit(url).port or 0, 1000, sleep=True)
+        urls = [url, url, f"redis://127.0.0.1:{stack.enter_context(proxy)}"]
+        for name, pair in libraries(build).items():
+            if name.lower().startswith(options.only.lower()):
+                print(name, file=sys.stderr)
+                lines.append([name, *compare(pair, urls, options)])
+        service.print_table(lines, 1)
+        print_costs(libraries(build)["Go / redsync"][0], url, options)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import (
+	"bufio"
+	"encoding/json"
+	"io"
+	"os"
+	"os/exec"
+	"sync"
+	"time"
+)
+
+const (
+	helloPatience = time.Minute
+	leastPatience = 10 * time.Second
+)
+
+// An agent is one process of "holdfast serve". docs/protocol.md has the rules that its comments cite.
+type agent struct {
+	cmd      *exec.Cmd
+	ready    chan struct{} // closed once helloErr is set
+	helloErr error
+	unsent   chan struct{} // wakes the writer
+
+	mu       sync.Mutex
+	err      error // why it has ended
+	lastID   int64
+	output   []byte
+	calls    map[int64]func(reply) // they run under mu
+	grants   map[int64]*Grant
+	pin      *os.File
+	watchdog time.Duration
+	timer    *time.Timer
+	due      time.Time     // of the next tick; zero: none
+	silence  time.Duration // the ticks since the unanswered ping; a pause of this process counts as one
+	pinging  bool
+}
+
+type reply struct {
+	ID       int64      `json:"id"`
+	Status   string     `json:"status"`
+	Text     string     `json:"text"`
+	Valid    float64    `json:"valid"`
+	Margin   float64    `json:"margin"`
+	Fence    int64      `json:"fence,string"`
+	Stamps   []string   `json:"stamps"`
+	Period   string     `json:"period"`
+	Result   string     `json:"result"`
+	Grants   [][2]int64 `json:"grants"`
+	Lost     int64      `json:"lost"`
+	Watchdog float64    `json:"watchdog"`
+	Pin      string     `json:"pin"`
+
+	grant *Grant
+	err   error
+}
+
+func startAgent(cmd *exec.Cmd, hello request) (*agent, error) {
+	stdin, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	stdout, err := cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	a := &agent{cmd: cmd, ready: make(chan struct{}), unsent: make(chan struct{}, 1), watchdog: helloPatience,
+		calls: map[int64]func(reply){}, grants: map[int64]*Grant{}}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.timer = time.AfterFunc(helloPatience, a.tick)
+	a.send(hello, a.greeted)
+	go a.write(stdin)
+	go a.read(stdout)
+	return a, nil
+}
+
+func (a *agent) greeted(r reply) {
+	defer close(a.ready)
+	if r.err == nil && r.Pin != "" {
+		if a.pin, r.err = os.OpenFile(r.Pin, os.O_RDWR, 0); r.err != nil { // rule 7
+			r.err = fail("HF_EREFUSED", "SQLite needs an agent that shares this program's files: %w", r.err)
+		}
+	}
+	a.watchdog, a.helloErr = duration(r.Watchdog), r.err
+	if r.err != nil {
+		a.end(r.err)
+	}
+}
+
+// send runs under mu, and never blocks (rule 9). It returns the request's id.
+func (a *agent) send(req request, done func(reply)) int64 {
+	if a.err != nil {
+		done(reply{err: a.err})
+		return 0
+	}
+	a.lastID++
+	req.ID = a.lastID
+	line, _ := json.Marshal(&req) // it has no value that could fail
+	a.output = append(append(a.output, line...), '\n')
+	a.calls[req.ID] = done
+	a.tickWithin(a.watchdog / 10)
+	select {
+	case a.unsent <- struct{}{}:
+	default:
+	}
+	return req.ID
+}
+
+func (a *agent) write(stdin io.WriteCloser) {
+	defer stdin.Close()
+	var lines []byte
+	for range a.unsent {
+		a.mu.Lock()
+		lines, a.output = a.output, lines[:0]
+		a.mu.Unlock()
+		if _, err := stdin.Write(lines); err != nil {
+			return
+		}
+	}
+}
+
+func (a *agent) read(stdout io.Reader) {
+	lines := bufio.NewScanner(stdout)
+	lines.Buffer(make([]byte, 64<<10), 1<<30)
+	for lines.Scan() {
+		var r reply
+		if json.Unmarshal(lines.Bytes(), &r) != nil {
+			break
+		}
+		a.receive(r)
+	}
+	a.mu.Lock()
+	a.end(fail("HF_EAGENT", "the agent %s has ended, or is no 'holdfast serve'; see standard error", a.cmd.Path))
+	a.mu.Unlock()
+	_ = a.cmd.Wait()
+}
+
+func (a *agent) receive(r reply) {
+	if r.Status != "HF_OK" {
+		r.err = fail(r.Status, "%s", r.Text)
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if done := a.calls[r.ID]; done != nil {
+		delete(a.calls, r.ID)
+		done(r)
+	} else if g := a.grants[r.Lost]; g != nil {
+		g.end(ErrLost)
+	}
+}
+
+// end runs under mu. The grants last until their deadlines, and so must the pin.
+func (a *agent) end(err error) {
+	if a.err != nil {
+		return
+	}
+	a.err = err
+	close(a.unsent)
+	for id, done := range a.calls {
+		delete(a.calls, id)
+		done(reply{err: err})
+	}
+	if pin := a.pin; pin != nil {
+		time.AfterFunc(a.watchdog, func() { pin.Close() })
+	}
+}
+
+func (a *agent) hasEnded() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.err != nil
+}
+
+func (a *agent) close() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, g := range a.grants {
+		g.end(ErrLost)
+	}
+	a.end(ErrClosed)
+}
+
+func (a *agent) tickWithin(d time.Duration) {
+	if due := time.Now().Add(d); a.due.IsZero() || due.Before(a.due) {
+		a.due = due
+		a.timer.Reset(d)
+	}
+}
+
+// tick signals losses (rule 8), pings (rule 4), and kills an agent that hangs.
+func (a *agent) tick() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.due = time.Time{}
+	next := a.watchdog / 10
+	for _, g := range a.grants {
+		if left := g.check(); left > 0 {
+			next = min(next, g.margin, left-g.margin)
+		}
+	}
+	if len(a.grants)+len(a.calls) == 0 {
+		return
+	}
+	a.tickWithin(next)
+	if !a.pinging {
+		a.ping()
+	} else if a.silence += next; a.silence > max(a.watchdog, leastPatience) {
+		_ = a.cmd.Process.Kill()
+		a.end(fail("HF_EAGENT", "the agent %s does not answer", a.cmd.Path))
+	}
+}
+
+func (a *agent) ping() {
+	asked := now()
+	a.pinging, a.silence = true, 0
+	a.send(request{Op: "ping"}, func(r reply) {
+		a.pinging = false
+		for _, pair := range r.Grants {
+			if g := a.grants[pair[0]]; g != nil {
+				g.asked, g.valid = asked, duration(float64(pair[1]))
+			}
+		}
+	})
+}

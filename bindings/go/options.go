@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import (
+	"encoding/hex"
+	"time"
+)
+
+// A request is one line to the agent. Times are in milliseconds.
+type request struct {
+	ID       int64    `json:"id"`
+	Op       string   `json:"op"`
+	Names    []string `json:"names,omitempty"`
+	Of       int64    `json:"of,omitempty"`
+	Result   *string  `json:"result,omitempty"`
+	Wait     *float64 `json:"wait,omitempty"`
+	Fair     bool     `json:"fair,omitempty"`
+	Lease    float64  `json:"lease,omitempty"`
+	MaxHold  float64  `json:"maxHold,omitempty"`
+	MinHold  float64  `json:"minHold,omitempty"`
+	Note     string   `json:"note,omitempty"`
+	Limit    *int     `json:"limit,omitempty"`
+	Weight   *int     `json:"weight,omitempty"`
+	Keep     float64  `json:"keep,omitempty"`
+	Tries    int      `json:"tries,omitempty"`
+	Request  *string  `json:"request,omitempty"`
+	Every    *string  `json:"every,omitempty"`
+	Zone     string   `json:"zone,omitempty"`
+	Offset   float64  `json:"offset,omitempty"`
+	Period   *string  `json:"period,omitempty"`
+	Version  int      `json:"version,omitempty"`
+	PID      int      `json:"pid,omitempty"`
+	URL      string   `json:"url,omitempty"`
+	Watchdog float64  `json:"watchdog,omitempty"`
+}
+
+// An Option changes one call. A call refuses options that do not apply to it.
+type Option func(*request)
+
+func newRequest(op string, names []string, options []Option) request {
+	r := request{Op: op, Names: names}
+	for _, option := range options {
+		option(&r)
+	}
+	return r
+}
+
+func millis(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+func duration(ms float64) time.Duration {
+	return time.Duration(min(ms, 9e12) * float64(time.Millisecond))
+}
+func pointer[T any](value T) *T { return &value }
+
+// Watchdog sets the lease that is renewed while a grant is held. The default is 30 s.
+func Watchdog(d time.Duration) Option { return func(r *request) { r.Watchdog = millis(d) } }
+
+// Wait ends the wait with [ErrBusy] after this time. Wait(0) tries once.
+func Wait(d time.Duration) Option { return func(r *request) { r.Wait = pointer(millis(max(d, 0))) } }
+
+// Fair serves the waiters in the order of their arrival.
+func Fair() Option { return func(r *request) { r.Fair = true } }
+
+// Lease asks for a fixed lease, which is not renewed.
+func Lease(d time.Duration) Option { return func(r *request) { r.Lease = millis(d) } }
+
+// MaxHold ends the grant after this time at the latest.
+func MaxHold(d time.Duration) Option { return func(r *request) { r.MaxHold = millis(d) } }
+
+// MinHold keeps the name taken for this time after the grant, even if it is released.
+func MinHold(d time.Duration) Option { return func(r *request) { r.MinHold = millis(d) } }
+
+// Note is shown to callers that find the name busy.
+func Note(text string) Option { return func(r *request) { r.Note = text } }
+
+// Weight takes several permits of a semaphore.
+func Weight(permits int) Option { return func(r *request) { r.Weight = &permits } }
+
+// Keep sets how long work is remembered as done. The default is a day.
+func Keep(d time.Duration) Option { return func(r *request) { r.Keep = millis(d) } }
+
+// Tries makes [Store.Once] return [ErrGaveUp] after this many failures.
+func Tries(count int) Option { return func(r *request) { r.Tries = count } }
+
+// Request binds the name of the work to these bytes. A caller with other bytes gets [ErrMismatch].
+func Request(body []byte) Option {
+	return func(r *request) { r.Request = pointer(hex.EncodeToString(body)) }
+}
+
+// Every makes [Store.Once] do the work once in each period, such as "day" or "15m".
+func Every(period string) Option { return func(r *request) { r.Every = &period } }
+
+// Zone sets the time zone of the periods, such as "Europe/Berlin". The default is the host's.
+func Zone(name string) Option { return func(r *request) { r.Zone = name } }
+
+// Offset makes the periods begin this much later.
+func Offset(d time.Duration) Option { return func(r *request) { r.Offset = millis(d) } }
+
+// Period selects a period by its label, such as "2026-03-29", instead of the current one.
+func Period(label string) Option { return func(r *request) { r.Period = &label } }

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+/** An outcome or a failure that Holdfast reports. Those that callers usually handle have subclasses. */
+@SuppressWarnings("serial")
+public class HoldfastException extends RuntimeException {
+    private final String code;
+
+    private HoldfastException(String code, String message) {
+        super(message);
+        this.code = code;
+    }
+
+    static HoldfastException of(String code, String message) {
+        return switch (code) {
+            case "HF_BUSY" -> new Busy(code, message);
+            case "HF_LOST" -> new Lost(code, message);
+            case "HF_STALE" -> new Stale(code, message);
+            case "HF_RETRY" -> new Retry(code, message);
+            default -> new HoldfastException(code, message);
+        };
+    }
+
+    static HoldfastException of(String code, String message, Throwable cause) {
+        return (HoldfastException) of(code, message).initCause(cause);
+    }
+
+    /** Returns the name of the outcome, such as {@code HF_MISMATCH} or {@code HF_EUNREACHABLE}. */
+    public String code() {
+        return code;
+    }
+
+    /** The wait has timed out. */
+    public static final class Busy extends HoldfastException {
+        private Busy(String code, String message) { super(code, message); }
+    }
+
+    /** The lock was lost, so the work may have overlapped with another holder's. */
+    public static final class Lost extends HoldfastException {
+        private Lost(String code, String message) { super(code, message); }
+    }
+
+    /** A later holder of the lock has used the database. Roll back, lock again and start over. */
+    public static final class Stale extends HoldfastException {
+        private Stale(String code, String message) { super(code, message); }
+    }
+
+    /** The transaction conflicts with another. Roll back and repeat it. */
+    public static final class Retry extends HoldfastException {
+        private Retry(String code, String message) { super(code, message); }
+    }
+}

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import static org.junit.jupiter.api.Assertions.*;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.time.ZoneOffset;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+
+class StoreTest {
+    static final Option NO_WAIT = Option.waitAtMost(Duration.ZERO);
+    static final Duration HOUR = Duration.ofHours(1);
+
+    @AutoClose final Store store = Store.open("memory:");
+    int counter;
+
+    static void assertCode(String code, Executable call) {
+        assertEquals(code, assertThrows(HoldfastException.class, call).code());
+    }
+
+    @Test
+    void eachKindExcludesWhatItShould() throws Exception {
+        store.readLock("rw");
+        store.readLock("rw", Option.fair(), Option.note("\"second\"\n"), Option.maxHold(HOUR));
+        assertThrows(HoldfastException.Busy.class, () -> store.writeLock("rw", NO_WAIT));
+        store.semaphore("permits", 3, Option.weight(2));
+        store.semaphore("permits", 3);
+        assertCode("HF_BUSY", () -> store.semaphore("permits", 3, NO_WAIT));
+        store.lockAll(List.of("a", "b", "a"), Option.minHold(HOUR)).close();
+        assertCode("HF_BUSY", () -> store.lock("b", NO_WAIT));
+    }
+
+    @Test
+    void badArgumentsAreRefused() {
+        for (String name : List.of("", "a\0b", "\ud800", "x".repeat(2 << 20))) {
+            assertCode("HF_EINVALID", () -> store.lock(name));
+        }
+        assertCode("HF_EINVALID", () -> store.lock("a", Option.every("day")));
+    }
+
+    @Test
+    void aThreadOwnsItsLock() {
+        Lock lock = store.asLock("a");
+        Thread.currentThread().interrupt();
+        lock.lock();
+        assertTrue(store.asLock("a").tryLock());
+        lock.unlock();
+        assertFalse(CompletableFuture.supplyAsync(lock::tryLock).join());
+        lock.unlock();
+        assertTrue(Thread.interrupted());
+        assertThrows(IllegalMonitorStateException.class, lock::unlock);
+    }
+
+    @Test
+    void anEndedThreadReleases() throws Exception {
+        Thread owner = new Thread(store.asLock("a")::lock);
+        owner.start();
+        owner.join();
+        assertTrue(store.asLock("a").tryLock(60, TimeUnit.SECONDS));
+    }
+
+    @Test
+    void interruptsLeaveNothingHeld() throws Exception {
+        ExecutorService threads = Executors.newFixedThreadPool(4);
+        for (int i = 0; i < 500; i++) {
+            var call = threads.submit(() -> store.lock("a").end(null));
+            LockSupport.parkNanos(1000L * i);
+            call.cancel(true);
+        }
+        threads.shutdown();
+        store.lock("a", Option.waitAtMost(Duration.ofSeconds(20)));
+    }
+
+    /** They are virtual from Java 21 on. */
+    @Test
+    void threadsExcludeEachOther() throws Exception {
+        String factory = Runtime.version().feature() >= 21 ? "newVirtualThreadPerTaskExecutor" : "newCachedThreadPool";
+        ExecutorService threads = (ExecutorService) Executors.class.getMethod(factory).invoke(null);
+        Callable<Void> turn = () -> {
+            store.asLock("a").lock();
+            int seen = counter;
+            Thread.sleep(1);
+            counter = seen + 1;
+            store.asLock("a").unlock();
+            return null;
+        };
+        threads.invokeAll(Collections.nCopies(300, turn));
+        assertEquals(300, counter);
+    }
+
+    @Test
+    void onceKeepsTheResultOfASuccess() throws Exception {
+        Store.Work<IOException> fails = grant -> { throw new IOException(); };
+        assertThrows(IOException.class, () -> store.once("a", fails, Option.tries(1)));
+        assertCode("HF_GAVE_UP", () -> store.once("a", fails, Option.tries(1)));
+        Option[] day = {Option.every("day"), Option.zone(ZoneOffset.UTC), Option.offset(HOUR),
+                Option.period("2020-02-29")};
+        store.once("b", Grant::period, day);
+        assertEquals("2020-02-29", store.once("b", fails, day));
+        assertCode("HF_LOST",
+                () -> store.once("c", grant -> "" + grant.lost().join(), Option.lease(Duration.ofSeconds(1))));
+        store.once("c", grant -> null, Option.keep(HOUR));
+        assertNull(store.once("c", fails));
+    }
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: MIT
+import { errorOf, failure, type Agent, type Reply } from './agent';
+import { guard, type Connection } from './database';
+
+/** A lock that is held. It is renewed until `release()`, which must be called even after a loss. */
+export class Grant {
+  readonly #agent: Agent;
+  readonly #reply: Reply;
+  #released = false;
+
+  /** @internal */
+  constructor(agent: Agent, reply: Reply) {
+    this.#agent = agent;
+    this.#reply = reply;
+  }
+
+  /** The milliseconds until the grant's deadline, or 0 after a loss. */
+  get left(): number {
+    return this.#reply.lease.check();
+  }
+
+  /** Aborts at a loss, and at the release. */
+  get signal(): AbortSignal {
+    return this.#reply.lease.signal;
+  }
+
+  /** Rises with each exclusive grant of the first name; 0 if there is none. */
+  get fence(): bigint {
+    return BigInt(this.#reply.fence);
+  }
+
+  /** The stamp of each name, for guards in Redis, SQLite and files. Readers and semaphores have none. */
+  get stamps(): string[] {
+    return [...this.#reply.stamps];
+  }
+
+  /** The label of the period, for work with `every`. */
+  get period(): string | undefined {
+    return this.#reply.period;
+  }
+
+  /**
+   * Makes the database refuse earlier holders of this lock. Call it before the transaction reads what the lock
+   * protects, and release after the commit. It waits at most 10 s for an earlier holder's transaction.
+   */
+  guard(connection: Connection): Promise<void> {
+    return guard(connection, this.stamps);
+  }
+
+  /**
+   * Rejects only with `HF_LOST`: the work may have overlapped with another holder's. If the store cannot be reached,
+   * the lease frees the name. Further calls do nothing.
+   */
+  async release(): Promise<void> {
+    const reply = await this.end();
+    if (reply.status === 'HF_LOST') throw errorOf(reply);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  /** @internal The work of a lost grant may have been cut short, so it is never marked done. */
+  end(result?: string): Reply | Promise<Reply> {
+    if (this.#released) return failure('HF_NOT_OWNER', 'the grant was released before');
+    this.#released = true;
+    if (this.left > 0) return this.#agent.release(this.#reply.id, result);
+    void this.#agent.release(this.#reply.id);
+    return failure('HF_LOST', 'the lock was lost before its release');
+  }
+}

@@ -1,0 +1,6 @@
+// SPDX-License-Identifier: MIT
+/** Locks that hold across machines, and guards that keep a database right when a lock fails. */
+export { onceIn, type Connection, type OnceInOptions } from './database';
+export { HoldfastError } from './error';
+export { Grant } from './grant';
+export { open, Store, type LockOptions, type OnceOptions, type StoreOptions } from './store';

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: MIT
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { onceIn, open } from 'holdfast-locks';
+
+const store = await open('memory:');
+const rejects = (promise, code) => assert.rejects(promise, { code });
+
+test('each kind excludes what it should', async () => {
+  await store.readLock('rw');
+  await store.readLock('rw', { fair: true, note: 'second', maxHold: 1e6, wait: Infinity });
+  await rejects(store.writeLock('rw', { wait: 0 }), 'HF_BUSY');
+  await store.semaphore('permits', 3, { weight: 2 });
+  await store.semaphore('permits', 3);
+  await rejects(store.semaphore('permits', 3, { wait: 0.5 }), 'HF_BUSY');
+  assert.equal(await store.withLock(['a', 'b', 'a'], (grant) => grant.stamps.length, { minHold: 1e6 }), 2);
+  await rejects(store.lock('b', { wait: 0 }), 'HF_BUSY');
+});
+
+test('bad arguments are refused', async () => {
+  for (const name of ['', 'a\0b', '\ud800', 'x'.repeat(2e6), undefined, 7]) {
+    await rejects(store.lock(name), 'HF_EINVALID');
+  }
+  for (const options of [{ timeout: 1 }, { wait: NaN }, { wait: '1s' }]) {
+    await rejects(store.lock('bad', options), 'HF_EINVALID');
+  }
+  await assert.rejects(store.lock('bad', () => {}), /withLock/);
+  await rejects(open(''), 'HF_EINVALID');
+  await assert.rejects(onceIn({ query() {} }, 'key', assert.fail), /no pool/);
+});
+
+test('a signal ends only the wait', async () => {
+  await Promise.all(Array.from({ length: 300 }, (_, i) =>
+    store.withLock('signal', () => sleep(1), { signal: AbortSignal.timeout(i) })
+      .catch((error) => assert.equal(error.name, 'TimeoutError'))));
+  await store.lock('signal', { wait: 15000 });
+});
+
+test('once keeps the result of a success', async () => {
+  await rejects(store.once('fails', () => assert.fail(), { tries: 1 }), 'ERR_ASSERTION');
+  await rejects(store.once('fails', assert.fail, { tries: 1 }), 'HF_GAVE_UP');
+  const values = [undefined, null, '', { a: [1] }, Buffer.of(), Buffer.from('\x1eholdfast:json\n1')];
+  for (const [i, value] of values.entries()) {
+    for (const work of [() => value, assert.fail]) assert.deepEqual(await store.once(`value-${i}`, work), value);
+  }
+  for (const work of [() => 1n, assert.fail]) await rejects(store.once('bigint', work), 'HF_RESULT_LOST');
+  assert.equal(await store.once('day', (grant) => grant.period, { every: 'day', period: '2020-02-29' }), '2020-02-29');
+});
+
+test('work that a loss has cut short is not done', async () => {
+  const work = ({ signal }) => sleep(1e6, 0, { signal }).catch(() => {});
+  await rejects(store.once('cut', work, { lease: 1000 }), 'HF_LOST');
+  assert.equal(await store.once('cut', () => 1), 1);
+});
+
+test('close ends waits and grants', async () => {
+  const own = await open('memory:');
+  const grant = await own.lock('a');
+  const waiter = own.lock('a');
+  own.close();
+  await rejects(waiter, 'HF_ECLOSED');
+  assert.ok(grant.signal.aborted);
+});
+
+test('only a call keeps the process alive', () => {
+  const script = `require('holdfast-locks').open('memory:').then(async (store) => {
+    await store.lock('a', { lease: 500 }); await store.lock('a'); console.log('granted'); })`;
+  assert.equal(execFileSync(process.execPath, ['-e', script], { timeout: 60000, encoding: 'utf8' }), 'granted\n');
+});

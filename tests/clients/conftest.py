@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: MIT
+"""Private servers, which all tests share."""
+import contextlib
+import functools
+import os
+import subprocess
+import tempfile
+import uuid
+from urllib.parse import urlsplit
+
+import holdfast
+import psycopg
+import pymysql
+import pytest
+
+from workers import BUILD, COMMANDS, Worker
+
+
+@pytest.fixture(scope="session")
+def server():
+    """Returns the URL of a kind of store."""
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(dir=BUILD))
+        os.chmod(folder, 0o755)
+
+        @functools.cache
+        def start(kind):
+            if kind == "sqlite":
+                return f"sqlite://{folder}/locks.db"
+            argv = [BUILD / "tests/lib/with_store", kind, "sh", "-c", 'echo "$0"; cat', "@URL@"]
+            process = subprocess.Popen(argv, cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            return stack.enter_context(process).stdout.readline().strip()
+
+        yield start
+
+
+class Database:
+    def __init__(self, url):
+        self.url, part = url, urlsplit(url)
+        if part.scheme == "postgresql":
+            self.connection = psycopg.connect(url, autocommit=True)
+        else:
+            self.connection = pymysql.connect(host=part.hostname, port=part.port, user=part.username,
+                                              database=part.path[1:], autocommit=True)
+        holdfast.install_guards(self.connection)
+        self.value("CREATE TABLE account (id VARCHAR(32) PRIMARY KEY, balance INT)")
+
+    def value(self, statement):
+        with self.connection.cursor() as cursor:
+            cursor.execute(statement)
+            return cursor.fetchone()[0] if cursor.description else None
+
+
+@pytest.fixture(scope="session")
+def database(server):
+    return functools.cache(lambda kind: Database(server(kind)))
+
+
+@pytest.fixture
+def name():
+    return uuid.uuid4().hex
+
+
+@pytest.fixture
+def start():
+    """Starts a worker, and opens its store."""
+    with contextlib.ExitStack() as stack:
+
+        def start(language, url, watchdog_ms=30000, **env):
+            worker = stack.enter_context(Worker(COMMANDS[language], **env))
+            worker("open", url, watchdog_ms)
+            return worker
+
+        yield start

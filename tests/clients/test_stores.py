@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: MIT
+"""The three clients together on every store: in a crowd, and 150 ms away."""
+import asyncio
+import contextlib
+import os
+import re
+import sys
+import tempfile
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+import faults
+from workers import BUILD, COMMANDS, HOLDFAST, LANGUAGES, ROOT
+
+sys.path.append(str(ROOT / "tests/matrix"))
+from link import Link  # noqa: E402
+from servers import Servers, ports_in  # noqa: E402
+
+STORES = "sqlite redis redis-sentinel redis-cluster redlock zookeeper etcd mysql postgresql kubernetes".split()
+
+
+@contextlib.contextmanager
+def distant(url, servers):
+    loop, link = asyncio.new_event_loop(), Link(0.075)
+    ports = {port: loop.run_until_complete(link.to(port)) for port in {*servers.ports, *servers.announced}}
+    link.announced = ports if servers.announced else {}
+    threading.Thread(target=loop.run_forever, daemon=True).start()
+    yield re.sub(r"(?<=127.0.0.1:)\d+", lambda port: str(ports[int(port[0])]), url)
+    loop.call_soon_threadsafe(link.close)
+
+
+@pytest.fixture(params=STORES)
+def urls(request):
+    with tempfile.TemporaryDirectory(dir=BUILD) as folder:
+        os.chmod(folder, 0o755)
+        store = request.param
+        servers = Servers(store, BUILD / "tests/lib/with_store", HOLDFAST, Path(folder))
+        url = f"sqlite://{folder}/locks.db" if store == "sqlite" else servers.launch()
+        url += "?durable=yes" if store == "redlock" else ""
+        servers.ports = ports_in(url)
+        if store.startswith("redis-"):
+            servers.prepare_redis()
+        with distant(url, servers) as far:
+            yield url, far
+        servers.stop()
+
+
+def test_store(urls, start, tmp_path):
+    def crowd(url, each):
+        workers, log = [start(language, url) for language in LANGUAGES], tmp_path / str(each)
+        for worker in workers:
+            worker.send("crowd", f"crowd-{each}", each, log)
+        for worker in workers:
+            worker.receive(600)
+        assert log.read_text() == "()" * 3 * each
+
+    near, far = urls
+    crowd(near, 67)
+    with ThreadPoolExecutor(4) as threads:
+        runs = [threads.submit(faults.run, faults.agent_killed, COMMANDS[language], far, 10) for language in LANGUAGES]
+        for run in [threads.submit(crowd, far, 7), *runs]:
+            run.result()
