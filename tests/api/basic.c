@@ -110,15 +110,15 @@ static void nowait_does_not_wait(void **state)
     hf_lock   *lock = must_mutex(client, "nowait", NULL), *second = must_mutex(other, "nowait", NULL);
 
     must_acquire(lock, HF_NOWAIT);
-    int64_t fastest_ms = INT64_MAX;
-    for (int i = 0; i < 50; i++) {
+    int64_t fastest_ms = INT64_MAX, calls = 0;
+    for (; calls < 50 || (fastest_ms >= 50 && calls < 500); calls++) { /* a new JVM is slow at first */
         int64_t from_ms = now_ms();
         assert_status(HF_BUSY, hf_acquire(second, HF_NOWAIT, NULL, NULL));
         int64_t took_ms = now_ms() - from_ms;
         fastest_ms = took_ms < fastest_ms ? took_ms : fastest_ms;
     }
     assert_true(fastest_ms < 50); /* a wait would slow down every call, a busy machine only some */
-    assert_int_equal(stats_of(other).attempts, 50);
+    assert_int_equal(stats_of(other).attempts, calls);
     assert_claims(client, "nowait", 1, 0);
     must_release(lock);
     hf_free(lock);

@@ -220,14 +220,20 @@ static int attempts_behind_the_next_renewal(int64_t renewal_ms)
     return server.attempts - before;
 }
 
-static void attempts_wait_for_renewals_that_nearly_time_out(void **state)
+static void attempts_wait_for_slow_renewals_while_requests_fail(void **state)
 {
     (void)state;
     hold(40);
     assert_int_equal(attempts_behind_the_next_renewal(1800), 20);
+    assert_int_equal(attempts_behind_the_next_renewal(1800), 20);
+    run(5000);
+    server.stuck = "stuck";
+    start(1, "stuck", HF_NOWAIT);
+    run(1);
+    server.stuck = NULL;
     assert_in_range(attempts_behind_the_next_renewal(500), 0, 1);
     run(500);
-    assert_int_equal(calls.released, 40);
+    assert_int_equal(calls.released, 60);
     assert_int_equal(attempts_behind_the_next_renewal(500), 20);
 }
 
@@ -341,7 +347,7 @@ int main(void)
         TEST(calls_beyond_the_servers_speed_fail_unsent_and_name_the_queue),
         TEST(a_silent_server_gets_the_blame),
         TEST(a_release_passes_waiting_attempts),
-        TEST(attempts_wait_for_renewals_that_nearly_time_out),
+        TEST(attempts_wait_for_slow_renewals_while_requests_fail),
         TEST(a_release_passes_new_acquires_on_a_store_that_blocks),
         TEST(the_wait_for_a_store_that_blocks_does_not_shorten_a_lease),
         TEST(releases_that_time_out_in_the_queue_are_delivered_later),

@@ -22,7 +22,7 @@ static int64_t backlog_us(const hf_client *client)
 
 static bool has_room(const hf__window *window, int rank, int64_t now_us)
 {
-    if (rank == HF__WINDOW_ATTEMPT && now_us < window->closed_until_us)
+    if (rank == HF__WINDOW_ATTEMPT && now_us < MIN(window->closed_until_us, window->failing_until_us))
         return false;
     return window->admitted_count < HF__WINDOW_MIN + (unsigned)window->extra;
 }
@@ -120,6 +120,8 @@ void hf__window_leave(hf_client *client, hf__window_entry *entry, bool answered,
 
     if (entry->state == HF__WINDOW_OUTSIDE)
         return;
+    if (!answered && entry->state != HF__WINDOW_WAITING)
+        window->failing_until_us = hf__after_ms(now_us, 2 * client->server_timeout_ms);
     unlist(window, entry);
     entry->state = HF__WINDOW_OUTSIDE;
     if (answered) {

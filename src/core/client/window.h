@@ -11,7 +11,7 @@
  * then, and a reply frees the room of much older requests.
  *
  * Attempts behind a slow batch of renewals time out, and their repetitions slow down the next batch. So the renewer
- * can close the window to attempts for a while. Probes still pass.
+ * can close the window to attempts for a while. That applies only while requests fail, and probes still pass.
  *
  * All functions run under the client's mutex.
  */
@@ -52,6 +52,7 @@ typedef struct hf__window {
     int64_t           quickest_us;              /* the time for a reply without a backlog; 0: unknown */
     int64_t           admitted_us, answered_us; /* of the latest request and the latest reply */
     int64_t           closed_until_us;          /* to attempts */
+    int64_t           failing_until_us;         /* a request has failed shortly before this time */
 } hf__window;
 
 /* Returns true if the request may be begun now. Otherwise it waits until entry->wake(). */

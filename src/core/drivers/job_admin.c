@@ -265,23 +265,14 @@ static bool break_claim(series *s, const char *name, const char *period, const c
     return removed + break_name(s, name, claim) > 0;
 }
 
-/* Returns the grant of the name, if it belongs to a run of this period. */
-static hf_entry read_run(series *s, const char *name, const char *period)
-{
-    hf_entry of_period = read_holder(s, period), of_name = of_period.held ? read_holder(s, name) : of_period;
-
-    of_name.held = of_name.held && of_name.holder.pid == of_period.holder.pid;
-    return of_name;
-}
-
-/* Breaking the period lets the next run begin, whose grant of the name must stay (contract 29).
+/* What keeps the next run from beginning is broken last, so that its grants stay (contract 29).
  * A run's two grants count as one. A period that is over and done stays done. */
 static void break_job(series *s, const char *name, const char *claim, const hf__period *begun)
 {
     bool      over = hf__wall_us() / HF_US_PER_MS >= begun->end_ms;
     hf_period period;
     hf_mark   mark;
-    hf_entry  running;
+    hf_entry  blocker;
     int64_t   of_period, of_name;
 
     hf__job_describe_period(&period, name, begun);
@@ -290,11 +281,11 @@ static void break_job(series *s, const char *name, const char *claim, const hf__
         return;
     }
     mark = read_mark(s, period.name);
-    running = read_run(s, name, period.name);
-    of_name = running.held ? 0 : break_name(s, name, NULL);
+    blocker = read_holder(s, period.name).held ? read_holder(s, name) : (hf_entry){0};
+    of_name = blocker.held ? 0 : break_name(s, name, NULL);
     of_period = over && mark.done ? 0 : break_name(s, period.name, NULL);
-    if (running.held)
-        of_name = break_name(s, name, running.claim);
+    if (blocker.held)
+        of_name = break_name(s, name, blocker.kind == HF_KIND_MUTEX && blocker.claim[0] != '\0' ? blocker.claim : NULL);
     s->removed = of_name > 0 ? of_name + (of_period > 0 && mark.name_len > 0) : of_period;
     if (over)
         break_later_periods(s, &period);

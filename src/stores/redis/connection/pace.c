@@ -28,6 +28,7 @@ void hf__pace_note(hf__pace *pace, const hf__pace_sample *batch, int64_t timeout
     int64_t latency_ms = MIN(atomic_load(&pace->latency_ms), batch->took_ms), aim_ms = latency_ms + timeout_ms / 2;
     size_t  fit = (size_t)MIN((int64_t)batch->answered * aim_ms / batch->took_ms, INT32_MAX);
     size_t  limit = atomic_load(&pace->limit);
+    int64_t slack_ms = limit > 0 ? timeout_ms / 4 : 0; /* without a limit, the next batch may be twice as large */
 
     if (batch->timed_out > 0) {
         latency_ms = 0;
@@ -36,7 +37,7 @@ void hf__pace_note(hf__pace *pace, const hf__pace_sample *batch, int64_t timeout
                (limit == LIMIT_MIN && batch->took_ms > aim_ms)) {
         latency_ms = batch->took_ms;
         limit = 2 * limit + 1;
-    } else if (batch->took_ms > aim_ms + timeout_ms / 4 && may_halve(batch)) {
+    } else if (batch->took_ms > aim_ms + slack_ms && may_halve(batch)) {
         atomic_store(&pace->halved_ms, batch->took_ms);
         limit = (batch->answered + 1) / 2;
     } else if (limit > 0) {
