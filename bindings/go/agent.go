@@ -200,9 +200,7 @@ func (a *agent) tick() {
 	a.due = time.Time{}
 	next := a.watchdog / 10
 	for _, g := range a.grants {
-		if left := g.check(); left > 0 {
-			next = min(next, g.margin, left-g.margin)
-		}
+		next = min(next, g.untilTick())
 	}
 	if len(a.grants)+len(a.calls) == 0 {
 		return

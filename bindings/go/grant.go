@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 )
@@ -20,6 +21,8 @@ type Grant struct {
 	margin time.Duration
 	ctx    context.Context
 	cancel context.CancelCauseFunc
+
+	guarded atomic.Bool
 
 	// Under agent.mu. The deadline is asked plus valid (rule 1).
 	asked    instant
@@ -44,12 +47,7 @@ func (a *agent) acquire(ctx context.Context, req request) reply {
 	g, replies := &Grant{agent: a, asked: now()}, make(chan reply, 1)
 	g.ctx, g.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	a.mu.Lock()
-	g.id = a.send(req, func(r reply) {
-		if r.err == nil && !g.released {
-			r.grant = g.begin(r)
-		}
-		replies <- r
-	})
+	g.id = a.send(req, func(r reply) { g.arrive(r, replies) })
 	a.mu.Unlock()
 	select {
 	case r := <-replies:
@@ -64,11 +62,33 @@ func (a *agent) acquire(ctx context.Context, req request) reply {
 	}
 }
 
-func (g *Grant) begin(r reply) *Grant {
+// arrive asks for a new promise if the first one is half over (rule 1).
+func (g *Grant) arrive(r reply, replies chan<- reply) {
 	g.fence, g.stamps, g.period, g.valid, g.margin = r.Fence, r.Stamps, r.Period, duration(r.Valid), duration(r.Margin)
-	g.agent.grants[g.id] = g
-	g.agent.tickWithin(min(g.margin, g.check()-g.margin))
-	return g
+	if r.err != nil || g.valid-g.asked.elapsed() > 5*g.margin {
+		replies <- g.begin(r)
+		return
+	}
+	g.asked, g.valid = now(), 0
+	g.agent.send(request{Op: "ping"}, func(pong reply) {
+		if i := slices.IndexFunc(pong.Grants, func(pair [2]int64) bool { return pair[0] == g.id }); i >= 0 {
+			g.valid = duration(float64(pong.Grants[i][1]))
+		}
+		replies <- g.begin(r)
+	})
+}
+
+func (g *Grant) begin(r reply) reply {
+	if r.err == nil && !g.released {
+		r.grant, g.agent.grants[g.id] = g, g
+		g.agent.tickWithin(g.untilTick())
+	}
+	return r
+}
+
+// untilTick leaves time for a last ping before the loss.
+func (g *Grant) untilTick() time.Duration {
+	return min(g.margin, max((g.check()-g.margin)/2, g.margin/8))
 }
 
 // check runs under agent.mu. It returns the time that is left, and ends a grant that has only its margin.
@@ -104,10 +124,10 @@ func (g *Grant) release(result *string) <-chan error {
 	return outcome
 }
 
-// Unlock releases the lock. Its only error is [ErrLost]: the work may have overlapped with another holder's. If the
-// store cannot be reached, the lease frees the name. Further calls do nothing.
+// Unlock releases the lock. Its only error is [ErrLost]: work without a guard may have overlapped with another
+// holder's. If the store cannot be reached, the lease frees the name. Further calls do nothing.
 func (g *Grant) Unlock() error {
-	if err := <-g.release(nil); errors.Is(err, ErrLost) {
+	if err := <-g.release(nil); errors.Is(err, ErrLost) && !g.guarded.Load() {
 		return err
 	}
 	return nil

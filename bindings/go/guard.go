@@ -11,13 +11,13 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
-	"sync/atomic"
+	"sync"
 	"time"
 )
 
 const databaseWait = 10 * time.Second
 
-var savepoints atomic.Int64
+var inOnce sync.Map // of transactions
 
 // Guard makes the database refuse earlier holders of this lock. Call it before the transaction reads what the lock
 // protects, and unlock after the commit. It waits at most 10 s for an earlier holder's transaction.
@@ -38,6 +38,7 @@ func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
 	if err != nil {
 		_ = tx.rollback()
 	}
+	g.guarded.Store(err == nil)
 	return err
 }
 
@@ -47,10 +48,14 @@ func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
 // If work fails, its statements are rolled back. The options are [Keep], [Request] and [Wait] (by default 10 s).
 func OnceIn(ctx context.Context, tx Tx, key string, work func() ([]byte, error), options ...Option) ([]byte, error) {
 	req := newRequest("", nil, append([]Option{Keep(24 * time.Hour), Wait(databaseWait)}, options...))
-	if !reflect.DeepEqual(req, request{Keep: req.Keep, Request: req.Request, Wait: req.Wait}) {
-		return nil, fail("HF_EINVALID", "OnceIn has only the options Keep, Request and Wait")
+	if !reflect.DeepEqual(req, request{Keep: req.Keep, Request: req.Request, Wait: req.Wait}) || req.Keep < 100 {
+		return nil, fail("HF_EINVALID", "OnceIn has only the options Keep, of at least 100 ms, Request and Wait")
 	}
-	savepoint, kept := fmt.Sprint("holdfast_", savepoints.Add(1)), false
+	if _, busy := inOnce.LoadOrStore(tx.identity, true); busy {
+		return nil, fail("HF_ETRANSACTION", "a transaction can run only one OnceIn at a time")
+	}
+	defer inOnce.Delete(tx.identity)
+	savepoint, kept := "holdfast_once", false
 	if err := tx.exec(ctx, "SAVEPOINT "+savepoint); err != nil {
 		return nil, err
 	}
@@ -77,6 +82,8 @@ func (tx Tx) runOnce(ctx context.Context, key string, work func() ([]byte, error
 	switch {
 	case err != nil:
 		return nil, translate(err)
+	case string(state) == "done" && len(stored) == 0:
+		return nil, fail("HF_ETRANSACTION", "%q has a mark but no result; its work may have committed halfway", key)
 	case string(state) == "done":
 		return decodeResult(stored)
 	case string(state) != "run":
@@ -86,7 +93,10 @@ func (tx Tx) runOnce(ctx context.Context, key string, work func() ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	return result, tx.exec(ctx, complete, key, encodeResult(result))
+	if stored = encodeResult(result); len(stored) == 0 {
+		stored = []byte(resultTag + "bytes\n")
+	}
+	return result, tx.exec(ctx, complete, key, stored)
 }
 
 func digest(request *string) string {
@@ -101,7 +111,8 @@ var refusals = []struct{ pattern, code, remedy string }{
 	{`holdfast LK00[125]`, "HF_STALE", ""},
 	{`^(40001|40P01|Error (1213|1020|31008))`, "HF_RETRY", "; roll back and repeat the transaction"},
 	{`^(55P03|Error 1205)`, "HF_BUSY", "; another transaction uses this name, and is slow or frozen"},
-	{`LK004|no open mark|^25P0|SAVEPOINT holdfast_`, "HF_ETRANSACTION", "; the transaction has ended or failed"},
+	{`LK004|no open mark|^25P0|^3B001|SAVEPOINT holdfast_`, "HF_ETRANSACTION", "; the transaction has ended or failed"},
+	{`^(42601|Error 1064)`, "HF_EINVALID", "; the adapter, Postgres or MySQL, must be that of the database"},
 	{`^(42883|Error 1305)`, "HF_ETRANSACTION", "; apply the output of 'holdfast schema --guards' to this database"},
 }
 

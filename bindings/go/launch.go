@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
+	"syscall"
 )
 
 // A launch has all that decides which store an agent opens, so that its successor opens the same.
@@ -16,7 +17,7 @@ type launch struct {
 	hello     request
 }
 
-func findAgent(hello request) (launch, error) {
+func findAgent(hello request) launch {
 	command := os.Getenv("HOLDFAST_AGENT")
 	argv := strings.Fields(command)
 	if _, err := os.Stat(command); err == nil {
@@ -27,13 +28,16 @@ func findAgent(hello request) (launch, error) {
 	if argv[len(argv)-1] != "serve" {
 		argv = append(argv, "serve")
 	}
-	dir, err := os.Getwd()
-	return launch{argv, os.Environ(), dir, hello}, err
+	dir, _ := syscall.Getwd() // without symbolic links, which may change
+	return launch{argv, os.Environ(), dir, hello}
 }
 
 func (l launch) start() (*agent, error) {
 	cmd := exec.Command(l.argv[0], l.argv[1:]...)
-	cmd.Env, cmd.Dir, cmd.Stderr = l.env, l.dir, os.Stderr
+	cmd.Env, cmd.Stderr = l.env, os.Stderr
+	if dir, err := syscall.Getwd(); err == nil && dir != l.dir { // a child can inherit a folder that it cannot enter
+		cmd.Dir = l.dir
+	}
 	a, err := startAgent(cmd, l.hello)
 	if err == nil {
 		return a, nil

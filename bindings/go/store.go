@@ -3,7 +3,7 @@
 // Package holdfast has locks that hold across machines, and guards that keep a database right when a lock fails.
 //
 // The locks are held by a child process, "holdfast serve", which must be on the PATH or named by $HOLDFAST_AGENT.
-// All types are safe for concurrent use. Like a [sync.Mutex], a lock is not re-entrant.
+// Stores and grants are safe for concurrent use. Like a [sync.Mutex], a lock is not re-entrant.
 package holdfast
 
 import (
@@ -31,11 +31,7 @@ func Open(ctx context.Context, url string, options ...Option) (*Store, error) {
 	if url == "" {
 		hello.URL = os.Getenv("HOLDFAST_STORE")
 	}
-	launch, err := findAgent(hello)
-	if err != nil {
-		return nil, err
-	}
-	s := &Store{launch: launch}
+	s := &Store{launch: findAgent(hello)}
 	if _, err := s.liveAgent(ctx); err != nil {
 		s.Close()
 		return nil, err

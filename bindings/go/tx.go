@@ -7,9 +7,10 @@ import (
 	"database/sql"
 )
 
-// A Tx is a transaction that the application has begun, and will commit.
+// A Tx is a transaction that the application has begun, and will commit. One goroutine uses it at a time.
 type Tx struct {
 	mysql    bool
+	identity any
 	exec     func(ctx context.Context, query string, args ...any) error
 	queryRow func(ctx context.Context, query string, args ...any) row
 	rollback func() error
@@ -18,10 +19,12 @@ type Tx struct {
 type row interface{ Scan(dest ...any) error }
 
 // Postgres adapts a transaction of database/sql on PostgreSQL.
-func Postgres(tx *sql.Tx) Tx { return adapt(false, tx.ExecContext, tx.QueryRowContext, tx.Rollback) }
+func Postgres(tx *sql.Tx) Tx {
+	return adapt(tx, false, tx.ExecContext, tx.QueryRowContext, tx.Rollback)
+}
 
 // MySQL adapts a transaction of database/sql on MySQL or MariaDB.
-func MySQL(tx *sql.Tx) Tx { return adapt(true, tx.ExecContext, tx.QueryRowContext, tx.Rollback) }
+func MySQL(tx *sql.Tx) Tx { return adapt(tx, true, tx.ExecContext, tx.QueryRowContext, tx.Rollback) }
 
 // Pgx adapts a pgx.Tx.
 func Pgx[Tag any, Row row](tx interface {
@@ -29,17 +32,18 @@ func Pgx[Tag any, Row row](tx interface {
 	QueryRow(context.Context, string, ...any) Row
 	Rollback(context.Context) error
 }) Tx {
-	return adapt(false, tx.Exec, tx.QueryRow, func() error {
+	return adapt(tx, false, tx.Exec, tx.QueryRow, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), databaseWait)
 		defer cancel()
 		return tx.Rollback(ctx)
 	})
 }
 
-func adapt[Tag any, Row row](mysql bool, exec func(context.Context, string, ...any) (Tag, error),
+func adapt[Tag any, Row row](identity any, mysql bool, exec func(context.Context, string, ...any) (Tag, error),
 	queryRow func(context.Context, string, ...any) Row, rollback func() error) Tx {
 	return Tx{
-		mysql: mysql,
+		mysql:    mysql,
+		identity: identity,
 		exec: func(ctx context.Context, query string, args ...any) error {
 			_, err := exec(ctx, query, args...)
 			return translate(err)

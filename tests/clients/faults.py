@@ -214,6 +214,12 @@ def grant_lies_in_the_pipe(t):
     t.app.receive()
 
 
+def grant_arrives_late(t):
+    """As after a long wait behind a wrapper, the first promise is over. The agent still holds, so the grant counts."""
+    t.open("""{} serve | sed -u 's/"valid":[0-9]*/"valid":0/'""")
+    assert t.app("once", t.name, "", "done") == "done"
+
+
 def machine_suspended(t):
     """Only the wall clock moves. Go does not read it through libc, so its own tests cover this."""
     clock = t.folder / "clock"
@@ -227,5 +233,6 @@ def machine_suspended(t):
 
 
 ALL = [agent_hangs, agent_killed, agent_stopped, application_killed, application_stopped, short_pause, group_signalled,
-       application_stopped_with_a_full_pipe, connection_closed, wrapper_killed, long_wait, grant_lies_in_the_pipe]
+       application_stopped_with_a_full_pipe, connection_closed, wrapper_killed, long_wait, grant_lies_in_the_pipe,
+       grant_arrives_late]
 OF = {"go": ALL, "node": [*ALL, loop_blocked, machine_suspended], "java": [*ALL, machine_suspended]}

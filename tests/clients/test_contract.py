@@ -13,7 +13,8 @@ LEASE = 3
 
 # Without the rule: the file, its text, the replacement, and the fault with its harm. Node stands for the clients.
 CONTROLS = {
-    1: ("agent.js", "Lease(asked,", "Lease(new lease_1.Instant(),", faults.grant_lies_in_the_pipe, "two holders"),
+    1: ("agent.js", "done(reply, asked)", "done(reply, new lease_1.Instant())", faults.grant_lies_in_the_pipe,
+        "two holders"),
     2: ("claims.c", "(until_us - asked_us)", "(until_us - now_us)", faults.long_wait, "does not answer"),
     3: ("serve.c", " && getppid() != agent->parent", "", faults.connection_closed, "two holders"),
     4: ("claims.c", ": claim->promised_us;", ": NEVER;", faults.application_stopped, "does not answer"),
@@ -43,20 +44,25 @@ def test_faults(server, store, language):
     print(f"\n{language} on {store}: {len(runs)} faults, no overlap, no agent left")
 
 
+def replace(path, old, new):
+    assert path.read_text().count(old) == 1
+    path.write_text(path.read_text().replace(old, new))
+
+
 def without_a_rule(folder, file, old, new):
     """Returns the worker and the agent."""
     shutil.copytree(CLIENTS / "node", folder / "node", symlinks=True)
     shutil.copytree(ROOT / "cli/serve", folder / "serve", ignore=shutil.ignore_patterns("serve_none.c"))
-    path = folder / ("serve" if file.endswith(".c") else "node/dist") / file
-    assert path.read_text().count(old) == 1
-    path.write_text(path.read_text().replace(old, new))
+    replace(folder / ("serve" if file.endswith(".c") else "node/dist") / file, old, new)
+    replace(folder / "node/dist/agent.js", "5 * reply.margin", "-Infinity")  # this ping would stand in for rule 1 or 2
+    worker = ["node", folder / "node/compiled/worker.mjs"]
     if not file.endswith(".c"):
-        return ["node", folder / "node/compiled/worker.mjs"], HOLDFAST
+        return worker, HOLDFAST
     sources = folder.glob("serve/*.c")
     subprocess.run(["cc", "-DAGENT_CLOCK=CLOCK_BOOTTIME", f"-I{ROOT}/cli", f"-I{ROOT}/include", *sources,
                     f"-L{BUILD}/src", f"-Wl,-rpath,{BUILD}/src", "-lholdfast", "-ljansson", "-o", folder / "holdfast"],
                    check=True)
-    return COMMANDS["go"], folder / "holdfast"
+    return worker, folder / "holdfast"
 
 
 @pytest.mark.parametrize("rule", [7] if QUICK else CONTROLS)

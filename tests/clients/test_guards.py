@@ -55,6 +55,7 @@ def deposit_beside_a_pause(account, first, second, guarded, point):
         first.send_signal(signal.SIGCONT)
         first("sql", account.write(seen + 1))
         first("commit")
+        first("release")  # it reports no loss, or the caller would repeat the deposit
     second.receive()
     second("sql", account.write(int(second("sql", account.read)) + 1))
     second("commit")
@@ -100,6 +101,12 @@ def test_once_commits_with_its_work_or_not_at_all(account):
     with pytest.raises(Refused, match="HF_ETRANSACTION"):
         first(*work, "ROLLBACK")
     first("rollback")
+
+    for statements, error in (["COMMIT", "SELECT nothing"], "^other"), ([], "no result"):
+        first("begin")
+        with pytest.raises(Refused, match=error):
+            first("once_in", account.name + "-halfway", "", "", *statements)
+        first("rollback")
 
     first("begin")
     assert first(*work) == "Größe"

@@ -50,6 +50,7 @@ export class Agent {
 
   constructor({ argv: [command, ...args], cwd, env, hello }: Launch) {
     const end = (text: string) => this.#end(failure('HF_EAGENT', text));
+    if (cwd === process.cwd()) cwd = undefined; // a child can inherit a folder that it cannot enter
     this.#child = spawn(command, args, { cwd, env, stdio: ['pipe', 'pipe', 'inherit'] });
     this.#child.on('error', (error) => end(`cannot start the agent: ${error.message}; ${REMEDY}`)).unref();
     this.#child.stdin?.on('error', () => {}); // the end of its output follows
@@ -78,21 +79,30 @@ export class Agent {
   acquire(request: object, signal?: AbortSignal): Promise<Reply> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
-      const asked = new Instant();
       const withdraw = () => {
         void this.release(id);
         reject(signal?.reason);
       };
-      const id = this.#send(request, (reply) => {
+      const id = this.#ask(request, (reply, asked) => {
         signal?.removeEventListener('abort', withdraw);
         if (reply.status === 'HF_OK' && !signal?.aborted) {
           reply.lease = new Lease(asked, reply.valid, reply.margin);
           this.#leases.set(id, reply.lease);
-          this.#tickWithin(Math.min(reply.margin, reply.lease.check() - reply.margin));
+          this.#tickWithin(reply.lease.untilTick);
         }
         resolve(reply);
       });
       if (!this.ended) signal?.addEventListener('abort', withdraw, { once: true });
+    });
+  }
+
+  /** Asks for a new promise if that of the grant is half over at its arrival (rule 1). */
+  #ask(request: object, done: (reply: Reply, asked: Instant) => void): number {
+    const asked = new Instant();
+    return this.#send(request, (reply) => {
+      if (reply.status !== 'HF_OK' || reply.valid - asked.elapsed > 5 * reply.margin) return done(reply, asked);
+      const again = new Instant();
+      this.#send({ op: 'ping' }, ({ grants }) => done({ ...reply, valid: new Map(grants).get(reply.id) ?? 0 }, again));
     });
   }
 
@@ -179,8 +189,7 @@ export class Agent {
     let next = this.#watchdog / 10;
     this.#due = Infinity;
     for (const [id, lease] of this.#leases) {
-      const left = lease.check();
-      if (left > 0) next = Math.min(next, lease.margin, left - lease.margin);
+      if (lease.check() > 0) next = Math.min(next, lease.untilTick);
       else this.#leases.delete(id);
     }
     if (this.#leases.size + this.#calls.size === 0) return;
@@ -202,6 +211,7 @@ export class Agent {
         const lease = this.#leases.get(id);
         if (lease) Object.assign(lease, { asked, valid });
       }
+      if (grants.length > 0 && asked.elapsed > this.#watchdog / 10) this.#ping(); // a busy loop has few turns
     });
   }
 }

@@ -2,7 +2,7 @@
 /** The guard and once, in a transaction that the application has begun and will commit. */
 import { createHash } from 'node:crypto';
 import { HoldfastError } from './error';
-import { decodeResult, encodeResult, requestBytes } from './result';
+import { decodeResult, EMPTY_RESULT, encodeResult, requestBytes } from './result';
 
 /** A client of `pg` or a connection of `mysql2`, after BEGIN. */
 export interface Connection {
@@ -33,7 +33,8 @@ const REFUSALS: [pattern: RegExp, code: string, remedy: string][] = [
   [/holdfast LK00[125]/, 'HF_STALE', ''],
   [/^(40001|40P01|1213|1020|31008) /, 'HF_RETRY', '; roll back and repeat the transaction'],
   [/^(55P03|1205) /, 'HF_BUSY', '; another transaction uses this name, and is slow or frozen'],
-  [/LK004|no open mark|^25P0|SAVEPOINT holdfast_/, 'HF_ETRANSACTION', '; this needs an open transaction'],
+  [/LK004|no open mark|^25P0|SAVEPOINT holdfast_/, 'HF_ETRANSACTION', '; no transaction is open, or it has failed'],
+  [/holdfast LK003/, 'HF_EINVALID', ''],
   [/^(42883|1305) /, 'HF_ETRANSACTION', "; apply the output of 'holdfast schema --guards' to this database"],
 ];
 
@@ -127,7 +128,7 @@ export async function onceIn<T>(
 
 function termsOf({ request, keep = DAY, wait = WAIT, ...others }: OnceInOptions): unknown[] {
   if (Object.keys(others).length > 0 || !Number.isFinite(keep + wait)) {
-    throw new HoldfastError('HF_EINVALID', 'onceIn() has only the options request, keep and wait, in milliseconds');
+    throw new HoldfastError('HF_EINVALID', 'onceIn() has only the options request, and a finite keep and wait');
   }
   const digest = request === undefined ? '' : createHash('sha256').update(requestBytes(request)).digest('hex');
   return [digest, Math.ceil(keep), Math.ceil(wait)];
@@ -135,10 +136,13 @@ function termsOf({ request, keep = DAY, wait = WAIT, ...others }: OnceInOptions)
 
 async function runOnce(database: Database, key: string, terms: unknown[], work: () => unknown): Promise<unknown> {
   const [state, earlier] = await database.tryOnce(key, ...terms);
+  if (`${state}` === 'done' && earlier.length === 0) {
+    throw new HoldfastError('HF_ETRANSACTION', `${key} has a mark but no result; its work may have committed halfway`);
+  }
   if (`${state}` === 'done') return decodeResult(Buffer.from(earlier));
   if (`${state}` !== 'run') throw new HoldfastError('HF_MISMATCH', `${key} was done for another request`);
   const stored = encodeResult(await work());
   const complete = database.isMysql ? 'CALL holdfast_complete(?, ?)' : 'SELECT holdfast_complete($1, $2)';
-  await database.run(complete, key, stored);
+  await database.run(complete, key, stored.length > 0 ? stored : EMPTY_RESULT);
   return decodeResult(stored);
 }

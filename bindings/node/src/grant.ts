@@ -7,6 +7,7 @@ export class Grant {
   readonly #agent: Agent;
   readonly #reply: Reply;
   #released = false;
+  #guarded = false;
 
   /** @internal */
   constructor(agent: Agent, reply: Reply) {
@@ -43,17 +44,19 @@ export class Grant {
    * Makes the database refuse earlier holders of this lock. Call it before the transaction reads what the lock
    * protects, and release after the commit. It waits at most 10 s for an earlier holder's transaction.
    */
-  guard(connection: Connection): Promise<void> {
-    return guard(connection, this.stamps);
+  async guard(connection: Connection): Promise<void> {
+    this.#guarded = false;
+    await guard(connection, this.stamps);
+    this.#guarded = true;
   }
 
   /**
-   * Rejects only with `HF_LOST`: the work may have overlapped with another holder's. If the store cannot be reached,
-   * the lease frees the name. Further calls do nothing.
+   * Rejects only with `HF_LOST`: work without a guard may have overlapped with another holder's. If the store cannot
+   * be reached, the lease frees the name. Further calls do nothing.
    */
   async release(): Promise<void> {
     const reply = await this.end();
-    if (reply.status === 'HF_LOST') throw errorOf(reply);
+    if (reply.status === 'HF_LOST' && !this.#guarded) throw errorOf(reply);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

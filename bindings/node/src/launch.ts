@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 /** All that decides which store an agent opens, so that its successor opens the same. */
 export interface Launch {
   argv: string[];
-  cwd: string;
+  cwd?: string;
   env: NodeJS.ProcessEnv;
   hello: object;
 }

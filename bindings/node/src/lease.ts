@@ -25,6 +25,11 @@ export class Lease {
     return this.#ended ? 0 : left;
   }
 
+  /** It leaves time for a last ping before the loss. */
+  get untilTick(): number {
+    return Math.min(this.margin, Math.max((this.check() - this.margin) / 2, this.margin / 8));
+  }
+
   end(how: 'lost' | 'released'): void {
     this.#ended ??= how;
     this.#controller?.abort(new HoldfastError('HF_LOST', `the lock was ${this.#ended}`));

@@ -4,6 +4,8 @@ import { HoldfastError } from './error';
 
 const TAG = '\x1eholdfast:';
 
+export const EMPTY_RESULT = Buffer.from(`${TAG}bytes\n`);
+
 /** Never fails, because work that has succeeded must be marked. `decodeResult` throws instead. */
 export function encodeResult(value: unknown, limit = Infinity): Buffer {
   try {
@@ -15,12 +17,13 @@ export function encodeResult(value: unknown, limit = Infinity): Buffer {
 }
 
 function encodeBytes(bytes: Buffer): Buffer {
-  return bytes.length === 0 || bytes.indexOf(TAG) === 0 ? Buffer.concat([Buffer.from(`${TAG}bytes\n`), bytes]) : bytes;
+  return bytes.indexOf(TAG) === 0 ? Buffer.concat([EMPTY_RESULT, bytes]) : bytes;
 }
 
 function encodeJson(value: unknown): Buffer {
   const text = JSON.stringify(value, (_, member) => {
-    if (member instanceof Map || member instanceof Set) throw new TypeError('JSON has no Map or Set');
+    const kind = Object.prototype.toString.call(member).slice('[object '.length, -1);
+    if (typeof member === 'object' && !/^(Object|Array|Null)$/.test(kind)) throw new TypeError(`JSON has no ${kind}`);
     return member;
   });
   return Buffer.from(text === undefined ? '' : `${TAG}json\n${text}`);
@@ -31,7 +34,7 @@ export function decodeResult(stored: Buffer): unknown {
   const rest = stored.subarray(start);
   switch (stored.toString('utf8', 0, start)) {
     case `${TAG}bytes\n`:
-      return rest;
+      return rest.length > 0 ? rest : undefined;
     case `${TAG}json\n`:
       return JSON.parse(rest.toString());
     case `${TAG}lost\n`:

@@ -97,7 +97,7 @@ export class Store {
     return this.#acquire('semaphore', name, { ...options, limit }) as Promise<Grant>;
   }
 
-  /** Runs `work` under the mutex. If the lock was lost meanwhile, it rejects with `HF_LOST` once the work has ended. */
+  /** Runs `work` under the mutex. After the work, it rejects as `Grant.release()` does. */
   async withLock<T>(names: Names, work: Work<T>, options?: LockOptions): Promise<T> {
     const grant = await this.lock(names, options);
     const result = await perform(work, grant);

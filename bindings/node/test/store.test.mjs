@@ -41,11 +41,11 @@ test('a signal ends only the wait', async () => {
 test('once keeps the result of a success', async () => {
   await rejects(store.once('fails', () => assert.fail(), { tries: 1 }), 'ERR_ASSERTION');
   await rejects(store.once('fails', assert.fail, { tries: 1 }), 'HF_GAVE_UP');
-  const values = [undefined, null, '', { a: [1] }, Buffer.of(), Buffer.from('\x1eholdfast:json\n1')];
+  const values = [undefined, null, '', { a: [1] }, Buffer.from('\x1eholdfast:json\n1')];
   for (const [i, value] of values.entries()) {
     for (const work of [() => value, assert.fail]) assert.deepEqual(await store.once(`value-${i}`, work), value);
   }
-  for (const work of [() => 1n, assert.fail]) await rejects(store.once('bigint', work), 'HF_RESULT_LOST');
+  for (const work of [() => new Map(), assert.fail]) await rejects(store.once('map', work), 'HF_RESULT_LOST');
   assert.equal(await store.once('day', (grant) => grant.period, { every: 'day', period: '2020-02-29' }), '2020-02-29');
 });
 

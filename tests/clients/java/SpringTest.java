@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
@@ -117,6 +118,11 @@ class SpringTest {
     void aCallWithoutATransactionIsRefused() {
         assertThrows(HoldfastException.class, SpringTest::joinAndDeposit);
         assertThrows(HoldfastException.class, () -> GUARDS.onceIn("alone", () -> ""));
+        var other = new DriverManagerDataSource(SOURCE.getUrl());
+        assertThrows(HoldfastException.class, () -> jdbc.call(() -> {
+            DataSourceUtils.getConnection(other).setAutoCommit(false);
+            return new SpringGuards(other).onceIn("elsewhere", () -> "");
+        }));
     }
 
     @Test

@@ -77,16 +77,28 @@ final class Agent {
     synchronized Lease acquire(Map<String, Object> request) {
         Lease lease = new Lease();
         Moment asked = Moment.now();
-        lease.id = send(request, reply -> {
-            if (reply.is("HF_OK")) {
-                lease.margin = reply.number("margin");
-                lease.extend(asked, reply.number("valid"));
-                leases.put(lease.id, lease);
-                tickWithin(Math.min(lease.margin, lease.check() - lease.margin));
-            }
-            lease.reply.complete(reply);
-        });
+        lease.id = send(request, reply -> arrive(lease, reply, asked));
         return lease;
+    }
+
+    /** Asks for a new promise if the first one is half over (rule 1). */
+    private void arrive(Lease lease, Reply reply, Moment asked) {
+        lease.margin = reply.number("margin");
+        if (!reply.is("HF_OK")) {
+            lease.reply.complete(reply);
+        } else if (reply.number("valid") - asked.elapsed() > 5 * lease.margin) {
+            begin(lease, reply, asked, reply.number("valid"));
+        } else {
+            Moment again = Moment.now();
+            send(Map.of("op", "ping"), pong -> begin(lease, reply, again, pong.grants().getOrDefault(lease.id, 0L)));
+        }
+    }
+
+    private void begin(Lease lease, Reply reply, Moment asked, long valid) {
+        lease.extend(asked, valid);
+        leases.put(lease.id, lease);
+        tickWithin(lease.untilTick());
+        lease.reply.complete(reply);
     }
 
     /** Also withdraws a wait. The result may be null. */
@@ -181,10 +193,9 @@ final class Agent {
         if (nextTick != null) nextTick.cancel(false);
         nextTick = null;
         for (Lease lease : List.copyOf(leases.values())) {
-            long left = lease.check();
             if (lease.owner != null && !lease.owner.isAlive()) release(lease, null);
-            else if (left == 0) leases.remove(lease.id);
-            else next = Math.min(next, Math.min(lease.margin, left - lease.margin));
+            else if (lease.check() > 0) next = Math.min(next, lease.untilTick());
+            else if (lease.owner == null) leases.remove(lease.id);
         }
         if (leases.isEmpty() && calls.isEmpty()) return;
         tickWithin(next);
@@ -201,9 +212,9 @@ final class Agent {
         silence = 0;
         send(Map.of("op", "ping"), reply -> {
             silence = -1;
-            for (List<Long> pair : reply.<List<Long>>list("grants")) {
-                if (leases.containsKey(pair.get(0))) leases.get(pair.get(0)).extend(asked, pair.get(1));
-            }
+            reply.grants().forEach((id, valid) -> {
+                if (leases.containsKey(id)) leases.get(id).extend(asked, valid);
+            });
         });
     }
 }

@@ -13,6 +13,7 @@ public final class Grant implements AutoCloseable {
     final Reply reply;
     private final Agent agent;
     private final AtomicBoolean closed = new AtomicBoolean();
+    private volatile boolean guarded;
 
     Grant(Agent agent, Lease lease, Reply reply) {
         this.agent = agent;
@@ -41,16 +42,20 @@ public final class Grant implements AutoCloseable {
      * Makes the database refuse earlier holders of this lock. Call it before the transaction reads what the lock
      * protects, and close the grant after the commit. It waits at most 10 s for an earlier holder's transaction.
      */
-    public void guard(Connection connection) { Jdbc.guard(connection, stamps()); }
+    public void guard(Connection connection) {
+        guarded = false;
+        Jdbc.guard(connection, stamps());
+        guarded = true;
+    }
 
     /**
-     * Releases the lock, also on an interrupted thread. It throws only {@link HoldfastException.Lost}. If the store
-     * cannot be reached, the lease frees the name. Further calls do nothing.
+     * Releases the lock, also on an interrupted thread. It throws only {@link HoldfastException.Lost}, and not after
+     * a guard. If the store cannot be reached, the lease frees the name. Further calls do nothing.
      */
     @Override
     public void close() {
         Reply outcome = end(null);
-        if (outcome.is("HF_LOST")) outcome.requireOk("");
+        if (outcome.is("HF_LOST") && !guarded) outcome.requireOk("");
     }
 
     /** The work of a lost grant may have been cut short, so it is never marked done. */

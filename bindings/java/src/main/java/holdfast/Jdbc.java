@@ -11,6 +11,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
 
@@ -19,11 +20,12 @@ public final class Jdbc {
     private static final long WAIT = 10_000;
     private static final long DAY = 86_400_000;
     private static final AtomicLong SAVEPOINTS = new AtomicLong();
+    private static final Map<Connection, Thread> USERS = new ConcurrentHashMap<>();
     private static final String[][] REFUSALS = {
         {"holdfast LK00[125]", "HF_STALE", ""},
         {"^(40001|40P01|1213|1020|31008) ", "HF_RETRY", "; roll back and repeat the transaction"},
         {"^(55P03|1205) ", "HF_BUSY", "; another transaction uses this name, and is slow or frozen"},
-        {"LK004|no open mark|^25P0|^3B001|SAVEPOINT holdfast_", "HF_ETRANSACTION", "; this needs an open transaction"},
+        {"LK004|no open mark|^25P0|^3B001|SAVEPOINT holdfast_", "HF_ETRANSACTION", "; no transaction, or a failed one"},
         {"^(42883|1305) ", "HF_ETRANSACTION", "; apply the output of 'holdfast schema --guards' to this database"},
     };
 
@@ -72,14 +74,20 @@ public final class Jdbc {
             Option... options) throws E {
         Jdbc jdbc = new Jdbc(connection);
         String savepoint = "holdfast_" + SAVEPOINTS.incrementAndGet();
-        jdbc.run("SAVEPOINT " + savepoint);
+        Thread user = USERS.putIfAbsent(connection, Thread.currentThread());
+        if (user != null && user != Thread.currentThread()) {
+            throw HoldfastException.of("HF_ETRANSACTION", "another thread is in onceIn on this connection");
+        }
         try {
+            jdbc.run("SAVEPOINT " + savepoint);
             String result = jdbc.runOnce(key, work, Option.collect(options));
             jdbc.run("RELEASE SAVEPOINT " + savepoint);
             return result;
         } catch (Throwable e) {
             jdbc.undo(savepoint, e);
             throw e;
+        } finally {
+            if (user == null) USERS.remove(connection);
         }
     }
 
@@ -90,10 +98,15 @@ public final class Jdbc {
         String call = isMysql ? "CALL " : "SELECT * FROM ";
         Row row = run(call + "holdfast_try_once(?, ?, ?, ?)", key, digest((String) terms.get("request")),
                 terms.getOrDefault("keep", DAY), terms.getOrDefault("wait", WAIT));
+        if (row.state().equals("done") && row.result().length == 0) {
+            throw HoldfastException.of("HF_ETRANSACTION",
+                    key + " has a mark but no result; this call is inside its work, or that has committed halfway");
+        }
         if (row.state().equals("done")) return Results.decode(row.result());
         if (!row.state().equals("run")) throw HoldfastException.of("HF_MISMATCH", key + " had another request");
         String result = work.run();
-        run(call + "holdfast_complete(?, ?)", key, Results.encode(result, Integer.MAX_VALUE));
+        byte[] stored = Results.encode(result, Integer.MAX_VALUE);
+        run(call + "holdfast_complete(?, ?)", key, stored.length > 0 ? stored : Results.EMPTY);
         return result;
     }
 
@@ -131,7 +144,7 @@ public final class Jdbc {
         String text = (e.getErrorCode() != 0 ? e.getErrorCode() : e.getSQLState()) + " " + e.getMessage();
         for (String[] refusal : REFUSALS) {
             if (Pattern.compile(refusal[0]).matcher(text).find()) {
-                return HoldfastException.of(refusal[1], e.getMessage() + refusal[2], e);
+                return HoldfastException.of(refusal[1], e.getMessage().split("\n")[0] + refusal[2], e);
             }
         }
         return HoldfastException.of("HF_EREFUSED", e.getMessage(), e);

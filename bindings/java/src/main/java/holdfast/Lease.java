@@ -34,6 +34,9 @@ final class Lease {
         return ended ? 0 : left;
     }
 
+    /** It leaves time for a last ping before the loss. */
+    long untilTick() { return Math.min(margin, Math.max((check() - margin) / 2, margin / 8 + 1)); }
+
     synchronized void end(boolean isLost) {
         if (isLost && !ended) lost.complete(null);
         ended = true;

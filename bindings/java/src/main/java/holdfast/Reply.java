@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import static java.util.stream.Collectors.toMap;
+
 import java.util.List;
 import java.util.Map;
 
@@ -16,6 +18,10 @@ record Reply(Map<String, Object> members) {
 
     @SuppressWarnings("unchecked")
     <T> List<T> list(String name) { return (List<T>) members.getOrDefault(name, List.of()); }
+
+    Map<Long, Long> grants() {
+        return this.<List<Long>>list("grants").stream().collect(toMap(pair -> pair.get(0), pair -> pair.get(1)));
+    }
 
     void requireOk(String consequence) {
         if (!is("HF_OK")) throw HoldfastException.of(text("status"), text("text") + consequence);

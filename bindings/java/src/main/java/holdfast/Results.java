@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 /** The stored form of a result, which all languages share; see docs/python.md. */
 final class Results {
     private static final String TAG = "\u001eholdfast:";
+    static final byte[] EMPTY = (TAG + "bytes\n").getBytes(StandardCharsets.UTF_8);
     private static final String NULL = TAG + "json\nnull";
 
     private Results() {}

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import javax.sql.DataSource;
 import org.hibernate.Session;
+import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -60,14 +61,19 @@ public final class SpringGuards {
     }
 
     private Connection connection() {
-        if (isActualTransactionActive() && getResource(dataSource) instanceof ConnectionHolder holder) {
+        if (isActualTransactionActive() && getResource(dataSource) instanceof ConnectionHolder holder && commits(holder)) {
             return holder.getConnection();
         }
         throw HoldfastException.of("HF_ETRANSACTION", "no transaction is open on this data source; call this inside a "
                 + "@Transactional method, and that method from another bean");
     }
 
-    /** The guard has protected the transaction, so a loss does not matter. */
+    /** Spring also binds the connection of another data source that was merely used, and never commits it. */
+    private static boolean commits(ConnectionHolder holder) {
+        return !holder.isSynchronizedWithTransaction()
+                || (Boolean) new DirectFieldAccessor(holder).getPropertyValue("transactionActive");
+    }
+
     private record Joined(List<String> names, Grant grant) implements TransactionSynchronization {
         @Override
         public void afterCompletion(int status) { grant.end(null); }
@@ -76,6 +82,16 @@ public final class SpringGuards {
     /** A savepoint does not undo the changes of entities, which would commit without the mark. */
     private static final class Failed implements TransactionSynchronization {
         private String key;
+        private boolean inTime;
+
+        @Override
+        public void beforeCompletion() { inTime = true; }
+
+        /** Spring logs this. Nothing tells afterCommit() from the transaction any sooner. */
+        @Override
+        public void afterCompletion(int status) {
+            if (!inTime) throw HoldfastException.of("HF_ETRANSACTION", "onceIn ran after the commit; use REQUIRES_NEW");
+        }
 
         @Override
         public void beforeCommit(boolean readOnly) {
