@@ -6,6 +6,7 @@ A client and its peer alternate in each round. A cell has the two medians, and H
 
 import argparse
 import statistics
+import subprocess
 import sys
 import time
 from collections.abc import Callable
@@ -91,6 +92,22 @@ def print_costs(argv: list[str], url: str, options: argparse.Namespace) -> None:
         print(f"It takes {start_ms:.1f} ms from its start to the first lock.")
 
 
+def exchange_us() -> float:
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as cat:
+        assert cat.stdin and cat.stdout
+        began = time.monotonic()
+        for _ in range(5000):
+            cat.stdin.write(b"\n")
+            cat.stdout.read(1)
+        return (time.monotonic() - began) * 1e6 / 5000
+
+
+def print_floor(url: str, options: argparse.Namespace) -> None:
+    with closing(Agent([f"{options.build}/bench/peers/peers_agent_holdfast"], url, options.log)) as library:
+        floor_us = statistics.median(pair_us(library) + 2 * exchange_us() for _ in range(options.rounds))
+    print(f"The floor of a lone pair is {floor_us:.0f} us: the C library's pair, and two exchanges with cat.")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path)
@@ -110,6 +127,7 @@ def main() -> None:
                 print(name, file=sys.stderr)
                 lines.append([name, *compare(pair, urls, options)])
         service.print_table(lines, 1)
+        print_floor(url, options)
         print_costs(libraries(build)["Go / redsync"][0], url, options)
 
 

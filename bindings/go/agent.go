@@ -15,27 +15,30 @@ import (
 const (
 	helloPatience = time.Minute
 	leastPatience = 10 * time.Second
+	pipeBytes     = 4096
 )
 
 // An agent is one process of "holdfast serve". docs/protocol.md has the rules that its comments cite.
 type agent struct {
 	cmd      *exec.Cmd
+	stdin    io.WriteCloser
 	ready    chan struct{} // closed once helloErr is set
 	helloErr error
 	unsent   chan struct{} // wakes the writer
 
-	mu       sync.Mutex
-	err      error // why it has ended
-	lastID   int64
-	output   []byte
-	calls    map[int64]func(reply) // they run under mu
-	grants   map[int64]*Grant
-	pin      *os.File
-	watchdog time.Duration
-	timer    *time.Timer
-	due      time.Time     // of the next tick; zero: none
-	silence  time.Duration // the ticks since the unanswered ping; a pause of this process counts as one
-	pinging  bool
+	mu         sync.Mutex
+	err        error // why it has ended
+	lastID     int64
+	answeredID int64 // the agent has read all up to this request
+	output     []byte
+	calls      map[int64]func(reply) // they run under mu
+	grants     map[int64]*Grant
+	pin        *os.File
+	watchdog   time.Duration
+	timer      *time.Timer
+	due        time.Time     // of the next tick; zero: none
+	silence    time.Duration // the ticks since the unanswered ping; a pause of this process counts as one
+	pinging    bool
 }
 
 type reply struct {
@@ -69,13 +72,13 @@ func startAgent(cmd *exec.Cmd, hello request) (*agent, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	a := &agent{cmd: cmd, ready: make(chan struct{}), unsent: make(chan struct{}, 1), watchdog: helloPatience,
-		calls: map[int64]func(reply){}, grants: map[int64]*Grant{}}
+	a := &agent{cmd: cmd, stdin: stdin, ready: make(chan struct{}), unsent: make(chan struct{}, 1),
+		watchdog: helloPatience, calls: map[int64]func(reply){}, grants: map[int64]*Grant{}}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.timer = time.AfterFunc(helloPatience, a.tick)
 	a.send(hello, a.greeted)
-	go a.write(stdin)
+	go a.write()
 	go a.read(stdout)
 	return a, nil
 }
@@ -105,21 +108,31 @@ func (a *agent) send(req request, done func(reply)) int64 {
 	a.output = append(append(a.output, line...), '\n')
 	a.calls[req.ID] = done
 	a.tickWithin(a.watchdog / 10)
+	a.flush()
+	return req.ID
+}
+
+// flush saves the switch to the writer if the output surely fits into the pipe.
+func (a *agent) flush() {
+	if a.answeredID == a.lastID-1 && len(a.output) <= pipeBytes {
+		_, _ = a.stdin.Write(a.output) // the reader reports an agent that has ended
+		a.output = a.output[:0]
+		return
+	}
 	select {
 	case a.unsent <- struct{}{}:
 	default:
 	}
-	return req.ID
 }
 
-func (a *agent) write(stdin io.WriteCloser) {
-	defer stdin.Close()
+func (a *agent) write() {
+	defer a.stdin.Close()
 	var lines []byte
 	for range a.unsent {
 		a.mu.Lock()
 		lines, a.output = a.output, lines[:0]
 		a.mu.Unlock()
-		if _, err := stdin.Write(lines); err != nil {
+		if _, err := a.stdin.Write(lines); err != nil {
 			return
 		}
 	}
@@ -147,6 +160,7 @@ func (a *agent) receive(r reply) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.answeredID = max(a.answeredID, r.ID)
 	if done := a.calls[r.ID]; done != nil {
 		delete(a.calls, r.ID)
 		done(r)

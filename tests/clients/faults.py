@@ -15,8 +15,8 @@ import pytest
 
 from workers import BUILD, HOLDFAST, Refused, Worker, is_gone, until
 
-THROUGH_CAT = 'exec 3<&0; exec {} serve < <(exec cat <&3) 3<&-'
-BEHIND_A_SHELL = "cat | {} serve"
+THROUGH_CAT = "exec 3<&0; exec {} serve < <(exec cat <&3) > >(exec tee) 3<&-"
+BEHIND_A_SHELL = "cat | {} serve | tee"
 
 
 class Overlap(Exception):
@@ -48,7 +48,7 @@ class Trial(contextlib.ExitStack):
 
     def start_rival(self):
         """It works until it gets a line."""
-        script = 'echo begin $(date +%s%3N) >>"$0"; echo ok; read _; echo end $(date +%s%3N) >>"$0"'
+        script = 'echo begin $(date +%s%3N) >>"$0"; echo ok; read _ && echo end $(date +%s%3N) >>"$0"'
         argv = [HOLDFAST, "run", "--store", self.url, self.name, "--", "sh", "-c", script, self.log]
         self.rival = self.enter_context(Worker(argv))
         return self.rival
@@ -59,6 +59,11 @@ class Trial(contextlib.ExitStack):
         self.app.send("hold", self.name, self.log)
         self.sleep(0.2)
         return self.rival
+
+    def kill_children(self, *names):
+        for pid in [self.app.child(name) for name in names]:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, SIGKILL)
 
     def holders(self):
         shown = subprocess.check_output([HOLDFAST, "show", "--json", "--store", self.url, self.name])
@@ -177,14 +182,13 @@ def group_signalled(t):
 
 def connection_closed(t):
     t.hold(THROUGH_CAT)
-    os.kill(t.app.child("cat"), SIGKILL)
+    t.kill_children("tee", "cat")
     t.loses_in_time()
 
 
 def wrapper_killed(t):
     t.hold(BEHIND_A_SHELL)
-    for pid in t.app.child("bash"), t.app.child("cat"):
-        os.kill(pid, SIGKILL)
+    t.kill_children("bash", "tee", "cat")
     t.loses_in_time()
 
 
