@@ -15,9 +15,8 @@ struct agent {
     pthread_mutex_t mutex;  /* guards all but the last two fields */
     hf_client      *client; /* NULL before hello */
     int64_t         watchdog_ms;
-    pid_t           parent; /* the application, if it has started the agent itself; otherwise 0 */
-    struct claim   *claims; /* by id */
-    int             blocking_calls;
+    pid_t           parent;   /* the application, if it has started the agent itself; otherwise 0 */
+    struct claim   *claims;   /* by id */
     int64_t         heard_us; /* when the last line came */
     int64_t         ended_us; /* when the input or the output ended; 0: both are open */
     int64_t         check_us; /* when claims_check() is due */

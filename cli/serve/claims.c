@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * A claim has one call of the library at a time. A blocking call passes through fewer threads, so it answers a lone
- * caller sooner. Further calls use the non-blocking forms, in which a waiter costs no thread. hf_all has none.
+ * caller sooner. Many claims use the non-blocking forms, in which a waiter costs no thread. hf_all has none.
  */
 #include "serve/claims.h"
 
@@ -12,7 +12,7 @@
 #include "serve/handle.h"
 #include "serve/pool.h"
 
-#define BLOCKING_CALLS_MAX 4
+#define FEW_CLAIMS 4
 #define MARGIN_DIVISOR 10
 #define DRIFT_DIVISOR 100
 
@@ -131,7 +131,6 @@ static void end_blocking(struct claim *claim, int status, const hf_error *err)
     struct agent *agent = claim->agent;
 
     pthread_mutex_lock(&agent->mutex);
-    agent->blocking_calls--;
     on_done(NULL, status, NULL, err, claim);
     if (!output_flush(&agent->output) || agent->ended_us != 0)
         agent_wake(agent);
@@ -164,10 +163,7 @@ static void run_release(struct task *task)
 static bool start_blocking(struct claim *claim, void (*run)(struct task *task))
 {
     claim->task.run = run;
-    if ((claim->handle.count == 1 && claim->agent->blocking_calls >= BLOCKING_CALLS_MAX) || !pool_start(&claim->task))
-        return false;
-    claim->agent->blocking_calls++;
-    return true;
+    return (claim->handle.count > 1 || HASH_COUNT(claim->agent->claims) <= FEW_CLAIMS) && pool_start(&claim->task);
 }
 
 /* ---- the requests ---- */

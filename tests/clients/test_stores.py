@@ -50,7 +50,8 @@ def urls(request):
 
 def test_store(urls, start, tmp_path):
     def crowd(url, each):
-        workers, log = [start(language, url) for language in LANGUAGES], tmp_path / str(each)
+        watchdog_ms = 300_000 if url.startswith("kubernetes") else 30_000  # each waiter's renewal rewrites one object
+        workers, log = [start(language, url, watchdog_ms) for language in LANGUAGES], tmp_path / str(each)
         for worker in workers:
             worker.send("crowd", f"crowd-{each}", each, log)
         for worker in workers:
