@@ -52,7 +52,8 @@ func connect(driver, address string) {
 		conn := must(pgx.Connect(ctx, address))
 		begin = func() {
 			t := must(conn.Begin(ctx))
-			tx, commit, rollback = holdfast.Pgx(t), func() error { return t.Commit(ctx) }, func() error { return t.Rollback(ctx) }
+			tx = holdfast.Pgx(t)
+			commit, rollback = func() error { return t.Commit(ctx) }, func() error { return t.Rollback(ctx) }
 			queryRow = func(text string) interface{ Scan(...any) error } { return t.QueryRow(ctx, text) }
 		}
 		return

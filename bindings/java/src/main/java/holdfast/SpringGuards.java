@@ -61,7 +61,8 @@ public final class SpringGuards {
     }
 
     private Connection connection() {
-        if (isActualTransactionActive() && getResource(dataSource) instanceof ConnectionHolder holder && commits(holder)) {
+        if (isActualTransactionActive() && getResource(dataSource) instanceof ConnectionHolder holder
+                && commits(holder)) {
             return holder.getConnection();
         }
         throw HoldfastException.of("HF_ETRANSACTION", "no transaction is open on this data source; call this inside a "
