@@ -50,7 +50,8 @@ set(HF_FUZZ_LINE admin/admin.c run/options.c common/duration.c common/exit.c com
                  common/secret.c common/store.c common/text.c)
 list(TRANSFORM HF_FUZZ_LINE PREPEND ${PROJECT_SOURCE_DIR}/cli/)
 hf_fuzz(line 2000 LIBS Holdfast::holdfast SOURCES ${HF_FUZZ_LINE})
-if(TARGET PkgConfig::JANSSON)
+pkg_check_modules(JANSSON QUIET IMPORTED_TARGET GLOBAL jansson>=2.11)
+if(JANSSON_FOUND)
   hf_fuzz(serve 2000 LIBS Holdfast::holdfast PkgConfig::JANSSON
           SOURCES ${PROJECT_SOURCE_DIR}/cli/serve/input.c ${PROJECT_SOURCE_DIR}/cli/serve/request.c)
 endif()
