@@ -92,6 +92,7 @@ if(POSTGRES_FOUND)
 endif()
 if(ZOOKEEPER_LIB)
   torture_test(zookeeper 8 --on zookeeper --processes 6 --lease 2500 --min-grants 30 GUARDS zookeeper)
+  set_tests_properties(torture-zookeeper PROPERTIES PROCESSORS 4) # three JVMs, which restart, have one share
 endif()
 if(HF_TEST_ETCD)
   torture_test(etcd 8 --on etcd --processes 4 --lease 2500 --min-grants 10 GUARDS etcd)

@@ -21,7 +21,7 @@
 #define SERVER_TIMEOUT_MS 2000 /* of the workers' clients: the library's own default */
 #define NOTIFY_SLACK_MS 250
 #define MAX_EXTENSIONS 4    /* how often a run with too little data is extended by its duration */
-#define CALM_EXTENSIONS 3   /* further ones without new faults: on a starved machine, those outpace each recovery */
+#define CALM_EXTENSIONS 12  /* further ones without new faults: on a starved machine, those outpace each recovery */
 #define BREAK_EXTENSIONS 12 /* in place of both, for a run that waits for a rare overlap */
 
 enum nemesis_state {
