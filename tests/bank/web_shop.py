@@ -17,6 +17,7 @@ from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
+from glob import glob
 from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from typing import NamedTuple
@@ -71,7 +72,7 @@ class Shop(NamedTuple):
     def workers(self) -> list[int]:
         """Return those that have served a request, and so have the thread that renews locks."""
         found = []
-        for status in Path("/proc").glob("[0-9]*/status"):
+        for status in map(Path, glob("/proc/[0-9]*/status")):
             with suppress(OSError):
                 names = (name.read_text() for name in status.parent.glob("task/*/comm"))
                 if f"\nPPid:\t{self.pid}\n" in status.read_text() and "hf-renewer\n" in names:

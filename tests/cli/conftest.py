@@ -88,7 +88,7 @@ class Sandbox:
         try:
             with open(self.path(name), errors="surrogateescape") as file:
                 return file.read()
-        except FileNotFoundError:
+        except (FileNotFoundError, ProcessLookupError):
             return ""
 
     def with_clock(self, seconds):
@@ -211,6 +211,15 @@ def state(pid):
     """Returns the kernel's state letter of a process."""
     with open(f"/proc/{pid}/stat") as file:
         return file.read().rsplit(")", 1)[1].split()[0]
+
+
+def open_files(pid):
+    """The process may close a descriptor while they are read."""
+    paths = set()
+    for fd in os.listdir(f"/proc/{pid}/fd"):
+        with contextlib.suppress(FileNotFoundError):
+            paths.add(os.readlink(f"/proc/{pid}/fd/{fd}"))
+    return paths
 
 
 def children(pid):

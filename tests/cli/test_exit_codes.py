@@ -12,7 +12,7 @@ import signal
 import subprocess
 import time
 
-from conftest import CASE, CLOSED_ADDRESS, HOLDFAST, PYTHON, Sandbox, now, state, until
+from conftest import CASE, CLOSED_ADDRESS, HOLDFAST, PYTHON, Sandbox, now, open_files, state, until
 
 SCENARIOS = []
 
@@ -402,8 +402,7 @@ def daemon(sandbox):
     until(lambda: is_sleeping(sandbox), "the daemon sleeps")
     left = [pid for pid, line in sandbox.processes().items() if line.startswith("sleep")]
     assert len(left) == 1
-    links = [os.readlink(f"/proc/{left[0]}/fd/{fd}") for fd in os.listdir(f"/proc/{left[0]}/fd")]
-    assert set(links) == {"/dev/null"}, links
+    until(lambda: open_files(left[0]) == {"/dev/null"}, "the daemon has no other file open")
     return process.code
 
 

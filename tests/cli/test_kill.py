@@ -91,8 +91,13 @@ def timer_of(guardian):
     """Returns the seconds that are left on the guardian's timer, and whether it has fired."""
     # The guardian creates its timer last, so any inherited timer has a lower descriptor.
     for fd in sorted(os.listdir(f"/proc/{guardian}/fdinfo"), key=int, reverse=True):
-        with open(f"/proc/{guardian}/fdinfo/{fd}") as file:
-            timer = re.search(r"ticks: (\d+).*it_value: \((\d+), (\d+)\)", file.read(), re.DOTALL)
+        try:
+            with open(f"/proc/{guardian}/fdinfo/{fd}") as file:
+                timer = re.search(r"ticks: (\d+).*it_value: \((\d+), (\d+)\)", file.read(), re.DOTALL)
+        except FileNotFoundError:
+            if not os.path.exists(f"/proc/{guardian}"):
+                raise
+            continue
         if timer:
             return int(timer[2]) + int(timer[3]) / 1e9, timer[1] != "0"
     return 0, False

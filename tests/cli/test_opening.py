@@ -5,7 +5,7 @@ import os
 import signal
 
 import pytest
-from conftest import CLOSED_ADDRESS, until
+from conftest import CLOSED_ADDRESS, open_files, until
 
 URLS = {
     "redis": f"redis://{CLOSED_ADDRESS}?password-file=pipe",
@@ -21,8 +21,7 @@ def url_of(sandbox, store):
 
 
 def has_opened(process, name):
-    folder = f"/proc/{process.pid}/fd"
-    return any(os.path.realpath(f"{folder}/{fd}").endswith(name) for fd in os.listdir(folder))
+    return any(path.endswith(name) for path in open_files(process.pid))
 
 
 @pytest.mark.parametrize("store", URLS)

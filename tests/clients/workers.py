@@ -12,6 +12,7 @@
     settle ORDER POINT WAY   before the step POINT it prints "paused", and reads a line
 """
 import contextlib
+import glob
 import os
 import select
 import signal
@@ -54,10 +55,17 @@ def until(condition, what, patience=PATIENCE):
 
 def descendants(pid):
     found = []
-    for path in Path(f"/proc/{pid}/task").glob("*/children"):
+    for path in map(Path, glob.glob(f"/proc/{pid}/task/*/children")):  # Path.glob() raises if the process ends
         with contextlib.suppress(OSError):
             found += map(int, path.read_text().split())
     return found + [each for child in found for each in descendants(child)]
+
+
+def name_of(pid):
+    try:
+        return Path(f"/proc/{pid}/comm").read_text().strip()
+    except OSError:
+        return None
 
 
 def is_gone(pid):
@@ -98,5 +106,4 @@ class Worker(subprocess.Popen):
         return value
 
     def child(self, name="holdfast"):
-        return next(pid for pid in descendants(self.pid)
-                    if not is_gone(pid) and Path(f"/proc/{pid}/comm").read_text().strip() == name)
+        return next(pid for pid in descendants(self.pid) if not is_gone(pid) and name_of(pid) == name)

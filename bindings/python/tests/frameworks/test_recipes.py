@@ -8,6 +8,7 @@ import sys
 import uuid
 from contextlib import closing, suppress
 from functools import partial
+from glob import glob
 from pathlib import Path
 
 import psycopg
@@ -114,7 +115,7 @@ def process_at(port):
     """Return the process of this test's worker that has connected from that port."""
     sockets = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
     links = {f"socket:[{fields[9]}]" for fields in sockets if fields[1].endswith(f":{port:04X}")}
-    for descriptor in Path("/proc").glob("[0-9]*/fd/*"):
+    for descriptor in map(Path, glob("/proc/[0-9]*/fd/*")):
         with suppress(OSError):
             if os.readlink(descriptor) in links and os.readlink(descriptor.parents[1] / "cwd") == os.getcwd():
                 return int(descriptor.parts[2])
