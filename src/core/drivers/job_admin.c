@@ -265,6 +265,12 @@ static bool break_claim(series *s, const char *name, const char *period, const c
     return removed + break_name(s, name, claim) > 0;
 }
 
+/* Whether breaking this holder's claim removes as much as breaking the name. */
+static bool is_all_of_name(series *s, const char *name, const hf_entry *holder)
+{
+    return holder->kind == HF_KIND_MUTEX && holder->claim[0] != '\0' && read_mark(s, name).name_len == 0;
+}
+
 /* What keeps the next run from beginning is broken last, so that its grants stay (contract 29).
  * A run's two grants count as one. A period that is over and done stays done. */
 static void break_job(series *s, const char *name, const char *claim, const hf__period *begun)
@@ -285,7 +291,7 @@ static void break_job(series *s, const char *name, const char *claim, const hf__
     of_name = blocker.held ? 0 : break_name(s, name, NULL);
     of_period = over && mark.done ? 0 : break_name(s, period.name, NULL);
     if (blocker.held)
-        of_name = break_name(s, name, blocker.kind == HF_KIND_MUTEX && blocker.claim[0] != '\0' ? blocker.claim : NULL);
+        of_name = break_name(s, name, is_all_of_name(s, name, &blocker) ? blocker.claim : NULL);
     s->removed = of_name > 0 ? of_name + (of_period > 0 && mark.name_len > 0) : of_period;
     if (over)
         break_later_periods(s, &period);
