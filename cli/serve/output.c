@@ -27,14 +27,15 @@ static void hang_up(struct output *output)
 static bool make_room(struct output *output, size_t count)
 {
     size_t unwritten = output->length - output->written, needed = unwritten + count;
-    char  *bytes = needed <= BACKLOG_MAX ? malloc(2 * needed) : NULL;
+    size_t capacity = 2 * needed < BACKLOG_MAX ? 2 * needed : BACKLOG_MAX;
+    char  *bytes = needed <= capacity ? malloc(capacity) : NULL;
 
     if (bytes == NULL)
         return false;
     if (unwritten > 0)
         memcpy(bytes, output->bytes + output->written, unwritten);
     free(output->bytes);
-    *output = (struct output){.bytes = bytes, .length = unwritten, .capacity = 2 * needed};
+    *output = (struct output){.bytes = bytes, .length = unwritten, .capacity = capacity};
     return true;
 }
 

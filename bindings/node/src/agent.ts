@@ -70,7 +70,7 @@ export class Agent {
       reply = failure('HF_EREFUSED', `SQLite needs an agent that shares this program's files: ${error}`);
     }
     if (reply.status === 'HF_OK') this.#watchdog = reply.watchdog;
-    else this.#end(reply);
+    else this.#abandon(reply);
     this.#child.stdin?.uncork();
     this.#tickWithin(this.#watchdog / 10);
     return reply;
@@ -166,6 +166,12 @@ export class Agent {
   }
 
   /** The leases last until their deadlines, and so must the pin. */
+  /** Drops the queued requests, since an acquire could use up a try. */
+  #abandon(reason: Reply): void {
+    this.#child.stdin?.destroy();
+    this.#end(reason);
+  }
+
   #end(reason: Reply): void {
     if (this.ended) return;
     this.ended = reason;
