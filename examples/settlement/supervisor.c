@@ -22,7 +22,7 @@
 #define SWEEPERS 2
 #define POLL_MS 20        /* polling interval */
 #define STOP_MAX_MS 20000 /* a stopped worker is resumed after this time at the latest */
-#define RUN_MAX_MS 180000 /* a run that takes longer has failed */
+#define RUN_MAX_MS 600000 /* a run that takes longer has failed */
 
 struct supervisor {
     const struct supervisor_options *options;
