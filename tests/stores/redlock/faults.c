@@ -441,8 +441,9 @@ static void invalid_server_lists_and_options_are_refused(void **state)
     char       url[300];
     int        port = redis_port(redis_set_of(set, 0));
 
-    snprintf(url, sizeof url, "redlock://127.0.0.1:%d,localhost:%d,%s?durable=yes", port, port,
-             redis_upstream(redis_set_of(set, 1)));
+    /* The third server is down, because the open does not wait for a slow one once it has a majority. */
+    snprintf(url, sizeof url, "redlock://127.0.0.1:%d,localhost:%d,127.0.0.1:%d?durable=yes", port, port,
+             closed_port());
     assert_status(HF_EINVALID, hf_open(&client, url, NULL, &err));
     assert_non_null(strstr(err.text, "one Redis server"));
 
