@@ -54,7 +54,7 @@ function(hf_test_command)
   if(T_LONG)
     list(APPEND T_GUARDS long)
   endif()
-  if("long" IN_LIST T_GUARDS) # they share the processors with the other stages of .ci/run --full
+  if("long" IN_LIST T_GUARDS) # many of them are limited by the processors, which they share
     math(EXPR T_TIMEOUT "3 * ${T_TIMEOUT}")
   endif()
   string(REGEX MATCH "^[a-z]+" tier ${T_NAME})

@@ -227,6 +227,7 @@ def test_ctrl_c_reaches_a_daemon_under_forking(sandbox, shell):
 
 
 def test_the_end_is_noticed_under_a_lowered_limit_of_descriptors(box):
+    box.env["LSAN_OPTIONS"] = "detect_leaks=0"  # that check needs a descriptor
     run = box.hold(script=AWAIT_GO)
     resource.prlimit(run.pid, resource.RLIMIT_NOFILE, (3, 3))
     run.send_signal(signal.SIGCONT)  # it polls anew

@@ -45,11 +45,9 @@ static void *contend(void *arg)
     for (int i = 0; i < ROUNDS; i++) {
         hf_claim   one = claim_first(c->kind, c->name);
         hf_verdict v;
-        do {
-            v = attempt(m->p, &one, i % 3 != 0);
-            if (v.answer == HF_REFUSED)
-                sleep_ms(1);
-        } while (v.answer == HF_REFUSED);
+        /* The pauses grow, so that the attempts do not crowd the release out of a slow store. */
+        for (int refusals = 0; (v = attempt(m->p, &one, i % 3 != 0)).answer == HF_REFUSED; refusals++)
+            sleep_ms(1 + refusals);
         if (v.answer == HF_GRANTED)
             record_grant(c, v.fence);
         release(m->p, &one);

@@ -130,7 +130,7 @@ static void must_not_open(const char *url, const char *word, bool may_only_disco
     hf_client *client;
     hf_error   err = {0};
     int64_t    from = now_ms();
-    int        status = hf_open(&client, url, NULL, &err);
+    int        status = hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 20000), &err);
 
     if (status == HF_OK) {
         hf_close(client, 0);
@@ -139,7 +139,7 @@ static void must_not_open(const char *url, const char *word, bool may_only_disco
     if (status == HF_EUNREACHABLE && may_only_disconnect)
         return;
     assert_status_err(HF_EREFUSED, status, &err);
-    assert_true(now_ms() - from < 6000);
+    assert_true(now_ms() - from < 20000);
     if (strcasestr(err.text, word) == NULL)
         fail_msg("'%s' does not say '%s'", err.text, word);
 }

@@ -133,15 +133,16 @@ static void run_round(hf_client *client, hf_lock *lock, uint64_t *rng)
 static int run_worker(const char *url, const char *log, int port)
 {
     uint64_t   rng = (uint64_t)getpid() * 7919;
-    hf_client *client;
+    hf_client *client = NULL;
     hf_lock   *lock;
     expirer    e;
     pthread_t  thread;
 
     signal(SIGUSR1, on_signal);
     zoo_set_debug_level(0);
-    if (hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 4000), NULL) != HF_OK ||
-        hf_mutex(&lock, client, NAME, HF_OPTIONS(.lost = on_lost), NULL) != HF_OK)
+    for (int tries = 0; tries < 5 && client == NULL; tries++) /* a new ensemble is slow on a busy machine */
+        hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 4000), NULL);
+    if (hf_mutex(&lock, client, NAME, HF_OPTIONS(.lost = on_lost), NULL) != HF_OK)
         return 3;
     log_fd = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600); /* shows the test that the client is open */
     number_text = log[strlen(log) - 1];
