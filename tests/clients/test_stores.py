@@ -2,8 +2,11 @@
 """The three clients together on every store: in a crowd, and 150 ms away."""
 import asyncio
 import contextlib
+import itertools
+import json
 import os
 import re
+import subprocess
 import sys
 import tempfile
 import threading
@@ -64,3 +67,43 @@ def test_store(urls, start, tmp_path):
         runs = [threads.submit(faults.run, faults.agent_killed, COMMANDS[language], far, 10) for language in LANGUAGES]
         for run in [threads.submit(crowd, far, 7), *runs]:
             run.result()
+
+
+def check_kinds(url, prefix):
+    """The clients pass kinds and options on unchanged, so this speaks to the agent itself."""
+    with subprocess.Popen([HOLDFAST, "serve"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as agent:
+        ids = itertools.count(1)
+
+        def call(status, op, *names, **members):
+            if names:
+                members |= {"names": [prefix + name for name in names], "wait": 2000 if status == "BUSY" else 60_000}
+            print(json.dumps({"id": next(ids), "op": op, **members}), file=agent.stdin, flush=True)
+            reply = json.loads(agent.stdout.readline())
+            assert reply["status"] == f"HF_{status}", reply
+            return reply
+
+        def release(*grants, **members):
+            for grant in grants:
+                call("OK", "release", of=grant["id"], **members)
+
+        call("OK", "hello", version=1, pid=os.getpid(), url=url + "?&"["?" in url] + "server-timeout=20s")
+        held = [call("OK", "reader", "rw"), call("OK", "reader", "rw"), call("OK", "mutex", "a", "b", lease=25_000)]
+        call("BUSY", "writer", "rw")
+        call("BUSY", "mutex", "b", "c")
+        release(*held)
+        release(call("OK", "writer", "rw"), call("OK", "mutex", "b", "c"))
+        if url.startswith("redlock"):
+            call("EUNSUPPORTED", "once", "job")
+            return
+        held = [call("OK", "semaphore", "permits", limit=3, weight=2), call("OK", "mutex", "fair", fair=True)]
+        call("BUSY", "semaphore", "permits", limit=3, weight=2)
+        release(*held)
+        job = {"every": "day", "period": "2020-02-02", "tries": 2}
+        release(call("OK", "once", "job", **job))
+        release(call("OK", "once", "job", **job), result="2a")
+        assert call("DONE", "once", "job", **job)["result"] == "2a"
+
+
+def test_kinds(urls):
+    with ThreadPoolExecutor(2) as threads:
+        list(threads.map(check_kinds, urls, ("near-", "far-")))
