@@ -110,6 +110,13 @@
  *
  *  31 If the server is full or cannot persist, a store may set err.sys to ENOSPC, with HF_EEXHAUSTED or HF_EREFUSED.
  *     The first attempt of an acquire then fails, but a caller that already waits goes on.
+ *
+ *  A store may ignore the last two rules. Its jobs then have no history, and no observer sees that work was given up.
+ *
+ *  32 A granted attempt of a counted claim sets request->tries to the tries of its mark. A release with HF_TRY_FAILED
+ *     gives this claim's mark request->note, unless that is NULL, even if the claim has expired.
+ *  33 A mark that is not done has once->tries bytes in place of a result, or none if that exceeds HF_TRIES_SHOWN_MAX.
+ *     So a listing reports the bound, in a field that earlier clients use only if the mark is done.
  */
 
 #include <holdfast.h>
@@ -125,6 +132,7 @@ typedef struct hf_id {
 } hf_id;
 
 #define HF_DIGEST_SIZE 32
+#define HF_TRIES_SHOWN_MAX 1000 /* contract 33 */
 
 /* The terms of an hf_once() handle. */
 typedef struct hf_once_terms {
@@ -277,7 +285,9 @@ struct hf_request {
      * this is a break of all grants, even in a store that is set to ask holders instead of removing them. */
     bool forgets;
 
-    const char *note; /* release with `complete`: unless NULL, the mark gets this note instead of the claim's */
+    const char *note; /* release that writes the mark: unless NULL, the mark gets this note instead of the claim's */
+
+    int64_t tries; /* attempt: contract 32; initially 0 */
 };
 
 /* The core's services to a store. Valid until close() returns. */

@@ -451,6 +451,27 @@ static void a_late_release_spares_the_next_run(suite_state *s)
     assert_true(complete(s->b, &next, "", 0));
 }
 
+static void a_try_has_a_number_a_bound_and_a_last_note(suite_state *s)
+{
+    const hf_once_terms three = {.keep_ms = LONG_MS, .tries = 3, .counted = true};
+    hf_claim            first = expect(HF_GRANTED, s->a, fresh_name(), &three), second = claim_once(first.name, &three);
+    hf_request          attempt = {.verb = HF_VERB_ATTEMPT, .claim = &second, .marked = on_marked};
+
+    release(s->a, &first);
+    must_succeed(s->b, &attempt);
+    assert_int_equal(attempt.tries, 2);
+    assert_int_equal(count_marks(s->a, first.name), 1);
+    assert_int_equal(seen.mark.result_len, 3);
+    release(s->b, &second);
+    must_succeed(s->b,
+                 &(hf_request){.verb = HF_VERB_RELEASE, .claim = &second, .try_end = HF_TRY_FAILED, .note = "own"});
+    must_succeed(s->a,
+                 &(hf_request){.verb = HF_VERB_RELEASE, .claim = &first, .try_end = HF_TRY_FAILED, .note = "late"});
+    assert_int_equal(count_marks(s->a, first.name), 1);
+    assert_string_equal(seen.mark.holder.note, "own");
+    assert_int_equal(seen.mark.result_len, 3);
+}
+
 const suite_entry suite_marks[] = {
     {"15: a done mark answers with its result", a_done_mark_answers_with_its_result, false, HF_CAP_ONCE},
     {"15: a marked waiter leaves the queue", a_marked_waiter_leaves_the_queue, false, HF_CAP_ONCE},
@@ -480,6 +501,8 @@ const suite_entry suite_marks[] = {
     {"30: a forget keeps its grant and may be repeated", a_forget_keeps_its_grant_and_may_be_repeated, false,
      HF_CAP_FORGET},
     {"30: a late forget spares the next run", a_late_forget_spares_the_next_run, false, HF_CAP_FORGET},
+    {"32, 33: a try has a number, a bound and a last note", a_try_has_a_number_a_bound_and_a_last_note, false,
+     HF_CAP_TRIES},
     {"15: a store without marks says why", a_store_without_marks_says_why, false, 0},
     {NULL, NULL, false, 0},
 };

@@ -48,13 +48,13 @@ const hf__stored_mark *hf__mark_table_read(mark_table *marks, const hf_claim *cl
 static mark_row *row_new(const hf_request *request, const hf_holder *holder, int64_t tries)
 {
     const hf_claim *claim = request->claim;
-    mark_row       *row = calloc(1, sizeof *row + claim->name_len + request->result_len);
+    size_t          result_len = hf__mark_result_len(request);
+    mark_row       *row = calloc(1, sizeof *row + claim->name_len + result_len);
 
     if (row == NULL)
         return NULL;
     memcpy(row->bytes, claim->name, claim->name_len);
-    if (request->result_len > 0)
-        memcpy(row->bytes + claim->name_len, request->result, request->result_len);
+    memcpy(row->bytes + claim->name_len, hf__mark_result(request), result_len);
     memcpy(row->mark.digest, claim->once->digest, HF_DIGEST_SIZE);
     row->mark.result = row->bytes + claim->name_len;
     row->mark.claim = claim->id;
@@ -64,7 +64,7 @@ static mark_row *row_new(const hf_request *request, const hf_holder *holder, int
         .done = request->complete,
         .tries = tries,
         .fence = claim->fence,
-        .result_len = request->result_len,
+        .result_len = result_len,
         .holder = *holder,
     };
     hf__replace_note(&row->mark.info.holder, request);
@@ -109,6 +109,7 @@ bool hf__mark_table_end_try(mark_table *marks, hf_request *release, const hf_hol
     if (row == NULL)
         return hf__mark_table_write(marks, release, holder, now_us);
     row->mark.info.tries = tries;
+    hf__replace_note(&row->mark.info.holder, release);
     if (tries == 0)
         hf__mark_table_remove(marks, row);
     else if (release->try_end == HF_TRY_FAILED)

@@ -187,6 +187,7 @@ static void attempt_in(lock_table *table, lock_queue *queue, struct memory_store
     claim->mark = row->ticket;
     extend(row, claim->lease_ms, now_us);
     fill_verdict(queue, row, request, now_us);
+    request->tries = hf__mark_tries_with(mark, claim);
     if (request->verdict.answer == HF_GRANTED && hf__mark_must_count(mark, claim))
         hf__mark_table_write(&table->marks, request, &row->holder, now_us);
 }

@@ -289,7 +289,8 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_MARKS_END] = "SELECT name FROM holdfast_mark WHERE name>=?1 AND name<?2 ORDER BY name LIMIT 1 OFFSET ?3",
     [HF__DB_MARKS] = "SELECT " MARK " FROM holdfast_mark WHERE name>=?1 AND name<?2"
                      " AND expires_us>" NOW " ORDER BY name",
-    [HF__DB_KEEP_TRY] = "UPDATE holdfast_mark SET expires_us=" NOW "+?5 WHERE " OWN_TRY,
+    [HF__DB_KEEP_TRY] =
+        "UPDATE holdfast_mark SET expires_us=" NOW "+?5,note=COALESCE(NULLIF(?8,''),note) WHERE " OWN_TRY,
     [HF__DB_UNCOUNT_TRY] = "UPDATE holdfast_mark SET expires_us=CASE WHEN tries>1 THEN expires_us ELSE 0 END,"
                            "tries=tries-1,id=" NO_CLIENT " WHERE " OWN_TRY,
     [HF__DB_DELETE_MARK] = "DELETE FROM holdfast_mark WHERE name=?1 AND id IN (?2," NO_CLIENT ") AND done=?3"

@@ -50,6 +50,28 @@ int64_t hf__mark_lifetime_ms(const hf_request *request)
     return request->claim->once->keep_ms + (request->verb == HF_VERB_ATTEMPT ? request->claim->lease_ms : 0);
 }
 
+const void *hf__mark_padding(void)
+{
+    static const char padding[HF_TRIES_SHOWN_MAX] = "";
+
+    return padding;
+}
+
+size_t hf__mark_bound(const hf_claim *claim)
+{
+    return claim->once->tries <= HF_TRIES_SHOWN_MAX ? (size_t)claim->once->tries : 0;
+}
+
+const void *hf__mark_result(const hf_request *request)
+{
+    return request->complete && request->result_len > 0 ? request->result : hf__mark_padding();
+}
+
+size_t hf__mark_result_len(const hf_request *request)
+{
+    return request->complete ? request->result_len : hf__mark_bound(request->claim);
+}
+
 bool hf__mark_done_by(const hf__stored_mark *mark, const hf_claim *claim)
 {
     return hf__mark_written_by(mark, claim) && mark->info.done;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The mark rules: what a name's mark means for a claim (contracts 15 to 17, 22 and 23). Pure computation, without I/O
- * or a clock. The store reads the mark, asks here, and writes the answer in the same atomic step.
+ * The mark rules: what a name's mark means for a claim (contracts 15 to 17, 22, 23 and 33). Pure computation, without
+ * I/O or a clock. The store reads the mark, asks here, and writes the answer in the same atomic step.
  *
  * In all functions `mark` is NULL if the name has no mark, or only an expired one.
  */
@@ -34,6 +34,14 @@ int64_t hf__mark_tries_with(const hf__stored_mark *mark, const hf_claim *claim);
 
 /* How long a mark lasts that this attempt or release writes. */
 int64_t hf__mark_lifetime_ms(const hf_request *request);
+
+/* Contract 33: the bytes that a mark has in place of a result, and their number. */
+const void *hf__mark_padding(void);
+size_t      hf__mark_bound(const hf_claim *claim);
+
+/* The result of a mark that this request writes, or else that padding. Never NULL. */
+const void *hf__mark_result(const hf_request *request);
+size_t      hf__mark_result_len(const hf_request *request);
 
 /* Contract 17: the value of verdict.found. */
 bool hf__mark_done_by(const hf__stored_mark *mark, const hf_claim *claim);

@@ -15,7 +15,7 @@ static inline const char *hf__claim_note(const hf_claim *claim, const hf_store_e
     return note != NULL ? note : "";
 }
 
-/* For the holder of a mark, if the completion has a note of its own. */
+/* For the holder of a mark, if the release has a note of its own. */
 static inline void hf__replace_note(hf_holder *holder, const hf_request *request)
 {
     if (request->note != NULL)

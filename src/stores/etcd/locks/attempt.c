@@ -237,6 +237,7 @@ static int grant(attempt *a)
         status = draw_fence(a, &found);
     if (status != HF_OK || !found)
         return status != HF_OK ? status : AGAIN;
+    a->request->tries = claim->value.tries;
     verdict->answer = HF_GRANTED;
     verdict->fence = claim->value.fence;
     verdict->lease_ms = hf__etcd_claim_extend(a->op, claim, &a->session, a->request->claim->lease_ms);

@@ -27,6 +27,12 @@ bool hf__etcd_mark_answers(const hf__etcd_mark *mark, hf_request *request, bool 
     return true;
 }
 
+/* Contract 33. */
+static hf__bytes bound_of(const hf_claim *claim)
+{
+    return (hf__bytes){hf__mark_padding(), hf__mark_bound(claim)};
+}
+
 static hf__etcd_value try_of(const hf__etcd_op *op, const hf_claim *claim, int64_t tries)
 {
     hf__etcd_value value = hf__etcd_value_of(op->etcd->env, claim);
@@ -34,6 +40,7 @@ static hf__etcd_value try_of(const hf__etcd_op *op, const hf_claim *claim, int64
     value.state = HF__ETCD_TRIED;
     value.lease_ms += claim->once->keep_ms;
     value.tries = tries;
+    value.result = bound_of(claim);
     memcpy(value.digest, claim->once->digest, sizeof value.digest);
     return value;
 }
@@ -122,7 +129,6 @@ static int keep_tries(hf__etcd_op *op, const hf__etcd_claim *holder, hf__etcd_ma
     int            status;
 
     mark->value.lease_ms = keep_ms;
-    mark->value.result = hf__bytes_of("");
     do {
         if ((status = hf__etcd_shared_lease(op, keep_ms, &lease)) != HF_OK)
             return status;
@@ -155,6 +161,8 @@ int hf__etcd_end_try(hf__etcd_op *op, const hf_request *request, const hf__etcd_
     if (mark.modified == 0)
         mark.value = try_of(op, requested, tries);
     mark.value.tries = tries;
+    mark.value.result = bound_of(requested);
+    hf__replace_note(&mark.value.holder, request);
     if (request->try_end == HF_TRY_UNUSED)
         mark.value.id = (hf_id){{0}};
     return keep_tries(op, mark.modified == 0 ? claim : NULL, &mark, hf__mark_lifetime_ms(request));

@@ -231,6 +231,7 @@ static void on_reply(hf__operation *op, const redisReply *reply)
         parse_grant(op, request->claim->lease_ms, reply);
     } else if (result == RESULT_GRANTED && reply->elements >= 3) {
         parse_grant(op, hf__reply_number(reply->element[1], 0), reply->element[2]);
+        request->tries = reply->elements > 3 ? hf__reply_number(reply->element[3], 0) : 0;
     } else if (result == RESULT_MARKED && reply->elements >= 4 && request->claim->once != NULL) {
         parse_marked(op, reply);
     } else if (result == RESULT_REFUSED) {

@@ -7,6 +7,7 @@
 #include "stores/redis/connection/errors.h"
 #include "stores/redis/locks/operation.h"
 #include "stores/redis/protocol/reply.h"
+#include "stores/shared/mark_rule.h"
 
 static void on_reply(hf__operation *op, const redisReply *reply)
 {
@@ -87,7 +88,7 @@ static void add_last_args(hf__operation *op, const hf__script *script)
     hf__resp_number(&op->text, claim->fence);
     hf__resp_number(&op->text, claim->once->keep_ms);
     hf__client_info_write(&op->store->client_info, &op->text, "", request->note != NULL ? request->note : claim->note);
-    hf__resp_bytes(&op->text, request->result_len > 0 ? request->result : "", request->result_len);
+    hf__resp_bytes(&op->text, hf__mark_result(request), hf__mark_result_len(request));
     hf__resp_text(&op->text, request->complete ? "done" : request->try_end == HF_TRY_FAILED ? "failed" : "unused");
 }
 

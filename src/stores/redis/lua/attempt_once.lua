@@ -11,6 +11,7 @@
 --          6 info of the holder
 --          7 '1' if WAIT follows
 -- Returns  {5, the mark as in describe_mark(), its digest, its result}, or else the reply of the nested attempt.
+--          A counted grant is {1, lease, fence, tries}.
 --#include part_nested.lua
 --#include part_mark.lua
 local mark_key = table.remove(KEYS)
@@ -57,21 +58,31 @@ local function check_rights(mark)
   redis.call('SET', mark_key, '', 'PX', '1', mark and 'NX' or 'XX')
 end
 
+local function with_tries(grant, tries)
+  return type(grant) == 'string' and {1, tonumber(ARGV[2]), grant, tries} or {1, grant[2], grant[3], tries}
+end
+
 local mark = read_mark(mark_key)
 if mark and (mark.done or mark.digest ~= digest) then
   return answer_with(mark)
 end
 local reply = attempt()
 local granted = type(reply) == 'string' or reply[1] == 1
-if not granted or (mark and mark.owner == ARGV[1]) then
+if not granted then
   return reply
+elseif mark and mark.owner == ARGV[1] then
+  return with_tries(reply, mark.tries)
 end
 local tries = mark and mark.tries or 0
 if max_tries ~= '0' and tries >= tonumber(max_tries) then
   return answer_with(mark)
 end
 check_rights(mark)
-if mark_ttl ~= '0' then
-  write_mark(mark_key, {tries = tries + 1, fence = '0', digest = digest, owner = ARGV[1], info = info}, '', mark_ttl)
+if mark_ttl == '0' then
+  return reply
 end
-return reply
+local TRIES_SHOWN_MAX = 1000 -- contract 33
+local padding = tonumber(max_tries) <= TRIES_SHOWN_MAX and string.rep(' ', tonumber(max_tries)) or ''
+mark = {tries = tries + 1, fence = '0', digest = digest, owner = ARGV[1], info = info}
+write_mark(mark_key, mark, padding, mark_ttl)
+return with_tries(reply, mark.tries)

@@ -8,7 +8,7 @@
 --          3 the claim's fence
 --          4 TTL of the mark (ms)
 --          5 info of the holder
---          6 result
+--          6 result, or the padding of contract 33
 --          7 the outcome: 'done', 'failed' or 'unused'
 -- Returns  For 'done': 1 if this claim made the mark done, now or earlier, otherwise 0. Else as the nested release.
 --#include part_nested.lua
@@ -45,10 +45,13 @@ local function complete()
 end
 
 local function keep_failed_try()
-  if own_mark and not mark.done then
+  if own_mark and not mark.done and mark.info == info then
     redis.call('PEXPIRE', mark_key, mark_ttl)
+  elseif own_mark and not mark.done then
+    mark.info = info
+    write_mark(mark_key, mark, result, mark_ttl)
   elseif not mark and holds_mutex(plain, tombstone) then
-    write_mark(mark_key, {tries = 1, fence = '0', digest = digest, owner = ARGV[1], info = info}, '', mark_ttl)
+    write_mark(mark_key, {tries = 1, fence = '0', digest = digest, owner = ARGV[1], info = info}, result, mark_ttl)
   end
 end
 
@@ -57,7 +60,7 @@ local function take_try_back()
   local left = redis.call('PTTL', mark_key)
   mark.tries, mark.owner = mark.tries - 1, '-'
   if mark.tries > 0 and left > 0 then
-    write_mark(mark_key, mark, '', string.format('%.0f', left))
+    write_mark(mark_key, mark, result, string.format('%.0f', left))
   else
     redis.call('DEL', mark_key)
   end

@@ -50,18 +50,18 @@ static int write_mark(hf__change *change, const hf__record_claim *own)
 {
     const hf_request *request = change->request;
     hf__record       *record = &change->record;
-    void             *result = malloc(request->result_len + 1);
+    size_t            result_len = hf__mark_result_len(request);
+    void             *result = malloc(result_len + 1);
     hf__stored_mark   mark = {.claim = own->id, .result = result};
 
     if (result == NULL)
         return out_of_memory(change);
-    if (request->result_len > 0)
-        memcpy(result, request->result, request->result_len);
+    memcpy(result, hf__mark_result(request), result_len);
     memcpy(mark.digest, request->claim->once->digest, HF_DIGEST_SIZE);
     mark.info = (hf_mark){.done = request->complete,
                           .tries = hf__mark_tries_with(hf__record_mark(record), request->claim),
                           .fence = request->claim->fence,
-                          .result_len = request->result_len,
+                          .result_len = result_len,
                           .holder = own->holder};
     hf__replace_note(&mark.info.holder, request);
     mark.info.holder.since_ms = change->at.likely_us / HF_US_PER_MS;
@@ -83,6 +83,7 @@ static int end_try(hf__change *change, const hf__record_claim *holder)
     if (!record->has_mark)
         return write_mark(change, holder);
     record->mark.info.tries = tries;
+    hf__replace_note(&record->mark.info.holder, change->request);
     if (tries == 0)
         hf__record_remove_mark(record);
     else if (change->request->try_end == HF_TRY_FAILED)
@@ -195,6 +196,7 @@ static int admit(hf__change *change, hf__record_claim *own, hf__demand demand)
     }
     request->verdict.answer = HF_GRANTED;
     request->verdict.fence = own->ticket;
+    request->tries = hf__mark_tries_with(hf__record_mark(record), request->claim);
     return hf__mark_must_count(hf__record_mark(record), request->claim) ? write_mark(change, own) : HF_OK;
 }
 

@@ -84,5 +84,5 @@ void hf__sql_outcome_args(const hf_request *request, hf__sql_value args[HF__SQL_
     args[2] = HF__BYTES(claim->once->digest, HF_DIGEST_SIZE);
     args[3] = HF__NUMBER(done);
     args[4] = HF__NUMBER(hf__after_ms(0, hf__mark_lifetime_ms(request)));
-    args[5] = done && request->result_len > 0 ? HF__BYTES(request->result, request->result_len) : HF__BYTES("", 0);
+    args[5] = HF__BYTES(hf__mark_result(request), hf__mark_result_len(request));
 }

@@ -88,7 +88,8 @@ const char *const hf__sqlite_statements[HF__SQL_STATEMENTS] = {
         " coalesce((SELECT tries + (id <> ?2) FROM holdfast_mark WHERE name = ?1 AND expires_us > ?7), 1),"
         " ticket, ?7 + ?5, host, program, coalesce(nullif(?8, ''), note), pid, ?7 / 1000, ?6"
         " FROM holdfast_claim WHERE name = ?1 AND id = ?2",
-    [HF__SQL_KEEP_TRY] = "UPDATE holdfast_mark SET expires_us = ?7 + ?5 WHERE " OWN_TRY,
+    [HF__SQL_KEEP_TRY] =
+        "UPDATE holdfast_mark SET expires_us = ?7 + ?5, note = coalesce(nullif(?8, ''), note) WHERE " OWN_TRY,
     [HF__SQL_UNCOUNT_TRY] = "UPDATE holdfast_mark SET expires_us = CASE WHEN tries > 1 THEN expires_us ELSE 0 END,"
                             " tries = tries - 1, id = zeroblob(16) WHERE " OWN_TRY,
     [HF__SQL_DELETE_MARK] = "DELETE FROM holdfast_mark WHERE name = ?2 AND expires_us > ?1",

@@ -160,6 +160,7 @@ static int grant(hf__txn *txn, hf_request *request, const hf__place *place, cons
     request->verdict.answer = HF_GRANTED;
     request->verdict.fence = place->ticket;
     request->verdict.lease_ms = left_ms(txn, place);
+    request->tries = hf__mark_tries_with(mark, request->claim);
     return hf__mark_must_count(mark, request->claim) ? hf__txn_write_mark(txn, request) : HF_OK;
 }
 

@@ -17,7 +17,7 @@ static int write_outcome(hf__txn *txn, int statement, const hf_request *request)
     hf__sql_value args[] = {[HF__SQL_OUTCOME_ARGS] = HF__NUMBER(hf__wall_us()), HF__TEXT(note)};
 
     hf__sql_outcome_args(request, args);
-    return hf__txn_run(txn, statement, args, HF__SQL_OUTCOME_ARGS + (statement == HF__SQL_WRITE_MARK ? 2 : 1));
+    return hf__txn_run(txn, statement, args, HF__SQL_OUTCOME_ARGS + (statement == HF__SQL_UNCOUNT_TRY ? 1 : 2));
 }
 
 /* Each write also deletes some expired marks, so they cannot accumulate. */

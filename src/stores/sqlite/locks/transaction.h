@@ -42,7 +42,7 @@ enum hf__sql_statement {
     HF__SQL_MARKS_END,   /* (bounds) -> name */
     HF__SQL_MARKS,       /* (wall range) -> mark; by name */
     HF__SQL_WRITE_MARK,  /* (outcome wall note): copies the holder from the claim's row, and its note if `note` is '' */
-    HF__SQL_KEEP_TRY,    /* (outcome wall): sets the lifetime of the claim's own mark, unless that is done */
+    HF__SQL_KEEP_TRY,    /* (the same): sets the lifetime and note of the claim's own mark, unless that is done */
     HF__SQL_UNCOUNT_TRY, /* (outcome wall): takes the try back from such a mark, which expires if none is left */
     HF__SQL_DELETE_MARK, /* (wall name): deletes an unexpired mark */
     HF__SQL_SWEEP_MARKS, /* (wall): deletes some expired marks */

@@ -115,6 +115,7 @@ void hf__zk_grant(hf__zk_op *op)
         hf__zk_revocation_watch(op->zk, claim);
     }
     hf__zk_claim_extend(op->zk, claim, op->requested.lease_ms);
+    op->request->tries = claim->tries;
     verdict->answer = HF_GRANTED;
     verdict->fence = claim->fence;
     verdict->lease_ms = hf__zk_claim_left_ms(claim);

@@ -64,6 +64,8 @@ static void write_mark(hf__zk_op *op, hf__zk_change guard, int bucket_version, h
     if (op->request->note != NULL)
         requested.note = op->request->note;
     mark->info.holder.left_ms = mark->info.done || mark->info.tries > 0 ? hf__mark_lifetime_ms(op->request) : 0;
+    mark->info.result_len = hf__mark_result_len(op->request);
+    mark->result = hf__mark_result(op->request);
     memcpy(mark->digest, requested.once->digest, HF_DIGEST_SIZE);
     if (hf__zk_mark_format(mark, op->zk->base.env, &requested, &data)) {
         int           type = op->claim->has_mark ? HF__ZK_SET_OP : HF__ZK_CREATE_OP;
@@ -89,12 +91,9 @@ void hf__zk_mark_write_try(hf__zk_op *op, const char *node, int bucket_version, 
 
 void hf__zk_mark_write_done(hf__zk_op *op, const char *node)
 {
-    const hf_request *request = op->request;
-    hf_mark           info = {.done = true, .tries = op->claim->tries, .fence = op->claim->fence};
-    hf__stored_mark   mark = {.info = info, .result = request->result};
+    hf_mark         info = {.done = true, .tries = op->claim->tries, .fence = op->claim->fence};
+    hf__stored_mark mark = {.info = info, .claim = op->request->claim->id};
 
-    mark.claim = request->claim->id;
-    mark.info.result_len = request->result_len;
     write_mark(op, (hf__zk_change){.type = HF__ZK_DELETE_OP, .path = node}, -1, &mark);
 }
 

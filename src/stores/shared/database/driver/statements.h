@@ -65,7 +65,7 @@ enum hf__db_statement {
     HF__DB_MARK,            /* (name) -> mark result */
     HF__DB_MARKS_END,       /* (bounds) -> name */
     HF__DB_MARKS,           /* (range) -> mark; by name */
-    HF__DB_KEEP_TRY,        /* (outcome): sets the lifetime of the claim's own mark, unless that is done */
+    HF__DB_KEEP_TRY,        /* (outcome tries note): updates the claim's own mark, unless that is done */
     HF__DB_UNCOUNT_TRY,     /* (outcome): takes the try back from such a mark, which expires if none is left */
     HF__DB_DELETE_MARK,     /* (name id done written_ms): deletes that mark, even if its try was taken back */
     HF__DB_EXPIRED_MARKS,   /* (now limit) -> name */

@@ -237,6 +237,7 @@ static void grant_entered(attempt_state *op)
 {
     op->request->verdict = (hf_verdict){
         .answer = HF_GRANTED, .fence = hf__cookie_ticket(op->claim->mark), .lease_ms = op->claim->lease_ms};
+    op->request->tries = hf__mark_tries_with(op->mark.found, op->claim);
 }
 
 /* Renews the claim on the condition that it fits, without reading the queue. This is the shortcut of a woken waiter.
@@ -464,6 +465,7 @@ static next_step decide_present(attempt_state *op, hf__place *place)
         return op->missed && op->conn != NULL && op->rounds + 2 < ROUNDS_MAX ? READ_AGAIN : DONE;
     }
     op->request->verdict = (hf_verdict){.answer = HF_GRANTED, .fence = place->ticket, .lease_ms = left_ms};
+    op->request->tries = hf__mark_tries_with(op->mark.found, op->claim);
     return DONE;
 }
 
