@@ -22,7 +22,7 @@
  *  - Without a fixed lease, a lease of 30 s is renewed every 10 s while the owning thread lives (the "watchdog").
  *  - When a grant is lost, the holder is notified by its local deadline at the latest.
  *  - Each blocking call returns within its wait plus one server timeout, whatever the server does. Only hf_open(), the
- *    listings, hf_break() and hf_check() go on for as long as each reply comes within that timeout.
+ *    listings, latches, hf_break() and hf_check() go on for as long as each reply comes within that timeout.
  *
  *
  * CAVEATS, AND WHAT TO DO ABOUT THEM
@@ -609,6 +609,62 @@ typedef struct hf_period {
  * Returns HF_OK, or HF_EINVALID for a handle without `every`. */
 HF_API int hf_once_period(hf_lock *lock, hf_period *period);
 
+/* Tells the job's history how the process that did the work has ended: with a code, or by a signal if that is not 0.
+ * Call it before the release. Sends no request. Returns HF_OK, or HF_EINVALID for a handle without `every`. */
+HF_API int hf_once_set_exit(hf_lock *lock, int code, int signal_number);
+
+/* Makes a job known before its first run, whose success is then due by the end of the next period. A repeated call does
+ * not move that time. Returns HF_OK; HF_EINVALID (a handle without `every`); HF_BUSY; or another failure. */
+HF_API int hf_once_expect(hf_lock *lock, hf_error *err);
+
+/* ------------------------------------------------------------------ latches ----------------------------------- */
+
+/* A latch waits until others have done some works of hf_once(). It reads their marks four times a second, takes no lock
+ * and writes nothing. It has one call or wait at a time. Opaque. */
+typedef struct hf_latch hf_latch;
+
+/* The last five fields are those of hf_once_options, and choose one period for all names. Without `every`, a name that
+ * is a job's stands for its own period at begun_ms. */
+typedef struct hf_latch_options {
+    uint32_t    size;   /* set by HF_LATCH_OPTIONS */
+    size_t      needed; /* this many works open the latch; 0: all */
+    const char *every;
+    const char *zone;
+    int64_t     offset_ms;
+    int64_t     begun_ms; /* 0: the time of hf_latch_new() */
+    const char *period;
+} hf_latch_options;
+
+#define HF_LATCH_OPTIONS(...) HF_MAKE_OPTIONS_(hf_latch_options, __VA_ARGS__)
+#define HF_LATCH_OPTIONS_INIT                                                                                          \
+    {                                                                                                                  \
+        sizeof(hf_latch_options), 0, NULL, NULL, 0, 0, NULL                                                            \
+    }
+
+/* A mark whose note begins with this is done, but its output is incomplete. A latch counts it as given up. */
+#define HF_LOST_OUTPUT_NOTE "holdfast lost output: "
+
+/* Copies the names, and counts a repeated one once. Sends no request. Returns what hf_once() returns. */
+HF_API int hf_latch_new(hf_latch **latch, hf_client *client, const char *const names[], size_t count,
+                        const hf_latch_options *options, hf_error *err);
+
+/*
+ * Waits at most wait_ms, but reads all marks at least once, as a listing would. After that first reading, it outlasts
+ * an outage. `stop` may be NULL. The second form is like hf_acquire_stoppable_start(), but needs a thread while it
+ * waits, and its `done` gets NULL for the lock and the grant.
+ *
+ * Returns HF_OK; HF_BUSY (the time is over); HF_GAVE_UP (too many works have used all their tries); HF_CANCELLED; or a
+ * failure.
+ */
+HF_API int hf_latch_wait(hf_latch *latch, int64_t wait_ms, const hf_stop *stop, hf_error *err);
+HF_API int hf_latch_wait_start(hf_latch *latch, int64_t wait_ms, const hf_stop *stop, hf_done_fn *done, void *arg);
+
+/* Whether a wait has seen this work done. Sends no request. */
+HF_API bool hf_latch_is_done(const hf_latch *latch, const char *name);
+
+/* Ends a non-blocking wait after its current request, without calling its `done`. NULL is allowed. */
+HF_API void hf_latch_free(hf_latch *latch);
+
 /* ------------------------------------------------------------------ tokens ------------------------------------ */
 
 #define HF_TOKEN_SIZE 2048 /* holds any token and its NUL */
@@ -704,13 +760,22 @@ typedef struct hf_scan_options {
 HF_API int hf_scan(hf_client *client, const hf_scan_options *options, hf_entry_fn *each, void *arg, hf_error *err);
 HF_API int hf_scan_marks(hf_client *client, const hf_scan_options *options, hf_mark_fn *each, void *arg, hf_error *err);
 
-/* A job that has run with hf_once_options.every. The store remembers it for 100 periods, but 35 to 366 days,
- * and for 3 periods in any case. */
+enum hf_job_state {
+    HF_JOB_EXPECTED = 1, /* it has not run yet */
+    HF_JOB_RUNNING = 2,
+    HF_JOB_SUCCEEDED = 3,
+    HF_JOB_FAILED = 4,
+    HF_JOB_GAVE_UP = 5, /* all tries of the current period have failed, or its output was lost */
+    HF_JOB_MISSED = 6   /* it is overdue, and has not run in the current period */
+};
+
+/* A job that has run with hf_once_options.every, or is expected to. The store remembers it for 100 periods, but 35 to
+ * 366 days, and for 3 periods in any case. */
 typedef struct hf_job {
     const char *name; /* name_len bytes, not ended by NUL; valid during the callback */
     size_t      name_len;
     char        every[16]; /* such as "day" or "15m" */
-    hf_period   begun;     /* of the last run */
+    hf_period   begun;     /* of the last run; all zero if the job is only expected */
     hf_period   done;      /* of the last success; all zero if there is none */
     hf_holder   success;   /* its host and program; since_ms is its time */
     int64_t     due_ms;    /* since 1970: without another success by then, the job has missed a period */
@@ -718,6 +783,9 @@ typedef struct hf_job {
     /* The host of the last run or success, if its clock was wrong; otherwise empty and 0. due_ms allows for that. */
     char    skewed_host[64];
     int64_t skew_ms; /* how far it was ahead of the store's clock; negative: behind */
+
+    int     state;   /* enum hf_job_state */
+    int64_t took_ms; /* the duration of the last success; -1: unknown */
 } hf_job;
 
 /* Return false to stop. */
@@ -725,6 +793,33 @@ typedef bool hf_job_fn(const hf_job *job, void *arg);
 
 /* Like hf_list(), for jobs. With a name it scans nothing. Each of its requests may take one server timeout. */
 HF_API int hf_list_jobs(hf_client *client, const char *name, hf_job_fn *each, void *arg, hf_error *err);
+
+enum hf_run_state {
+    HF_RUN_RUNNING = 1,
+    HF_RUN_SUCCEEDED = 2,
+    HF_RUN_FAILED = 3,
+    HF_RUN_LOST = 4, /* its lock ended before it did */
+    HF_RUN_DIED = 5  /* it has not recorded an end: its process or machine died, or was cut off from the store */
+};
+
+typedef struct hf_run {
+    char    period[32]; /* a label */
+    char    host[64];   /* escape it before display */
+    int64_t pid;
+    int64_t start_ms;      /* since 1970, by the host's clock */
+    int64_t took_ms;       /* -1: unknown */
+    int     state;         /* enum hf_run_state */
+    int     exit_code;     /* of hf_once_set_exit(); -1: none */
+    int     signal_number; /* the same; 0: none */
+} hf_run;
+
+#define HF_RUNS_MAX 20
+
+/* Return false to stop. */
+typedef bool hf_run_fn(const hf_run *run, void *arg);
+
+/* Reports a job's last HF_RUNS_MAX runs, the newest first. Runs of clients up to 0.3 are missing, except the last. */
+HF_API int hf_list_runs(hf_client *client, const char *name, hf_run_fn *each, void *arg, hf_error *err);
 
 /*
  * Removes the claim with this id by force. If claim is NULL, removes the name's grants and mark but not its waiters. A

@@ -1,7 +1,7 @@
 # The public interface on every store. One program has all groups of cases, and each test runs some of them on one
 # store.
 set(groups input names basic owners leases loss callbacks waiting queues local_queue soak rw permits all event_loop
-           process children operator once periods tokens servers)
+           process children operator once periods latches tokens servers)
 list(TRANSFORM groups APPEND .c OUTPUT_VARIABLE sources)
 hf_test_program(test_api SOURCES main.c support.c ${sources})
 set(api $<TARGET_FILE:test_api>)
@@ -72,14 +72,15 @@ if(HF_TEST_REDIS)
   # Sets of servers are slow to start, so each set serves the groups that depend on it.
   api_test(redis-cluster COMMAND with_store redis-cluster ${api} @URL@
            GROUPS basic queues permits event_loop operator once periods tokens servers GUARDS redis/routing TIMEOUT 300)
-  api_test(redis-cluster-process COMMAND with_store redis-cluster ${api} @URL@ GROUPS process GUARDS redis/routing LONG)
+  api_test(redis-cluster-process COMMAND with_store redis-cluster ${api} @URL@ GROUPS process latches
+           GUARDS redis/routing LONG)
   api_test(redis-sentinel COMMAND with_store redis-sentinel ${api} @URL@?replicas=1
            GROUPS basic owners loss rw permits operator servers GUARDS redis/sentinel TIMEOUT 300)
   # Redlock has neither fair locks nor semaphores, which all cases of "queues" and "permits" need.
   set(on_redlock COMMAND with_store redlock ${api} @URL@?durable=yes&fence=majority GUARDS redlock TIMEOUT 400)
   api_test(redlock ${on_redlock} GROUPS basic names rw loss operator once periods tokens servers)
   api_test(redlock-core ${on_redlock} GROUPS ${core_groups} event_loop LONG)
-  api_test(redlock-waiting ${on_redlock} GROUPS leases waiting LONG)
+  api_test(redlock-waiting ${on_redlock} GROUPS leases waiting latches LONG)
   api_test(redlock-rounds ${on_redlock} GROUPS ${many_rounds} LONG)
 endif()
 
@@ -88,7 +89,7 @@ function(api_tests_of_all_groups store)
   set(on_store ${ARGN} GUARDS ${store} TIMEOUT 600)
   api_test(${store}-1 ${on_store} GROUPS basic names loss queues operator once periods tokens)
   api_test(${store}-2 ${on_store} GROUPS leases rw permits event_loop servers)
-  api_test(${store}-3 ${on_store} GROUPS waiting LONG)
+  api_test(${store}-3 ${on_store} GROUPS waiting latches LONG)
   api_test(${store}-core ${on_store} GROUPS ${core_groups} LONG)
   api_test(${store}-rounds ${on_store} GROUPS ${many_rounds} LONG)
 endfunction()

@@ -36,6 +36,7 @@ extern const api_group group_children;    /* forked children with clients of the
 extern const api_group group_operator;    /* list, break, check, stats */
 extern const api_group group_once;        /* work that is done once */
 extern const api_group group_periods;     /* once in each period */
+extern const api_group group_latches;     /* waits for works, and histories */
 extern const api_group group_tokens;      /* lock here, unlock there */
 extern const api_group group_servers;     /* stops, dropped requests, hf_downgrade */
 

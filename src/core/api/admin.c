@@ -13,6 +13,8 @@
 #include "core/client/client.h"
 #include "core/client/scan.h"
 #include "core/drivers/job_admin.h"
+#include "core/drivers/job_history.h"
+#include "core/drivers/job_list.h"
 
 /* `name` may be NULL. */
 static int check_target(const hf_client *client, const char *name, hf_error *err)
@@ -86,6 +88,16 @@ int hf_list_jobs(hf_client *client, const char *name, hf_job_fn *each, void *arg
     return status == HF_OK ? hf__job_list(client, name, each, arg, err) : status;
 }
 
+int hf_list_runs(hf_client *client, const char *name, hf_run_fn *each, void *arg, hf_error *err)
+{
+    int status;
+
+    if (client == NULL || name == NULL || each == NULL)
+        return hf__fail(err, HF_EINVALID, "hf_list_runs needs a client, a name and a function to call");
+    status = check_target(client, name, err);
+    return status == HF_OK ? hf__job_history(client, name, each, arg, err) : status;
+}
+
 int hf_break(hf_client *client, const char *name, const char *claim, int64_t *removed, hf_error *err)
 {
     hf_id id;
@@ -138,7 +150,7 @@ int hf_stats(hf_client *client, hf_snapshot *snapshot)
     hf__client_lock(client);
     now = client->stats;
     now.news = client->waiters.notifications;
-    now.undelivered = client->renewer.pending_count;
+    now.undelivered = client->renewer.pending_count - client->renewer.optional_count;
     now.lingers_ms = (uint64_t)hf__ms_until(client->lingers_until_us, hf__now_us());
     hf__client_unlock(client);
     now.size = size;

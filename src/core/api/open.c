@@ -377,7 +377,7 @@ static unsigned wait_for_pending_releases(hf_client *client, int64_t bound_us)
 {
     while (client->renewer.pending_count > 0 && hf__now_us() < bound_us && !client->manual)
         hf__cond_wait_until(&client->idle, &client->mutex, bound_us);
-    return client->renewer.pending_count;
+    return client->renewer.pending_count - client->renewer.optional_count;
 }
 
 /* Under the mutex. */

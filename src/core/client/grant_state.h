@@ -66,6 +66,7 @@ typedef struct hf__held_grant {
     bool                   attached;       /* made by hf_attach(): only an explicit release ends it in the store */
     bool                   detaching;      /* the request of hf_detach() is in flight */
     bool                   derived;        /* a job's claim on another name: it has no levels, and stats omit it */
+    bool                   optional;       /* serves only a job's history, so no caller hears of its failure */
     int                    votes;          /* the number of servers that granted it */
     bool                   in_local_queue; /* counted in its local queue's live_grants */
     size_t                 key_len;

@@ -43,6 +43,7 @@ void hf__once_free(hf__once *once)
     if (once == NULL)
         return;
     free(once->result);
+    free(once->run);
     free(once);
 }
 
@@ -53,6 +54,8 @@ void hf__once_fill_release(const hf__once *once, hf_request *release)
     if (once->result == NULL) {
         if (once->terms.counted)
             release->try_end = once->entered ? HF_TRY_FAILED : HF_TRY_UNUSED;
+        if (once->terms.counted && once->run != NULL)
+            release->note = once->run->last_note;
         return;
     }
     release->complete = true;

@@ -5,11 +5,20 @@
 
 #include <holdfast/store.h>
 
+#include "core/values/history.h"
+
 typedef struct hf__result {
     char   note[sizeof((hf_holder *)0)->note]; /* for the mark; empty: that of the claim */
     size_t len;
     char   bytes[];
 } hf__result;
+
+/* A run on its way into the job's history; see grants/job_entry.h. */
+typedef struct hf__job_run {
+    enum { HF__ENTRY_NEW, HF__ENTRY_NUMBERED, HF__ENTRY_SENT, HF__ENTRY_WRITTEN } step;
+    hf__history_entry entry;
+    char              last_note[HF_JOB_NOTE_SIZE]; /* for the release, because an attempt may still read the claim's */
+} hf__job_run;
 
 /* The parts of a claim that a pending hf_complete() needs after the handle is freed. */
 typedef struct hf__once {
@@ -17,6 +26,9 @@ typedef struct hf__once {
     char          note[sizeof((hf_holder *)0)->note];
     hf__result   *result;  /* given to hf_complete(); NULL: a release marks nothing */
     bool          entered; /* the caller has had the grant, so a release without a result ends a failed try */
+
+    struct hf__held_grant *entry; /* of a record that counts runs: a reference to the entry that it numbers */
+    hf__job_run           *run;   /* of such an entry */
 } hf__once;
 
 /* A copy of the mark that an attempt has met. */

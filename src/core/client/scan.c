@@ -33,6 +33,8 @@ static bool report_mark(const hf_mark *mark, void *arg)
     if (!hf__name_has_prefix(mark->name, mark->name_len, scan->prefix))
         return true;
     copy.fence = hf__fence_in_epoch(copy.fence, scan->client->epoch);
+    if (!mark->done && !scan->with_bounds)
+        copy.result_len = 0;
     if (memmem(mark->name, mark->name_len, HF_PERIOD_INFIX, strlen(HF_PERIOD_INFIX)) != NULL)
         copy.fence = 0; /* the work had the fence of the job's own name */
     scan->stopped = !scan->each_mark(&copy, scan->arg);

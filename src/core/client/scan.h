@@ -13,6 +13,7 @@ typedef struct hf__scan {
     hf_mark_fn     *each_mark;
     hf_progress_fn *progress; /* may be NULL */
     void           *arg;
+    bool            with_bounds; /* a mark that is not done keeps its bound of tries in result_len (contract 33) */
 
     int64_t examined;
     bool    stopped; /* a callback wants no more */

@@ -24,12 +24,13 @@ bool hf__schedule_reserve_renewal(hf_client *client)
     return hf__heap_reserve(&client->renewer.renewals, count) && hf__heap_reserve(&client->renewer.deadlines, count);
 }
 
-/* Each call in progress may have two claims that are not in the table: an acquire not yet, a release no longer. */
+/* Each call in progress may have two claims that are not in the table: an acquire not yet, a release no longer. Each
+ * claim may bring an entry of a history with it. */
 bool hf__schedule_reserve_retry(hf_client *client)
 {
     size_t count = HASH_COUNT(client->grants) + 2 * (size_t)client->active + client->renewer.pending_count + 1;
 
-    return hf__heap_reserve(&client->renewer.pending_releases, count);
+    return hf__heap_reserve(&client->renewer.pending_releases, 2 * count);
 }
 
 void hf__schedule_set(hf__held_grant *held, int64_t at_us)

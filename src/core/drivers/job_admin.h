@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* Listing and breaking jobs, by their records (job.h). */
+/* Finding and breaking the periods of a job, by its record (job.h). */
 #ifndef HF_CORE_JOB_ADMIN_H
 #define HF_CORE_JOB_ADMIN_H
 
 #include "core/client/scan.h"
 
-/* These implement hf_list_jobs() and hf_break() for valid arguments. Any name may turn out to be a job's. */
-int hf__job_list(hf_client *client, const char *name, hf_job_fn *each, void *arg, hf_error *err);
+/* Implements hf_break() for valid arguments. Any name may turn out to be a job's. */
 int hf__job_break(hf_client *client, const char *name, const char *claim, int64_t *removed, hf_error *err);
 
 /* Runs the scan on the periods of `name` (job.h). It reports nothing if the name is not a job's. */

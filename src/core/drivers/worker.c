@@ -25,7 +25,7 @@
 #include "core/machines/release.h"
 
 enum op_state { OP_UNLISTED, OP_READY, OP_IN_FLIGHT, OP_ASLEEP };
-enum op_kind { OP_ACQUIRE, OP_RELEASE };
+enum op_kind { OP_ACQUIRE, OP_RELEASE, OP_POSTED };
 
 typedef struct hf__op {
     struct hf__op *prev, *next;
@@ -313,6 +313,8 @@ static int op_new(hf__op **op, hf_lock *lock, unsigned char kind, hf_done_fn *do
     status = client->closed ? HF_ECLOSED : worker_start(client, NULL);
     if (status == HF_OK && !hf__heap_reserve(&client->worker.timers, client->worker.pending + 1))
         status = HF_EEXHAUSTED;
+    if (status == HF_OK && kind == OP_POSTED)
+        status = hf__client_enter(client, NULL);
     if (status == HF_OK) {
         client->worker.pending++;
         lock->ops++;
@@ -458,6 +460,23 @@ int hf__worker_downgrade(hf_lock *lock, hf_done_fn *done, void *arg)
     op->status = hf__release_begin_downgrade(&op->release, lock, &op->err);
     launch_release(op);
     return HF_OK;
+}
+
+int hf__worker_reserve(hf__op **op, hf_lock *lock, hf_done_fn *done, void *arg)
+{
+    return op_new(op, lock, OP_POSTED, done, arg);
+}
+
+void hf__worker_post(hf__op *op, int status, const hf_error *err)
+{
+    hf_client *client = op->client;
+
+    op->status = status;
+    op->err = *err;
+    hf__client_lock(client);
+    make_done(op);
+    hf__client_leave(client);
+    hf__client_unlock(client);
 }
 
 static bool has_levels(hf_lock *lock)

@@ -13,6 +13,7 @@
 
 #include "core/client/worker_state.h"
 
+struct hf__op;
 struct hf__result;
 
 void    hf__worker_init(hf__worker *worker, struct hf_client *client);
@@ -27,6 +28,10 @@ void hf__worker_cancel(struct hf_lock *lock);
 
 /* Implements hf_free_start(). Returns false if the client is closed, and has then done nothing. */
 bool hf__worker_drop(struct hf_lock *lock);
+
+/* For an operation that another thread drives. hf_close() waits until its outcome is posted. */
+int  hf__worker_reserve(struct hf__op **op, hf_lock *lock, hf_done_fn *done, void *arg);
+void hf__worker_post(struct hf__op *op, int status, const hf_error *err);
 
 /* These implement the non-blocking functions for valid arguments. A release with a result, which it takes over, is
  * hf_complete_start(). */

@@ -113,6 +113,8 @@ void hf__held_grant_unref(hf__held_grant *held)
         free(levels);
         levels = next;
     }
+    if (held->once != NULL && held->once->entry != NULL)
+        hf__held_grant_unref(held->once->entry);
     hf__once_free(held->once);
     hf__thread_unref(held->thread);
     free(held);
@@ -245,12 +247,13 @@ void hf__held_grant_fill_mark(hf__held_grant *held, hf_request *request, int64_t
 bool hf__held_grant_mark_is_settled(hf__held_grant *held, const hf_request *attempt)
 {
     bool written = attempt->status == HF_OK && attempt->verdict.answer == HF_GRANTED;
+    bool refused = attempt->status == HF_EREFUSED || (held->optional && attempt->status == HF_EEXHAUSTED);
 
     if (attempt->status != HF_OK)
         held->not_after_us = attempt->not_after_us;
-    if (!written && attempt->status != HF_EREFUSED && held->retries < MARK_RETRIES)
+    if (!written && !refused && held->retries < MARK_RETRIES)
         return false;
-    held->client->stats.unrecorded += !written;
+    held->client->stats.unrecorded += !written && !held->optional;
     held->once->terms.counted = false; /* so the release leaves the mark alone */
     return true;
 }

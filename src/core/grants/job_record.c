@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* The two requests that write a record. */
+/* The two requests that write a record, or an entry of the history. */
 #include "core/grants/job_record.h"
 
 #include "base/time/clock.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
 #include "core/client/once.h"
+#include "core/grants/job_entry.h"
 #include "core/grants/pending_release.h"
 #include "core/values/job.h"
 
@@ -15,16 +16,12 @@ static bool is_recorded(const hf_lock *lock, const hf__period *period)
     return lock->named.label[0] == '\0' || period->start_ms == hf__job_period(lock->calendar, lock->begun_ms).start_ms;
 }
 
-hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *prefix, const hf__period *period, hf_request *request,
-                                     int64_t deadline_us, bool later)
+static hf__held_grant *record_new(hf_lock *lock, const char *prefix, const hf__period *period)
 {
     hf_once_terms   terms = {.keep_ms = hf__job_record_keep_ms(lock->calendar), .counted = true};
     char            name[HF_NAME_MAX + 1], note[HF_JOB_NOTE_SIZE];
-    int64_t         now_us = hf__now_us();
     hf__held_grant *record;
 
-    if (!is_recorded(lock, period))
-        return NULL;
     hf__job_note_format(note, period);
     record = hf__held_grant_new_derived(lock, hf__job_record_name(name, lock->name, prefix), &terms, note);
     if (record == NULL) {
@@ -34,6 +31,36 @@ hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *prefix, const hf
     record->claim.fair = false;
     if (record->claim.lease_ms > HF_JOB_RECORD_LEASE_MS)
         record->claim.lease_ms = HF_JOB_RECORD_LEASE_MS;
+    return record;
+}
+
+hf__held_grant *hf__job_record_of_run(hf_lock *lock, const hf__period *period)
+{
+    bool            other = !is_recorded(lock, period);
+    hf__held_grant *record = record_new(lock, other ? HF_HISTORY_OTHER : HF_JOB_BEGUN, period);
+
+    if (record == NULL)
+        return NULL;
+    record->optional = other;
+    lock->entry = hf__job_entry_new(lock, period, record);
+    return record;
+}
+
+hf__held_grant *hf__job_record_of_success(hf_lock *lock, int64_t took_ms)
+{
+    hf__held_grant *record = is_recorded(lock, &lock->period) ? record_new(lock, HF_JOB_DONE, &lock->period) : NULL;
+
+    if (record != NULL)
+        hf__job_note_add_duration(record->once->note, took_ms);
+    return record;
+}
+
+hf__held_grant *hf__job_record_begin(hf__held_grant *record, hf_request *request, int64_t deadline_us, bool later)
+{
+    int64_t now_us = hf__now_us();
+
+    if (record == NULL)
+        return NULL;
     if (later || now_us >= deadline_us) {
         hf__pending_release_add_attempt(record, now_us);
         return NULL;
@@ -52,6 +79,10 @@ hf__held_grant *hf__job_record_on_reply(hf__held_grant *record, hf_request *requ
             hf__pending_release_add_attempt(record, now_us);
             return NULL;
         }
+        if (hf__job_entry_on_attempt(record, request)) {
+            hf__held_grant_unref(record);
+            return NULL;
+        }
         hf__held_grant_fill_release(record, request, request->deadline_us);
         if (now_us < request->deadline_us)
             return record;
@@ -62,4 +93,25 @@ hf__held_grant *hf__job_record_on_reply(hf__held_grant *record, hf_request *requ
     else
         hf__pending_release_add(record, request, now_us);
     return NULL;
+}
+
+hf__held_grant *hf__job_record_end(hf__held_grant **entry, int state, int64_t took_ms, hf_request *request)
+{
+    hf__held_grant *held = *entry;
+    int64_t         now_us = hf__now_us();
+
+    *entry = NULL;
+    if (held == NULL)
+        return NULL;
+    if (!hf__job_entry_end(held, state, took_ms)) {
+        hf__held_grant_unref(held);
+        return NULL;
+    }
+    hf__held_grant_note_request(held, HF_JOB_RECORD_LEASE_MS, now_us); /* so the release is retried that long */
+    if (request == NULL || now_us >= request->deadline_us) {
+        hf__pending_release_add_unsent(held, 0, now_us);
+        return NULL;
+    }
+    hf__held_grant_fill_release(held, request, request->deadline_us);
+    return held;
 }

@@ -4,7 +4,7 @@
  * and a release write it. Only listings and hf_break() read records, so a failure to write one fails no call.
  * Nor may it use up a call's time: the renewer repeats a failed write, and with `later` makes the first one too.
  *
- * Both functions run under the mutex. They return the record's claim if the caller must send *request and then call
+ * All functions run under the mutex. Those with a request return a claim if the caller must send *request and then call
  * hf__job_record_on_reply(), and otherwise NULL.
  */
 #ifndef HF_CORE_JOB_RECORD_H
@@ -13,8 +13,16 @@
 #include "base/time/calendar.h"
 #include "core/grants/held_grant.h"
 
-hf__held_grant *hf__job_record_begin(hf_lock *lock, const char *prefix, const hf__period *period, hf_request *request,
-                                     int64_t deadline_us, bool later);
+/* These return a new record or NULL. The first also sets lock->entry (job_entry.h). */
+hf__held_grant *hf__job_record_of_run(hf_lock *lock, const hf__period *period);
+hf__held_grant *hf__job_record_of_success(hf_lock *lock, int64_t took_ms);
+
+/* Takes over a record or an entry, which may be NULL. */
+hf__held_grant *hf__job_record_begin(hf__held_grant *record, hf_request *request, int64_t deadline_us, bool later);
 hf__held_grant *hf__job_record_on_reply(hf__held_grant *record, hf_request *request);
+
+/* Takes over *entry, which may be NULL, and writes the end of its run. The request keeps its deadline. Without one, the
+ * renewer does the writing. */
+hf__held_grant *hf__job_record_end(hf__held_grant **entry, int state, int64_t took_ms, hf_request *request);
 
 #endif

@@ -13,10 +13,12 @@
 #include "base/time/clock.h"
 #include "core/client/call.h"
 #include "core/client/client.h"
+#include "core/client/once.h"
 #include "core/client/renewer_state.h"
 #include "core/client/schedule.h"
 #include "core/client/window.h"
 #include "core/grants/held_grant.h"
+#include "core/grants/job_entry.h"
 
 #define BACKOFF_MIN_MS 50
 #define BACKOFF_MAX_MS 1000
@@ -30,11 +32,15 @@ static void schedule_retry(hf__held_grant *held, int64_t due_us)
     hf__schedule_step(&held->client->renewer, due_us);
 }
 
+static void count_pending(const hf__held_grant *held)
+{
+    held->client->renewer.pending_count++;
+    held->client->renewer.optional_count += held->optional;
+}
+
 /* A grant has at most one pending release: a release replaces a pending downgrade. */
 void hf__pending_release_add(hf__held_grant *held, const hf_request *release, int64_t now_us)
 {
-    hf_client *client = held->client;
-
     held->pending_downgrade = release->to_shared;
     held->keep_until_us = release->keep_ms > 0 ? hf__after_ms(now_us, release->keep_ms) : 0;
     held->retries = 0;
@@ -42,7 +48,7 @@ void hf__pending_release_add(hf__held_grant *held, const hf_request *release, in
     if (held->retry_timer.position != 0)
         hf__held_grant_unref(held); /* the earlier pending release already has a reference */
     else
-        client->renewer.pending_count++;
+        count_pending(held);
     schedule_retry(held, hf__after_ms(now_us, BACKOFF_MIN_MS));
 }
 
@@ -62,7 +68,7 @@ bool hf__pending_releases_are_leaving(const hf_client *client)
 void hf__pending_release_add_attempt(hf__held_grant *held, int64_t now_us)
 {
     held->pending_attempt = true;
-    held->client->renewer.pending_count++;
+    count_pending(held);
     hf__held_grant_note_request(held, held->claim.lease_ms, now_us);
     schedule_retry(held, now_us);
 }
@@ -71,7 +77,8 @@ void hf__pending_release_add_attempt(hf__held_grant *held, int64_t now_us)
 static void remove_pending(hf_client *client, hf__held_grant *held)
 {
     client->renewer.pending_count--;
-    client->stats.unrecorded += held->pending_attempt;
+    client->renewer.optional_count -= held->optional;
+    client->stats.unrecorded += held->pending_attempt && !held->optional;
     hf__held_grant_unref(held);
     pthread_cond_broadcast(&client->idle);
 }
@@ -134,7 +141,7 @@ static void back_off(hf__held_grant *held, int64_t now_us)
 /* Under the mutex. The attempt is repeated, or its release follows. */
 static void handle_attempt(const hf__release_retry *retry, int64_t now_us)
 {
-    hf__held_grant *held = retry->held;
+    hf__held_grant *held = retry->held, *entry;
 
     held->claim.mark = retry->claim.mark;
     held->pending_attempt = !hf__held_grant_mark_is_settled(held, &retry->request);
@@ -144,7 +151,13 @@ static void handle_attempt(const hf__release_retry *retry, int64_t now_us)
         return;
     }
     held->retries = 0;
+    if (hf__job_entry_on_attempt(held, &retry->request)) {
+        remove_pending(held->client, held);
+        return;
+    }
     schedule_retry(held, now_us);
+    if ((entry = hf__job_entry_start(held->once->entry)) != NULL)
+        hf__pending_release_add_attempt(entry, now_us);
 }
 
 /* Under the mutex. */
@@ -162,7 +175,7 @@ static void handle_reply(hf_client *client, hf__release_retry *retry, int64_t no
         hf__client_note_release(client, &retry->request, now_us);
         held->pending_downgrade = false;
         remove_pending(client, held);
-    } else if (superseded) {
+    } else if (superseded || (held->optional && !hf_error_is_temporary(&retry->request.err))) {
         remove_pending(client, held);
     } else {
         back_off(held, now_us);

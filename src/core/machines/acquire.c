@@ -31,6 +31,7 @@
 #include "core/client/waiters.h"
 #include "core/client/window.h"
 #include "core/grants/held_grant.h"
+#include "core/grants/job_record.h"
 #include "core/grants/pending_release.h"
 #include "core/grants/reentry.h"
 #include "core/machines/job_acquire.h"
@@ -127,6 +128,7 @@ static int finish(hf__acquire *a, int status)
         hf__held_grant_unref(a->held);
     free(a->mark.result);
     if (a->occupies_handle && status != HF_OK) {
+        hf__job_record_end(&a->lock->entry, HF_RUN_UNUSED, -1, NULL);
         a->lock->occupied = false;
         hf__lock_wake_acquires(a->lock);
     }
@@ -460,10 +462,8 @@ static bool time_is_short(const hf__acquire *a, int64_t now_us)
 /* A job has its name. It writes its record if there is time, and then confirms its period. */
 static int continue_job(hf__acquire *a, int64_t now_us)
 {
-    bool records = a->job.record != NULL || !time_is_short(a, now_us);
-
     a->phase = HF__PHASE_JOB;
-    if (records && hf__job_acquire_record(&a->job, &a->request, request_deadline(a, now_us), false))
+    if (!time_is_short(a, now_us) && hf__job_acquire_record(&a->job, &a->request, request_deadline(a, now_us), false))
         return HF__NEXT_SEND;
     if (hf__held_grant_is_lost(a->job.grant, now_us))
         return on_period_lost(a, now_us);
@@ -608,8 +608,10 @@ static int on_attempt_reply(hf__acquire *a, int64_t now_us)
  * left to the renewer only after the confirmation, so that the two do not compete for a connection. */
 static int on_job_reply(hf__acquire *a, int64_t now_us)
 {
-    if (a->job.record != NULL)
-        return continue_job(a, now_us);
+    if (a->job.record != NULL) {
+        a->job.record = hf__job_record_on_reply(a->job.record, &a->request);
+        return a->job.record != NULL ? HF__NEXT_SEND : continue_job(a, now_us);
+    }
     if (!hf__job_acquire_confirmed(&a->job, &a->request, now_us))
         return a->request.status < 0 ? on_failed(a, now_us) : on_period_lost(a, now_us);
     if (a->lock->client->closed)

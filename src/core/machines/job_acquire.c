@@ -8,6 +8,7 @@
 #include "base/time/clock.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
+#include "core/grants/job_entry.h"
 #include "core/grants/job_record.h"
 #include "core/values/job.h"
 
@@ -52,15 +53,19 @@ int hf__job_acquire_saw_undone(hf__job_acquire *job, int64_t sent_us, int64_t no
     return HF_OK;
 }
 
+/* The history gets only a part of the time and of the lease, so a lost reply leaves enough for the confirmation. */
 bool hf__job_acquire_record(hf__job_acquire *job, hf_request *request, int64_t deadline_us, bool later)
 {
-    if (job->record != NULL)
-        job->record = hf__job_record_on_reply(job->record, request);
-    else if (!job->recorded && job->grant->state == HF__GRANT_HELD)
-        job->record = hf__job_record_begin(job->lock, HF_JOB_BEGUN, &job->period, request, deadline_us, later);
-    else
+    int64_t         now_us = hf__now_us();
+    hf__held_grant *next;
+
+    if (job->grant->state != HF__GRANT_HELD)
         return false;
+    next = job->recorded ? hf__job_entry_start(job->lock->entry) : hf__job_record_of_run(job->lock, &job->period);
     job->recorded = true; /* the renewer repeats a failed write */
+    if (next != NULL && next->optional)
+        deadline_us = MIN(now_us + (deadline_us - now_us) / 2, hf__after_ms(now_us, job->verdict.lease_ms / 4));
+    job->record = hf__job_record_begin(next, request, deadline_us, later);
     return job->record != NULL;
 }
 

@@ -16,7 +16,8 @@ hf__held_grant *hf__job_acquire_claim(const hf__job_acquire *job, int64_t now_us
 /* Call when an attempt on the period has met no mark. Fails if one may have come and expired since the last look. */
 int hf__job_acquire_saw_undone(hf__job_acquire *job, int64_t sent_us, int64_t now_us, hf_error *err);
 
-/* Continues the record of this run, or leaves it for `later` (job_record.h). Returns true if *request is to be sent. */
+/* Begins the record of this run, and at the next call its entry in the history; or leaves that for `later`
+ * (job_record.h). Returns true if *request is to be sent. */
 bool hf__job_acquire_record(hf__job_acquire *job, hf_request *request, int64_t deadline_us, bool later);
 
 /* The confirmation repeats the period's attempt. It counts the try (contract 22), renews the lease, and finds a break.

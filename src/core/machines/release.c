@@ -54,6 +54,17 @@ static void vacate_handle(hf__release *release)
     hf__lock_wake_acquires(release->lock);
 }
 
+/* Under the mutex. */
+static void end_job(hf__release *release, int64_t now_us)
+{
+    release->period = release->held->partner;
+    release->took_ms = (now_us - release->held->granted_us) / HF_US_PER_MS;
+    release->lost_output = release->completes && hf__has_lost_output(release->result->note);
+    release->run = release->lock->entry;
+    release->lock->entry = NULL;
+    hf__held_grant_end(release->period, now_us);
+}
+
 /* Under the mutex, after the last level is gone. Ends the grant locally and prepares the request. */
 static void end_grant(hf__release *release, hf__held_grant *held, int64_t now_us)
 {
@@ -62,9 +73,9 @@ static void end_grant(hf__release *release, hf__held_grant *held, int64_t now_us
 
     release->vacates_handle = held->thread == NULL && !client->closed; /* a closed client has no waiters */
     release->held = held;
-    release->period = held->partner;
-    if (release->period != NULL)
-        hf__held_grant_end(release->period, now_us);
+    release->completes = completes;
+    if (held->partner != NULL)
+        end_job(release, now_us);
     hf__held_grant_end(held, now_us);
     if (release->was_lost)
         vacate_handle(release); /* the callback that is awaited below may be in the handle queue */
@@ -173,12 +184,12 @@ static int begin(hf__release *release, local_part_fn *local_part, hf_lock *lock,
     hf_client *client = lock->client;
     int        status;
 
-    release->held = release->period = release->record = NULL;
+    release->held = release->period = release->record = release->run = NULL;
     release->status = HF_OK;
     release->next = NULL;
     release->lock = lock;
     release->result = result;
-    release->was_lost = release->downgrade = release->vacates_handle = false;
+    release->was_lost = release->completes = release->downgrade = release->vacates_handle = false;
     hf__client_lock(client);
     status = hf__client_enter(client, err);
     if (status == HF_OK) {
@@ -307,6 +318,17 @@ static bool time_is_short(const hf__release *release)
     return hf__ms_until(release->request.deadline_us, hf__now_us()) < release->lock->client->server_timeout_ms / 4 * 3;
 }
 
+/* Under the mutex. Returns true if `request`, which may be NULL, is to be sent. */
+static bool record_end(hf__release *release, hf_request *request)
+{
+    int state = release->completes ? HF_RUN_SUCCEEDED : HF_RUN_FAILED;
+
+    if (release->was_lost || release->status == HF_LOST)
+        state = HF_RUN_LOST;
+    release->record = hf__job_record_end(&release->run, state, release->took_ms, request);
+    return release->record != NULL;
+}
+
 /* Under the mutex. Takes a reply, and returns true if another request follows. All of them share one deadline. */
 static bool advance(hf__release *release, hf_error *err)
 {
@@ -316,7 +338,7 @@ static bool advance(hf__release *release, hf_error *err)
     release->next = NULL;
     if (release->record != NULL) {
         release->record = hf__job_record_on_reply(release->record, request);
-        return release->record != NULL;
+        return release->record != NULL || record_end(release, request);
     }
     if (release->period != NULL) {
         settle(release, release->period->once->result == NULL ? err : NULL);
@@ -327,9 +349,10 @@ static bool advance(hf__release *release, hf_error *err)
     }
     settle(release, err);
     if (request->complete && release->status == HF_OK && lock->calendar != NULL)
-        release->record = hf__job_record_begin(lock, HF_JOB_DONE, &lock->period, request, request->deadline_us,
-                                               time_is_short(release));
-    return release->record != NULL;
+        release->record =
+            hf__job_record_begin(hf__job_record_of_success(lock, release->lost_output ? -1 : release->took_ms), request,
+                                 request->deadline_us, time_is_short(release));
+    return release->record != NULL || record_end(release, request);
 }
 
 bool hf__release_on_reply(hf__release *release, hf_error *err)
@@ -513,6 +536,7 @@ static void leave_to_renewer(hf__release *release, int64_t now_us)
     hf__pending_release_add_unsent(release->held, release->request.keep_ms, now_us);
     if (release->period != NULL)
         hf__pending_release_add_unsent(release->period, 0, now_us);
+    record_end(release, NULL);
 }
 
 /* Under the mutex. Judges by the last release whether the others would take long, one after the other. */

@@ -20,11 +20,14 @@ typedef struct hf__release {
     hf_lock               *lock;
     struct hf__result     *result; /* of hf_complete(), until the grant takes it over */
     hf_request             request;
-    hf__window_entry       entry;  /* the driver zeroes it, and sets `wake` if the release may wait */
-    struct hf__acquire    *next;   /* the local waiter to hand over to, or NULL */
-    hf_claim               claim;  /* a copy for a downgrade, because the grant lives on */
-    struct hf__held_grant *period; /* a job's period, until it replaces `held` */
-    struct hf__held_grant *record; /* of a job's success, while it is written */
+    hf__window_entry       entry;   /* the driver zeroes it, and sets `wake` if the release may wait */
+    struct hf__acquire    *next;    /* the local waiter to hand over to, or NULL */
+    hf_claim               claim;   /* a copy for a downgrade, because the grant lives on */
+    struct hf__held_grant *period;  /* a job's period, until it replaces `held` */
+    struct hf__held_grant *record;  /* of a job's success or end, while it is written */
+    struct hf__held_grant *run;     /* a job's entry in its history, until it becomes `record` */
+    int64_t                took_ms; /* of a job's run */
+    bool                   completes, lost_output;
     int                    status; /* so far */
     bool                   was_lost;
     bool                   downgrade; /* the grant stays, in shared mode */

@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "base/time/clock.h"
@@ -13,20 +14,56 @@
 #define KEEP_PERIODS 100
 #define KEEP_MIN_PERIODS 3 /* a success is missed only after two */
 #define KEEP_MIN_MS (35 * INT64_C(86400000))
+#define CLOCK_CHANGE_MS (2 * INT64_C(3600000)) /* the largest that a zone makes for the summer */
 #define GRACE_MIN_MS 60000
 #define GRACE_LOCAL_MS (48 * INT64_C(3600000)) /* another host's zone may be 26 hours behind */
+
+static int64_t tolerance_ms(int64_t length_ms)
+{
+    return MIN(length_ms / TOLERANCE_DIVISOR, TOLERANCE_MS);
+}
 
 hf__period hf__job_period(const hf__calendar *calendar, int64_t begun_ms)
 {
     int64_t    now_ms = hf__wall_us() / HF_US_PER_MS;
-    int64_t    tolerance_ms = calendar->length_ms / TOLERANCE_DIVISOR;
     hf__period period;
 
     if (begun_ms == 0 || begun_ms > now_ms)
         begun_ms = now_ms;
-    period = hf__calendar_period(calendar, begun_ms + MIN(tolerance_ms, TOLERANCE_MS));
+    period = hf__calendar_period(calendar, begun_ms + tolerance_ms(calendar->length_ms));
     period.boot_ms = now_ms - hf__now_us() / HF_US_PER_MS;
     return period;
+}
+
+/* A calendar in UTC has the same labels. */
+static bool count_on(hf__period *period, const hf__calendar *utc, const hf__period *known, int64_t at_ms)
+{
+    int64_t    doubt_ms = hf__calendar_is_local(utc) ? CLOCK_CHANGE_MS : 0;
+    hf__period same;
+
+    if (!hf__calendar_find(utc, known->label, &same))
+        return false;
+    if (known->end_ms <= at_ms && at_ms < known->next_end_ms) {
+        *period = hf__calendar_period(utc, same.end_ms);
+        return true;
+    }
+    at_ms += same.start_ms - known->start_ms;
+    *period = hf__calendar_period(utc, MAX(at_ms, 0));
+    return period->start_ms + doubt_ms <= at_ms && at_ms < period->end_ms - doubt_ms;
+}
+
+bool hf__job_infer_period(hf__period *period, const hf__period *known, int64_t begun_ms)
+{
+    int64_t       at_ms = begun_ms + tolerance_ms(known->end_ms - known->start_ms);
+    hf__calendar *utc;
+    bool          found;
+
+    *period = *known;
+    if (known->start_ms <= at_ms && at_ms < known->end_ms)
+        return true;
+    found = hf__calendar_new(&utc, known->every, "+00:00", 0, NULL) == HF_OK && count_on(period, utc, known, at_ms);
+    hf__calendar_free(utc);
+    return found;
 }
 
 int64_t hf__job_grace_ms(const hf__calendar *calendar)
@@ -72,4 +109,24 @@ bool hf__job_note_parse(hf__period *period, int64_t *clock_ms, const char *note)
     return sscanf(note, "%15[0-9a-z] %31[0-9QTWZ:.-] %15" SCNd64 " %15" SCNd64 " %15" SCNd64 " %15" SCNd64,
                   period->every, period->label, &period->start_ms, &period->end_ms, &period->next_end_ms,
                   clock_ms) >= 5;
+}
+
+void hf__job_note_add_duration(char note[HF_JOB_NOTE_SIZE], int64_t took_ms)
+{
+    size_t len = strlen(note), room = HF_JOB_NOTE_SIZE - len;
+
+    if (took_ms >= 0 && (size_t)snprintf(note + len, room, " %" PRId64, took_ms) >= room)
+        note[len] = '\0';
+}
+
+int64_t hf__job_note_duration_ms(const char *note)
+{
+    int64_t took_ms;
+
+    return sscanf(note, "%*s %*s %*s %*s %*s %*s %15" SCNd64, &took_ms) == 1 && took_ms >= 0 ? took_ms : -1;
+}
+
+bool hf__has_lost_output(const char *note)
+{
+    return strncmp(note, HF_LOST_OUTPUT_NOTE, strlen(HF_LOST_OUTPUT_NOTE)) == 0;
 }

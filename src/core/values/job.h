@@ -6,6 +6,7 @@
  *      NAME#holdfast-period-EVERY-LABEL    an ordinary once
  *      #holdfast-job:NAME                  a record of the last run (job_record.h)
  *      #holdfast-job-done:NAME             a record of the last success
+ *      #holdfast-job-expected:NAME         a record of the period in which the job was first expected
  *
  * The records of all jobs sort together, so a list of jobs passes over no other marks.
  *
@@ -18,12 +19,18 @@
 #include "base/time/calendar.h"
 
 #define HF_JOB_BEGUN HF_JOB_PREFIX
-#define HF_JOB_DONE HF_JOB_INFIX "-done:"
+#define HF_JOB_OUTCOMES HF_JOB_INFIX "-" /* begins the next two, so one scan reads both */
+#define HF_JOB_DONE HF_JOB_OUTCOMES "done:"
+#define HF_JOB_AWAITED HF_JOB_OUTCOMES "expected:"
 #define HF_JOB_NOTE_SIZE sizeof((hf_holder *)0)->note
 #define HF_JOB_RECORD_LEASE_MS 5000 /* a writer that dies blocks the record this long at most */
 
 /* Returns the period of a call that began at begun_ms. A time that is 0 or in the future means now. */
 hf__period hf__job_period(const hf__calendar *calendar, int64_t begun_ms);
+
+/* The same from another period of the job, without its zone. Only `every` and the label are right. Returns false if a
+ * change of the zone's clock could make it another one. */
+bool hf__job_infer_period(hf__period *period, const hf__period *known, int64_t begun_ms);
 
 /* A period's mark lasts at least this long after it was written, and after the period's end. */
 int64_t hf__job_grace_ms(const hf__calendar *calendar);
@@ -39,5 +46,13 @@ const char *hf__job_record_name(char name[HF_NAME_MAX + 1], const char *job, con
  * clock that chose the period; *clock_ms is 0 for a record of 0.3.0 or earlier. */
 void hf__job_note_format(char note[HF_JOB_NOTE_SIZE], const hf__period *period);
 bool hf__job_note_parse(hf__period *period, int64_t *clock_ms, const char *note);
+
+/* The note of a success ends with its duration, if that fits. Without one, the second function returns -1, and a reader
+ * asks the period's mark. So a run that has lost output leaves its duration out. */
+void    hf__job_note_add_duration(char note[HF_JOB_NOTE_SIZE], int64_t took_ms);
+int64_t hf__job_note_duration_ms(const char *note);
+
+/* Takes the note of a mark that is done. */
+bool hf__has_lost_output(const char *note);
 
 #endif

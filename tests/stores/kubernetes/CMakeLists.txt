@@ -10,7 +10,7 @@ hf_test_command(NAME conformance-kubernetes-long ${conformance} TIMEOUT 1800 LON
 
 # The URL names nothing, as in a pod: with_store has set $KUBECONFIG.
 set(api COMMAND with_store kubernetes $<TARGET_FILE:test_api> kubernetes:)
-hf_test_command(NAME api-kubernetes ${api} loss queues operator once periods tokens TIMEOUT 600)
+hf_test_command(NAME api-kubernetes ${api} loss queues operator once periods latches tokens TIMEOUT 600)
 hf_test_command(NAME api-kubernetes-kinds ${api} basic names leases rw permits TIMEOUT 1800 LONG)
 hf_test_command(NAME api-kubernetes-waiting ${api} waiting event_loop local_queue servers TIMEOUT 1800 LONG)
 hf_test_command(NAME api-kubernetes-core ${api} input owners callbacks all process TIMEOUT 1800 LONG)

@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: MIT */
+/* See job_state.h. */
+#include "core/drivers/job_state.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/time/clock.h"
+#include "core/values/job.h"
+
+static bool has_same_length(const hf__job_record *a, const hf__job_record *b)
+{
+    return strcmp(a->period.every, b->period.every) == 0;
+}
+
+static bool covers(const hf__job_record *done, const hf__job_record *begun)
+{
+    return done->found && has_same_length(done, begun) && done->times.end_ms >= begun->times.end_ms;
+}
+
+static bool is_of_same_process(const hf__job_record *done, const hf__job_record *begun)
+{
+    const hf_holder *end = &done->mark.holder, *start = &begun->mark.holder;
+
+    return covers(done, begun) && end->pid == start->pid && strcmp(end->host, start->host) == 0;
+}
+
+static bool is_of_same_run(const hf__job_record *done, const hf__job_record *begun)
+{
+    return is_of_same_process(done, begun) && done->mark.holder.since_ms > begun->mark.holder.since_ms;
+}
+
+/* An earlier client leaves the bound of its tries out of the mark. The newest entry of the history stands in. */
+static hf_mark read_period(hf__series *s, const hf_job *job, int64_t runs)
+{
+    hf_mark           mark = hf__series_mark(s, job->begun.name);
+    hf__history_entry entry;
+
+    if (s->status != HF_OK || mark.done || mark.tries == 0 || mark.result_len > 0)
+        return mark;
+    for (int64_t number = runs; number > 0 && runs - number < HF_HISTORY_RING; number--) {
+        if (hf__series_entry(s, job->name, false, number, &entry) && entry.number == number) {
+            mark.result_len = entry.tries > 0 ? (size_t)entry.tries : 0;
+            break;
+        }
+    }
+    hf__series_ignore_refusal(s);
+    return mark;
+}
+
+/* A try that begins between two of the reads must not look given up, so the holder is then read again. */
+static int read_last_run(hf__series *s, const hf_job *job, int64_t runs, hf_mark *mark)
+{
+    bool held = hf__series_holder(s, job->begun.name).held;
+
+    *mark = read_period(s, job, runs);
+    if (!held && hf__mark_has_no_try_left(mark)) {
+        held = hf__series_holder(s, job->begun.name).held;
+        *mark = read_period(s, job, runs);
+    }
+    if (mark->done)
+        return hf__has_lost_output(mark->holder.note) ? HF_JOB_GAVE_UP : HF_JOB_SUCCEEDED;
+    if (held)
+        return HF_JOB_RUNNING;
+    return hf__mark_has_no_try_left(mark) ? HF_JOB_GAVE_UP : HF_JOB_FAILED;
+}
+
+/* The period's own mark stands in for a record that its writer did not get to. A monitor's account may read only the
+ * records. */
+static int state_of_last_run(hf__series *s, const hf_job *job, const hf__job_record *begun, hf__job_record *done)
+{
+    hf_mark mark;
+    int     state;
+
+    if (is_of_same_run(done, begun) && hf__job_note_duration_ms(done->mark.holder.note) >= 0)
+        return HF_JOB_SUCCEEDED;
+    state = read_last_run(s, job, begun->mark.tries, &mark);
+    if (covers(done, begun)) {
+        hf__series_ignore_refusal(s);
+    } else if (mark.done) {
+        mark.holder.note[0] = '\0';
+        *done = (hf__job_record){true, begun->period, mark, begun->times};
+    }
+    return state == HF_JOB_FAILED && is_of_same_run(done, begun) ? HF_JOB_SUCCEEDED : state;
+}
+
+/* A success under an earlier schedule counts for the period of the new one in which it happened. */
+static int64_t due_after_change(const hf_job *job, const hf__job_times *begun)
+{
+    int64_t before_ms = begun->start_ms - (begun->end_ms - begun->start_ms);
+
+    return job->success.since_ms >= before_ms || job->state == HF_JOB_RUNNING ? begun->end_ms : begun->start_ms;
+}
+
+static int64_t due_ms(const hf_job *job, const hf__job_records *records)
+{
+    const hf__job_record *begun = &records->begun, *done = &records->done, *expected = &records->expected;
+    int64_t               ms;
+
+    if (done->found)
+        ms = has_same_length(done, begun) ? done->times.next_end_ms : due_after_change(job, &begun->times);
+    else /* otherwise a job that fails in every period would never be due */
+        ms = begun->mark.tries > 1 ? begun->times.start_ms : begun->times.end_ms;
+    if (!done->found && expected->found && expected->times.next_end_ms < ms)
+        ms = expected->times.next_end_ms;
+    if (ms > begun->times.start_ms && ms <= begun->times.end_ms && job->state == HF_JOB_RUNNING)
+        return begun->times.next_end_ms; /* a run may outlast its period */
+    return ms;
+}
+
+static void note_skew(hf_job *job, const hf__job_record *written)
+{
+    if (written->times.skew_ms == 0)
+        return;
+    job->skew_ms = written->times.skew_ms;
+    snprintf(job->skewed_host, sizeof job->skewed_host, "%s", written->mark.holder.host);
+}
+
+static void describe_success(hf_job *job, const hf__job_record *begun, const hf__job_record *done)
+{
+    note_skew(job, done);
+    hf__job_describe_period(&job->done, job->name, &done->period);
+    job->success = done->mark.holder;
+    job->success.note[0] = '\0';
+    job->took_ms = hf__job_note_duration_ms(done->mark.holder.note);
+    if (job->took_ms < 0 && is_of_same_run(done, begun))
+        job->took_ms = done->mark.holder.since_ms - begun->mark.holder.since_ms;
+}
+
+/* The next period has new tries, and the mark of a success may have expired. */
+static int state_after_period(const hf_job *job, const hf__job_records *records, int64_t now_ms)
+{
+    if (now_ms > job->due_ms)
+        return HF_JOB_MISSED;
+    if (!records->begun.found)
+        return HF_JOB_EXPECTED;
+    return job->state == HF_JOB_SUCCEEDED || is_of_same_process(&records->done, &records->begun) ? HF_JOB_SUCCEEDED
+                                                                                                 : HF_JOB_FAILED;
+}
+
+void hf__job_describe(hf__series *s, hf_job *job, hf__job_records *records)
+{
+    const hf__job_record *last = records->begun.found ? &records->begun : &records->expected;
+    int64_t               now_ms = hf__wall_us() / HF_US_PER_MS;
+
+    memcpy(job->every, last->period.every, sizeof job->every);
+    note_skew(job, last);
+    job->took_ms = -1;
+    job->state = HF_JOB_EXPECTED;
+    job->due_ms = last->times.next_end_ms;
+    if (records->begun.found) {
+        hf__job_describe_period(&job->begun, job->name, &last->period);
+        job->state = state_of_last_run(s, job, last, &records->done);
+        if (records->done.found)
+            describe_success(job, last, &records->done);
+        job->due_ms = due_ms(job, records);
+    }
+    if (job->state != HF_JOB_RUNNING && now_ms > last->times.end_ms)
+        job->state = state_after_period(job, records, now_ms);
+}

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: MIT */
+/* What a job's records mean: its state, its last success, and when the next one is due. */
+#ifndef HF_CORE_JOB_STATE_H
+#define HF_CORE_JOB_STATE_H
+
+#include "core/drivers/series.h"
+
+typedef struct hf__job_records {
+    hf__job_record begun, done, expected;
+} hf__job_records;
+
+/* Fills a job that has only its name. It sends no request if the last run has recorded its success. */
+void hf__job_describe(hf__series *s, hf_job *job, hf__job_records *records);
+
+#endif
