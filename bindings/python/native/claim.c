@@ -4,8 +4,8 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include "call.h"
 #include "client.h"
-#include "forget.h"
 #include "loss.h"
 #include "object.h"
 #include "status.h"
@@ -14,7 +14,7 @@
 typedef struct Claim {
     PyObject    base;
     Client     *client; /* a reference */
-    hf_lock    *lock;   /* NULL if an interrupted wait or a Forget has taken it over */
+    hf_lock    *lock;   /* NULL if an interrupted wait or a Call has taken it over */
     atomic_bool held;   /* granted and not yet released, even if lost */
     operation   op;     /* the latest; there is one at a time */
 } Claim;
@@ -26,12 +26,6 @@ typedef struct spec {
     long long   lease_ms, max_hold_ms, min_hold_ms, limit, weight, keep_ms, tries, offset_ms, begun_ms;
     int         fair;
 } spec;
-
-/* An application's tests may fake Python's wall clock, so a Spec has a monotonic time. 0 stays 0. */
-static int64_t wall_ms(int64_t monotonic_ms)
-{
-    return monotonic_ms == 0 ? 0 : monotonic_ms - now_ms(CLOCK_MONOTONIC) + now_ms(CLOCK_REALTIME);
-}
 
 static int create_handle(hf_lock **lock, hf_client *client, const spec *s, hf_error *err)
 {
@@ -262,7 +256,7 @@ static PyObject *claim_start_forget(Claim *self, PyObject *args)
     if (!PyArg_ParseTuple(args, "L", &wait_ms))
         return NULL;
     self->lock = NULL;
-    return forget_start(lock, wait_ms);
+    return call_forget(lock, wait_ms);
 }
 
 static PyObject *claim_check_outcome(Claim *self, PyObject *Py_UNUSED(args))

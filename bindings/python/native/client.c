@@ -6,8 +6,10 @@
 #include <unistd.h>
 #include <utlist.h>
 
+#include "call.h"
 #include "object.h"
 #include "status.h"
+#include "wait.h"
 
 PyObject *client_type;
 
@@ -266,18 +268,50 @@ static PyObject *client_metrics(Client *self, PyObject *Py_UNUSED(args))
     return result;
 }
 
+static PyObject *start_latch(Client *self, const char **names, size_t count, const hf_latch_options *options,
+                             int64_t wait_ms)
+{
+    hf_latch *latch;
+    hf_error  err;
+    int       status = connection_enter(&self->conn);
+
+    if (status != HF_OK)
+        return status_result(status, NULL);
+    status = hf_latch_new(&latch, self->conn.client, names, count, options, &err);
+    connection_leave(&self->conn);
+    return status == HF_OK ? call_latch(latch, wait_ms) : status_result(status, &err);
+}
+
+static PyObject *client_start_wait(Client *self, PyObject *args)
+{
+    hf_latch_options options = HF_LATCH_OPTIONS_INIT;
+    PyObject        *tuple, *call;
+    long long        needed, offset_ms, begun_ms, wait_ms;
+    const char     **names;
+    Py_ssize_t       count = 0;
+
+    if (!PyArg_ParseTuple(args, "(O!LzzLLz)L:wait", &PyTuple_Type, &tuple, &needed, &options.every, &options.zone,
+                          &offset_ms, &begun_ms, &options.period, &wait_ms))
+        return NULL;
+    if ((names = calloc((size_t)PyTuple_Size(tuple) + 1, sizeof *names)) == NULL)
+        return PyErr_NoMemory();
+    while (count < PyTuple_Size(tuple) && PyArg_Parse(PyTuple_GetItem(tuple, count), "y", &names[count]))
+        count++;
+    options.needed = (size_t)needed;
+    options.offset_ms = offset_ms;
+    options.begun_ms = wall_ms(begun_ms);
+    call = PyErr_Occurred() ? NULL : start_latch(self, names, (size_t)count, &options, wait_ms);
+    free(names);
+    return call;
+}
+
 static PyMethodDef methods[] = {
-    {"close", (PyCFunction)client_close, METH_NOARGS},
-    {"url", (PyCFunction)client_url, METH_NOARGS},
-    {"fileno", (PyCFunction)client_fileno, METH_NOARGS},
-    {"dispatch", (PyCFunction)client_dispatch, METH_NOARGS},
-    {"holder", (PyCFunction)client_holder, METH_VARARGS},
-    {"grants", (PyCFunction)client_grants, METH_VARARGS},
-    {"records", (PyCFunction)client_records, METH_NOARGS},
-    {"break_lock", (PyCFunction)client_break_lock, METH_VARARGS},
-    {"metrics", (PyCFunction)client_metrics, METH_NOARGS},
-    {"taken", (PyCFunction)client_taken, METH_VARARGS},
-    {NULL},
+    {"close", (PyCFunction)client_close, METH_NOARGS},     {"url", (PyCFunction)client_url, METH_NOARGS},
+    {"fileno", (PyCFunction)client_fileno, METH_NOARGS},   {"dispatch", (PyCFunction)client_dispatch, METH_NOARGS},
+    {"holder", (PyCFunction)client_holder, METH_VARARGS},  {"grants", (PyCFunction)client_grants, METH_VARARGS},
+    {"records", (PyCFunction)client_records, METH_NOARGS}, {"break_lock", (PyCFunction)client_break_lock, METH_VARARGS},
+    {"metrics", (PyCFunction)client_metrics, METH_NOARGS}, {"start_wait", (PyCFunction)client_start_wait, METH_VARARGS},
+    {"taken", (PyCFunction)client_taken, METH_VARARGS},    {NULL},
 };
 
 static PyGetSetDef properties[] = {{"inherited", (getter)client_inherited}, {NULL}};

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* The module holdfast._native. src/holdfast/_native.pyi describes its interface. */
+#include "call.h"
 #include "claim.h"
 #include "client.h"
 #include "connection.h"
-#include "forget.h"
 #include "guarded.h"
 #include "guards.h"
 #include "loss.h"
@@ -55,8 +55,8 @@ static bool register_handlers(void)
 static bool add_members(PyObject *module)
 {
     client_type = PyType_FromSpec(&client_spec);
-    forget_type = client_type != NULL ? PyType_FromSpec(&forget_spec) : NULL;
-    return forget_type != NULL && PyObject_SetAttrString(module, "Forget", forget_type) == 0 &&
+    call_type = client_type != NULL ? PyType_FromSpec(&call_spec) : NULL;
+    return call_type != NULL && PyObject_SetAttrString(module, "Call", call_type) == 0 &&
            PyObject_SetAttrString(module, "Client", client_type) == 0 &&
            PyModule_AddObject(module, "Claim", PyType_FromSpec(&claim_spec)) == 0 &&
            PyModule_AddObject(module, "Guarded", PyType_FromSpec(&guarded_spec)) == 0 &&

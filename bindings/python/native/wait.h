@@ -22,4 +22,10 @@ bool start_thread(void *(*run)(void *), void *arg);
 
 int64_t now_ms(clockid_t clock);
 
+/* An application's tests may fake Python's wall clock, so the package passes monotonic times. 0 stays 0. */
+static inline int64_t wall_ms(int64_t monotonic_ms)
+{
+    return monotonic_ms == 0 ? 0 : monotonic_ms - now_ms(CLOCK_MONOTONIC) + now_ms(CLOCK_REALTIME);
+}
+
 #endif

@@ -85,6 +85,8 @@ writer = _default.writer
 semaphore = _default.semaphore
 all = _default.all  # not in __all__, where it would hide the built-in
 once = _default.once
+wait = _default.wait  # not in __all__, where it would hide the wait() of os or concurrent.futures
+wait_async = _default.wait_async
 attach = _default.attach
 
 __all__ = [

@@ -28,7 +28,7 @@ class Error(Exception):
 
 
 class Busy(Error, TimeoutError):
-    """The lock was not acquired in time. `holder` says who has it."""
+    """The lock was not acquired in time. `holder` says who has it. `wait()` raises it at its timeout too."""
 
 
 class LockLost(Error):

@@ -30,6 +30,7 @@ from ._options import (
     zone_name,
 )
 from ._request import Request, Requester, encode_request
+from ._wait import Names, WaitOptions, wait, wait_async
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -188,6 +189,20 @@ class Factory:
             return Once(self._make("once", name, options, False, request=encode_request(request), **fields), force)
 
         return PerCall(make, name, request) if callable(name) or callable(request) else make(name, request)
+
+    def wait(self, *names: Names, **options: Unpack[WaitOptions]) -> None:
+        """Return when these works of `once()` are done. Raise GaveUp as soon as too many have used all their tries.
+
+        timeout  then raise Busy, which names what is missing
+        count    this many of them suffice
+
+        A periodic job must be done for its current period. `every`, `zone`, `offset` and `period` choose one for all.
+        """
+        wait(self._connection.resolve(), names, options)
+
+    async def wait_async(self, *names: Names, **options: Unpack[WaitOptions]) -> None:
+        """Like `wait()`, for asyncio."""
+        await wait_async(self._connection.resolve(), names, options)
 
     def attach(self, token: str) -> Lock:
         """Return the held lock of a token. Only renew() extends it, and the exit does not release it."""

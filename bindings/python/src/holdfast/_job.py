@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from . import _force, _records, _result
+from . import _call, _records, _result
 from ._caller import Caller
 from ._claims import log, undo_async
 from ._errors import Done, ResultLost
@@ -109,13 +109,15 @@ class Job(_result.Outcome, Stamped):
         """The acquire gets the rest of the wait."""
         connection, spec = self._lock._resolve()[0]
         deadline = Deadline(connection.open(self._lock._wait_ms))
-        _force.forget(Claim(connection.client(), spec), deadline.left_ms())
+        client = connection.client()
+        _call.finish(Claim(client, spec).start_forget(deadline.left_ms()), client)
         self._lock._wait_ms, self._forgot = deadline.left_ms(), True
 
     async def _forget_async(self) -> None:
         connection, spec = self._lock._resolve()[0]
         deadline = Deadline(await connection.open_async(self._lock._wait_ms))
-        await _force.forget_async(Claim(connection.client(), spec), deadline.left_ms())
+        client = connection.client()
+        await _call.finish_async(Claim(client, spec).start_forget(deadline.left_ms()), client)
         self._lock._wait_ms, self._forgot = deadline.left_ms(), True
 
     def _exit(self, error: BaseException | None) -> None:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 from ._errors import RawHolder
-from ._options import Spec
+from ._options import Spec, WaitSpec
 
 RESULT_MAX: int
 VERSION: str
@@ -39,6 +39,7 @@ class Client:
         """Return the permits of a semaphore that are held."""
     def break_lock(self, name: bytes, /) -> int: ...
     def metrics(self) -> str: ...
+    def start_wait(self, spec: WaitSpec, wait_ms: int, /) -> Call: ...
 
 class Claim:
     held: bool
@@ -63,12 +64,12 @@ class Claim:
     def detach(self, lease_ms: int, /) -> str: ...
     def start_acquire(self, wait_ms: int, /) -> None: ...
     def start_release(self, result: bytes | None, /) -> None: ...
-    def start_forget(self, wait_ms: int, /) -> Forget:
+    def start_forget(self, wait_ms: int, /) -> Call:
         """Begin to remove the mark. This uses the claim up."""
     def check_outcome(self) -> None: ...
     def cancel(self) -> None: ...
 
-class Forget:
+class Call:
     def fileno(self) -> int:
         """Return a descriptor that is readable once the call has ended."""
     def check_outcome(self) -> None: ...

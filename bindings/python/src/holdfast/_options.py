@@ -38,6 +38,18 @@ class Spec(NamedTuple):
     period: str | None = None
 
 
+class WaitSpec(NamedTuple):
+    """The same for a latch, which native/client.c reads."""
+
+    names: tuple[bytes, ...]
+    needed: int
+    every: str | None
+    zone: str | None
+    offset_ms: int
+    begun_ms: int
+    period: str | None
+
+
 def now_ms() -> int:
     """The library's clock. freezegun stops time.monotonic(), but not this."""
     return time.clock_gettime_ns(time.CLOCK_MONOTONIC) // 1_000_000

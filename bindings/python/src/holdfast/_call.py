@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Waits in line to remove a job's mark. A cancelled caller awaits the call's end, so that no removal comes later."""
+"""Waits for a call on a native thread. A cancelled caller awaits its end, so that no request of it comes later."""
 
 from __future__ import annotations
 
@@ -7,29 +7,27 @@ from contextlib import suppress
 from importlib import import_module
 
 from . import _aio, _green
-from ._native import Claim, Forget
+from ._native import Call, Client
 
 _GREEN_SELECT = {"gevent": "gevent.select", "eventlet": "eventlet.green.select"}
 _SIGNAL_CHECK_MS = 100  # for a signal that arrived just before the sleep, or on another thread
 
 
-def forget(claim: Claim, wait_ms: int) -> None:
-    call = claim.start_forget(wait_ms)
+def finish(call: Call, client: Client) -> None:
     try:
         _wait(call)
     except BaseException:
         call.cancel()
-        if not claim.client.inherited:
+        if not client.inherited:
             _wait(call)
         raise
     call.check_outcome()
 
 
-async def forget_async(claim: Claim, wait_ms: int) -> None:
+async def finish_async(call: Call, client: Client) -> None:
     import asyncio
 
     loop, ended = _aio.require_loop(), asyncio.Event()
-    call = claim.start_forget(wait_ms)
     try:
         loop.add_reader(call.fileno(), ended.set)
         await ended.wait()
@@ -41,12 +39,12 @@ async def forget_async(claim: Claim, wait_ms: int) -> None:
         raise
     finally:
         call.cancel()
-        if not claim.client.inherited:  # a forked child shares the loop's epoll set with its parent
+        if not client.inherited:  # a forked child shares the loop's epoll set with its parent
             loop.remove_reader(call.fileno())
     call.check_outcome()
 
 
-def _wait(call: Forget) -> None:
+def _wait(call: Call) -> None:
     """eventlet's patches remove poll(), and select() itself takes only low descriptors."""
     green = _green.library()
     select = import_module(_GREEN_SELECT[green.__name__] if green else "select")
