@@ -27,6 +27,8 @@
 #   make mutants    puts faults into the library, one at a time; the short tortures must catch each
 #   make model      checks the model of the guards with spin
 #   make year       runs a daily job through a simulated year
+#   make month      runs 50 jobs through a simulated month, and checks `holdfast jobs` against their log
+#   make bench-jobs measures `holdfast wait` and `holdfast jobs`
 #   make bank       stops holders in the middle of a deposit, on all stores and resources (BANK=--help: the options)
 #   make bank-kills kills 1,000 jobs on each database, and counts their effects
 #   make bank-web   stops workers of FastAPI and Django in the middle of a deposit
@@ -68,7 +70,7 @@ step      = @printf '\n==> %s\n'
 
 .PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
 .PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-sale bench-service bench-python spring
-.PHONY: bank-web bank-cancel bench-once coverage neighbours sweep test-clients bench-clients
+.PHONY: bank-web bank-cancel bench-once coverage neighbours sweep test-clients bench-clients month bench-jobs
 .PHONY: install static self-contained deb wheel portable-wheels dist clean
 
 all:
@@ -156,6 +158,15 @@ model:
 	@scripts/install-packages test
 	$(step) "model"
 	@scripts/check-model
+
+month: test-build
+	$(step) "a simulated month"
+	@python3 -B tests/jobs/month.py $(BUILD) "$$(scripts/build-release 631dbfbf)/build/cli/holdfast"
+
+bench-jobs: test-build
+	@cd $(BUILD) && rm -f jobs.db* && python3 -B $(CURDIR)/tests/jobs/times.py . sqlite:jobs.db
+	@cd $(BUILD) && for store in redis postgresql mysql etcd zookeeper; do \
+		tests/lib/with_store $$store python3 -B $(CURDIR)/tests/jobs/times.py . @URL@ || exit; done
 
 year: test-build
 	$(step) "a simulated year"

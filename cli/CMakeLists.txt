@@ -1,7 +1,7 @@
 # The command. It is a user of the library like any other: it includes <holdfast.h> and nothing of src/.
 #
-#   run/     run, once and lock: the subcommands that wait for a lock
-#   admin/   ls, show, break, renew, unlock, doctor, probe and schema
+#   run/     run, once, lock and wait: the subcommands that wait
+#   admin/   ls, show, jobs, break, renew, unlock, doctor, probe and schema
 #   guard/   holdfast guard
 #   bench/   holdfast bench
 #   monitor/ metrics and top
@@ -19,6 +19,8 @@ add_executable(holdfast_cli
   admin/cells.c
   admin/doctor.c
   admin/follow.c
+  admin/history.c
+  admin/jobs.c
   admin/ls.c
   admin/marks.c
   admin/probe.c
@@ -58,6 +60,7 @@ add_executable(holdfast_cli
   run/helper.c
   run/hook.c
   run/job.c
+  run/latch.c
   run/lifeline.c
   run/loan.c
   run/lock.c

@@ -23,6 +23,8 @@ static const struct subcommand {
 } subcommands[] = {
     {"run", run_main, "[options] NAME [--] COMMAND [argument...]", "run a command while holding the lock NAME"},
     {"once", run_main, "[options] NAME [--] COMMAND [argument...]", "run a command unless it has already succeeded"},
+    {"wait", wait_main, "[options] NAME...", "wait until works of 'once' are done"},
+    {"jobs", jobs_main, "[options] [PATTERN|NAME]", "list the periodic jobs, or the last runs of one"},
     {"lock", lock_main, "[options] --lease TIME NAME", "take a lock and print a token for it"},
     {"renew", renew_main, "[options] TOKEN", "extend the lease of a token"},
     {"unlock", unlock_main, "[options] TOKEN", "release the lock of a token"},

@@ -36,9 +36,16 @@ static const struct option long_options[] = {
     {"deadlocks", no_argument, NULL, 'd'},
     {"wait", required_argument, NULL, 'w'},
     {"conflict-exit-code", required_argument, NULL, 'E'},
+    {"check", no_argument, NULL, 'C'},
+    {"expect", no_argument, NULL, 'x'},
+    {"forget", no_argument, NULL, 'g'},
+    {"every", required_argument, NULL, 'e'},
+    {"zone", required_argument, NULL, 'z'},
+    {"offset", required_argument, NULL, 'o'},
     /* Abbreviations that scripts may use, and that newer options would make ambiguous. */
     {"c", required_argument, NULL, 'c'},
     {"f", no_argument, NULL, 'f'},
+    {"fo", no_argument, NULL, 'F'},
     {"s", required_argument, NULL, 'S'},
     {"st", required_argument, NULL, 'S'},
     {NULL, 0, NULL, 0},
@@ -65,6 +72,21 @@ static int parse_wait(struct admin_options *options)
     if (duration_parse(optarg, &options->wait_ms))
         return -1;
     return log_usage(options->subcommand, "-w takes a duration such as 10, 0.5, 250ms or 5m, not '%s'", optarg);
+}
+
+static int parse_job_option(struct admin_options *options, int option)
+{
+    options->check = options->check || option == 'C';
+    options->expect = options->expect || option == 'x';
+    options->forget = options->forget || option == 'g';
+    if (option == 'e')
+        options->every = optarg;
+    if (option == 'z')
+        options->zone = optarg;
+    if (option == 'o' && !duration_parse_offset(optarg, &options->offset_ms))
+        return log_usage(options->subcommand, "--offset takes a time such as 3h, -30m, 1d6h or 03:30, not '%s'",
+                         optarg);
+    return -1;
 }
 
 static int parse_option(struct admin_options *options, int option, const char *allowed, void (*help)(void))
@@ -100,7 +122,7 @@ static int parse_option(struct admin_options *options, int option, const char *a
     options->polite = options->polite || option == 'p';
     if (option == 'c')
         options->claim = optarg;
-    return -1;
+    return parse_job_option(options, option);
 }
 
 int admin_parse(struct admin_options *options, int argc, char **argv, const char *allowed, void (*help)(void))

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Options and client setup shared by ls, show, break, renew, unlock and doctor. */
+/* Options and client setup shared by ls, show, jobs, break, renew, unlock and doctor. */
 #ifndef CLI_ADMIN_H
 #define CLI_ADMIN_H
 
@@ -29,11 +29,16 @@ struct admin_options {
     bool              null; /* print names unescaped and NUL-terminated */
     bool              yes;
     bool              polite;
+
+    /* jobs */
+    bool        check, expect, forget;
+    const char *every, *zone;
+    int64_t     offset_ms;
 };
 
 /* Fills *options. Returns -1 to continue, or an exit code. `allowed` has a letter for each accepted option: j(son),
  * n(ames), 0 (null), c(laim), y(es), p(olite), m(arks), M (no marks), l(ease), f(ence), s(tamp), w(ait), E,
- * F(ollow), d(eadlocks). */
+ * F(ollow), d(eadlocks), C(heck), x (expect), g (forget), e(very), z(one), o(ffset). */
 int admin_parse(struct admin_options *options, int argc, char **argv, const char *allowed, void (*help)(void));
 
 /* Returns true, after a pause, if the status is an outage and -w allows another try. */

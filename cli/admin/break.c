@@ -68,7 +68,7 @@ static int find_period(struct breaking *breaking, struct targets *targets)
     hf_job job;
     int    status = marks_find_job(breaking->client, breaking->options->operand, &job, &breaking->err);
 
-    if (status != HF_OK || job.name_len == 0 || breaking->options->polite)
+    if (status != HF_OK || job.begun.name[0] == '\0' || breaking->options->polite)
         return status;
     if (targets->count == 0)
         status = hf_list(breaking->client, job.begun.name, add_claim, targets, &breaking->err);

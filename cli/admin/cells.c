@@ -37,6 +37,15 @@ void cells_holder_json(char *cells[HOLDER_CELLS], const hf_holder *holder)
     cells[5] = cell_number(holder->left_ms);
 }
 
+char *cell_duration(int64_t duration_ms, bool json)
+{
+    char text[40];
+
+    if (duration_ms < 0)
+        return NULL;
+    return json ? cell_number(duration_ms) : strdup(duration_format(duration_ms, text, sizeof(text)));
+}
+
 char *cell_name_hex(const char *name, size_t length)
 {
     return text_is_json_safe(name, length) ? NULL : text_hex(name, length);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The columns that the tables of ls and show share. */
+/* The columns that the tables of ls, show and jobs share. */
 #ifndef CLI_CELLS_H
 #define CLI_CELLS_H
 
@@ -20,6 +20,9 @@
 /* These fill the cells of HOLDER_COLUMNS and of HOLDER_KEYS. */
 void cells_holder_text(char *cells[HOLDER_CELLS], const hf_holder *holder, bool detached);
 void cells_holder_json(char *cells[HOLDER_CELLS], const hf_holder *holder);
+
+/* For JSON in milliseconds, and otherwise with units. Empty if it is negative, which means unknown. */
+char *cell_duration(int64_t duration_ms, bool json);
 
 /* Empty unless JSON cannot carry the name exactly. */
 char *cell_name_hex(const char *name, size_t length);

@@ -153,7 +153,7 @@ static void add_job_row(struct table *table, const hf_job *job, bool output_lost
 {
     char *cells[COUNT(job_keys)] = {
         strdup(job->every),
-        strdup(job->begun.label),
+        cell_text(job->begun.label, strlen(job->begun.label), true),
         cell_text(job->done.label, strlen(job->done.label), true),
         cell_positive(job->success.since_ms),
         cell_text(job->success.host, strnlen(job->success.host, sizeof(job->success.host)), true),
@@ -181,7 +181,8 @@ static void print_job(const hf_job *job)
 {
     char *holder = holder_format_at(&job->success), due[40];
 
-    printf("\nruns every:   %s\nlast run:     period %s\n", job->every, job->begun.label);
+    printf("\nruns every:   %s\nlast run:     %s%s\n", job->every, job->begun.label[0] != '\0' ? "period " : "none",
+           job->begun.label);
     if (job->done.label[0] != '\0')
         printf("last success: period %s, %s\n", job->done.label, holder != NULL ? holder : "");
     else
@@ -210,8 +211,8 @@ static int collect(hf_client *client, const char *name, struct listing *listing)
 
     if (hf_list(client, name, add, listing, &err) != HF_OK || marks_find_job(client, name, job, &err) != HF_OK)
         return log_error(&err);
-    if (job->name_len > 0 && (hf_list(client, job->begun.name, add_period_claim, listing, &err) != HF_OK ||
-                              hf_list_marks(client, job->begun.name, add_mark, listing, &err) != HF_OK))
+    if (job->begun.name[0] != '\0' && (hf_list(client, job->begun.name, add_period_claim, listing, &err) != HF_OK ||
+                                       hf_list_marks(client, job->begun.name, add_mark, listing, &err) != HF_OK))
         return log_error(&err);
     if (lost_output_of(client, job->done.name, &listing->output_lost, &err) != HF_OK)
         return log_error(&err);

@@ -134,6 +134,7 @@ void help_once(void)
         "      --zone ZONE         time zone of the periods, such as Europe/Berlin (default: the host's)\n"
         "      --offset TIME       periods begin this much later: 3h, 23:30, -15m; give the job's scheduled time\n"
         "      --period LABEL      run or make up this period, as HOLDFAST_PERIOD names it (default: the current one)\n"
+        "      --after OTHER       first wait until the work OTHER is done, as 'holdfast wait' does; may be repeated\n"
         "      --force             forget the mark first, so that work which is done or given up runs again\n"
         "      --keep TIME         how long the store remembers the outcome, from COMMAND's end (default: 1d)\n"
         "      --result            if NAME is done, print the standard output of the run that did it (up to 64 KiB)\n"
@@ -151,8 +152,60 @@ void help_once(void)
         "  0    already done; it says by whom and when on a terminal, with --verbose,\n"
         "       or if the default --keep applied\n"
         "  65   NAME is bound to another request\n"
-        "  80   all tries have failed\n"
+        "  80   all tries have failed, of NAME or of a work of --after\n"
         "  81   already done, but that run lost output, or the output of --result is cut\n"
+        "\n");
+    help_store();
+}
+
+void help_wait(void)
+{
+    put("Usage: holdfast wait [options] NAME...\n"
+        "\n"
+        "Waits until 'holdfast once' has done these works. It takes no lock and changes no mark.\n"
+        "A periodic job must be done for the period in which the wait began.\n"
+        "\n"
+        "      --count N           wait for any N of them (default: all)\n"
+        "      --every PERIOD, --zone ZONE, --offset TIME\n"
+        "                          the schedule of all the jobs, as for 'once' (default: each job's own)\n"
+        "      --period LABEL      with --every: wait for this period instead of the current one\n"
+        "  -n, --nonblock          look only once\n"
+        "  -w, --wait TIME         wait at most TIME (default: no limit)\n"
+        "  -E, --conflict-exit-code [OWN=]CODE\n"
+        "                          exit with CODE instead of holdfast's own code OWN (default: 75)\n"
+        "  -q, --quiet             do not say what is missing\n"
+        "      --verbose           say what is missing whenever that changes, even without a terminal\n"
+        "      --store URL         where the marks are kept\n"
+        "      --server-timeout TIME\n"
+        "                          time limit for a reply from the store (default: 2s)\n"
+        "      --help\n"
+        "\n"
+        "Exit codes:\n"
+        "  0    done\n"
+        "  69   the store cannot be reached, or has no marks\n"
+        "  75   not done in time\n"
+        "  80   too many works have failed all their --tries, or have lost their output\n"
+        "\n");
+    help_store();
+}
+
+void help_jobs(void)
+{
+    put("Usage: holdfast jobs [options] [PATTERN|NAME]\n"
+        "\n"
+        "Lists the jobs of 'holdfast once --every': done, running, failed, given up, missed or expected.\n"
+        "A shell pattern selects jobs. For the NAME of one job, it also shows the last 20 runs.\n"
+        "\n"
+        "      --check       exit with 82 if a job is overdue or given up, or if none matches PATTERN or NAME\n"
+        "      --json        print JSON\n"
+        "      --expect      make the job NAME known before its first run; it is due by the end of the next period\n"
+        "      --every PERIOD, --zone ZONE, --offset TIME\n"
+        "                    with --expect: the job's schedule, as for 'once'\n"
+        "      --forget      forget the retired job NAME and its history; periods that are done stay done\n"
+        "      --store URL   where the jobs are kept\n"
+        "      --timeout TIME\n"
+        "                    time limit for a reply from the store (default: 2s)\n"
+        "      --help\n"
         "\n");
     help_store();
 }

@@ -7,6 +7,8 @@ void help_store(void); /* the paragraph about the store URL */
 
 void help_run(void);
 void help_once(void);
+void help_wait(void);
+void help_jobs(void);
 void help_lock(void);
 void help_renew(void);
 void help_unlock(void);

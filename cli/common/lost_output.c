@@ -6,7 +6,7 @@
 
 bool lost_output(const hf_holder *writer)
 {
-    return strncmp(writer->note, LOST_OUTPUT_NOTE, strlen(LOST_OUTPUT_NOTE)) == 0;
+    return strncmp(writer->note, HF_LOST_OUTPUT_NOTE, strlen(HF_LOST_OUTPUT_NOTE)) == 0;
 }
 
 static bool read_mark(const hf_mark *mark, void *lost)

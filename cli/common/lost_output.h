@@ -5,7 +5,6 @@
 
 #include <holdfast.h>
 
-#define LOST_OUTPUT_NOTE "holdfast lost output: "
 #define LOST_OUTPUT_REMEDY "print its first 64 KiB with 'holdfast once --result', or run the job again with --force"
 
 bool lost_output(const hf_holder *writer);

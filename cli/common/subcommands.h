@@ -4,6 +4,8 @@
 #define CLI_SUBCOMMANDS_H
 
 int run_main(int argc, char **argv); /* also `once` */
+int wait_main(int argc, char **argv);
+int jobs_main(int argc, char **argv);
 int lock_main(int argc, char **argv);
 int renew_main(int argc, char **argv);
 int unlock_main(int argc, char **argv);

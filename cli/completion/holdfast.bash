@@ -51,7 +51,8 @@ _holdfast_takes_value()
             --max-hold | --lease | --watchdog | --on-loss | --on-end | --grace | --note | --store | --claim | --threads | \
             --seconds | --queue | --keep | --tries | --request | --request-file | --request-text | --metrics-dir | \
             --sort | --interval | --output | --top | --depth | --separators | --label | --every | --zone | --offset | \
-            --server-timeout | --period | --reload-signal | --reload-master | --probe-file | --sequence) ;;
+            --server-timeout | --period | --reload-signal | --reload-master | --probe-file | --sequence | --after | \
+            --count) ;;
         --stamp) [[ $subcommand == guard ]] ;;
         *) return 1 ;;
     esac
@@ -86,7 +87,8 @@ _holdfast()
     _init_completion -n :=@ || return
 
     if ((cword == 1)); then
-        local subcommands='run once lock renew unlock guard ls show break doctor probe top metrics bench schema serve'
+        local subcommands='run once wait jobs lock renew unlock guard ls show break doctor probe top metrics bench schema'
+        subcommands+=' serve'
         COMPREPLY=($(compgen -W "$subcommands --help --version --notices" -- "$cur"))
         return
     fi
@@ -110,6 +112,7 @@ _holdfast()
         --sort) COMPREPLY=($(compgen -W 'age waiters left name holder' -- "$cur")) ;;
         --store) [[ $cur == *:* ]] || COMPREPLY=($(compgen -W 'sqlite:' -- "$cur")) ;;
         --request | --request-file | --output | --probe-file) _filedir ;;
+        --after) _holdfast_names ;;
         --metrics-dir) _filedir -d ;;
     esac
     _holdfast_takes_value "$prev" && return
@@ -124,8 +127,13 @@ _holdfast()
         run) options+=" $waiting $kinds $running --at-least --standby --probe-file" ;;
         once)
             options+=" $waiting $running --keep --tries --result --no-result --request --request-file --request-text"
-            options+=' --every --zone --offset --period --force'
+            options+=' --every --zone --offset --period --force --after'
             ;;
+        wait)
+            options+=' --count --every --zone --offset --period --nonblock --wait --conflict-exit-code --quiet'
+            options+=' --verbose --server-timeout'
+            ;;
+        jobs) options+=' --check --json --expect --every --zone --offset --forget --timeout' ;;
         lock) options+=" $waiting $kinds --fence" ;;
         renew) options+=' --lease --fence --stamp --wait --conflict-exit-code --timeout' ;;
         unlock) options+=' --wait --conflict-exit-code --timeout' ;;
@@ -144,6 +152,8 @@ _holdfast()
     esac
     if [[ $cur == -* ]]; then
         COMPREPLY=($(compgen -W "$options" -- "$cur"))
+    elif [[ $subcommand == wait ]]; then
+        _holdfast_names
     elif [[ $subcommand == schema ]]; then
         COMPREPLY=($(compgen -W 'mysql postgresql sqlite redis' -- "$cur"))
     elif [[ $subcommand == guard ]] && ((operand >= cword)); then

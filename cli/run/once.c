@@ -129,7 +129,7 @@ static int confirm(struct run *run, struct outcome *outcome, int64_t until_us)
 
 static const char *note_loss(int error, char *note, size_t size)
 {
-    snprintf(note, size, LOST_OUTPUT_NOTE "%s", strerror(error));
+    snprintf(note, size, HF_LOST_OUTPUT_NOTE "%s", strerror(error));
     return error != 0 ? note : NULL;
 }
 
@@ -141,8 +141,10 @@ int once_complete(struct run *run, struct outcome *outcome)
     const char *note = note_loss(result_find_loss(run, outcome, &length), text, sizeof(text));
     int64_t     left_ms = hf_left(run->lock);
     int64_t     until_us = clock_now_us() + 1000 * (left_ms < CONFIRM_MAX_MS ? left_ms : CONFIRM_MAX_MS);
-    int status = hf_complete_with_note(run->lock, length > 0 ? run->relay.page->record : "", length, note, &err);
 
+    if (note != NULL)
+        hf_once_set_exit(run->lock, CODE_SYSTEM, 0);
+    int status = hf_complete_with_note(run->lock, length > 0 ? run->relay.page->record : "", length, note, &err);
     if (status < 0 && hf_error_is_temporary(&err))
         status = confirm(run, outcome, until_us);
     if (status == HF_LOST) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Parses the command line of `holdfast run`, `once` and `lock`, and validates the combination of options. */
+/* Parses the command line of `holdfast run`, `once`, `lock` and `wait`, and validates the combination of options. */
 #include "run/options.h"
 
 #include <getopt.h>
@@ -65,53 +65,56 @@ enum {
     OPTION_REQUEST_FILE,
     OPTION_REQUEST_TEXT,
     OPTION_FENCE,
+    OPTION_AFTER,
+    OPTION_NEEDED,
 };
 
-enum { RUN = 1 << MODE_RUN, ONCE = 1 << MODE_ONCE, LOCK = 1 << MODE_LOCK, ALL = RUN | ONCE | LOCK };
+enum { RUN = 1 << MODE_RUN, ONCE = 1 << MODE_ONCE, LOCK = 1 << MODE_LOCK, WAIT = 1 << MODE_WAIT };
+enum { LOCKING = RUN | ONCE | LOCK };
 
 static const struct {
     struct option option;
     int           modes;
 } all_options[] = {
-    {{"nonblock", no_argument, NULL, 'n'}, ALL},
-    {{"nb", no_argument, NULL, 'n'}, ALL},
-    {{"wait", required_argument, NULL, 'w'}, ALL},
-    {{"timeout", required_argument, NULL, 'w'}, ALL},
+    {{"nonblock", no_argument, NULL, 'n'}, LOCKING | WAIT},
+    {{"nb", no_argument, NULL, 'n'}, LOCKING | WAIT},
+    {{"wait", required_argument, NULL, 'w'}, LOCKING | WAIT},
+    {{"timeout", required_argument, NULL, 'w'}, LOCKING | WAIT},
     {{"shared", no_argument, NULL, 's'}, RUN | LOCK},
     {{"exclusive", no_argument, NULL, 'x'}, RUN | LOCK},
-    {{"conflict-exit-code", required_argument, NULL, 'E'}, ALL},
+    {{"conflict-exit-code", required_argument, NULL, 'E'}, LOCKING | WAIT},
     {{"command", required_argument, NULL, 'c'}, RUN | ONCE},
-    {{"quiet", no_argument, NULL, 'q'}, ALL},
-    {{"verbose", no_argument, NULL, OPTION_VERBOSE}, ALL},
-    {{"store", required_argument, NULL, OPTION_STORE}, ALL},
-    {{"server-timeout", required_argument, NULL, OPTION_SERVER_TIMEOUT}, ALL},
-    {{"fair", no_argument, NULL, OPTION_FAIR}, ALL},
+    {{"quiet", no_argument, NULL, 'q'}, LOCKING | WAIT},
+    {{"verbose", no_argument, NULL, OPTION_VERBOSE}, LOCKING | WAIT},
+    {{"store", required_argument, NULL, OPTION_STORE}, LOCKING | WAIT},
+    {{"server-timeout", required_argument, NULL, OPTION_SERVER_TIMEOUT}, LOCKING | WAIT},
+    {{"fair", no_argument, NULL, OPTION_FAIR}, LOCKING},
     {{"revocable", no_argument, NULL, OPTION_REVOCABLE}, RUN | ONCE},
     {{"heed", no_argument, NULL, OPTION_REVOCABLE}, RUN | ONCE},
     {{"at-least", required_argument, NULL, OPTION_AT_LEAST}, RUN},
     {{"permits", required_argument, NULL, OPTION_PERMITS}, RUN | LOCK},
     {{"weight", required_argument, NULL, OPTION_WEIGHT}, RUN | LOCK},
-    {{"lease", required_argument, NULL, OPTION_LEASE}, ALL},
+    {{"lease", required_argument, NULL, OPTION_LEASE}, LOCKING},
     {{"watchdog", required_argument, NULL, OPTION_WATCHDOG}, RUN | ONCE},
     {{"max-hold", required_argument, NULL, OPTION_MAX_HOLD}, RUN | ONCE},
     {{"on-loss", required_argument, NULL, OPTION_ON_LOSS}, RUN | ONCE},
     {{"grace", required_argument, NULL, OPTION_GRACE}, RUN | ONCE},
-    {{"note", required_argument, NULL, OPTION_NOTE}, ALL},
-    {{"help", no_argument, NULL, 'h'}, ALL},
-    {{"queue", required_argument, NULL, OPTION_QUEUE}, ALL},
+    {{"note", required_argument, NULL, OPTION_NOTE}, LOCKING},
+    {{"help", no_argument, NULL, 'h'}, LOCKING | WAIT},
+    {{"queue", required_argument, NULL, OPTION_QUEUE}, LOCKING},
     {{"on-end", required_argument, NULL, OPTION_ON_END}, RUN | ONCE},
     {{"standby", no_argument, NULL, OPTION_STANDBY}, RUN},
-    {{"supersede", no_argument, NULL, OPTION_SUPERSEDE}, ALL},
-    {{"sequence", required_argument, NULL, OPTION_SEQUENCE}, ALL},
+    {{"supersede", no_argument, NULL, OPTION_SUPERSEDE}, LOCKING},
+    {{"sequence", required_argument, NULL, OPTION_SEQUENCE}, LOCKING},
     {{"reload-signal", required_argument, NULL, OPTION_RELOAD_SIGNAL}, RUN | ONCE},
     {{"reload-master", required_argument, NULL, OPTION_RELOAD_MASTER}, RUN | ONCE},
     {{"forking", no_argument, NULL, OPTION_FORKING}, RUN | ONCE},
     {{"probe-file", required_argument, NULL, OPTION_PROBE_FILE}, RUN},
     {{"metrics-dir", required_argument, NULL, OPTION_METRICS_DIR}, RUN | ONCE},
-    {{"every", required_argument, NULL, OPTION_EVERY}, ONCE},
-    {{"zone", required_argument, NULL, OPTION_ZONE}, ONCE},
-    {{"offset", required_argument, NULL, OPTION_OFFSET}, ONCE},
-    {{"period", required_argument, NULL, OPTION_PERIOD}, ONCE},
+    {{"every", required_argument, NULL, OPTION_EVERY}, ONCE | WAIT},
+    {{"zone", required_argument, NULL, OPTION_ZONE}, ONCE | WAIT},
+    {{"offset", required_argument, NULL, OPTION_OFFSET}, ONCE | WAIT},
+    {{"period", required_argument, NULL, OPTION_PERIOD}, ONCE | WAIT},
     {{"force", no_argument, NULL, OPTION_FORCE}, ONCE},
     {{"keep", required_argument, NULL, OPTION_KEEP}, ONCE},
     {{"tries", required_argument, NULL, OPTION_TRIES}, ONCE},
@@ -121,11 +124,13 @@ static const struct {
     {{"request-file", required_argument, NULL, OPTION_REQUEST_FILE}, ONCE},
     {{"request-text", required_argument, NULL, OPTION_REQUEST_TEXT}, ONCE},
     {{"fence", no_argument, NULL, OPTION_FENCE}, LOCK},
+    {{"after", required_argument, NULL, OPTION_AFTER}, ONCE},
+    {{"count", required_argument, NULL, OPTION_NEEDED}, WAIT},
     /* Abbreviations that scripts may use, and that newer options would make ambiguous. */
     {{"q", no_argument, NULL, 'q'}, RUN},
     {{"qu", no_argument, NULL, 'q'}, RUN},
     {{"s", required_argument, NULL, OPTION_STORE}, ONCE},
-    {{"se", required_argument, NULL, OPTION_SERVER_TIMEOUT}, ALL},
+    {{"se", required_argument, NULL, OPTION_SERVER_TIMEOUT}, LOCKING},
     {{"st", required_argument, NULL, OPTION_STORE}, RUN},
     {{"m", required_argument, NULL, OPTION_MAX_HOLD}, RUN},
     {{"o", required_argument, NULL, OPTION_ON_LOSS}, RUN},
@@ -147,12 +152,13 @@ static const struct {
 #define OPTION_COUNT (sizeof(all_options) / sizeof(all_options[0]))
 
 static const struct {
-    const char *short_options;
+    const char *name, *short_options;
     void (*help)(void);
 } modes[] = {
-    [MODE_RUN] = {"+nw:sxeE:c:qh", help_run},
-    [MODE_ONCE] = {"+nw:E:c:qh", help_once},
-    [MODE_LOCK] = {"nw:sxeE:qh", help_lock},
+    [MODE_RUN] = {"run", "+nw:sxeE:c:qh", help_run},
+    [MODE_ONCE] = {"once", "+nw:E:c:qh", help_once},
+    [MODE_LOCK] = {"lock", "nw:sxeE:qh", help_lock},
+    [MODE_WAIT] = {"wait", "nw:E:qh", help_wait},
 };
 
 static bool invalid_value(const char *option, const char *value, const char *expected)
@@ -293,11 +299,15 @@ static bool parse_once_option(struct run_options *options, int option)
     switch (option) {
     case OPTION_EVERY:
         options->every = optarg;
-        options->begun_ms = clock_epoch_ms();
         return *optarg != '\0' || invalid_value("--every", optarg, "a period such as hour, day, month or 15m");
     case OPTION_PERIOD:
         options->period = optarg;
         return true;
+    case OPTION_AFTER:
+        options->works[options->work_count++] = optarg;
+        return *optarg != '\0' || invalid_value("--after", optarg, "the name of another work");
+    case OPTION_NEEDED:
+        return read_number("--count", 1, INT32_MAX, &options->count);
     case OPTION_FORCE:
         options->force = true;
         return true;
@@ -487,6 +497,14 @@ static const char *excludes_supersede(const struct run_options *options)
     return NULL;
 }
 
+static bool follows_itself(const struct run_options *options)
+{
+    for (size_t i = 0; i < options->work_count && options->mode == MODE_ONCE; i++)
+        if (strcmp(options->works[i], options->name) == 0)
+            return true;
+    return false;
+}
+
 static int check(struct run_options *options)
 {
     if (options->weight > 0 && options->kind != RUN_SEMAPHORE)
@@ -510,6 +528,8 @@ static int check(struct run_options *options)
         return log_usage(options->subcommand, "--supersede excludes %s", excludes_supersede(options));
     if (options->force && options->queue >= 0)
         return log_usage(options->subcommand, "--force waits for a run in progress, so it excludes --queue");
+    if (follows_itself(options))
+        return log_usage(options->subcommand, "--after names the work itself, so the wait would never end");
     warn_of_idle_options(options);
     if (options->mode != MODE_LOCK)
         return check_grace(options);
@@ -518,6 +538,14 @@ static int check(struct run_options *options)
     /* A token never shortens a lease. */
     options->watchdog_ms = options->token_lease_ms < WATCHDOG_MS ? options->token_lease_ms : WATCHDOG_MS;
     return -1;
+}
+
+static int parse_works(struct run_options *options, char **operands)
+{
+    options->name = *operands;
+    while (*operands != NULL)
+        options->works[options->work_count++] = *operands++;
+    return options->name != NULL ? -1 : log_usage("wait", "missing NAME of a work to wait for");
 }
 
 /* Parses the operands: NAME [--] COMMAND..., or NAME [-c SCRIPT] as in flock(1). */
@@ -572,9 +600,13 @@ int options_parse(struct run_options *options, int argc, char **argv)
 {
     *options =
         (struct run_options){.subcommand = argv[0], .wait_ms = HF_FOREVER, .grace_ms = -1, .queue = -1, .sequence = -1};
-    options->mode = strcmp(argv[0], "once") == 0 ? MODE_ONCE : strcmp(argv[0], "lock") == 0 ? MODE_LOCK : MODE_RUN;
+    options->called_ms = clock_epoch_ms();
+    while (strcmp(argv[0], modes[options->mode].name) != 0)
+        options->mode++;
+    if ((options->works = calloc((size_t)argc, sizeof(*options->works))) == NULL)
+        return log_errno("cannot start");
     int code = parse_options(options, argc, argv);
     if (code < 0)
-        code = parse_operands(options, argv + optind);
+        code = (options->mode == MODE_WAIT ? parse_works : parse_operands)(options, argv + optind);
     return code >= 0 ? code : check(options);
 }

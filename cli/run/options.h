@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The command line of `holdfast run`, `once` and `lock`. */
+/* The command line of `holdfast run`, `once`, `lock` and `wait`. */
 #ifndef CLI_OPTIONS_H
 #define CLI_OPTIONS_H
 
@@ -10,7 +10,7 @@
 #include "run/guardian.h"
 #include "run/request.h"
 
-enum run_mode { MODE_RUN, MODE_ONCE, MODE_LOCK };
+enum run_mode { MODE_RUN, MODE_ONCE, MODE_LOCK, MODE_WAIT };
 enum run_kind { RUN_MUTEX, RUN_READER, RUN_WRITER, RUN_SEMAPHORE };
 
 struct run_options {
@@ -54,14 +54,19 @@ struct run_options {
     const char         *zone;
     const char         *period; /* a label */
     int64_t             offset_ms;
-    int64_t             begun_ms; /* with --every: the start of the call, which decides the period */
-    int64_t             keep_ms;  /* 0: the library's default */
+    int64_t             called_ms; /* the start of the call, which decides periods */
+    int64_t             keep_ms;   /* 0: the library's default */
     int64_t             tries;
     const char         *request;
     enum request_source request_source;
     bool                force;
     bool                result;
     bool                no_result;
+
+    /* wait, and once with --after */
+    const char **works; /* allocated */
+    size_t       work_count;
+    int64_t      count; /* 0: all */
 
     /* lock */
     int64_t token_lease_ms; /* its --lease */

@@ -2,6 +2,7 @@
 /* What `holdfast once --every` tells of its period and of the job's records. */
 #include <stdio.h>
 #include <sys/param.h>
+#include <sys/wait.h>
 
 #include "common/clock.h"
 #include "common/log.h"
@@ -22,18 +23,42 @@ hf_period once_period(const struct run *run)
     return period;
 }
 
+static int64_t grace_ms(const hf_period *period)
+{
+    int64_t length_ms = period->end_ms - period->start_ms;
+
+    return length_ms > HOUR_MS ? 48 * HOUR_MS : MAX(length_ms, 60000);
+}
+
+bool periodic_is_too_late(const struct run *run)
+{
+    if (run->options.mode != MODE_ONCE || run->options.every == NULL || run->options.period != NULL)
+        return false;
+    hf_period period = once_period(run);
+    return clock_epoch_ms() >= period.end_ms + grace_ms(&period) / 2;
+}
+
 void periodic_warn_if_old(const struct run *run)
 {
     hf_period period = once_period(run);
-    int64_t   length_ms = period.end_ms - period.start_ms;
-    int64_t   grace_ms = length_ms > HOUR_MS ? 48 * HOUR_MS : MAX(length_ms, 60000);
 
     if (run->options.period == NULL || run->options.force ||
-        clock_epoch_ms() <= MAX(period.end_ms + grace_ms, period.start_ms + run->options.keep_ms))
+        clock_epoch_ms() <= MAX(period.end_ms + grace_ms(&period), period.start_ms + run->options.keep_ms))
         return;
     log_message("warning: %s is older than the marks of %s, so it may have been done before; a longer --keep on "
                 "every call would tell",
                 period.label, run->escaped_name);
+}
+
+/* A command that exits with 0 after it was told to stop has failed because of that signal. */
+void periodic_note_exit(const struct run *run, const struct outcome *outcome)
+{
+    int status = outcome->status;
+
+    if (WIFSIGNALED(status))
+        hf_once_set_exit(run->lock, 0, WTERMSIG(status));
+    else
+        hf_once_set_exit(run->lock, WEXITSTATUS(status), status == 0 ? outcome->stopped_by : 0);
 }
 
 void periodic_await_records(struct run *run, struct outcome *outcome)

@@ -149,6 +149,7 @@ static int execute(struct run *run, struct outcome *outcome)
     log_flush(FLUSH_MS); /* so that the messages so far precede the command's output */
     refresh_lease(run);
     run_supervise(run, outcome);
+    periodic_note_exit(run, outcome);
     await_hook(run);
     if (run->options.mode == MODE_ONCE && !outcome->lost && outcome->status == 0 && outcome->stopped_by == 0)
         return options_code(&run->options, once_complete(run, outcome));
@@ -179,7 +180,7 @@ static int take_turn(struct run *run, struct outcome *outcome)
     if (code < 0)
         code = start_helpers(run);
     if (code < 0)
-        code = run_wait(run, outcome);
+        code = run->options.work_count > 0 ? latch_then_lock(run, outcome) : run_wait(run, outcome);
     code = code < 0 ? execute(run, outcome) : options_code(&run->options, code);
     int write_errno = end_helpers(run);
     if (code == CODE_OK)

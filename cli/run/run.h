@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* State of `holdfast run`, `once` and `lock`, and the steps that run.c and lock.c are made of. */
+/* State of `holdfast run`, `once`, `lock` and `wait`, and the steps that they are made of. */
 #ifndef CLI_RUN_H
 #define CLI_RUN_H
 
@@ -73,6 +73,9 @@ int64_t run_wait_left_ms(const struct run *run);
  * exit code. */
 int run_wait(struct run *run, struct outcome *outcome);
 
+/* latch.c: the same, after the works of --after are done. */
+int latch_then_lock(struct run *run, struct outcome *outcome);
+
 /* wait.c: records that a signal ended the wait, and returns the exit code. */
 int run_ended(const struct run *run, struct outcome *outcome, int ended_by);
 
@@ -85,6 +88,12 @@ hf_period once_period(const struct run *run);
 /* periodic.c: warns of a --period whose mark may have expired; and waits for the job's records, or reports them. */
 void periodic_warn_if_old(const struct run *run);
 void periodic_await_records(struct run *run, struct outcome *outcome);
+
+/* periodic.c: whether an acquire would fail, because the mark of its period may have come and gone. */
+bool periodic_is_too_late(const struct run *run);
+
+/* periodic.c: tells the job's history how the command has ended. */
+void periodic_note_exit(const struct run *run, const struct outcome *outcome);
 
 /* result.c: returns the length of the result. Work that is done is marked even without its output. */
 size_t result_collect(struct run *run);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The start and the end of `run`, `once` and `lock`: signals, the client and the handle. */
+/* The start and the end of `run`, `once`, `lock` and `wait`: signals, the client and the handle. */
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -16,8 +16,9 @@
 #include "run/notify.h"
 #include "run/run.h"
 
-#define DRAIN_MS 1000       /* time to retry a release that the store did not answer */
-#define LONG_DRAIN_MS 10000 /* the same, if the name would stay taken for more than LONG_LEASE_MS */
+#define DRAIN_MS 1000         /* time to retry a release that the store did not answer */
+#define LONG_DRAIN_MS 10000   /* the same, if the name would stay taken for more than LONG_LEASE_MS */
+#define HISTORY_DRAIN_MS 3000 /* far from the store, a run is still being added to its history */
 #define LONG_LEASE_MS 30000
 #define FLUSH_STEP_MS 100 /* interval of signal checks while flushing messages */
 #define RETRY_MIN_MS 250  /* bounds of the backoff between attempts to open the store */
@@ -120,7 +121,8 @@ static int make_lock(struct run *run)
             &run->lock, run->client, options->name,
             HF_ONCE_OPTIONS(.keep_ms = options->keep_ms, .tries = options->tries, .request = run->request.bytes,
                             .request_len = run->request.length, .every = options->every, .zone = options->zone,
-                            .offset_ms = options->offset_ms, .begun_ms = options->begun_ms, .period = options->period),
+                            .offset_ms = options->offset_ms,
+                            .begun_ms = options->every != NULL ? options->called_ms : 0, .period = options->period),
             &lock_options, &err);
     else if (options->kind == RUN_READER)
         status = hf_reader(&run->lock, run->client, options->name, &lock_options, &err);
@@ -160,12 +162,12 @@ int session_open(struct run *run, struct outcome *outcome)
         return log_errno("cannot start");
     if (run->options.probe_file != NULL && (run->probe_fd = probe_file_create(run->options.probe_file)) < 0)
         return CODE_USAGE;
-    if (run->options.mode != MODE_LOCK && !notify_start(run->options.standby))
+    if (run->options.argv != NULL && !notify_start(run->options.standby))
         return log_errno("cannot set up the notifications to systemd");
     code = open_store(run, outcome);
-    if (code < 0)
+    if (code < 0 && run->options.mode != MODE_WAIT)
         code = check_nested(run);
-    if (code < 0)
+    if (code < 0 && run->options.mode != MODE_WAIT)
         code = make_lock(run);
     if (code < 0 && !log_start_thread())
         code = log_errno("cannot start a thread");
@@ -202,6 +204,13 @@ static void await_release(struct run *run)
             return;
 }
 
+static int drain_ms(const struct run *run, const struct outcome *outcome)
+{
+    bool has_run = run->options.every != NULL && run->granted_us != 0 && run->taken_until_ms == 0 && !outcome->lost;
+
+    return outcome->unreachable ? 0 : has_run && !outcome->ended ? HISTORY_DRAIN_MS : DRAIN_MS;
+}
+
 void session_close(struct run *run, const struct outcome *outcome)
 {
     char until[32];
@@ -211,7 +220,7 @@ void session_close(struct run *run, const struct outcome *outcome)
     if (!outcome->ended)
         await_release(run);
     /* hf_close() makes the last attempt to deliver a failed release. */
-    if (hf_close(run->client, outcome->unreachable ? 0 : DRAIN_MS) != HF_OK && run->taken_until_ms > 0)
+    if (hf_close(run->client, drain_ms(run, outcome)) != HF_OK && run->taken_until_ms > 0)
         log_message("%s could not be released: %s; it may stay taken until %s, unless 'holdfast break' frees it",
                     run->escaped_name, run->release_error.text, holder_time(run->taken_until_ms, until, sizeof(until)));
     terminal_close(&run->terminal);
@@ -219,6 +228,7 @@ void session_close(struct run *run, const struct outcome *outcome)
     free(run->escaped_name);
     free(run->store);
     free(run->request.bytes);
+    free(run->options.works);
     flush(run, outcome->ended);
     notify_finish();
     /* A shell aborts its script on Ctrl-C only if the shell received SIGINT too and its child died of it. */

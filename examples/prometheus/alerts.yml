@@ -78,8 +78,8 @@ groups:
         annotations:
           summary: "The job {{ $labels.name }} has had no success for a whole period"
           action: >-
-            Run "holdfast show NAME". If the job is held, it may hang. If its last run is recent, read the job's log.
-            Otherwise repair its timer. If the job is retired, run "holdfast break 'NAME#holdfast-job'".
+            Run "holdfast jobs NAME". If the job is running, it may hang. If its last run is recent, read its log.
+            Otherwise repair its timer. If the job is retired, run "holdfast jobs --forget NAME".
 
       - alert: HoldfastOutputLost
         expr: max by (store, name) (holdfast_job_output_lost) == 1

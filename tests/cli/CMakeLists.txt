@@ -103,13 +103,15 @@ if(NOT HF_SANITIZE AND NOT HF_STATIC)
   list(APPEND records test_wrong_clock.py)
 endif()
 list(TRANSFORM records PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+set(watching ${CMAKE_CURRENT_SOURCE_DIR}/test_jobs.py ${CMAKE_CURRENT_SOURCE_DIR}/test_wait.py)
+hf_test_command(NAME cli-watching COMMAND ${pytest} ${watching} TIMEOUT 240 ENV ${env})
 hf_test_command(NAME cli-records COMMAND ${pytest} ${records} TIMEOUT 240 ENV ${env})
 foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND etcd:HF_TEST_ETCD
               zookeeper:ZOOKEEPER_LIB)
   string(REGEX MATCH "(.*):(.*)" store ${store})
   if(${CMAKE_MATCH_2})
     hf_test_command(NAME cli-records-${CMAKE_MATCH_1}
-                    COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${pytest} ${records}
+                    COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${pytest} ${records} ${watching}
                     TIMEOUT 400 ENV ${env} LONG)
   endif()
 endforeach()

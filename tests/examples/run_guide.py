@@ -10,8 +10,8 @@ lines if it stands alone. systemd units are checked with systemd-analyze. The co
 YAML are run. A block in any other language fails, unless "<!-- not run: REASON -->" precedes it. HF_CASE selects runs
 by name, such as "recipes-redis".
 
-The second form runs recipes.md and once.md on any store. It leaves out the blocks that need a feature which, by the
-table in stores/README.md, the store lacks.
+The second form runs recipes.md, once.md and jobs.md on any store. It leaves out the blocks that need a feature which,
+by the table in stores/README.md, the store lacks.
 
 The test substitutes the host locks.example, the group lockers, the folders in /etc, /usr and /var, and the default
 store. Programs such as "report" only record that they ran. "sleep" is replaced, so that load does not matter:
@@ -35,7 +35,7 @@ HOLDFAST, ROOT, URL = sys.argv[1:4]
 ONLY_RECIPES = sys.argv[4:] == ["recipes"]
 SCHEME = URL.partition(":")[0]
 DOCS = os.path.join(ROOT, "docs")
-PAGES = ["tutorial.md", "recipes.md", "migration.md", "once.md", "operation.md"]
+PAGES = ["tutorial.md", "recipes.md", "migration.md", "once.md", "jobs.md", "operation.md"]
 PROSE_PAGES = ["concepts.md", "guards.md"]  # only their text is checked
 HERE = os.environ.get("HF_TEST_DIR", os.getcwd())
 CASE = os.environ.get("HF_CASE", "")
@@ -44,7 +44,7 @@ TIMEOUT = 60  # seconds per block; generous, for a busy machine
 NOON_ZONE = f"Etc/GMT{time.gmtime().tm_hour - 12:+}"  # no day ends there while the test runs
 
 # The rows of the table of features that say "no" for some store, and the commands that need them.
-FEATURES = {"semaphore": r"--permits", "`once`": r"holdfast\W+once|--sequence", "tokens": r"holdfast lock"}
+FEATURES = {"semaphore": r"--permits", "`once`": r"holdfast\W+(once|jobs)|--sequence", "tokens": r"holdfast lock"}
 
 SLEEP = """#!/bin/sh
 case $1 in
@@ -353,7 +353,7 @@ def main():
     jobs = [(page, on_url) for page in PAGES for on_url in (False, True) if CASE in case_name(page, on_url)]
     if ONLY_RECIPES:
         jobs = [("recipes.md", True)]
-        blocks["recipes.md"] += blocks["once.md"]
+        blocks["recipes.md"] += blocks["once.md"] + blocks["jobs.md"]
         leave_out_unserved(blocks["recipes.md"])
     with concurrent.futures.ThreadPoolExecutor(2 * len(PAGES)) as pool:
         running = [pool.submit(run_page, page, blocks[page], number, on_url)

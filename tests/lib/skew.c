@@ -4,14 +4,17 @@
  * microseconds, which a test may change at any time. Other clocks are not shifted.
  *
  * If $HF_SKEW_SPREAD is set, each process takes a share of the offset, from -1 to 1, by its id.
+ * $HF_SKEW_HOST gives the process another host name.
  */
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
+#include <sys/utsname.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -66,4 +69,14 @@ __attribute__((visibility("default"))) time_t time(time_t *t)
     if (t)
         *t = now;
     return now;
+}
+
+__attribute__((visibility("default"))) int gethostname(char *name, size_t size)
+{
+    const char    *given = getenv("HF_SKEW_HOST");
+    struct utsname host;
+
+    uname(&host);
+    snprintf(name, size, "%s", given != NULL ? given : host.nodename);
+    return 0;
 }

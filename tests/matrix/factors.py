@@ -88,6 +88,7 @@ FLAGS = (
         ("once",),
     ),
     Factor("force", switch("--force"), but("redlock"), ("once",)),
+    Factor("after", switch("--after={input}"), but("redlock"), ("once",)),
     Factor("keep", switch("--keep=20m"), but("redlock"), ("once",)),
     Factor("tries", switch("--tries=3"), but("redlock"), ("once",)),
     Factor("result", {"kept": "", "replayed": "--result", "no": "--no-result"}, but("redlock"), ("once",)),

@@ -74,6 +74,8 @@ class Trial:
         (self.folder / "request").write_text("order")
         for route in self.holders, self.rivals, self.near:
             await route.open()
+        if self.cell.has("after"):
+            await self.command(self.near, "once", "-w60", "--server-timeout=20s", f"{self.name}-input", "true")
 
     def close(self) -> None:
         for client in self.clients:
@@ -107,6 +109,7 @@ class Trial:
             "folder": self.folder,
             "probe": self.folder / f"probe-{len(self.clients)}",
             "request": self.folder / "request",
+            "input": f"{self.name}-input",
             "zone": NOON_ZONE,
         }
         words = (word.format_map(fields) for word in " ".join(cell.texts(FRAME + FLAGS)).split())

@@ -49,6 +49,8 @@ VIEWS = [
     single("hf_list", "hf_list hf_scan", listings("hf_list", "hf_scan"), Busy),
     single("hf_list_marks", "hf_list_marks hf_scan_marks", listings("hf_list_marks", "hf_scan_marks"), Marked, "once"),
     single("hf_list_jobs", "hf_list_jobs", listings("hf_list_jobs"), Marked, "job"),
+    single("hf_list_runs", "hf_list_runs", listings("hf_list_runs"), Marked, "job"),
+    single("jobs", "jobs", view("jobs {name}*", " done "), Marked, "job"),
 ]
 
 COMMANDS = [
@@ -65,6 +67,9 @@ COMMANDS = [
     Row("once-force", "once", job("once --force"), Forced, "once"),
     Row("once-tries", "once", job("once --tries 2", expect=(1, 80)), kind="tries"),
     Row("once-every", "once", job(f"once {DAILY}"), kind="job"),
+    Row("wait", "wait", command("wait -w {wait} {name}"), Marked, "job"),
+    single("wait-in-vain", "wait", command("wait -n {name}", expect=(75,)), Busy, "once"),
+    single("jobs-forget", "jobs", command("jobs --forget {name}"), Marked, "job"),
     Row("lock", "lock", subjects.lock_command, needs="token"),
     single("renew", "renew", command(f"renew --lease {2 * LONG_LEASE} {{scene.token}}"), Renewed, needs="token"),
     Row("unlock", "unlock", command("unlock -w {wait} {scene.token}"), Unlocked, needs="token"),
@@ -93,6 +98,8 @@ FUNCTIONS = [
     Row("hf_once-waiter", "hf_once", acquire, Queue, "once"),
     Row("hf_forget", "hf_forget", subjects.forget, Forced, "once"),
     Row("hf_forget-period", "hf_forget_stoppable", subjects.forget_stoppable, Forced, "job"),
+    single("hf_once_expect", "hf_once_expect", subjects.expect_job, kind="job"),
+    single("hf_latch", "hf_latch_wait hf_latch_wait_start", subjects.wait_for_latch, Marked, "once"),
     single("hf_detach", "hf_detach", subjects.detach, needs="token"),
     single("hf_attach", "hf_attach", subjects.renew_token, Renewed, needs="token"),
     single("hf_break-mark", "hf_break", subjects.break_name, Forced, "once"),
@@ -108,7 +115,7 @@ SEND_NO_REQUEST = """
     hf_client_url hf_dispatch hf_error_is_temporary hf_fd hf_fence hf_guard_file hf_guard_replace hf_guard_schema
     hf_guard_statement hf_left hf_left_at_most hf_lost_fd hf_metrics hf_name hf_once_period hf_parse_duration
     hf_read_store_file hf_result hf_schema hf_schemes hf_stamp hf_stats hf_status_name hf_stop_requested hf_stop_reset
-    hf_client_fifo hf_store_register hf_version
+    hf_client_fifo hf_store_register hf_version hf_latch_new hf_latch_is_done hf_latch_free hf_once_set_exit
 """.split()
 
 ONLY_REPEAT_OTHER_ROWS = ["bench", "serve"]

@@ -5,7 +5,7 @@ import contextlib
 import select
 import threading
 import time
-from ctypes import byref, c_int, c_size_t, c_void_p
+from ctypes import byref, c_char_p, c_int, c_size_t, c_void_p
 
 from library import BUSY, CANCELLED, OK, OK_OR_PENDING, Client, Done, Failed, ScanOptions, ms, options
 from scenes import LONG_LEASE
@@ -14,7 +14,7 @@ from scenes import LONG_LEASE
 def holdfast(trial, line, expect=(0,)):
     wait = trial.wait if "{wait}" in line else 0
     subcommand, _, rest = line.partition(" ")
-    timeout = "--server-timeout" if subcommand in ("run", "once", "lock") else "--timeout"
+    timeout = "--server-timeout" if subcommand in ("run", "once", "lock", "wait") else "--timeout"
     line, start = f"{subcommand} {timeout} {{timeout}} {rest}", time.monotonic()
     try:
         return trial.command(line, trial.relay.url, trial.scene.subject, trial.scene.work, expect)
@@ -209,6 +209,22 @@ def forget(trial, client, lock):
 @program
 def forget_stoppable(trial, client, lock):
     client.call("hf_forget_stoppable", lock, ms(trial.wait), byref(c_int()), wait=trial.wait)
+
+
+@program
+def expect_job(trial, client, lock):
+    client.call("hf_once_expect", lock, wait=10)
+    trial.require(trial.store.rival.listing("hf_list_jobs", trial.name.encode()), "the expected job is not listed")
+
+
+@program
+def wait_for_latch(trial, client, _):
+    done, missing = c_void_p(), c_void_p()
+    for latch, name in (done, trial.name), (missing, f"{trial.name}-missing"):
+        client.call("hf_latch_new", byref(latch), client.pointer, byref(c_char_p(name.encode())), c_size_t(1), None)
+        trial.cleanup.callback(client.plain, "hf_latch_free", latch)
+    trial.require(dispatched(trial, client, "hf_latch_wait_start", missing, ms(0), None) != OK, "the latch has opened")
+    client.call("hf_latch_wait", done, ms(trial.wait), None, wait=trial.wait)
 
 
 @program

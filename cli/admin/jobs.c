@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: MIT */
+/* `holdfast jobs`: lists, checks, expects and forgets periodic jobs. */
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "admin/admin.h"
+#include "admin/cells.h"
+#include "admin/history.h"
+#include "admin/progress.h"
+#include "common/clock.h"
+#include "common/help.h"
+#include "common/holder.h"
+#include "common/log.h"
+#include "common/store.h"
+#include "common/subcommands.h"
+#include "common/text.h"
+
+static const struct table_column columns[] = {
+    {"NAME", TABLE_TEXT}, {"EVERY", TABLE_TEXT},  {"STATE", TABLE_TEXT},  {"LAST SUCCESS", TABLE_TEXT},
+    {"HOST", TABLE_TEXT}, {"TOOK", TABLE_NUMBER}, {"DUE BY", TABLE_TEXT},
+};
+
+static const struct table_column keys[] = {
+    {"name", TABLE_TEXT},
+    {"name_hex", TABLE_TEXT},
+    {"every", TABLE_TEXT},
+    {"state", TABLE_TEXT},
+    {"last_run_period", TABLE_TEXT},
+    {"last_success_period", TABLE_TEXT},
+    {"last_success_ms", TABLE_NUMBER},
+    {"last_success_host", TABLE_TEXT},
+    {"took_ms", TABLE_NUMBER},
+    {"due_ms", TABLE_NUMBER},
+    {"overdue", TABLE_BOOLEAN},
+};
+
+static const char *const states[] = {
+    [HF_JOB_EXPECTED] = "expected", [HF_JOB_RUNNING] = "running",  [HF_JOB_SUCCEEDED] = "done",
+    [HF_JOB_FAILED] = "failed",     [HF_JOB_GAVE_UP] = "given up", [HF_JOB_MISSED] = "missed",
+};
+
+struct listing {
+    const char     *pattern; /* NULL: every job that is reported */
+    bool            json, troubled;
+    int64_t         began_ms, examined;
+    struct table    jobs, runs;
+    struct progress progress;
+};
+
+static char *cell_due(const hf_job *job, bool overdue)
+{
+    char due[40], *text;
+
+    return asprintf(&text, "%s%s", holder_time(job->due_ms, due, sizeof(due)), overdue ? " OVERDUE" : "") < 0 ? NULL
+                                                                                                              : text;
+}
+
+static void add_text_row(struct table *table, const hf_job *job, bool overdue)
+{
+    char *cells[COUNT(columns)] = {
+        cell_text(job->name, job->name_len, false),
+        strdup(job->every),
+        strdup(states[job->state]),
+        job->done.label[0] != '\0' ? cell_time(job->success.since_ms) : strdup("never"),
+        cell_text(job->success.host, strnlen(job->success.host, sizeof(job->success.host)), false),
+        cell_duration(job->took_ms, false),
+        cell_due(job, overdue),
+    };
+
+    table_row(table, cells);
+}
+
+static void add_json_row(struct table *table, const hf_job *job, bool overdue)
+{
+    char *cells[COUNT(keys)] = {
+        cell_text(job->name, job->name_len, true),
+        cell_name_hex(job->name, job->name_len),
+        strdup(job->every),
+        strdup(states[job->state]),
+        cell_text(job->begun.label, strlen(job->begun.label), true),
+        cell_text(job->done.label, strlen(job->done.label), true),
+        cell_positive(job->success.since_ms),
+        cell_text(job->success.host, strnlen(job->success.host, sizeof(job->success.host)), true),
+        cell_duration(job->took_ms, true),
+        cell_number(job->due_ms),
+        cell_number(overdue),
+    };
+
+    table_row(table, cells);
+}
+
+static bool add_job(const hf_job *job, void *arg)
+{
+    struct listing *listing = arg;
+    bool            overdue = job->state == HF_JOB_MISSED || listing->began_ms > job->due_ms;
+    char            name[HF_NAME_MAX + 1];
+
+    progress_show(&listing->progress, "jobs", ++listing->examined);
+    snprintf(name, sizeof(name), "%.*s", (int)job->name_len, job->name);
+    if (listing->pattern != NULL && fnmatch(listing->pattern, name, 0) != 0 && strcmp(listing->pattern, name) != 0)
+        return true;
+    listing->troubled = listing->troubled || overdue || job->state == HF_JOB_GAVE_UP;
+    (listing->json ? add_json_row : add_text_row)(&listing->jobs, job, overdue);
+    return true;
+}
+
+/* The name of a job may look like a pattern, so it counts as both. */
+static int collect(hf_client *client, const char *operand, struct listing *listing, hf_error *err)
+{
+    if (operand != NULL && strpbrk(operand, "*?[\\") != NULL)
+        listing->pattern = operand;
+    int status = hf_list_jobs(client, listing->pattern == NULL ? operand : NULL, add_job, listing, err);
+    return status == HF_OK && operand != NULL ? history_read(&listing->runs, listing->json, client, operand, err)
+                                              : status;
+}
+
+static void log_none(const hf_client *client, const char *operand)
+{
+    char *name = operand != NULL ? text_escape(operand, strlen(operand)) : NULL, *store = store_describe(client);
+
+    log_message("store %s has no periodic job%s%s", store != NULL ? store : "?", name != NULL ? " " : "s",
+                name != NULL ? name : "");
+    free(name);
+    free(store);
+}
+
+static bool print(struct listing *listing)
+{
+    if (listing->json)
+        return table_print_all(&listing->jobs, (struct table *const[]){&listing->runs, NULL});
+    return table_print(&listing->jobs) && (listing->runs.rows == 0 || (puts("") >= 0 && table_print(&listing->runs)));
+}
+
+/* A monitor must not be content with a job that the store does not know. */
+static int report(hf_client *client, const struct admin_options *options, struct listing *listing)
+{
+    hf_error err;
+
+    progress_begin(&listing->progress);
+    int status = collect(client, options->operand, listing, &err);
+    progress_clear(&listing->progress);
+    if (status != HF_OK)
+        return log_error(&err);
+    bool unknown = listing->jobs.rows == 0 && options->operand != NULL;
+    if (listing->jobs.rows == 0 && (listing->runs.rows == 0 || options->check) && !listing->json)
+        log_none(client, options->operand);
+    if (!print(listing))
+        return log_errno("cannot print the jobs");
+    return options->check && (listing->troubled || unknown) ? CODE_OVERDUE : CODE_OK;
+}
+
+static int list(hf_client *client, const struct admin_options *options)
+{
+    bool           json = options->json;
+    struct listing listing = {.json = json, .began_ms = clock_epoch_ms()};
+
+    table_begin(&listing.jobs, "jobs", json ? keys : columns, json ? COUNT(keys) : COUNT(columns), json);
+    history_begin(&listing.runs, json);
+    int code = report(client, options, &listing);
+    table_end(&listing.jobs);
+    table_end(&listing.runs);
+    return code;
+}
+
+static int forget(hf_client *client, const char *job)
+{
+    char     name[HF_NAME_MAX + sizeof(HF_JOB_INFIX)];
+    int64_t  removed;
+    hf_error err;
+
+    snprintf(name, sizeof(name), "%s" HF_JOB_INFIX, job);
+    if (hf_break(client, name, NULL, &removed, &err) != HF_OK)
+        return log_error(&err);
+    if (removed == 0)
+        log_none(client, job);
+    return CODE_OK;
+}
+
+/* A store without marks would list no jobs, but it refuses the handle and says why. */
+static int jobs(hf_client *client, const struct admin_options *options)
+{
+    const hf_once_options *schedule =
+        HF_ONCE_OPTIONS(.every = options->every, .zone = options->zone, .offset_ms = options->offset_ms);
+    hf_lock *job;
+    hf_error err;
+    int      status = hf_once(&job, client, options->operand != NULL ? options->operand : "*", schedule, NULL, &err);
+
+    if (status == HF_OK && options->expect)
+        status = hf_once_expect(job, &err);
+    hf_free(job);
+    if (status != HF_OK)
+        return log_error(&err);
+    if (options->expect)
+        return CODE_OK;
+    return options->forget ? forget(client, options->operand) : list(client, options);
+}
+
+static int check(struct admin_options *options)
+{
+    if (options->expect + options->forget + (options->check || options->json) > 1)
+        return log_usage("jobs", "--expect and --forget exclude each other, --check and --json");
+    if ((options->expect || options->forget) && options->operand == NULL)
+        return log_usage("jobs", "missing NAME of the job");
+    if (options->expect && strchr(options->operand, '*') != NULL)
+        return log_usage("jobs", "--expect takes the name of one job, and no pattern");
+    if (options->expect && options->every == NULL)
+        return log_usage("jobs", "--expect requires the job's schedule, such as --every day");
+    if (!options->expect && (options->every != NULL || options->zone != NULL || options->offset_ms != 0))
+        return log_usage("jobs", "--every, --zone and --offset require --expect");
+    return -1;
+}
+
+int jobs_main(int argc, char **argv)
+{
+    return admin_main(&(struct admin_command){"jCxgezo", help_jobs, check, jobs}, argc, argv);
+}

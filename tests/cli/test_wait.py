@@ -1,0 +1,116 @@
+# SPDX-License-Identifier: MIT
+"""`holdfast wait` and `once --after`, on the store $HF_STORE (default: SQLite)."""
+
+import re
+import signal
+import time
+
+import pytest
+
+from conftest import AWAIT_GO, SHORT_LEASE, TODAY, until
+
+DAY = 86400
+MIDDLE = int(time.time() + DAY / 2) % DAY | 1
+DAILY = ("--every=day", "--zone=UTC", f"--offset={MIDDLE}s")
+HOURLY = ("--every=hour", f"--offset={int(time.time() - 60) % 3600}s")
+
+
+def start_waiting(box, subcommand, *args):
+    with open(box.path("said"), "w") as said:
+        waiter = box.start(subcommand, "--verbose", *args, stderr=said)
+    until(lambda: "missing" in box.read("said"), "the wait has begun")
+    return waiter
+
+
+def test_all_or_some(box):
+    a, b, c = names = [f"{box.name}/{letter}" for letter in "abc"]
+    waiter = start_waiting(box, "wait", *names)
+    assert (box.code("once", a, "true"), box.code("once", b, "false")) == (0, 1)
+    late = box.run("wait", "-w0.1", "--count=2", a, *names)
+    assert late.code == 75 and f"1 of 2 done; missing: {b}, {c}".encode() in late.err
+    assert (box.code("once", b, "true"), box.code("wait", "-n", "--count=2", *names), waiter.poll()) == (0, 0, None)
+    assert (box.code("once", c, "true"), box.wait(waiter)) == (0, 0)
+
+
+@pytest.mark.parametrize("schedule, number", [((), signal.SIGKILL), (TODAY, signal.SIGTERM)])
+def test_the_end_of_the_last_try_ends_the_wait(box, schedule, number):
+    assert box.code("once", *schedule, "--tries=2", box.name, "false") == 1
+    assert box.code("wait", "-n", box.name) == 75
+    last = box.hold(box.name, *schedule, "--tries=2", *SHORT_LEASE, subcommand="once")
+    waiter = start_waiting(box, "once", "--after", box.name, f"{box.name}-report", "touch", "ran")
+    last.send_signal(number)
+    assert box.wait(waiter, timeout=60) == 80 and "has failed all its tries" in box.read("said")
+    assert box.code("wait", "-n", "--count=1", box.name, f"{box.name}-other") == 75
+
+
+def test_each_job_counts_in_its_own_period(box):
+    daily, hourly, plain = (f"{box.name}/{word}" for word in ("daily", "hourly", "plain"))
+    assert box.code("once", *DAILY, "--period=2020-01-01", daily, "true") == 0
+    after = [f"--after={name}" for name in (daily, hourly, plain)]
+    report = start_waiting(box, "once", *TODAY, *after, box.name, "-c", "echo report >>log")
+    assert box.is_free(box.name)
+    assert (box.code("once", *HOURLY, hourly, "true"), box.code("once", plain, "true")) == (0, 0)
+    box.hold(daily, *DAILY, subcommand="once", script=f"{AWAIT_GO}; echo daily >>log")
+    until(lambda: "2 of 3" in box.read("said"), "only one is missing")
+    box.touch("go")
+    assert (box.wait(report), box.lines("log")) == (0, ["daily", "report"])
+    assert [box.code("wait", "-n", *schedule, daily) for schedule in (DAILY, HOURLY)] == [0, 75]
+    assert box.code("wait", "-n", *DAILY, "--period=2020-01-01", daily) == 0
+
+
+@pytest.mark.parametrize("schedule", [(), ("--every=100ms",)])
+def test_neither_an_earlier_nor_a_later_period_counts(box, schedule):
+    assert box.code("once", "--every=100ms", box.name, "true") == 0
+    time.sleep(0.2)
+    waiter = start_waiting(box, "wait", *schedule, box.name)
+    assert box.code("once", "--every=100ms", box.name, "true") == 0
+    time.sleep(0.6)
+    waiter.terminate()
+    assert box.wait(waiter) == 143
+
+
+def test_a_period_that_is_made_up_counts(box):
+    daily, plain = f"{box.name}/daily", f"{box.name}/plain"
+    label = box.run("once", *DAILY, daily, "printenv", "HOLDFAST_PERIOD").out.decode().strip()
+    assert box.code("once", plain, "true") == 0
+    after = ("-n", "--after", daily, "--after", plain, box.name, "true")
+    assert [box.code("once", *DAILY, "--period", period, *after) for period in ("2020-01-01", label)] == [75, 0]
+    assert box.code("once", "--every=year", "--period=2020", *after) == 64
+
+
+def test_a_mark_counts_after_its_expiry_but_not_after_its_removal(box):
+    brief, broken, last = (f"{box.name}/{word}" for word in ("brief", "broken", "last"))
+    waiter = start_waiting(box, "wait", brief, broken, last)
+    assert (box.code("once", "--keep=4", brief, "true"), box.code("once", broken, "true")) == (0, 0)
+    until(lambda: box.code("wait", "-n", brief) == 75, "the mark has expired")
+    assert (box.code("break", "--yes", broken), box.code("once", last, "true")) == (0, 0)
+    until(lambda: f"missing: {broken}\n" in box.read("said"), "only the broken work is missing")
+    assert (box.code("once", broken, "true"), box.wait(waiter)) == (0, 0)
+
+
+def test_work_that_is_done_does_not_wait(box):
+    assert box.code("once", *TODAY, box.name, "true") == 0
+    assert box.code("once", *TODAY, "--after=never", box.name, "false") == 0
+    assert box.code("once", *TODAY, "--after=never", "--force", "-n", box.name, "false") == 75
+    assert box.code("wait", "-n", box.name) == 0
+
+
+def test_lost_output_is_no_input(box):
+    with open("/dev/full", "w") as full:
+        assert box.code("once", *TODAY, box.name, "echo", "rows", stdout=full) == 71
+    waited = box.run("wait", box.name)
+    assert waited.code == 80 and b"lost its output" in waited.err
+    assert box.code("jobs", "--check", box.name) == 82
+
+
+def test_a_thousand_names_cost_two_listings(box):
+    names = [f"{box.name}/{number}" for number in range(1000)]
+    assert box.code("once", names[500], "true") == 0
+    waited = box.run("wait", "-n", *names, env=dict(box.env, HOLDFAST_TRACE="1"))
+    assert waited.code == 75 and b"1 of 1000 done" in waited.err
+    assert re.findall(rb"\b(attempt|release|list)", waited.err) == [b"list"] * 2
+
+
+@pytest.mark.parametrize("args", ["wait", "wait --count=2 a a", "wait --zone=UTC a", "once --after=a a true"])
+def test_wrong_arguments(sandbox, args):
+    assert sandbox.code(*args.split()) == 64
