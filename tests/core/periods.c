@@ -7,8 +7,8 @@
 
 #define MINUTE_MS INT64_C(60000)
 #define PENDING 100
-#define ACQUIRE_REQUESTS 5
-#define COMPLETE_REQUESTS 4
+#define ACQUIRE_REQUESTS 6
+#define COMPLETE_REQUESTS 5
 #define LONG_LEASE HF_OPTIONS(.lease_ms = 60 * MINUTE_MS)
 
 static int  outcome;
@@ -88,6 +88,20 @@ static bool count_mark(const hf_mark *mark, void *count)
     return true;
 }
 
+static bool count_success(const hf_run *run, void *count)
+{
+    *(int *)count += run->state == HF_RUN_SUCCEEDED && run->took_ms >= 0;
+    return true;
+}
+
+static int recorded_successes(void)
+{
+    int count = 0;
+
+    assert_status(HF_OK, hf_list_runs(hooked.other, "n", count_success, &count, NULL));
+    return count;
+}
+
 static void arm_fault(int number)
 {
     next_minute();
@@ -111,6 +125,7 @@ static void any_request_or_reply_may_be_lost(void **state)
         assert_true(until_fault < 0);
         assert_status(HF_DONE, run_elsewhere());
         assert_int_equal(due_in_ms(), 2 * MINUTE_MS - 4000);
+        assert_int_equal(recorded_successes(), fault < HF_RUNS_MAX ? fault + 1 : HF_RUNS_MAX);
         must_hold(hooked.other, NULL, 0, 0);
     }
     hf_free(lock);
@@ -168,7 +183,8 @@ static void a_distant_store_gets_the_records_later(void **state)
     must_hold(hooked.other, NULL, 0, 0);
     int marks = 0;
     assert_status(HF_OK, hf_list_marks(hooked.other, NULL, count_mark, &marks, NULL));
-    assert_int_equal(marks, 3);
+    assert_int_equal(marks, 4);
+    assert_int_equal(recorded_successes(), 1);
     assert_status(HF_DONE, run_elsewhere());
     hf_free(lock);
 }
@@ -354,7 +370,7 @@ static void marks_expire_and_the_last_success_stays(void **state)
         assert_status(HF_OK, run_elsewhere());
     }
     assert_status(HF_OK, hf_list_marks(hooked.other, NULL, count_mark, &marks, NULL));
-    assert_int_equal(marks, 4); /* two periods and two records */
+    assert_int_equal(marks, 28); /* two periods, two records and the history */
     hooked_pass(50000 * MINUTE_MS);
     assert_int_equal(due_in_ms(), -49998 * MINUTE_MS);
 }
