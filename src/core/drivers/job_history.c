@@ -18,6 +18,7 @@ typedef struct ring {
     hf__series       *series;
     const char       *job;
     bool              other;
+    hf__job_record    counter;
     hf__history_entry entries[HF_HISTORY_RING + 1]; /* the newest first */
     size_t            count, reported;
 } ring;
@@ -111,16 +112,15 @@ static int newest_first(const void *a, const void *b)
 
 static void read_ring(ring *r, const char *counter)
 {
-    hf__job_record record;
-    int64_t        last;
+    int64_t last;
 
-    if (!hf__series_record(r->series, r->job, counter, &record))
+    if (!hf__series_record(r->series, r->job, counter, &r->counter))
         return;
-    last = record.mark.tries;
+    last = r->counter.mark.tries;
     for (int64_t number = last; number > 0 && last - number < HF_HISTORY_RING; number--)
         add_entry(r, number, last);
     if (r->count == 0 || r->entries[0].number != last)
-        add_from_record(r, &record);
+        add_from_record(r, &r->counter);
     qsort(r->entries, r->count, sizeof r->entries[0], newest_first);
 }
 
