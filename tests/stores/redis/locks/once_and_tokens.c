@@ -172,7 +172,7 @@ static void a_try_is_taken_back_although_no_reply_arrives(void **state)
     redis_do(server, "SCRIPT FLUSH");
     must_acquire(loads, HF_NOWAIT);
     int rule =
-        proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = "*3\r\n:1\r\n"});
+        proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = "*4\r\n:1\r\n"});
     proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = "NOSCRIPT"});
     assert_status(HF_EUNREACHABLE, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
     assert_true(proxy_await(server_proxy, rule, 1, SOON_MS));

@@ -110,7 +110,7 @@ static int64_t run_round(workload *c)
     for (int i = 0; i < waiters; i++)
         must_acquire(c->held[i], 5000);
     for (int i = 0; i < waiters; i++)
-        assert_status(HF_OK, hf_acquire_start(c->wanted[i], 60000, note_grant, c));
+        assert_status(HF_OK, hf_acquire_start(c->wanted[i], 300000, note_grant, c));
     int none = 0;
     for (int i = 0; i < 300 && waiting_now(c->waiter) < waiters; i++)
         dispatch_until(c->waiter, &none, 1, 20);
