@@ -151,7 +151,7 @@ if KIND in ("mysql", "postgresql"):
             filled.output("show", "idle")
             before, left = left, database.query("SELECT COUNT(*) FROM holdfast_mark")
             in_vain += left == before
-            assert in_vain < 50  # on a busy machine, that is common
+            assert in_vain < 5
 
 
 if KIND == "zookeeper":
