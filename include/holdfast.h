@@ -576,6 +576,10 @@ HF_API int64_t hf_result(hf_lock *lock, void *buffer, size_t size);
 HF_API int hf_forget(hf_lock *lock, int64_t wait_ms, hf_error *err);
 HF_API int hf_forget_stoppable(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_error *err);
 
+/* Like hf_forget_stoppable(), but the handle keeps the name until its next acquire or hf_free(). So that acquire gets
+ * the run, and no waiter does. A store without HF_CAP_FORGET keeps nothing. */
+HF_API int hf_force(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_error *err);
+
 /*
  * With `every` (100 ms to 360 days, or a year), the work is a job that is done once in each period of the calendar.
  *

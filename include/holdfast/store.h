@@ -104,7 +104,7 @@
  *     break of all grants reads them and the mark first. Once it has sent a removal, it chooses no others.
  *  30 With HF_CAP_FORGET, a break with `forgets` has the caller's grant of a mutex in claim_hex. It removes no claim,
  *     and only a mark that the name had during that grant. verdict.found says whether the grant still held. The core
- *     may repeat the request.
+ *     may repeat the request. It may then give that claim `once`, and repeat its attempt.
  *
  *  A server may refuse for a while. One that is loading, read-only or out of connections counts as HF_EUNREACHABLE.
  *
