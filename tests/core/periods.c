@@ -457,6 +457,39 @@ static void a_shorter_period_is_due_sooner(void **state)
     hf_free(lock);
 }
 
+static void do_work(const char *name, const hf_once_options *options)
+{
+    hf_lock *lock;
+
+    assert_status(HF_OK, hf_once(&lock, hooked.other, name, options, NULL, NULL));
+    must_acquire(lock, HF_NOWAIT);
+    assert_status(HF_OK, hf_complete(lock, NULL, 0, NULL));
+    hf_free(lock);
+}
+
+static void fail_marks_of_works(hf_request *request)
+{
+    (request->name[0] == '#' ? hooked_execute : fail_all)(request);
+}
+
+static void a_latch_keeps_a_mark_that_expires_during_an_outage(void **state)
+{
+    (void)state;
+    const char *names[] = {"brief", "late"};
+    hf_latch   *latch;
+
+    assert_status(HF_OK, hf_latch_new(&latch, hooked.client, names, 2, NULL, NULL));
+    do_work("brief", HF_ONCE_OPTIONS(.keep_ms = MINUTE_MS));
+    assert_status(HF_BUSY, hf_latch_wait(latch, HF_NOWAIT, NULL, NULL));
+    hooked.hook = fail_marks_of_works;
+    assert_status(HF_EUNREACHABLE, hf_latch_wait(latch, HF_NOWAIT, NULL, NULL));
+    hooked_pass(2 * MINUTE_MS);
+    hooked.hook = hooked_execute;
+    do_work("late", NULL);
+    assert_status(HF_OK, hf_latch_wait(latch, HF_NOWAIT, NULL, NULL));
+    hf_latch_free(latch);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -476,6 +509,7 @@ int main(void)
         HOOKED_TEST(a_slow_run_is_not_a_missed_period),
         HOOKED_TEST(a_record_is_retried_and_then_counted_as_missing),
         HOOKED_TEST(a_shorter_period_is_due_sooner),
+        HOOKED_TEST(a_latch_keeps_a_mark_that_expires_during_an_outage),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

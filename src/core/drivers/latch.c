@@ -68,12 +68,15 @@ static void on_mark(const hf_mark *mark, void *arg)
     hf__work *work = arg;
 
     work->record[0] = '\0';
+    work->seen = true;
     work->last = mark->holder;
     work->expiry_us = hf__after_ms(hf__now_us(), MAX(mark->holder.left_ms - EXPIRY_MARGIN_MS, 0));
     if (mark->done)
         work->state = hf__has_lost_output(mark->holder.note) ? HF__WORK_LOST_OUTPUT : HF__WORK_DONE;
     else if (hf__mark_has_no_try_left(mark))
         work->state = work->idle ? HF__WORK_GAVE_UP : HF__WORK_LAST_TRY;
+    else
+        work->state = HF__WORK_MISSING;
 }
 
 static void on_holder(void *work)
@@ -108,13 +111,15 @@ static const char *choose_record(hf__work *work)
 }
 
 /* A mark that expires still counts. One that is removed does not, since its work is to run again. */
+static bool is_done_for_good(const hf__work *work)
+{
+    return work->state == HF__WORK_DONE && hf__now_us() >= work->expiry_us;
+}
+
 static const char *choose_unexpired(hf__work *work)
 {
-    if (work->state == HF__WORK_DONE && hf__now_us() >= work->expiry_us)
-        return "";
-    work->state = HF__WORK_MISSING;
-    work->idle = false;
-    return work->mark;
+    work->seen = work->idle = false;
+    return is_done_for_good(work) ? "" : work->mark;
 }
 
 static const char *choose_last_try(hf__work *work)
@@ -137,6 +142,17 @@ static int run_survey(hf_latch *latch, hf__survey *survey, choose_fn *choose, hf
         count += latch->items[count].name[0] != '\0';
     }
     return hf__survey_run(survey, latch->items, count, err);
+}
+
+/* Only a survey that succeeds shows that a mark is gone. */
+static int read_marks(hf_latch *latch, hf_error *err)
+{
+    int status = run_survey(latch, &latch->marks, choose_unexpired, err);
+
+    for (hf__work *work = latch->works; status == HF_OK && work < latch->works + latch->count; work++)
+        if (!work->seen && !is_done_for_good(work))
+            work->state = HF__WORK_MISSING;
+    return status;
 }
 
 static size_t count_of(const hf_latch *latch, int state)
@@ -199,7 +215,7 @@ static int tick(hf_latch *latch, hf_error *err)
     int status = run_survey(latch, &latch->records, choose_record, err);
 
     if (status == HF_OK || (status == HF_EREFUSED && !hf_error_is_temporary(err)))
-        status = run_survey(latch, &latch->marks, choose_unexpired, err);
+        status = read_marks(latch, err);
     if (status == HF_OK && depends_on(latch, HF__WORK_LAST_TRY) &&
         hf__now_us() >= MIN(latch->holders_due_us, latch->until_us))
         status = find_given_up(latch, err);

@@ -23,6 +23,7 @@ typedef struct hf__work {
     char     *record; /* the name of its record as a job; empty once `mark` is settled */
     int64_t   begun_ms;
     int       state;     /* enum hf__work_state */
+    bool      seen;      /* the last survey of all marks has found its mark */
     bool      idle;      /* it had no holder after its last try had begun */
     int64_t   expiry_us; /* of its mark, at the earliest */
     hf_holder last;      /* of its mark */
