@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Jobs beside lost requests, pauses, cancels and the passing of periods. */
 #include <string.h>
+#include <time.h>
 
 #include "base/time/clock.h"
 #include "hooked_store.h"
@@ -490,6 +491,33 @@ static void a_latch_keeps_a_mark_that_expires_during_an_outage(void **state)
     hf_latch_free(latch);
 }
 
+/* Does the period that is this many minutes away. */
+static void do_named_minute(int minutes)
+{
+    time_t    at = (time_t)((hf__wall_us() / HF_US_PER_MS + minutes * MINUTE_MS) / 1000);
+    struct tm utc;
+    char      label[32];
+
+    strftime(label, sizeof label, "%Y-%m-%dT%H:%MZ", gmtime_r(&at, &utc));
+    do_work("n", HF_ONCE_OPTIONS(.every = "minute", .period = label));
+}
+
+static void a_period_that_was_done_in_advance_is_not_missed(void **state)
+{
+    (void)state;
+    next_minute();
+    assert_status(HF_OK, run_elsewhere());
+    for (int minute = 1; minute <= 5; minute++)
+        do_named_minute(minute);
+    hooked_pass(MINUTE_MS / 2);
+    for (int minute = 1; minute <= 7; minute++) {
+        hooked_pass(MINUTE_MS);
+        assert_int_equal(due_in_ms() > 0, minute <= 6);
+    }
+    do_named_minute(-1);
+    assert_true(due_in_ms() < 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -510,6 +538,7 @@ int main(void)
         HOOKED_TEST(a_record_is_retried_and_then_counted_as_missing),
         HOOKED_TEST(a_shorter_period_is_due_sooner),
         HOOKED_TEST(a_latch_keeps_a_mark_that_expires_during_an_outage),
+        HOOKED_TEST(a_period_that_was_done_in_advance_is_not_missed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

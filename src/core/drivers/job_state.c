@@ -103,9 +103,45 @@ static int64_t due_ms(const hf_job *job, const hf__job_records *records)
         ms = begun->mark.tries > 1 ? begun->times.start_ms : begun->times.end_ms;
     if (!done->found && expected->found && expected->times.next_end_ms < ms)
         ms = expected->times.next_end_ms;
-    if (ms > begun->times.start_ms && ms <= begun->times.end_ms && job->state == HF_JOB_RUNNING)
-        return begun->times.next_end_ms; /* a run may outlast its period */
     return ms;
+}
+
+/* A period that is made up afterwards was missed all the same. */
+static bool was_done_in_time(hf__series *s, const hf_job *job, const hf__period *period)
+{
+    hf_period described;
+    hf_mark   mark;
+
+    hf__job_describe_period(&described, job->name, period);
+    mark = hf__series_mark(s, described.name);
+    return mark.done && mark.holder.since_ms < period->end_ms && !hf__has_lost_output(mark.holder.note);
+}
+
+/* A period that was done in advance has only its mark. Just the one at at_ms and the one before it can help the job. */
+static void count_advance_runs(hf__series *s, hf_job *job, int64_t at_ms)
+{
+    hf__job_record other;
+    hf__period     period;
+
+    if (!hf__series_record(s, job->name, HF_HISTORY_OTHER, &other) || strcmp(other.period.every, job->every) != 0)
+        return;
+    for (int i = 0; i < 2 && hf__job_estimate_period(&period, &other.period, at_ms); i++) {
+        if (period.next_end_ms > job->due_ms && was_done_in_time(s, job, &period))
+            job->due_ms = period.next_end_ms;
+        at_ms = period.start_ms - 1;
+    }
+}
+
+static void postpone(hf__series *s, hf_job *job, const hf__job_times *begun, int64_t now_ms)
+{
+    bool runs = job->state == HF_JOB_RUNNING;
+
+    if (now_ms > job->due_ms && s->status == HF_OK) {
+        count_advance_runs(s, job, runs ? (begun->start_ms + begun->end_ms) / 2 : now_ms);
+        hf__series_ignore_refusal(s);
+    }
+    if (runs && job->due_ms > begun->start_ms && job->due_ms <= begun->end_ms)
+        job->due_ms = begun->next_end_ms; /* a run may outlast its period */
 }
 
 static void note_skew(hf_job *job, const hf__job_record *written)
@@ -155,6 +191,7 @@ void hf__job_describe(hf__series *s, hf_job *job, hf__job_records *records)
             describe_success(job, last, &records->done);
         job->due_ms = due_ms(job, records);
     }
+    postpone(s, job, &last->times, now_ms);
     if (job->state != HF_JOB_RUNNING && now_ms > last->times.end_ms)
         job->state = state_after_period(job, records, now_ms);
 }

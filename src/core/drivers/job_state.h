@@ -9,7 +9,7 @@ typedef struct hf__job_records {
     hf__job_record begun, done, expected;
 } hf__job_records;
 
-/* Fills a job that has only its name. It sends no request if the last run has recorded its success. */
+/* Fills a job that has only its name. It sends no request for a recorded success that is not overdue. */
 void hf__job_describe(hf__series *s, hf_job *job, hf__job_records *records);
 
 #endif
