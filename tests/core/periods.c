@@ -518,6 +518,44 @@ static void a_period_that_was_done_in_advance_is_not_missed(void **state)
     assert_true(due_in_ms() < 0);
 }
 
+static void lose_ends_of_runs(hf_request *request)
+{
+    bool is_end = request->verb == HF_VERB_RELEASE && request->note != NULL &&
+                  strncmp(request->claim->name, HF_JOB_INFIX ".", strlen(HF_JOB_INFIX ".")) == 0;
+
+    if (is_end)
+        request->note = NULL;
+    hooked_execute(request);
+}
+
+static bool add_state(const hf_run *run, void *digits)
+{
+    *(int *)digits = *(int *)digits * 10 + run->state;
+    return true;
+}
+
+/* All runs have the same host and process, as in a container. */
+static void a_success_without_a_recorded_end_has_not_died(void **state)
+{
+    (void)state;
+    hf_lock *lock;
+    int      states = 0;
+
+    next_minute();
+    hooked.hook = lose_ends_of_runs;
+    assert_status(HF_OK, hf_once(&lock, hooked.client, "n", HF_ONCE_OPTIONS(.every = "minute"), NULL, NULL));
+    for (int run = 1; run <= 2; run++) {
+        must_acquire(lock, HF_NOWAIT);
+        assert_status(HF_OK, run == 1 ? hf_release(lock, NULL) : hf_complete(lock, NULL, 0, NULL));
+        hooked_pass(5000);
+    }
+    next_minute();
+    assert_status(HF_OK, run_elsewhere());
+    assert_status(HF_OK, hf_list_runs(hooked.other, "n", add_state, &states, NULL));
+    assert_int_equal(states, HF_RUN_SUCCEEDED * 110 + HF_RUN_DIED);
+    hf_free(lock);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -539,6 +577,7 @@ int main(void)
         HOOKED_TEST(a_shorter_period_is_due_sooner),
         HOOKED_TEST(a_latch_keeps_a_mark_that_expires_during_an_outage),
         HOOKED_TEST(a_period_that_was_done_in_advance_is_not_missed),
+        HOOKED_TEST(a_success_without_a_recorded_end_has_not_died),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -58,7 +58,7 @@ static bool has_succeeded(const ring *r, const hf__history_entry *entry)
            strcmp(done.period.label, period.label) == 0;
 }
 
-/* Only the last run is judged by its process, because each run in a container may have the same host and id. */
+/* Only the last run can be the holder, although each run in a container may have the same host and id. */
 static void judge_last(const ring *r, hf__history_entry *entry, int otherwise)
 {
     int64_t           asked_us = hf__now_us();
@@ -71,7 +71,7 @@ static void judge_last(const ring *r, hf__history_entry *entry, int otherwise)
     if (read_entry(r, entry->number, &again) && again.number == entry->number && again.run.state != HF_RUN_RUNNING)
         *entry = again;
     else
-        entry->run.state = has_succeeded(r, entry) ? HF_RUN_SUCCEEDED : otherwise;
+        entry->run.state = otherwise;
 }
 
 /* An earlier client writes only the record. */
@@ -87,6 +87,8 @@ static void add_from_record(ring *r, const hf__job_record *record)
     memcpy(entry->run.period, record->period.label, sizeof entry->run.period);
     memcpy(entry->every, record->period.every, sizeof entry->every);
     judge_last(r, entry, HF_RUN_FAILED);
+    if (entry->run.state == HF_RUN_FAILED && has_succeeded(r, entry))
+        entry->run.state = HF_RUN_SUCCEEDED;
 }
 
 /* A higher number is that of a run which has begun meanwhile, or is left from a job that was forgotten. */
@@ -124,32 +126,47 @@ static void read_ring(ring *r, const char *counter)
     qsort(r->entries, r->count, sizeof r->entries[0], newest_first);
 }
 
-static const hf_run *peek(ring *r)
+static hf__history_entry *peek(ring *r)
 {
     while (r->reported < r->count && r->entries[r->reported].run.state == HF_RUN_UNUSED)
         r->reported++;
-    return r->reported < r->count ? &r->entries[r->reported].run : NULL;
+    return r->reported < r->count ? &r->entries[r->reported] : NULL;
 }
 
-static const hf_run *take_newest(ring *a, ring *b)
+static hf__history_entry *take_newest(ring *a, ring *b)
 {
-    const hf_run *of_a = peek(a), *of_b = peek(b);
-    bool          takes_a = of_b == NULL || (of_a != NULL && of_a->start_ms >= of_b->start_ms);
+    hf__history_entry *of_a = peek(a), *of_b = peek(b);
+    bool               takes_a = of_b == NULL || (of_a != NULL && of_a->run.start_ms >= of_b->run.start_ms);
 
     (takes_a ? a : b)->reported++;
     return takes_a ? of_a : of_b;
+}
+
+/* A period's success belongs to its last run, even if an earlier one had the same host and id. */
+static bool was_repeated(const hf_run *run, const hf_run *const newer[], int count)
+{
+    for (int i = 0; i < count; i++)
+        if (strcmp(newer[i]->period, run->period) == 0)
+            return true;
+    return false;
 }
 
 int hf__job_history(hf_client *client, const char *job, hf_run_fn *each, void *arg, hf_error *err)
 {
     hf__series s = {.client = client};
     ring       current = {.series = &s, .job = job}, other = {.series = &s, .job = job, .other = true};
+    const hf_run *newer[HF_RUNS_MAX];
 
     read_ring(&current, HF_JOB_BEGUN);
     read_ring(&other, HF_HISTORY_OTHER);
     for (int i = 0; i < HF_RUNS_MAX && s.status == HF_OK; i++) {
-        const hf_run *run = take_newest(&current, &other);
-        if (run == NULL || !each(run, arg))
+        hf__history_entry *entry = take_newest(&current, &other);
+        if (entry == NULL)
+            break;
+        if (entry->run.state == HF_RUN_DIED && !was_repeated(&entry->run, newer, i) && has_succeeded(&current, entry))
+            entry->run.state = HF_RUN_SUCCEEDED;
+        newer[i] = &entry->run;
+        if (s.status != HF_OK || !each(&entry->run, arg))
             break;
     }
     return hf__series_end(&s, err);
