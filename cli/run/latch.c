@@ -38,7 +38,7 @@ static void step(struct latch *latch)
 {
     struct run   *run = latch->run;
     struct pollfd fds[] = {{hf_fd(run->client), POLLIN, 0}, {run->signals.fd, POLLIN, 0}};
-    int64_t       wait_ms = MIN(run_wait_left_ms(run), STEP_MS);
+    int64_t       wait_ms = run->granted_us != 0 ? HF_NOWAIT : MIN(run_wait_left_ms(run), STEP_MS);
 
     latch->done =
         fds[0].fd < 0 || hf_latch_wait_start(latch->handle, wait_ms, &latch->stop, on_step_done, latch) != HF_OK;
@@ -110,6 +110,14 @@ static hf_latch_options options_of(const struct run_options *options)
     return latch;
 }
 
+static void give_lock_back(struct run *run)
+{
+    if (run->granted_us != 0)
+        hf_release(run->lock, NULL);
+    run->granted_us = 0;
+}
+
+/* A caller that has the lock keeps it only if it need not wait. */
 static int wait_for_works(struct run *run, struct outcome *outcome)
 {
     hf_latch_options options = options_of(&run->options);
@@ -118,24 +126,26 @@ static int wait_for_works(struct run *run, struct outcome *outcome)
     if (hf_latch_new(&latch.handle, run->client, run->options.works, run->options.work_count, &options, &latch.last) !=
         HF_OK)
         return log_error(&latch.last);
-    for (step(&latch); goes_on(&latch); step(&latch))
+    for (step(&latch); goes_on(&latch); step(&latch)) {
+        give_lock_back(run);
         show(&latch);
+    }
     hf_latch_free(latch.handle);
     return report(&latch, outcome);
 }
 
-static bool note_done(const hf_mark *mark, void *done)
+static bool copy_mark(const hf_mark *mark, void *copy)
 {
-    *(bool *)done = mark->done && mark->holder.left_ms > EXPIRY_MARGIN_MS && !lost_output(&mark->holder);
+    *(hf_mark *)copy = *mark;
     return false;
 }
 
-static bool is_done(const struct run *run, const char *name)
+static bool is_done(const struct run *run, const char *name, bool needs_output)
 {
-    bool done = false;
+    hf_mark mark = {0};
 
-    hf_list_marks(run->client, name, note_done, &done, NULL);
-    return done;
+    hf_list_marks(run->client, name, copy_mark, &mark, NULL);
+    return mark.done && mark.holder.left_ms > EXPIRY_MARGIN_MS && !(needs_output && lost_output(&mark.holder));
 }
 
 static bool copy_job(const hf_job *job, void *copy)
@@ -158,7 +168,7 @@ static int choose_works_of_period(struct run *run, const hf_period *period)
             return log_usage("once",
                              "a job of --after runs every %s, so it has no period %s; use 'holdfast wait' for it",
                              job.every, period->label);
-        if (status != HF_OK || job.name_len > 0 || !is_done(run, options->works[i]))
+        if (status != HF_OK || job.name_len > 0 || !is_done(run, options->works[i], true))
             options->works[kept++] = options->works[i];
     }
     options->work_count = kept;
@@ -166,22 +176,20 @@ static int choose_works_of_period(struct run *run, const hf_period *period)
 }
 
 /* Work that is done need not wait, and the marks of its inputs may have expired. If its own mark is removed at that
- * moment, it gives the lock back. */
+ * moment, it gets the lock before it has looked at them. */
 int latch_then_lock(struct run *run, struct outcome *outcome)
 {
     hf_period period = once_period(run);
     int       code;
 
-    if (!run->options.force && is_done(run, period.name)) {
-        if ((code = run_wait(run, outcome)) >= 0)
-            return code;
-        hf_release(run->lock, NULL);
-        run->granted_us = 0;
-    }
+    if (!run->options.force && is_done(run, period.name, false) && (code = run_wait(run, outcome)) >= 0)
+        return code;
     code = run->options.period != NULL ? choose_works_of_period(run, &period) : -1;
     if (code < 0 && run->options.work_count > 0)
         code = wait_for_works(run, outcome);
-    return code < 0 ? run_wait(run, outcome) : code;
+    if (code >= 0)
+        give_lock_back(run);
+    return code < 0 && run->granted_us == 0 ? run_wait(run, outcome) : code;
 }
 
 int wait_main(int argc, char **argv)

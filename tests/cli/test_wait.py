@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: MIT
 """`holdfast wait` and `once --after`, on the store $HF_STORE (default: SQLite)."""
 
+import contextlib
+import os
 import re
 import signal
+import sqlite3
 import time
 
 import pytest
@@ -101,6 +104,21 @@ def test_lost_output_is_no_input(box):
     waited = box.run("wait", box.name)
     assert waited.code == 80 and b"lost its output" in waited.err
     assert box.code("jobs", "--check", box.name) == 82
+    assert box.code("once", *TODAY, "-n", "--after=never", box.name, "true") == 81
+
+
+@pytest.mark.parametrize("work, code", [("input", 0), ("never", 75)])
+def test_its_own_mark_is_removed_after_it_was_read(sandbox, work, code):
+    assert [sandbox.code("once", name, "true") for name in ("input", "report")] == [0, 0]
+    report = ("once", "--tries=1", "--server-timeout=60", "-n", "--after", work, "report", "touch", "ran")
+    with contextlib.closing(sqlite3.connect(sandbox.path("locks.db"), isolation_level=None)) as db:
+        db.execute("BEGIN IMMEDIATE")
+        db.execute("DELETE FROM holdfast_mark WHERE name = ?", [b"report"])
+        with open(sandbox.path("said"), "w") as said:
+            caller = sandbox.start(*report, stderr=said, env=dict(sandbox.env, HOLDFAST_TRACE="1"))
+        until(lambda: re.search(r"list\S*marks", sandbox.read("said")), "the mark was read")
+        db.execute("COMMIT")
+    assert (sandbox.wait(caller), os.path.exists(sandbox.path("ran"))) == (code, code == 0)
 
 
 def test_a_thousand_names_cost_two_listings(box):
