@@ -198,7 +198,7 @@ void help_jobs(void)
         "\n"
         "      --check       exit with 82 if a job is overdue or given up, or if none matches PATTERN or NAME\n"
         "      --json        print JSON\n"
-        "      --expect      make the job NAME known before its first run; it is due by the end of the next period\n"
+        "      --expect      announce the job NAME, or its new --every; it is due by the end of the next period\n"
         "      --every PERIOD, --zone ZONE, --offset TIME\n"
         "                    with --expect: the job's schedule, as for 'once'\n"
         "      --forget      forget the retired job NAME and its history; periods that are done stay done\n"

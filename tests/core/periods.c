@@ -556,6 +556,34 @@ static void a_success_without_a_recorded_end_has_not_died(void **state)
     hf_free(lock);
 }
 
+static void expect(const char *every)
+{
+    hf_lock *lock;
+
+    hooked_pass(1000);
+    assert_status(HF_OK, hf_once(&lock, hooked.other, "n", HF_ONCE_OPTIONS(.every = every), NULL, NULL));
+    assert_status(HF_OK, hf_once_expect(lock, NULL));
+    hf_free(lock);
+}
+
+static void a_new_length_counts_once_it_is_expected(void **state)
+{
+    (void)state;
+    for (int round = 1; round <= 2; round++) {
+        hooked_pass(180 * MINUTE_MS);
+        next_minute();
+        do_work("n", HF_ONCE_OPTIONS(.every = "hour"));
+        assert_true(due_in_ms() > 60 * MINUTE_MS);
+        expect("minute");
+        assert_int_equal(due_in_ms(), 2 * MINUTE_MS - 1000);
+        hooked_pass(2 * MINUTE_MS);
+        expect("minute");
+        assert_int_equal(due_in_ms(), -2000);
+    }
+    expect("hour");
+    assert_true(due_in_ms() > 50 * MINUTE_MS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -578,6 +606,7 @@ int main(void)
         HOOKED_TEST(a_latch_keeps_a_mark_that_expires_during_an_outage),
         HOOKED_TEST(a_period_that_was_done_in_advance_is_not_missed),
         HOOKED_TEST(a_success_without_a_recorded_end_has_not_died),
+        HOOKED_TEST(a_new_length_counts_once_it_is_expected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

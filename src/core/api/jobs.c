@@ -7,7 +7,7 @@
 #include "core/client/client.h"
 #include "core/client/lock.h"
 #include "core/client/once.h"
-#include "core/drivers/series.h"
+#include "core/drivers/job_state.h"
 
 int hf_once_set_exit(hf_lock *lock, int code, int signal_number)
 {
@@ -45,6 +45,17 @@ static int write_expected(const hf_lock *job, const hf__period *period, hf_error
     return status;
 }
 
+/* A repeated call keeps the period of the first, unless the job has since run with periods of another length. */
+static bool is_still_expected(hf__series *s, const char *job, const hf__period *period, hf__job_record *earlier)
+{
+    hf__job_record begun;
+
+    if (!hf__series_record(s, job, HF_JOB_AWAITED, earlier) || strcmp(earlier->period.every, period->every) != 0)
+        return false;
+    return !hf__series_record(s, job, HF_JOB_BEGUN, &begun) || hf__job_awaits_change(earlier, &begun) ||
+           strcmp(begun.period.every, period->every) == 0;
+}
+
 int hf_once_expect(hf_lock *lock, hf_error *err)
 {
     hf__series     s;
@@ -58,7 +69,7 @@ int hf_once_expect(hf_lock *lock, hf_error *err)
         return hf__fail(err, HF_EINVALID, "only a periodic job can be expected; give `every`");
     s = (hf__series){.client = lock->client};
     period = hf__lock_period(lock);
-    if (hf__series_record(&s, lock->name, HF_JOB_AWAITED, &earlier) && strcmp(earlier.period.every, period.every) == 0)
+    if (is_still_expected(&s, lock->name, &period, &earlier))
         period = hf__job_period(lock->calendar, (earlier.times.start_ms + earlier.times.end_ms) / 2);
     return s.status == HF_OK ? write_expected(lock, &period, err) : hf__series_end(&s, err);
 }

@@ -115,7 +115,7 @@ static void list_one(hf__series *s, const char *name, hf_job_fn *each, void *arg
 
     if (hf__series_record(s, name, HF_JOB_BEGUN, &records.begun))
         hf__series_record(s, name, HF_JOB_DONE, &records.done);
-    if (s->status == HF_OK && !records.done.found) {
+    if (s->status == HF_OK) {
         hf__series_record(s, name, HF_JOB_AWAITED, &records.expected);
         hf__series_ignore_refusal(s);
     }

@@ -84,6 +84,12 @@ static int state_of_last_run(hf__series *s, const hf_job *job, const hf__job_rec
     return state == HF_JOB_FAILED && is_of_same_run(done, begun) ? HF_JOB_SUCCEEDED : state;
 }
 
+bool hf__job_awaits_change(const hf__job_record *expected, const hf__job_record *begun)
+{
+    return expected->found && begun->found && !has_same_length(expected, begun) &&
+           expected->mark.holder.since_ms > begun->mark.holder.since_ms;
+}
+
 /* A success under an earlier schedule counts for the period of the new one in which it happened. */
 static int64_t due_after_change(const hf_job *job, const hf__job_times *begun)
 {
@@ -177,21 +183,23 @@ static int state_after_period(const hf_job *job, const hf__job_records *records,
 void hf__job_describe(hf__series *s, hf_job *job, hf__job_records *records)
 {
     const hf__job_record *last = records->begun.found ? &records->begun : &records->expected;
+    const hf__job_record *schedule = hf__job_awaits_change(&records->expected, &records->begun) ? &records->expected : last;
     int64_t               now_ms = hf__wall_us() / HF_US_PER_MS;
 
-    memcpy(job->every, last->period.every, sizeof job->every);
+    memcpy(job->every, schedule->period.every, sizeof job->every);
     note_skew(job, last);
     job->took_ms = -1;
     job->state = HF_JOB_EXPECTED;
-    job->due_ms = last->times.next_end_ms;
+    job->due_ms = schedule->times.next_end_ms;
     if (records->begun.found) {
         hf__job_describe_period(&job->begun, job->name, &last->period);
         job->state = state_of_last_run(s, job, last, &records->done);
         if (records->done.found)
             describe_success(job, last, &records->done);
-        job->due_ms = due_ms(job, records);
+        if (schedule == last)
+            job->due_ms = due_ms(job, records);
     }
-    postpone(s, job, &last->times, now_ms);
-    if (job->state != HF_JOB_RUNNING && now_ms > last->times.end_ms)
+    postpone(s, job, &schedule->times, now_ms);
+    if (job->state != HF_JOB_RUNNING && now_ms > schedule->times.end_ms)
         job->state = state_after_period(job, records, now_ms);
 }

@@ -9,6 +9,9 @@ typedef struct hf__job_records {
     hf__job_record begun, done, expected;
 } hf__job_records;
 
+/* Whether the job was expected with another length of period after its last run had begun. */
+bool hf__job_awaits_change(const hf__job_record *expected, const hf__job_record *begun);
+
 /* Fills a job that has only its name. It sends no request for a recorded success that is not overdue. */
 void hf__job_describe(hf__series *s, hf_job *job, hf__job_records *records);
 
