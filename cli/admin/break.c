@@ -13,6 +13,7 @@
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/holder.h"
+#include "common/job.h"
 #include "common/log.h"
 #include "common/store.h"
 #include "common/subcommands.h"
@@ -66,7 +67,7 @@ static bool add_mark(const hf_mark *mark, void *arg)
 static int find_period(struct breaking *breaking, struct targets *targets)
 {
     hf_job job;
-    int    status = marks_find_job(breaking->client, breaking->options->operand, &job, &breaking->err);
+    int    status = job_find(breaking->client, breaking->options->operand, &job, &breaking->err);
 
     if (status != HF_OK || job.begun.name[0] == '\0' || breaking->options->polite)
         return status;

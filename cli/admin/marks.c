@@ -19,20 +19,6 @@ int marks_outcome(int status, const hf_error *err)
     return status == HF_OK || status == HF_EREFUSED ? -1 : log_error(err);
 }
 
-static bool copy_job(const hf_job *job, void *copy)
-{
-    *(hf_job *)copy = *job;
-    return false;
-}
-
-int marks_find_job(hf_client *client, const char *name, hf_job *job, hf_error *err)
-{
-    *job = (hf_job){0};
-    int status = hf_list_jobs(client, name, copy_job, job, err);
-    job->name = name;
-    return status == HF_EREFUSED ? HF_OK : status;
-}
-
 void marks_begin_json(struct table *table)
 {
     table_begin(table, "marks", keys, COUNT(keys), true);

@@ -11,9 +11,6 @@
  * without access to marks can still list locks. */
 int marks_outcome(int status, const hf_error *err);
 
-/* Fills *job, whose name_len is 0 if the name is not a job's or marks may not be read. Returns a status. */
-int marks_find_job(hf_client *client, const char *name, hf_job *job, hf_error *err);
-
 /* In JSON, marks have a list of their own. A script then never mistakes one for a lock. */
 void marks_begin_json(struct table *table);
 void marks_add_json(struct table *table, const hf_mark *mark);

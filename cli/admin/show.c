@@ -15,6 +15,7 @@
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/holder.h"
+#include "common/job.h"
 #include "common/log.h"
 #include "common/lost_output.h"
 #include "common/store.h"
@@ -209,7 +210,7 @@ static int collect(hf_client *client, const char *name, struct listing *listing)
     hf_job  *job = &listing->job;
     hf_error err;
 
-    if (hf_list(client, name, add, listing, &err) != HF_OK || marks_find_job(client, name, job, &err) != HF_OK)
+    if (hf_list(client, name, add, listing, &err) != HF_OK || job_find(client, name, job, &err) != HF_OK)
         return log_error(&err);
     if (job->begun.name[0] != '\0' && (hf_list(client, job->begun.name, add_period_claim, listing, &err) != HF_OK ||
                                        hf_list_marks(client, job->begun.name, add_mark, listing, &err) != HF_OK))

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Recognises the further names of a job (`once --every`) in a listing. */
+/* Finds a job (`once --every`), and recognises its further names in a listing. */
 #ifndef CLI_JOB_H
 #define CLI_JOB_H
 
@@ -8,6 +8,21 @@
 #include <holdfast.h>
 
 #include "common/companion.h"
+
+static inline bool job_copy(const hf_job *job, void *copy)
+{
+    *(hf_job *)copy = *job;
+    return false;
+}
+
+/* Fills *job, whose name_len is 0 if the name is not a job's or marks may not be read. Returns a status. */
+static inline int job_find(hf_client *client, const char *name, hf_job *job, hf_error *err)
+{
+    *job = (hf_job){0};
+    int status = hf_list_jobs(client, name, job_copy, job, err);
+    job->name = name;
+    return status == HF_EREFUSED ? HF_OK : status;
+}
 
 /* Returns the length of the job's name inside the name of a period, and `length` for any other name. */
 static inline size_t job_name_length(const char *name, size_t length)

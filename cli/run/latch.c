@@ -6,6 +6,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "common/job.h"
 #include "common/log.h"
 #include "common/lost_output.h"
 #include "common/store.h"
@@ -45,8 +46,8 @@ static void step(struct latch *latch)
     latch->last = (hf_error){.status = HF_EEXHAUSTED, .text = "cannot wait: out of memory, threads or descriptors"};
     while (!latch->done) {
         poll(fds, 2, STEP_MS);
-        int number = signals_next(&run->signals);
-        if (number != 0 && !signals_is_reload(&run->signals, number)) {
+        int number = signals_next_ending(&run->signals);
+        if (number != 0) {
             latch->ended_by = number;
             hf_stop_request(&latch->stop);
         }
@@ -148,12 +149,6 @@ static bool is_done(const struct run *run, const char *name, bool needs_output)
     return mark.done && mark.holder.left_ms > EXPIRY_MARGIN_MS && !(needs_output && lost_output(&mark.holder));
 }
 
-static bool copy_job(const hf_job *job, void *copy)
-{
-    *(hf_job *)copy = *job;
-    return false;
-}
-
 /* A label means nothing to a plain work, which must be done already, or to a job with periods of another length. */
 static int choose_works_of_period(struct run *run, const hf_period *period)
 {
@@ -162,8 +157,8 @@ static int choose_works_of_period(struct run *run, const hf_period *period)
     size_t              kept = 0;
 
     for (size_t i = 0; i < options->work_count; i++) {
-        hf_job job = {0};
-        int    status = hf_list_jobs(run->client, options->works[i], copy_job, &job, NULL);
+        hf_job job;
+        int    status = job_find(run->client, options->works[i], &job, NULL);
         if (job.name_len > 0 && (strncmp(every, job.every, strlen(job.every)) != 0 || every[strlen(job.every)] != '-'))
             return log_usage("once",
                              "a job of --after runs every %s, so it has no period %s; use 'holdfast wait' for it",

@@ -92,6 +92,15 @@ int signals_next(const struct signals *signals)
     return (int)info.ssi_signo;
 }
 
+int signals_next_ending(const struct signals *signals)
+{
+    int number;
+
+    while (signals_is_reload(signals, number = signals_next(signals)))
+        ;
+    return number;
+}
+
 bool signals_is_termination(const struct signals *signals, int number)
 {
     return (number == SIGINT || number == SIGTERM || number == SIGHUP || number == SIGQUIT) &&

@@ -35,6 +35,9 @@ int signals_pause(const struct signals *signals, int pause_ms);
 /* Returns the next pending signal, or 0. */
 int signals_next(const struct signals *signals);
 
+/* The same, but it drops reload signals. Any other ends a wait. */
+int signals_next_ending(const struct signals *signals);
+
 /* SIGINT, SIGTERM, SIGHUP and SIGQUIT terminate, unless they are reload signals. Async-signal-safe. */
 bool signals_is_termination(const struct signals *signals, int number);
 bool signals_is_reload(const struct signals *signals, int number);

@@ -31,32 +31,31 @@ static bool is_of_same_run(const hf__job_record *done, const hf__job_record *beg
 }
 
 /* An earlier client leaves the bound of its tries out of the mark. The newest entry of the history stands in. */
-static hf_mark read_period(hf__series *s, const hf_job *job, int64_t runs)
+static size_t read_bound(hf__series *s, const hf_job *job, int64_t runs)
 {
-    hf_mark           mark = hf__series_mark(s, job->begun.name);
     hf__history_entry entry;
 
-    if (s->status != HF_OK || mark.done || mark.tries == 0 || mark.result_len > 0)
-        return mark;
-    for (int64_t number = runs; number > 0 && runs - number < HF_HISTORY_RING; number--) {
-        if (hf__series_entry(s, job->name, false, number, &entry) && entry.number == number) {
-            mark.result_len = entry.tries > 0 ? (size_t)entry.tries : 0;
-            break;
-        }
-    }
+    for (int64_t number = runs; number > 0 && runs - number < HF_HISTORY_RING; number--)
+        if (hf__series_entry(s, job->name, false, number, &entry) && entry.number == number)
+            return entry.tries > 0 ? (size_t)entry.tries : 0;
     hf__series_ignore_refusal(s);
-    return mark;
+    return 0;
 }
 
 /* A try that begins between two of the reads must not look given up, so the holder is then read again. */
 static int read_last_run(hf__series *s, const hf_job *job, int64_t runs, hf_mark *mark)
 {
-    bool held = hf__series_holder(s, job->begun.name).held;
+    bool   held = hf__series_holder(s, job->begun.name).held;
+    size_t bound;
 
-    *mark = read_period(s, job, runs);
+    *mark = hf__series_mark(s, job->begun.name);
+    if (!held && !mark->done && mark->tries > 0 && mark->result_len == 0)
+        mark->result_len = read_bound(s, job, runs);
     if (!held && hf__mark_has_no_try_left(mark)) {
+        bound = mark->result_len;
         held = hf__series_holder(s, job->begun.name).held;
-        *mark = read_period(s, job, runs);
+        *mark = hf__series_mark(s, job->begun.name);
+        mark->result_len = mark->result_len > 0 ? mark->result_len : bound;
     }
     if (mark->done)
         return hf__has_lost_output(mark->holder.note) ? HF_JOB_GAVE_UP : HF_JOB_SUCCEEDED;
