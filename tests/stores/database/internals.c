@@ -10,7 +10,9 @@
 #include "conformance/suite.h"
 #include "internals.h"
 #include "stores/shared/database/admin/sweep.h"
+#include "stores/shared/database/client/round_trip.h"
 #include "stores/shared/database/database.h"
+#include "stores/shared/database/driver/statements.h"
 
 static suite_spec spec;
 static party     *a, *b;
@@ -480,6 +482,25 @@ static void names_are_bytes(void **state)
     }
 }
 
+/* An unfinished sweep resets the time of the last sweep in this way. The statement subtracts its third argument. */
+static void a_negative_number_may_follow_a_minus(void **state)
+{
+    hf__db       *db = (hf__db *)party_store(a);
+    int64_t       deadline_us = hf__after_ms(hf__now_us(), 10000), changed = 0;
+    hf__sql_value args[] = {HF__NUMBER(2), HF__NUMBER(0), HF__NUMBER(-(INT64_C(1) << 60))};
+    hf__reply     reply = {.changed = &changed, .capacity = 1};
+    hf__db_conn  *conn;
+    hf__batch     batch;
+
+    (void)state;
+    sweep_all(a);
+    assert_int_equal(hf__db_checkout(db, HF__POOL_ANY, deadline_us, &conn, &batch, NULL), HF_OK);
+    hf__batch_add(&batch, HF__DB_BEGIN_SWEEP, args, 3);
+    assert_int_equal(hf__db_round_trip(db, conn, &batch, deadline_us, &reply, NULL), HF_OK);
+    hf__db_checkin(db, conn, &batch);
+    assert_int_equal(changed, 1);
+}
+
 static void the_sweep_deletes_expired_marks(void **state)
 {
     (void)state;
@@ -523,6 +544,7 @@ int db_internals_run(const hf_store_ops *ops, const char *url)
         cmocka_unit_test(a_fast_path_attempt_is_idempotent),
         cmocka_unit_test(an_expired_claim_leaves_no_row),
         cmocka_unit_test(the_sweep_deletes_idle_names_and_expired_claims),
+        cmocka_unit_test(a_negative_number_may_follow_a_minus),
         cmocka_unit_test(the_sweep_deletes_expired_marks),
         cmocka_unit_test(a_break_on_another_connection_wakes_the_waiter),
         cmocka_unit_test(a_break_is_remembered_as_long_as_the_place),

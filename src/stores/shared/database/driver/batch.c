@@ -142,6 +142,7 @@ static void put_value(hf__batch *batch, const hf__sql_value *value)
 
     switch (value->type) {
     case HF__SQL_NUMBER:
+        put(batch, " ", value->number < 0); /* after a minus, its sign would begin a comment */
         put(batch, number, (size_t)snprintf(number, sizeof number, "%" PRId64, value->number));
         break;
     case HF__SQL_TEXT:
