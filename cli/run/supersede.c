@@ -15,10 +15,12 @@
 #define KEEP_SEQUENCE_MS HF_LEASE_MAX_MS
 #define LATE_MIN_MS 2000 /* every caller needs some time to reach the store */
 
+/* Of one caller, or of all so far. Numbers and starts may disagree, so the newest caller alone would not do. */
 struct order {
-    int64_t started_ms;
-    int64_t sequence;  /* -1: none */
-    bool    inherited; /* the caller had no number, and keeps that of an earlier one in the record */
+    int64_t started_ms;    /* the latest start */
+    int64_t sequence;      /* the highest number, or -1 */
+    int64_t numbered_ms;   /* the latest start with that number */
+    int64_t unnumbered_ms; /* the latest start without a number */
 };
 
 struct record {
@@ -26,44 +28,60 @@ struct record {
     char                      name[HF_NAME_MAX + 1];
     bool                      is_mark;
     bool                      is_newer; /* than the reader */
-    int64_t                   sequence; /* the highest so far, or -1 */
+    struct order              order;
     int64_t                   tries;
 };
+
+static const struct order no_caller = {.sequence = -1};
 
 static const char *format_order(struct order order, char note[SUPERSEDE_NOTE_SIZE])
 {
     if (order.sequence < 0)
         snprintf(note, SUPERSEDE_NOTE_SIZE, "started %" PRId64, order.started_ms);
     else
-        snprintf(note, SUPERSEDE_NOTE_SIZE, "started %" PRId64 " %s %" PRId64, order.started_ms,
-                 order.inherited ? "after" : "sequence", order.sequence);
+        snprintf(note, SUPERSEDE_NOTE_SIZE, "started %" PRId64 " sequence %" PRId64 " at %" PRId64 " none at %" PRId64,
+                 order.started_ms, order.sequence, order.numbered_ms, order.unnumbered_ms);
     return note;
+}
+
+/* A start that lies in the future comes from a clock that is ahead, and proves nothing. */
+static int64_t unless_future(int64_t started_ms)
+{
+    return started_ms <= clock_epoch_ms() ? started_ms : 0;
 }
 
 /* Any other note, such as that of a waiter with --queue, is older than all. */
 static struct order parse_order(const char *note)
 {
-    struct order order = {.sequence = -1};
+    struct order read = no_caller;
 
     /* NOLINTNEXTLINE(cert-err34-c): 18 digits cannot overflow */
-    sscanf(note, "started %18" SCNd64 " %*s %18" SCNd64, &order.started_ms, &order.sequence);
-    order.inherited = strstr(note, " after ") != NULL;
-    return order;
+    sscanf(note, "started %18" SCNd64 " %*s %18" SCNd64 " at %18" SCNd64 " none at %18" SCNd64, &read.started_ms,
+           &read.sequence, &read.numbered_ms, &read.unnumbered_ms);
+    return (struct order){unless_future(read.started_ms), read.sequence, unless_future(read.numbered_ms),
+                          unless_future(read.sequence < 0 ? read.started_ms : read.unnumbered_ms)};
 }
 
-/* A start that lies in the future comes from a clock that is ahead, and proves nothing. */
 static bool is_newer(struct order other, const struct run_options *own)
 {
-    if (own->sequence >= 0 && other.sequence > own->sequence)
-        return true;
-    if (other.sequence >= 0 && other.sequence < own->sequence && !other.inherited)
-        return false;
-    return other.started_ms > own->started_ms && other.started_ms <= clock_epoch_ms();
+    if (own->sequence < 0)
+        return other.started_ms > own->started_ms;
+    return other.sequence > own->sequence || other.unnumbered_ms > own->started_ms ||
+           (other.sequence == own->sequence && other.numbered_ms > own->started_ms);
+}
+
+/* The caller must be the newest. */
+static struct order add_caller(struct order order, const struct run_options *own)
+{
+    order.started_ms = MAX(order.started_ms, own->started_ms);
+    order.sequence = MAX(order.sequence, own->sequence);
+    *(own->sequence < 0 ? &order.unnumbered_ms : &order.numbered_ms) = own->started_ms;
+    return order;
 }
 
 const char *supersede_note(const struct run_options *options, char note[SUPERSEDE_NOTE_SIZE])
 {
-    return format_order((struct order){options->started_ms, options->sequence, false}, note);
+    return format_order(add_caller(no_caller, options), note);
 }
 
 int supersede_give_way(const struct run *run, hf_error *err)
@@ -75,12 +93,12 @@ int supersede_give_way(const struct run *run, hf_error *err)
 
 static int give_way_to_record(const struct run *run, const struct record *record, hf_error *err)
 {
-    if (run->options.sequence < 0 || record->sequence <= run->options.sequence)
+    if (run->options.sequence < 0 || record->order.sequence <= run->options.sequence)
         return supersede_give_way(run, err);
     snprintf(err->text, sizeof(err->text),
              "sequence %" PRId64 " of %.100s is superseded by %" PRId64 "; to roll back, leave out --sequence; to "
              "restart the numbers, run \"holdfast break '%.120s'\"",
-             run->options.sequence, run->escaped_name, record->sequence,
+             run->options.sequence, run->escaped_name, record->order.sequence,
              companion_name(run->escaped_name, COMPANION_NEWEST, 0, (char[HF_NAME_MAX + 1]){0}));
     return HF_CANCELLED;
 }
@@ -88,10 +106,9 @@ static int give_way_to_record(const struct run *run, const struct record *record
 static bool read_mark(const hf_mark *mark, void *arg)
 {
     struct record *record = arg;
-    struct order   order = parse_order(mark->holder.note);
 
-    record->is_newer = is_newer(order, record->reader);
-    record->sequence = order.sequence;
+    record->order = parse_order(mark->holder.note);
+    record->is_newer = is_newer(record->order, record->reader);
     record->tries = mark->tries;
     return false;
 }
@@ -117,7 +134,7 @@ static int read_record(const struct run *run, struct record *record, hf_error *e
 {
     hf_error lack;
 
-    *record = (struct record){.reader = &run->options, .is_mark = has_marks(run, &lack), .sequence = -1};
+    *record = (struct record){.reader = &run->options, .is_mark = has_marks(run, &lack), .order = no_caller};
     if (!record->is_mark && run->options.sequence >= 0) {
         *err = lack;
         snprintf(err->text, sizeof(err->text), "--sequence needs a store that has 'once': %.340s", lack.text);
@@ -182,8 +199,7 @@ int supersede_open_record(const struct run *run, hf_lock **record, hf_error *err
 
     if (status != HF_OK)
         return status;
-    struct order order = {run->options.started_ms, MAX(run->options.sequence, seen.sequence),
-                          run->options.sequence < 0};
+    struct order order = add_caller(seen.order, &run->options);
     int64_t      kept_ms = keep_ms(run, &seen, order);
     supersede_warn_if_late(run, kept_ms);
     format_order(order, note);

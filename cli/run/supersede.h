@@ -15,7 +15,7 @@
 
 #include "run/run.h"
 
-#define SUPERSEDE_NOTE_SIZE 64
+#define SUPERSEDE_NOTE_SIZE 96
 
 const char *supersede_note(const struct run_options *options, char note[SUPERSEDE_NOTE_SIZE]);
 

@@ -5,6 +5,7 @@ import contextlib
 import fcntl
 import os
 import random
+import time
 
 import pytest
 
@@ -74,6 +75,18 @@ if HAS_MARKS:
         with held_back(box, 12, "--sequence", "12") as slow:
             assert box.wait(deploy(box, "rollback")) == 0
         assert box.wait(slow) == 77 and box.lines("deployed") == ["10", "rollback"]
+
+    def test_a_slow_release_admits_no_stale_caller_without_a_number(box):
+        """The slow release started before the stale caller, which is still older than release 10."""
+        with contextlib.ExitStack() as first:
+            slow = first.enter_context(held_back(box, 11, "--sequence", "11"))
+            time.sleep(0.05)
+            with held_back(box, "stale") as stale:
+                time.sleep(0.05)
+                assert box.wait(deploy_build(box, 10)) == 0
+                first.close()
+                assert box.wait(slow) == 0
+        assert box.wait(stale) == 77 and box.lines("deployed") == ["10", "11"]
 
     def test_both_remedies_for_an_outdated_number_work(box):
         record = f"{box.name}#holdfast-newest-0"
