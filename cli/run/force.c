@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* hf_forget() blocks, so a second thread reads the signals meanwhile. */
+/* hf_force() blocks, so a second thread reads the signals meanwhile. */
 #include "run/force.h"
 
 #include <errno.h>
@@ -48,7 +48,7 @@ int force_forget(hf_lock *lock, int64_t wait_ms, const struct signals *signals, 
     if (pipe2(watcher.done, O_CLOEXEC) != 0)
         return fail_to_watch(errno, err);
     int error = pthread_create(&thread, NULL, watch_signals, &watcher);
-    int status = error == 0 ? hf_forget_stoppable(lock, wait_ms, &watcher.stop, err) : fail_to_watch(error, err);
+    int status = error == 0 ? hf_force(lock, wait_ms, &watcher.stop, err) : fail_to_watch(error, err);
     close(watcher.done[1]);
     if (error == 0)
         pthread_join(thread, NULL);

@@ -4,8 +4,8 @@ target_sources(holdfast_objects PRIVATE
   values/stop.c values/token.c values/url_review.c
   client/call.c client/callbacks.c client/client.c client/local_queue.c client/lock.c client/once.c client/scan.c
   client/schedule.c client/waiters.c client/window.c
-  grants/accessors.c grants/held_grant.c grants/job_entry.c grants/job_record.c grants/pending_release.c
-  grants/reentry.c
+  grants/accessors.c grants/forced_claim.c grants/held_grant.c grants/job_entry.c grants/job_record.c
+  grants/pending_release.c grants/reentry.c
   machines/acquire.c machines/job_acquire.c machines/release.c
   drivers/acquire_blocking.c drivers/all.c drivers/detach.c drivers/job_admin.c drivers/job_history.c
   drivers/job_list.c drivers/job_state.c drivers/latch.c drivers/renewer.c drivers/series.c drivers/survey.c

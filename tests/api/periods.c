@@ -263,7 +263,33 @@ static void forgetting_a_mark_ends_no_run(hf_client *a, hf_client *b)
     assert_int_equal(stats_of(b).lost, 0);
 }
 
+/* The rival tries between the two calls, and has the name only once the forced handle is freed. */
+static void a_force_keeps_the_run_for_its_handle(hf_client *a, hf_client *b)
+{
+    const hf_once_options *one_try = HF_ONCE_OPTIONS(.tries = 1);
+    hf_lock *pairs[][2] = {{must_job(a, "forced", EARLIER, 1, NULL), must_job(b, "forced", EARLIER, 1, NULL)},
+                           {must_once(a, "bounded", one_try, NULL), must_once(b, "bounded", one_try, NULL)},
+                           {must_once(a, "unbounded", NULL, NULL), must_once(b, "unbounded", NULL, NULL)}};
+    hf_error err;
+
+    for (size_t i = 0; i < 3; i++) {
+        hf_lock *rival = pairs[i][0], *forced = pairs[i][1];
+        for (int round = 0; round < 2; round++) { /* without a mark, and with one */
+            assert_status_err(HF_OK, hf_force(forced, WAIT_MS, NULL, &err), &err);
+            assert_status(HF_BUSY, hf_acquire(rival, HF_NOWAIT, NULL, NULL));
+            must_do(forced);
+            assert_status(HF_DONE, hf_acquire(rival, WAIT_MS, NULL, NULL));
+        }
+        assert_status_err(HF_OK, hf_force(forced, WAIT_MS, NULL, &err), &err);
+        hf_free(forced);
+        must_do(rival);
+        hf_free(rival);
+    }
+    assert_int_equal(stats_of(b).lost, 0);
+}
+
 static const struct CMUnitTest tests[] = {
+    PAIR_CASE(a_force_keeps_the_run_for_its_handle, probe_once),
     PAIR_CASE(a_named_period_is_made_up_once, probe_once),
     PAIR_CASE(forgetting_a_mark_ends_no_run, probe_once),
     PAIR_CASE(neighbouring_periods_run_in_turn, probe_once),

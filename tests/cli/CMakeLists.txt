@@ -50,7 +50,7 @@ foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND 
     hf_test_command(NAME cli-jobs-${CMAKE_MATCH_1}
                     COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${pytest}
                             ${CMAKE_CURRENT_SOURCE_DIR}/test_periods.py ${CMAKE_CURRENT_SOURCE_DIR}/test_leaders.py
-                            ${CMAKE_CURRENT_SOURCE_DIR}/test_nested_readers.py
+                            ${CMAKE_CURRENT_SOURCE_DIR}/test_nested_readers.py ${CMAKE_CURRENT_SOURCE_DIR}/test_force.py
                     TIMEOUT 400 ENV ${env} LONG)
   endif()
 endforeach()

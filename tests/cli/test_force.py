@@ -4,7 +4,9 @@
 import signal
 import time
 
-from conftest import AWAIT_GO
+import pytest
+
+from conftest import AWAIT_GO, TODAY, until
 
 
 def test_force_keeps_its_place_in_the_queue(box):
@@ -17,6 +19,21 @@ def test_force_keeps_its_place_in_the_queue(box):
     assert [claim["claim"] for claim in box.claims(box.name)] == before
     box.touch("go")
     assert box.wait(forced) == 0
+
+
+@pytest.mark.parametrize("options", [(), ("--tries", "1"), TODAY])
+def test_a_waiter_does_not_take_the_forced_run(box, options):
+    def start(*args):
+        caller = box.start("once", "--fair", *options, *args)
+        until(lambda: caller.pid in [claim["pid"] for claim in box.claims(box.name)], "it has a claim")
+        return caller
+
+    callers = [start(box.name, "-c", f"{AWAIT_GO}; echo first >>runs"),
+               start("--force", box.name, "-c", "echo forced >>runs"),
+               start(box.name, "-c", "echo plain >>runs")]
+    box.touch("go")
+    assert [box.wait(caller) for caller in callers] == [0, 0, 0]
+    assert box.lines("runs") == ["first", "forced"]
 
 
 def test_a_signal_ends_the_wait_and_keeps_the_mark(box):

@@ -419,6 +419,21 @@ static void a_forget_keeps_its_grant_and_may_be_repeated(suite_state *s)
     assert_true(release(s->a, &own).found);
 }
 
+static void a_forgets_grant_may_get_terms(suite_state *s)
+{
+    const char *name = fresh_name();
+    hf_claim    run = expect(HF_GRANTED, s->b, name, &plain), own;
+
+    assert_true(complete(s->b, &run, "", 0));
+    own = expect(HF_GRANTED, s->a, name, NULL);
+    assert_true(forget(s->a, &own));
+    own.once = &two_tries;
+    assert_int_equal(answer(s->a, &own), HF_GRANTED);
+    assert_int_equal(count_marks(s->b, name), 1);
+    assert_true(complete(s->a, &own, "", 0));
+    expect(HF_MARKED, s->b, name, &two_tries);
+}
+
 static void a_late_forget_spares_the_next_run(suite_state *s)
 {
     const char *name = fresh_name();
@@ -500,6 +515,7 @@ const suite_entry suite_marks[] = {
     {"29: a late release spares the next run", a_late_release_spares_the_next_run, false, HF_CAP_ONCE},
     {"30: a forget keeps its grant and may be repeated", a_forget_keeps_its_grant_and_may_be_repeated, false,
      HF_CAP_FORGET},
+    {"30: the grant of a forget may get terms", a_forgets_grant_may_get_terms, false, HF_CAP_FORGET},
     {"30: a late forget spares the next run", a_late_forget_spares_the_next_run, false, HF_CAP_FORGET},
     {"32, 33: a try has a number, a bound and a last note", a_try_has_a_number_a_bound_and_a_last_note, false,
      HF_CAP_TRIES},

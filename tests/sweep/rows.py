@@ -98,6 +98,7 @@ FUNCTIONS = [
     Row("hf_once-waiter", "hf_once", acquire, Queue, "once"),
     Row("hf_forget", "hf_forget", subjects.forget, Forced, "once"),
     Row("hf_forget-period", "hf_forget_stoppable", subjects.forget_stoppable, Forced, "job"),
+    Row("hf_force", "hf_force", subjects.force, Forced, "once"),
     single("hf_once_expect", "hf_once_expect", subjects.expect_job, kind="job"),
     single("hf_latch", "hf_latch_wait hf_latch_wait_start", subjects.wait_for_latch, Marked, "once"),
     single("hf_detach", "hf_detach", subjects.detach, needs="token"),

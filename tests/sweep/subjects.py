@@ -212,6 +212,12 @@ def forget_stoppable(trial, client, lock):
 
 
 @program
+def force(trial, client, lock):
+    client.call("hf_force", lock, ms(trial.wait), None, wait=trial.wait)
+    run_job(trial, client, lock)
+
+
+@program
 def expect_job(trial, client, lock):
     client.call("hf_once_expect", lock, wait=10)
     trial.require(trial.store.rival.listing("hf_list_jobs", trial.name.encode()), "the expected job is not listed")

@@ -11,7 +11,7 @@
 #include "wait.h"
 
 typedef struct task {
-    hf_lock    *lock; /* to forget; NULL for a latch */
+    hf_lock    *lock; /* to force; NULL for a latch */
     hf_latch   *latch;
     int64_t     wait_ms;
     hf_stop     stop;
@@ -31,6 +31,7 @@ PyObject *call_type;
 static void task_leave(task *c)
 {
     if (atomic_exchange(&c->parted, true)) {
+        hf_free_start(c->lock);
         close(c->ended);
         free(c);
     }
@@ -41,8 +42,7 @@ static void *task_run(void *arg)
     task *c = arg;
 
     c->status = c->latch != NULL ? hf_latch_wait(c->latch, c->wait_ms, &c->stop, &c->err)
-                                 : hf_forget_stoppable(c->lock, c->wait_ms, &c->stop, &c->err);
-    hf_free(c->lock);
+                                 : hf_force(c->lock, c->wait_ms, &c->stop, &c->err);
     hf_latch_free(c->latch);
     eventfd_write(c->ended, 1);
     task_leave(c);
@@ -79,7 +79,7 @@ static PyObject *call_new(hf_lock *lock, hf_latch *latch, int64_t wait_ms)
     return status_result(HF_EEXHAUSTED, &(hf_error){.text = "cannot start the thread that waits for the job"});
 }
 
-PyObject *call_forget(hf_lock *lock, int64_t wait_ms)
+PyObject *call_force(hf_lock *lock, int64_t wait_ms)
 {
     return call_new(lock, NULL, wait_ms);
 }
@@ -87,6 +87,17 @@ PyObject *call_forget(hf_lock *lock, int64_t wait_ms)
 PyObject *call_latch(hf_latch *latch, int64_t wait_ms)
 {
     return call_new(NULL, latch, wait_ms);
+}
+
+hf_lock *call_take_lock(PyObject *call)
+{
+    task    *c = ((Call *)call)->task;
+    hf_lock *lock = c->lock;
+
+    if (c->status != HF_OK)
+        return NULL;
+    c->lock = NULL;
+    return lock;
 }
 
 static void call_dealloc(Call *self)

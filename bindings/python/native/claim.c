@@ -248,7 +248,7 @@ static PyObject *claim_start_release(Claim *self, PyObject *args)
     return status_result(status, NULL);
 }
 
-static PyObject *claim_start_forget(Claim *self, PyObject *args)
+static PyObject *claim_start_force(Claim *self, PyObject *args)
 {
     hf_lock  *lock = self->lock;
     long long wait_ms;
@@ -256,7 +256,18 @@ static PyObject *claim_start_forget(Claim *self, PyObject *args)
     if (!PyArg_ParseTuple(args, "L", &wait_ms))
         return NULL;
     self->lock = NULL;
-    return call_forget(lock, wait_ms);
+    return call_force(lock, wait_ms);
+}
+
+static PyObject *claim_end_force(Claim *self, PyObject *args)
+{
+    PyObject *call;
+
+    if (!PyArg_ParseTuple(args, "O!", call_type, &call))
+        return NULL;
+    if (self->lock == NULL)
+        self->lock = call_take_lock(call);
+    return status_result(HF_OK, NULL);
 }
 
 static PyObject *claim_check_outcome(Claim *self, PyObject *Py_UNUSED(args))
@@ -354,7 +365,8 @@ static PyMethodDef methods[] = {
     {"detach", (PyCFunction)claim_detach, METH_VARARGS},
     {"start_acquire", (PyCFunction)claim_start_acquire, METH_VARARGS},
     {"start_release", (PyCFunction)claim_start_release, METH_VARARGS},
-    {"start_forget", (PyCFunction)claim_start_forget, METH_VARARGS},
+    {"start_force", (PyCFunction)claim_start_force, METH_VARARGS},
+    {"end_force", (PyCFunction)claim_end_force, METH_VARARGS},
     {"check_outcome", (PyCFunction)claim_check_outcome, METH_NOARGS},
     {"cancel", (PyCFunction)claim_cancel, METH_NOARGS},
     {NULL},

@@ -113,9 +113,9 @@ def test_force_waits_in_line(local, name, awaited):
     with ThreadPoolExecutor() as pool, local.once(name, fair=True):
         first = pool.submit(asyncio.run, forced(work)()) if awaited else pool.submit(forced(lambda: "again"))
         until(lambda: waiting(local) == 1)
-        later = pool.submit(local.once(name, fair=True)(lambda: "again"))
+        later = pool.submit(local.once(name, fair=True)(lambda: "not forced"))
         until(lambda: waiting(local) == 2)
-    assert first.result() == "again" and not later.exception()
+    assert first.result() == later.result() == "again"
 
 
 @in_loop

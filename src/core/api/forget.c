@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* hf_forget(): takes the name as a plain mutex, and removes the mark during that grant (contract 30). */
+/* hf_forget() and hf_force() take the name as a plain mutex, and remove the mark during that grant (contract 30). */
 #include <poll.h>
 #include <sys/param.h>
 
@@ -11,13 +11,16 @@
 #include "core/client/client.h"
 #include "core/client/lock.h"
 #include "core/grants/accessors.h"
+#include "core/grants/forced_claim.h"
 #include "core/grants/held_grant.h"
+#include "core/machines/release.h"
 #include "core/values/job.h"
 
 #define RETRY_MS 100
 
 typedef struct forget {
-    const hf_lock *once;
+    hf_lock       *once;
+    bool           keeps_name;
     int64_t        until_us;
     const hf_stop *stop;
     hf_error      *err;
@@ -28,9 +31,19 @@ static int64_t wait_left_ms(const forget *f)
     return f->until_us == HF_NEVER_US ? HF_FOREVER : hf__ms_until(f->until_us, hf__now_us());
 }
 
+/* A store never shortens a lease, so a claim that is kept must not begin with a longer one than its run. That does not
+ * suit a period, which is held during the wait for its job's name. */
+static int64_t plain_lease_ms(const forget *f)
+{
+    int64_t lease_ms = hf__lock_lease_ms(f->once);
+
+    return f->keeps_name && f->once->calendar == NULL && lease_ms < f->once->client->watchdog_ms ? lease_ms : 0;
+}
+
 static int take_plain(const forget *f, hf_lock **mutex, const char *name)
 {
-    const hf_options *options = HF_OPTIONS(.owner = HF_OWNER_HANDLE, .note = f->once->note, .fair = f->once->fair);
+    const hf_options *options = HF_OPTIONS(.owner = HF_OWNER_HANDLE, .note = f->once->note, .fair = f->once->fair,
+                                           .lease_ms = plain_lease_ms(f));
     int               status = hf_mutex(mutex, f->once->client, name, options, f->err);
 
     return status == HF_OK ? hf_acquire_stoppable(*mutex, wait_left_ms(f), f->stop, NULL, f->err) : status;
@@ -68,6 +81,22 @@ static int send_forget(hf_lock *mutex, hf_error *err)
     return status == HF_OK && !request.verdict.found ? fail_lost(err) : status;
 }
 
+/* With a minimum hold the claim would outlast its completion, and a late copy of the request could remove that mark. */
+static void keep_claim(hf_lock *once, hf_lock *mutex)
+{
+    hf__held_grant *held;
+
+    if (once->min_hold_ms > 0)
+        return;
+    hf__client_lock(once->client);
+    if (!once->client->closed && (held = hf__caller_grant(mutex)) != NULL) {
+        hf__forced_claim_release(once);
+        once->forced = hf__held_grant_ref(held);
+        hf__release_forget(held);
+    }
+    hf__client_unlock(once->client);
+}
+
 /* The request is repeated under the same grant. Under a new one, it could remove the mark of the run that its first
  * copy has permitted. */
 static int remove_mark(const forget *f, hf_lock *mutex)
@@ -83,6 +112,8 @@ static int remove_mark(const forget *f, hf_lock *mutex)
         if (hf_stop_requested(f->stop))
             return hf__fail(f->err, HF_CANCELLED, "the wait was cancelled; the mark may have been removed");
     }
+    if (status == HF_OK && f->keeps_name)
+        keep_claim(f->once, mutex);
     return status;
 }
 
@@ -116,17 +147,31 @@ static int forget_period(const forget *f)
     return status;
 }
 
-int hf_forget_stoppable(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_error *err)
+static int run_forget(forget *f, int64_t wait_ms)
 {
-    forget f = {.once = lock, .stop = stop, .err = err};
-    int    status = hf__lock_check(lock, err);
+    hf_lock *lock = f->once;
+    int      status = hf__lock_check(lock, f->err);
 
     if (status != HF_OK)
         return status;
     if (!lock->once || wait_ms < 0)
-        return hf__fail(err, HF_EINVALID, "hf_forget needs a handle of hf_once, and a wait of 0 or more");
-    f.until_us = hf__after_ms(hf__now_us(), wait_ms);
-    return lock->calendar != NULL ? forget_period(&f) : forget_name(&f);
+        return hf__fail(f->err, HF_EINVALID, "%s needs a handle of hf_once, and a wait of 0 or more",
+                        f->keeps_name ? "hf_force" : "hf_forget");
+    hf__client_lock(lock->client);
+    hf__forced_claim_release(lock);
+    hf__client_unlock(lock->client);
+    f->until_us = hf__after_ms(hf__now_us(), wait_ms);
+    return lock->calendar != NULL ? forget_period(f) : forget_name(f);
+}
+
+int hf_force(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_error *err)
+{
+    return run_forget(&(forget){.once = lock, .keeps_name = true, .stop = stop, .err = err}, wait_ms);
+}
+
+int hf_forget_stoppable(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_error *err)
+{
+    return run_forget(&(forget){.once = lock, .stop = stop, .err = err}, wait_ms);
 }
 
 int hf_forget(hf_lock *lock, int64_t wait_ms, hf_error *err)

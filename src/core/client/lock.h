@@ -50,7 +50,8 @@ struct hf_lock {
     hf__period         named;    /* by hf_once_options.period; otherwise all zero */
     hf__period         period;   /* of the last acquire that occupied the handle */
 
-    struct hf__held_grant *entry; /* in the job's history, of the acquire or grant that occupies the handle */
+    struct hf__held_grant *entry;  /* in the job's history, of the acquire or grant that occupies the handle */
+    struct hf__held_grant *forced; /* of hf_force(); see grants/forced_claim.h */
 
     struct hf__all *all; /* hf_all only */
     size_t          name_len;

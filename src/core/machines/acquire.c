@@ -30,6 +30,7 @@
 #include "core/client/once.h"
 #include "core/client/waiters.h"
 #include "core/client/window.h"
+#include "core/grants/forced_claim.h"
 #include "core/grants/held_grant.h"
 #include "core/grants/job_record.h"
 #include "core/grants/pending_release.h"
@@ -346,7 +347,8 @@ static int new_claim(hf__acquire *a, int64_t now_us)
     if (a->held == NULL)
         return out_of_memory(a, now_us);
     defer_count(a);
-    if (a->until_us <= now_us || !hf__local_queue_applies(a))
+    a->needs_undo = hf__forced_claim_adopt(lock, a->held);
+    if (a->needs_undo || a->until_us <= now_us || !hf__local_queue_applies(a))
         return first_attempt(a, now_us);
     if (!hf__local_queue_join(a))
         return out_of_memory(a, now_us);

@@ -20,6 +20,7 @@
 #include "core/client/once.h"
 #include "core/client/window.h"
 #include "core/grants/accessors.h"
+#include "core/grants/forced_claim.h"
 #include "core/grants/held_grant.h"
 #include "core/grants/job_record.h"
 #include "core/grants/pending_release.h"
@@ -491,6 +492,7 @@ static void release_all_of_handle(hf_lock *lock, int64_t bound_us)
         while (hf__release_on_reply(&release, NULL));
         hf__client_lock(client);
     }
+    hf__forced_claim_release(lock);
     if (open)
         hf__client_leave(client);
     unlink_from_grants(lock);

@@ -24,8 +24,13 @@ _DAY_MS = 24 * _HOUR_MS
 class _JobLock(Lock):
     """The lock of one attempt. It keeps its claim, which carries the period and the result even without a grant."""
 
+    forced: Claim | None = None
+
     def _new_grant(self, caller: Caller, targets: Sequence[Target], pin: bool) -> Grant:
-        self._bound = super()._new_grant(caller, targets, pin)
+        if self.forced is None:
+            self._bound = super()._new_grant(caller, targets, pin)
+        else:
+            self._bound = Grant(caller, targets, [self.forced], pin)
         self.claim = self._bound.claims[0]
         return self._bound
 
@@ -35,7 +40,6 @@ class Job(_result.Outcome, Stamped):
 
     def __init__(self, template: Lock) -> None:
         super().__init__()
-        self._forgot = False
         connection, spec = template._targets[0]
         if spec.every:  # a wait for the store must not move the call into the next period
             spec = spec._replace(begun_ms=now_ms())
@@ -102,7 +106,7 @@ class Job(_result.Outcome, Stamped):
         _records.note_job(claim.client)
         label, _, length_ms, ended_ms = period
         grace_ms = 2 * _DAY_MS if length_ms > _HOUR_MS else max(length_ms, 60_000)
-        if spec.period and not (self.done or self._forgot) and ended_ms > max(grace_ms, spec.keep_ms - length_ms):
+        if spec.period and not (self.done or self._lock.forced) and ended_ms > max(grace_ms, spec.keep_ms - length_ms):
             log.warning("%s is older than the marks of %r, so it may have been done before", label, self.name)
 
     def _forget(self) -> None:
@@ -110,15 +114,19 @@ class Job(_result.Outcome, Stamped):
         connection, spec = self._lock._resolve()[0]
         deadline = Deadline(connection.open(self._lock._wait_ms))
         client = connection.client()
-        _call.finish(Claim(client, spec).start_forget(deadline.left_ms()), client)
-        self._lock._wait_ms, self._forgot = deadline.left_ms(), True
+        claim = Claim(client, spec)
+        _call.finish(call := claim.start_force(deadline.left_ms()), client)
+        claim.end_force(call)
+        self._lock._wait_ms, self._lock.forced = deadline.left_ms(), claim
 
     async def _forget_async(self) -> None:
         connection, spec = self._lock._resolve()[0]
         deadline = Deadline(await connection.open_async(self._lock._wait_ms))
         client = connection.client()
-        await _call.finish_async(Claim(client, spec).start_forget(deadline.left_ms()), client)
-        self._lock._wait_ms, self._forgot = deadline.left_ms(), True
+        claim = Claim(client, spec)
+        await _call.finish_async(call := claim.start_force(deadline.left_ms()), client)
+        claim.end_force(call)
+        self._lock._wait_ms, self._lock.forced = deadline.left_ms(), claim
 
     def _exit(self, error: BaseException | None) -> None:
         if self._lock._grants:

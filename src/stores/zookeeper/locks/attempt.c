@@ -52,7 +52,7 @@ bool hf__zk_attempt_begin(hf__zk_op *op)
     claim = current_claim(op);
     if (op->node_data == NULL)
         op->node_data = malloc(HF__ZK_NODE_DATA_MAX);
-    if (claim == NULL || op->node_data == NULL) {
+    if (claim == NULL || op->node_data == NULL || !hf__zk_claim_make_mark_paths(op->zk, claim, op->request->claim)) {
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a claim");
         return false;
     }

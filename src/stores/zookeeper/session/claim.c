@@ -65,14 +65,16 @@ static bool make_dirs(hf__zk *zk, hf__zk_claim *claim, const hf_claim *from)
     return claim->queue_dir != NULL && claim->permit_dir != NULL;
 }
 
-static bool make_mark_paths(hf__zk *zk, hf__zk_claim *claim, const hf_claim *from)
+bool hf__zk_claim_make_mark_paths(hf__zk *zk, hf__zk_claim *claim, const hf_claim *from)
 {
-    if (from->once == NULL)
+    if (from->once == NULL || claim->mark_path != NULL)
         return true;
     claim->bucket = hf__zk_bucket_of(from->name, from->name_len);
-    claim->bucket_path = hf__zk_bucket_path(zk->config.buckets_dir, claim->bucket);
-    claim->mark_path = hf__zk_mark_path(zk->config.buckets_dir, from->name, from->name_len);
-    return claim->bucket_path != NULL && claim->mark_path != NULL;
+    if (claim->bucket_path == NULL)
+        claim->bucket_path = hf__zk_bucket_path(zk->config.buckets_dir, claim->bucket);
+    if (claim->bucket_path != NULL)
+        claim->mark_path = hf__zk_mark_path(zk->config.buckets_dir, from->name, from->name_len);
+    return claim->mark_path != NULL;
 }
 
 hf__zk_claim *hf__zk_claim_make(hf__zk *zk, const hf_claim *from)
@@ -88,7 +90,7 @@ hf__zk_claim *hf__zk_claim_make(hf__zk *zk, const hf_claim *from)
     claim->weight = from->weight;
     claim->refs = 1;
     hf__zk_prefix(zk->config.rules.layout, &claim->id, claim->prefix);
-    if (make_dirs(zk, claim, from) && make_mark_paths(zk, claim, from) &&
+    if (make_dirs(zk, claim, from) && hf__zk_claim_make_mark_paths(zk, claim, from) &&
         hf__heap_reserve(&zk->leases, HASH_COUNT(zk->claims) + 1))
         HASH_ADD(hh, zk->claims, id, sizeof claim->id, claim);
     claim->in_table = claim->hh.tbl != NULL;

@@ -14,6 +14,9 @@ hf__zk_claim *hf__zk_claim_ref(hf__zk_claim *claim);
 void          hf__zk_claim_unref(hf__zk_claim *claim);
 void          hf__zk_claim_reset(hf__zk_claim *claim); /* forgets its nodes */
 
+/* For a claim that has `once`, also if it got that after its grant (contract 30). Returns false if out of memory. */
+bool hf__zk_claim_make_mark_paths(hf__zk *zk, hf__zk_claim *claim, const hf_claim *from);
+
 /* Moves the claim to the current session, and forgets the nodes of an earlier one. */
 void hf__zk_claim_enter_session(hf__zk *zk, hf__zk_claim *claim);
 
