@@ -90,7 +90,7 @@ uint64_t hf__multiplexer_generation(const hf__multiplexer *mux);
 /* The time of a round trip, or 0 before the first connection. One slow reply does not raise it. */
 int64_t hf__multiplexer_round_trip_us(const hf__multiplexer *mux);
 
-/* Returns true for the first call with this script since the connection opened, when the server may not know it. */
+/* Returns true for the first call with this script since a connection opened or failed. The server may lack it. */
 bool hf__multiplexer_first_use(hf__multiplexer *mux, const hf__script *script);
 
 /* The latest estimate of the server's clock minus hf__now_us(), in microseconds. */

@@ -152,6 +152,7 @@ void hf__multiplexer_set_broken(hf__multiplexer *mux, const hf_error *cause)
         return;
     mux->broken = true;
     mux->cause = *cause;
+    atomic_store(&mux->scripts_used, 0);
     if (!mux->opening && !mux->silent)
         hf__connection_interrupt(mux->conn);
 }

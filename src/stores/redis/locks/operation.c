@@ -245,12 +245,16 @@ hf__command *hf__redis_client_info_due(hf__redis *store, int64_t now_us, int64_t
     return store->config.cluster ? NULL : hf__client_info_due(&store->client_info, now_us, deadline_us);
 }
 
-/* Far from the server, a NOSCRIPT reply costs more than sending the source once. */
-static bool saves_a_slow_trip(const hf__operation *op)
+/*
+ * Far from the server, a NOSCRIPT reply costs more than sending the source once. If the reply to an attempt was lost,
+ * a NOSCRIPT reply to its release may be lost too. A source with each such release would swamp a slow server.
+ */
+static bool must_avoid_noscript(const hf__operation *op)
 {
     hf__multiplexer *mux = op->routed.node->mux;
+    bool             follows_loss = op->request->verb == HF_VERB_RELEASE && op->request->unanswered;
 
-    return hf__multiplexer_round_trip_us(mux) >= FAR_US && hf__multiplexer_first_use(mux, op->script);
+    return (follows_loss || hf__multiplexer_round_trip_us(mux) >= FAR_US) && hf__multiplexer_first_use(mux, op->script);
 }
 
 void hf__operation_send(hf__operation *op)
@@ -260,7 +264,7 @@ void hf__operation_send(hf__operation *op)
 
     if (op->compose != NULL)
         op->compose(op);
-    op->send_source = op->send_source || saves_a_slow_trip(op);
+    op->send_source = op->send_source || must_avoid_noscript(op);
     if (op->send_source)
         hf__resp_eval(&op->eval, &op->text, op->script);
     if (op->text.failed || op->eval.failed || (confirmed && !hf__confirm_begin(op, complete))) {

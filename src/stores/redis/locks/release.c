@@ -205,10 +205,9 @@ static void release(hf__redis *store, hf_request *request, bool send_source, boo
     hf__operation_send(op);
 }
 
-/* If the reply to an attempt was lost, a NOSCRIPT reply to its release may be lost too. */
 void hf__redis_release(hf__redis *store, hf_request *request)
 {
-    release(store, request, request->unanswered, false);
+    release(store, request, false, false);
 }
 
 void hf__redis_undo(hf_store *store, hf_request *request, bool in_order)

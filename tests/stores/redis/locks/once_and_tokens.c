@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* What marks and detached grants need on Redis beyond the store contract. */
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -184,6 +185,45 @@ static void a_try_is_taken_back_although_no_reply_arrives(void **state)
     must_close(healthy);
 }
 
+static void count_sources(void *sources, int way, const char *bytes, size_t len)
+{
+    static const char eval[] = "\r\nEVAL\r\n";
+
+    for (size_t i = 0; way == PROXY_UP && i + sizeof eval <= len; i++)
+        *(atomic_int *)sources += memcmp(bytes + i, eval, sizeof eval - 1) == 0;
+}
+
+static void count_end(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *ended)
+{
+    (void)lock, (void)status, (void)grant, (void)err;
+    ++*(atomic_int *)ended;
+}
+
+/* A script is ten times as long as a request, and the server may be silent because it is overloaded. */
+static void few_releases_of_unanswered_attempts_carry_their_script(void **state)
+{
+    enum { CALLS = 40 };
+    static atomic_int sources, ended;
+    hf_lock          *locks[CALLS];
+
+    (void)state;
+    proxy_tap(server_proxy, count_sources, &sources);
+    hf_client *deaf = open_proxied();
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
+    for (int i = 0; i < CALLS; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "order/%d", i);
+        locks[i] = must_mutex(deaf, name, NULL);
+        assert_status(HF_OK, hf_acquire_start(locks[i], HF_NOWAIT, count_end, &ended));
+    }
+    assert_within(4 * SOON_MS, hf_dispatch(deaf) >= 0 && ended == CALLS && sources > 0);
+    hf_close(deaf, TIMEOUT_MS);
+    proxy_tap(server_proxy, NULL, NULL);
+    assert_in_range(sources, 1, CALLS / 4);
+    for (int i = 0; i < CALLS; i++)
+        hf_free(locks[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +233,7 @@ int main(void)
         fixture_test(a_late_copy_of_an_attempt_that_found_the_mark_takes_nothing),
         fixture_test(a_detached_grant_is_described_after_its_client_info_has_expired),
         fixture_test(a_try_is_taken_back_although_no_reply_arrives),
+        fixture_test(few_releases_of_unanswered_attempts_carry_their_script),
     };
     return cmocka_run_group_tests_name("redis, once and tokens", tests, fixture_start, fixture_stop);
 }
