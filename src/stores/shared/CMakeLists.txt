@@ -1,2 +1,3 @@
 # What all stores share.
-target_sources(holdfast_objects PRIVATE executor.c findings.c listing.c mark_rule.c name_window.c queue_rule.c race.c)
+target_sources(holdfast_objects PRIVATE executor.c findings.c listing.c mark_rule.c name_window.c queue_rule.c race.c
+                                        renewal_pace.c)

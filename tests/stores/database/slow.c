@@ -3,6 +3,7 @@
  * A server that answers is not unreachable (contracts 25 and 26). The client logs in with TLS and a password, through
  * a proxy that delays, holds or drops what it sends.
  */
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -248,6 +249,43 @@ static void a_renewal_leaves_a_dead_connection(void **state)
     assert_true(proxy_get_stats(relay).accepted >= 2);
 }
 
+static void throttle(void *narrow, int way, const char *bytes, size_t len)
+{
+    (void)bytes;
+    if (way == PROXY_UP && *(atomic_bool *)narrow)
+        sleep_us((int64_t)len * 40);
+}
+
+/* A chunk of 500 claims would take about the whole server timeout. */
+static void a_narrow_link_gets_smaller_renewals(void **state)
+{
+    enum { LOCKS = 1000 };
+    static hf_lock    *locks[LOCKS];
+    static atomic_bool narrow;
+    hf_snapshot        before = {.size = sizeof before}, now = before;
+
+    (void)state;
+    proxy_tap(relay, throttle, &narrow);
+    hf_client *client = open_via_relay("");
+    for (int i = 0; i < LOCKS; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "renewed/narrow/%d", i);
+        locks[i] = hold(client, name);
+    }
+    assert_int_equal(hf_stats(client, &before), HF_OK);
+    narrow = true;
+    do {
+        sleep_ms(100);
+        assert_int_equal(hf_stats(client, &now), HF_OK);
+        assert_int_equal(now.lost, 0);
+    } while (now.renewed < before.renewed + INT64_C(3) * LOCKS);
+    narrow = false;
+    assert_in_range((now.renewed - before.renewed) / (now.renewals - before.renewals), 1, 350);
+    must_close(client);
+    for (int i = 0; i < LOCKS; i++)
+        hf_free(locks[i]);
+}
+
 /* The renewal could wait for 20 s. */
 static void closing_does_not_wait_for_a_renewal(void **state)
 {
@@ -281,6 +319,7 @@ static int run_cases(void)
         CASE(a_renewal_on_a_slow_link_counts),
         CASE(a_renewal_with_a_slow_write_counts),
         CASE(a_renewal_leaves_a_dead_connection),
+        CASE(a_narrow_link_gets_smaller_renewals),
         CASE(closing_does_not_wait_for_a_renewal),
     };
 

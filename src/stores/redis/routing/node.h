@@ -12,10 +12,10 @@
 #include <holdfast/store.h>
 
 #include "stores/redis/connection/multiplexer.h"
-#include "stores/redis/connection/pace.h"
 #include "stores/redis/net/endpoint.h"
 #include "stores/redis/protocol/config.h"
 #include "stores/redis/pubsub/listener.h"
+#include "stores/shared/renewal_pace.h"
 #include "stores/shared/transport/event_loop.h"
 
 typedef struct hf__node {

@@ -39,6 +39,7 @@
 
 #include "base/os/wakeup.h"
 #include "stores/redis/redlock_server.h"
+#include "stores/shared/renewal_pace.h"
 
 typedef struct hf__redlock        hf__redlock;
 typedef struct hf__server_release hf__server_release;

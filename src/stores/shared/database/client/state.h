@@ -11,6 +11,7 @@
 #include "stores/shared/database/client/sharing_state.h"
 #include "stores/shared/database/client/waiters.h"
 #include "stores/shared/executor.h"
+#include "stores/shared/renewal_pace.h"
 
 #define HF__HINTS 256
 
@@ -63,10 +64,11 @@ typedef struct hf__db {
     hf__wakeup          closing; /* cancels work that close() must not wait for */
     hf__pool            pool;
     hf__db_waiters      waiters;
-    atomic_int_fast64_t offset_us;   /* the server's clock minus the client's, as last seen */
-    atomic_int_fast64_t answered_us; /* when the last round trip succeeded */
-    atomic_int_fast64_t trip_us;     /* the shortest round trip so far; 0: none */
-    atomic_int_fast64_t login_ms;    /* how long the last login took */
+    atomic_int_fast64_t offset_us;    /* the server's clock minus the client's, as last seen */
+    atomic_int_fast64_t answered_us;  /* when the last round trip succeeded */
+    atomic_int_fast64_t trip_us;      /* the shortest round trip so far; 0: none */
+    atomic_int_fast64_t login_ms;     /* how long the last login took */
+    hf__pace            renewal_pace; /* limits a chunk of renewals */
 
     hf__executor   executor;
     hf__db_sharing sharing;

@@ -141,7 +141,7 @@ static void build_batch(const renew_state *op, chunk_try *try)
 
 static void select_chunk(renew_state *op)
 {
-    op->count = MIN(op->left, CHUNK);
+    op->count = MIN(MIN(op->left, CHUNK), hf__pace_limit(&op->db->renewal_pace));
     for (size_t i = 0; i < op->count; i++)
         op->chunk[i] = &op->request->renewals[--op->left];
     qsort(op->chunk, op->count, sizeof op->chunk[0], by_name_and_ticket);
@@ -281,6 +281,16 @@ static bool has_time_for_chunk(const renew_state *op, int64_t last_sent_us)
     return now_us + 2 * (now_us - last_sent_us) < op->request->deadline_us;
 }
 
+/* A chunk that outlasts the server timeout hides from the core that the client is behind. */
+static void note_pace(const renew_state *op, int64_t sent_us)
+{
+    hf__pace_sample sample = {.answered = op->count,
+                              .took_ms = hf__ms_until(hf__now_us(), sent_us) + 1,
+                              .lease_ms = op->request->renewals[op->request->count - 1].claim->lease_ms};
+
+    hf__pace_note(&op->db->renewal_pace, &sample, op->db->base.env->server_timeout_ms);
+}
+
 /* If a later chunk fails, the answers so far still count. The core repeats the rest (contract 28). */
 static int renew_all(renew_state *op)
 {
@@ -289,6 +299,7 @@ static int renew_all(renew_state *op)
 
     if (status != HF_OK)
         return status;
+    note_pace(op, sent_us);
     while (op->left > 0 && has_time_for_chunk(op, sent_us)) {
         sent_us = hf__now_us();
         select_chunk(op);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* See pace.h. */
-#include "stores/redis/connection/pace.h"
+/* See renewal_pace.h. */
+#include "stores/shared/renewal_pace.h"
 
 #include <stdbool.h>
 #include <sys/param.h>

@@ -6,8 +6,8 @@
  * Distance and stalls delay a small batch just as much, and a limit would then only cost round trips. One batch of half
  * the size tells the two cases apart.
  */
-#ifndef HF_REDIS_PACE_H
-#define HF_REDIS_PACE_H
+#ifndef HF_STORES_RENEWAL_PACE_H
+#define HF_STORES_RENEWAL_PACE_H
 
 #include <stdatomic.h>
 #include <stddef.h>
