@@ -6,7 +6,7 @@
 #include "base/time/clock.h"
 #include "hooked_store.h"
 
-#define WINDOW_MIN 64
+#define WINDOW_ROOM 64
 #define BACKLOG_MAX 512 /* requests; at 1 ms each, twice the delay that the window aims at */
 #define CALLS_MAX 6000
 #define SENT_MAX 8192
@@ -164,7 +164,7 @@ static void a_burst_keeps_the_server_busy_and_delays_no_renewal(void **state)
     run(2 * count + 100);
     assert_int_equal(calls.released, count);
     assert_int_equal(server.timeouts, 0);
-    assert_in_range(server.most, WINDOW_MIN, BACKLOG_MAX);
+    assert_in_range(server.most, WINDOW_ROOM, BACKLOG_MAX);
     assert_true(hf_left(calls.locks[0]) > hooked.env->watchdog_ms * 2 / 3); /* it was renewed meanwhile */
 }
 
@@ -187,7 +187,7 @@ static void a_silent_server_gets_the_blame(void **state)
     server.stuck = "order";
     start(200, "order", HF_NOWAIT);
     run(1900);
-    assert_in_range(calls.failed, 100, 200 - WINDOW_MIN);
+    assert_in_range(calls.failed, 100, 200 - WINDOW_ROOM);
     assert_int_equal(calls.in_own_queue, 0);
     assert_non_null(strstr(calls.err.text, "did not answer earlier requests"));
     run(200);
@@ -201,12 +201,12 @@ static void a_release_passes_waiting_attempts(void **state)
     calls.keeps = true;
     start(2000, "order", HF_FOREVER);
     assert_status(HF_OK, hf_release_start(calls.locks[0], on_released, NULL));
-    run(WINDOW_MIN + 5);
+    run(WINDOW_ROOM + 5);
     assert_int_equal(calls.released, 1);
 }
 
-/* Passes the time until the next renewal is at the server, and starts 20 attempts behind it. Returns those sent. */
-static int attempts_behind_the_next_renewal(int64_t renewal_ms)
+/* Lets the next renewal take this long, and starts 20 attempts after its reply. Returns those that are sent at once. */
+static int attempts_after_a_renewal(int64_t renewal_ms)
 {
     int before = server.attempts;
 
@@ -215,26 +215,33 @@ static int attempts_behind_the_next_renewal(int64_t renewal_ms)
     while (server.count == 0)
         run(1);
     server.work_ms = 1;
+    run(renewal_ms + 1);
     start(20, "order", HF_FOREVER);
-    run(100);
+    hooked_pass(0);
     return server.attempts - before;
 }
 
-static void attempts_wait_for_slow_renewals_while_requests_fail(void **state)
+static void a_slow_renewal_narrows_the_window_for_a_moment(void **state)
 {
     (void)state;
     hold(40);
-    assert_int_equal(attempts_behind_the_next_renewal(1800), 20);
-    assert_int_equal(attempts_behind_the_next_renewal(1800), 20);
-    run(5000);
-    server.stuck = "stuck";
-    start(1, "stuck", HF_NOWAIT);
-    run(1);
-    server.stuck = NULL;
-    assert_in_range(attempts_behind_the_next_renewal(500), 0, 1);
-    run(500);
-    assert_int_equal(calls.released, 60);
-    assert_int_equal(attempts_behind_the_next_renewal(500), 20);
+    assert_int_equal(attempts_after_a_renewal(500), 20);
+    assert_in_range(attempts_after_a_renewal(1800), 1, 10);
+    run(100);
+    assert_int_equal(calls.released, 40);
+}
+
+/* The usual window alone keeps this server busy for longer than the server timeout. */
+static void a_server_that_is_too_slow_for_the_window_still_renews(void **state)
+{
+    (void)state;
+    hold(1);
+    server.work_ms = 80;
+    start(1000, "order", HF_FOREVER);
+    run(170000);
+    assert_in_range(calls.granted, 950, 1000);
+    assert_in_range(server.timeouts, 0, 3 * WINDOW_ROOM);
+    assert_true(hf_left(calls.locks[0]) > 0);
 }
 
 static void expect_release_first(hf_request *request)
@@ -288,7 +295,7 @@ static void releases_that_time_out_in_the_queue_are_delivered_later(void **state
     assert_in_range(calls.released, 1400, 2000);
     assert_int_equal(calls.in_own_queue, 3000 - calls.released);
     assert_int_equal(server.timeouts, 0);
-    assert_in_range(server.most, WINDOW_MIN, BACKLOG_MAX);
+    assert_in_range(server.most, WINDOW_ROOM, BACKLOG_MAX);
     must_hold(hooked.other, NULL, 0, 0);
 }
 
@@ -296,7 +303,7 @@ static void stuck_names_do_not_hold_up_the_others(void **state)
 {
     (void)state;
     server.stuck = "stuck";
-    start(WINDOW_MIN, "stuck", HF_NOWAIT);
+    start(WINDOW_ROOM, "stuck", HF_NOWAIT);
     start(200, "order", HF_NOWAIT);
     run(700);
     assert_int_equal(calls.released, 200);
@@ -327,15 +334,15 @@ static void the_window_grows_again_after_the_network_has_slowed_down(void **stat
 static void a_waiting_acquire_is_cancelled_and_freed_without_a_request(void **state)
 {
     (void)state;
-    start(WINDOW_MIN + 2, "order", HF_FOREVER);
+    start(WINDOW_ROOM + 2, "order", HF_FOREVER);
     hooked_pass(0);
     hf_free(calls.locks[--calls.started]);
-    hf_cancel(calls.locks[WINDOW_MIN]);
+    hf_cancel(calls.locks[WINDOW_ROOM]);
     hooked_pass(0);
     assert_status(HF_CANCELLED, calls.err.status);
     run(200);
-    assert_int_equal(server.attempts, WINDOW_MIN);
-    assert_int_equal(calls.released, WINDOW_MIN);
+    assert_int_equal(server.attempts, WINDOW_ROOM);
+    assert_int_equal(calls.released, WINDOW_ROOM);
 }
 
 #define TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
@@ -347,7 +354,8 @@ int main(void)
         TEST(calls_beyond_the_servers_speed_fail_unsent_and_name_the_queue),
         TEST(a_silent_server_gets_the_blame),
         TEST(a_release_passes_waiting_attempts),
-        TEST(attempts_wait_for_slow_renewals_while_requests_fail),
+        TEST(a_slow_renewal_narrows_the_window_for_a_moment),
+        TEST(a_server_that_is_too_slow_for_the_window_still_renews),
         TEST(a_release_passes_new_acquires_on_a_store_that_blocks),
         TEST(the_wait_for_a_store_that_blocks_does_not_shorten_a_lease),
         TEST(releases_that_time_out_in_the_queue_are_delivered_later),

@@ -43,7 +43,6 @@ typedef struct hf__renewer {
     unsigned                  retries_in_flight;
     int64_t                   behind_until_us; /* until then the client takes no new claims (contract 28) */
     bool                      was_late;        /* the last batch left a grant that has used half of its lease */
-    bool                      was_slow;        /* the last batch was large, and nearly timed out */
 
     /* One batch is in flight at a time. But one that runs past its deadline (contract 26) must not hold up other
      * grants, so a second is then sent beside it, without that privilege. */

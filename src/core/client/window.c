@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See window.h. While an entry waits, the window is full or closed. */
+/* See window.h. While an entry waits, the window is full. */
 #include "core/client/window.h"
 
 #include <sys/param.h>
@@ -11,6 +11,7 @@
 #include "core/client/schedule.h"
 
 #define BACKLOG_DIVISOR 8
+#define CONGESTED_ROOM 8
 #define SMOOTHING 16
 #define RESERVE_DIVISOR 4 /* a request that has waited keeps this fraction of the server timeout for its reply */
 
@@ -20,18 +21,31 @@ static int64_t backlog_us(const hf_client *client)
     return MIN(client->server_timeout_ms, client->watchdog_ms / 2) * HF_US_PER_MS / BACKLOG_DIVISOR;
 }
 
-static bool has_room(const hf__window *window, int rank, int64_t now_us)
+static bool is_congested(const hf__window *window)
 {
-    if (rank == HF__WINDOW_ATTEMPT && now_us < MIN(window->closed_until_us, window->failing_until_us))
-        return false;
-    return window->admitted_count < HF__WINDOW_MIN + (unsigned)window->extra;
+    return window->extra < 0;
+}
+
+unsigned hf__window_least_room(const hf__window *window)
+{
+    return is_congested(window) ? CONGESTED_ROOM : HF__WINDOW_ROOM;
+}
+
+static bool has_room(const hf__window *window)
+{
+    return window->admitted_count < (unsigned)(HF__WINDOW_ROOM + window->extra);
+}
+
+static int64_t probe_us(const hf_client *client)
+{
+    return client->window.admitted_us + (is_congested(&client->window) ? 4 : 1) * backlog_us(client);
 }
 
 static void admit(hf__window *window, hf__window_entry *entry, int64_t now_us)
 {
     entry->state = HF__WINDOW_ADMITTED;
     entry->admitted_us = window->admitted_us = now_us;
-    entry->without_backlog = window->admitted_count < HF__WINDOW_MIN;
+    entry->without_backlog = window->admitted_count < hf__window_least_room(window);
     DL_APPEND(window->admitted[entry->rank], entry);
     window->admitted_count++;
 }
@@ -63,7 +77,7 @@ static void admit_next(hf__window *window, int64_t now_us)
 
 static void fill(hf__window *window, int64_t now_us)
 {
-    while (window->waiting_count > 0 && has_room(window, next_rank(window), now_us))
+    while (window->waiting_count > 0 && has_room(window))
         admit_next(window, now_us);
 }
 
@@ -73,14 +87,14 @@ bool hf__window_enter(hf_client *client, hf__window_entry *entry, int rank, int6
 
     HF_ASSERT(entry->state == HF__WINDOW_OUTSIDE, "a request leaves the window before it enters again");
     entry->rank = (uint8_t)rank;
-    if (entry->wake == NULL || has_room(window, rank, now_us)) {
+    if (entry->wake == NULL || has_room(window)) {
         admit(window, entry, now_us);
         return true;
     }
     entry->state = HF__WINDOW_WAITING;
     DL_APPEND(window->waiting[rank], entry);
     window->waiting_count++;
-    hf__schedule_step(&client->renewer, window->admitted_us + backlog_us(client));
+    hf__schedule_step(&client->renewer, probe_us(client));
     return false;
 }
 
@@ -93,6 +107,14 @@ static void note_reply_time(hf__window *window, const hf__window_entry *entry, i
         window->quickest_us += (took_us - window->quickest_us) / SMOOTHING;
 }
 
+/* The feedback is late, and overshoots. After congestion, a low aim would leave a slow store idle. */
+static int64_t aim_us(const hf_client *client)
+{
+    const hf__window *window = &client->window;
+
+    return window->quickest_us + (is_congested(window) ? 2 * backlog_us(client) : backlog_us(client) / 2);
+}
+
 /* A busy server's reply time is proportional to the window. So the replies of one round trip together scale the window
  * by aim_us / took_us, but at most double it. */
 static void resize(hf__window *window, int64_t took_us, int64_t aim_us)
@@ -100,7 +122,7 @@ static void resize(hf__window *window, int64_t took_us, int64_t aim_us)
     double change = (double)(aim_us - took_us) / (double)took_us;
 
     if (change < 0 || window->waiting_count > 0)
-        window->extra = MAX(window->extra + MIN(change, 1), 0);
+        window->extra = MAX(window->extra + MIN(change, 1), (double)hf__window_least_room(window) - HF__WINDOW_ROOM);
 }
 
 /* Only a reply of the same rank shows that a request is stuck, because a store may run releases first. */
@@ -114,22 +136,39 @@ static void discount_overtaken(hf__window *window, int rank, int64_t admitted_by
     }
 }
 
+void hf__window_note_congestion(hf__window *window)
+{
+    window->extra = CONGESTED_ROOM - HF__WINDOW_ROOM;
+}
+
+/* A timeout alone may be that of one name or node, and a slow reply alone may come from far away. */
+static void note_outcome(hf_client *client, bool answered, int64_t took_us, int64_t now_us)
+{
+    hf__window *window = &client->window;
+
+    if (took_us < client->server_timeout_ms * HF_US_PER_MS / RESERVE_DIVISOR)
+        return;
+    *(answered ? &window->slow_until_us : &window->failing_until_us) =
+        hf__after_ms(now_us, 2 * client->server_timeout_ms);
+    if (now_us < MIN(window->slow_until_us, window->failing_until_us))
+        hf__window_note_congestion(window);
+}
+
 void hf__window_leave(hf_client *client, hf__window_entry *entry, bool answered, int64_t now_us)
 {
     hf__window *window = &client->window;
 
     if (entry->state == HF__WINDOW_OUTSIDE)
         return;
-    if (!answered && entry->state != HF__WINDOW_WAITING)
-        window->failing_until_us = hf__after_ms(now_us, 2 * client->server_timeout_ms);
+    if (entry->state != HF__WINDOW_WAITING)
+        note_outcome(client, answered, now_us - entry->admitted_us, now_us);
     unlist(window, entry);
     entry->state = HF__WINDOW_OUTSIDE;
     if (answered) {
         int64_t took_us = MAX(now_us - entry->admitted_us, 1);
         window->answered_us = now_us;
         note_reply_time(window, entry, took_us);
-        resize(window, took_us,
-               window->quickest_us + backlog_us(client) / 2); /* the feedback is late, and overshoots */
+        resize(window, took_us, aim_us(client));
         discount_overtaken(window, entry->rank, entry->admitted_us - backlog_us(client));
     }
     fill(window, now_us);
@@ -163,7 +202,7 @@ int64_t hf__window_step(hf_client *client, int64_t now_us)
     hf__window *window = &client->window;
 
     fill(window, now_us);
-    if (window->waiting_count > 0 && now_us >= window->admitted_us + backlog_us(client))
+    if (window->waiting_count > 0 && now_us >= probe_us(client))
         admit_next(window, now_us);
-    return window->waiting_count > 0 ? window->admitted_us + backlog_us(client) : HF_NEVER_US;
+    return window->waiting_count > 0 ? probe_us(client) : HF_NEVER_US;
 }

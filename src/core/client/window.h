@@ -4,14 +4,15 @@
  * long backlog there would delay renewals, and would spend the server's time on requests that have already timed out.
  * Further requests wait here instead, releases before attempts. Renewals do not pass through the window.
  *
- * The window has room for at least HF__WINDOW_MIN requests. It grows while requests wait and replies are quick, and
- * shrinks when replies take much longer than the quickest ones.
+ * The window usually has room for at least HF__WINDOW_ROOM requests. It grows while requests wait and replies are
+ * quick, and shrinks when replies take much longer than the quickest ones.
  *
  * Requests may be stuck on one name or on one node of a cluster. So a full window still lets a probe through now and
  * then, and a reply frees the room of much older requests.
  *
- * Attempts behind a slow batch of renewals time out, and their repetitions slow down the next batch. So the renewer
- * can close the window to attempts for a while. That applies only while requests fail, and probes still pass.
+ * A store may be too slow even for that room. Requests then time out, and their repetitions delay the renewals further.
+ * So a failure after a slow reply, or a slow batch of renewals, counts as congestion: the room falls to a few requests,
+ * and grows from there. A failure after a quick reply does not count, since it may be that of one name or node.
  *
  * All functions run under the client's mutex.
  */
@@ -23,7 +24,7 @@
 
 #include <holdfast.h>
 
-#define HF__WINDOW_MIN 64
+#define HF__WINDOW_ROOM 64
 
 enum hf__window_rank { HF__WINDOW_RELEASE, HF__WINDOW_ATTEMPT, HF__WINDOW_RANKS };
 
@@ -48,11 +49,11 @@ struct hf__window_entry {
 typedef struct hf__window {
     hf__window_entry *waiting[HF__WINDOW_RANKS], *admitted[HF__WINDOW_RANKS]; /* oldest first */
     unsigned          waiting_count, admitted_count;
-    double            extra;                    /* the room beyond HF__WINDOW_MIN */
+    double            extra;                    /* the room beyond HF__WINDOW_ROOM; negative after congestion */
     int64_t           quickest_us;              /* the time for a reply without a backlog; 0: unknown */
     int64_t           admitted_us, answered_us; /* of the latest request and the latest reply */
-    int64_t           closed_until_us;          /* to attempts */
-    int64_t           failing_until_us;         /* a request has failed shortly before this time */
+    int64_t           slow_until_us;            /* a slow reply has come shortly before this time */
+    int64_t           failing_until_us;         /* a request has timed out shortly before this time */
 } hf__window;
 
 /* Returns true if the request may be begun now. Otherwise it waits until entry->wake(). */
@@ -60,6 +61,9 @@ bool hf__window_enter(hf_client *client, hf__window_entry *entry, int rank, int6
 
 /* Call after the request's completion, or to give up. Accepts an entry in any state. */
 void hf__window_leave(hf_client *client, hf__window_entry *entry, bool answered, int64_t now_us);
+
+unsigned hf__window_least_room(const hf__window *window);
+void     hf__window_note_congestion(hf__window *window);
 
 /* Returns when a request must stop waiting, because its reply could no longer be expected by deadline_us. */
 int64_t hf__window_wait_until(const hf_client *client, int64_t deadline_us);

@@ -202,8 +202,6 @@ static hf__renewal_batch *prepare_renewal(hf_client *client, int64_t now_us)
     batch->sent_us = now_us;
     batch->in_flight = true;
     client->stats.renewals++;
-    if (renewer->was_slow)
-        client->window.closed_until_us = batch->overdue_us;
     return batch;
 }
 
@@ -228,17 +226,29 @@ static bool has_left_one_behind(const hf__renewal_batch *batch, int64_t now_us)
            has_used_half(next, hf__held_grant_renewal_ms(next, now_us), now_us);
 }
 
-/* Under the mutex. The store answered on time, and still had no room for a grant that has used half of its lease. Such
- * a grant was deferred, or did not fit into the request. */
+/* How long the store would need for the whole batch, at the speed of the part that it has sent. */
+static int64_t whole_batch_ms(const hf__renewal_batch *batch, int64_t now_us)
+{
+    int64_t sent = 0;
+
+    for (size_t i = 0; i < batch->request.count; i++)
+        sent += batch->request.renewals[i].answer != HF_RENEWAL_DEFERRED;
+    return hf__ms_until(now_us, batch->sent_us) * (int64_t)batch->request.count / MAX(sent, 1);
+}
+
+/* Under the mutex. The store answered on time, and still had no room for a grant that has used half of its lease, or
+ * will have at this speed. Such a grant was deferred, or did not fit into the request. */
 static bool is_late(const hf__renewal_batch *batch, int64_t now_us)
 {
-    bool all_answered = true;
+    int64_t whole_ms = whole_batch_ms(batch, now_us);
+    bool    all_answered = true;
 
     if (now_us > batch->overdue_us)
         return false;
     for (size_t i = 0; i < batch->request.count; i++) {
         const hf_renewal *renewal = &batch->request.renewals[i];
-        if (renewal->answer == HF_RENEWAL_DEFERRED && has_used_half(batch->grants[i], renewal->lease_ms, now_us))
+        if (renewal->answer == HF_RENEWAL_DEFERRED && renewal->lease_ms > 0 &&
+            (whole_ms > renewal->lease_ms / 3 || has_used_half(batch->grants[i], renewal->lease_ms, now_us)))
             return true;
         all_answered = all_answered && renewal->answer != HF_RENEWAL_UNKNOWN;
     }
@@ -278,8 +288,8 @@ static void handle_reply(hf__renewal_batch *batch, int64_t now_us)
         abandon_if_orphan(batch->grants[i]);
     }
     note_lateness(batch->client, is_late(batch, now_us), now_us);
-    batch->client->renewer.was_slow = is_slow(batch, now_us);
-    batch->client->window.closed_until_us = 0;
+    if (is_slow(batch, now_us))
+        hf__window_note_congestion(&batch->client->window);
     free_batch(batch);
 }
 

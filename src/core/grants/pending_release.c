@@ -199,7 +199,8 @@ static void handle_replies(hf_client *client, int64_t now_us)
 /* Under the mutex. Thousands of retries at once would delay the renewals, and none may delay hf_close(). */
 static bool has_room(const hf_client *client)
 {
-    return client->renewer.retries_in_flight < HF__WINDOW_MIN && hf__now_us() < client->close_by_us;
+    return client->renewer.retries_in_flight < hf__window_least_room(&client->window) &&
+           hf__now_us() < client->close_by_us;
 }
 
 /* Under the mutex. Removes and returns a grant whose retry is due, or NULL. */
