@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: MIT
 """`holdfast wait` and `once --after`, on the store $HF_STORE (default: SQLite)."""
 
-import contextlib
+import fcntl
+import glob
 import os
 import re
 import signal
-import sqlite3
 import time
 
 import pytest
@@ -108,17 +108,20 @@ def test_lost_output_is_no_input(box):
 
 
 @pytest.mark.parametrize("work, code", [("input", 0), ("never", 75)])
-def test_its_own_mark_is_removed_after_it_was_read(sandbox, work, code):
-    assert [sandbox.code("once", name, "true") for name in ("input", "report")] == [0, 0]
-    report = ("once", "--tries=1", "--server-timeout=60", "-n", "--after", work, "report", "touch", "ran")
-    with contextlib.closing(sqlite3.connect(sandbox.path("locks.db"), isolation_level=None)) as db:
-        db.execute("BEGIN IMMEDIATE")
-        db.execute("DELETE FROM holdfast_mark WHERE name = ?", [b"report"])
-        with open(sandbox.path("said"), "w") as said:
-            caller = sandbox.start(*report, stderr=said, env=dict(sandbox.env, HOLDFAST_TRACE="1"))
-        until(lambda: re.search(r"list\S*marks", sandbox.read("said")), "the mark was read")
-        db.execute("COMMIT")
-    assert (sandbox.wait(caller), os.path.exists(sandbox.path("ran"))) == (code, code == 0)
+def test_its_own_mark_is_removed_after_it_was_read(box, work, code):
+    """The caller blocks while it traces the reading of its mark."""
+    assert [box.code("once", name, "true") for name in (f"{box.name}/input", box.name)] == [0, 0]
+    reader, writer = os.pipe()
+    os.write(writer, b"." * fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4096))
+    caller = box.start("once", "--tries=1", "--server-timeout=60", "-n", "--after", f"{box.name}/{work}", box.name,
+                       "touch", "ran", stderr=writer, env=dict(box.env, HOLDFAST_TRACE="1"))
+    os.close(writer)
+    until(lambda: any("pipe_write" in box.read(path) for path in glob.glob(f"/proc/{caller.pid}/task/*/wchan")),
+          "the mark was read")
+    assert box.code("break", "--yes", box.name) == 0
+    with open(reader) as trace:
+        assert "marked" not in trace.read()
+    assert (box.wait(caller), os.path.exists(box.path("ran"))) == (code, code == 0)
 
 
 def test_a_thousand_names_cost_two_listings(box):
