@@ -31,7 +31,7 @@ static const char usage[] =
     "  {\"id\":2,\"op\":\"mutex\",\"names\":[\"report\"]}\n"
     "  {\"id\":3,\"op\":\"release\",\"of\":2}\n"
     "\n"
-    "It ignores SIGTERM, and exits once its input has ended and its locks are free.\n";
+    "It exits once its input has ended and its locks are free. It ignores SIGTERM, unless that input is a terminal.\n";
 
 static void warn_of_empty_variable(const struct serve_request *request)
 {

@@ -153,8 +153,8 @@ static bool was_repeated(const hf_run *run, const hf_run *const newer[], int cou
 
 int hf__job_history(hf_client *client, const char *job, hf_run_fn *each, void *arg, hf_error *err)
 {
-    hf__series s = {.client = client};
-    ring       current = {.series = &s, .job = job}, other = {.series = &s, .job = job, .other = true};
+    hf__series    s = {.client = client};
+    ring          current = {.series = &s, .job = job}, other = {.series = &s, .job = job, .other = true};
     const hf_run *newer[HF_RUNS_MAX];
 
     read_ring(&current, HF_JOB_BEGUN);

@@ -182,8 +182,9 @@ static int state_after_period(const hf_job *job, const hf__job_records *records,
 void hf__job_describe(hf__series *s, hf_job *job, hf__job_records *records)
 {
     const hf__job_record *last = records->begun.found ? &records->begun : &records->expected;
-    const hf__job_record *schedule = hf__job_awaits_change(&records->expected, &records->begun) ? &records->expected : last;
-    int64_t               now_ms = hf__wall_us() / HF_US_PER_MS;
+    const hf__job_record *schedule =
+        hf__job_awaits_change(&records->expected, &records->begun) ? &records->expected : last;
+    int64_t now_ms = hf__wall_us() / HF_US_PER_MS;
 
     memcpy(job->every, schedule->period.every, sizeof job->every);
     note_skew(job, last);

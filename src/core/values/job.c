@@ -69,8 +69,8 @@ bool hf__job_infer_period(hf__period *period, const hf__period *known, int64_t b
 bool hf__job_estimate_period(hf__period *period, const hf__period *known, int64_t at_ms)
 {
     hf__calendar *utc;
-    bool          found =
-        hf__calendar_new(&utc, known->every, "+00:00", 0, NULL) == HF_OK && hf__calendar_find(utc, known->label, period);
+    bool          found = hf__calendar_new(&utc, known->every, "+00:00", 0, NULL) == HF_OK &&
+                 hf__calendar_find(utc, known->label, period);
 
     if (found) {
         int64_t shift_ms = known->end_ms - period->end_ms;
