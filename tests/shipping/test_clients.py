@@ -20,7 +20,7 @@ def block(page, language, word=""):
 def run(tmp_path):
     def run(script, **more):
         env = {name: value for name, value in os.environ.items() if not name.startswith("HOLDFAST")}
-        env.update(more, DIST=str(BUILD / "dist"), XDG_STATE_HOME=str(tmp_path))
+        env.update(more, DIST=str(BUILD / "dist"), HOLDFAST_STORE=f"sqlite://{tmp_path}/locks.db")
         ended = subprocess.run(["sh", "-ec", script], cwd=tmp_path, env=env, capture_output=True, text=True,
                                timeout=900)
         assert ended.returncode == 0 and ended.stdout.endswith("one at a time\n"), ended.stdout + ended.stderr
