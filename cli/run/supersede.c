@@ -58,8 +58,10 @@ static struct order parse_order(const char *note)
     /* NOLINTNEXTLINE(cert-err34-c): 18 digits cannot overflow */
     sscanf(note, "started %18" SCNd64 " %*s %18" SCNd64 " at %18" SCNd64 " none at %18" SCNd64, &read.started_ms,
            &read.sequence, &read.numbered_ms, &read.unnumbered_ms);
-    return (struct order){unless_future(read.started_ms), read.sequence, unless_future(read.numbered_ms),
-                          unless_future(read.sequence < 0 ? read.started_ms : read.unnumbered_ms)};
+    read.unnumbered_ms = unless_future(read.sequence < 0 ? read.started_ms : read.unnumbered_ms);
+    read.numbered_ms = unless_future(read.numbered_ms);
+    read.started_ms = MAX(unless_future(read.started_ms), MAX(read.numbered_ms, read.unnumbered_ms));
+    return read;
 }
 
 static bool is_newer(struct order other, const struct run_options *own)
@@ -158,8 +160,10 @@ int supersede_remove_older(const struct run *run, hf_error *err)
     hf_entry entry = {.held = false};
     int64_t  removed = 0;
 
-    /* An outdated number must not remove a waiter that has none. */
-    int status = run->options.sequence >= 0 ? read_record(run, &(struct record){0}, err) : HF_OK;
+    /* The waiter's own note may look older than this caller, although the record says that this caller is outdated. */
+    int status = read_record(run, &(struct record){0}, err);
+    if (run->options.sequence < 0 && (status == HF_EREFUSED || status == HF_EUNSUPPORTED))
+        status = HF_OK; /* the account may use locks, but no marks */
     companion_name(run->options.name, COMPANION_QUEUE, 0, name);
     if (status == HF_OK)
         status = hf_list(run->client, name, copy_holder, &entry, err);

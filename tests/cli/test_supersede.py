@@ -5,6 +5,7 @@ import contextlib
 import fcntl
 import os
 import random
+import threading
 import time
 
 import pytest
@@ -87,6 +88,20 @@ if HAS_MARKS:
                 first.close()
                 assert box.wait(slow) == 0
         assert box.wait(stale) == 77 and box.lines("deployed") == ["10", "11"]
+
+    def test_a_stale_caller_without_a_number_does_not_remove_a_slow_release(box):
+        with contextlib.ExitStack() as first:
+            slow = first.enter_context(held_back(box, 11, "--sequence", "11"))
+            time.sleep(0.05)
+            with held_back(box, "stale") as stale:
+                time.sleep(0.05)
+                assert box.wait(deploy_build(box, 10)) == 0
+                holder = box.hold(box.name, script=AWAIT_GO)
+                threading.Thread(target=first.close).start()
+                until(lambda: slow.pid in [claim["pid"] for claim in box.claims(box.name)], "release 11 waits")
+        box.touch("go")
+        assert [box.wait(caller) for caller in (holder, stale, slow)] == [0, 77, 0]
+        assert box.lines("deployed") == ["10", "11"]
 
     def test_both_remedies_for_an_outdated_number_work(box):
         record = f"{box.name}#holdfast-newest-0"

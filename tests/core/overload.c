@@ -231,6 +231,18 @@ static void a_slow_renewal_narrows_the_window_for_a_moment(void **state)
     assert_int_equal(calls.released, 40);
 }
 
+static void congestion_is_forgotten(void **state)
+{
+    (void)state;
+    hold(40);
+    assert_in_range(attempts_after_a_renewal(1800), 1, 10);
+    run(20000);
+    int before = server.attempts;
+    start(WINDOW_ROOM, "order", HF_NOWAIT);
+    hooked_pass(0);
+    assert_int_equal(server.attempts - before, WINDOW_ROOM);
+}
+
 /* The usual window alone keeps this server busy for longer than the server timeout. */
 static void a_server_that_is_too_slow_for_the_window_still_renews(void **state)
 {
@@ -355,6 +367,7 @@ int main(void)
         TEST(a_silent_server_gets_the_blame),
         TEST(a_release_passes_waiting_attempts),
         TEST(a_slow_renewal_narrows_the_window_for_a_moment),
+        TEST(congestion_is_forgotten),
         TEST(a_server_that_is_too_slow_for_the_window_still_renews),
         TEST(a_release_passes_new_acquires_on_a_store_that_blocks),
         TEST(the_wait_for_a_store_that_blocks_does_not_shorten_a_lease),

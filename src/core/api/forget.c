@@ -31,8 +31,8 @@ static int64_t wait_left_ms(const forget *f)
     return f->until_us == HF_NEVER_US ? HF_FOREVER : hf__ms_until(f->until_us, hf__now_us());
 }
 
-/* A store never shortens a lease, so a claim that is kept must not begin with a longer one than its run. That does not
- * suit a period, which is held during the wait for its job's name. */
+/* A store never shortens a lease, so a claim that is kept must not begin with a longer one than its run. But a
+ * period needs the watchdog's lease, since it is held during the wait for its job's name. */
 static int64_t plain_lease_ms(const forget *f)
 {
     int64_t lease_ms = hf__lock_lease_ms(f->once);
@@ -98,21 +98,23 @@ static void keep_claim(hf_lock *once, hf_lock *mutex)
 }
 
 /* The request is repeated under the same grant. Under a new one, it could remove the mark of the run that its first
- * copy has permitted. */
+ * copy has permitted. For the same reason, the claim is then not kept for that run. */
 static int remove_mark(const forget *f, hf_lock *mutex)
 {
-    int status;
+    bool repeated = false;
+    int  status;
 
     if (hf_left(mutex) == 0)
         return fail_lost(f->err);
     if (!hf__client_can(mutex->client, HF_CAP_FORGET))
         return break_own(mutex, f->err);
     while ((status = send_forget(mutex, f->err)) == HF_EUNREACHABLE && wait_left_ms(f) > 0 && hf_left(mutex) > 0) {
+        repeated = true;
         poll(NULL, 0, (int)MIN(wait_left_ms(f), RETRY_MS));
         if (hf_stop_requested(f->stop))
             return hf__fail(f->err, HF_CANCELLED, "the wait was cancelled; the mark may have been removed");
     }
-    if (status == HF_OK && f->keeps_name)
+    if (status == HF_OK && f->keeps_name && !repeated)
         keep_claim(f->once, mutex);
     return status;
 }

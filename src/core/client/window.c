@@ -12,6 +12,7 @@
 
 #define BACKLOG_DIVISOR 8
 #define CONGESTED_ROOM 8
+#define CONGESTED_TIMEOUTS 8 /* congestion is over if no request has waited for so many server timeouts */
 #define SMOOTHING 16
 #define RESERVE_DIVISOR 4 /* a request that has waited keeps this fraction of the server timeout for its reply */
 
@@ -29,6 +30,17 @@ static bool is_congested(const hf__window *window)
 unsigned hf__window_least_room(const hf__window *window)
 {
     return is_congested(window) ? CONGESTED_ROOM : HF__WINDOW_ROOM;
+}
+
+static void prolong_congestion(hf_client *client, int64_t now_us)
+{
+    client->window.congested_until_us = hf__after_ms(now_us, CONGESTED_TIMEOUTS * client->server_timeout_ms);
+}
+
+static void forget_old_congestion(hf__window *window, int64_t now_us)
+{
+    if (window->waiting_count == 0 && now_us >= window->congested_until_us)
+        window->extra = MAX(window->extra, 0);
 }
 
 static bool has_room(const hf__window *window)
@@ -87,6 +99,7 @@ bool hf__window_enter(hf_client *client, hf__window_entry *entry, int rank, int6
 
     HF_ASSERT(entry->state == HF__WINDOW_OUTSIDE, "a request leaves the window before it enters again");
     entry->rank = (uint8_t)rank;
+    forget_old_congestion(window, now_us);
     if (entry->wake == NULL || has_room(window)) {
         admit(window, entry, now_us);
         return true;
@@ -94,6 +107,7 @@ bool hf__window_enter(hf_client *client, hf__window_entry *entry, int rank, int6
     entry->state = HF__WINDOW_WAITING;
     DL_APPEND(window->waiting[rank], entry);
     window->waiting_count++;
+    prolong_congestion(client, now_us);
     hf__schedule_step(&client->renewer, probe_us(client));
     return false;
 }
@@ -136,9 +150,11 @@ static void discount_overtaken(hf__window *window, int rank, int64_t admitted_by
     }
 }
 
-void hf__window_note_congestion(hf__window *window)
+void hf__window_note_congestion(hf_client *client, int64_t now_us)
 {
-    window->extra = CONGESTED_ROOM - HF__WINDOW_ROOM;
+    client->window.extra = CONGESTED_ROOM - HF__WINDOW_ROOM;
+    client->window.failing_until_us = 0; /* each timeout counts once */
+    prolong_congestion(client, now_us);
 }
 
 /* A timeout alone may be that of one name or node, and a slow reply alone may come from far away. */
@@ -151,7 +167,7 @@ static void note_outcome(hf_client *client, bool answered, int64_t took_us, int6
     *(answered ? &window->slow_until_us : &window->failing_until_us) =
         hf__after_ms(now_us, 2 * client->server_timeout_ms);
     if (now_us < MIN(window->slow_until_us, window->failing_until_us))
-        hf__window_note_congestion(window);
+        hf__window_note_congestion(client, now_us);
 }
 
 void hf__window_leave(hf_client *client, hf__window_entry *entry, bool answered, int64_t now_us)
@@ -201,6 +217,7 @@ int64_t hf__window_step(hf_client *client, int64_t now_us)
 {
     hf__window *window = &client->window;
 
+    forget_old_congestion(window, now_us);
     fill(window, now_us);
     if (window->waiting_count > 0 && now_us >= probe_us(client))
         admit_next(window, now_us);

@@ -11,8 +11,8 @@
  * then, and a reply frees the room of much older requests.
  *
  * A store may be too slow even for that room. Requests then time out, and their repetitions delay the renewals further.
- * So a failure after a slow reply, or a slow batch of renewals, counts as congestion: the room falls to a few requests,
- * and grows from there. A failure after a quick reply does not count, since it may be that of one name or node.
+ * So a timeout close to a slow reply, or a slow batch of renewals, counts as congestion: the room falls to a few
+ * requests, and grows from there.
  *
  * All functions run under the client's mutex.
  */
@@ -54,6 +54,7 @@ typedef struct hf__window {
     int64_t           admitted_us, answered_us; /* of the latest request and the latest reply */
     int64_t           slow_until_us;            /* a slow reply has come shortly before this time */
     int64_t           failing_until_us;         /* a request has timed out shortly before this time */
+    int64_t           congested_until_us;
 } hf__window;
 
 /* Returns true if the request may be begun now. Otherwise it waits until entry->wake(). */
@@ -63,7 +64,7 @@ bool hf__window_enter(hf_client *client, hf__window_entry *entry, int rank, int6
 void hf__window_leave(hf_client *client, hf__window_entry *entry, bool answered, int64_t now_us);
 
 unsigned hf__window_least_room(const hf__window *window);
-void     hf__window_note_congestion(hf__window *window);
+void     hf__window_note_congestion(hf_client *client, int64_t now_us);
 
 /* Returns when a request must stop waiting, because its reply could no longer be expected by deadline_us. */
 int64_t hf__window_wait_until(const hf_client *client, int64_t deadline_us);

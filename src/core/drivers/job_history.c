@@ -52,10 +52,12 @@ static bool has_succeeded(const ring *r, const hf__history_entry *entry)
     memcpy(period.label, entry->run.period, sizeof period.label);
     hf__job_describe_period(&described, r->job, &period);
     mark = hf__series_mark(r->series, described.name);
+    hf__series_ignore_refusal(r->series);
     if (mark.done)
         return is_process_of(&mark.holder, &entry->run);
     return hf__series_record(r->series, r->job, HF_JOB_DONE, &done) && is_process_of(&done.mark.holder, &entry->run) &&
-           strcmp(done.period.label, period.label) == 0;
+           strcmp(done.period.label, period.label) == 0 &&
+           done.mark.holder.since_ms + done.times.skew_ms >= entry->run.start_ms;
 }
 
 /* Only the last run can be the holder, although each run in a container may have the same host and id. */

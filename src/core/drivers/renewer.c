@@ -236,6 +236,13 @@ static int64_t whole_batch_ms(const hf__renewal_batch *batch, int64_t now_us)
     return hf__ms_until(now_us, batch->sent_us) * (int64_t)batch->request.count / MAX(sent, 1);
 }
 
+/* The last lease of a grant with a longest hold may be short, which says nothing about the store's speed. */
+static bool is_behind(const hf__held_grant *held, int64_t lease_ms, int64_t whole_ms, int64_t now_us)
+{
+    return has_used_half(held, lease_ms, now_us) ||
+           (lease_ms > 0 && held->hold_until_us == HF_NEVER_US && whole_ms > lease_ms / 3);
+}
+
 /* Under the mutex. The store answered on time, and still had no room for a grant that has used half of its lease, or
  * will have at this speed. Such a grant was deferred, or did not fit into the request. */
 static bool is_late(const hf__renewal_batch *batch, int64_t now_us)
@@ -247,8 +254,7 @@ static bool is_late(const hf__renewal_batch *batch, int64_t now_us)
         return false;
     for (size_t i = 0; i < batch->request.count; i++) {
         const hf_renewal *renewal = &batch->request.renewals[i];
-        if (renewal->answer == HF_RENEWAL_DEFERRED && renewal->lease_ms > 0 &&
-            (whole_ms > renewal->lease_ms / 3 || has_used_half(batch->grants[i], renewal->lease_ms, now_us)))
+        if (renewal->answer == HF_RENEWAL_DEFERRED && is_behind(batch->grants[i], renewal->lease_ms, whole_ms, now_us))
             return true;
         all_answered = all_answered && renewal->answer != HF_RENEWAL_UNKNOWN;
     }
@@ -289,7 +295,7 @@ static void handle_reply(hf__renewal_batch *batch, int64_t now_us)
     }
     note_lateness(batch->client, is_late(batch, now_us), now_us);
     if (is_slow(batch, now_us))
-        hf__window_note_congestion(&batch->client->window);
+        hf__window_note_congestion(batch->client, now_us);
     free_batch(batch);
 }
 

@@ -274,13 +274,13 @@ static void on_admission(hf__window_entry *entry)
     a->wake(a);
 }
 
-/* New work waits for room in the window. An acquire that has a place in a queue or a job's period would lose it by
- * waiting. The first attempt may wait beyond until_us, because even HF_NOWAIT gets one. */
+/* New work waits for room in the window. An acquire that has a place in a queue, a forced claim or a job's period would
+ * lose it by waiting. The first attempt may wait beyond until_us, because even HF_NOWAIT gets one. */
 static int attempt_through_window(hf__acquire *a, int64_t now_us)
 {
     hf_client *client = a->lock->client;
 
-    if (a->serial || a->refused || holds_period(a))
+    if (a->serial || a->refused || (a->needs_undo && a->failures == 0) || holds_period(a))
         return send_attempt(a, now_us);
     a->entry.wake = on_admission;
     if (hf__window_enter(client, &a->entry, HF__WINDOW_ATTEMPT, now_us))
@@ -337,7 +337,7 @@ static int new_claim(hf__acquire *a, int64_t now_us)
     hf_lock    *lock = a->lock;
     hf__thread *thread = a->by_handle ? NULL : hf__thread_self();
 
-    if (now_us < lock->client->renewer.behind_until_us && !holds_period(a))
+    if (now_us < lock->client->renewer.behind_until_us && !holds_period(a) && lock->forced == NULL)
         return refuse_further_claims(a, now_us);
     if (lock->calendar != NULL && !holds_period(a))
         a->held = hf__job_acquire_claim(&a->job, now_us);

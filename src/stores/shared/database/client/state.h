@@ -69,6 +69,7 @@ typedef struct hf__db {
     atomic_int_fast64_t trip_us;      /* the shortest round trip so far; 0: none */
     atomic_int_fast64_t login_ms;     /* how long the last login took */
     hf__pace            renewal_pace; /* limits a chunk of renewals */
+    atomic_bool         renewal_was_slow;
 
     hf__executor   executor;
     hf__db_sharing sharing;

@@ -281,14 +281,18 @@ static bool has_time_for_chunk(const renew_state *op, int64_t last_sent_us)
     return now_us + 2 * (now_us - last_sent_us) < op->request->deadline_us;
 }
 
-/* A chunk that outlasts the server timeout hides from the core that the client is behind. */
+/* A chunk that outlasts the server timeout hides from the core that the client is behind. But one slow chunk
+ * may only have met a slow commit. */
 static void note_pace(const renew_state *op, int64_t sent_us)
 {
     hf__pace_sample sample = {.answered = op->count,
                               .took_ms = hf__ms_until(hf__now_us(), sent_us) + 1,
                               .lease_ms = op->request->renewals[op->request->count - 1].claim->lease_ms};
+    int64_t         timeout_ms = op->db->base.env->server_timeout_ms;
+    bool            slow = sample.took_ms > timeout_ms * 3 / 4;
 
-    hf__pace_note(&op->db->renewal_pace, &sample, op->db->base.env->server_timeout_ms);
+    if (atomic_exchange(&op->db->renewal_was_slow, slow) || !slow || hf__pace_limit(&op->db->renewal_pace) == SIZE_MAX)
+        hf__pace_note(&op->db->renewal_pace, &sample, timeout_ms);
 }
 
 /* If a later chunk fails, the answers so far still count. The core repeats the rest (contract 28). */
