@@ -78,6 +78,7 @@ struct proxy {
     int64_t         accepted, bytes[3], pieces[3];
     proxy_tap_fn   *tap;
     void           *tap_arg;
+    size_t          piece_most; /* 0: PIECE_MOST */
     char            buffer[PIECE_MOST];
 };
 
@@ -287,7 +288,7 @@ static int other(int way)
 static void conn_read(proxy *p, conn *c, int way)
 {
     pipe_way *w = &c->way[way];
-    ssize_t   n = recv(c->fd[other(way)], p->buffer, sizeof(p->buffer), 0);
+    ssize_t   n = recv(c->fd[other(way)], p->buffer, p->piece_most > 0 ? p->piece_most : sizeof(p->buffer), 0);
 
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return;
@@ -601,6 +602,13 @@ bool proxy_await(proxy *p, int number, int count, int64_t wait_ms)
     bool there = p->rules[number].hits >= count;
     pthread_mutex_unlock(&p->mutex);
     return there;
+}
+
+void proxy_limit_pieces(proxy *p, size_t bytes)
+{
+    pthread_mutex_lock(&p->mutex);
+    p->piece_most = bytes < sizeof(p->buffer) ? bytes : 0;
+    pthread_mutex_unlock(&p->mutex);
 }
 
 void proxy_tap(proxy *p, proxy_tap_fn *tap, void *arg)

@@ -65,6 +65,9 @@ bool proxy_await(proxy *p, int rule, int count, int64_t wait_ms);
 typedef void proxy_tap_fn(void *arg, int way, const char *bytes, size_t len);
 void         proxy_tap(proxy *p, proxy_tap_fn *tap, void *arg);
 
+/* A tap that sleeps holds up both directions. With small pieces, that comes closer to a narrow link. */
+void proxy_limit_pieces(proxy *p, size_t bytes);
+
 /* Forwards the held pieces of every connection. */
 void proxy_release(proxy *p);
 

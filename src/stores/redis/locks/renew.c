@@ -19,6 +19,7 @@
 #include "stores/redis/protocol/reply.h"
 
 #define CHUNK 128
+#define FLOOD 1024 /* so many claims can fill the buffers of a slow server, so that no reply comes */
 
 typedef struct batch batch;
 
@@ -79,6 +80,7 @@ static void batch_free(batch *b)
     free(b);
 }
 
+/* An outage says nothing about the pace, unless the batch may have caused it. */
 static void note_paces(const batch *b)
 {
     for (const share *s = b->shares; s != NULL; s = s->next) {
@@ -86,7 +88,8 @@ static void note_paces(const batch *b)
                                   .timed_out = atomic_load(&s->timed_out),
                                   .took_ms = hf__ms_until(atomic_load(&s->ended_us), b->begun_us) + 1,
                                   .lease_ms = s->lease_ms};
-        hf__pace_note(&s->node->pace, &sample, b->store->config.server_timeout_ms);
+        if (atomic_load(&b->answered) > 0 || sample.timed_out >= FLOOD)
+            hf__pace_note(&s->node->pace, &sample, b->store->config.server_timeout_ms);
     }
 }
 
@@ -104,7 +107,7 @@ static void batch_complete(batch *b)
     atomic_bool *finished = b->driven ? &b->finished : NULL;
     int          status = atomic_load(&b->answered) > 0 ? HF_OK : request->err.status;
 
-    if (status == HF_OK && !b->store->config.is_redlock_server) /* an outage says nothing about the pace */
+    if (!b->store->config.is_redlock_server)
         note_paces(b);
     report_deferred(b);
     if (finished == NULL)

@@ -58,6 +58,7 @@ static int setup(void **state)
     for (int i = 0; i < count; i++) {
         links[i] = proxy_start(redis_upstream(cluster != NULL ? redis_cluster_node(cluster, i) : redis_set_of(set, i)));
         proxy_tap(links[i], throttle, NULL);
+        proxy_limit_pieces(links[i], 8192);
         end += sprintf(end, "%s127.0.0.1:%d", i > 0 ? "," : "", proxy_port(links[i]));
     }
     if (cluster != NULL)
