@@ -150,6 +150,7 @@ static void check_run(words *w)
         NEED((o.kind == RUN_SEMAPHORE) == (o.permits > 0) && o.weight >= 0 && o.weight <= o.permits);
         check_durations(&o);
     }
+    free(o.works);
     secret_free(o.store);
 }
 
