@@ -67,10 +67,12 @@ def without_a_rule(folder, file, old, new):
 
 @pytest.mark.parametrize("rule", [7] if QUICK else CONTROLS)
 def test_a_missing_rule_does_harm(tmp_path, rule):
+    """The harm is the outcome of a race, which a busy machine may decide the other way."""
     *change, fault, harm = CONTROLS[rule]
     argv, agent = without_a_rule(tmp_path, *change)
     with pytest.raises((AssertionError, faults.Overlap), match=harm):
-        faults.run(fault, argv, None, 2 * LEASE, agent)
+        for _ in range(3):
+            faults.run(fault, argv, None, 2 * LEASE, agent)
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
