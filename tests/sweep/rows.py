@@ -14,6 +14,7 @@ from scenes import (
     Overtaken,
     Queue,
     Renewed,
+    Retired,
     Scene,
     Unlocked,
 )
@@ -69,7 +70,7 @@ COMMANDS = [
     Row("once-every", "once", job(f"once {DAILY}"), kind="job"),
     Row("wait", "wait", command("wait -w {wait} {name}"), Marked, "job"),
     single("wait-in-vain", "wait", command("wait -n {name}", expect=(75,)), Busy, "once"),
-    single("jobs-forget", "jobs", command("jobs --forget {name}"), Marked, "job"),
+    single("jobs-forget", "jobs", command("jobs --forget {name}"), Retired, "job"),
     Row("lock", "lock", subjects.lock_command, needs="token"),
     single("renew", "renew", command(f"renew --lease {2 * LONG_LEASE} {{scene.token}}"), Renewed, needs="token"),
     Row("unlock", "unlock", command("unlock -w {wait} {scene.token}"), Unlocked, needs="token"),

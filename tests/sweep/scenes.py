@@ -115,6 +115,13 @@ class Marked(Scene):
         self.enter(self.rival)
 
 
+class Retired(Marked):
+    """The subject removes the job's records, and must leave the mark of its period."""
+
+    def check_record(self):
+        pass
+
+
 class Forced(Marked):
     """The subject removes the mark."""
 
