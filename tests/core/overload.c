@@ -205,17 +205,18 @@ static void a_release_passes_waiting_attempts(void **state)
     assert_int_equal(calls.released, 1);
 }
 
-/* Lets the next renewal take this long, and starts 20 attempts after its reply. Returns those that are sent at once. */
-static int attempts_after_a_renewal(int64_t renewal_ms)
+/* Lets the next renewal take this long, with calls that wait behind it, and starts 20 attempts after the replies.
+ * Returns those that are sent at once. */
+static int attempts_after_a_renewal(int64_t renewal_ms, int delayed_calls)
 {
-    int before = server.attempts;
-
     run(3000);
     server.work_ms = renewal_ms;
     while (server.count == 0)
         run(1);
     server.work_ms = 1;
-    run(renewal_ms + 1);
+    start(delayed_calls, "order", HF_FOREVER);
+    run(renewal_ms + 10);
+    int before = server.attempts;
     start(20, "order", HF_FOREVER);
     hooked_pass(0);
     return server.attempts - before;
@@ -225,17 +226,24 @@ static void a_slow_renewal_narrows_the_window_for_a_moment(void **state)
 {
     (void)state;
     hold(40);
-    assert_int_equal(attempts_after_a_renewal(500), 20);
-    assert_in_range(attempts_after_a_renewal(1800), 1, 10);
+    assert_int_equal(attempts_after_a_renewal(600, 1), 20);
+    assert_in_range(attempts_after_a_renewal(1800, 1), 1, 10);
     run(100);
-    assert_int_equal(calls.released, 40);
+    assert_int_equal(calls.released, 42);
+}
+
+static void a_slow_renewal_that_delays_no_call_leaves_the_window_open(void **state)
+{
+    (void)state;
+    hold(40);
+    assert_int_equal(attempts_after_a_renewal(1800, 0), 20);
 }
 
 static void congestion_is_forgotten(void **state)
 {
     (void)state;
     hold(40);
-    assert_in_range(attempts_after_a_renewal(1800), 1, 10);
+    assert_in_range(attempts_after_a_renewal(1800, 1), 1, 10);
     run(20000);
     int before = server.attempts;
     start(WINDOW_ROOM, "order", HF_NOWAIT);
@@ -367,6 +375,7 @@ int main(void)
         TEST(a_silent_server_gets_the_blame),
         TEST(a_release_passes_waiting_attempts),
         TEST(a_slow_renewal_narrows_the_window_for_a_moment),
+        TEST(a_slow_renewal_that_delays_no_call_leaves_the_window_open),
         TEST(congestion_is_forgotten),
         TEST(a_server_that_is_too_slow_for_the_window_still_renews),
         TEST(a_release_passes_new_acquires_on_a_store_that_blocks),

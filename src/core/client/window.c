@@ -150,24 +150,26 @@ static void discount_overtaken(hf__window *window, int rank, int64_t admitted_by
     }
 }
 
-void hf__window_note_congestion(hf_client *client, int64_t now_us)
+/* One sign alone has other causes: a timeout may be that of one name or node, and slowness may come from distance. */
+void hf__window_note_sign(hf_client *client, int sign, int64_t now_us)
 {
+    int64_t *until_us = client->window.sign_until_us;
+    int      recent = 0;
+
+    until_us[sign] = hf__after_ms(now_us, 2 * client->server_timeout_ms);
+    for (int i = 0; i < HF__WINDOW_SIGNS; i++)
+        recent += now_us < until_us[i];
+    if (recent < 2)
+        return;
+    until_us[HF__WINDOW_TIMEOUT] = until_us[HF__WINDOW_SLOW_RENEWAL] = 0; /* each of these counts once */
     client->window.extra = CONGESTED_ROOM - HF__WINDOW_ROOM;
-    client->window.failing_until_us = 0; /* each timeout counts once */
     prolong_congestion(client, now_us);
 }
 
-/* A timeout alone may be that of one name or node, and a slow reply alone may come from far away. */
-static void note_outcome(hf_client *client, bool answered, int64_t took_us, int64_t now_us)
+static bool is_slow(const hf_client *client, const hf__window_entry *entry, int64_t now_us)
 {
-    hf__window *window = &client->window;
-
-    if (took_us < client->server_timeout_ms * HF_US_PER_MS / RESERVE_DIVISOR)
-        return;
-    *(answered ? &window->slow_until_us : &window->failing_until_us) =
-        hf__after_ms(now_us, 2 * client->server_timeout_ms);
-    if (now_us < MIN(window->slow_until_us, window->failing_until_us))
-        hf__window_note_congestion(client, now_us);
+    return entry->state != HF__WINDOW_WAITING &&
+           now_us >= hf__after_ms(entry->admitted_us, client->server_timeout_ms / RESERVE_DIVISOR);
 }
 
 void hf__window_leave(hf_client *client, hf__window_entry *entry, bool answered, int64_t now_us)
@@ -176,8 +178,8 @@ void hf__window_leave(hf_client *client, hf__window_entry *entry, bool answered,
 
     if (entry->state == HF__WINDOW_OUTSIDE)
         return;
-    if (entry->state != HF__WINDOW_WAITING)
-        note_outcome(client, answered, now_us - entry->admitted_us, now_us);
+    if (is_slow(client, entry, now_us))
+        hf__window_note_sign(client, answered ? HF__WINDOW_SLOW_REPLY : HF__WINDOW_TIMEOUT, now_us);
     unlist(window, entry);
     entry->state = HF__WINDOW_OUTSIDE;
     if (answered) {

@@ -11,8 +11,7 @@
  * then, and a reply frees the room of much older requests.
  *
  * A store may be too slow even for that room. Requests then time out, and their repetitions delay the renewals further.
- * So a timeout close to a slow reply, or a slow batch of renewals, counts as congestion: the room falls to a few
- * requests, and grows from there.
+ * So two different signs close together count as congestion: the room falls to a few requests, and grows from there.
  *
  * All functions run under the client's mutex.
  */
@@ -27,6 +26,8 @@
 #define HF__WINDOW_ROOM 64
 
 enum hf__window_rank { HF__WINDOW_RELEASE, HF__WINDOW_ATTEMPT, HF__WINDOW_RANKS };
+
+enum hf__window_sign { HF__WINDOW_SLOW_REPLY, HF__WINDOW_TIMEOUT, HF__WINDOW_SLOW_RENEWAL, HF__WINDOW_SIGNS };
 
 enum hf__window_state {
     HF__WINDOW_OUTSIDE,
@@ -52,8 +53,7 @@ typedef struct hf__window {
     double            extra;                    /* the room beyond HF__WINDOW_ROOM; negative after congestion */
     int64_t           quickest_us;              /* the time for a reply without a backlog; 0: unknown */
     int64_t           admitted_us, answered_us; /* of the latest request and the latest reply */
-    int64_t           slow_until_us;            /* a slow reply has come shortly before this time */
-    int64_t           failing_until_us;         /* a request has timed out shortly before this time */
+    int64_t           sign_until_us[HF__WINDOW_SIGNS];
     int64_t           congested_until_us;
 } hf__window;
 
@@ -64,7 +64,7 @@ bool hf__window_enter(hf_client *client, hf__window_entry *entry, int rank, int6
 void hf__window_leave(hf_client *client, hf__window_entry *entry, bool answered, int64_t now_us);
 
 unsigned hf__window_least_room(const hf__window *window);
-void     hf__window_note_congestion(hf_client *client, int64_t now_us);
+void     hf__window_note_sign(hf_client *client, int sign, int64_t now_us);
 
 /* Returns when a request must stop waiting, because its reply could no longer be expected by deadline_us. */
 int64_t hf__window_wait_until(const hf_client *client, int64_t deadline_us);

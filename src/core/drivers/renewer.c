@@ -276,7 +276,7 @@ static bool is_slow(const hf__renewal_batch *batch, int64_t now_us)
         if (batch->request.renewals[i].answer == HF_RENEWAL_UNKNOWN)
             return false;
     return batch->request.count >= LARGE_BATCH &&
-           now_us > hf__after_ms(batch->sent_us, batch->client->server_timeout_ms * 3 / 4);
+           whole_batch_ms(batch, now_us) > batch->client->server_timeout_ms * 3 / 4;
 }
 
 /* Under the mutex. Skips grants that were released meanwhile. If the request failed, all results are unknown. */
@@ -295,7 +295,7 @@ static void handle_reply(hf__renewal_batch *batch, int64_t now_us)
     }
     note_lateness(batch->client, is_late(batch, now_us), now_us);
     if (is_slow(batch, now_us))
-        hf__window_note_congestion(batch->client, now_us);
+        hf__window_note_sign(batch->client, HF__WINDOW_SLOW_RENEWAL, now_us);
     free_batch(batch);
 }
 
