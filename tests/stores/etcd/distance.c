@@ -108,6 +108,33 @@ static void a_slow_renewal_counts(void **state)
     hf_close(client, WAIT_MS);
 }
 
+/* The replies come in bursts, with silences that are longer than a first try. */
+static void a_crowd_on_a_slow_link_keeps_its_connection(void **state)
+{
+    enum { CROWD = 24 };
+    hf_client *client = open_url(DEFAULT_TIMEOUT, "etcd://%s" QUIET, start_hosts(&plain, 1));
+    acquirer   callers[CROWD];
+
+    (void)state;
+    delay(hosts[0], 240);
+    held_mutex(client, "slow");
+    proxy_clear(hosts[0]);
+    delay(hosts[0], 30);
+    held_mutex(client, "quick");
+    proxy_clear(hosts[0]);
+    delay(hosts[0], 400);
+    for (int i = 0; i < CROWD; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "crowd/%d", i);
+        acquirer_start(&callers[i], mutex_of(client, name), WAIT_MS, -1);
+    }
+    for (int i = 0; i < CROWD; i++) {
+        acquirer_join(&callers[i]);
+        assert_status(HF_OK, callers[i].status);
+    }
+    assert_int_equal(proxy_get_stats(hosts[0]).accepted, 1);
+}
+
 static bool start_servers(void)
 {
     char settings[7000];
@@ -128,6 +155,7 @@ int main(void)
         cmocka_unit_test_teardown(a_near_host_that_fails_gives_way_to_a_distant_one, end_case),
         cmocka_unit_test_teardown(a_check_and_a_break_go_on_while_replies_arrive, end_case),
         cmocka_unit_test_teardown(a_slow_renewal_counts, end_case),
+        cmocka_unit_test_teardown(a_crowd_on_a_slow_link_keeps_its_connection, end_case),
     };
     int failed = start_servers() ? cmocka_run_group_tests(tests, NULL, NULL) : 2;
 

@@ -15,6 +15,7 @@
 #define FIRST_TRY_MAX_MS 2000 /* a request that a dying leader has swallowed is never answered */
 #define SLOW_TRY_FACTOR 3     /* a try may last this many times as long as the slowest recent call */
 #define SLOWEST_DECAY 16      /* each reply takes this fraction off that call's time */
+#define CROWD 8               /* calls at once */
 #define STAGGER_MS 250
 #define STAGGER_DOUBLINGS 3
 #define PAUSE_STEP_MS 20
@@ -156,12 +157,14 @@ static void note_reply(hf__etcd_channel *channel, int64_t sent_us)
     atomic_store(&channel->slowest_us, MAX(now_us - sent_us, slowest_us - slowest_us / SLOWEST_DECAY));
 }
 
-/* A busy member answers reads in any order, and recent calls have taken about as long. */
+/* A busy member answers reads in any order, and recent calls have taken about as long. A crowd waits longer, because
+ * its second copies would delay the renewals as well. */
 static bool is_usual_wait(hf__etcd_channel *channel, int64_t sent_us)
 {
     int64_t usual_ms = SLOW_TRY_FACTOR * atomic_load(&channel->slowest_us) / HF_US_PER_MS;
+    int64_t most_ms = atomic_load(&channel->calls) >= CROWD ? channel->timeout_ms : channel->timeout_ms / 3;
 
-    return hf__now_us() < hf__after_ms(sent_us, MIN(usual_ms, channel->timeout_ms / 3));
+    return hf__now_us() < hf__after_ms(sent_us, MIN(usual_ms, most_ms));
 }
 
 /* The member is still answering calls of about the same age. */
@@ -411,9 +414,12 @@ int hf__etcd_channel_call(hf__etcd_channel *channel, const char *method, hf__etc
 {
     tries   t = {.channel = channel, .call = call, .try_ms = channel->try_ms};
     int64_t begun_us = hf__now_us();
-    int     status = call->request.failed ? hf__fail(call->err, HF_EEXHAUSTED, "out of memory for a request")
-                                          : try_until_deadline(&t, method);
+    int     status;
 
+    atomic_fetch_add(&channel->calls, 1);
+    status = call->request.failed ? hf__fail(call->err, HF_EEXHAUSTED, "out of memory for a request")
+                                  : try_until_deadline(&t, method);
+    atomic_fetch_sub(&channel->calls, 1);
     /* A restored cluster does not refuse a token from its lost future, but waits for that future. */
     if (status == HF_EUNREACHABLE && is_silent(channel, begun_us))
         expire_token(channel, MIN(begun_us, hf__now_us() - FRESH_TOKEN_MS * HF_US_PER_MS));

@@ -31,6 +31,7 @@ typedef struct hf__etcd_channel {
     hf__fair_mutex         setup;           /* held while connecting and logging in */
     atomic_size_t          turn;            /* selects the first host of the next connect */
     atomic_uint            fruitless;       /* connections since a call last succeeded */
+    atomic_int             calls;           /* in progress */
 
     /* Guarded by `setup`. */
     hf__grpc_stream login;
