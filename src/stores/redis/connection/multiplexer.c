@@ -410,6 +410,14 @@ bool hf__multiplexer_first_use(hf__multiplexer *mux, const hf__script *script)
     return (atomic_load(&mux->scripts_used) & bit) == 0 && (atomic_fetch_or(&mux->scripts_used, bit) & bit) == 0;
 }
 
+bool hf__multiplexer_must_reload(hf__multiplexer *mux, const hf__script *script, int64_t sent_us)
+{
+    if (atomic_load(&mux->reloaded_us[script->index]) > sent_us)
+        return false;
+    atomic_store(&mux->reloaded_us[script->index], hf__now_us());
+    return true;
+}
+
 int64_t hf__multiplexer_offset_us(const hf__multiplexer *mux)
 {
     return atomic_load(&mux->offset_us);

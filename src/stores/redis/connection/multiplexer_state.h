@@ -42,7 +42,8 @@ struct hf__multiplexer {
     hf__event_source        source, late_source; /* for `conn`, and for `previous` */
     atomic_int              drivers;             /* number of threads that drive */
     atomic_int_least64_t    offset_us, round_trip_us;
-    atomic_uint_least64_t   scripts_used; /* a bit for each script */
+    atomic_uint_least64_t   scripts_used;                 /* a bit for each script */
+    atomic_int_least64_t    reloaded_us[HF__SCRIPTS_MAX]; /* when each was last sent after NOSCRIPT */
     atomic_uint_least64_t   generation;
 
     pthread_mutex_t mutex; /* guards the fields below */

@@ -72,15 +72,17 @@ static void compose_again(hf__routed_command *routed)
     op->sent_us = hf__now_us();
 }
 
-/* Handles NOSCRIPT. Returns true if the command is being sent again. */
-static bool resend_with_source(hf__operation *op)
+/* Returns true if the command is being sent again. Without the source, it follows a command that has it. */
+static bool resend_after_noscript(hf__operation *op)
 {
     if (op->eval.len > 0)
         return false;
-    hf__resp_eval(&op->eval, &op->text, op->script);
+    if (op->met_noscript || op->confirm != NULL || hf__multiplexer_must_reload(mux_of(op), op->script, op->sent_us))
+        hf__resp_eval(&op->eval, &op->text, op->script);
     if (op->eval.failed)
         return false;
-    set_command(op, &op->eval);
+    op->met_noscript = true;
+    set_command(op, op->eval.len > 0 ? &op->eval : &op->text);
     if (op->confirm != NULL)
         hf__confirm_resend(op->confirm);
     else
@@ -93,7 +95,7 @@ static void operation_done(hf__command *command, redisReply *reply, const hf_err
     hf__operation *op = command->owner;
     hf_request    *request = op->request;
 
-    if (hf__reply_is_noscript(reply) && resend_with_source(op)) {
+    if (hf__reply_is_noscript(reply) && resend_after_noscript(op)) {
         freeReplyObject(reply);
         return;
     }

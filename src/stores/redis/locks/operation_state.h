@@ -34,9 +34,10 @@ struct hf__operation {
     size_t             name_len;
     char               owner[HF__OWNER_TEXT];
     int64_t            sent_us;
-    int64_t            seen;            /* attempt: hf__listener_event_count() before sending */
-    bool               driven;          /* drive() frees the operation; otherwise its completion does */
-    bool               send_source;     /* use EVAL from the start */
+    int64_t            seen;        /* attempt: hf__listener_event_count() before sending */
+    bool               driven;      /* drive() frees the operation; otherwise its completion does */
+    bool               send_source; /* use EVAL from the start */
+    bool               met_noscript;
     bool               is_undo;         /* as in hf__command */
     void (*compose)(hf__operation *op); /* builds `text` */
     char storage[];                     /* initial space for the key and the command */

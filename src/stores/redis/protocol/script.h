@@ -11,13 +11,15 @@
 
 #include <stddef.h>
 
+#define HF__SCRIPTS_MAX 64
+
 /* The build generates hf__script_X from lua/X.lua and its includes (lua/embed.cmake). */
 typedef struct hf__script {
     const char *name;
     const char *text;
     size_t      len;
     const char *sha;   /* 40 hexadecimal digits */
-    unsigned    index; /* its place among all scripts, below 64 */
+    unsigned    index; /* its place among all scripts */
 } hf__script;
 
 extern const hf__script hf__script_attempt_mutex, hf__script_attempt_fair, hf__script_attempt_rw,

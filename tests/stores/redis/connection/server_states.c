@@ -571,6 +571,34 @@ static void every_operation_survives_a_flushed_script_cache(void **state)
     must_close(client);
 }
 
+static void a_burst_sends_a_missing_script_once(void **state)
+{
+    enum { BURST = 20 };
+    hf_client *client = open_proxied();
+    acquirer   callers[BURST];
+
+    (void)state;
+    redis_do(server, "SCRIPT FLUSH");
+    redis_do(server, "CONFIG RESETSTAT");
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD});
+    for (int i = 0; i < BURST; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "burst/%d", i);
+        acquirer_start(&callers[i], must_mutex(client, name, NULL), 20000, -1);
+    }
+    assert_soon(redis_reply_contains(server, "INFO errorstats", "NOSCRIPT:count=20"));
+    proxy_clear(server_proxy);
+    proxy_release(server_proxy);
+    for (int i = 0; i < BURST; i++) {
+        acquirer_join(&callers[i]);
+        assert_status(HF_OK, callers[i].status);
+    }
+    assert_true(redis_reply_contains(server, "INFO commandstats", "cmdstat_eval:calls=1,"));
+    must_close(client);
+    for (int i = 0; i < BURST; i++)
+        hf_free(callers[i].lock);
+}
+
 /* ---- connections ---- */
 
 static void a_server_at_maxclients_is_retried(void **state)
@@ -777,6 +805,7 @@ int main(void)
         fixture_test(a_key_of_another_type_is_left_untouched),
         fixture_test(a_renewal_restores_a_removed_ttl),
         fixture_test(every_operation_survives_a_flushed_script_cache),
+        fixture_test(a_burst_sends_a_missing_script_once),
         fixture_test(a_server_at_maxclients_is_retried),
         fixture_test(locks_survive_killed_connections),
         fixture_test(a_lock_acquired_again_after_a_loss_is_renewed),
