@@ -57,7 +57,7 @@ static bool has_succeeded(const ring *r, const hf__history_entry *entry)
         return is_process_of(&mark.holder, &entry->run);
     return hf__series_record(r->series, r->job, HF_JOB_DONE, &done) && is_process_of(&done.mark.holder, &entry->run) &&
            strcmp(done.period.label, period.label) == 0 &&
-           done.mark.holder.since_ms + done.times.skew_ms >= entry->run.start_ms;
+           (done.clock_ms != 0 ? done.clock_ms : done.mark.holder.since_ms) >= entry->run.start_ms;
 }
 
 /* Only the last run can be the holder, although each run in a container may have the same host and id. */

@@ -78,7 +78,7 @@ static int state_of_last_run(hf__series *s, const hf_job *job, const hf__job_rec
         hf__series_ignore_refusal(s);
     } else if (mark.done) {
         mark.holder.note[0] = '\0';
-        *done = (hf__job_record){true, begun->period, mark, begun->times};
+        *done = (hf__job_record){true, begun->period, mark, 0, begun->times};
     }
     return state == HF_JOB_FAILED && is_of_same_run(done, begun) ? HF_JOB_SUCCEEDED : state;
 }

@@ -60,12 +60,10 @@ hf_entry hf__series_holder(hf__series *s, const char *name)
 
 bool hf__job_record_parse(hf__job_record *record, const hf_mark *mark)
 {
-    int64_t clock_ms;
-
     *record = (hf__job_record){.mark = *mark};
-    record->found = hf__job_note_parse(&record->period, &clock_ms, mark->holder.note);
+    record->found = hf__job_note_parse(&record->period, &record->clock_ms, mark->holder.note);
     if (record->found)
-        record->times = hf__job_times_of(&record->period, clock_ms, &mark->holder);
+        record->times = hf__job_times_of(&record->period, record->clock_ms, &mark->holder);
     return record->found;
 }
 

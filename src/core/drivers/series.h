@@ -19,7 +19,8 @@ typedef struct hf__series {
 typedef struct hf__job_record {
     bool          found;
     hf__period    period;
-    hf_mark       mark; /* without its name */
+    hf_mark       mark;     /* without its name */
+    int64_t       clock_ms; /* of its writer; 0 for 0.3.0 and earlier */
     hf__job_times times;
 } hf__job_record;
 
