@@ -108,31 +108,54 @@ static void a_slow_renewal_counts(void **state)
     hf_close(client, WAIT_MS);
 }
 
-/* The replies come in bursts, with silences that are longer than a first try. */
-static void a_crowd_on_a_slow_link_keeps_its_connection(void **state)
+/* Returns a client whose slowest recent call has taken this long, and whose last one was quick. */
+static hf_client *open_with_a_slow_reply(int host_count, int64_t slow_ms)
 {
-    enum { CROWD = 24 };
-    hf_client *client = open_url(DEFAULT_TIMEOUT, "etcd://%s" QUIET, start_hosts(&plain, 1));
-    acquirer   callers[CROWD];
+    hf_client *client = open_url(6000, "etcd://%s" QUIET, start_hosts(&plain, host_count));
 
-    (void)state;
-    delay(hosts[0], 240);
+    for (int i = 0; i < host_count; i++)
+        delay(hosts[i], slow_ms / 2);
     held_mutex(client, "slow");
-    proxy_clear(hosts[0]);
-    delay(hosts[0], 30);
+    for (int i = 0; i < host_count; i++)
+        proxy_clear(hosts[i]);
     held_mutex(client, "quick");
-    proxy_clear(hosts[0]);
-    delay(hosts[0], 400);
-    for (int i = 0; i < CROWD; i++) {
+    return client;
+}
+
+static void crowd_must_enter_at_once(hf_client *client)
+{
+    acquirer callers[24];
+
+    for (int i = 0; i < 24; i++) {
         char name[16];
         snprintf(name, sizeof name, "crowd/%d", i);
-        acquirer_start(&callers[i], mutex_of(client, name), WAIT_MS, -1);
+        acquirer_start(&callers[i], mutex_of(client, name), HF_NOWAIT, -1);
     }
-    for (int i = 0; i < CROWD; i++) {
+    for (int i = 0; i < 24; i++)
         acquirer_join(&callers[i]);
+    for (int i = 0; i < 24; i++)
         assert_status(HF_OK, callers[i].status);
-    }
-    assert_int_equal(proxy_get_stats(hosts[0]).accepted, 1);
+}
+
+/* The silence is longer than a first try, which is a third of the timeout. */
+static void a_crowd_on_a_slow_link_keeps_its_connection(void **state)
+{
+    hf_client *client = open_with_a_slow_reply(1, 1500);
+    int64_t    accepted = proxy_get_stats(hosts[0]).accepted;
+
+    (void)state;
+    delay(hosts[0], 1200);
+    crowd_must_enter_at_once(client);
+    assert_int_equal(proxy_get_stats(hosts[0]).accepted, accepted);
+}
+
+static void a_crowd_leaves_a_silent_host_in_time(void **state)
+{
+    hf_client *client = open_with_a_slow_reply(2, 1900);
+
+    (void)state;
+    proxy_add(hosts[proxy_get_stats(hosts[0]).connections == 0], &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW});
+    crowd_must_enter_at_once(client);
 }
 
 static bool start_servers(void)
@@ -156,6 +179,7 @@ int main(void)
         cmocka_unit_test_teardown(a_check_and_a_break_go_on_while_replies_arrive, end_case),
         cmocka_unit_test_teardown(a_slow_renewal_counts, end_case),
         cmocka_unit_test_teardown(a_crowd_on_a_slow_link_keeps_its_connection, end_case),
+        cmocka_unit_test_teardown(a_crowd_leaves_a_silent_host_in_time, end_case),
     };
     int failed = start_servers() ? cmocka_run_group_tests(tests, NULL, NULL) : 2;
 

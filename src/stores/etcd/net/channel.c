@@ -157,14 +157,26 @@ static void note_reply(hf__etcd_channel *channel, int64_t sent_us)
     atomic_store(&channel->slowest_us, MAX(now_us - sent_us, slowest_us - slowest_us / SLOWEST_DECAY));
 }
 
-/* A busy member answers reads in any order, and recent calls have taken about as long. A crowd waits longer, because
- * its second copies would delay the renewals as well. */
-static bool is_usual_wait(hf__etcd_channel *channel, int64_t sent_us)
+/* A crowd waits longer, because its second copies would delay the renewals as well. But it leaves time for another
+ * host, if there is one. */
+static int64_t longest_usual_ms(const tries *t, int64_t sent_us)
 {
-    int64_t usual_ms = SLOW_TRY_FACTOR * atomic_load(&channel->slowest_us) / HF_US_PER_MS;
-    int64_t most_ms = atomic_load(&channel->calls) >= CROWD ? channel->timeout_ms : channel->timeout_ms / 3;
+    hf__etcd_channel *channel = t->channel;
+    int64_t           half_ms = hf__ms_until(t->call->deadline_us, sent_us) / 2;
 
-    return hf__now_us() < hf__after_ms(sent_us, MIN(usual_ms, most_ms));
+    if (atomic_load(&channel->calls) < CROWD)
+        return channel->timeout_ms / 3;
+    if (channel->config->host_count == 1)
+        return channel->timeout_ms;
+    return MAX(channel->timeout_ms / 3, MIN(channel->timeout_ms, half_ms));
+}
+
+/* A busy member answers reads in any order, and recent calls have taken about as long. */
+static bool is_usual_wait(const tries *t, int64_t sent_us)
+{
+    int64_t usual_ms = SLOW_TRY_FACTOR * atomic_load(&t->channel->slowest_us) / HF_US_PER_MS;
+
+    return hf__now_us() < hf__after_ms(sent_us, MIN(usual_ms, longest_usual_ms(t, sent_us)));
 }
 
 /* The member is still answering calls of about the same age. */
@@ -208,8 +220,7 @@ static int round_trip(tries *t, hf__grpc_stream *stream, const hf__buffer *reque
 
     hf__grpc_send(stream, request);
     while ((code = hf__grpc_receive(stream, &t->call->reply_buffer, until_us)) == HF__GRPC_TIMEOUT &&
-           until_us < t->call->deadline_us &&
-           (is_in_backlog(t->channel, sent_us) || is_usual_wait(t->channel, sent_us)))
+           until_us < t->call->deadline_us && (is_in_backlog(t->channel, sent_us) || is_usual_wait(t, sent_us)))
         until_us = MIN(hf__after_ms(hf__now_us(), t->channel->try_ms / 4), t->call->deadline_us);
     return conclude(t, stream, code, sent_us);
 }
