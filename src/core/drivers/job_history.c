@@ -41,7 +41,7 @@ static bool is_running(const ring *r, const hf_run *run)
 }
 
 /* The period's mark may have expired, and the record knows only the last success. */
-static bool has_succeeded(const ring *r, const hf__history_entry *entry)
+static bool has_succeeded(const ring *r, const hf__history_entry *entry, bool by_store_clock)
 {
     hf__period     period = {0};
     hf_period      described;
@@ -57,7 +57,7 @@ static bool has_succeeded(const ring *r, const hf__history_entry *entry)
         return is_process_of(&mark.holder, &entry->run);
     return hf__series_record(r->series, r->job, HF_JOB_DONE, &done) && is_process_of(&done.mark.holder, &entry->run) &&
            strcmp(done.period.label, period.label) == 0 &&
-           (done.clock_ms != 0 ? done.clock_ms : done.mark.holder.since_ms) >= entry->run.start_ms;
+           (by_store_clock ? done.mark.holder.since_ms : done.clock_ms) >= entry->run.start_ms;
 }
 
 /* Only the last run can be the holder, although each run in a container may have the same host and id. */
@@ -89,7 +89,7 @@ static void add_from_record(ring *r, const hf__job_record *record)
     memcpy(entry->run.period, record->period.label, sizeof entry->run.period);
     memcpy(entry->every, record->period.every, sizeof entry->every);
     judge_last(r, entry, HF_RUN_FAILED);
-    if (entry->run.state == HF_RUN_FAILED && has_succeeded(r, entry))
+    if (entry->run.state == HF_RUN_FAILED && has_succeeded(r, entry, true))
         entry->run.state = HF_RUN_SUCCEEDED;
 }
 
@@ -165,7 +165,8 @@ int hf__job_history(hf_client *client, const char *job, hf_run_fn *each, void *a
         hf__history_entry *entry = take_newest(&current, &other);
         if (entry == NULL)
             break;
-        if (entry->run.state == HF_RUN_DIED && !was_repeated(&entry->run, newer, i) && has_succeeded(&current, entry))
+        if (entry->run.state == HF_RUN_DIED && !was_repeated(&entry->run, newer, i) &&
+            has_succeeded(&current, entry, false))
             entry->run.state = HF_RUN_SUCCEEDED;
         newer[i] = &entry->run;
         if (s.status != HF_OK || !each(&entry->run, arg))
