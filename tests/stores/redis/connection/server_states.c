@@ -575,9 +575,13 @@ static void a_burst_sends_a_missing_script_once(void **state)
 {
     enum { BURST = 20 };
     hf_client *client = open_proxied();
+    hf_lock   *first = must_mutex(client, "burst", NULL);
     acquirer   callers[BURST];
 
     (void)state;
+    must_acquire(first, 2000); /* after a slow handshake, the first attempt has the source anyway */
+    must_release(first);
+    hf_free(first);
     redis_do(server, "SCRIPT FLUSH");
     redis_do(server, "CONFIG RESETSTAT");
     proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD});
