@@ -187,7 +187,7 @@ typedef struct hf_verdict {
     int64_t   lease_ms; /* granted or queued: the lease in the store, counted from its reply */
     int64_t   again_ms; /* refused: the longest time until the next attempt, even without a notification. Granted:
                          * the longest time until the next renewal, if the grant is incomplete; else 0 */
-    int64_t   place;    /* refused and queued: 1 is next; 0: not in a queue */
+    int64_t   place;    /* refused and queued: 1 is next; 0: not in a queue, or too far back to count */
     hf_holder holder;   /* refused: one of the holders that block the claim */
     bool      found;    /* release: there was a live claim to remove */
     int64_t   removed;  /* break: how many claims */

@@ -2,8 +2,8 @@
 target_sources(holdfast_objects PRIVATE
   files/fifo.c files/listener.c files/path.c files/space.c files/spares.c files/vfs.c files/wal_files.c
   files/write_queue.c
-  locks/attempt.c locks/detach.c locks/group.c locks/list.c locks/marks.c locks/release.c locks/renew.c
-  locks/transaction.c
+  locks/attempt.c locks/detach.c locks/group.c locks/list.c locks/marks.c locks/read_queue.c locks/release.c
+  locks/renew.c locks/transaction.c
   connection/conn.c connection/dialect.c connection/fork_registry.c connection/meta.c connection/query.c
   connection/reserve.c
   check.c sqlite.c)

@@ -3,7 +3,7 @@ target_include_directories(test_sqlite_fixture PRIVATE ${PROJECT_SOURCE_DIR}/src
 target_link_libraries(test_sqlite_fixture PUBLIC test_conformance PkgConfig::SQLITE)
 
 hf_test(NAME conformance-sqlite SOURCES contract.c INTERNAL LIBS test_sqlite_fixture GUARDS sql TIMEOUT 120)
-foreach(part files contents process containers forks opens)
+foreach(part files contents process containers forks opens queues)
   hf_test(NAME conformance-sqlite-${part} SOURCES ${part}.c INTERNAL LIBS test_sqlite_fixture TIMEOUT 120)
 endforeach()
 hf_test(NAME conformance-sqlite-crowd SOURCES crowd.c INTERNAL LIBS test_sqlite_fixture TIMEOUT 300 LONG)

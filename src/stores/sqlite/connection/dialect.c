@@ -74,6 +74,11 @@ const char *const hf__sqlite_statements[HF__SQL_STATEMENTS] = {
     [HF__SQL_OWNERS] = "SELECT name, client, life_inode FROM holdfast_claim ORDER BY name",
     [HF__SQL_DETACH] = "UPDATE holdfast_claim SET expires_us = max(expires_us, ?3), client = " HF__SQLITE_DETACHED
                        ", life_device = ?4, life_inode = 0 WHERE name = ?1 AND ticket = ?2",
+    [HF__SQL_NEIGHBOURS] = "SELECT " PLACE_COLUMNS " FROM holdfast_claim WHERE name = ?1 AND ticket >="
+                           " max(?2 + 1, (SELECT max(ticket) FROM holdfast_claim WHERE name = ?1 AND ticket < ?3))"
+                           " ORDER BY ticket LIMIT 3",
+    [HF__SQL_COUNT_BETWEEN] =
+        "SELECT count(*) FROM (SELECT 1 FROM holdfast_claim WHERE name = ?1 AND ticket > ?2 AND ticket < ?3 LIMIT ?4)",
     [HF__SQL_MARK] = "SELECT " MARK_COLUMNS ", result FROM holdfast_mark WHERE name = ?2 AND expires_us > ?1",
     [HF__SQL_CLAIMS_END] = PAGE_END("holdfast_claim"),
     [HF__SQL_CLAIMS] = "SELECT " PLACE_COLUMNS ", " HOLDER_COLUMNS ", name FROM holdfast_claim"

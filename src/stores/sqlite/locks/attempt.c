@@ -147,7 +147,9 @@ static int refuse(hf__txn *txn, hf_request *request, const hf__place *place)
     hf__queue_blockers(&txn->queue, place, add_blocker, &ahead);
     verdict->again_ms = again_ms(txn, request->claim, &ahead, place != NULL);
     if (place != NULL) {
-        verdict->place = hf__queue_position(&txn->queue, place);
+        int status = hf__txn_position(txn, place, &verdict->place);
+        if (status != HF_OK)
+            return status;
         verdict->lease_ms = left_ms(txn, place);
         if (!txn->hooks->add_waiter(txn->owner, request->claim, ahead.clients, ahead.count))
             return hf__fail(txn->err, HF_EEXHAUSTED, "out of memory while registering a waiter");
@@ -248,14 +250,17 @@ int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
     int       status = hf__claim_check_weight(claim, &request->err);
 
     if (status == HF_OK)
-        status = hf__txn_begin(txn, claim->name, claim->name_len, request->deadline_us, wakes, &request->err);
+        status = hf__txn_begin_for(txn, request, wakes);
     if (status != HF_OK)
         return status;
     status = decide(txn, request);
+    if (status == HF__TXN_NEEDS_QUEUE && (status = hf__txn_read_queue(txn)) == HF_OK)
+        status = decide(txn, request);
     if (status != HF_OK)
         return hf__txn_rollback(txn, status);
     hf__place *place = hf__queue_find(&txn->queue, &claim->id);
-    claim->mark = place != NULL ? place->ticket : 0;
+    if (place != NULL) /* otherwise the old ticket stays, since a rollback may bring its row back */
+        claim->mark = place->ticket;
     status = hf__txn_commit(txn);
     if (status != HF_OK)
         return status;

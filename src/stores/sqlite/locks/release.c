@@ -70,7 +70,7 @@ int hf__txn_release(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
     int        status;
 
     txn->hooks->remove_waiter(txn->owner, claim); /* the claim stops waiting even if the release fails */
-    status = hf__txn_begin(txn, claim->name, claim->name_len, request->deadline_us, wakes, &request->err);
+    status = hf__txn_begin_for(txn, request, wakes);
     if (status != HF_OK)
         return status;
     place = hf__queue_find(&txn->queue, &claim->id);

@@ -6,33 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/error.h"
-
-static int no_memory(hf_error *err)
-{
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory while reading the claims of a name");
-}
-
-typedef struct queue_loader {
-    hf__queue *queue;
-    bool       failed;
-} queue_loader;
-
-static bool load_place(void *arg, const hf__sql_value *columns, int count)
-{
-    queue_loader *load = arg;
-    hf__place    *place;
-
-    if (count < HF__SQL_PLACE_COLUMNS)
-        return true;
-    place = hf__queue_add(load->queue);
-    if (place == NULL) {
-        load->failed = true;
-        return false;
-    }
-    hf__sql_place_read(place, columns);
-    return true;
-}
+#include "base/assert.h"
+#include "base/id.h"
 
 int hf__txn_run(hf__txn *txn, int statement, const hf__sql_value *args, int count)
 {
@@ -44,35 +19,13 @@ int hf__txn_remove(hf__txn *txn, hf__place *place)
 {
     hf__sql_value args[] = {HF__BYTES(txn->name, txn->name_len), HF__NUMBER(place->ticket)};
 
+    HF_ASSERT(txn->excerpt_for == NULL || hf__id_equal(&place->id, &txn->excerpt_for->id),
+              "no other claim is removed from an excerpt");
     place->gone = true;
     return hf__txn_run(txn, HF__SQL_DELETE, args, 2);
 }
 
-static int remove_expired(hf__txn *txn)
-{
-    int status = HF_OK;
-
-    for (size_t i = 0; i < txn->queue.count && status == HF_OK; i++) {
-        if (txn->queue.places[i].expires_us <= txn->now_us)
-            status = hf__txn_remove(txn, &txn->queue.places[i]);
-    }
-    return status;
-}
-
-static int read_queue(hf__txn *txn)
-{
-    hf__sql_value args[] = {HF__BYTES(txn->name, txn->name_len)};
-    queue_loader  load = {.queue = &txn->queue};
-    int           status;
-
-    txn->queue.count = 0;
-    status = txn->ops->run(txn->conn, HF__SQL_QUEUE, args, 1, load_place, &load, NULL, txn->err);
-    if (status == HF_OK && load.failed)
-        status = no_memory(txn->err);
-    return status;
-}
-
-int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes, hf_error *err)
+static int begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes, hf_error *err)
 {
     int status;
 
@@ -86,10 +39,27 @@ int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_u
     if (status != HF_OK)
         return status;
     status = txn->ops->now(txn->conn, &txn->now_us, err);
-    if (status == HF_OK)
-        status = read_queue(txn);
-    if (status == HF_OK)
-        status = remove_expired(txn);
+    return status == HF_OK ? HF_OK : hf__txn_rollback(txn, status);
+}
+
+int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes, hf_error *err)
+{
+    int status = begin(txn, name, len, deadline_us, wakes, err);
+
+    if (status != HF_OK)
+        return status;
+    status = hf__txn_read_queue(txn);
+    return status == HF_OK ? HF_OK : hf__txn_rollback(txn, status);
+}
+
+int hf__txn_begin_for(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
+{
+    const hf_claim *claim = request->claim;
+    int             status = begin(txn, claim->name, claim->name_len, request->deadline_us, wakes, &request->err);
+
+    if (status != HF_OK)
+        return status;
+    status = hf__txn_read_excerpt(txn, claim);
     return status == HF_OK ? HF_OK : hf__txn_rollback(txn, status);
 }
 
@@ -147,7 +117,7 @@ static bool remove_if_dead(void *arg, hf__place *place)
     if (place->liveness.inode == 0 || txn->hooks->alive(txn->owner, &place->liveness) != HF__DEAD)
         return true;
     scan->found = true;
-    scan->status = hf__txn_remove(txn, place);
+    scan->status = txn->excerpt_for != NULL ? HF__TXN_NEEDS_QUEUE : hf__txn_remove(txn, place);
     return scan->status == HF_OK;
 }
 

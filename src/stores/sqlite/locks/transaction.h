@@ -7,7 +7,7 @@
  *
  * Invariants:
  * - A ticket is drawn under the write lock, so tickets are in commit order. The ticket is the fence.
- * - Expired claims are deleted under that lock before any decision. They are never merely ignored.
+ * - Expired claims are deleted under that lock before any decision that depends on them. They are never ignored.
  * - A renewal applies only to an unexpired claim, and never shortens its lease.
  * - Every failure rolls back, so a result always describes committed state.
  */
@@ -35,12 +35,14 @@ enum hf__sql_statement {
     HF__SQL_OWNERS,  /* -> name client inode; by name */
 
     /* The rest are prepared at their first use. `wall` is the wall clock. */
-    HF__SQL_DETACH,      /* (name ticket expires wall_at_boot): never shortens the lease */
-    HF__SQL_MARK,        /* (wall name) -> mark result */
-    HF__SQL_CLAIMS_END,  /* (bounds) -> name; this and the next three take the groups of stores/shared/sql/page.h */
-    HF__SQL_CLAIMS,      /* (now range) -> as NAME; by name and ticket */
-    HF__SQL_MARKS_END,   /* (bounds) -> name */
-    HF__SQL_MARKS,       /* (wall range) -> mark; by name */
+    HF__SQL_DETACH,        /* (name ticket expires wall_at_boot): never shortens the lease */
+    HF__SQL_NEIGHBOURS,    /* (name after ticket) -> place; three above `after`, from the last one below `ticket` */
+    HF__SQL_COUNT_BETWEEN, /* (name ticket ticket most) -> count */
+    HF__SQL_MARK,          /* (wall name) -> mark result */
+    HF__SQL_CLAIMS_END,    /* (bounds) -> name; this and the next three take the groups of stores/shared/sql/page.h */
+    HF__SQL_CLAIMS,        /* (now range) -> as NAME; by name and ticket */
+    HF__SQL_MARKS_END,     /* (bounds) -> name */
+    HF__SQL_MARKS,         /* (wall range) -> mark; by name */
     HF__SQL_WRITE_MARK,  /* (outcome wall note): copies the holder from the claim's row, and its note if `note` is '' */
     HF__SQL_KEEP_TRY,    /* (the same): sets the lifetime and note of the claim's own mark, unless that is done */
     HF__SQL_UNCOUNT_TRY, /* (outcome wall): takes the try back from such a mark, which expires if none is left */
@@ -112,15 +114,17 @@ typedef struct hf__txn {
     hf__liveness            self;
 
     /* The current transaction. */
-    bool           shared; /* a group (group.h) begins and ends it, in place of its operations */
-    hf__queue      queue;
-    const char    *name;
-    size_t         name_len;
-    int64_t        now_us;
-    bool           dirty;   /* something was written */
-    bool           durable; /* the change outlives this boot, so the commit is synced */
-    hf__txn_wakes *wakes;
-    hf_error      *err;
+    bool            shared; /* a group (group.h) begins and ends it, in place of its operations */
+    hf__queue       queue;
+    const hf_claim *excerpt_for; /* NULL if `queue` is whole */
+    size_t          head_count;  /* of an excerpt: the places before its gap */
+    const char     *name;
+    size_t          name_len;
+    int64_t         now_us;
+    bool            dirty;   /* something was written */
+    bool            durable; /* the change outlives this boot, so the commit is synced */
+    hf__txn_wakes  *wakes;
+    hf_error       *err;
 } hf__txn;
 
 /* The operations. Each fills in the request's result and `wakes`, and returns the status. The caller calls done(),
@@ -145,6 +149,16 @@ void hf__txn_finish(hf__txn *txn);
 /* Begins a write transaction, reads the name's queue and deletes expired claims. Rolls back on failure. */
 int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes, hf_error *err);
 
+/* The same for an attempt or a release, which need only an excerpt of a long queue (read_queue.c). */
+int hf__txn_begin_for(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
+
+int hf__txn_read_queue(hf__txn *txn);
+int hf__txn_read_excerpt(hf__txn *txn, const hf_claim *claim);
+
+/* Like hf__queue_position(), but it also counts the waiters that an excerpt leaves out. If they are too many,
+ * the position is 0. */
+int hf__txn_position(hf__txn *txn, const hf__place *place, int64_t *position);
+
 /* Collects the waiters to wake, and commits. Rolls back if nothing was written. */
 int hf__txn_commit(hf__txn *txn);
 
@@ -160,7 +174,9 @@ bool hf__txn_add_wake(void *wakes, hf__place *place);
 int hf__txn_remove(hf__txn *txn, hf__place *place);
 
 /* Deletes blockers of `place` whose clients are dead, until only live blockers remain. A NULL `place` stands for the
- * end of the queue. With `all`, every other claim is checked. */
+ * end of the queue. With `all`, every other claim is checked. At a dead client in an excerpt, it returns
+ * HF__TXN_NEEDS_QUEUE instead. */
+#define HF__TXN_NEEDS_QUEUE INT32_MAX
 int hf__txn_remove_dead(hf__txn *txn, const hf__place *place, bool all);
 
 /* The mark of the transaction's name. hf__txn_write_mark() needs the row of the request's claim. */
