@@ -140,6 +140,8 @@ static int parse(struct plan *plan, int argc, char **argv)
     }
     if (code < 0 && plan->threads != 0 && !takes_threads)
         return log_usage("bench", "--threads applies only to the scenario 'service', 'hot' or 'zipf'; name one");
+    if (code < 0 && plan->threads > BENCH_SERVICE_THREADS_MAX && plan->chosen[SERVICE])
+        return log_usage("bench", "with 'service', --threads takes a number from 1 to %d", BENCH_SERVICE_THREADS_MAX);
     return code;
 }
 
@@ -350,20 +352,20 @@ static int bench_store(struct bench *bench, const struct plan *plan)
 {
     hf_error err;
     bool     removed = secret_was_removed(plan->url);
-    int      status =
-        hf_open(&bench->client, plan->url,
-                HF_CLIENT_OPTIONS(.watchdog_ms = BENCH_WATCHDOG_MS, .server_timeout_ms = plan->timeout_ms), &err);
+    int      status = hf_open(
+             &bench->client, plan->url,
+             HF_CLIENT_OPTIONS(.watchdog_ms = bench_watchdog_ms(bench), .server_timeout_ms = plan->timeout_ms), &err);
 
     secret_wipe_environment();
     if (status != HF_OK)
         return store_log_open_error(&err, removed);
     store_is_open = true;
     bench->in_process = strncmp(hf_client_url(bench->client), "memory:", 7) == 0;
-    bench->threads = plan->threads;
     announce(bench, plan);
     int code = run_and_print(bench, plan);
     if (hf_close(bench->client, BENCH_WAIT_MS) != HF_OK)
-        log_message("a release was not delivered in time: the lock expires within %d s", BENCH_WATCHDOG_MS / 1000);
+        log_message("a release was not delivered in time: the lock expires within %d s",
+                    bench_watchdog_ms(bench) / 1000);
     return code;
 }
 
@@ -385,6 +387,7 @@ int bench_main(int argc, char **argv)
     struct bench bench = {.channel = -1};
     int          code = parse(&plan, argc, argv);
 
+    bench.threads = plan.threads;
     if (code < 0)
         code = store_choose(&plan.url);
     if (code < 0 && (!prepare(&bench) || !bench_partner_start(&bench, plan.url, plan.timeout_ms))) {

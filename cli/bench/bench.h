@@ -21,8 +21,9 @@
 #define BENCH_PATIENCE_NS INT64_C(15000000000) /* for a first sample, and for the partner's end */
 
 /* The scenarios that run only if they are named. */
-#define BENCH_THREADS_MAX 900   /* with the service's 100 held locks, 1,000 at once */
-#define BENCH_ORDERS_MAX 100000 /* a store may keep the fence of each name for a day */
+#define BENCH_THREADS_MAX 9000
+#define BENCH_SERVICE_THREADS_MAX 900 /* with the service's 100 held locks, 1,000 at once */
+#define BENCH_ORDERS_MAX 100000       /* a store may keep the fence of each name for a day */
 
 /* The samples of one process, in nanoseconds. Samples beyond the capacity are only counted. */
 struct bench_side {
@@ -135,6 +136,12 @@ bool bench_threads_start(struct bench *bench, struct bench_thread *threads, size
 void bench_threads_end(struct bench_thread *threads, size_t count);
 
 /* ---- The partner (partner.c) ------------------------------------------------------------------------------------- */
+
+/* Each waiter renews its place three times in a lease, so a large crowd gets the library's default. */
+static inline int bench_watchdog_ms(const struct bench *bench)
+{
+    return bench->threads > BENCH_SERVICE_THREADS_MAX ? 30000 : BENCH_WATCHDOG_MS;
+}
 
 /* Forks the partner. Call it before starting threads. Returns false and sets errno on failure. */
 bool bench_partner_start(struct bench *bench, const char *url, int64_t timeout_ms);

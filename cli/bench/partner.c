@@ -16,7 +16,6 @@
 /* The partner is a fork, so it has each function at the same address. */
 struct request {
     bench_role *role;
-    int         threads;
 };
 
 /* Thread of the partner: stops the current scenario if the main process dies. */
@@ -41,12 +40,11 @@ static _Noreturn void partner_run(struct bench *bench, const char *url, int64_t 
             if (pthread_create(&watcher, NULL, watch_parent, bench) == 0)
                 pthread_detach(watcher);
             if (hf_open(&bench->client, url,
-                        HF_CLIENT_OPTIONS(.watchdog_ms = BENCH_WATCHDOG_MS, .server_timeout_ms = timeout_ms),
+                        HF_CLIENT_OPTIONS(.watchdog_ms = bench_watchdog_ms(bench), .server_timeout_ms = timeout_ms),
                         &err) != HF_OK)
                 bench_fail(bench, &err);
             secret_wipe_environment();
         }
-        bench->threads = request.threads;
         if (bench->client != NULL)
             request.role(bench);
         if (send(bench->channel, "", 1, MSG_NOSIGNAL) != 1)
@@ -94,7 +92,7 @@ void bench_partner_end(struct bench *bench)
 
 bool bench_partner_ask(struct bench *bench, bench_role *role)
 {
-    struct request request = {role, bench->threads};
+    struct request request = {.role = role};
     hf_error       err = {.status = HF_EEXHAUSTED, .text = "the second benchmark process exited unexpectedly"};
 
     if (send(bench->channel, &request, sizeof(request), MSG_NOSIGNAL) == sizeof(request))

@@ -23,7 +23,7 @@ struct service {
     int64_t             lost;
     int                 releasing;
     hf_lock            *held[HELD];
-    pthread_t           threads[BENCH_THREADS_MAX];
+    pthread_t           threads[BENCH_SERVICE_THREADS_MAX];
 };
 
 static void count_failure(struct service *service, const hf_error *err)

@@ -438,7 +438,7 @@ void help_bench(void)
         "keep their fences for a day.\n"
         "\n"
         "      --seconds N    total duration, divided among the scenarios (default: 15)\n"
-        "      --threads N    1 to 900 threads for service (default: 64), hot and zipf (200)\n"
+        "      --threads N    1 to 900 threads for service (default: 64), or to 9,000 for hot and zipf (200)\n"
         "      --json         print JSON\n"
         "      --store URL    the store\n"
         "      --timeout N    time limit for a reply from the store (default: 2s)\n"
