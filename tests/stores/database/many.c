@@ -153,6 +153,30 @@ static void waiters_of_many_names_share_their_polls(void **state)
     serve(&held, &waiting);
 }
 
+/* Each idle waiter that enters permits one extra poll. After those, the client is as quiet as before. */
+static void extra_polls_end_when_the_queues_stand_still(void **state)
+{
+    enum { WAITERS = 600, RELEASED = 50 };
+    static locks held, waiting;
+
+    (void)state;
+    queue_behind(&held, &waiting, open_via_relay("?news=no", LONG_LEASE_MS), WAITERS);
+    sleep_ms(5 * POLL_MOST_MS);
+    for (int i = 0; i < RELEASED; i++)
+        must_release(held.of[i]);
+    AWAIT((hf_dispatch(waiting.client), waiting.granted == RELEASED));
+    int64_t began_ms = now_ms();
+    int     before = turns;
+    sleep_ms(10 * POLL_MOST_MS);
+    int polls = turns - before;
+    assert_in_range(polls, 0, RELEASED + 10 * (now_ms() - began_ms) / POLL_MOST_MS);
+    for (int i = RELEASED; i < WAITERS; i++)
+        must_release(held.of[i]);
+    AWAIT((hf_dispatch(waiting.client), waiting.granted == WAITERS));
+    close_all(&held);
+    close_all(&waiting);
+}
+
 /* Alone, each renewal of a place would take two round trips. Groups form only while requests take some time. */
 static void waiters_renew_their_places_in_groups(void **state)
 {
@@ -427,6 +451,7 @@ static int run_cases(void)
         CASE(a_cold_run_takes_seven_round_trips),
         CASE(a_refused_connection_fails_no_call),
         CASE(waiters_of_many_names_share_their_polls),
+        CASE(extra_polls_end_when_the_queues_stand_still),
         CASE(waiters_renew_their_places_in_groups),
         CASE(a_waiter_that_polls_enters_after_a_minimum_hold),
         CASE(a_large_renewal_finds_the_one_lost_lock),

@@ -7,13 +7,12 @@
 #include "base/time/clock.h"
 
 #define POLL_LEAST_MS 2
-#define POLL_MOST_MS 300
 #define POLL_DIVISOR 4 /* the interval is this fraction of the time that it is reckoned from */
 #define POLL_PLACES 32
 
 static int64_t interval_ms(int64_t us)
 {
-    return MIN(MAX(us / HF_US_PER_MS / POLL_DIVISOR, POLL_LEAST_MS), POLL_MOST_MS);
+    return MIN(MAX(us / HF_US_PER_MS / POLL_DIVISOR, POLL_LEAST_MS), HF__DB_POLL_MOST_MS);
 }
 
 /* Each waiter ahead adds an interval, so a long queue adds little load to that of its head. */

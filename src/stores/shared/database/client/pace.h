@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define HF__DB_POLL_MOST_MS 300 /* at the head of a queue */
+
 /* Starts as zero. */
 typedef struct hf__db_pace {
     int64_t position; /* when the waiter last read the queue; 1 is next */

@@ -6,6 +6,7 @@
 #include <sys/param.h>
 #include <utlist.h>
 
+#include "base/id.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
 #include "stores/shared/database/client/round_trip.h"
@@ -14,6 +15,8 @@
 #define WAITERS_MAX 500 /* of one request. MariaDB plans a list of 1,000 names as a join */
 #define RETRY_MS 300
 #define BUSY_MS 1000
+#define EXTRA_MS 25 /* the least time between two reads of an idle waiter's queue */
+#define EXTRA_MAX 32
 
 enum { COLUMN_NAME, COLUMN_ID, COLUMN_WEIGHT, COLUMN_CAPACITY, COLUMNS };
 
@@ -33,8 +36,30 @@ typedef struct tick {
 static void schedule(hf__db_waiter *waiter, int64_t now_us, int64_t ms)
 {
     waiter->poll_us = hf__after_ms(now_us, ms);
-    waiter->poll_early_us = now_us / 2 + waiter->poll_us / 2;
+    waiter->polled_us = now_us;
     waiter->in_poll = false;
+}
+
+static bool is_idle(const hf__db_waiter *waiter)
+{
+    return waiter->poll_us >= hf__after_ms(waiter->polled_us, HF__DB_POLL_MOST_MS);
+}
+
+static int64_t due_us(const hf__db_poller *poller, const hf__db_waiter *waiter)
+{
+    int64_t turns = (int64_t)(poller->polled + WAITERS_MAX - 1) / WAITERS_MAX;
+
+    if (!is_idle(waiter))
+        return waiter->poll_us;
+    if (poller->extra > 0 && waiter->pace.position == 1)
+        return hf__after_ms(waiter->polled_us, EXTRA_MS);
+    return turns > 1 ? MAX(waiter->poll_us, hf__after_ms(poller->sent_us, HF__DB_POLL_MOST_MS / turns))
+                     : waiter->poll_us;
+}
+
+static bool is_nearly_due(const hf__db_poller *poller, const hf__db_waiter *waiter, int64_t now_us)
+{
+    return waiter->poll_us != 0 && waiter->polled_us / 2 + MIN(due_us(poller, waiter), waiter->poll_us) / 2 <= now_us;
 }
 
 /* ---- The request ------------------------------------------------------------------------------------------------- */
@@ -51,7 +76,7 @@ static void choose_waiters(tick *t)
 
     t->count = 0;
     DL_FOREACH_SAFE (waiters->list, waiter, next) {
-        if (waiter->poll_us == 0 || waiter->poll_early_us > now_us || t->count == WAITERS_MAX)
+        if (t->count == WAITERS_MAX || !is_nearly_due(&t->db->poller, waiter, now_us))
             continue;
         DL_DELETE(waiters->list, waiter);
         DL_APPEND(chosen, waiter);
@@ -135,13 +160,16 @@ static bool read_queues(tick *t)
 /* Keeps the ids of the waiters that the reply did not show as blocked. The caller holds the mutex. */
 static void select_woken(tick *t, bool answered)
 {
-    size_t woken = 0;
+    hf__db_poller *poller = &t->db->poller;
+    size_t         woken = 0;
 
+    poller->extra -= poller->extra > 0;
     for (size_t i = 0; i < t->count; i++) {
         hf__db_waiter *waiter = hf__db_waiters_find(&t->db->waiters, &t->ids[i]);
         if (waiter == NULL || !waiter->in_poll)
             continue;
         if (answered) {
+            poller->extra = MIN(poller->extra + is_idle(waiter), EXTRA_MAX);
             hf__db_waiter_stop_polling(waiter);
             t->ids[woken++] = waiter->id;
         } else {
@@ -159,6 +187,7 @@ static void poll_once(tick *t)
     bool                answered;
 
     choose_waiters(t);
+    t->db->poller.sent_us = hf__now_us();
     pthread_mutex_unlock(mutex);
     answered = read_queues(t);
     pthread_mutex_lock(mutex);
@@ -172,15 +201,18 @@ static void poll_once(tick *t)
 /* ---- The thread -------------------------------------------------------------------------------------------------- */
 
 /* The caller holds the mutex. */
-static int64_t first_due_us(const hf__db_waiters *waiters)
+static int64_t first_due_us(hf__db_poller *poller, const hf__db_waiters *waiters)
 {
     const hf__db_waiter *waiter;
-    int64_t              due_us = HF_NEVER_US;
+    int64_t              first_us = HF_NEVER_US;
 
+    poller->polled = 0;
+    DL_FOREACH (waiters->list, waiter)
+        poller->polled += waiter->poll_us != 0;
     DL_FOREACH (waiters->list, waiter)
         if (waiter->poll_us != 0)
-            due_us = MIN(due_us, waiter->poll_us);
-    return due_us;
+            first_us = MIN(first_us, due_us(poller, waiter));
+    return first_us;
 }
 
 static void *poller_run(void *arg)
@@ -192,7 +224,7 @@ static void *poller_run(void *arg)
     hf__batch_init(&t.batch, db->driver->dialect, false);
     pthread_mutex_lock(&db->waiters.mutex);
     while (!poller->closing) {
-        poller->next_us = first_due_us(&db->waiters);
+        poller->next_us = first_due_us(poller, &db->waiters);
         if (poller->next_us <= hf__now_us())
             poll_once(&t);
         else
@@ -203,6 +235,19 @@ static void *poller_run(void *arg)
     return NULL;
 }
 
+/* Names that are awaited together are often released together, so they should not share a request. */
+static void move_to_random_place(hf__db_waiters *waiters, hf__db_waiter *waiter)
+{
+    hf__db_waiter *other = waiters->list;
+
+    for (int64_t steps = hf__random_below(HASH_COUNT(waiters->by_id)); steps > 0; steps--)
+        other = other->next;
+    if (other == waiter)
+        return;
+    DL_DELETE(waiters->list, waiter);
+    DL_PREPEND_ELEM(waiters->list, other, waiter);
+}
+
 bool hf__db_poller_add(hf__db *db, hf__db_waiter *waiter, int64_t ms)
 {
     hf__db_poller *poller = &db->poller;
@@ -211,6 +256,8 @@ bool hf__db_poller_add(hf__db *db, hf__db_waiter *waiter, int64_t ms)
         poller->started = hf__thread_start(&poller->thread, poller_run, db, "hf-db-poller") == 0;
     if (!poller->started)
         return false;
+    if (HASH_COUNT(db->waiters.by_id) > WAITERS_MAX)
+        move_to_random_place(&db->waiters, waiter);
     schedule(waiter, hf__now_us(), ms);
     if (waiter->poll_us < poller->next_us)
         pthread_cond_signal(&poller->wake);

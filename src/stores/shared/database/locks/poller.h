@@ -2,6 +2,9 @@
 /*
  * Polls for all waiters of a client that get no notification. One request reads the queues of those that are due, and
  * the poller wakes each waiter that now fits or has lost its row. A poll decides nothing: the waiter's attempt does.
+ *
+ * A waiter is idle once it has backed off fully. Many idle waiters take turns, in random samples at even intervals, so
+ * the client soon notices when their queues begin to move. Each one that it wakes pays for an extra request.
  */
 #ifndef HF_STORES_DATABASE_POLLER_H
 #define HF_STORES_DATABASE_POLLER_H
