@@ -11,7 +11,7 @@ YAML are run. A block in any other language fails, unless "<!-- not run: REASON 
 by name, such as "recipes-redis".
 
 The second form runs recipes.md, once.md and jobs.md on any store. It leaves out the blocks that need a feature which,
-by the table in stores/README.md, the store lacks.
+by the table in stores/README.md, the store lacks. Both forms run the opening example of the store's own page.
 
 The test substitutes the host locks.example, the group lockers, the folders in /etc, /usr and /var, and the default
 store. Programs such as "report" only record that they ran. "sleep" is replaced, so that load does not matter:
@@ -28,6 +28,7 @@ import signal
 import subprocess
 import sys
 import time
+import urllib.parse
 
 import yaml
 
@@ -37,6 +38,7 @@ SCHEME = URL.partition(":")[0]
 DOCS = os.path.join(ROOT, "docs")
 PAGES = ["tutorial.md", "recipes.md", "migration.md", "once.md", "jobs.md", "operation.md"]
 PROSE_PAGES = ["concepts.md", "guards.md"]  # only their text is checked
+STORE_PAGES = {"mysql": "databases", "postgresql": "databases", "redis-sentinel": None, "redis-cluster": None}
 HERE = os.environ.get("HF_TEST_DIR", os.getcwd())
 CASE = os.environ.get("HF_CASE", "")
 LIBC = ctypes.CDLL(None)
@@ -314,6 +316,31 @@ def run_page(page, blocks, number, on_url):
     return failures
 
 
+def on_own_servers(example):
+    """Gives an example's URL the test's hosts and database. Its scheme, folder and options stay."""
+    shown, own = urllib.parse.urlsplit(example), urllib.parse.urlsplit(URL)
+    if not shown.netloc:
+        return example
+    query = "&".join(dict.fromkeys(filter(None, f"{shown.query}&{own.query}".split("&"))))
+    return shown._replace(netloc=own.netloc, path=own.path or shown.path, query=query).geturl()
+
+
+def run_opening_example(page):
+    block = blocks_of(f"stores/{page}.md")[0]
+    sandbox = Sandbox(f"opening-{SCHEME}", URL, on_url=False)
+    sandbox.program("../report.sh", '#!/bin/sh\necho report >>"$RAN"\n')
+    sandbox.program("../mailer", '#!/bin/sh\necho mailer >>"$RAN"\n')
+    os.mkdir(sandbox.path("shared"))
+    setting, commands = sandbox.substitute(block.text).split("\n", 1)
+    url = on_own_servers(re.search(rf"\b{SCHEME}:[^\s']*", setting)[0])
+    try:
+        run_job(sandbox, block.where, ["sh", "-euc", commands], {"HOLDFAST_STORE": url})
+    except Failure as failure:
+        return [str(failure)]
+    print(f"{block.where}: ran on {url}")
+    return []
+
+
 def check_text(page, text, manual, header):
     """Checks that the options, functions and links in the prose exist."""
     prose = re.sub(r"(?ms)^```.*?^```$", "", text)
@@ -360,6 +387,8 @@ def main():
                    for number, (page, on_url) in enumerate(jobs)]
         for one in running:
             failures += one.result()
+    if page := STORE_PAGES.get(SCHEME, SCHEME):
+        failures += run_opening_example(page)
     for failure in failures:
         print("FAILED:", failure)
     for page, on_url in jobs:
