@@ -88,6 +88,15 @@ static unsigned notifications_for(const party *p, const hf_claim *claim)
     return count;
 }
 
+void party_reset_notifications(party *p)
+{
+    pthread_mutex_lock(&p->mutex);
+    memset(p->names, 0, sizeof p->names);
+    memset(p->claims, 0, sizeof p->claims);
+    p->name_count = p->claim_count = p->for_all = 0;
+    pthread_mutex_unlock(&p->mutex);
+}
+
 unsigned party_notifications(party *p, const hf_claim *claim)
 {
     pthread_mutex_lock(&p->mutex);

@@ -46,6 +46,7 @@ int party_refused(const hf_store_ops *ops, const char *url, hf_error *err);
 
 /* The number of notifications so far for this claim, for its name, or for all names. */
 unsigned party_notifications(party *p, const hf_claim *claim);
+void     party_reset_notifications(party *p);
 
 /* Waits for more than `seen` notifications. Returns false after wait_ms. */
 bool party_await(party *p, const hf_claim *claim, unsigned seen, int64_t wait_ms);

@@ -67,18 +67,24 @@ static void forget(int index)
 /* Each waiter that enters is notified. So is the successor of a waiter that leaves, since it has a new blocker. */
 static void leave(int index)
 {
-    unsigned seen[QUEUE_MAX];
-    int      held = holders();
-    bool     waited = index >= held;
+    int  held = holders();
+    bool waited = index >= held;
 
-    for (int i = 0, kept = 0; i < count; i++)
-        if (i != index)
-            seen[kept++] = party_notifications(client, &claims[i]);
+    party_reset_notifications(client);
     assert_true(release(client, &claims[index]).found);
     forget(index);
     for (int i = held - !waited; i < count; i++)
         if (i < holders() || (waited && i == index))
-            assert_true(party_notifications(client, &claims[i]) > seen[i]);
+            assert_int_equal(party_notifications(client, &claims[i]), 1);
+}
+
+static void downgrade(void)
+{
+    party_reset_notifications(client);
+    assert_true(release_shared(client, &claims[0]).found);
+    claims[0].mode = HF_MODE_SHARED;
+    for (int i = 1; i < holders(); i++)
+        assert_int_equal(party_notifications(client, &claims[i]), 1);
 }
 
 static void change_row(int index, const char *assignment)
@@ -120,6 +126,8 @@ static void random_operations_agree_with_the_whole_queue(void **state)
                 join(kinds[k]);
             else if (below(2) == 0)
                 check_attempt(below(count));
+            else if (kinds[k] == &kind_rw && claims[0].mode == HF_MODE_EXCLUSIVE && below(2) == 0)
+                downgrade();
             else
                 leave(below(2) == 0 ? 0 : below(count));
         }
