@@ -27,7 +27,7 @@ typedef struct hf__db_waiter {
     hf_id                 pred_id;        /* the predecessor's id, which names its named lock */
     hf_id                 unlocked_pred;  /* a predecessor whose named lock was free while it lived */
     int64_t               quiet_until_us; /* an attempt before this time was caused by a wake */
-    int64_t               poll_us;        /* when the poller reads its queue at the latest; 0: it does not */
+    int64_t               poll_us;        /* when a read of its queue is due; 0: it does not poll */
     int64_t               polled_us;      /* when that time was set */
     bool                  in_poll;        /* the poller's request includes it */
     bool                  has_led;        /* other waiters may follow it */

@@ -15,7 +15,7 @@
 #define WAITERS_MAX 500 /* of one request. MariaDB plans a list of 1,000 names as a join */
 #define RETRY_MS 300
 #define BUSY_MS 1000
-#define EXTRA_MS 25 /* the least time between two reads of an idle waiter's queue */
+#define EXTRA_MS 25 /* an idle waiter's interval while there are extra requests */
 #define EXTRA_MAX 32
 
 enum { COLUMN_NAME, COLUMN_ID, COLUMN_WEIGHT, COLUMN_CAPACITY, COLUMNS };
@@ -64,25 +64,35 @@ static bool is_nearly_due(const hf__db_poller *poller, const hf__db_waiter *wait
 
 /* ---- The request ------------------------------------------------------------------------------------------------- */
 
-/* Takes those that are nearly due as well, so that they fall into step. They move to the end of the list, so that a
- * full request starves no waiter. The caller holds the mutex. */
+/* Takes those that are nearly due as well, so that they fall into step. */
+static void take_due(tick *t, hf__db_waiter **chosen, bool also_idle, size_t most)
+{
+    hf__db_waiters *waiters = &t->db->waiters;
+    hf__db_waiter  *waiter, *next;
+    int64_t         now_us = hf__now_us();
+
+    DL_FOREACH_SAFE (waiters->list, waiter, next) {
+        if (t->count == most || !is_nearly_due(&t->db->poller, waiter, now_us) || (is_idle(waiter) && !also_idle))
+            continue;
+        DL_DELETE(waiters->list, waiter);
+        DL_APPEND(*chosen, waiter);
+        waiter->in_poll = true;
+        t->ids[t->count++] = waiter->id;
+    }
+}
+
+/* Idle waiters must not crowd out the others. The chosen ones move to the end of the list, so that a full request
+ * starves no waiter. The caller holds the mutex. */
 static void choose_waiters(tick *t)
 {
     hf__db_waiters *waiters = &t->db->waiters;
-    hf__db_waiter  *chosen = NULL, *waiter, *next;
-    int64_t         now_us = hf__now_us();
+    hf__db_waiter  *chosen = NULL, *waiter;
     size_t          index = 0;
     hf__batch       names;
 
     t->count = 0;
-    DL_FOREACH_SAFE (waiters->list, waiter, next) {
-        if (t->count == WAITERS_MAX || !is_nearly_due(&t->db->poller, waiter, now_us))
-            continue;
-        DL_DELETE(waiters->list, waiter);
-        DL_APPEND(chosen, waiter);
-        waiter->in_poll = true;
-        t->ids[t->count++] = waiter->id;
-    }
+    take_due(t, &chosen, false, WAITERS_MAX / 2);
+    take_due(t, &chosen, true, WAITERS_MAX);
     hf__batch_init(&names, t->batch.dialect, false);
     DL_FOREACH (chosen, waiter)
         hf__batch_add_item(&names, HF__BYTES(waiter->name, waiter->name_len), index++, t->count);
@@ -163,7 +173,7 @@ static void select_woken(tick *t, bool answered)
     hf__db_poller *poller = &t->db->poller;
     size_t         woken = 0;
 
-    poller->extra -= poller->extra > 0;
+    poller->extra = answered && poller->extra > 0 ? poller->extra - 1 : 0;
     for (size_t i = 0; i < t->count; i++) {
         hf__db_waiter *waiter = hf__db_waiters_find(&t->db->waiters, &t->ids[i]);
         if (waiter == NULL || !waiter->in_poll)
@@ -256,7 +266,7 @@ bool hf__db_poller_add(hf__db *db, hf__db_waiter *waiter, int64_t ms)
         poller->started = hf__thread_start(&poller->thread, poller_run, db, "hf-db-poller") == 0;
     if (!poller->started)
         return false;
-    if (HASH_COUNT(db->waiters.by_id) > WAITERS_MAX)
+    if (waiter->polled_us == 0 && HASH_COUNT(db->waiters.by_id) > WAITERS_MAX)
         move_to_random_place(&db->waiters, waiter);
     schedule(waiter, hf__now_us(), ms);
     if (waiter->poll_us < poller->next_us)
