@@ -331,7 +331,7 @@ static bool watch_waiters(struct bench *bench, struct bench_row *row)
     snprintf(
         row->remark, sizeof(row->remark),
         "a waiter with a lease of %d s costs, each second, %.2f attempts, %.2f wake-ups and %.0f us of processor time",
-        BENCH_WATCHDOG_MS / 1000, row->attempts, wakes > 0 ? wakes : 0, row->cpu_us);
+        bench_watchdog_ms(bench) / 1000, row->attempts, wakes > 0 ? wakes : 0, row->cpu_us);
     return !bench_is_ended(bench);
 }
 

@@ -213,7 +213,7 @@ bool bench_names(struct bench *bench, struct bench_row *row)
 /* Waits until the watchdog has renewed every lock, and reports how many requests that took. */
 static bool watch_renewal(struct bench *bench, const struct held *held, struct bench_row *row)
 {
-    int64_t     end = bench_now_ns() + BENCH_WATCHDOG_MS * INT64_C(1000000);
+    int64_t     end = bench_now_ns() + bench_watchdog_ms(bench) * INT64_C(1000000);
     hf_snapshot before = {.size = sizeof(before)}, now = {.size = sizeof(now)};
 
     hf_stats(bench->client, &before);
