@@ -98,7 +98,7 @@ if HAS_MARKS:
                 assert box.wait(deploy_build(box, 10)) == 0
                 holder = box.hold(box.name, script=AWAIT_GO)
                 threading.Thread(target=first.close).start()
-                until(lambda: slow.pid in [claim["pid"] for claim in box.claims(box.name)], "release 11 waits")
+                until(lambda: len(box.claims(box.name)) == 2, "release 11 waits")
         box.touch("go")
         assert [box.wait(caller) for caller in (holder, stale, slow)] == [0, 77, 0]
         assert box.lines("deployed") == ["10", "11"]

@@ -7,6 +7,7 @@ import re
 import select
 import shutil
 import subprocess
+import sys
 from contextlib import ExitStack
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -14,7 +15,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from mocks import large_dns, tls_front
-from support import HOST, NOBODY, ROOT, Image, output, server, static_command
+from support import BUILD, HOST, NOBODY, ROOT, Image, output, server, static_command
 
 BUNDLE = "/etc/ssl/certs/ca-certificates.crt"
 
@@ -131,3 +132,21 @@ def test_the_files_of_the_dockerfile_are_enough(tmp_path):
     with server("redis") as (url, _):
         daily = ["once", "--store", url, "--every", "day", "--zone", "Europe/Berlin", "report", "--", *image.job]
         assert succeeds(image.holdfast(*daily)).startswith("holdfast ")
+
+
+def passes(store, command, url="@URL@", **env):
+    words = [BUILD / "tests/lib/with_store", store, "env", f"HF_STORE={url}", *command]
+    done = subprocess.run(words, env=os.environ | env, cwd=env["HF_TEST_DIR"], capture_output=True, text=True, timeout=900)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("store", ["redis-sentinel", "redis-cluster", "redlock"])
+def test_the_suite_passes_on_a_set_of_redis_servers(store, tmp_path):
+    """These tests of the command take any store, and so do the manual's recipes."""
+    url = "@URL@?durable=yes&fence=majority" if store == "redlock" else "@URL@"
+    parts = ["hosts", "supersede"] + ["periods", "leaders", "force", "jobs", "wait"] * (store != "redlock")
+    files = [ROOT / f"tests/cli/test_{part}.py" for part in parts]
+    env = {"HOLDFAST": str(static_command()), "HF_TEST_PYTHON": sys.executable, "HF_TEST_DIR": str(tmp_path)}
+    passes(store, [sys.executable, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", *files], url, **env)
+    guide = ROOT / "tests/examples/run_guide.py"
+    passes(store, [sys.executable, "-B", guide, static_command(), ROOT, url, "recipes"], **env)
