@@ -134,9 +134,10 @@ def test_the_files_of_the_dockerfile_are_enough(tmp_path):
         assert succeeds(image.holdfast(*daily)).startswith("holdfast ")
 
 
-def passes(store, command, url="@URL@", **env):
+def passes(store, command, url, **env):
     words = [BUILD / "tests/lib/with_store", store, "env", f"HF_STORE={url}", *command]
-    done = subprocess.run(words, env=os.environ | env, cwd=env["HF_TEST_DIR"], capture_output=True, text=True, timeout=900)
+    folder = env["HF_TEST_DIR"]
+    done = subprocess.run(words, env=os.environ | env, cwd=folder, capture_output=True, text=True, timeout=900)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
