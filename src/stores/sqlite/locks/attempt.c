@@ -9,6 +9,7 @@
 #include "base/error.h"
 #include "base/time/clock.h"
 #include "stores/shared/note.h"
+#include "stores/sqlite/locks/read_queue.h"
 
 /* A refused claim watches at most this many blockers. For the others it relies on their leases. */
 #define WATCHED_MAX 64
@@ -254,7 +255,7 @@ int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
     if (status != HF_OK)
         return status;
     status = decide(txn, request);
-    if (status == HF__TXN_NEEDS_QUEUE && (status = hf__txn_read_queue(txn)) == HF_OK)
+    if (status == HF__TXN_NEEDS_QUEUE && (status = hf__txn_load_queue(txn)) == HF_OK)
         status = decide(txn, request);
     if (status != HF_OK)
         return hf__txn_rollback(txn, status);

@@ -1,16 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * Reads a name's queue into the transaction: the whole of it, or an excerpt for one claim.
- *
- * An excerpt has the holders, the first waiters, and the claim with its two neighbours. A claim that has yet to join
- * has the last waiter as its neighbour. Only other waiters are left out, so the queue rule decides the same on the
- * excerpt, as long as no other claim is removed from it.
- */
-#include <string.h>
+/* See read_queue.h. */
+#include "stores/sqlite/locks/read_queue.h"
 
 #include "base/error.h"
 #include "base/id.h"
-#include "stores/sqlite/locks/transaction.h"
 
 #define HEAD_WAITERS 8  /* two would do, but a short queue then takes one statement */
 #define COUNTED_MAX 500 /* a position appears only in a message, and each waiter would count again and again */
@@ -85,24 +78,10 @@ static bool has_expired_place(const hf__txn *txn)
     return false;
 }
 
-static int remove_expired(hf__txn *txn)
-{
-    int status = HF_OK;
-
-    for (size_t i = 0; i < txn->queue.count && status == HF_OK; i++) {
-        if (txn->queue.places[i].expires_us <= txn->now_us)
-            status = hf__txn_remove(txn, &txn->queue.places[i]);
-    }
-    return status;
-}
-
 int hf__txn_read_queue(hf__txn *txn)
 {
-    int status;
-
     txn->excerpt_for = NULL;
-    status = read_from_start(&(reader){.txn = txn}, add_place);
-    return status == HF_OK ? remove_expired(txn) : status;
+    return read_from_start(&(reader){.txn = txn}, add_place);
 }
 
 /* An attempt stores the ticket in the claim's `mark` before it commits, so the claim has no live row elsewhere. */
@@ -116,7 +95,7 @@ int hf__txn_read_excerpt(hf__txn *txn, const hf_claim *claim)
         return status;
     if (r.others.waiters < HEAD_WAITERS) {
         txn->excerpt_for = NULL;
-        return remove_expired(txn);
+        return HF_OK;
     }
     txn->head_count = txn->queue.count;
     status = read_neighbours(&r, claim->mark);

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/id.h"
+#include "stores/sqlite/locks/read_queue.h"
 
 int hf__txn_run(hf__txn *txn, int statement, const hf__sql_value *args, int count)
 {
@@ -23,6 +24,24 @@ int hf__txn_remove(hf__txn *txn, hf__place *place)
               "no other claim is removed from an excerpt");
     place->gone = true;
     return hf__txn_run(txn, HF__SQL_DELETE, args, 2);
+}
+
+static int remove_expired(hf__txn *txn)
+{
+    int status = HF_OK;
+
+    for (size_t i = 0; i < txn->queue.count && status == HF_OK; i++) {
+        if (txn->queue.places[i].expires_us <= txn->now_us)
+            status = hf__txn_remove(txn, &txn->queue.places[i]);
+    }
+    return status;
+}
+
+int hf__txn_load_queue(hf__txn *txn)
+{
+    int status = hf__txn_read_queue(txn);
+
+    return status == HF_OK ? remove_expired(txn) : status;
 }
 
 static int begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes, hf_error *err)
@@ -48,7 +67,7 @@ int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_u
 
     if (status != HF_OK)
         return status;
-    status = hf__txn_read_queue(txn);
+    status = hf__txn_load_queue(txn);
     return status == HF_OK ? HF_OK : hf__txn_rollback(txn, status);
 }
 
@@ -60,6 +79,8 @@ int hf__txn_begin_for(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
     if (status != HF_OK)
         return status;
     status = hf__txn_read_excerpt(txn, claim);
+    if (status == HF_OK)
+        status = remove_expired(txn);
     return status == HF_OK ? HF_OK : hf__txn_rollback(txn, status);
 }
 
