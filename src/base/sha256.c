@@ -53,9 +53,8 @@ static void compress(uint32_t hash[8], const unsigned char *block)
         uint32_t maj = (v[A] & v[B]) ^ (v[A] & v[C]) ^ (v[B] & v[C]);
         uint32_t t1 = v[H] + (rotr(v[E], 6) ^ rotr(v[E], 11) ^ rotr(v[E], 25)) + ch + k[t] + w[t];
         uint32_t t2 = (rotr(v[A], 2) ^ rotr(v[A], 13) ^ rotr(v[A], 22)) + maj;
-        memmove(&v[B], &v[A], sizeof v - sizeof v[H]);
-        v[E] += t1;
-        v[A] = t1 + t2;
+        v[H] = v[G], v[G] = v[F], v[F] = v[E], v[E] = v[D] + t1;
+        v[D] = v[C], v[C] = v[B], v[B] = v[A], v[A] = t1 + t2;
     }
     for (int i = 0; i < 8; i++)
         hash[i] += v[i];

@@ -12,15 +12,32 @@ void hf__loop_init(hf__loop *loop, hf__step_fn *step, void *arg)
     *loop = (hf__loop){.step = step, .arg = arg, .fd = -1};
 }
 
+/* Either this sees `woken`, or hf__loop_wake() sees `asleep`. */
+static void sleep_until(hf__loop *loop, int64_t until_us)
+{
+    hf__alarm_set(loop->alarm, until_us);
+    atomic_store(&loop->asleep, true);
+    if (!atomic_load(&loop->woken))
+        hf__alarm_sleep(loop->alarm, loop->fd, loop->events);
+    atomic_store(&loop->asleep, false);
+}
+
+/* Returns false if the thread must end. A stop that this misses sets `woken` again. */
+static bool begin_step(hf__loop *loop)
+{
+    atomic_store(&loop->woken, false);
+    return !atomic_load(&loop->stop);
+}
+
 static void *loop_run(void *arg)
 {
     hf__loop *loop = arg;
 
-    while (!atomic_load(&loop->stop)) {
-        hf__alarm_set(loop->alarm, loop->step(loop->arg));
-        atomic_store(&loop->asleep, true);
-        hf__alarm_sleep(loop->alarm, loop->fd, loop->events);
-        atomic_store(&loop->asleep, false);
+    while (begin_step(loop)) {
+        int64_t next_us = loop->step(loop->arg);
+
+        if (!atomic_load(&loop->woken))
+            sleep_until(loop, next_us);
     }
     return NULL;
 }
@@ -48,7 +65,7 @@ int hf__loop_start(hf__loop *loop, const char *name)
 
 void hf__loop_wake(hf__loop *loop)
 {
-    if (loop->alarm != NULL)
+    if (!atomic_exchange(&loop->woken, true) && atomic_load(&loop->asleep))
         hf__alarm_ring(loop->alarm);
 }
 

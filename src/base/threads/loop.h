@@ -23,6 +23,7 @@ typedef struct hf__loop {
     pthread_t    thread;
     bool         started;
     atomic_bool  stop;
+    atomic_bool  woken;  /* since the last step began */
     atomic_bool  asleep; /* the thread has set its timer, and does not set it again before its next step */
     hf__alarm   *alarm;  /* NULL: not started yet */
     int          fd;     /* set by the step function, which also runs when fd is ready; -1: none */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * A non-blocking operation (op) is in one state at a time: ready to be stepped, in flight at the store, asleep until
- * a timer or notification, or done and waiting for hf_dispatch(). Only the worker's thread steps an op.
+ * a timer or notification, or done and waiting for hf_dispatch(). The worker's thread steps the ops. A free lock
+ * does not wake it: the caller begins the first request, and the store's thread takes a plain success.
  */
 #include "core/drivers/worker.h"
 
@@ -90,18 +91,6 @@ static void release_wake(hf__window_entry *entry)
         make_ready(op);
 }
 
-static void op_on_reply(hf_request *request)
-{
-    hf__op    *op = request->owner;
-    hf_client *client = op->client;
-
-    hf__call_note_done(request);
-    hf__client_lock(client);
-    op->replied = true;
-    make_ready(op);
-    hf__client_unlock(client);
-}
-
 /* Under the mutex. */
 static void make_done(hf__op *op)
 {
@@ -116,7 +105,9 @@ static void make_done(hf__op *op)
     }
     op->lock->done_ops++;
     DL_APPEND(worker->done, op);
-    hf__wakeup_set(&worker->has_done);
+    if (!worker->told)
+        hf__wakeup_set(&worker->has_done);
+    worker->told = true;
     pthread_cond_broadcast(&op->client->idle); /* hf_free() may wait for it */
 }
 
@@ -144,20 +135,6 @@ static hf_request *op_request(hf__op *op)
     return op->kind == OP_ACQUIRE ? &op->acquire.request : &op->release.request;
 }
 
-/* Once its request is begun, the op may be completed, dispatched and freed. */
-static void send(hf__op *op)
-{
-    hf_request  *request = op_request(op);
-    hf_store    *store = op->client->store;
-    hf__acquire *next = op->kind == OP_RELEASE ? op->release.next : NULL;
-
-    request->owner = op;
-    request->done = op_on_reply;
-    hf__call_begin(store, request);
-    if (next != NULL)
-        hf__call_begin(store, &next->request);
-}
-
 /* Runs the op's state machine after a reply or a sleep. */
 static void advance(hf__op *op)
 {
@@ -173,6 +150,58 @@ static void advance(hf__op *op)
         op->step = hf__release_on_reply(&op->release, &op->err) ? HF__NEXT_SEND : HF__NEXT_DONE;
         op->status = op->release.status;
     }
+}
+
+/* Whether advance() would neither call the store nor put the op to sleep. A store's done() allows no more. */
+static bool is_plain_success(hf__op *op)
+{
+    const hf_request *request = op_request(op);
+
+    if (request->status != HF_OK || op->lock->calendar != NULL || op->deferred)
+        return false;
+    return op->kind == OP_RELEASE || (request->verdict.answer == HF_GRANTED && !op->acquire.watching);
+}
+
+/* Under the mutex, which it unlocks meanwhile. The caller has entered the client, so hf_close() sees the outcome. */
+static void advance_at_once(hf__op *op)
+{
+    hf_client *client = op->client;
+
+    hf__client_unlock(client);
+    advance(op);
+    hf__client_lock(client);
+    hf__client_leave(client);
+}
+
+static void op_on_reply(hf_request *request)
+{
+    hf__op    *op = request->owner;
+    hf_client *client = op->client;
+
+    hf__call_note_done(request);
+    hf__client_lock(client);
+    op->replied = true;
+    if (is_plain_success(op) && hf__client_enter(client, NULL) == HF_OK)
+        advance_at_once(op);
+    if (op->step == HF__NEXT_DONE && !op->lock->dropped)
+        make_done(op);
+    else
+        make_ready(op);
+    hf__client_unlock(client);
+}
+
+/* Once its request is begun, the op may be completed, dispatched and freed. */
+static void send(hf__op *op)
+{
+    hf_request  *request = op_request(op);
+    hf_store    *store = op->client->store;
+    hf__acquire *next = op->kind == OP_RELEASE ? op->release.next : NULL;
+
+    request->owner = op;
+    request->done = op_on_reply;
+    hf__call_begin(store, request);
+    if (next != NULL)
+        hf__call_begin(store, &next->request);
 }
 
 static void wind_up(hf_lock *lock);
@@ -389,6 +418,28 @@ static void await_window(hf__op *op)
         hf__loop_wake(&op->client->worker.loop);
 }
 
+/* Under the mutex. */
+static bool may_send_at_once(const hf__op *op)
+{
+    if (hf__client_can(op->client, HF_CAP_IN_CALL))
+        return false;
+    return op->kind == OP_RELEASE ? hf__release_waits_until(&op->release) == 0 : op->step == HF__NEXT_SEND;
+}
+
+/* Under the mutex, which it unlocks meanwhile. The op may end before begin() returns, so the caller has entered the
+ * client, which keeps the store open. */
+static void send_at_once(hf__op *op)
+{
+    hf_client *client = op->client;
+
+    op->state = OP_IN_FLIGHT;
+    op->step = HF__NEXT_SEND;
+    hf__client_unlock(client);
+    send(op);
+    hf__client_lock(client);
+    hf__client_leave(client);
+}
+
 static void op_launch(hf__op *op)
 {
     hf_client *client = op->client;
@@ -396,6 +447,8 @@ static void op_launch(hf__op *op)
     hf__client_lock(client);
     if (op->step == HF__NEXT_DONE)
         make_done(op);
+    else if (may_send_at_once(op) && hf__client_enter(client, NULL) == HF_OK)
+        send_at_once(op);
     else if (op->kind == OP_RELEASE)
         await_window(op);
     else if (op->acquire.serial)
@@ -540,7 +593,7 @@ int hf__worker_fd(hf_client *client)
     int         fd;
 
     hf__client_lock(client);
-    if (worker->has_done.fd < 0 && hf__wakeup_open(&worker->has_done) && worker->done != NULL)
+    if (worker->has_done.fd < 0 && hf__wakeup_open(&worker->has_done) && worker->told)
         hf__wakeup_set(&worker->has_done);
     fd = worker->has_done.fd >= 0 ? worker->has_done.fd : HF_EEXHAUSTED;
     hf__client_unlock(client);
@@ -579,6 +632,7 @@ static int begin_dispatch(hf__worker *worker)
     int     count;
 
     hf__wakeup_clear(&worker->has_done);
+    worker->told = false;
     DL_COUNT(worker->done, op, count);
     return count;
 }

@@ -228,7 +228,8 @@ void hf__multiplexer_submit_all(hf__multiplexer *mux, hf__command *const *comman
         mux->defer_until_us = 0;
         if (!mux->leading)
             hf__multiplexer_check_idle(mux);
-        hf__multiplexer_flush(mux);
+        if (mux->leading || mux->queue.head == mux->queue.sent) /* or else the event loop sends many in one write */
+            hf__multiplexer_flush(mux);
         if (!mux->leading || mux->queue.due_us < mux->loop_due_us)
             hf__event_loop_wake(mux->loop, &mux->source);
     }

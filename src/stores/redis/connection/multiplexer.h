@@ -46,7 +46,7 @@ void hf__multiplexer_free(hf__multiplexer *mux);
 
 /*
  * With `driven`, the caller must call hf__multiplexer_drive() at once, until command->deadline_us, and that call
- * sends the command. Otherwise it is sent now and the event loop reads the reply. done() may run before this
+ * sends the command. Otherwise the event loop reads the reply. done() may run before this
  * returns. done() may submit but not drive, and may pass `driven` only if the same driver keeps waiting for that
  * command.
  */
