@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The state that the main loop and the threads of the pool share. */
+/* The state that the agent's threads share. */
 #ifndef CLI_SERVE_AGENT_H
 #define CLI_SERVE_AGENT_H
 
@@ -21,6 +21,9 @@ struct agent {
     int64_t         ended_us; /* when the input or the output ended; 0: both are open */
     int64_t         check_us; /* when claims_check() is due */
     struct output   output;
+    struct call    *kept;        /* for the loop's own thread; see calls.h */
+    bool            has_standby; /* a second thread is ready to take over the loop */
+    bool            is_vacant;   /* no thread runs the loop */
 
     atomic_bool has_losses;
     int         wake[2]; /* a pipe */
@@ -28,7 +31,7 @@ struct agent {
 
 int64_t agent_now_us(void);
 
-/* Makes the main loop run once more. It needs no mutex. */
+/* Makes the loop run once more. It needs no mutex. */
 void agent_wake(struct agent *agent);
 
 /* Brings claims_check() forward to this time. */

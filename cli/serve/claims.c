@@ -9,8 +9,8 @@
 #include <sys/param.h>
 #include <uthash.h>
 
+#include "serve/calls.h"
 #include "serve/handle.h"
-#include "serve/pool.h"
 
 #define FEW_CLAIMS 4
 #define MARGIN_DIVISOR 10
@@ -19,7 +19,7 @@
 enum state { WAITING, WITHDRAWING, HELD, LOST, RELEASING };
 
 struct claim {
-    struct task    task; /* first, so that a task is its claim */
+    struct call    call; /* first, so that a call is its claim */
     struct agent  *agent;
     struct handle  handle;
     enum state     state;
@@ -32,7 +32,7 @@ struct claim {
 
 static const hf_error exhausted = {.status = HF_EEXHAUSTED, .text = "the agent is out of memory or threads"};
 
-static void start_release(struct claim *claim);
+static void start_release(struct claim *claim, bool may_keep);
 
 static struct claim *find(const struct agent *agent, int64_t id)
 {
@@ -45,7 +45,7 @@ static struct claim *find(const struct agent *agent, int64_t id)
 static void end_claim(struct claim *claim, int release_status, const hf_error *err)
 {
     if (claim->release_id != 0)
-        output_reply(&claim->agent->output, claim->release_id, release_status, err, json_object());
+        output_reply(&claim->agent->output, claim->release_id, release_status, err);
     HASH_DEL(claim->agent->claims, claim);
     handle_free(&claim->handle);
     free(claim->result.data);
@@ -73,17 +73,25 @@ static int64_t promise(struct claim *claim, int64_t asked_us)
 
 static void on_granted(struct claim *claim)
 {
-    int64_t valid_ms = promise(claim, claim->asked_us), margin_ms = left_ms(claim) / MARGIN_DIVISOR + 1;
+    struct output *output = &claim->agent->output;
+    int64_t        valid_ms = promise(claim, claim->asked_us), margin_ms = left_ms(claim) / MARGIN_DIVISOR + 1;
 
     claim->state = HELD;
-    output_reply(&claim->agent->output, claim->id, HF_OK, NULL,
-                 handle_describe_grant(&claim->handle, valid_ms, margin_ms));
+    output_begin(output, claim->id, HF_OK, NULL);
+    output_number(output, ",\"valid\":", valid_ms);
+    output_number(output, ",\"margin\":", margin_ms);
+    handle_describe_grant(&claim->handle, output);
+    output_end(output);
 }
 
 static void on_refused(struct claim *claim, int status, const hf_error *err)
 {
-    output_reply(&claim->agent->output, claim->id, status, err,
-                 status == HF_DONE ? handle_describe_result(&claim->handle) : json_object());
+    struct output *output = &claim->agent->output;
+
+    output_begin(output, claim->id, status, err);
+    if (status == HF_DONE)
+        handle_describe_result(&claim->handle, output);
+    output_end(output);
     end_claim(claim, HF_OK, NULL);
 }
 
@@ -94,7 +102,7 @@ static void on_withdrawn(struct claim *claim, bool granted)
     else
         output_fail(&claim->agent->output, claim->id, HF_LOST, "the wait has ended, because no ping came");
     if (granted)
-        start_release(claim);
+        start_release(claim, false);
     else
         end_claim(claim, HF_OK, NULL);
 }
@@ -124,70 +132,58 @@ static void on_lost(hf_lock *lock, void *arg)
     agent_wake(agent);
 }
 
-/* ---- blocking calls, on the threads of the pool ---- */
+/* ---- blocking calls ---- */
 
-static void end_blocking(struct claim *claim, int status, const hf_error *err)
+static void end_blocking(struct call *call, int status, const hf_error *err)
 {
-    struct agent *agent = claim->agent;
-
-    pthread_mutex_lock(&agent->mutex);
-    on_done(NULL, status, NULL, err, claim);
-    if (!output_flush(&agent->output) || agent->ended_us != 0)
-        agent_wake(agent);
-    pthread_mutex_unlock(&agent->mutex);
+    on_done(NULL, status, NULL, err, call);
 }
 
-static void run_acquire(struct task *task)
+static int acquire(struct call *call, hf_error *err)
 {
-    struct claim *claim = (struct claim *)task;
-    hf_error      err;
+    struct claim *claim = (struct claim *)call;
 
-    end_blocking(claim, hf_acquire(claim->handle.lock, claim->wait_ms, NULL, &err), &err);
+    return hf_acquire(claim->handle.lock, claim->wait_ms, NULL, err);
 }
 
-static int release(struct claim *claim, hf_error *err)
+static int release(struct call *call, hf_error *err)
 {
+    struct claim *claim = (struct claim *)call;
+
     if (claim->result.data != NULL)
         return hf_complete(claim->handle.lock, claim->result.data, claim->result.length, err);
     return hf_release(claim->handle.lock, err);
 }
 
-static void run_release(struct task *task)
+static bool start_blocking(struct claim *claim, int (*run)(struct call *call, hf_error *err), bool may_keep)
 {
-    struct claim *claim = (struct claim *)task;
-    hf_error      err;
-
-    end_blocking(claim, release(claim, &err), &err);
-}
-
-static bool start_blocking(struct claim *claim, void (*run)(struct task *task))
-{
-    claim->task.run = run;
-    return (claim->handle.count > 1 || HASH_COUNT(claim->agent->claims) <= FEW_CLAIMS) && pool_start(&claim->task);
+    claim->call = (struct call){.agent = claim->agent, .run = run, .done = end_blocking};
+    return (claim->handle.count > 1 || HASH_COUNT(claim->agent->claims) <= FEW_CLAIMS) &&
+           call_start(&claim->call, may_keep);
 }
 
 /* ---- the requests ---- */
 
 /* Without memory or threads, the release holds up the whole agent for at most one server timeout. */
-static void start_release(struct claim *claim)
+static void start_release(struct claim *claim, bool may_keep)
 {
     hf_lock *lock = claim->handle.lock;
     hf_error err;
 
     claim->state = RELEASING;
-    if (start_blocking(claim, run_release))
+    if (start_blocking(claim, release, may_keep))
         return;
     int status = claim->result.data != NULL
                      ? hf_complete_start(lock, claim->result.data, claim->result.length, on_done, claim)
                      : hf_release_start(lock, on_done, claim);
     if (status != HF_OK)
-        end_claim(claim, release(claim, &err), &err);
+        end_claim(claim, release(&claim->call, &err), &err);
 }
 
 static void give_up(struct claim *claim)
 {
     if (claim->state == HELD || claim->state == LOST) {
-        start_release(claim);
+        start_release(claim, true);
     } else if (claim->state == WAITING) {
         claim->state = WITHDRAWING;
         hf_cancel(claim->handle.lock);
@@ -215,7 +211,7 @@ static void start_acquire(struct claim *claim, struct agent *agent, struct serve
     request->lock.lost_arg = agent;
     if (handle_open(&claim->handle, agent->client, request, &err) != HF_OK)
         on_refused(claim, err.status, &err);
-    else if (!start_blocking(claim, run_acquire) &&
+    else if (!start_blocking(claim, acquire, true) &&
              hf_acquire_start(claim->handle.lock, claim->wait_ms, on_done, claim) != HF_OK)
         on_refused(claim, exhausted.status, &exhausted);
 }
@@ -250,15 +246,21 @@ void claims_release(struct agent *agent, struct serve_request *request)
 
 void claims_ping(struct agent *agent, const struct serve_request *request)
 {
-    json_t *grants = json_array();
+    struct output *output = &agent->output;
+    const char    *opening = "[";
 
+    output_begin(output, request->id, HF_OK, NULL);
+    output_json(output, ",\"grants\":[");
     for (struct claim *claim = agent->claims; claim != NULL; claim = claim->hh.next) {
         if (claim->state != HELD)
             continue;
-        json_int_t valid_ms = promise(claim, agent->heard_us);
-        json_array_append_new(grants, json_pack("[II]", (json_int_t)claim->id, valid_ms));
+        output_number(output, opening, claim->id);
+        output_number(output, ",", promise(claim, agent->heard_us));
+        output_json(output, "]");
+        opening = ",[";
     }
-    output_reply(&agent->output, request->id, HF_OK, NULL, json_pack("{so}", "grants", grants));
+    output_json(output, "]");
+    output_end(output);
 }
 
 /* A lost hf_all keeps its other members until the promise ends. */
@@ -269,7 +271,8 @@ static void check_claim(struct claim *claim, int64_t now_us)
 
     if (claim->state == HELD && (now_us >= end_us || left_ms(claim) == 0)) {
         claim->state = LOST;
-        output_send(&agent->output, json_pack("{sI}", "lost", (json_int_t)claim->id));
+        output_number(&agent->output, "{\"lost\":", claim->id);
+        output_end(&agent->output);
     }
     if (now_us >= end_us)
         give_up(claim);

@@ -2,8 +2,6 @@
 /* See handle.h. */
 #include "serve/handle.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -62,31 +60,28 @@ void handle_free(struct handle *handle)
 }
 
 /* The members are of one kind in one store, so all have a stamp or none has. */
-static json_t *stamps_of(const struct handle *handle)
+static void describe_stamps(const struct handle *handle, struct output *output)
 {
-    json_t *stamps = json_array();
-    char    stamp[HF_STAMP_SIZE];
+    char stamp[HF_STAMP_SIZE];
 
-    for (size_t i = 0; i < handle->count; i++)
-        if (hf_stamp(handle->members[i], stamp, NULL) == HF_OK)
-            json_array_append_new(stamps, json_string(stamp));
-    if (json_array_size(stamps) < handle->count)
-        json_array_clear(stamps);
-    return stamps;
+    output_json(output, ",\"stamps\":[");
+    for (size_t i = 0; i < handle->count && hf_stamp(handle->members[i], stamp, NULL) == HF_OK; i++)
+        output_plain(output, i > 0 ? "," : "", stamp);
+    output_json(output, "]");
 }
 
-json_t *handle_describe_grant(const struct handle *handle, int64_t valid_ms, int64_t margin_ms)
+void handle_describe_grant(const struct handle *handle, struct output *output)
 {
     hf_period period;
-    char      fence[24];
 
-    snprintf(fence, sizeof(fence), "%" PRId64, hf_fence(handle->members[0]));
-    return json_pack("{sI sI ss so ss*}", "valid", (json_int_t)valid_ms, "margin", (json_int_t)margin_ms, "fence",
-                     fence, "stamps", stamps_of(handle), "period",
-                     hf_once_period(handle->members[0], &period) == HF_OK ? period.label : NULL);
+    output_number(output, ",\"fence\":\"", hf_fence(handle->members[0]));
+    output_json(output, "\"");
+    describe_stamps(handle, output);
+    if (hf_once_period(handle->members[0], &period) == HF_OK)
+        output_string(output, ",\"period\":", period.label);
 }
 
-json_t *handle_describe_result(const struct handle *handle)
+void handle_describe_result(const struct handle *handle, struct output *output)
 {
     static const char digits[] = "0123456789abcdef";
     unsigned char     result[HF_RESULT_MAX];
@@ -98,5 +93,5 @@ json_t *handle_describe_result(const struct handle *handle)
         *at++ = digits[result[i] & 15];
     }
     *at = '\0';
-    return json_pack("{ss}", "result", hex);
+    output_plain(output, ",\"result\":", hex);
 }

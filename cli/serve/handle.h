@@ -3,6 +3,7 @@
 #ifndef CLI_SERVE_HANDLE_H
 #define CLI_SERVE_HANDLE_H
 
+#include "serve/output.h"
 #include "serve/request.h"
 
 struct handle {
@@ -15,8 +16,8 @@ struct handle {
 int  handle_open(struct handle *handle, hf_client *client, const struct serve_request *request, hf_error *err);
 void handle_free(struct handle *handle);
 
-/* The members of a reply with HF_OK, and of one with HF_DONE. NULL means out of memory. */
-json_t *handle_describe_grant(const struct handle *handle, int64_t valid_ms, int64_t margin_ms);
-json_t *handle_describe_result(const struct handle *handle);
+/* Add the members of a reply with HF_OK, and of one with HF_DONE. */
+void handle_describe_grant(const struct handle *handle, struct output *output);
+void handle_describe_result(const struct handle *handle, struct output *output);
 
 #endif

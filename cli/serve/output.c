@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,19 +44,54 @@ static int append(const char *bytes, size_t count, void *arg)
 {
     struct output *output = arg;
 
-    if (output->length + count > output->capacity && !make_room(output, count))
+    if (!output->broken && output->length + count > output->capacity && !make_room(output, count))
+        hang_up(output);
+    if (output->broken)
         return -1;
     memcpy(output->bytes + output->length, bytes, count);
     output->length += count;
     return 0;
 }
 
-void output_send(struct output *output, json_t *message)
+void output_json(struct output *output, const char *json)
 {
-    if (!output->broken &&
-        (json_dump_callback(message, append, output, JSON_COMPACT) != 0 || append("\n", 1, output) != 0))
+    append(json, strlen(json), output);
+}
+
+void output_number(struct output *output, const char *json, int64_t number)
+{
+    char     digits[24], *end = digits + sizeof(digits), *at = end;
+    uint64_t rest = number < 0 ? -(uint64_t)number : (uint64_t)number;
+
+    do
+        *--at = (char)('0' + rest % 10);
+    while ((rest /= 10) > 0);
+    if (number < 0)
+        *--at = '-';
+    output_json(output, json);
+    append(at, (size_t)(end - at), output);
+}
+
+void output_plain(struct output *output, const char *json, const char *string)
+{
+    output_json(output, json);
+    output_json(output, "\"");
+    output_json(output, string);
+    output_json(output, "\"");
+}
+
+/* Frees the value. NULL stands for one that found no memory, or for a string that is not UTF-8. */
+static void output_value(struct output *output, const char *json, json_t *value)
+{
+    output_json(output, json);
+    if (json_dump_callback(value, append, output, JSON_ENCODE_ANY) != 0)
         hang_up(output);
-    json_decref(message);
+    json_decref(value);
+}
+
+void output_string(struct output *output, const char *json, const char *string)
+{
+    output_value(output, json, string != NULL ? json_string(string) : json_null());
 }
 
 /* A message may quote a server, or be cut in the middle of a character. */
@@ -71,13 +107,26 @@ static json_t *text_of(hf_error err)
     return json_string(err.text);
 }
 
-void output_reply(struct output *output, int64_t id, int status, const hf_error *err, json_t *members)
+void output_begin(struct output *output, int64_t id, int status, const hf_error *err)
 {
-    if (json_object_set_new(members, "id", id != 0 ? json_integer(id) : json_null()) != 0 ||
-        json_object_set_new(members, "status", json_string(hf_status_name(status))) != 0 ||
-        (status != HF_OK && json_object_set_new(members, "text", text_of(*err)) != 0))
-        hang_up(output);
-    output_send(output, members);
+    if (id != 0)
+        output_number(output, "{\"id\":", id);
+    else
+        output_json(output, "{\"id\":null");
+    output_plain(output, ",\"status\":", hf_status_name(status));
+    if (status != HF_OK)
+        output_value(output, ",\"text\":", text_of(*err));
+}
+
+void output_end(struct output *output)
+{
+    output_json(output, "}\n");
+}
+
+void output_reply(struct output *output, int64_t id, int status, const hf_error *err)
+{
+    output_begin(output, id, status, err);
+    output_end(output);
 }
 
 void output_fail(struct output *output, int64_t id, int status, const char *text)
@@ -85,7 +134,7 @@ void output_fail(struct output *output, int64_t id, int status, const char *text
     hf_error err = {.status = status};
 
     snprintf(err.text, sizeof(err.text), "%s", text);
-    output_reply(output, id, status, &err, json_object());
+    output_reply(output, id, status, &err);
 }
 
 bool output_flush(struct output *output)

@@ -3,8 +3,6 @@
 #ifndef CLI_SERVE_OUTPUT_H
 #define CLI_SERVE_OUTPUT_H
 
-#include <jansson.h>
-
 #include <holdfast.h>
 
 struct output {
@@ -13,12 +11,18 @@ struct output {
     bool   broken; /* a reply was lost, so the application has got the end of its input */
 };
 
-/* Queues a message, and frees it. NULL stands for one that found no memory. */
-void output_send(struct output *output, json_t *message);
+/* Begins a reply with its id and status. The id 0 becomes null. `err` is read unless the status is HF_OK. */
+void output_begin(struct output *output, int64_t id, int status, const hf_error *err);
+void output_end(struct output *output);
 
-/* Adds the id and the status to `members`, and sends them. The id 0 becomes null. `err` is read unless HF_OK. */
-void output_reply(struct output *output, int64_t id, int status, const hf_error *err, json_t *members);
+/* Each adds `json` as it is, and then its value. A plain string needs no escapes. NULL becomes null. */
+void output_json(struct output *output, const char *json);
+void output_number(struct output *output, const char *json, int64_t number);
+void output_plain(struct output *output, const char *json, const char *string);
+void output_string(struct output *output, const char *json, const char *string);
 
+/* Whole replies without further members. */
+void output_reply(struct output *output, int64_t id, int status, const hf_error *err);
 void output_fail(struct output *output, int64_t id, int status, const char *text);
 
 /* Returns true if nothing is left to write. */

@@ -14,8 +14,10 @@
 #include "common/exit.h"
 #include "common/store.h"
 #include "common/subcommands.h"
+#include "serve/calls.h"
 #include "serve/claims.h"
 #include "serve/input.h"
+#include "serve/standby.h"
 
 #define WATCHDOG_MS 30000
 #define DRAIN_MS 30000 /* for releases and marks that the store has not answered */
@@ -32,6 +34,8 @@ static const char usage[] =
     "  {\"id\":3,\"op\":\"release\",\"of\":2}\n"
     "\n"
     "It exits once its input has ended and its locks are free. It ignores SIGTERM, unless that input is a terminal.\n";
+
+static struct agent the_agent = {.mutex = PTHREAD_MUTEX_INITIALIZER, .check_us = NEVER};
 
 static void warn_of_empty_variable(const struct serve_request *request)
 {
@@ -62,15 +66,41 @@ static int open_store(struct agent *agent, struct serve_request *request, hf_err
     return err->status;
 }
 
+static void run_loop(struct agent *agent);
+
+/* The main thread ends the process, so it gets the loop back. */
+static void run_standby(struct task *task)
+{
+    (void)task;
+    pthread_mutex_lock(&the_agent.mutex);
+    calls_stand_by(&the_agent);
+    run_loop(&the_agent);
+    calls_leave_loop(&the_agent);
+    pthread_mutex_unlock(&the_agent.mutex);
+}
+
+static void start_standby(const struct agent *agent)
+{
+    static struct task task = {.run = run_standby};
+    const int          fds[] = {STDIN_FILENO, agent->wake[0], hf_fd(agent->client)};
+
+    if (standby_open(fds, sizeof(fds) / sizeof(fds[0])))
+        pool_start(&task);
+}
+
 static void hello(struct agent *agent, struct serve_request *request)
 {
-    hf_error    err;
-    int         status = open_store(agent, request, &err);
-    const char *fifo = hf_client_fifo(agent->client);
+    struct output *output = &agent->output;
+    hf_error       err;
+    int            status = open_store(agent, request, &err);
 
-    output_reply(&agent->output, request->id, status, &err,
-                 json_pack("{si sI so}", "version", PROTOCOL_VERSION, "watchdog", (json_int_t)agent->watchdog_ms, "pin",
-                           fifo != NULL ? json_string(fifo) : json_null()));
+    output_begin(output, request->id, status, &err);
+    output_number(output, ",\"version\":", PROTOCOL_VERSION);
+    output_number(output, ",\"watchdog\":", agent->watchdog_ms);
+    output_string(output, ",\"pin\":", hf_client_fifo(agent->client));
+    output_end(output);
+    if (status == HF_OK)
+        start_standby(agent);
 }
 
 static void on_line(const char *line, size_t length, void *arg)
@@ -81,7 +111,7 @@ static void on_line(const char *line, size_t length, void *arg)
 
     agent->heard_us = agent_now_us();
     if (serve_request_parse(&request, line, length, &err) != HF_OK)
-        output_reply(&agent->output, request.id, err.status, &err, json_object());
+        output_reply(&agent->output, request.id, err.status, &err);
     else if (request.op == OP_PING)
         claims_ping(agent, &request);
     else if ((request.op == OP_HELLO) != (agent->client == NULL))
@@ -146,6 +176,17 @@ static void step(struct agent *agent, struct input *input)
         end_connection(agent);
 }
 
+/* Under the mutex. */
+static void run_loop(struct agent *agent)
+{
+    static struct input input;
+
+    while (agent->ended_us == 0 || agent->claims != NULL) {
+        step(agent, &input);
+        calls_run_kept(agent);
+    }
+}
+
 /* Terminals and supervisors signal the whole group, while the application still works under its locks. */
 static void block_signals(void)
 {
@@ -185,8 +226,7 @@ static int close_store(hf_client *client)
 
 int serve_main(int argc, char **argv)
 {
-    static struct agent agent = {.mutex = PTHREAD_MUTEX_INITIALIZER, .check_us = NEVER};
-    static struct input input;
+    struct agent *agent = &the_agent;
 
     if (argc > 1) {
         bool is_help = strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0;
@@ -194,13 +234,12 @@ int serve_main(int argc, char **argv)
               is_help ? stdout : stderr);
         return is_help ? CODE_OK : CODE_USAGE;
     }
-    if (!prepare(&agent)) {
+    if (!prepare(agent)) {
         perror("holdfast: cannot start the agent");
         return CODE_SYSTEM;
     }
-    pthread_mutex_lock(&agent.mutex);
-    while (agent.ended_us == 0 || agent.claims != NULL)
-        step(&agent, &input);
-    pthread_mutex_unlock(&agent.mutex);
-    return close_store(agent.client);
+    pthread_mutex_lock(&agent->mutex);
+    run_loop(agent);
+    pthread_mutex_unlock(&agent->mutex);
+    return close_store(agent->client);
 }
