@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"sync"
 	"time"
 )
@@ -39,25 +40,6 @@ type agent struct {
 	due        time.Time     // of the next tick; zero: none
 	silence    time.Duration // the ticks since the unanswered ping; a pause of this process counts as one
 	pinging    bool
-}
-
-type reply struct {
-	ID       int64      `json:"id"`
-	Status   string     `json:"status"`
-	Text     string     `json:"text"`
-	Valid    float64    `json:"valid"`
-	Margin   float64    `json:"margin"`
-	Fence    int64      `json:"fence,string"`
-	Stamps   []string   `json:"stamps"`
-	Period   string     `json:"period"`
-	Result   string     `json:"result"`
-	Grants   [][2]int64 `json:"grants"`
-	Lost     int64      `json:"lost"`
-	Watchdog float64    `json:"watchdog"`
-	Pin      string     `json:"pin"`
-
-	grant *Grant
-	err   error
 }
 
 func startAgent(cmd *exec.Cmd, hello request) (*agent, error) {
@@ -129,6 +111,7 @@ func (a *agent) write() {
 	defer a.stdin.Close()
 	var lines []byte
 	for range a.unsent {
+		runtime.Gosched() // other callers may add their requests to this write
 		a.mu.Lock()
 		lines, a.output = a.output, lines[:0]
 		a.mu.Unlock()
@@ -142,8 +125,8 @@ func (a *agent) read(stdout io.Reader) {
 	lines := bufio.NewScanner(stdout)
 	lines.Buffer(make([]byte, 64<<10), 1<<30)
 	for lines.Scan() {
-		var r reply
-		if json.Unmarshal(lines.Bytes(), &r) != nil {
+		r, err := parseReply(lines.Bytes())
+		if err != nil {
 			break
 		}
 		a.receive(r)

@@ -165,13 +165,13 @@ export class Agent {
     else this.#leases.get(reply.lost)?.end('lost');
   }
 
-  /** The leases last until their deadlines, and so must the pin. */
   /** Drops the queued requests, since an acquire could use up a try. */
   #abandon(reason: Reply): void {
     this.#child.stdin?.destroy();
     this.#end(reason);
   }
 
+  /** The leases last until their deadlines, and so must the pin. */
   #end(reason: Reply): void {
     if (this.ended) return;
     this.ended = reason;

@@ -61,7 +61,7 @@ final class Agent {
         return executor;
     }
 
-    private void greeted(Reply reply) {
+    private synchronized void greeted(Reply reply) {
         try {
             String path = reply.text("pin"); // rule 7
             if (path != null) pin = FileChannel.open(Path.of(path), StandardOpenOption.READ, StandardOpenOption.WRITE);
@@ -96,9 +96,14 @@ final class Agent {
 
     private void begin(Lease lease, Reply reply, Moment asked, long valid) {
         lease.extend(asked, valid);
+        lease.reply.complete(add(lease) ? reply : ended);
+    }
+
+    private synchronized boolean add(Lease lease) {
+        if (ended != null) return false;
         leases.put(lease.id, lease);
         tickWithin(lease.untilTick());
-        lease.reply.complete(reply);
+        return true;
     }
 
     /** Also withdraws a wait. The result may be null. */
@@ -163,12 +168,16 @@ final class Agent {
         }
     }
 
-    private synchronized void receive(Reply reply) {
-        Consumer<Reply> done = calls.remove(reply.number("id"));
-        Lease lost = leases.remove(reply.number("lost"));
-        hasReadAll |= reply.number("id") == lastId;
+    /** A caller that is woken under the monitor would wait for it with its next request. */
+    private void receive(Reply reply) {
+        Consumer<Reply> done;
+        synchronized (this) {
+            done = calls.remove(reply.number("id"));
+            Lease lost = leases.remove(reply.number("lost"));
+            hasReadAll |= reply.number("id") == lastId;
+            if (lost != null) lost.end(true);
+        }
         if (done != null) done.accept(reply);
-        if (lost != null) lost.end(true);
     }
 
     /** The leases last until their deadlines, and so must the pin. */
@@ -210,11 +219,13 @@ final class Agent {
     private void ping() {
         Moment asked = Moment.now();
         silence = 0;
-        send(Map.of("op", "ping"), reply -> {
-            silence = -1;
-            reply.grants().forEach((id, valid) -> {
-                if (leases.containsKey(id)) leases.get(id).extend(asked, valid);
-            });
+        send(Map.of("op", "ping"), reply -> extend(asked, reply));
+    }
+
+    private synchronized void extend(Moment asked, Reply pong) {
+        silence = -1;
+        pong.grants().forEach((id, valid) -> {
+            if (leases.containsKey(id)) leases.get(id).extend(asked, valid);
         });
     }
 }

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import (
+	"encoding/json"
+	"strconv"
+	"strings"
+)
+
+// A reply is one line from the agent. Times are in milliseconds.
+type reply struct {
+	ID       int64      `json:"id"`
+	Status   string     `json:"status"`
+	Text     string     `json:"text"`
+	Valid    float64    `json:"valid"`
+	Margin   float64    `json:"margin"`
+	Fence    int64      `json:"fence,string"`
+	Stamps   []string   `json:"stamps"`
+	Period   string     `json:"period"`
+	Result   string     `json:"result"`
+	Grants   [][2]int64 `json:"grants"`
+	Lost     int64      `json:"lost"`
+	Watchdog float64    `json:"watchdog"`
+	Pin      string     `json:"pin"`
+
+	grant *Grant
+	err   error
+}
+
+func parseReply(line []byte) (reply, error) {
+	if r, ok := parseUsual(string(line)); ok {
+		return r, nil
+	}
+	var r reply
+	err := json.Unmarshal(line, &r)
+	return r, err
+}
+
+// parseUsual reads a release's reply or a grant of one name, much faster than encoding/json.
+func parseUsual(line string) (r reply, ok bool) {
+	for rest := strings.Trim(line, "{}"); rest != ""; {
+		var member string
+		var err error
+		member, rest, _ = strings.Cut(rest, ",")
+		name, value, _ := strings.Cut(member, ":")
+		switch value = strings.Trim(value, `["]`); {
+		case name == `"id"`:
+			r.ID, err = strconv.ParseInt(value, 10, 64)
+		case name == `"status"`:
+			r.Status = value
+		case name == `"valid"`:
+			r.Valid, err = strconv.ParseFloat(value, 64)
+		case name == `"margin"`:
+			r.Margin, err = strconv.ParseFloat(value, 64)
+		case name == `"fence"`:
+			r.Fence, err = strconv.ParseInt(value, 10, 64)
+		case name == `"stamps"` && value != "":
+			r.Stamps = []string{value}
+		default:
+			return r, false
+		}
+		if err != nil {
+			return r, false
+		}
+	}
+	return r, r.Status == "HF_OK" && strings.HasSuffix(line, "}")
+}
