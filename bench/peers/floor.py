@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: MIT
 """Measures the server time of an uncontended acquire and release: by hand, at the floor, and with Holdfast's scripts.
 
-The floor runs the commands that Holdfast's guarantees need, with only their keys and without any logic. It is not a
-lock. No script that runs these commands reaches a target below it.
+"Commands" runs those that Holdfast's guarantees need, with only their keys and without any logic. The floor adds what
+no script can do without: it declares the keys of a contended lock, checks the deadline, and returns the time as the
+fence. Neither is a lock, since neither looks at a reply.
 
 The server must have no other clients. Pin both processes to one processor for steady figures:
 
@@ -21,31 +22,43 @@ from urllib.parse import urlsplit
 Command = list[str]
 
 PAIRS = 300  # in one pipeline
-ROUNDS = 15  # the contenders take turns, so a change in the machine's speed affects all of them
+ROUNDS = 60  # the contenders take turns, so a change in the machine's speed affects all of them
 LUA = Path(__file__).resolve().parents[2] / "src/stores/redis/lua"
 NAME, LEASE_MS, CLIENT = "bench/floor", "30000", "11111111-1111-8111-8111-111111111111"
 
 COMPARE_AND_DELETE = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0"
-FLOOR_ATTEMPT = """
+ATTEMPT_COMMANDS = """
 redis.call('TIME')                                     -- the request's deadline, and the fence
 redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[4])        -- a holder, a tombstone, or a fair waiter
 redis.call('SET', KEYS[2], ARGV[3], 'KEEPTTL', 'GET')  -- the fence rises even if the clock falls
 redis.call('HSET', KEYS[1], ARGV[1], '1')              -- Redisson's layout
 return redis.call('PEXPIRE', KEYS[1], ARGV[2])         -- the lease
 """
-FLOOR_RELEASE = """
+RELEASE_COMMANDS = """
 redis.call('HDEL', KEYS[1], ARGV[1])                   -- only the owner releases
 redis.call('PUBLISH', ARGV[2], '0')                    -- Redisson's waiters
 return redis.call('EXISTS', KEYS[2], KEYS[3])          -- the wake list and the fair queue
 """
-PLAIN_FLOOR_ATTEMPT = """
+FLOOR_ATTEMPT = """
+local KEYS, ARGV, redis = KEYS, ARGV, redis
+local time = redis.call('TIME')
+local now = time[1] .. (#time[2] == 6 and time[2] or string.sub('00000' .. time[2], -6))
+if now > ARGV[3] then return {3, now} end
+redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[4], KEYS[5])
+redis.call('SET', KEYS[2], now, 'KEEPTTL', 'GET')
+redis.call('HSET', KEYS[1], ARGV[1], '1')
+redis.call('PEXPIRE', KEYS[1], ARGV[2])
+return now
+"""
+FLOOR_RELEASE = "local KEYS, ARGV, redis = KEYS, ARGV, redis" + RELEASE_COMMANDS
+PLAIN_ATTEMPT_COMMANDS = """
 redis.call('TIME')
 redis.call('EXISTS', KEYS[1], KEYS[3])
 redis.call('SET', KEYS[2], ARGV[3], 'KEEPTTL', 'GET')
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
 return 1
 """
-PLAIN_FLOOR_RELEASE = """
+PLAIN_RELEASE_COMMANDS = """
 redis.call('GET', KEYS[1])
 redis.call('DEL', KEYS[1])
 return redis.call('EXISTS', KEYS[2])
@@ -100,19 +113,19 @@ def new_pairs(server: Server) -> dict[str, list[Command]]:
     wake, notes, tombstone = key("holdfast_wake"), key("holdfast_holders"), f"{key('holdfast_dead')}:{claim}"
     permits, run = f"{{{NAME}}}:timeout", server.evalsha
     request = [LEASE_MS, deadline, "0"]
+    attempt = [NAME, fence, tombstone, wake, queue, scores, permits, notes], [owner, *request]
+    release = [NAME, wake, queue, scores], [owner, channel]
     return {
         "by hand": [["SET", NAME, claim, "NX", "PX", LEASE_MS], run(COMPARE_AND_DELETE, [NAME], [claim])],
-        "floor": [
-            run(FLOOR_ATTEMPT, [NAME, fence, tombstone, queue], [owner, LEASE_MS, deadline]),
-            run(FLOOR_RELEASE, [NAME, wake, queue], [owner, channel]),
+        "commands": [
+            run(ATTEMPT_COMMANDS, [NAME, fence, tombstone, queue], [owner, LEASE_MS, deadline]),
+            run(RELEASE_COMMANDS, [NAME, wake, queue], [owner, channel]),
         ],
-        "holdfast": [
-            run("attempt_mutex.lua", [NAME, fence, tombstone, wake, queue, scores, permits, notes], [owner, *request]),
-            run("release_mutex.lua", [NAME, wake, queue, scores], [owner, channel]),
-        ],
-        "floor, plain": [
-            run(PLAIN_FLOOR_ATTEMPT, [NAME, fence, tombstone], [token, LEASE_MS, deadline]),
-            run(PLAIN_FLOOR_RELEASE, [NAME, wake], [token]),
+        "floor": [run(FLOOR_ATTEMPT, *attempt), run(FLOOR_RELEASE, *release)],
+        "holdfast": [run("attempt_mutex.lua", *attempt), run("release_mutex.lua", *release)],
+        "commands, plain": [
+            run(PLAIN_ATTEMPT_COMMANDS, [NAME, fence, tombstone], [token, LEASE_MS, deadline]),
+            run(PLAIN_RELEASE_COMMANDS, [NAME, wake], [token]),
         ],
         "holdfast, plain": [
             run("attempt_plain.lua", [NAME, fence, tombstone, wake, notes, permits], [token, *request, owner]),
@@ -143,10 +156,12 @@ def main() -> None:
     for _ in range(ROUNDS):
         for name, samples in times.items():
             samples.append(pair_us(server, [command for pairs in claims for command in pairs[name]]))
-    print(f"{'server us per pair':20}{'best':>8}{'median':>8}{'best / by hand':>16}")
+    print(f"{'server us per pair':20}{'best':>8}{'median':>8}{'best / by hand':>16}{'median / floor':>16}")
     for name, samples in times.items():
         best = min(samples)
-        print(f"{name:20}{best:8.1f}{statistics.median(samples):8.1f}{best / min(times['by hand']):16.2f}")
+        to_floor = statistics.median(each / floor for each, floor in zip(samples, times["floor"]))
+        print(f"{name:20}{best:8.1f}{statistics.median(samples):8.1f}{best / min(times['by hand']):16.2f}"
+              f"{to_floor:16.2f}")
 
 
 if __name__ == "__main__":

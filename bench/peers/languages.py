@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
 """Compares the clients for Go, Node and Java with each language's usual library, on one Redis server.
 
-A client and its peer alternate in each round. A cell has the two medians, and Holdfast's ratio to the peer.
+A client and its peer alternate in each round. A cell has the two medians, and Holdfast's ratio to the peer. The last
+column compares the most that Redis's own time allows Holdfast's 64 callers with the rate that the peer reaches.
 """
 
 import argparse
@@ -14,6 +15,7 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 from urllib.parse import urlsplit
 
+import replay
 import scenarios
 import servers
 import service
@@ -56,17 +58,30 @@ COLUMNS: dict[str, Callable[[list[Agent]], float]] = {
 }
 
 
+def server_limit(agent: Agent, url: str) -> float:
+    """The rate of the 64 callers if nothing but the server's one thread took time."""
+    def spent_s() -> float:
+        info = replay.info(urlsplit(url).port or 0)
+        return float(info["used_cpu_sys"]) + float(info["used_cpu_user"])
+
+    before = spent_s()
+    pairs = int(agent.request("orders", scenarios.new_name(), 64, 400)[0])
+    return pairs / (spent_s() - before)
+
+
+def cell(rounds: list[list[float]]) -> str:
+    ours, theirs = (statistics.median(each[side] for each in rounds) for side in (0, 1))
+    return f"{ours:.0f} / {theirs:.0f} ({ours / theirs:.2f})"
+
+
 def compare(pair: Pair, urls: list[str], options: argparse.Namespace) -> list[str]:
     with ExitStack() as stack:
         sides = [[stack.enter_context(closing(Agent(argv, url, options.log))) for url in urls] for argv in pair]
         for agent in sides[0] + sides[1]:
             rate(agent, options.warm_up * (8 if pair[0][0] == "java" else 1))
-        cells = []
-        for measure in COLUMNS.values():
-            rounds = [[measure(side) for side in sides] for _ in range(options.rounds)]
-            ours, theirs = (statistics.median(each[side] for each in rounds) for side in (0, 1))
-            cells.append(f"{ours:.0f} / {theirs:.0f} ({ours / theirs:.2f})")
-        return cells
+        rounds = range(options.rounds)
+        cells = [cell([[measure(side) for side in sides] for _ in rounds]) for measure in COLUMNS.values()]
+        return [*cells, cell([[server_limit(sides[0][0], urls[0]), rate(sides[1][0])] for _ in rounds])]
 
 
 def resident_mb(client: Agent) -> float:
@@ -116,7 +131,7 @@ def main() -> None:
     parser.add_argument("--pairs", type=int, default=1_000_000, help="before the memory is read again")
     parser.add_argument("--only", default="", help="Go, Node or Java")
     options = parser.parse_args()
-    build, lines = options.build, [["", *COLUMNS]]
+    build, lines = options.build, [["", *COLUMNS, "server's limit, pairs/s"]]
     options.log = build / "clients/bench/log"
     with ExitStack() as stack:
         url = stack.enter_context(servers.private(f"{build}/tests/lib/with_store", "redis", False, options.log.parent))

@@ -17,6 +17,7 @@ from typing import Any
 import holdfast
 from proxy import Trips, proxy
 from servers import connect, execute, server, unguarded, within_ten_seconds
+from watched import WATCHED
 
 INSERT = {
     "postgresql": "INSERT INTO requests (name) VALUES (%s) ON CONFLICT DO NOTHING",
@@ -33,7 +34,7 @@ COMPLETE = dict.fromkeys(INSERT, "SELECT holdfast_complete(%s, %s)") | {
     "sqlite": "INSERT INTO holdfast_complete VALUES (%s, %s)",
 }
 CALLS = ["first", "repeat"]
-COLUMNS = ["by hand µs", "routines", "once_in", "trips by hand", "once_in"]
+COLUMNS = ["by hand µs", "routines", "with checks", "once_in", "trips by hand", "once_in"]
 COUNTED_ROUNDS = 30
 
 
@@ -59,9 +60,9 @@ def once_in(kind: str, db: Any, key: str) -> Any:
     return job.result
 
 
-def routines(kind: str, db: Any, key: str) -> Any:
-    """The floor: the statements of once_in(), without its checks of the connection and of the block."""
-    with unguarded(db):
+def routines(kind: str, db: Any, key: str, transaction: Callable[[Any], Any] = unguarded) -> Any:
+    """The statements of once_in(), without its checks of the connection and of the block."""
+    with transaction(db):
         try:
             cursor = within_ten_seconds(db, execute, db, TRY_ONCE[kind], key)
             state, stored = cursor.fetchone() or ("run", None)
@@ -71,11 +72,17 @@ def routines(kind: str, db: Any, key: str) -> Any:
         if state == "done":
             return json.loads(stored)
         result = work(db, key)
-        execute(db, COMPLETE[kind], key, json.dumps(result).encode())
-        return result
+        stored = json.dumps(result).encode()
+        execute(db, COMPLETE[kind], key, stored)
+        return result if transaction is unguarded else json.loads(stored)
 
 
-FORMS = [by_hand, routines, once_in]
+def checked(kind: str, db: Any, key: str) -> Any:
+    """The floor: those statements and the least code for the checks. The first caller too gets the stored result."""
+    return routines(kind, db, key, WATCHED[kind])
+
+
+FORMS = [by_hand, routines, checked, once_in]
 
 
 def measure(kind: str, url: str, rounds: int, meter: Callable[[], float]) -> dict[str, list[float]]:
@@ -123,10 +130,11 @@ def run(kind: str, rounds: int, delay_ms: float) -> bool:
     assert set(orders) == {len(FORMS) * (rounds + COUNTED_ROUNDS)}, (
         f"{kind} has {orders[0]} orders for {orders[1]} keys"
     )
-    for call, (hand, floor, ours) in times.items():
-        counted = "".join(f"{count:14g}" for count in trips[call][::2] if count)
-        print(f"{kind:12}{call:8}{1e6 * hand:14.0f}{floor / hand:14.2f}{ours / hand:14.2f}{counted}", flush=True)
-    return all(ours <= hand for hand, _, ours in trips.values())
+    for call, (hand, *others) in times.items():
+        ratios = "".join(f"{other / hand:14.2f}" for other in others)
+        counted = "".join(f"{count:14g}" for count in (trips[call][0], trips[call][-1]) if count)
+        print(f"{kind:12}{call:8}{1e6 * hand:14.0f}{ratios}{counted}", flush=True)
+    return all(ours <= hand for hand, *_, ours in trips.values())
 
 
 def main() -> None:

@@ -34,6 +34,7 @@
 --
 -- Lua creates a function each time it passes the definition. The scripts therefore include a part only in the branch
 -- that needs it, and the parts of an uncontended grant are statements instead of functions.
+local KEYS, ARGV, redis = KEYS, ARGV, redis
 --#include part_deadline.lua
 local mode = ARGV[4]
 local contended = mode == '3' or redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[4], KEYS[5]) > 0

@@ -17,6 +17,7 @@
 --          then left out too if it is 5 s.
 -- Writes   The tombstone. A kept lock gets the new TTL, even if that is shorter.
 -- Returns  1 if the claim was granted or waiting, otherwise 0.
+local KEYS, ARGV, redis = KEYS, ARGV, redis
 local late_until, keep = ARGV[4] or '0', ARGV[5] or '0'
 local kept = keep ~= '0' and redis.pcall('HEXISTS', KEYS[1], ARGV[1]) == 1
 local found = kept and 1 or redis.pcall('HDEL', KEYS[1], ARGV[1])
