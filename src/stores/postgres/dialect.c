@@ -95,6 +95,9 @@ static const char view[] =
     " INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT $1,t.tail,$2,$3,$4,$5,$6," NOW "+$7,t.tail,t.tail"           \
     ",$8,$9,$10,$11,$12 FROM t WHERE t.tail<=$13 RETURNING ticket"
 
+#define FIRST_TWO_OF_A_MUTEX                                                                                           \
+    "(SELECT CASE WHEN kind=1 THEN 2 END FROM holdfast_claim WHERE name=$1 AND weight>0 ORDER BY ticket LIMIT 1)"
+
 /* The statements of every acquire and release, planned once for a session. */
 const char hf__postgres_prepare[] =
     "PREPARE hf_ticket(bytea) AS "
@@ -147,7 +150,8 @@ const char hf__postgres_prepare[] =
     "pg_notify('holdfast_'||encode(w.client,'hex'),encode(w.id,'hex')) END"
     " FROM (SELECT id,client,entered_us,capacity,weight,sum(weight) OVER (ORDER BY "
     "ticket) AS taken"
-    " FROM holdfast_claim WHERE name=$1) w WHERE w.entered_us=0 AND w.client<>" NO_CLIENT
+    " FROM holdfast_claim WHERE name=$1 AND weight>0 ORDER BY ticket LIMIT " FIRST_TWO_OF_A_MUTEX
+    ") w WHERE w.entered_us=0 AND w.client<>" NO_CLIENT
     " AND (w.taken<=w.capacity OR ($3=1 AND w.taken-w.weight<=w.capacity))"
     ";";
 
@@ -246,6 +250,8 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_AHEAD] = "EXECUTE hf_ahead(?1,?2)",
     [HF__DB_POLL] = "SELECT name,id,weight,capacity FROM holdfast_claim"
                     " WHERE mode<>0 AND expires_us>" NOW " AND name IN ?0 ORDER BY name,ticket",
+    [HF__DB_SCAN] = "SELECT id FROM (SELECT DISTINCT ON (name) id,client,entered_us FROM holdfast_claim WHERE weight>0"
+                    " ORDER BY name,ticket) c WHERE client=?1 AND entered_us=0",
     [HF__DB_REAP] = "DELETE FROM holdfast_claim WHERE name=?1 AND expires_us<=" NOW,
     [HF__DB_RENEW] = "EXECUTE hf_renew(?1,?2,?3,?4,?5)",
     [HF__DB_RENEW_ALL] = "UPDATE holdfast_claim SET expires_us=greatest(expires_us," NOW "+?1)"

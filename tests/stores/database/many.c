@@ -15,6 +15,7 @@
 
 static proxy     *relay;
 static atomic_int turns;       /* how often the client has spoken after the server */
+static atomic_int scans;       /* of the poller */
 static bool       for_permits; /* start_all() makes semaphores instead of mutexes */
 
 /* Locks on the names PREFIX:0, PREFIX:1 and so on. */
@@ -26,9 +27,11 @@ typedef struct locks {
 
 static void count_turns(void *arg, int way, const char *bytes, size_t len)
 {
-    static int last_way;
+    static int  last_way;
+    const char *scan = server.postgres ? "DISTINCT ON" : "LPAD(ticket";
 
-    (void)arg, (void)bytes, (void)len;
+    (void)arg;
+    scans += way == PROXY_UP && memmem(bytes, len, scan, strlen(scan)) != NULL;
     turns += way == PROXY_UP && last_way != PROXY_UP;
     last_way = way;
 }
@@ -175,6 +178,25 @@ static void extra_polls_end_when_the_queues_stand_still(void **state)
     AWAIT((hf_dispatch(waiting.client), waiting.granted == WAITERS));
     close_all(&held);
     close_all(&waiting);
+}
+
+/* The releases come one by one, so that most of them meet a scan. A failed scan would be the only one. */
+static void scans_wake_only_the_waiters_that_are_first(void **state)
+{
+    enum { WAITERS = 700, RELEASED = 40 };
+    static locks held, waiting;
+
+    (void)state;
+    queue_behind(&held, &waiting, open_via_relay("?news=no", LONG_LEASE_MS), WAITERS);
+    sleep_ms(5 * POLL_MOST_MS);
+    uint64_t attempts = stats_of(waiting.client).attempts;
+    scans = 0;
+    for (int i = 0; i < RELEASED; i++, sleep_ms(20))
+        must_release(held.of[i]);
+    AWAIT((hf_dispatch(waiting.client), waiting.granted == RELEASED));
+    assert_in_range(scans, 2, RELEASED);
+    assert_int_equal(stats_of(waiting.client).attempts - attempts, RELEASED);
+    serve(&held, &waiting);
 }
 
 /* Alone, each renewal of a place would take two round trips. Groups form only while requests take some time. */
@@ -452,6 +474,7 @@ static int run_cases(void)
         CASE(a_refused_connection_fails_no_call),
         CASE(waiters_of_many_names_share_their_polls),
         CASE(extra_polls_end_when_the_queues_stand_still),
+        CASE(scans_wake_only_the_waiters_that_are_first),
         CASE(waiters_renew_their_places_in_groups),
         CASE(a_waiter_that_polls_enters_after_a_minimum_hold),
         CASE(a_large_renewal_finds_the_one_lost_lock),

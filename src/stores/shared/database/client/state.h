@@ -38,10 +38,12 @@ typedef struct hf__db_notifier {
 typedef struct hf__db_poller {
     pthread_t      thread;
     pthread_cond_t wake;
-    int64_t        next_us; /* when the thread next looks at the waiters */
-    int64_t        sent_us; /* of its last request */
-    size_t         polled;  /* waiters, when it last looked */
-    size_t         extra;   /* requests that it may send early */
+    int64_t        next_us;    /* when the thread next looks at the waiters */
+    int64_t        sent_us;    /* of its last poll by names */
+    int64_t        scan_us;    /* the earliest time for a scan */
+    int64_t        no_scan_us; /* after a slow or failed scan, it sends none until then */
+    size_t         polled;     /* waiters, when it last looked */
+    size_t         extra;      /* requests that it may send early */
     bool           started, closing;
 } hf__db_poller;
 

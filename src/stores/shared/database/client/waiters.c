@@ -77,6 +77,7 @@ hf__db_waiter *hf__db_waiters_get(hf__db_waiters *waiters, const hf_claim *claim
     if (waiter == NULL)
         return NULL;
     waiter->id = claim->id;
+    waiter->is_exclusive = claim->mode == HF_MODE_EXCLUSIVE;
     waiter->name_len = claim->name_len;
     memcpy(waiter->name, claim->name, claim->name_len);
     HASH_ADD(hh, waiters->by_id, id, sizeof waiter->id, waiter);

@@ -30,6 +30,7 @@ typedef struct hf__db_waiter {
     int64_t               poll_us;        /* when a read of its queue is due; 0: it does not poll */
     int64_t               polled_us;      /* when that time was set */
     bool                  in_poll;        /* the poller's request includes it */
+    bool                  is_exclusive;   /* it fits only when it is first */
     bool                  has_led;        /* other waiters may follow it */
     bool                  wants_listener; /* the waiter needs a listener */
     bool                  has_listener;   /* a listener is serving the waiter */

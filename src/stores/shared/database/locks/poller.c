@@ -17,6 +17,9 @@
 #define BUSY_MS 1000
 #define EXTRA_MS 25 /* an idle waiter's interval while there are extra requests */
 #define EXTRA_MAX 32
+#define SCAN_REST_MS 5
+#define SCAN_SLOW_MS 150 /* a table that takes longer is polled sooner by names */
+#define SCAN_AGAIN_MS 10000
 
 enum { COLUMN_NAME, COLUMN_ID, COLUMN_WEIGHT, COLUMN_CAPACITY, COLUMNS };
 
@@ -45,13 +48,19 @@ static bool is_idle(const hf__db_waiter *waiter)
     return waiter->poll_us >= hf__after_ms(waiter->polled_us, HF__DB_POLL_MOST_MS);
 }
 
+/* Whether the extra requests are scans. */
+static bool scans(const hf__db_poller *poller)
+{
+    return poller->polled > WAITERS_MAX && poller->sent_us >= poller->no_scan_us;
+}
+
 static int64_t due_us(const hf__db_poller *poller, const hf__db_waiter *waiter)
 {
     int64_t turns = (int64_t)(poller->polled + WAITERS_MAX - 1) / WAITERS_MAX;
 
     if (!is_idle(waiter))
         return waiter->poll_us;
-    if (poller->extra > 0 && waiter->pace.position == 1)
+    if (poller->extra > 0 && waiter->pace.position == 1 && !scans(poller))
         return hf__after_ms(waiter->polled_us, EXTRA_MS);
     return turns > 1 ? MAX(waiter->poll_us, hf__after_ms(poller->sent_us, HF__DB_POLL_MOST_MS / turns))
                      : waiter->poll_us;
@@ -72,7 +81,9 @@ static void take_due(tick *t, hf__db_waiter **chosen, bool also_idle, size_t mos
     int64_t         now_us = hf__now_us();
 
     DL_FOREACH_SAFE (waiters->list, waiter, next) {
-        if (t->count == most || !is_nearly_due(&t->db->poller, waiter, now_us) || (is_idle(waiter) && !also_idle))
+        if (t->count == most)
+            return;
+        if (!is_nearly_due(&t->db->poller, waiter, now_us) || (is_idle(waiter) && !also_idle))
             continue;
         DL_DELETE(waiters->list, waiter);
         DL_APPEND(*chosen, waiter);
@@ -151,19 +162,22 @@ static hf__db_conn *take_conn(hf__db *db)
     return conn != NULL ? conn : hf__pool_take(&db->pool, wish, 0);
 }
 
-static bool read_queues(tick *t)
+/* Called with the mutex held. Releases it meanwhile. */
+static bool send_batch(tick *t, hf__reply *reply)
 {
     hf__db      *db = t->db;
-    hf__reply    reply = {.row = on_row, .arg = t, .restart = forget_queue};
-    hf__db_conn *conn = take_conn(db);
-    int          status;
+    hf__db_conn *conn;
+    int          status = HF_EUNREACHABLE;
 
-    if (conn == NULL)
-        return false;
-    conn->stop_fd = db->closing.fd;
-    forget_queue(t);
-    status = hf__db_round_trip(db, conn, &t->batch, hf__db_deadline(db), &reply, NULL);
-    hf__pool_return(&db->pool, conn);
+    pthread_mutex_unlock(&db->waiters.mutex);
+    conn = take_conn(db);
+    if (conn != NULL) {
+        conn->stop_fd = db->closing.fd;
+        reply->restart(t);
+        status = hf__db_round_trip(db, conn, &t->batch, hf__db_deadline(db), reply, NULL);
+        hf__pool_return(&db->pool, conn);
+    }
+    pthread_mutex_lock(&db->waiters.mutex);
     return status == HF_OK;
 }
 
@@ -173,7 +187,6 @@ static void select_woken(tick *t, bool answered)
     hf__db_poller *poller = &t->db->poller;
     size_t         woken = 0;
 
-    poller->extra = answered && poller->extra > 0 ? poller->extra - 1 : 0;
     for (size_t i = 0; i < t->count; i++) {
         hf__db_waiter *waiter = hf__db_waiters_find(&t->db->waiters, &t->ids[i]);
         if (waiter == NULL || !waiter->in_poll)
@@ -189,23 +202,79 @@ static void select_woken(tick *t, bool answered)
     t->count = woken;
 }
 
-/* Called with the mutex held. Releases it during the request and the posts. */
-static void poll_once(tick *t)
+/* Called with the mutex held. Releases it during the posts. */
+static void wake(tick *t, bool answered)
 {
-    pthread_mutex_t    *mutex = &t->db->waiters.mutex;
     const hf_store_env *env = t->db->base.env;
-    bool                answered;
 
-    choose_waiters(t);
-    t->db->poller.sent_us = hf__now_us();
-    pthread_mutex_unlock(mutex);
-    answered = read_queues(t);
-    pthread_mutex_lock(mutex);
     select_woken(t, answered);
-    pthread_mutex_unlock(mutex);
+    pthread_mutex_unlock(&t->db->waiters.mutex);
     for (size_t i = 0; i < t->count; i++)
         env->post_claim(env->core, &t->ids[i]);
-    pthread_mutex_lock(mutex);
+    pthread_mutex_lock(&t->db->waiters.mutex);
+}
+
+static void poll_once(tick *t)
+{
+    hf__db_poller *poller = &t->db->poller;
+    bool           answered;
+
+    choose_waiters(t);
+    poller->sent_us = hf__now_us();
+    answered = send_batch(t, &(hf__reply){.row = on_row, .arg = t, .restart = forget_queue});
+    poller->extra = answered && poller->extra > 0 ? poller->extra - 1 : 0;
+    wake(t, answered);
+}
+
+/* ---- The scan ---------------------------------------------------------------------------------------------------- */
+
+static void forget_ids(void *arg)
+{
+    ((tick *)arg)->count = 0;
+}
+
+static bool on_scanned_row(void *arg, const hf__sql_value *columns, int count)
+{
+    tick *t = arg;
+
+    if (count == 1 && t->count < WAITERS_MAX)
+        hf__sql_bytes_read(&t->ids[t->count++], sizeof(hf_id), &columns[0]);
+    return true;
+}
+
+/* The scan stands for the next poll of each idle waiter that must be first. */
+static void note_scan(tick *t, int64_t sent_us)
+{
+    hf__db_waiters *waiters = &t->db->waiters;
+    hf__db_waiter  *waiter;
+
+    DL_FOREACH (waiters->list, waiter)
+        if (waiter->poll_us != 0 && waiter->is_exclusive && is_idle(waiter))
+            schedule(waiter, sent_us, HF__DB_POLL_MOST_MS);
+    for (size_t i = 0; i < t->count; i++)
+        if ((waiter = hf__db_waiters_find(waiters, &t->ids[i])) != NULL)
+            waiter->in_poll = waiter->poll_us != 0;
+}
+
+static void scan_once(tick *t)
+{
+    hf__db       *db = t->db;
+    hf__sql_value client = HF__BYTES(db->base.env->client.bytes, sizeof(hf_id));
+    int64_t       sent_us = hf__now_us(), server_ms;
+    bool          answered;
+
+    hf__batch_clear(&t->batch);
+    hf__batch_add(&t->batch, HF__DB_SCAN, &client, 1);
+    answered = send_batch(t, &(hf__reply){.row = on_scanned_row, .arg = t, .restart = forget_ids});
+    server_ms = (hf__now_us() - sent_us - atomic_load(&db->trip_us)) / HF_US_PER_MS;
+    db->poller.scan_us = hf__after_ms(hf__now_us(), SCAN_REST_MS);
+    if (!answered || server_ms >= SCAN_SLOW_MS)
+        db->poller.no_scan_us = hf__after_ms(sent_us, SCAN_AGAIN_MS);
+    db->poller.extra--;
+    if (!answered)
+        return;
+    note_scan(t, sent_us);
+    wake(t, true);
 }
 
 /* ---- The thread -------------------------------------------------------------------------------------------------- */
@@ -234,9 +303,14 @@ static void *poller_run(void *arg)
     hf__batch_init(&t.batch, db->driver->dialect, false);
     pthread_mutex_lock(&db->waiters.mutex);
     while (!poller->closing) {
-        poller->next_us = first_due_us(poller, &db->waiters);
-        if (poller->next_us <= hf__now_us())
+        int64_t poll_us = first_due_us(poller, &db->waiters), now_us = hf__now_us();
+        int64_t scan_us = poller->extra > 0 && scans(poller) ? poller->scan_us : HF_NEVER_US;
+
+        poller->next_us = MIN(poll_us, scan_us);
+        if (poller->next_us <= now_us && poll_us <= scan_us)
             poll_once(&t);
+        else if (poller->next_us <= now_us)
+            scan_once(&t);
         else
             hf__cond_wait_until(&poller->wake, &db->waiters.mutex, poller->next_us);
     }
