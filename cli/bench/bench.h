@@ -137,10 +137,10 @@ void bench_threads_end(struct bench_thread *threads, size_t count);
 
 /* ---- The partner (partner.c) ------------------------------------------------------------------------------------- */
 
-/* Each waiter renews its place three times in a lease, so a large crowd gets the library's default. */
+/* Each waiter renews its place three times in a lease, so a large crowd gets a longer one. */
 static inline int bench_watchdog_ms(const struct bench *bench)
 {
-    return bench->threads > BENCH_SERVICE_THREADS_MAX ? 30000 : BENCH_WATCHDOG_MS;
+    return bench->threads > BENCH_SERVICE_THREADS_MAX ? 10 * BENCH_WATCHDOG_MS : BENCH_WATCHDOG_MS;
 }
 
 /* Forks the partner. Call it before starting threads. Returns false and sets errno on failure. */

@@ -13,11 +13,6 @@
 #include "bench/bench.h"
 #include "common/secret.h"
 
-/* The partner is a fork, so it has each function at the same address. */
-struct request {
-    bench_role *role;
-};
-
 /* Thread of the partner: stops the current scenario if the main process dies. */
 static void *watch_parent(void *arg)
 {
@@ -29,13 +24,14 @@ static void *watch_parent(void *arg)
     return NULL;
 }
 
+/* The partner is a fork, so it has each role at the same address. */
 static _Noreturn void partner_run(struct bench *bench, const char *url, int64_t timeout_ms)
 {
-    pthread_t      watcher;
-    struct request request;
-    hf_error       err;
+    pthread_t   watcher;
+    bench_role *role;
+    hf_error    err;
 
-    while (recv(bench->channel, &request, sizeof(request), 0) == sizeof(request)) {
+    while (recv(bench->channel, &role, sizeof(role), 0) == sizeof(role)) {
         if (bench->client == NULL) {
             if (pthread_create(&watcher, NULL, watch_parent, bench) == 0)
                 pthread_detach(watcher);
@@ -46,7 +42,7 @@ static _Noreturn void partner_run(struct bench *bench, const char *url, int64_t 
             secret_wipe_environment();
         }
         if (bench->client != NULL)
-            request.role(bench);
+            role(bench);
         if (send(bench->channel, "", 1, MSG_NOSIGNAL) != 1)
             break;
     }
@@ -92,10 +88,9 @@ void bench_partner_end(struct bench *bench)
 
 bool bench_partner_ask(struct bench *bench, bench_role *role)
 {
-    struct request request = {.role = role};
-    hf_error       err = {.status = HF_EEXHAUSTED, .text = "the second benchmark process exited unexpectedly"};
+    hf_error err = {.status = HF_EEXHAUSTED, .text = "the second benchmark process exited unexpectedly"};
 
-    if (send(bench->channel, &request, sizeof(request), MSG_NOSIGNAL) == sizeof(request))
+    if (send(bench->channel, &role, sizeof(role), MSG_NOSIGNAL) == sizeof(role))
         return true;
     return bench_fail(bench, &err);
 }

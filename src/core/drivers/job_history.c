@@ -41,7 +41,7 @@ static bool is_running(const ring *r, const hf_run *run)
 }
 
 /* The period's mark may have expired, and the record knows only the last success. */
-static bool has_succeeded(const ring *r, const hf__history_entry *entry, bool by_store_clock)
+static bool has_succeeded(const ring *r, const hf__history_entry *entry)
 {
     hf__period     period = {0};
     hf_period      described;
@@ -57,7 +57,7 @@ static bool has_succeeded(const ring *r, const hf__history_entry *entry, bool by
         return is_process_of(&mark.holder, &entry->run);
     return hf__series_record(r->series, r->job, HF_JOB_DONE, &done) && is_process_of(&done.mark.holder, &entry->run) &&
            strcmp(done.period.label, period.label) == 0 &&
-           (by_store_clock ? done.mark.holder.since_ms : done.clock_ms) >= entry->run.start_ms;
+           (entry->by_store_clock ? done.mark.holder.since_ms : done.clock_ms) >= entry->run.start_ms;
 }
 
 /* Only the last run can be the holder, although each run in a container may have the same host and id. */
@@ -83,13 +83,14 @@ static void add_from_record(ring *r, const hf__job_record *record)
     hf__history_entry *entry = &r->entries[r->count++];
 
     entry->number = record->mark.tries;
+    entry->by_store_clock = true;
     entry->run = (hf_run){
         .pid = writer->pid, .start_ms = writer->since_ms, .took_ms = -1, .state = HF_RUN_RUNNING, .exit_code = -1};
     memcpy(entry->run.host, writer->host, sizeof writer->host);
     memcpy(entry->run.period, record->period.label, sizeof entry->run.period);
     memcpy(entry->every, record->period.every, sizeof entry->every);
     judge_last(r, entry, HF_RUN_FAILED);
-    if (entry->run.state == HF_RUN_FAILED && has_succeeded(r, entry, true))
+    if (entry->run.state == HF_RUN_FAILED && has_succeeded(r, entry))
         entry->run.state = HF_RUN_SUCCEEDED;
 }
 
@@ -165,8 +166,7 @@ int hf__job_history(hf_client *client, const char *job, hf_run_fn *each, void *a
         hf__history_entry *entry = take_newest(&current, &other);
         if (entry == NULL)
             break;
-        if (entry->run.state == HF_RUN_DIED && !was_repeated(&entry->run, newer, i) &&
-            has_succeeded(&current, entry, false))
+        if (entry->run.state == HF_RUN_DIED && !was_repeated(&entry->run, newer, i) && has_succeeded(&current, entry))
             entry->run.state = HF_RUN_SUCCEEDED;
         newer[i] = &entry->run;
         if (s.status != HF_OK || !each(&entry->run, arg))

@@ -22,6 +22,7 @@ typedef struct hf__history_entry {
     int64_t number;
     int     tries; /* the bound that its caller gave, as in contract 33 */
     char    every[16];
+    bool    by_store_clock; /* of run.start_ms; otherwise by the clock of its host. It is not stored */
     hf_run  run;
 } hf__history_entry;
 

@@ -61,6 +61,13 @@ bool hf__sql_was_released(const hf__place *place)
     return place != NULL && hf__id_equal(&place->liveness.client, &no_client);
 }
 
+bool hf__sql_number_row(void *number, const hf__sql_value *columns, int count)
+{
+    (void)count;
+    *(int64_t *)number = columns[0].number;
+    return false;
+}
+
 bool hf__sql_is_detached(const hf__place *place)
 {
     char client[HF_ID_HEX];

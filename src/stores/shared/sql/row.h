@@ -21,6 +21,9 @@ typedef struct hf__sql_value {
 /* Receives one row, which is valid during the call. Returning false ends the statement without an error. */
 typedef bool hf__sql_row_fn(void *arg, const hf__sql_value *columns, int count);
 
+/* Reads the first column of the first row into an int64_t. */
+bool hf__sql_number_row(void *number, const hf__sql_value *columns, int count);
+
 /* Whether the claim was released and is only being kept. A late attempt must not revive it. False for NULL. */
 bool hf__sql_was_released(const hf__place *place);
 

@@ -104,20 +104,13 @@ int hf__txn_read_excerpt(hf__txn *txn, const hf_claim *claim)
     return status == HF_OK && has_expired_place(txn) ? hf__txn_read_queue(txn) : status;
 }
 
-static bool on_count_row(void *number, const hf__sql_value *columns, int count)
-{
-    (void)count;
-    *(int64_t *)number = columns[0].number;
-    return false;
-}
-
 static int count_gap(hf__txn *txn, int64_t *count)
 {
     const hf__place *after = txn->queue.places + txn->head_count;
     hf__sql_value    args[] = {HF__BYTES(txn->name, txn->name_len), HF__NUMBER(after[-1].ticket),
                                HF__NUMBER(after->ticket), HF__NUMBER(COUNTED_MAX)};
 
-    return txn->ops->run(txn->conn, HF__SQL_COUNT_BETWEEN, args, 4, on_count_row, count, NULL, txn->err);
+    return txn->ops->run(txn->conn, HF__SQL_COUNT_BETWEEN, args, 4, hf__sql_number_row, count, NULL, txn->err);
 }
 
 int hf__txn_position(hf__txn *txn, const hf__place *place, int64_t *position)

@@ -6,13 +6,6 @@
 
 #include "base/time/clock.h"
 
-static bool on_number_row(void *arg, const hf__sql_value *columns, int count)
-{
-    (void)count;
-    *(int64_t *)arg = columns[0].number;
-    return false;
-}
-
 /* Looks the ticket up if the claim's attempt never returned one. *ticket is 0 if the claim has no row. */
 static int find_ticket(hf__txn *txn, const hf_claim *claim, int64_t *ticket)
 {
@@ -22,7 +15,7 @@ static int find_ticket(hf__txn *txn, const hf_claim *claim, int64_t *ticket)
     *ticket = claim->mark;
     if (claim->mark != 0)
         return HF_OK;
-    return txn->ops->run(txn->conn, HF__SQL_FIND, args, 2, on_number_row, ticket, NULL, txn->err);
+    return txn->ops->run(txn->conn, HF__SQL_FIND, args, 2, hf__sql_number_row, ticket, NULL, txn->err);
 }
 
 static int renew_one(hf__txn *txn, hf_renewal *renewal)
@@ -43,7 +36,7 @@ static int renew_one(hf__txn *txn, hf_renewal *renewal)
     }
     hf__sql_value args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(ticket),
                             HF__BYTES(claim->id.bytes, sizeof claim->id.bytes), HF__NUMBER(txn->now_us)};
-    status = txn->ops->run(txn->conn, HF__SQL_INSPECT, args, 4, on_number_row, &seen, NULL, txn->err);
+    status = txn->ops->run(txn->conn, HF__SQL_INSPECT, args, 4, hf__sql_number_row, &seen, NULL, txn->err);
     renewal->answer = seen != 0 ? HF_RENEWAL_HELD : HF_RENEWAL_GONE;
     return status;
 }
