@@ -98,7 +98,8 @@ if HAS_MARKS:
                 assert box.wait(deploy_build(box, 10)) == 0
                 holder = box.hold(box.name, script=AWAIT_GO)
                 threading.Thread(target=first.close).start()
-                until(lambda: len(box.claims(box.name)) == 2, "release 11 waits")
+                pid = 0 if box.store.startswith("redis-cluster") else slow.pid  # it lists no waiter's
+                until(lambda: pid in [claim["pid"] or 0 for claim in box.claims(box.name)], "release 11 waits")
         box.touch("go")
         assert [box.wait(caller) for caller in (holder, stale, slow)] == [0, 77, 0]
         assert box.lines("deployed") == ["10", "11"]
