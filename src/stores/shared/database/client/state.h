@@ -43,6 +43,7 @@ typedef struct hf__db_poller {
     int64_t        scan_us;    /* the earliest time for a scan */
     int64_t        no_scan_us; /* after a slow or failed scan, it sends none until then */
     size_t         polled;     /* waiters, when it last looked */
+    size_t         exclusive;  /* of those, the ones that a scan can find */
     size_t         extra;      /* requests that it may send early */
     bool           started, closing;
 } hf__db_poller;

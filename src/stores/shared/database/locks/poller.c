@@ -20,6 +20,7 @@
 #define SCAN_REST_MS 5
 #define SCAN_SLOW_MS 150 /* a table that takes longer is polled sooner by names */
 #define SCAN_AGAIN_MS 10000
+#define POSTPONED_MS 1500
 
 enum { COLUMN_NAME, COLUMN_ID, COLUMN_WEIGHT, COLUMN_CAPACITY, COLUMNS };
 
@@ -51,7 +52,7 @@ static bool is_idle(const hf__db_waiter *waiter)
 /* Whether the extra requests are scans. */
 static bool scans(const hf__db_poller *poller)
 {
-    return poller->polled > WAITERS_MAX && poller->sent_us >= poller->no_scan_us;
+    return poller->exclusive > WAITERS_MAX && poller->sent_us >= poller->no_scan_us;
 }
 
 static int64_t due_us(const hf__db_poller *poller, const hf__db_waiter *waiter)
@@ -60,7 +61,7 @@ static int64_t due_us(const hf__db_poller *poller, const hf__db_waiter *waiter)
 
     if (!is_idle(waiter))
         return waiter->poll_us;
-    if (poller->extra > 0 && waiter->pace.position == 1 && !scans(poller))
+    if (poller->extra > 0 && waiter->pace.position == 1 && !(waiter->is_exclusive && scans(poller)))
         return hf__after_ms(waiter->polled_us, EXTRA_MS);
     return turns > 1 ? MAX(waiter->poll_us, hf__after_ms(poller->sent_us, HF__DB_POLL_MOST_MS / turns))
                      : waiter->poll_us;
@@ -242,15 +243,17 @@ static bool on_scanned_row(void *arg, const hf__sql_value *columns, int count)
     return true;
 }
 
-/* The scan stands for the next poll of each idle waiter that must be first. */
+/* A whole scan postpones the polls of the idle waiters that must be first. It does so only for a while, because it
+ * sees neither an expired predecessor nor a lost row. */
 static void note_scan(tick *t, int64_t sent_us)
 {
     hf__db_waiters *waiters = &t->db->waiters;
     hf__db_waiter  *waiter;
 
     DL_FOREACH (waiters->list, waiter)
-        if (waiter->poll_us != 0 && waiter->is_exclusive && is_idle(waiter))
-            schedule(waiter, sent_us, HF__DB_POLL_MOST_MS);
+        if (t->count < WAITERS_MAX && waiter->poll_us != 0 && waiter->is_exclusive && is_idle(waiter))
+            waiter->poll_us = MAX(waiter->poll_us, MIN(hf__after_ms(sent_us, HF__DB_POLL_MOST_MS),
+                                                       hf__after_ms(waiter->polled_us, POSTPONED_MS)));
     for (size_t i = 0; i < t->count; i++)
         if ((waiter = hf__db_waiters_find(waiters, &t->ids[i])) != NULL)
             waiter->in_poll = waiter->poll_us != 0;
@@ -285,9 +288,11 @@ static int64_t first_due_us(hf__db_poller *poller, const hf__db_waiters *waiters
     const hf__db_waiter *waiter;
     int64_t              first_us = HF_NEVER_US;
 
-    poller->polled = 0;
-    DL_FOREACH (waiters->list, waiter)
+    poller->polled = poller->exclusive = 0;
+    DL_FOREACH (waiters->list, waiter) {
         poller->polled += waiter->poll_us != 0;
+        poller->exclusive += waiter->poll_us != 0 && waiter->is_exclusive;
+    }
     DL_FOREACH (waiters->list, waiter)
         if (waiter->poll_us != 0)
             first_us = MIN(first_us, due_us(poller, waiter));
