@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * A non-blocking operation (op) is in one state at a time: ready to be stepped, in flight at the store, asleep until
- * a timer or notification, or done and waiting for hf_dispatch(). The worker's thread steps the ops. A free lock
- * does not wake it: the caller begins the first request, and the store's thread takes a plain success.
+ * a timer or notification, or done and waiting for hf_dispatch(). The worker's thread steps the ops. To save waking
+ * it, the caller begins the first request if the store allows, and the store's thread takes a plain success.
  */
 #include "core/drivers/worker.h"
 
@@ -421,7 +421,7 @@ static void await_window(hf__op *op)
 /* Under the mutex. */
 static bool may_send_at_once(const hf__op *op)
 {
-    if (hf__client_can(op->client, HF_CAP_IN_CALL))
+    if (!hf__client_can(op->client, HF_CAP_NONBLOCKING))
         return false;
     return op->kind == OP_RELEASE ? hf__release_waits_until(&op->release) == 0 : op->step == HF__NEXT_SEND;
 }

@@ -179,7 +179,7 @@ static void redis_close(hf_store *base)
 
 #define CAPS                                                                                                           \
     (HF_CAP_LATE | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR | HF_CAP_ONCE |             \
-     HF_CAP_DETACH | HF_CAP_TRIES | HF_CAP_FORGET)
+     HF_CAP_DETACH | HF_CAP_TRIES | HF_CAP_FORGET | HF_CAP_NONBLOCKING)
 
 /* A cluster has no doze(): its waiters listen on several nodes, so the event loop reads the notifications. */
 #define CLUSTER_OPS(name)                                                                                              \
