@@ -59,13 +59,24 @@ void handle_free(struct handle *handle)
     free(handle->members);
 }
 
-/* The members are of one kind in one store, so all have a stamp or none has. */
-static void describe_stamps(const struct handle *handle, struct output *output)
+/* A client that guarded only some of its names would not notice. */
+static bool others_have_stamps(const struct handle *handle)
 {
     char stamp[HF_STAMP_SIZE];
 
+    for (size_t i = 1; i < handle->count; i++)
+        if (hf_stamp(handle->members[i], stamp, NULL) != HF_OK)
+            return false;
+    return true;
+}
+
+static void describe_stamps(const struct handle *handle, struct output *output)
+{
+    size_t count = others_have_stamps(handle) ? handle->count : 0;
+    char   stamp[HF_STAMP_SIZE];
+
     output_json(output, ",\"stamps\":[");
-    for (size_t i = 0; i < handle->count && hf_stamp(handle->members[i], stamp, NULL) == HF_OK; i++)
+    for (size_t i = 0; i < count && hf_stamp(handle->members[i], stamp, NULL) == HF_OK; i++)
         output_plain(output, i > 0 ? "," : "", stamp);
     output_json(output, "]");
 }

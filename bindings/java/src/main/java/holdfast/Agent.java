@@ -62,6 +62,7 @@ final class Agent {
     }
 
     private synchronized void greeted(Reply reply) {
+        if (ended != null) reply = ended;
         try {
             String path = reply.text("pin"); // rule 7
             if (path != null) pin = FileChannel.open(Path.of(path), StandardOpenOption.READ, StandardOpenOption.WRITE);
