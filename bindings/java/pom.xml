@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>holdfast</groupId>
   <artifactId>holdfast</artifactId>
-  <version>0.3.0</version>
+  <version>0.4.0</version>
   <description>Locks that hold across machines, and guards that keep your data right when a lock fails</description>
   <licenses><license><name>MIT</name></license></licenses>
   <properties>
