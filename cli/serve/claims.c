@@ -157,7 +157,7 @@ static int release(struct call *call, hf_error *err)
 
 static bool start_blocking(struct claim *claim, int (*run)(struct call *call, hf_error *err), bool may_keep)
 {
-    claim->call = (struct call){.agent = claim->agent, .run = run, .done = end_blocking};
+    claim->call.run = run;
     return (claim->handle.count > 1 || HASH_COUNT(claim->agent->claims) <= FEW_CLAIMS) &&
            call_start(&claim->call, may_keep);
 }
@@ -199,7 +199,8 @@ static void start_acquire(struct claim *claim, struct agent *agent, struct serve
 {
     hf_error err;
 
-    *claim = (struct claim){.agent = agent,
+    *claim = (struct claim){.call = {.agent = agent, .done = end_blocking},
+                            .agent = agent,
                             .is_once = request->op == OP_ONCE,
                             .id = request->id,
                             .wait_ms = request->wait_ms,
