@@ -150,4 +150,4 @@ def test_the_suite_passes_on_a_set_of_redis_servers(store, tmp_path):
     env = {"HOLDFAST": str(static_command()), "HF_TEST_PYTHON": sys.executable, "HF_TEST_DIR": str(tmp_path)}
     passes(store, [sys.executable, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", *files], url, **env)
     guide = ROOT / "tests/examples/run_guide.py"
-    passes(store, [sys.executable, "-B", guide, static_command(), ROOT, url, "recipes"], **env)
+    passes(store, [sys.executable, "-B", guide, static_command(), ROOT, url, "recipes"], url, **env)
