@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Chooses the thread for a blocking call of the library. Waking a thread costs a lone caller as much as the call itself,
- * so the thread that runs the loop makes one call on its own. A second thread stands by, and takes over the loop if it
- * gets work meanwhile. The first one then becomes the standby. Further calls go to the pool.
+ * Chooses the thread for a blocking call of the library. Waking a thread costs a lone caller as much as the call
+ * itself, so the thread that runs the loop makes one call on its own. A second thread stands by, and takes over the
+ * loop if it gets work meanwhile. The first one then becomes the standby. Further calls go to the pool.
  *
  * All functions run under the agent's mutex.
  */
