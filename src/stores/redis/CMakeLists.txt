@@ -7,7 +7,7 @@ target_sources(holdfast_objects PRIVATE connection/client_info.c connection/erro
                                         connection/group.c connection/multiplexer.c connection/multiplexer_io.c
                                         connection/park.c connection/pipeline.c connection/silent_connection.c
                                         connection/wait_pool.c)
-target_sources(holdfast_objects PRIVATE pubsub/listener.c pubsub/messages.c pubsub/subscriptions.c)
+target_sources(holdfast_objects PRIVATE pubsub/listener.c pubsub/listener_io.c pubsub/messages.c pubsub/subscriptions.c)
 target_sources(holdfast_objects PRIVATE sentinel/sentinel.c sentinel/vote.c)
 target_sources(holdfast_objects PRIVATE routing/cluster.c routing/node.c routing/routed_command.c routing/single.c
                                         routing/slots.c routing/topology_refresh.c)
