@@ -231,10 +231,10 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_AHEAD] = QUEUE(" AND c.ticket<=?2"),
     [HF__DB_POLL] = "SELECT name,id,weight,capacity FROM holdfast_claim FORCE INDEX (PRIMARY)"
                     " WHERE mode<>0 AND expires_us>" NOW " AND name IN ?0 ORDER BY name,ticket",
-    /* A derived table would take six times as long. */
-    [HF__DB_SCAN] = "SELECT RIGHT(MIN(IF(client=?1,CONCAT(LPAD(ticket,20,'0'),id),NULL)),16)"
-                    " FROM holdfast_claim FORCE INDEX (PRIMARY) WHERE weight>0 GROUP BY name"
-                    " HAVING MAX(entered_us)=0 AND MIN(ticket)=MIN(IF(client=?1,ticket,NULL))",
+    /* Without ONLY_FULL_GROUP_BY, the columns are those of each name's first row in the index. Aggregates that promise
+     * this take twice as long, and another row would only delay a waiter or cost an attempt. */
+    [HF__DB_SCAN] = "SELECT id AS first_id,client,entered_us FROM holdfast_claim FORCE INDEX (PRIMARY) WHERE weight>0"
+                    " GROUP BY name HAVING entered_us=0 AND client=?1",
     [HF__DB_REAP] = "DELETE FROM holdfast_claim WHERE name=?1 AND expires_us<=" NOW,
     /* The successor of a semaphore's waiter waits for it to enter, so entering clears its named lock (`bell`). */
     [HF__DB_RENEW] = "UPDATE holdfast_claim SET expires_us=GREATEST(expires_us," NOW "+?4),"

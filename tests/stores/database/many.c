@@ -14,9 +14,10 @@
 #define LOCKS_MAX 1200
 
 static proxy     *relay;
-static atomic_int turns;       /* how often the client has spoken after the server */
-static atomic_int scans;       /* of the poller */
-static bool       for_permits; /* start_all() makes semaphores instead of mutexes */
+static atomic_int turns;                       /* how often the client has spoken after the server */
+static atomic_int scans;                       /* of the poller */
+static atomic_int shortest_scan, longest_scan; /* the bytes of their replies */
+static bool       for_permits;                 /* start_all() makes semaphores instead of mutexes */
 
 /* Locks on the names PREFIX:0, PREFIX:1 and so on. */
 typedef struct locks {
@@ -25,13 +26,23 @@ typedef struct locks {
     int        count, granted;
 } locks;
 
+static void count_scan(int bytes)
+{
+    if (scans++ == 0)
+        shortest_scan = longest_scan = bytes;
+    if (bytes < shortest_scan)
+        shortest_scan = bytes;
+    if (bytes > longest_scan)
+        longest_scan = bytes;
+}
+
 static void count_turns(void *arg, int way, const char *bytes, size_t len)
 {
-    static int  last_way;
-    const char *scan = server.postgres ? "DISTINCT ON" : "LPAD(ticket";
+    static int last_way;
 
     (void)arg;
-    scans += way == PROXY_UP && memmem(bytes, len, scan, strlen(scan)) != NULL;
+    if (way != PROXY_UP && memmem(bytes, len, "first_id", strlen("first_id")) != NULL)
+        count_scan((int)len);
     turns += way == PROXY_UP && last_way != PROXY_UP;
     last_way = way;
 }
@@ -180,22 +191,26 @@ static void extra_polls_end_when_the_queues_stand_still(void **state)
     close_all(&waiting);
 }
 
-/* The releases come one by one, so that most of them meet a scan. A failed scan would be the only one. */
+/* The releases come one by one until some scan has found more than another. A slow scan delays the next for long. */
 static void scans_wake_only_the_waiters_that_are_first(void **state)
 {
-    enum { WAITERS = 700, RELEASED = 40 };
+    enum { WAITERS = 900, LEAST = 40, MOST = 350, ID_BYTES = 16 };
     static locks held, waiting;
+    int          released = 0;
 
     (void)state;
     queue_behind(&held, &waiting, open_via_relay("?news=no", LONG_LEASE_MS), WAITERS);
     sleep_ms(5 * POLL_MOST_MS);
     uint64_t attempts = stats_of(waiting.client).attempts;
-    scans = 0;
-    for (int i = 0; i < RELEASED; i++, sleep_ms(20))
-        must_release(held.of[i]);
-    AWAIT((hf_dispatch(waiting.client), waiting.granted == RELEASED));
-    assert_in_range(scans, 2, RELEASED);
-    assert_int_equal(stats_of(waiting.client).attempts - attempts, RELEASED);
+    scans = shortest_scan = longest_scan = 0;
+    while (released < LEAST || longest_scan - shortest_scan < ID_BYTES) {
+        assert_in_range(released, 0, MOST);
+        must_release(held.of[released++]);
+        sleep_ms(released < LEAST ? 20 : 100);
+    }
+    AWAIT((hf_dispatch(waiting.client), waiting.granted == released));
+    assert_in_range(scans, 2, released);
+    assert_int_equal(stats_of(waiting.client).attempts - attempts, released);
     serve(&held, &waiting);
 }
 

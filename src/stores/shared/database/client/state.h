@@ -40,7 +40,7 @@ typedef struct hf__db_poller {
     pthread_cond_t wake;
     int64_t        next_us;    /* when the thread next looks at the waiters */
     int64_t        sent_us;    /* of its last poll by names */
-    int64_t        scan_us;    /* the earliest time for a scan */
+    int64_t        scanned_us; /* the end of its last scan */
     int64_t        no_scan_us; /* after a slow or failed scan, it sends none until then */
     size_t         polled;     /* waiters, when it last looked */
     size_t         exclusive;  /* of those, the ones that a scan can find */

@@ -15,9 +15,9 @@
 #define WAITERS_MAX 500 /* of one request. MariaDB plans a list of 1,000 names as a join */
 #define RETRY_MS 300
 #define BUSY_MS 1000
-#define EXTRA_MS 25 /* an idle waiter's interval while there are extra requests */
+#define REST_MOST_MS 25
+#define REST_LEAST_MS 2
 #define EXTRA_MAX 32
-#define SCAN_REST_MS 5
 #define SCAN_SLOW_MS 150 /* a table that takes longer is polled sooner by names */
 #define SCAN_AGAIN_MS 10000
 #define POSTPONED_MS 1500
@@ -49,6 +49,12 @@ static bool is_idle(const hf__db_waiter *waiter)
     return waiter->poll_us >= hf__after_ms(waiter->polled_us, HF__DB_POLL_MOST_MS);
 }
 
+/* The pause before an extra request. It is short if wake-ups pay for more requests than are sent. */
+static int64_t rest_ms(const hf__db_poller *poller)
+{
+    return MAX(REST_MOST_MS - (int64_t)poller->extra, REST_LEAST_MS);
+}
+
 /* Whether the extra requests are scans. */
 static bool scans(const hf__db_poller *poller)
 {
@@ -62,7 +68,7 @@ static int64_t due_us(const hf__db_poller *poller, const hf__db_waiter *waiter)
     if (!is_idle(waiter))
         return waiter->poll_us;
     if (poller->extra > 0 && waiter->pace.position == 1 && !(waiter->is_exclusive && scans(poller)))
-        return hf__after_ms(waiter->polled_us, EXTRA_MS);
+        return hf__after_ms(waiter->polled_us, rest_ms(poller));
     return turns > 1 ? MAX(waiter->poll_us, hf__after_ms(poller->sent_us, HF__DB_POLL_MOST_MS / turns))
                      : waiter->poll_us;
 }
@@ -238,7 +244,7 @@ static bool on_scanned_row(void *arg, const hf__sql_value *columns, int count)
 {
     tick *t = arg;
 
-    if (count == 1 && t->count < WAITERS_MAX)
+    if (count > 0 && t->count < WAITERS_MAX)
         hf__sql_bytes_read(&t->ids[t->count++], sizeof(hf_id), &columns[0]);
     return true;
 }
@@ -270,7 +276,7 @@ static void scan_once(tick *t)
     hf__batch_add(&t->batch, HF__DB_SCAN, &client, 1);
     answered = send_batch(t, &(hf__reply){.row = on_scanned_row, .arg = t, .restart = forget_ids});
     server_ms = (hf__now_us() - sent_us - atomic_load(&db->trip_us)) / HF_US_PER_MS;
-    db->poller.scan_us = hf__after_ms(hf__now_us(), SCAN_REST_MS);
+    db->poller.scanned_us = hf__now_us();
     if (!answered || server_ms >= SCAN_SLOW_MS)
         db->poller.no_scan_us = hf__after_ms(sent_us, SCAN_AGAIN_MS);
     db->poller.extra--;
@@ -299,6 +305,11 @@ static int64_t first_due_us(hf__db_poller *poller, const hf__db_waiters *waiters
     return first_us;
 }
 
+static int64_t scan_due_us(const hf__db_poller *poller)
+{
+    return poller->extra > 0 && scans(poller) ? hf__after_ms(poller->scanned_us, rest_ms(poller)) : HF_NEVER_US;
+}
+
 static void *poller_run(void *arg)
 {
     hf__db        *db = arg;
@@ -308,8 +319,7 @@ static void *poller_run(void *arg)
     hf__batch_init(&t.batch, db->driver->dialect, false);
     pthread_mutex_lock(&db->waiters.mutex);
     while (!poller->closing) {
-        int64_t poll_us = first_due_us(poller, &db->waiters), now_us = hf__now_us();
-        int64_t scan_us = poller->extra > 0 && scans(poller) ? poller->scan_us : HF_NEVER_US;
+        int64_t poll_us = first_due_us(poller, &db->waiters), scan_us = scan_due_us(poller), now_us = hf__now_us();
 
         poller->next_us = MIN(poll_us, scan_us);
         if (poller->next_us <= now_us && poll_us <= scan_us)
