@@ -342,7 +342,7 @@ enum hf_capability {
 
     HF_CAP_LEASED_PLACE = 1 << 14, /* contract 27 */
     HF_CAP_FORGET = 1 << 15,       /* contract 30; only with HF_CAP_ONCE */
-    HF_CAP_NONBLOCKING = 1 << 16   /* begin() of an attempt or release may run on the thread of the user's event loop */
+    HF_CAP_NONBLOCKING = 1 << 16   /* begin() neither blocks nor raises SIGPIPE, so it may run on the user's thread */
 };
 
 struct hf_url;

@@ -162,13 +162,14 @@ static bool is_plain_success(hf__op *op)
     return op->kind == OP_RELEASE || (request->verdict.answer == HF_GRANTED && !op->acquire.watching);
 }
 
-/* Under the mutex, which it unlocks meanwhile. The caller has entered the client, so hf_close() sees the outcome. */
-static void advance_at_once(hf__op *op)
+/* Under the mutex, which it unlocks during the step. The caller has entered the client, and this leaves it. Until then
+ * hf_close() waits, even if the op has ended. */
+static void step_at_once(hf__op *op, void (*step)(hf__op *op))
 {
     hf_client *client = op->client;
 
     hf__client_unlock(client);
-    advance(op);
+    step(op);
     hf__client_lock(client);
     hf__client_leave(client);
 }
@@ -182,7 +183,7 @@ static void op_on_reply(hf_request *request)
     hf__client_lock(client);
     op->replied = true;
     if (is_plain_success(op) && hf__client_enter(client, NULL) == HF_OK)
-        advance_at_once(op);
+        step_at_once(op, advance);
     if (op->step == HF__NEXT_DONE && !op->lock->dropped)
         make_done(op);
     else
@@ -426,18 +427,12 @@ static bool may_send_at_once(const hf__op *op)
     return op->kind == OP_RELEASE ? hf__release_waits_until(&op->release) == 0 : op->step == HF__NEXT_SEND;
 }
 
-/* Under the mutex, which it unlocks meanwhile. The op may end before begin() returns, so the caller has entered the
- * client, which keeps the store open. */
+/* Under the mutex, which it unlocks meanwhile. */
 static void send_at_once(hf__op *op)
 {
-    hf_client *client = op->client;
-
     op->state = OP_IN_FLIGHT;
     op->step = HF__NEXT_SEND;
-    hf__client_unlock(client);
-    send(op);
-    hf__client_lock(client);
-    hf__client_leave(client);
+    step_at_once(op, send);
 }
 
 static void op_launch(hf__op *op)
