@@ -576,8 +576,8 @@ HF_API int64_t hf_result(hf_lock *lock, void *buffer, size_t size);
 HF_API int hf_forget(hf_lock *lock, int64_t wait_ms, hf_error *err);
 HF_API int hf_forget_stoppable(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_error *err);
 
-/* Like hf_forget_stoppable(), but keeps the run from other callers until the handle's next acquire or hf_free(), for
- * one lease at most. It does not with min_hold_ms, after a lost reply, or on a store without HF_CAP_FORGET. */
+/* Like hf_forget_stoppable(), but keeps the run from other callers until the handle's next acquire, hf_free() or
+ * hf_close(), for one lease at most. It does not with min_hold_ms, after a lost reply, or without HF_CAP_FORGET. */
 HF_API int hf_force(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_error *err);
 
 /*

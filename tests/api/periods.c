@@ -288,7 +288,25 @@ static void a_force_keeps_the_run_for_its_handle(hf_client *a, hf_client *b)
     assert_int_equal(stats_of(b).lost, 0);
 }
 
+static void a_close_releases_the_claim_of_a_force(hf_client *a, hf_client *b)
+{
+    (void)b;
+    for (int is_freed = 0; is_freed < 2; is_freed++) {
+        hf_client *closing = open_client();
+        hf_lock   *rival = must_once(a, "closed", NULL, NULL), *forced = must_once(closing, "closed", NULL, NULL);
+        hf_error   err;
+
+        assert_status_err(HF_OK, hf_force(forced, WAIT_MS, NULL, &err), &err);
+        hf_free(is_freed ? forced : NULL);
+        assert_status(HF_OK, hf_close(closing, 0));
+        assert_status_err(HF_OK, hf_acquire(rival, HF_NOWAIT, NULL, &err), &err);
+        hf_free(is_freed ? NULL : forced);
+        hf_free(rival);
+    }
+}
+
 static const struct CMUnitTest tests[] = {
+    PAIR_CASE(a_close_releases_the_claim_of_a_force, probe_once),
     PAIR_CASE(a_force_keeps_the_run_for_its_handle, probe_once),
     PAIR_CASE(a_named_period_is_made_up_once, probe_once),
     PAIR_CASE(forgetting_a_mark_ends_no_run, probe_once),

@@ -90,8 +90,7 @@ static void keep_claim(hf_lock *once, hf_lock *mutex)
         return;
     hf__client_lock(once->client);
     if (!once->client->closed && (held = hf__caller_grant(mutex)) != NULL) {
-        hf__forced_claim_release(once);
-        once->forced = hf__held_grant_ref(held);
+        hf__forced_claim_keep(once, held);
         hf__release_forget(held);
     }
     hf__client_unlock(once->client);

@@ -30,6 +30,7 @@
 #include "core/client/waiters.h"
 #include "core/drivers/renewer.h"
 #include "core/drivers/worker.h"
+#include "core/grants/forced_claim.h"
 #include "core/grants/held_grant.h"
 #include "core/grants/pending_release.h"
 #include "core/machines/acquire.h"
@@ -412,6 +413,7 @@ int hf_close(hf_client *client, int64_t drain_ms)
     bound_us = hf__after_ms(hf__now_us(), drain_ms > 0 ? drain_ms : 0);
     held_bound_us = hf__after_ms(bound_us, client->server_timeout_ms);
     hf__client_lock(client);
+    hf__forced_claims_release(client);
     client->closed = true;
     client->close_by_us = hf__after_ms(hf__now_us(), client->server_timeout_ms);
     wake_acquires(client);

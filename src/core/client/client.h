@@ -34,12 +34,14 @@ struct hf_client {
     struct hf__acquire     *acquires; /* in progress */
     struct hf__acquire     *blocked;  /* acquires whose threads sleep; `poller` is the one in doze() */
     struct hf__acquire     *poller;
+    hf_lock                *forced;        /* the handles that have a forced claim */
     struct hf__local_queue *local_queues;  /* used if the store does not order waiters */
     pthread_t               poller_thread; /* valid while poller is set */
     unsigned                refs;          /* one from hf_open(), one per handle */
     unsigned                active;        /* calls in progress that use the store */
     pthread_cond_t          idle;          /* signals: active is 0, or a pending release or an op has ended */
     bool                    closed;
+    bool                    has_given_up_force; /* so the renewer may have a release that hf_close() must await */
     int64_t close_by_us;      /* set by hf_close(): the latest deadline for acquires, and then for releases */
     int64_t lingers_until_us; /* until then, closing would free names kept for min_hold_ms */
 

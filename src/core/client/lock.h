@@ -52,6 +52,7 @@ struct hf_lock {
 
     struct hf__held_grant *entry;  /* in the job's history, of the acquire or grant that occupies the handle */
     struct hf__held_grant *forced; /* of hf_force(); see grants/forced_claim.h */
+    hf_lock               *prev_forced, *next_forced;
 
     struct hf__all *all; /* hf_all only */
     size_t          name_len;

@@ -549,6 +549,13 @@ static bool would_take_long(const hf_client *client, int64_t last_us)
     return last_us * HASH_COUNT(client->grants) > hf__after_ms(0, client->server_timeout_ms) / CLOSE_DIVISOR;
 }
 
+/* Under the mutex. */
+static void await_renewer(hf_client *client, int64_t bound_us)
+{
+    while (hf__pending_releases_are_leaving(client) && hf__now_us() < bound_us)
+        hf__cond_wait_until(&client->idle, &client->mutex, bound_us);
+}
+
 void hf__release_all_of_client(hf_client *client, int64_t bound_us)
 {
     hf__release release;
@@ -569,7 +576,7 @@ void hf__release_all_of_client(hf_client *client, int64_t bound_us)
         release_now(client, &release, bound_us);
         side_by_side = would_take_long(client, hf__now_us() - now_us);
     }
-    while (side_by_side && hf__pending_releases_are_leaving(client) && hf__now_us() < bound_us)
-        hf__cond_wait_until(&client->idle, &client->mutex, bound_us);
+    if (side_by_side || (client->has_given_up_force && !client->manual))
+        await_renewer(client, bound_us);
     hf__client_unlock(client);
 }
