@@ -20,7 +20,6 @@ enum state { WAITING, WITHDRAWING, HELD, LOST, RELEASING };
 
 struct claim {
     struct call    call; /* first, so that a call is its claim */
-    struct agent  *agent;
     struct handle  handle;
     enum state     state;
     bool           is_once;
@@ -45,8 +44,8 @@ static struct claim *find(const struct agent *agent, int64_t id)
 static void end_claim(struct claim *claim, int release_status, const hf_error *err)
 {
     if (claim->release_id != 0)
-        output_reply(&claim->agent->output, claim->release_id, release_status, err);
-    HASH_DEL(claim->agent->claims, claim);
+        output_reply(&claim->call.agent->output, claim->release_id, release_status, err);
+    HASH_DEL(claim->call.agent->claims, claim);
     handle_free(&claim->handle);
     free(claim->result.data);
     free(claim);
@@ -57,7 +56,7 @@ static int64_t left_ms(const struct claim *claim)
 {
     int64_t in_store_ms = hf_left(claim->handle.lock);
 
-    return MIN(in_store_ms, claim->agent->watchdog_ms);
+    return MIN(in_store_ms, claim->call.agent->watchdog_ms);
 }
 
 /* Returns `valid`, which counts from the request. An application that is not the parent may have another clock. */
@@ -67,13 +66,13 @@ static int64_t promise(struct claim *claim, int64_t asked_us)
     int64_t until_us = now_us + 1000 * left_ms(claim), valid_ms = (until_us - asked_us) / 1000;
 
     claim->promised_us = MAX(claim->promised_us, until_us);
-    agent_check_at(claim->agent, claim->promised_us);
-    return claim->agent->parent != 0 ? valid_ms : valid_ms - valid_ms / DRIFT_DIVISOR;
+    agent_check_at(claim->call.agent, claim->promised_us);
+    return claim->call.agent->parent != 0 ? valid_ms : valid_ms - valid_ms / DRIFT_DIVISOR;
 }
 
 static void on_granted(struct claim *claim)
 {
-    struct output *output = &claim->agent->output;
+    struct output *output = &claim->call.agent->output;
     int64_t        valid_ms = promise(claim, claim->asked_us), margin_ms = left_ms(claim) / MARGIN_DIVISOR + 1;
 
     claim->state = HELD;
@@ -86,7 +85,7 @@ static void on_granted(struct claim *claim)
 
 static void on_refused(struct claim *claim, int status, const hf_error *err)
 {
-    struct output *output = &claim->agent->output;
+    struct output *output = &claim->call.agent->output;
 
     output_begin(output, claim->id, status, err);
     if (status == HF_DONE)
@@ -98,9 +97,9 @@ static void on_refused(struct claim *claim, int status, const hf_error *err)
 static void on_withdrawn(struct claim *claim, bool granted)
 {
     if (claim->release_id != 0)
-        output_fail(&claim->agent->output, claim->id, HF_CANCELLED, "the wait was cancelled");
+        output_fail(&claim->call.agent->output, claim->id, HF_CANCELLED, "the wait was cancelled");
     else
-        output_fail(&claim->agent->output, claim->id, HF_LOST, "the wait has ended, because no ping came");
+        output_fail(&claim->call.agent->output, claim->id, HF_LOST, "the wait has ended, because no ping came");
     if (granted)
         start_release(claim, false);
     else
@@ -158,7 +157,7 @@ static int release(struct call *call, hf_error *err)
 static bool start_blocking(struct claim *claim, int (*run)(struct call *call, hf_error *err), bool may_keep)
 {
     claim->call.run = run;
-    return (claim->handle.count > 1 || HASH_COUNT(claim->agent->claims) <= FEW_CLAIMS) &&
+    return (claim->handle.count > 1 || HASH_COUNT(claim->call.agent->claims) <= FEW_CLAIMS) &&
            call_start(&claim->call, may_keep);
 }
 
@@ -200,7 +199,6 @@ static void start_acquire(struct claim *claim, struct agent *agent, struct serve
     hf_error err;
 
     *claim = (struct claim){.call = {.agent = agent, .done = end_blocking},
-                            .agent = agent,
                             .is_once = request->op == OP_ONCE,
                             .id = request->id,
                             .wait_ms = request->wait_ms,
@@ -267,7 +265,7 @@ void claims_ping(struct agent *agent, const struct serve_request *request)
 /* A lost hf_all keeps its other members until the promise ends. */
 static void check_claim(struct claim *claim, int64_t now_us)
 {
-    struct agent *agent = claim->agent;
+    struct agent *agent = claim->call.agent;
     int64_t       end_us = claim->state == WAITING ? silent_from_us(agent) : claim->promised_us;
 
     if (claim->state == HELD && (now_us >= end_us || left_ms(claim) == 0)) {

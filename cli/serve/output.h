@@ -15,7 +15,7 @@ struct output {
 void output_begin(struct output *output, int64_t id, int status, const hf_error *err);
 void output_end(struct output *output);
 
-/* Each adds `json` as it is, and then its value. A plain string needs no escapes. NULL becomes null. */
+/* Each adds `json` as it is, and then its value. A plain string needs no escapes; any other may be NULL. */
 void output_json(struct output *output, const char *json);
 void output_number(struct output *output, const char *json, int64_t number);
 void output_plain(struct output *output, const char *json, const char *string);
