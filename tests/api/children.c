@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -205,22 +206,19 @@ static void *keep_looking_up(void *arg)
     return arg;
 }
 
-/* An open and a registration both look their scheme up. A registration does nothing else, so some forks come in the
- * middle of that. */
-static void a_child_may_open_while_its_parent_looks_up_a_store(void **state)
+static void fork_beside(void *(*in_threads)(void *), int (*in_child)(void))
 {
     pthread_t threads[2];
     int       wait_status = 0;
 
-    (void)state;
     atomic_store(&stop, false);
     for (int i = 0; i < 2; i++)
-        assert_int_equal(pthread_create(&threads[i], NULL, keep_looking_up, NULL), 0);
+        assert_int_equal(pthread_create(&threads[i], NULL, in_threads, NULL), 0);
     for (int i = 0; i < BUSY_FORKS && wait_status == 0; i++) {
         pid_t pid = fork();
         if (pid == 0) {
             alarm(30);
-            _exit(open_unknown_store());
+            _exit(in_child());
         }
         assert_true(waitpid(pid, &wait_status, 0) == pid);
     }
@@ -230,10 +228,45 @@ static void a_child_may_open_while_its_parent_looks_up_a_store(void **state)
     assert_int_equal(wait_status, 0);
 }
 
+/* An open and a registration both look their scheme up. A registration does nothing else, so some forks come in the
+ * middle of that. */
+static void a_child_may_open_while_its_parent_looks_up_a_store(void **state)
+{
+    (void)state;
+    fork_beside(keep_looking_up, open_unknown_store);
+}
+
+/* Before they refuse it, SQLite looks up the group, and libpq the user. */
+static int open_wrong_url(void)
+{
+    hf_client *client;
+    char       url[HF_URL_SIZE];
+
+    snprintf(url, sizeof(url), "%s%cmode=0660&group=no-such-group", test_url,
+             strchr(test_url, '?') != NULL ? '&' : '?');
+    return hf_open(&client, url, NULL, NULL) != HF_EINVALID;
+}
+
+static void *keep_opening_wrong_url(void *arg)
+{
+    while (!atomic_load(&stop)) {
+        open_wrong_url();
+        usleep(100); /* a mutex is not fair to fork() */
+    }
+    return arg;
+}
+
+static void a_child_may_open_while_its_parent_reads_a_url(void **state)
+{
+    (void)state;
+    fork_beside(keep_opening_wrong_url, open_wrong_url);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_forked_child_may_open_its_own_client),
     QUEUE_CASE(each_generation_of_children_is_another_owner),
     cmocka_unit_test(children_of_a_busy_process_can_use_the_store),
     cmocka_unit_test(a_child_may_open_while_its_parent_looks_up_a_store),
+    cmocka_unit_test(a_child_may_open_while_its_parent_reads_a_url),
 };
 API_GROUP(group_children, "children", tests);

@@ -363,7 +363,9 @@ static int conn_open(void *conn, void *target, const hf__patience *patience, hf_
     const hf__failover failover = {&host, 1, &t->last, sizeof(hf__my_conn), connect_to, conn_close, &args};
     int                status;
 
+    hf__fork_gate_lock(&fork_gate); /* the library looks up its default port, under locks of the C library */
     pthread_once(&init_once, init_process);
+    hf__fork_gate_unlock(&fork_gate);
     if (fresh == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a password");
     status = hf__failover_connect(&failover, conn, patience, err);

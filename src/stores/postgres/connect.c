@@ -8,15 +8,12 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "base/threads/fork_gate.h"
 #include "base/time/clock.h"
 #include "stores/postgres/dialect.h"
 #include "stores/postgres/errors.h"
+#include "stores/postgres/gated.h"
 #include "stores/postgres/pooled.h"
 #include "stores/shared/database/driver/failover.h"
-
-/* During a step of connecting, libpq holds locks that would stay locked in a child. */
-HF__FORK_GATE(fork_gate, .wait_ms = 0);
 
 /* ---- The session ------------------------------------------------------------------------------------------------- */
 
@@ -89,9 +86,7 @@ static int connect_by(hf__pg_conn *conn, hf__patience patience, hf_error *err)
             return hf__pg_timed_out(conn, NULL, err);
         if (step == PGRES_POLLING_READING)
             hf__patience_note_reply(&patience);
-        hf__fork_gate_lock(&fork_gate);
-        step = PQconnectPoll(conn->pg);
-        hf__fork_gate_unlock(&fork_gate);
+        step = hf__pg_connect_poll(conn->pg);
     }
     return check_tls(conn, err);
 }
@@ -100,9 +95,7 @@ void hf__pg_close(void *arg)
 {
     hf__pg_conn *conn = arg;
 
-    hf__fork_gate_lock(&fork_gate);
-    PQfinish(conn->pg);
-    hf__fork_gate_unlock(&fork_gate);
+    hf__pg_finish(conn->pg);
     free(conn->scratch);
     conn->pg = NULL;
     conn->scratch = NULL;
@@ -137,9 +130,7 @@ static PGconn *start(const hf__pg_target *t, int host, const char *address)
     values[count++] = password; /* libpq skips a NULL */
     keywords[count] = NULL;
     values[count] = NULL;
-    hf__fork_gate_lock(&fork_gate);
-    PGconn *pg = PQconnectStartParams(keywords, values, 0);
-    hf__fork_gate_unlock(&fork_gate);
+    PGconn *pg = hf__pg_connect_start(keywords, values);
     hf__password_wipe(password);
     return pg;
 }

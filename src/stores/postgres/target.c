@@ -16,6 +16,7 @@
 #include "base/url/ignored_options.h"
 #include "base/url/tls_config.h"
 #include "base/url/url.h"
+#include "stores/postgres/gated.h"
 #include "stores/shared/database/client/pool.h"
 #include "stores/shared/database/driver/system_cas.h"
 
@@ -261,7 +262,7 @@ static int add_own(hf__pg_target *target, const hf_url *rest, hf_error *err)
 
 static int add_params(hf__pg_target *target, const hf_url *url, hf_error *err)
 {
-    PQconninfoOption *known = PQconndefaults();
+    PQconninfoOption *known = hf__pg_defaults();
     hf_url_param     *params = calloc(url->param_count + 1, sizeof *params);
     hf_url            rest = {.text = url->text, .scheme = url->scheme, .params = params};
     int               status = known != NULL && params != NULL ? HF_OK : no_memory(err);
@@ -448,10 +449,10 @@ static PQconninfoOption *read_options(hf__pg_target *target)
 
     target->keywords[count] = (char *)"channel_binding";
     target->values[count] = (char *)"none of them";
-    PGconn *conn = PQconnectStartParams((const char *const *)target->keywords, (const char *const *)target->values, 0);
+    PGconn *conn = hf__pg_connect_start((const char *const *)target->keywords, (const char *const *)target->values);
     PQconninfoOption *all = PQconninfo(conn);
     target->keywords[count] = target->values[count] = NULL;
-    PQfinish(conn);
+    hf__pg_finish(conn);
     return all;
 }
 

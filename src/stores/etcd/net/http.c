@@ -7,13 +7,14 @@
 #include <time.h>
 
 #include "base/time/clock.h"
+#include "base/time/date.h"
 #include "stores/etcd/net/race.h"
 
 #define HEADERS_MAX 2048
 #define METRICS_MAX (1 << 20)
 #define GAUGE_MAX INT64_C(100000000000000000)
 
-/* strptime() would expect the month in the program's locale. */
+/* strptime() would expect the month in the program's locale, and timegm() takes a lock that a child could inherit. */
 static int64_t parse(const char *headers)
 {
     static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
@@ -26,9 +27,8 @@ static int64_t parse(const char *headers)
         return 0;
     if ((found = strstr(months, month)) == NULL || tm.tm_year <= 1970)
         return 0;
-    tm.tm_mon = (int)(found - months) / 3;
-    tm.tm_year -= 1900;
-    return timegm(&tm);
+    int64_t day = hf__first_day(tm.tm_year, (int)(found - months) / 3 + 1) + tm.tm_mday - 1;
+    return ((day * 24 + tm.tm_hour) * 60 + tm.tm_min) * 60 + tm.tm_sec;
 }
 
 /* The reply is complete enough when it has `start`, and `end` after that. */

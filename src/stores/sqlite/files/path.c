@@ -4,8 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,9 +14,9 @@
 #include "base/id.h"
 #include "base/os/system.h"
 #include "base/url/ignored_options.h"
+#include "stores/sqlite/files/user_groups.h"
 
 #define DEFAULT_FILE "holdfast/locks.db"
-#define NO_GROUP ((gid_t)-1)
 
 static int fits(int len, size_t size, hf_error *err)
 {
@@ -69,24 +67,6 @@ static int parse_path(char *path, size_t size, const hf_url *url, bool *is_defau
     return fits(snprintf(path, size, "%s", url->path), size, err);
 }
 
-/* Accepts a name or a number, since groups in containers often have no name. */
-static bool find_group(const char *text, gid_t *group)
-{
-    const struct group *found = getgrnam(text);
-    char               *end;
-    unsigned long long  number;
-
-    if (found != NULL) {
-        *group = found->gr_gid;
-        return true;
-    }
-    if (*text < '0' || *text > '9')
-        return false;
-    number = strtoull(text, &end, 10);
-    *group = (gid_t)number;
-    return *end == '\0' && number < NO_GROUP;
-}
-
 typedef struct permissions {
     bool  shared;
     char *group;
@@ -102,12 +82,12 @@ static const hf__url_option options[] = {
 static int set_permissions(hf__sqlite_path *path, const permissions *given, hf_error *err)
 {
     path->mode = given->shared ? 0660 : 0600;
-    path->group = NO_GROUP;
+    path->group = HF__NO_GROUP;
     if (given->group == NULL)
         return HF_OK;
     if (!given->shared)
         return hf__fail(err, HF_EINVALID, "group=%s needs mode=0660 beside it", given->group);
-    if (!find_group(given->group, &path->group))
+    if (!hf__user_group_find(given->group, &path->group))
         return hf__fail(err, HF_EINVALID, "group=%s: there is no such group; give its name or its number",
                         given->group);
     return HF_OK;
@@ -222,39 +202,19 @@ static int check_ancestors(const char *folder, hf_error *err)
     return HF_OK;
 }
 
-/* Many systems give each user a private group of the same name, and make folders group-writable. */
-static bool is_private_group(gid_t gid)
-{
-    struct passwd *user = getpwuid(geteuid());
-    char           name[64];
-    struct group  *group;
-
-    if (user == NULL || user->pw_gid != gid)
-        return false;
-    snprintf(name, sizeof name, "%s", user->pw_name);
-    group = getgrgid(gid);
-    if (group == NULL || strcmp(group->gr_name, name) != 0)
-        return false;
-    for (char **member = group->gr_mem; *member != NULL; member++) {
-        if (strcmp(*member, name) != 0)
-            return false;
-    }
-    return true;
-}
-
 /* "Others" are all users except the caller, root, and the group that the URL names. */
 static bool others_may_write(const hf__sqlite_path *path, const struct stat *st)
 {
-    if (st->st_uid != geteuid() && st->st_uid != 0 && geteuid() != 0 && path->group == NO_GROUP)
+    if (st->st_uid != geteuid() && st->st_uid != 0 && geteuid() != 0 && path->group == HF__NO_GROUP)
         return true;
     if (st->st_mode & S_IWOTH)
         return true;
-    return (st->st_mode & S_IWGRP) && st->st_gid != path->group && !is_private_group(st->st_gid);
+    return (st->st_mode & S_IWGRP) && st->st_gid != path->group && !hf__user_group_is_private(st->st_gid);
 }
 
 static int check_folder(const hf__sqlite_path *path, const struct stat *folder, const struct stat *file, hf_error *err)
 {
-    if (path->group != NO_GROUP && path->group != getegid() &&
+    if (path->group != HF__NO_GROUP && path->group != getegid() &&
         !((folder->st_mode & S_ISGID) && folder->st_gid == path->group))
         return hf__fail(
             err, HF_EREFUSED,
@@ -313,7 +273,7 @@ int hf__sqlite_path_set_permissions(const hf__sqlite_path *path, int fd, bool fo
     uid_t  owner = geteuid() == 0 && path->inode != 0 ? path->owner : (uid_t)-1;
     gid_t  group = owner != (uid_t)-1 ? path->owner_group : path->group;
 
-    if ((owner != (uid_t)-1 || group != NO_GROUP) && fchown(fd, owner, group) != 0)
+    if ((owner != (uid_t)-1 || group != HF__NO_GROUP) && fchown(fd, owner, group) != 0)
         return -1;
     return fchmod(fd, mode);
 }
