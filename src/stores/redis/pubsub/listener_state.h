@@ -31,8 +31,8 @@ typedef struct hf__listener {
     atomic_bool             wake_pending; /* ends the current or the next doze() */
 
     /* These can be read without the mutex. */
-    _Atomic int64_t seen;
     atomic_bool     unavailable;
+    _Atomic int64_t seen;
 
     hf__connection *opening; /* a connection that the event loop is opening */
 
@@ -40,12 +40,12 @@ typedef struct hf__listener {
     hf__subscriptions subs;
     hf__pending_queue queue;
     hf__connection   *conn; /* the open connection, or NULL */
-    bool              reading;
     int64_t           opened_us;
     int64_t           last_reply_us;
     int64_t           unsubscribed_us; /* since when waiters have lacked a working connection, or 0 */
-    bool              was_confirmed;   /* this connection has confirmed a subscription */
-    bool              server_moved;    /* the connection, open or not, must be dropped */
+    bool              reading;
+    bool              was_confirmed; /* this connection has confirmed a subscription */
+    bool              server_moved;  /* the connection, open or not, must be dropped */
     hf__reconnect     reconnect;
     int64_t           subscribe_us; /* no SUBSCRIBE before this time after a denial, or 0 */
     int64_t           loop_due_us;  /* the event loop's next scheduled step */
