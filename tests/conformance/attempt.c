@@ -19,28 +19,37 @@ static void idle_name_is_granted(suite_state *s)
     assert_true(holds_claim(s->b, &one, true));
 }
 
-/* A majority store does not wait for a slow server, whose later vote may raise the fence. */
-static void must_find_grant(suite_state *s, hf_claim *claim, hf_verdict *earlier)
+/* Returns false if the fence has risen, although the earlier attempt had all votes. */
+static bool must_find_grant(suite_state *s, hf_claim *claim, hf_verdict *earlier)
 {
     hf_verdict v = attempt(s->a, claim, true);
+    bool       is_stable = v.fence == earlier->fence || earlier->votes != s->spec->voters;
 
     assert_int_equal(v.answer, HF_GRANTED);
-    if (earlier->votes == s->spec->voters)
-        assert_int_equal(v.fence, earlier->fence);
     assert_true(v.fence >= earlier->fence);
     *earlier = v;
+    return is_stable;
 }
 
-static void repeat_finds_the_grant(suite_state *s)
+static bool repeats_keep_the_fence(suite_state *s)
 {
     hf_claim   one = claim_first(s->kind, fresh_name());
     hf_verdict v = attempt(s->a, &one, true);
 
     assert_int_equal(v.answer, HF_GRANTED);
-    must_find_grant(s, &one, &v);
+    bool is_stable = must_find_grant(s, &one, &v);
     one.mark = 0; /* as after a lost reply */
-    must_find_grant(s, &one, &v);
+    is_stable &= must_find_grant(s, &one, &v);
     assert_holds(s->b, one.name, 1, 0);
+    return is_stable;
+}
+
+/* A majority store does not wait for a slow server, whose vote may raise the next attempt's fence. That vote is even
+ * counted if it arrives while the fence is written back. So such a store gets three tries. */
+static void repeat_finds_the_grant(suite_state *s)
+{
+    for (int tries = 1; !repeats_keep_the_fence(s); tries++)
+        assert_true(s->spec->voters > 0 && tries < 3);
 }
 
 static void repeat_finds_the_queue_entry(suite_state *s)
