@@ -27,7 +27,8 @@ class Trial(contextlib.ExitStack):
     def __init__(self, argv, url, lease, agent):
         super().__init__()
         self.argv, self.lease, self.command = argv, lease, str(agent)
-        self.folder = Path(self.enter_context(tempfile.TemporaryDirectory()))
+        # A rival that enters just as it is killed may write the log once more, before its guardian ends the script.
+        self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(ignore_cleanup_errors=True)))
         self.url = url or f"sqlite://{self.folder}/locks.db"  # a stopped agent may block its whole file
         self.name, self.log = self.folder.name, self.folder / "log"
         self.log.touch()
