@@ -519,6 +519,18 @@ static const char *sleeping_session(void)
                            : "SELECT COALESCE(MAX(id),0) FROM information_schema.processlist WHERE state='User sleep'";
 }
 
+static void await_pool_waiter(hf__pool *pool)
+{
+    bool found = false;
+
+    for (int64_t until_ms = now_ms() + PATIENCE_MS; !found; sleep_ms(2)) {
+        assert_true(now_ms() < until_ms);
+        pthread_mutex_lock(&pool->mutex);
+        found = pool->waiters != NULL;
+        pthread_mutex_unlock(&pool->mutex);
+    }
+}
+
 static int conns_of_attempts(hf__pool *pool)
 {
     int count = 0;
@@ -530,13 +542,65 @@ static int conns_of_attempts(hf__pool *pool)
     return count;
 }
 
+/* Locks rows until end_sleep(). */
+static pid_t sleep_after(const char *statements)
+{
+    char  sql[300];
+    pid_t pid;
+
+    snprintf(sql, sizeof sql, "SET SESSION %s; BEGIN; %s; SELECT %s(200); COMMIT",
+             server.postgres ? "jit=off" : "TRANSACTION ISOLATION LEVEL READ COMMITTED", statements,
+             server.postgres ? "pg_sleep" : "SLEEP");
+    pid = dbserver_sql_start(&server, sql);
+    db_await(sleeping_session(), 1, INT_MAX);
+    return pid;
+}
+
+static void end_sleep(pid_t pid)
+{
+    char sql[64];
+
+    snprintf(sql, sizeof sql, server.postgres ? "SELECT pg_cancel_backend(%d)" : "KILL QUERY %d",
+             atoi(db_query(sleeping_session())));
+    db_do(sql);
+    waitpid(pid, NULL, 0);
+}
+
+/* The rows are locked as by a renewal. The test takes the connection back between the two groups. */
+static void skipped_releases_share_another_commit(void **state)
+{
+    party p;
+    pid_t pid;
+
+    (void)state;
+    open_party(&p, 1);
+    make_mutexes(&p, "renewed");
+    acquire_together(&p, 0);
+    expect(&p, 0, CALLS, HF_OK);
+    pid = sleep_after("UPDATE holdfast_claim SET pid=1 WHERE name LIKE 'renewed/%'");
+    take_conns(&p);
+    for (int i = 0; i < CALLS; i++)
+        start_release(&p.calls[i]);
+    await_queued(&p, CALLS);
+    await_pool_waiter(&p.db->pool);
+    hf__pool_return(&p.db->pool, p.conns[0]);
+    p.conns[0] = hf__pool_take(&p.db->pool, (hf__pool_wish){.urgent = true}, now_us() + PATIENCE_MS * 1000);
+    assert_non_null(p.conns[0]);
+    end_sleep(pid);
+    int64_t before = pieces_sent();
+    return_conns(&p, CALLS);
+    expect(&p, 0, CALLS, HF_OK);
+    must_have_shared(before, 1);
+    await_no_claims();
+    close_party(&p);
+}
+
 /* Another program locks all rows of one name. More attempts want that name than there are connections. */
 static void a_blocked_name_holds_up_no_other(void **state)
 {
     enum { BLOCKED = 7, HELD = BLOCKED - 1 };
     static acquirer threads[HELD];
     party           p;
-    char            sql[300];
     pid_t           pid;
     int             others;
 
@@ -548,13 +612,8 @@ static void a_blocked_name_holds_up_no_other(void **state)
         p.calls[i].lock = must_reader(p.client, "blocked", HF_OPTIONS(.owner = HF_OWNER_HANDLE));
     }
     must_acquire(p.calls[HELD].lock, 0);
-    snprintf(sql, sizeof sql,
-             "SET SESSION %s; BEGIN; UPDATE holdfast_lock SET tail=tail+1 WHERE name='blocked';"
-             " UPDATE holdfast_claim SET pid=1 WHERE name='blocked'; SELECT %s(200); COMMIT",
-             server.postgres ? "jit=off" : "TRANSACTION ISOLATION LEVEL READ COMMITTED",
-             server.postgres ? "pg_sleep" : "SLEEP");
-    pid = dbserver_sql_start(&server, sql);
-    db_await(sleeping_session(), 1, INT_MAX);
+    pid = sleep_after("UPDATE holdfast_lock SET tail=tail+1 WHERE name='blocked';"
+                      " UPDATE holdfast_claim SET pid=1 WHERE name='blocked'");
     take_conns(&p);
     for (int i = 0; i < HELD; i++)
         acquirer_start(&threads[i], p.calls[i].lock, 0, 0);
@@ -574,10 +633,7 @@ static void a_blocked_name_holds_up_no_other(void **state)
         must_acquire(p.calls[i].lock, 0);
     }
     must_hold(observer, "blocked", 1, 0);
-    snprintf(sql, sizeof sql, server.postgres ? "SELECT pg_cancel_backend(%d)" : "KILL QUERY %d",
-             atoi(db_query(sleeping_session())));
-    db_do(sql);
-    waitpid(pid, NULL, 0);
+    end_sleep(pid);
     for (int i = 0; i < HELD; i++) {
         acquirer_join(&threads[i]);
         assert_status_err(HF_OK, threads[i].status, &threads[i].err);
@@ -916,6 +972,7 @@ static int run_cases(void)
         cmocka_unit_test(a_shared_release_wakes_the_waiters),
         cmocka_unit_test(duplicates_that_waited_leave_together),
         cmocka_unit_test(a_claim_that_was_broken_is_reported_as_lost),
+        cmocka_unit_test(skipped_releases_share_another_commit),
         cmocka_unit_test(a_blocked_name_holds_up_no_other),
         cmocka_unit_test(a_failing_member_fails_alone),
         cmocka_unit_test(a_failed_transaction_does_not_wait_for_its_client),

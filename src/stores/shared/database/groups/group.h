@@ -3,7 +3,7 @@
  * A group: requests of one kind that share one round trip and one transaction. Its statements work on sets.
  *
  * The transaction skips each row that another transaction has locked. A member that the reply does not settle repeats
- * its request alone afterwards (contract 1). So a group handles only the common cases, and waits for no name.
+ * its request afterwards (contract 1), in the end alone. So a group handles only common cases, and waits for no name.
  */
 #ifndef HF_STORES_DATABASE_GROUP_H
 #define HF_STORES_DATABASE_GROUP_H

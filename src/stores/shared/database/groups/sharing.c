@@ -31,6 +31,7 @@ typedef struct hf__db_member {
     int64_t               queued_us;
     pthread_cond_t       *wake; /* of the caller of drive(); NULL: there is none */
     member_state          state;
+    bool                  was_skipped; /* by a group */
 } member;
 
 /* ---- The queues; the caller holds the mutex ---------------------------------------------------------------------- */
@@ -127,6 +128,25 @@ static void take_group(hf__db_group *group, member **members)
         group->requests[group->count++] = m->request;
     }
     sharing->sent += group->count;
+}
+
+/* A renewal locks many rows for a moment, and a group skips them. Far from the server, so many releases could not all
+ * run alone in time. So each gets a second group, unless the first may have deleted its row. */
+static hf__members requeue_skipped(const hf__db_group *group, member **members)
+{
+    hf__db_sharing *sharing = &group->db->sharing;
+    hf__members     requeued = 0;
+
+    for (size_t i = 0; i < group->count && !sharing->closing; i++) {
+        member *m = members[i];
+        if ((group->settled & hf__member(i)) || m->was_skipped || m->request->verb != HF_VERB_RELEASE ||
+            m->request->verdict.found)
+            continue;
+        m->was_skipped = true;
+        enqueue(sharing, m);
+        requeued |= hf__member(i);
+    }
+    return requeued;
 }
 
 /* ---- Handing members back ---------------------------------------------------------------------------------------- */
@@ -276,6 +296,7 @@ static void send_next(hf__db_sender *sender)
     hf__db_sharing *sharing = &db->sharing;
     hf__db_group    group = {.db = db};
     member         *members[HF__GROUP_MAX];
+    hf__members     requeued;
     int             number = (int)(sender - sharing->senders);
 
     if (hf__db_checkout_urgent(db, number, hf__db_deadline(db), &group.conn, &group.batch, NULL) != HF_OK)
@@ -299,10 +320,12 @@ static void send_next(hf__db_sender *sender)
     run_group(&group);
     pthread_mutex_lock(&sharing->mutex);
     pass_on_unlocks(&group);
+    requeued = requeue_skipped(&group, members);
     pthread_mutex_unlock(&sharing->mutex);
     hf__db_checkin(db, group.conn, &group.batch);
     for (size_t i = 0; i < group.count; i++)
-        hand_back(db, members[i], group.settled & hf__member(i) ? SETTLED : ALONE);
+        if (!(requeued & hf__member(i)))
+            hand_back(db, members[i], group.settled & hf__member(i) ? SETTLED : ALONE);
     pthread_mutex_lock(&sharing->mutex);
     sharing->sent -= group.count;
     pthread_mutex_unlock(&sharing->mutex);
