@@ -382,3 +382,15 @@ async def test_only_a_later_exception_explains_a_missing_commit(bank, way, name,
                 if fails:
                     raise KeyError from None
     assert ("without a commit" in caplog.text) != fails and type(db) is kind
+
+
+@through("psycopg-plain")
+@in_loop
+async def test_a_replay_keeps_the_prepared_statements(bank, way, name):
+    async with opened(bank, way) as db:
+        for _ in range(2):
+            async with holdfast.once_in(db, name) as job:
+                if not job.done:
+                    await db.execute("SELECT 'mine'", prepare=True)
+        cursor = await db.execute("SELECT statement FROM pg_prepared_statements")
+        assert await cursor.fetchall() == [("SELECT 'mine'",)]

@@ -340,3 +340,23 @@ def test_an_earlier_exception_does_not_hide_the_warning(bank, name, caplog):
         holdfast.once_in(bank.db, name)(bank.deposit)()
         bank.close()
     assert "without a commit" in caplog.text
+
+
+@pytest.mark.parametrize("nested", [False, True])
+@only("psycopg-plain", "psycopg-autocommit")
+def test_a_replay_keeps_the_prepared_statements(bank, name, nested):
+    with holdfast.once_in(bank.db, name):
+        bank.db.execute("SELECT 'mine'", prepare=True)
+    with bank.begun() if nested else nullcontext(), holdfast.once_in(bank.db, name) as job:
+        assert job.done
+    assert bank.value("SELECT count(*) FROM pg_prepared_statements WHERE statement = 'SELECT ''mine'''") == 1
+
+
+@only("psycopg-plain")
+def test_a_statement_that_a_replay_prepares_ends_with_its_table(bank, name):
+    with holdfast.once_in(bank.db, name):
+        pass
+    for kind in "integer", "text":
+        with holdfast.once_in(bank.db, name):
+            bank.run(f"CREATE TEMPORARY TABLE scratch (a {kind})")
+            assert bank.db.execute("SELECT a FROM scratch", prepare=True).fetchall() == []

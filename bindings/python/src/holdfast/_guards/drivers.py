@@ -8,11 +8,12 @@ import re
 import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from itertools import count
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from .._errors import SerializationFailure, TransactionError
+from .prepared import keeping_prepared
 from .refusals import ROLLED_BACK, is_conflict
 from .uncommitted import Ends, Work, expect_commit
 
@@ -101,6 +102,10 @@ class Database(ABC):
     def commit_last(self, name: str) -> None:
         """If the transaction spans several connections, let that of this job's mark commit after the others."""
         return
+
+    def begin_replay(self) -> AbstractContextManager[None]:
+        """Note that the block's job is done already. Return the context for its rollback."""
+        return nullcontext()
 
     def note_objects(self) -> None:
         """Note what is loaded, before a rollback expires it."""
@@ -415,6 +420,9 @@ class PsycopgState(PostgreSQLState):
 
     def takes_scripts(self) -> bool:
         return self.connection.prepare_threshold != 0 and not self.connection.pgconn.pipeline_status
+
+    def begin_replay(self) -> AbstractContextManager[None]:
+        return keeping_prepared(self.connection)
 
     def _refuse_pipeline(self) -> None:
         if self.connection.pgconn.pipeline_status:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence
+from contextlib import AbstractContextManager
 from typing import Any, Generic, TypeVar
 from weakref import ref
 
@@ -96,6 +97,12 @@ class _OfJob(_Scope[Job]):
     _job: Job
     _mark: Mark
     _begun_ms: int
+    _around_rollback: AbstractContextManager[None]
+
+    def _note_start(self) -> None:
+        self._begun_ms = now_ms()
+        if self._job.done:
+            self._around_rollback = self._flow.database.begin_replay()
 
     async def _close(self) -> None:
         """The row's time counts from its insertion, until "complete" restarts it."""
@@ -119,7 +126,8 @@ class _OfJob(_Scope[Job]):
         flow = self._flow
         if flow.awaited:
             flow.database.note_objects()
-        await flow.end(Discard())
+        with self._around_rollback:
+            await flow.end(Discard())
         if flow.awaited:
             await flow.call(flow.database.restore_objects)
 
@@ -134,7 +142,7 @@ class OnceInStore(_OfJob[Job]):
         self._flow.start(self._job)
         while not await self._begin():
             await self._flow.find_row(self._job, self._mark)  # or it has just expired
-        self._begun_ms = now_ms()
+        self._note_start()
         await self._flow.load(expire=True)
         return self._job
 
@@ -177,7 +185,7 @@ class OnceInDatabase(_OfJob[Job]):
         if flow.awaited and not self._is_nested:
             flow.database.note_objects()  # the opening may have to start over
         await (flow.begin_nested if self._is_nested else flow.begin)(flow.mark, self._job, self._mark, self._any_run)
-        self._begun_ms = now_ms()
+        self._note_start()
         if flow.objects:
             await flow.load(expire=False)
         return self._job
