@@ -31,3 +31,8 @@ int hf__weekday(int64_t day)
 {
     return (int)((day % 7 + 11) % 7);
 }
+
+int64_t hf__utc_seconds(hf__date date, int hour, int minute, int second)
+{
+    return (hf__first_day(date.year, date.month) + date.day - 1) * HF_DAY_S + (hour * 60 + minute) * 60 + second;
+}

@@ -22,4 +22,7 @@ int64_t  hf__first_day(int year, int month);
 hf__date hf__date_of(int64_t day);
 int      hf__weekday(int64_t day); /* 0 is Sunday */
 
+/* The seconds since 1970 of a time in UTC. */
+int64_t hf__utc_seconds(hf__date date, int hour, int minute, int second);
+
 #endif

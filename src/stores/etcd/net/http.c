@@ -4,7 +4,6 @@
 
 #include <poll.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "base/time/clock.h"
 #include "base/time/date.h"
@@ -19,16 +18,17 @@ static int64_t parse(const char *headers)
 {
     static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
     const char       *line = strcasestr(headers, "\r\nDate:"), *found;
-    struct tm         tm = {0};
+    hf__date          date;
+    int               hour, minute, second;
     char              month[4];
 
-    if (line == NULL || sscanf(line, "%*s %*s %2d %3s %4d %2d:%2d:%2d", &tm.tm_mday, month, &tm.tm_year, &tm.tm_hour,
-                               &tm.tm_min, &tm.tm_sec) != 6)
+    if (line == NULL ||
+        sscanf(line, "%*s %*s %2d %3s %4d %2d:%2d:%2d", &date.day, month, &date.year, &hour, &minute, &second) != 6)
         return 0;
-    if ((found = strstr(months, month)) == NULL || tm.tm_year <= 1970)
+    if ((found = strstr(months, month)) == NULL || date.year <= 1970)
         return 0;
-    int64_t day = hf__first_day(tm.tm_year, (int)(found - months) / 3 + 1) + tm.tm_mday - 1;
-    return ((day * 24 + tm.tm_hour) * 60 + tm.tm_min) * 60 + tm.tm_sec;
+    date.month = (int)(found - months) / 3 + 1;
+    return hf__utc_seconds(date, hour, minute, second);
 }
 
 /* The reply is complete enough when it has `start`, and `end` after that. */

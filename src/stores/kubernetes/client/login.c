@@ -76,16 +76,14 @@ void hf__kube_login_finish(hf__kube_login *login)
 static int64_t expiry_of(const json_t *issued)
 {
     const char *text = hf__kube_text(issued, "expirationTimestamp");
-    unsigned    year, month, day, hour, minute, second;
+    int         year, month, day, hour, minute, second;
     int64_t     left_us;
 
     if (text == NULL || strchr(text, 'Z') == NULL ||
-        sscanf(text, "%4u-%2u-%2uT%2u:%2u:%2u", &year, &month, &day, &hour, &minute, &second) != 6 || year < 1970 ||
-        year > 9999 || month < 1 || month > 12 || (day | hour | minute | second) > 127)
+        sscanf(text, "%4d-%2d-%2dT%2d:%2d:%2d", &year, &month, &day, &hour, &minute, &second) != 6 || year < 1970 ||
+        month < 1 || month > 12 || (day | hour | minute | second) < 0)
         return HF_NEVER_US;
-    left_us = ((hf__first_day((int)year, (int)month) + day - 1) * HF_DAY_S + hour * 3600 + minute * 60 + second) *
-                  HF_US_PER_S -
-              hf__wall_us();
+    left_us = hf__utc_seconds((hf__date){year, month, day}, hour, minute, second) * HF_US_PER_S - hf__wall_us();
     return left_us > 0 ? hf__now_us() + left_us : HF_NEVER_US;
 }
 

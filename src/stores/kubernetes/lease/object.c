@@ -86,7 +86,7 @@ static int64_t parse_time(const char *text)
     if (sscanf(text, "%4d-%2d-%2dT%2d:%2d:%2d", &year, &month, &day, &hour, &minute, &second) != 6 || year <= 1970 ||
         month < 1 || month > 12)
         return 0;
-    return (hf__first_day(year, month) + day - 1) * HF_DAY_S + (hour * 60 + minute) * 60 + second;
+    return hf__utc_seconds((hf__date){year, month, day}, hour, minute, second);
 }
 
 /* The server insists on six decimals. */
