@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * One transaction deletes the members' claims, and writes the marks of completions. The same round trip then notifies
- * the waiters. A claim that has expired, is missing or is locked is left to release.c.
+ * the waiters. A claim that has expired, is missing or is locked is left to a later request.
  */
 #include "stores/shared/database/groups/group_release.h"
 
@@ -101,5 +101,7 @@ void hf__group_release(hf__db_group *group)
         group->requests[i]->verdict.found = deleted || reply.in_doubt;
         if (complete && deleted)
             settle_deleted(group, i);
+        else if (complete && !reply.in_doubt)
+            group->skipped |= hf__member(i);
     }
 }

@@ -130,25 +130,6 @@ static void take_group(hf__db_group *group, member **members)
     sharing->sent += group->count;
 }
 
-/* A renewal locks many rows for a moment, and a group skips them. Far from the server, so many releases could not all
- * run alone in time. So each gets a second group, unless the first may have deleted its row. */
-static hf__members requeue_skipped(const hf__db_group *group, member **members)
-{
-    hf__db_sharing *sharing = &group->db->sharing;
-    hf__members     requeued = 0;
-
-    for (size_t i = 0; i < group->count && !sharing->closing; i++) {
-        member *m = members[i];
-        if ((group->settled & hf__member(i)) || m->was_skipped || m->request->verb != HF_VERB_RELEASE ||
-            m->request->verdict.found)
-            continue;
-        m->was_skipped = true;
-        enqueue(sharing, m);
-        requeued |= hf__member(i);
-    }
-    return requeued;
-}
-
 /* ---- Handing members back ---------------------------------------------------------------------------------------- */
 
 /* The caller does not hold the mutex. */
@@ -231,6 +212,35 @@ static void *sender_run(void *arg);
 static bool start_sender(hf__db_sender *sender)
 {
     return keep_running(&sender->thread, sender_run, sender, "hf-db-sender");
+}
+
+/* Returns whether all threads run. The caller holds the mutex. */
+static bool start_threads(hf__db *db)
+{
+    hf__db_sharing *sharing = &db->sharing;
+    bool            running = keep_running(&sharing->timeouts, timeouts_run, db, "hf-timeouts");
+
+    for (int i = 0; running && i < db->pool.size; i++)
+        running = start_sender(&sharing->senders[i]);
+    return running;
+}
+
+/* A renewal locks many rows for a moment. Far from the server, the releases that a group has skipped for that could
+ * not all run alone in time. So each gets one more group. The caller holds the mutex. */
+static hf__members requeue_skipped(const hf__db_group *group, member **members)
+{
+    hf__members requeued = 0;
+
+    if (group->skipped == 0 || group->db->sharing.closing || !start_threads(group->db))
+        return 0;
+    for (size_t i = 0; i < group->count; i++) {
+        if (!(group->skipped & hf__member(i)) || members[i]->was_skipped)
+            continue;
+        members[i]->was_skipped = true;
+        enqueue(&group->db->sharing, members[i]);
+        requeued |= hf__member(i);
+    }
+    return requeued;
 }
 
 /* Only the connection that holds a named lock can release it. The caller holds the mutex. */
@@ -359,17 +369,6 @@ static void *sender_run(void *arg)
     sender->thread.running = false;
     pthread_mutex_unlock(&sharing->mutex);
     return NULL;
-}
-
-/* Returns whether all threads run. The caller holds the mutex. */
-static bool start_threads(hf__db *db)
-{
-    hf__db_sharing *sharing = &db->sharing;
-    bool            running = keep_running(&sharing->timeouts, timeouts_run, db, "hf-timeouts");
-
-    for (int i = 0; running && i < db->pool.size; i++)
-        running = start_sender(&sharing->senders[i]);
-    return running;
 }
 
 /* ---- For the store ----------------------------------------------------------------------------------------------- */
