@@ -10,6 +10,7 @@ from datetime import date, datetime, time, timezone
 from decimal import Decimal
 from functools import partial
 
+import psycopg
 import pytest
 import sqlalchemy.orm
 from django.utils.datastructures import MultiValueDict
@@ -360,3 +361,12 @@ def test_a_statement_that_a_replay_prepares_ends_with_its_table(bank, name):
         with holdfast.once_in(bank.db, name):
             bank.run(f"CREATE TEMPORARY TABLE scratch (a {kind})")
             assert bank.db.execute("SELECT a FROM scratch", prepare=True).fetchall() == []
+
+
+@only("psycopg-plain")
+def test_a_replay_in_which_a_statement_fails_drops_them_all(bank, name):
+    with holdfast.once_in(bank.db, name):
+        bank.db.execute("SELECT 'mine'", prepare=True)
+    with holdfast.once_in(bank.db, name), pytest.raises(psycopg.errors.DivisionByZero):
+        bank.run("SELECT 1 / 0")
+    assert bank.value("SELECT count(*) FROM pg_prepared_statements") == 0

@@ -422,7 +422,7 @@ class PsycopgState(PostgreSQLState):
         return self.connection.prepare_threshold != 0 and not self.connection.pgconn.pipeline_status
 
     def begin_replay(self) -> AbstractContextManager[None]:
-        return keeping_prepared(self.connection)
+        return keeping_prepared(self.connection, self.can_commit)
 
     def _refuse_pipeline(self) -> None:
         if self.connection.pgconn.pipeline_status:

@@ -7,21 +7,22 @@ connection that meets duplicates, no statement would stay prepared.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any
 
 
-def keeping_prepared(connection: Any) -> AbstractContextManager[None]:
-    """Call this before the block, and enter it around the rollback. It does nothing if the block prepares any."""
+def keeping_prepared(connection: Any, is_healthy: Callable[[], bool]) -> AbstractContextManager[None]:
+    """Call this before the block, and enter it around the rollback."""
     cache: Any = getattr(connection, "_prepared", None)
-    return _keeping(cache, cache._prepared_idx) if hasattr(cache, "_prepared_idx") else nullcontext()
+    return _keeping(cache, cache._prepared_idx, is_healthy) if hasattr(cache, "_prepared_idx") else nullcontext()
 
 
 @contextmanager
-def _keeping(cache: Any, count_before: int) -> Iterator[None]:
+def _keeping(cache: Any, count_before: int, is_healthy: Callable[[], bool]) -> Iterator[None]:
+    """The statements are dropped as usual if the block has prepared one, or if one may have failed."""
     try:
-        if cache._prepared_idx == count_before:
+        if cache._prepared_idx == count_before and is_healthy():
             cache.clear = lambda: False
         yield
     finally:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, nullcontext
 from typing import Any, Generic, TypeVar
 from weakref import ref
 
@@ -97,7 +97,7 @@ class _OfJob(_Scope[Job]):
     _job: Job
     _mark: Mark
     _begun_ms: int
-    _around_rollback: AbstractContextManager[None]
+    _around_rollback: AbstractContextManager[None] = nullcontext()
 
     def _note_start(self) -> None:
         self._begun_ms = now_ms()
