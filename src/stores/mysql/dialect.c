@@ -322,6 +322,8 @@ static const char *const statements[HF__DB_STATEMENTS] = {
         TRIES " STRAIGHT_JOIN holdfast_claim c FORCE INDEX (PRIMARY) ON c.name=" LOCKED_NAME " AND c.id=v.id"
               " WHERE c.entered_us>0 AND (v.ticket>0 OR"
               " c.ticket=(SELECT l.tail FROM holdfast_lock l WHERE l.name=v.name))" SET_UNCOUNTED),
+    [HF__DB_SET_ENTERED] = "SELECT 1<<v.n FROM " KEYS " STRAIGHT_JOIN holdfast_claim c FORCE INDEX (PRIMARY)"
+                           " ON c.name=v.name AND c.id=v.id WHERE c.entered_us>0",
     [HF__DB_SET_QUEUES] = "SELECT v.n," PLACE "," HOLDER "," NOW " FROM " KEYS
                           " LEFT JOIN holdfast_claim c FORCE INDEX (PRIMARY) ON c.name=v.name ORDER BY v.n,c.ticket",
     [HF__DB_SET_MARKS] = "SELECT v.n," MARK ",result FROM (SELECT n,name AS wanted FROM " KEYS ") v"

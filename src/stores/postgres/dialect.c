@@ -337,6 +337,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_SET_COUNT_TRIES] = SET_WRITE_MARKS(
         TRIES ",LATERAL (SELECT * FROM holdfast_claim WHERE name=v.name AND id=v.id AND " IS_NEW " OFFSET 0) c"
               " WHERE c.entered_us>0" SET_UNCOUNTED),
+    [HF__DB_SET_ENTERED] = "SELECT 0",
     [HF__DB_SET_QUEUES] = "SELECT v.n," PLACE "," HOLDER "," NOW " FROM " KEYS " LEFT JOIN LATERAL"
                           " (SELECT * FROM holdfast_claim WHERE name=v.name OFFSET 0) c ON TRUE ORDER BY v.n,c.ticket",
     [HF__DB_SET_MARKS] = "SELECT v.n,m.* FROM " KEYS ",LATERAL (SELECT " MARK ",result FROM holdfast_mark"

@@ -566,7 +566,22 @@ static void end_sleep(pid_t pid)
     waitpid(pid, NULL, 0);
 }
 
-/* The rows are locked as by a renewal. The test takes the connection back between the two groups. */
+/* The first group of the queued calls meets the locked rows of `sleeper`. The second finds them free. */
+static void must_share_after_a_skip(party *p, pid_t sleeper)
+{
+    await_queued(p, CALLS);
+    await_pool_waiter(&p->db->pool);
+    hf__pool_return(&p->db->pool, p->conns[0]);
+    p->conns[0] = hf__pool_take(&p->db->pool, (hf__pool_wish){.urgent = true}, now_us() + PATIENCE_MS * 1000);
+    assert_non_null(p->conns[0]);
+    end_sleep(sleeper);
+    int64_t before = pieces_sent();
+    return_conns(p, CALLS);
+    expect(p, 0, CALLS, HF_OK);
+    must_have_shared(before, 1);
+}
+
+/* The rows are locked as by a renewal. */
 static void skipped_releases_share_another_commit(void **state)
 {
     party p;
@@ -581,17 +596,28 @@ static void skipped_releases_share_another_commit(void **state)
     take_conns(&p);
     for (int i = 0; i < CALLS; i++)
         start_release(&p.calls[i]);
-    await_queued(&p, CALLS);
-    await_pool_waiter(&p.db->pool);
-    hf__pool_return(&p.db->pool, p.conns[0]);
-    p.conns[0] = hf__pool_take(&p.db->pool, (hf__pool_wish){.urgent = true}, now_us() + PATIENCE_MS * 1000);
-    assert_non_null(p.conns[0]);
-    end_sleep(pid);
-    int64_t before = pieces_sent();
-    return_conns(&p, CALLS);
-    expect(&p, 0, CALLS, HF_OK);
-    must_have_shared(before, 1);
+    must_share_after_a_skip(&p, pid);
     await_no_claims();
+    close_party(&p);
+}
+
+/* The name's row is locked as by another group. No permit needs a request of its own, though each has a successor. */
+static void skipped_claims_share_another_commit(void **state)
+{
+    party p;
+    pid_t pid;
+
+    (void)state;
+    open_party(&p, 1);
+    for (int i = 0; i < CALLS; i++)
+        p.calls[i].lock = must_semaphore(p.client, "wanted", CALLS, HF_OPTIONS(.owner = HF_OWNER_HANDLE));
+    must_acquire(p.calls[0].lock, 0);
+    must_release(p.calls[0].lock);
+    pid = sleep_after("UPDATE holdfast_lock SET tail=tail+1 WHERE name='wanted'");
+    take_conns(&p);
+    for (int i = 0; i < CALLS; i++)
+        start_acquire(&p.calls[i], 0);
+    must_share_after_a_skip(&p, pid);
     close_party(&p);
 }
 
@@ -973,6 +999,7 @@ static int run_cases(void)
         cmocka_unit_test(duplicates_that_waited_leave_together),
         cmocka_unit_test(a_claim_that_was_broken_is_reported_as_lost),
         cmocka_unit_test(skipped_releases_share_another_commit),
+        cmocka_unit_test(skipped_claims_share_another_commit),
         cmocka_unit_test(a_blocked_name_holds_up_no_other),
         cmocka_unit_test(a_failing_member_fails_alone),
         cmocka_unit_test(a_failed_transaction_does_not_wait_for_its_client),

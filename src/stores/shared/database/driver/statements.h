@@ -91,6 +91,7 @@ enum hf__db_statement {
     HF__DB_SET_RENEW, /* [key]: extends the live claims */
     HF__DB_SET_ENTER, /* [key] -> members */
     HF__DB_SET_COUNT_TRIES, /* [try]: directly after SET_JOIN or SET_ENTER, for the claims that it has entered */
+    HF__DB_SET_ENTERED,     /* [key] -> members whose claims have entered; only where there is no NOTIFY */
     HF__DB_SET_QUEUES,      /* [key] -> n, and the columns of QUEUE */
     HF__DB_SET_MARKS,       /* [key] -> n, and the columns of MARK */
     HF__DB_SET_DELETE,      /* [key] -> members */

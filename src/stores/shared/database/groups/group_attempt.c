@@ -29,6 +29,7 @@ typedef struct group_reply {
     size_t          count;
     int64_t         started_us; /* the server's clock before the transaction */
     hf__members     entered;
+    hf__members     namesakes[HF__GROUP_MAX]; /* of each member: the later ones with its name */
     hf__members     marked; /* a mark refuses them, and their claims are still queued */
     hf__db_sighting seen[];
 } group_reply;
@@ -124,12 +125,19 @@ static bool same_name(const hf_claim *a, const hf_claim *b)
     return a->name_len == b->name_len && memcmp(a->name, b->name, a->name_len) == 0;
 }
 
+static hf__members later_namesakes(const hf__db_group *group, size_t index)
+{
+    hf__members members = 0;
+
+    for (size_t later = index + 1; later < group->count; later++)
+        members |= same_name(group->requests[index]->claim, group->requests[later]->claim) ? hf__member(later) : 0;
+    return members;
+}
+
 static hf__members first_of_each_name(const hf__db_group *group, hf__members members)
 {
     for (size_t i = 0; i < group->count; i++)
-        for (size_t later = i + 1; (members & hf__member(i)) && later < group->count; later++)
-            if (same_name(group->requests[i]->claim, group->requests[later]->claim))
-                members &= ~hf__member(later);
+        members &= members & hf__member(i) ? ~later_namesakes(group, i) : members;
     return members;
 }
 
@@ -152,6 +160,7 @@ static void add_joins(hf__db_group *group, hf__members members)
 static void add_statements(hf__db_group *group)
 {
     hf__members all = hf__group_all(group), joining = new_claims(group), queued = all & ~joining;
+    hf__members may_be_awaited = group->db->has_notify ? 0 : joining & claims_for_permits(group);
 
     hf__batch_add(&group->batch, HF__DB_BEGIN_GROUP, NULL, 0);
     add_joins(group, joining);
@@ -161,11 +170,21 @@ static void add_statements(hf__db_group *group)
     if (has_once(group))
         hf__batch_add(&group->batch, HF__DB_PROVE_RIGHTS, NULL, 0);
     hf__batch_add(&group->batch, HF__DB_COMMIT_GROUP, NULL, 0);
-    hf__group_add(group, HF__DB_SET_QUEUES, all, hf__group_key_row);
+    hf__group_add(group, HF__DB_SET_ENTERED, may_be_awaited, hf__group_key_row);
+    hf__group_add(group, HF__DB_SET_QUEUES, first_of_each_name(group, all), hf__group_key_row);
     hf__group_add(group, HF__DB_SET_MARKS, has_once(group) ? all : 0, hf__group_key_row);
 }
 
 /* ---- The reply --------------------------------------------------------------------------------------------------- */
+
+/* The server sends the queue of a name once, for its first member. */
+static void on_queue_row(group_reply *read, size_t first, const hf__sql_value *columns, int count)
+{
+    hf__db_queue_row(&read->seen[first].q, columns, count);
+    for (size_t i = first + 1; i < read->count && read->namesakes[first] >= hf__member(i); i++)
+        if (read->namesakes[first] & hf__member(i))
+            hf__db_queue_row(&read->seen[i].q, columns, count);
+}
 
 static bool on_row(void *arg, const hf__sql_value *columns, int count)
 {
@@ -177,7 +196,7 @@ static bool on_row(void *arg, const hf__sql_value *columns, int count)
     } else if (count == HF__DB_BEGIN_GROUP_COLUMNS) {
         read->started_us = hf__sql_time_read(&columns[0]);
     } else if (first < read->count) {
-        hf__db_queue_row(&read->seen[first].q, columns + 1, count - 1);
+        on_queue_row(read, first, columns + 1, count - 1);
         hf__sql_mark_row(&read->seen[first].mark, columns + 1, count - 1);
     }
     return true;
@@ -202,6 +221,8 @@ static void settle_member(hf__db_group *group, size_t index, group_reply *read)
         hf__group_settle(group, index, group->requests[index]->status);
     else if (progress == HF__DB_ATTEMPT_MARKED)
         read->marked |= hf__member(index);
+    else if (progress == HF__DB_ATTEMPT_SKIPPED)
+        group->skipped |= hf__member(index);
 }
 
 /* ---- Claims that a mark refuses ---------------------------------------------------------------------------------- */
@@ -269,8 +290,10 @@ void hf__group_attempt(hf__db_group *group)
     if (read == NULL)
         return;
     read->count = group->count;
-    for (size_t i = 0; i < group->count; i++)
+    for (size_t i = 0; i < group->count; i++) {
         read->seen[i].q.id = &group->requests[i]->claim->id;
+        read->namesakes[i] = later_namesakes(group, i);
+    }
     add_statements(group);
     complete = hf__group_round_trip(group, &reply);
     if (complete)

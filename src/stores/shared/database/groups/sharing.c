@@ -17,6 +17,7 @@
 #include "stores/shared/database/groups/group_release.h"
 
 #define IDLE_MS 50 /* after this time without work, a thread ends */
+#define REQUEUES_MAX 3
 
 /* Both divide the server timeout. */
 #define SPREAD_DIVISOR 8  /* the deadlines within a group differ by this much at most */
@@ -31,7 +32,7 @@ typedef struct hf__db_member {
     int64_t               queued_us;
     pthread_cond_t       *wake; /* of the caller of drive(); NULL: there is none */
     member_state          state;
-    bool                  was_skipped; /* by a group */
+    int                   skips; /* the groups that have skipped it */
 } member;
 
 /* ---- The queues; the caller holds the mutex ---------------------------------------------------------------------- */
@@ -225,8 +226,8 @@ static bool start_threads(hf__db *db)
     return running;
 }
 
-/* A renewal locks many rows for a moment. Far from the server, the releases that a group has skipped for that could
- * not all run alone in time. So each gets one more group. The caller holds the mutex. */
+/* A renewal locks many rows for a moment, and another group the row of a name that both want. Far from the server, the
+ * members that were skipped for that could not all run alone in time. The caller holds the mutex. */
 static hf__members requeue_skipped(const hf__db_group *group, member **members)
 {
     hf__members requeued = 0;
@@ -234,9 +235,8 @@ static hf__members requeue_skipped(const hf__db_group *group, member **members)
     if (group->skipped == 0 || group->db->sharing.closing || !start_threads(group->db))
         return 0;
     for (size_t i = 0; i < group->count; i++) {
-        if (!(group->skipped & hf__member(i)) || members[i]->was_skipped)
+        if (!(group->skipped & hf__member(i)) || ++members[i]->skips > REQUEUES_MAX)
             continue;
-        members[i]->was_skipped = true;
         enqueue(&group->db->sharing, members[i]);
         requeued |= hf__member(i);
     }

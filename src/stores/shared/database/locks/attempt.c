@@ -46,6 +46,7 @@ typedef struct attempt_state {
     hf__sql_mark mark; /* of the name, if the claim has `once` */
     int          rounds;
     bool         fresh;      /* the claim joined in this call */
+    bool         entered;    /* it is known to have been granted as it joined */
     bool         idle;       /* the join drew no ticket, and the queue is empty */
     bool         woken;      /* a notification caused this attempt */
     bool         missed;     /* the predecessor left after the queue was read */
@@ -436,7 +437,9 @@ static bool may_be_awaited(const attempt_state *op, const hf__place *place)
 {
     const hf__queue *queue = &op->q.queue;
 
-    return op->claim->kind == HF_KIND_SEMAPHORE && !op->db->has_notify && place + 1 < queue->places + queue->count;
+    if (op->claim->kind != HF_KIND_SEMAPHORE || op->db->has_notify || op->entered)
+        return false;
+    return place + 1 < queue->places + queue->count;
 }
 
 static next_step decide_present(attempt_state *op, hf__place *place)
@@ -683,12 +686,13 @@ static next_step decide_seen(attempt_state *op, const hf__db_sighting *seen)
 
     if (!seen->complete || (op->claim->mark != 0 && (has_lost_its_place(op) || place == NULL)))
         return JOIN_AGAIN;
-    if (seen->entered && !hf__mark_must_count(op->mark.found, op->claim)) {
+    if (seen->entered && op->claim->mark != 0 && !hf__mark_must_count(op->mark.found, op->claim)) {
         grant_entered(op);
         return DONE;
     }
     op->fresh = op->claim->mark == 0 && place != NULL &&
                 place->expires_us >= hf__after_ms(seen->started_us, op->claim->lease_ms);
+    op->entered = seen->entered;
     return decide(op);
 }
 
@@ -705,11 +709,12 @@ hf__db_progress hf__db_attempt_settle(hf__db *db, hf_request *request, const hf_
                         .wake_count = seen->wake_count};
     next_step     step = decide_seen(&op, seen);
     bool          marked = step == DONE && is_marked(&op);
+    bool          skipped = step == JOIN_AGAIN && seen->complete && claim->mark == 0;
 
     fail_if_in_doubt(&op);
     if (op.status == HF_OK && (step != DONE || (marked && claim->mark != 0))) {
         request->verdict = (hf_verdict){.answer = HF_REFUSED};
-        return marked ? HF__DB_ATTEMPT_MARKED : HF__DB_ATTEMPT_OPEN;
+        return marked ? HF__DB_ATTEMPT_MARKED : skipped ? HF__DB_ATTEMPT_SKIPPED : HF__DB_ATTEMPT_OPEN;
     }
     if (op.status == HF_OK && marked)
         op.status = answer_marked(&op);

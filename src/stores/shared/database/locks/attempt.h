@@ -10,7 +10,7 @@
 typedef struct hf__db_sighting {
     bool         in_doubt; /* the batch was sent twice */
     bool         complete; /* the batch has succeeded, so the fields below are valid */
-    bool         entered;  /* the claim was queued, and is now granted and renewed */
+    bool         entered;  /* a queued claim is now granted and renewed; a new one was granted as it joined */
     hf__db_queue q;
     hf__sql_mark mark;
     int64_t      started_us; /* the server's clock before the batch */
@@ -23,6 +23,7 @@ int hf__db_attempt(hf__db *db, hf_request *request);
 typedef enum hf__db_progress {
     HF__DB_ATTEMPT_SETTLED, /* its status is set */
     HF__DB_ATTEMPT_OPEN,    /* hf__db_attempt() must continue it */
+    HF__DB_ATTEMPT_SKIPPED, /* open too; its claim has surely not joined, so another group may take it */
     HF__DB_ATTEMPT_MARKED,  /* open too, but the mark that was seen answers it as soon as its claim is removed */
 } hf__db_progress;
 
