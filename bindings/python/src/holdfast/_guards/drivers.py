@@ -7,7 +7,7 @@ import functools
 import re
 import sys
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from itertools import count
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -15,13 +15,13 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from .._errors import SerializationFailure, TransactionError
 from .prepared import keeping_prepared
 from .refusals import ROLLED_BACK, is_conflict
+from .replacing import Around, replacing
 from .uncommitted import Ends, Work, expect_commit
 
 if TYPE_CHECKING:
     from .joins import Joins
 
 Row = Sequence[Any]
-Around = Generator[None, None, None]  # it yields for a block. `yield from` nests these faster than with statements
 
 # The lookahead rejects most statements at their first letters.
 _BLANKS = r"(?!SE|UP|IN|DE|CA)(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
@@ -584,18 +584,6 @@ class MySQLdb(_MySQL):
                 raise
             return False
         return True
-
-
-def replacing(target: object, methods: Mapping[str, object], inner: Iterable[None] = (None,)) -> Around:
-    own = vars(target)
-    before = () if own.keys().isdisjoint(methods) else [(name, own[name]) for name in methods if name in own]
-    try:
-        own.update(methods)
-        yield from inner
-    finally:
-        for name in methods:
-            own.pop(name, None)
-        own.update(before)
 
 
 _DRIVERS: dict[str, type[Driver]] = {

@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any, Protocol
 
 from .blocking import complete
-from .drivers import Around
+from .replacing import Around
 
 _ATTRIBUTE = "_holdfast_joins"
 

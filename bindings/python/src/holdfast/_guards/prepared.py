@@ -7,9 +7,11 @@ connection that meets duplicates, no statement would stay prepared.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any
+
+from .replacing import Around, replacing
 
 
 def keeping_prepared(connection: Any, is_healthy: Callable[[], bool]) -> AbstractContextManager[None]:
@@ -19,11 +21,7 @@ def keeping_prepared(connection: Any, is_healthy: Callable[[], bool]) -> Abstrac
 
 
 @contextmanager
-def _keeping(cache: Any, count_before: int, is_healthy: Callable[[], bool]) -> Iterator[None]:
+def _keeping(cache: Any, count_before: int, is_healthy: Callable[[], bool]) -> Around:
     """The statements are dropped as usual if the block has prepared one, or if one may have failed."""
-    try:
-        if cache._prepared_idx == count_before and is_healthy():
-            cache.clear = lambda: False
-        yield
-    finally:
-        vars(cache).pop("clear", None)
+    is_intact = cache._prepared_idx == count_before and is_healthy()
+    yield from replacing(cache, {"clear": lambda: False} if is_intact else {})

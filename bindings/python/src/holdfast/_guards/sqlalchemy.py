@@ -15,8 +15,9 @@ from .async_drivers import AsyncDriver, async_driver_class
 from .attempt import attempt
 from .binds import commit_last
 from .blocking import complete
-from .drivers import Around, Database, Driver, DriverState, Row, driver_class, refuse_early_end, replacing, undoing
+from .drivers import Database, Driver, DriverState, Row, driver_class, refuse_early_end, undoing
 from .joins import Joins, replacing_ends
+from .replacing import Around, replacing
 from .uncommitted import Ends, Work, expect_commit
 from .unflushed import covering_sessions, sessions_of
 
