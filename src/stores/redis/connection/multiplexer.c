@@ -20,6 +20,16 @@
 
 #define RECHECK_US (2 * HF_US_PER_MS)
 
+/* While this many commands await replies, and replies keep coming, the next commands gather for one write. The next
+ * reply sends them, or else the event loop's timer. */
+#define BUSY_COMMANDS 4
+#define GATHER_US HF_US_PER_MS
+
+static bool is_busy(const hf__multiplexer *mux)
+{
+    return mux->queue.sent - mux->queue.head >= BUSY_COMMANDS;
+}
+
 /* ---- the event source ---- */
 
 /* The event loop polls for replies and connection progress only if there is no leader. It always polls for POLLOUT
@@ -49,6 +59,8 @@ static int64_t loop_poll_for(hf__multiplexer *mux, struct pollfd *want)
         due_us = stall_us;
     if (!mux->leading && stale_us < due_us)
         due_us = stale_us;
+    if (!mux->leading && is_busy(mux) && mux->last_reply_us + GATHER_US > hf__now_us())
+        due_us = MIN(due_us, mux->last_reply_us + GATHER_US);
     return due_us;
 }
 
@@ -77,6 +89,7 @@ static int64_t loop_step(void *arg, struct pollfd *poll)
     } else if (mux->queue.head < mux->queue.tail || mux->opening || mux->broken) {
         mux->leading = true;
         hf__multiplexer_step(mux, 0, true);
+        hf__multiplexer_flush(mux); /* what has gathered meanwhile */
         mux->leading = false;
         if (mux->followers != NULL)
             hf__multiplexer_pass_lead(mux);
@@ -213,6 +226,21 @@ static bool enqueue(hf__multiplexer *mux, hf__command *const *commands, size_t c
     return true;
 }
 
+/* Sends the commands that no caller drives, or makes sure that the event loop does. */
+static void send_undriven(hf__multiplexer *mux)
+{
+    mux->undriven = mux->queue.tail;
+    mux->defer_until_us = 0;
+    if (is_busy(mux) && mux->loop_due_us <= hf__now_us() + GATHER_US)
+        return;
+    if (!mux->leading)
+        hf__multiplexer_check_idle(mux);
+    if (mux->leading || mux->queue.head == mux->queue.sent) /* or else the event loop sends many in one write */
+        hf__multiplexer_flush(mux);
+    if (!mux->leading || mux->queue.due_us < mux->loop_due_us)
+        hf__event_loop_wake(mux->loop, &mux->source);
+}
+
 void hf__multiplexer_submit_all(hf__multiplexer *mux, hf__command *const *commands, size_t count, bool driven)
 {
     hf_error err;
@@ -223,16 +251,8 @@ void hf__multiplexer_submit_all(hf__multiplexer *mux, hf__command *const *comman
     pthread_mutex_lock(&mux->mutex);
     taken = enqueue(mux, commands, count);
     hf__multiplexer_send_releases_on_previous(mux, commands, count);
-    if (taken && !driven) {
-        mux->undriven = mux->queue.tail;
-        mux->defer_until_us = 0;
-        if (!mux->leading)
-            hf__multiplexer_check_idle(mux);
-        if (mux->leading || mux->queue.head == mux->queue.sent) /* or else the event loop sends many in one write */
-            hf__multiplexer_flush(mux);
-        if (!mux->leading || mux->queue.due_us < mux->loop_due_us)
-            hf__event_loop_wake(mux->loop, &mux->source);
-    }
+    if (taken && !driven)
+        send_undriven(mux);
     pthread_mutex_unlock(&mux->mutex);
     if (taken)
         return;
