@@ -132,10 +132,15 @@ final class Agent {
         calls.put(lastId, done);
         unsent.writeBytes(line);
         if (hasReadAll && line.length <= PIPE_BYTES) flush();
-        else if (unsent.size() == line.length) writer.execute(this::flush);
+        else if (unsent.size() == line.length) writer.execute(this::gatherAndFlush);
         hasReadAll = false;
         tickWithin(watchdog / 10);
         return lastId;
+    }
+
+    private void gatherAndFlush() {
+        Thread.yield(); // other callers may add their requests to this write
+        flush();
     }
 
     private void flush() {

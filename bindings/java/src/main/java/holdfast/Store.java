@@ -18,7 +18,7 @@ public final class Store implements AutoCloseable {
 
     private final ThreadLocal<Map<String, ThreadLock.Hold>> holds = ThreadLocal.withInitial(HashMap::new);
     private final Map<String, Object> hello;
-    private Agent agent;
+    private volatile Agent agent;
     private boolean closed;
 
     /** Work that is done once. Its result has at most 64 KiB, and may be null. */
@@ -115,7 +115,8 @@ public final class Store implements AutoCloseable {
         request.putAll(Map.of("op", op, "names", List.copyOf(names)));
         for (int restarts = 0; ; ) {
             Lease.Moment began = Lease.Moment.now();
-            Grant grant = attempt(liveAgent(), request);
+            Agent known = agent;
+            Grant grant = attempt(known.ended == null ? known : liveAgent(), request);
             Reply reply = grant.reply.is("HF_OK") && grant.left().isZero() ? grant.end(null) : grant.reply;
             if (reply.is("HF_OK") || reply.is("HF_DONE")) return grant;
             boolean hasTime = !Long.valueOf(0).equals(request.get("wait"));
