@@ -123,10 +123,17 @@ def print_floor(url: str, options: argparse.Namespace) -> None:
     print(f"The floor of a lone pair is {floor_us:.0f} us: the C library's pair, and two exchanges with cat.")
 
 
+def print_crowd_floor(pair: Pair, url: str, options: argparse.Namespace) -> None:
+    with ExitStack() as stack:
+        sides = [stack.enter_context(closing(Agent(argv, url, options.log))) for argv in ([pair[0][0], "floor"], pair[1])]
+        rounds = [[rate(side) for side in sides] for _ in range(1 + options.rounds)]
+    print(f"64 callers of a Go client without any safety rule, against redsync: {cell(rounds[1:])}.")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path)
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=9)
     parser.add_argument("--warm-up", type=int, default=1000, help="milliseconds; a JVM gets eight times as many")
     parser.add_argument("--pairs", type=int, default=1_000_000, help="before the memory is read again")
     parser.add_argument("--only", default="", help="Go, Node or Java")
@@ -143,6 +150,7 @@ def main() -> None:
                 lines.append([name, *compare(pair, urls, options)])
         service.print_table(lines, 1)
         print_floor(url, options)
+        print_crowd_floor(libraries(build)["Go / redsync"], url, options)
         print_costs(libraries(build)["Go / redsync"][0], url, options)
 
 

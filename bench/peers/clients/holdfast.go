@@ -9,7 +9,7 @@ import (
 	"holdfast"
 )
 
-var libraries = map[string]library{"holdfast": &lib{}}
+var libraries = map[string]library{"holdfast": &lib{}, "floor": &floor{}}
 
 type lib struct{ store *holdfast.Store }
 type lockOwner struct {
