@@ -29,7 +29,7 @@ END $$;
 -- the same message is autocommit. A script or a function of the user's may rightly guard, work and commit in one message.
 CREATE OR REPLACE FUNCTION holdfast_alone_at() RETURNS timestamptz LANGUAGE sql AS $$
     SELECT CASE WHEN strpos(lower(current_query() COLLATE "C"), 'holdfast_') > 0
-                 AND (strpos(current_query(), ';') = 0 OR current_query() !~ ';(\s|--[^\n]*\n|/\*.*\*/)*[\w(]')
+                 AND (strpos(current_query(), ';') = 0 OR current_query() !~ E';(\\s|--[^\\n]*\\n|/\\*.*\\*/)*[\\w(]')
                 THEN statement_timestamp() END
 $$;
 
