@@ -2,8 +2,10 @@
 /* See user_groups.h. */
 #include "stores/sqlite/files/user_groups.h"
 
+#include <errno.h>
 #include <grp.h>
 #include <pwd.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,25 +13,27 @@
 
 #include "base/threads/fork_gate.h"
 
-#define FORK_WAIT_MS 1000       /* a lookup may ask a directory server */
-#define ENTRY_BYTES_MAX 4000000 /* a group's entry lists its members. Only the pages that it needs are touched */
+#define FORK_WAIT_MS 1000   /* a lookup may ask a directory server */
+#define ENTRY_BYTES 4000000 /* only the pages that an entry needs are touched */
 
 /* A lookup holds locks that would stay locked in a child. */
 HF__FORK_GATE(fork_gate, .wait_ms = FORK_WAIT_MS, .counts_from_entry = true);
 
+/* A group's entry lists its members, so it has no limit. */
 static bool find_by_name(const char *name, gid_t *gid)
 {
-    char        *buffer = malloc(ENTRY_BYTES_MAX);
     struct group entry, *found = NULL;
+    int          error = ERANGE;
 
-    if (buffer == NULL)
-        return false;
-    hf__fork_gate_enter(&fork_gate);
-    getgrnam_r(name, &entry, buffer, ENTRY_BYTES_MAX, &found);
-    hf__fork_gate_leave(&fork_gate);
+    for (size_t size = ENTRY_BYTES; error == ERANGE && size <= SIZE_MAX / 2; size *= 2) {
+        char *buffer = malloc(size);
+        hf__fork_gate_enter(&fork_gate);
+        error = buffer != NULL ? getgrnam_r(name, &entry, buffer, size, &found) : ENOMEM;
+        hf__fork_gate_leave(&fork_gate);
+        free(buffer);
+    }
     if (found != NULL)
         *gid = found->gr_gid;
-    free(buffer);
     return found != NULL;
 }
 
@@ -53,11 +57,11 @@ static bool is_private(gid_t gid, char *buffer)
     struct group  group_entry, *group = NULL;
     char          name[64];
 
-    getpwuid_r(geteuid(), &user_entry, buffer, ENTRY_BYTES_MAX, &user);
+    getpwuid_r(geteuid(), &user_entry, buffer, ENTRY_BYTES, &user);
     if (user == NULL || user->pw_gid != gid)
         return false;
     snprintf(name, sizeof name, "%s", user->pw_name);
-    getgrgid_r(gid, &group_entry, buffer, ENTRY_BYTES_MAX, &group);
+    getgrgid_r(gid, &group_entry, buffer, ENTRY_BYTES, &group);
     if (group == NULL || strcmp(group->gr_name, name) != 0)
         return false;
     for (char **member = group->gr_mem; *member != NULL; member++) {
@@ -69,7 +73,7 @@ static bool is_private(gid_t gid, char *buffer)
 
 bool hf__user_group_is_private(gid_t gid)
 {
-    char *buffer = malloc(ENTRY_BYTES_MAX);
+    char *buffer = malloc(ENTRY_BYTES);
 
     hf__fork_gate_enter(&fork_gate);
     bool result = buffer != NULL && is_private(gid, buffer);
