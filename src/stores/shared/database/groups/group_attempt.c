@@ -30,7 +30,7 @@ typedef struct group_reply {
     int64_t         started_us; /* the server's clock before the transaction */
     hf__members     entered;
     hf__members     namesakes[HF__GROUP_MAX]; /* of each member: the later ones with its name */
-    hf__members     marked; /* a mark refuses them, and their claims are still queued */
+    hf__members     marked;                   /* a mark refuses them, and their claims are still queued */
     hf__db_sighting seen[];
 } group_reply;
 
