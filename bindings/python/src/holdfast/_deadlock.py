@@ -63,7 +63,7 @@ def check(caller: Caller, targets: Sequence[Target], awaits: bool, signal: Grant
             _warn_of_helpers()
 
 
-def is_futile(caller: Caller, targets: Sequence[Target], wait_ms: int, joining: bool = False) -> bool:
+def is_futile(caller: Caller, targets: Sequence[Target], wait_ms: int, joining: bool) -> bool:
     """Return whether the caller's own join outlasts the wait; or, if it is `joining`, its own with statement.
 
     One attempt is still due, because the store may have lost that grant.

@@ -6,10 +6,10 @@ from __future__ import annotations
 from collections.abc import Coroutine, Iterable, Sequence
 from typing import Any, NamedTuple, Protocol
 
-from . import _aio, _claims, _deadlock
+from . import _aio, _claims
 from ._caller import Caller, current_job, runner
-from ._errors import Busy, Error
-from ._grants import Address, Grant, Target
+from ._errors import Busy, BusyDeadlock, Error
+from ._grants import Address, Grant
 from ._guards.flow import Flow
 from ._guards.waits import DEFAULT_WAIT_MS, waits_of
 from ._options import FOREVER, Seconds, timeout_ms
@@ -23,12 +23,11 @@ class Joinable(Protocol):
 
     @property
     def name(self) -> str: ...
-    def _resolve(self) -> list[Target]: ...
     def _only(self, targets: Sequence[Address]) -> Joinable: ...
     def _own(self, current: object) -> Grant | None: ...
     def _held_by(self, current: object) -> Grant | None: ...
-    def _acquire_pinned(self, caller: Caller, wait_ms: int) -> Grant: ...
-    async def _acquire_async(self, caller: Caller, wait_ms: int, pin: bool) -> Grant: ...
+    def _acquire_joining(self, caller: Caller, wait_ms: int) -> Grant: ...
+    async def _acquire_async(self, caller: Caller, wait_ms: int, pin: bool, joining: bool) -> Grant: ...
     def _exit(self, grant: Grant, error: None) -> None: ...
     async def _exit_async(self, grant: Grant, error: None) -> None: ...
 
@@ -144,21 +143,16 @@ async def _guard(flow: Flow, lock: Joinable, stamps: list[str], new: Hold | None
 async def _hold(lock: Joinable, caller: Caller, wait_ms: int, awaited: bool) -> Hold:
     if grant := lock._held_by(caller.runner):
         return Hold.extend(lock, grant)
-    is_futile = _deadlock.is_futile(caller, lock._resolve(), wait_ms, joining=True)
     try:
-        return Hold(lock, await _acquire(lock, caller, 0 if is_futile else wait_ms, awaited))
+        if awaited:
+            _aio.require_loop()
+            return Hold(lock, await lock._acquire_async(caller, wait_ms, pin=True, joining=True))
+        job, grant = current_job(), lock._acquire_joining(caller, wait_ms)
+    except BusyDeadlock:
+        raise
     except Busy as busy:
-        if is_futile:
-            raise _deadlock.own_hold(lock.name, busy) from None
         busy.args = (f"{busy}; its holder may be this caller, or wait for a row or a lock that this transaction has",)
         raise
-
-
-async def _acquire(lock: Joinable, caller: Caller, wait_ms: int, awaited: bool) -> Grant:
-    if awaited:
-        _aio.require_loop()
-        return await lock._acquire_async(caller, wait_ms, pin=True)
-    job, grant = current_job(), lock._acquire_pinned(caller, wait_ms)
     for each in grant, *grant.parts:
         each.job = job
-    return grant
+    return Hold(lock, grant)

@@ -434,7 +434,7 @@ class Lock(Stamped):
             self._blocks.append(block)
         return grant
 
-    def _acquire(self, caller: Caller, journal: Journal, wait_ms: int, pin: bool) -> Grant:
+    def _acquire(self, caller: Caller, journal: Journal, wait_ms: int, pin: bool, joining: bool = False) -> Grant:
         """After an exception, the caller must undo the journal's entry."""
         targets = self._resolve()
         self._note_contender(caller)
@@ -442,9 +442,9 @@ class Lock(Stamped):
             return grant
         for connection, _ in targets:
             wait_ms = connection.open(wait_ms)
-        if wait_ms == FOREVER:
+        is_futile = _deadlock.is_futile(caller, targets, wait_ms, joining)
+        if wait_ms == FOREVER and not (joining and is_futile):
             _deadlock.check(caller, targets, awaits=False, signal=self._grants if pin else None)
-        is_futile = _deadlock.is_futile(caller, targets, wait_ms)
         grant = self._new_grant(caller, targets, pin)
         block = None if pin else Block(caller, grant)
         journal.append((grant, 1, block))
@@ -458,24 +458,24 @@ class Lock(Stamped):
         self._add(grant, block, _loss.in_new_thread)
         return grant
 
-    def _acquire_pinned(self, caller: Caller, wait_ms: int) -> Grant:
+    def _acquire_joining(self, caller: Caller, wait_ms: int) -> Grant:
         journal: Journal = []
         try:
-            return self._acquire(caller, journal, wait_ms, pin=True)
+            return self._acquire(caller, journal, wait_ms, pin=True, joining=True)
         except BaseException:
             _undo_entry(self, journal)
             raise
 
-    async def _acquire_async(self, caller: Caller, wait_ms: int, pin: bool) -> Grant:
+    async def _acquire_async(self, caller: Caller, wait_ms: int, pin: bool, joining: bool = False) -> Grant:
         targets = self._resolve()
         self._note_contender(caller)
         for connection, _ in targets:
             wait_ms = await connection.open_async(wait_ms)
         if self._reentrant and (grant := self._reenter(caller, [], pin, _loss.in_this_loop)):
             return grant
-        if wait_ms == FOREVER:
+        is_futile = _deadlock.is_futile(caller, targets, wait_ms, joining)
+        if wait_ms == FOREVER and not (joining and is_futile):
             _deadlock.check(caller, targets, awaits=True, signal=self._grants if pin else None)
-        is_futile = _deadlock.is_futile(caller, targets, wait_ms)
         grant = self._new_grant(caller, targets, pin)
         block = None if pin else Block(caller, grant)
         try:
