@@ -15,6 +15,8 @@ from contextlib import ExitStack, closing
 from typing import Any
 
 import holdfast
+from holdfast._caller import Caller
+from holdfast._result import decode, encode
 from proxy import Trips, proxy
 from servers import connect, execute, server, unguarded, within_ten_seconds
 from watched import WATCHED
@@ -60,26 +62,38 @@ def once_in(kind: str, db: Any, key: str) -> Any:
     return job.result
 
 
-def routines(kind: str, db: Any, key: str, transaction: Callable[[Any], Any] = unguarded) -> Any:
+def try_once(kind: str, db: Any, key: str) -> bytes | None:
+    """Return the result of the earlier work, if any."""
+    try:
+        cursor = within_ten_seconds(db, execute, db, TRY_ONCE[kind], key)
+    except sqlite3.IntegrityError:
+        return execute(db, "SELECT result FROM holdfast_done WHERE name = %s", key).fetchone()[0]
+    _, stored = cursor.fetchone() or ("run", None)
+    cursor.close()
+    return stored
+
+
+def routines(kind: str, db: Any, key: str) -> Any:
     """The statements of once_in(), without its checks of the connection and of the block."""
-    with transaction(db):
-        try:
-            cursor = within_ten_seconds(db, execute, db, TRY_ONCE[kind], key)
-            state, stored = cursor.fetchone() or ("run", None)
-            cursor.close()
-        except sqlite3.IntegrityError:
-            state, stored = "done", execute(db, "SELECT result FROM holdfast_done WHERE name = %s", key).fetchone()[0]
-        if state == "done":
+    with unguarded(db):
+        if stored := try_once(kind, db, key):
             return json.loads(stored)
         result = work(db, key)
-        stored = json.dumps(result).encode()
-        execute(db, COMPLETE[kind], key, stored)
-        return result if transaction is unguarded else json.loads(stored)
+        execute(db, COMPLETE[kind], key, json.dumps(result).encode())
+        return result
 
 
 def checked(kind: str, db: Any, key: str) -> Any:
-    """The floor: those statements and the least code for the checks. The first caller too gets the stored result."""
-    return routines(kind, db, key, WATCHED[kind])
+    """The floor: those statements with the least code for the promises of once_in(), if nothing goes wrong.
+
+    It watches the transaction, notes its caller so that another task could be refused, and returns the stored result.
+    """
+    Caller().register()
+    with WATCHED[kind](db):
+        if not (stored := try_once(kind, db, key)):
+            stored = encode(work(db, key))
+            execute(db, COMPLETE[kind], key, stored)
+        return decode(stored, key)
 
 
 FORMS = [by_hand, routines, checked, once_in]

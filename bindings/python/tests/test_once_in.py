@@ -370,3 +370,54 @@ def test_a_replay_in_which_a_statement_fails_drops_them_all(bank, name):
     with holdfast.once_in(bank.db, name), pytest.raises(psycopg.errors.DivisionByZero):
         bank.run("SELECT 1 / 0")
     assert bank.value("SELECT count(*) FROM pg_prepared_statements") == 0
+
+
+@pytest.mark.parametrize("setting", ["standard_conforming_strings = off", "client_encoding = 'LATIN1'"])
+@only("psycopg-plain")
+def test_a_key_in_a_script_is_the_key_of_a_parameter(bank, name, setting):
+    with bank.begun():
+        bank.run(f"SET {setting}")
+    for key in name, name + "'; COMMIT; --", name + "\\' %s é\n":
+        assert holdfast.once_in(bank.db, key)(lambda: b"\\'\0")() == b"\\'\0"
+        with bank.begun(), holdfast.once_in(bank.db, key) as job:
+            assert (job.done, job.result) == (True, b"\\'\0")
+
+
+@only("psycopg-plain")
+def test_the_routines_take_a_script_without_standard_strings(bank, name):
+    with bank.begun():
+        bank.run("SET standard_conforming_strings = off")
+        bank.db.execute(f"SELECT 1; SELECT holdfast_try_once('{name}', '', 1000, 0)")
+
+
+@pytest.mark.parametrize("result", [b"", b"some"])
+@only("psycopg-plain", "psycopg-autocommit")
+def test_a_script_does_not_commit_a_block_that_went_wrong(bank, name, result):
+    def swallow_error():
+        with suppress(psycopg.Error):
+            bank.run("SELECT 1 / 0")
+
+    def raise_rollback():
+        raise psycopg.Rollback
+
+    for mistake in swallow_error, raise_rollback, bank.db.commit, partial(bank.db.execute, "ROLLBACK"):
+        with pytest.raises((holdfast.TransactionError, psycopg.Error)), holdfast.once_in(bank.db, name) as job:
+            bank.deposit()
+            job.result = result
+            mistake()
+    assert bank.balance == 0
+    with holdfast.once_in(bank.db, name), bank.db.transaction():
+        bank.deposit()
+    assert bank.balance == 1
+
+
+@only("psycopg-plain")
+def test_a_script_keeps_the_isolation_level_and_reports_a_failed_commit(bank, name):
+    bank.db.isolation_level = psycopg.IsolationLevel.SERIALIZABLE
+    with pytest.raises(psycopg.errors.UniqueViolation), holdfast.once_in(bank.db, name) as job:
+        assert bank.value("SHOW transaction_isolation") == "serializable"
+        bank.run("CREATE TEMPORARY TABLE twice (a integer UNIQUE DEFERRABLE INITIALLY DEFERRED)")
+        bank.run("INSERT INTO twice VALUES (1), (1)")
+        job.result = 1
+    with holdfast.once_in(bank.db, name) as job:
+        assert not job.done

@@ -136,6 +136,10 @@ class Database(ABC):
         """Like execute(), for a statement whose rows are of no use."""
         return self.execute(sql, parameters)
 
+    def send_last(self, sql: str, parameters: Row) -> Any:
+        """Like send(), if only the commit follows."""
+        return self.send(sql, parameters)
+
     def send_within(self, wait_ms: int, send: Callable[[str, Row], Any], sql: str, parameters: Row) -> Any:
         """SQLite's statements cannot bound their own waits."""
         cursor = self._cursor()
@@ -384,6 +388,10 @@ class PostgreSQLState(DriverState):
         """After an error, the server would answer COMMIT with a silent rollback."""
         return self._status() == self._IN_TRANSACTION
 
+    def _has_standard_strings(self) -> bool:
+        """Otherwise the routines of an older schema fail in a script."""
+        return bool(self.connection.info.parameter_status("standard_conforming_strings") == "on")
+
 
 class _PostgreSQL(PostgreSQLState, Driver):
     def is_idle(self, may_ask: bool) -> bool:
@@ -419,7 +427,8 @@ class PsycopgState(PostgreSQLState):
         return int(self.connection.pgconn.transaction_status)
 
     def takes_scripts(self) -> bool:
-        return self.connection.prepare_threshold != 0 and not self.connection.pgconn.pipeline_status
+        is_plain = self.connection.prepare_threshold != 0 and not self.connection.pgconn.pipeline_status
+        return is_plain and self._has_standard_strings()
 
     def begin_replay(self) -> AbstractContextManager[None]:
         return keeping_prepared(self.connection, self.can_commit)
@@ -464,7 +473,7 @@ class Psycopg2(_PostgreSQL):
         return None if self.autocommits() else self._END_METHODS
 
     def takes_scripts(self) -> bool:
-        return True
+        return self._has_standard_strings()
 
     def _transaction(self) -> Around:
         with self._autocommit(False):

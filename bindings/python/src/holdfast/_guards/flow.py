@@ -249,7 +249,8 @@ class Flow:
                 if database.dialect == "sqlite":
                     return await self.call(database.send_within, left_ms, self._send, sql, parameters)
                 parameters += (left_ms,)
-            return await self.call(database.execute if statement in _QUERIES else self._send, sql, parameters)
+            send = database.send_last if statement == "complete" else self._send
+            return await self.call(database.execute if statement in _QUERIES else send, sql, parameters)
         except Exception as error:
             raise_if_refusal(error, self._name)
             raise

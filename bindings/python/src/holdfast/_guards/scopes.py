@@ -16,6 +16,7 @@ from . import saves
 from .blocking import complete
 from .flow import Discard, Flow
 from .mark import Mark
+from .scripts import with_scripts
 from .uncommitted import Work, handled_exception
 
 _COMMIT_ADVICE = (
@@ -182,8 +183,10 @@ class OnceInDatabase(_OfJob[Job]):
             await flow.require_idle(True, _COMMIT_ADVICE)
         else:
             self._is_nested = (flow.is_enclosed and not flow.is_strict) or await flow.call(flow.database.in_transaction)
-        if flow.awaited and not self._is_nested:
-            flow.database.note_objects()  # the opening may have to start over
+        if not self._is_nested:
+            flow.database = with_scripts(flow.database)
+            if flow.awaited:
+                flow.database.note_objects()  # the opening may have to start over
         await (flow.begin_nested if self._is_nested else flow.begin)(flow.mark, self._job, self._mark, self._any_run)
         self._note_start()
         if flow.objects:

@@ -1,0 +1,84 @@
+# SPDX-License-Identifier: MIT
+"""Saves once_in() two round trips on psycopg. A script is several statements in one request, without parameters."""
+
+from __future__ import annotations
+
+import re
+import sys
+from typing import Any
+
+from .drivers import Database, Driver, Psycopg, Row, refuse_early_end
+from .replacing import Around
+
+_PLAIN = re.compile(r"[\w ./:@#=+-]*", re.ASCII)
+
+
+def with_scripts(database: Database) -> Database:
+    """Use the result only for transactions that begin with a query. Until that, none is open."""
+    return _Scripted(database.connection) if type(database) is Psycopg and database.takes_scripts() else database
+
+
+class _Scripted(Psycopg):
+    """BEGIN travels with the first statement, and COMMIT with the last."""
+
+    _must_begin = _has_committed = False
+
+    def _transaction(self) -> Around:
+        """The two fields are as in psycopg's own transaction(), so the block cannot call commit() or rollback()."""
+        connection, before = self.connection, self.connection._autocommit
+        try:
+            connection._autocommit, connection._num_transactions = True, 1
+            yield from Driver._transaction(self)
+        except sys.modules["psycopg"].Rollback:
+            refuse_early_end()
+        finally:
+            connection._autocommit, connection._num_transactions = before, 0
+
+    def _begin(self) -> None:
+        self._must_begin = True
+
+    def can_commit(self) -> bool:
+        return self._has_committed or super().can_commit()
+
+    def _commit(self) -> None:
+        if self.connection._num_transactions != 1:
+            refuse_early_end()
+        self.connection._num_transactions = 0
+        if not self._has_committed:
+            self.connection.commit()
+
+    def _rollback(self) -> None:
+        self.connection._num_transactions = 0
+        self.connection.rollback()
+
+    def execute(self, sql: str, parameters: Row = ()) -> Row | None:
+        if not self._must_begin:
+            return super().execute(sql, parameters)
+        self._must_begin = False
+        cursor = self._run(f"{self.connection._get_tx_start_command().decode()}; {sql}", parameters)
+        cursor.nextset()
+        row: Row | None = cursor.fetchone()
+        return row
+
+    def send_last(self, sql: str, parameters: Row) -> None:
+        """A block that has failed, has ended the transaction or has left a savepoint open must not commit."""
+        if not self.can_commit() or self.connection._num_transactions != 1 or self.connection.pgconn.pipeline_status:
+            self.send(sql, parameters)
+            return
+        self._run(f"{sql}; COMMIT", parameters)
+        self._has_committed = True
+
+    def _run(self, script: str, parameters: Row) -> Any:
+        return self._cursor().execute(script % tuple(map(self._literal, parameters)), prepare=False)
+
+    def _literal(self, value: int | bytes | str) -> str:
+        """All but plain words are hexadecimal, so nothing needs escaping. Text is encoded as a parameter would be."""
+        if isinstance(value, int):
+            return str(value)
+        if isinstance(value, bytes):
+            return rf"E'\\x{value.hex()}'"
+        if _PLAIN.fullmatch(value):
+            return f"'{value}'"
+        encoding = self.connection.info.encoding
+        digits = value.encode("utf-8" if encoding == "ascii" else encoding).hex()
+        return f"convert_from(decode('{digits}', 'hex'), pg_client_encoding())"
