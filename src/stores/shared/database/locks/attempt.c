@@ -679,7 +679,7 @@ int hf__db_attempt(hf__db *db, hf_request *request)
 /* ---- After a group's round trip ---------------------------------------------------------------------------------- */
 
 /* A new claim is fresh if its whole lease lies after the start of the batch. A queued claim that has lost its row
- * joins again alone. An empty queue does not prove the name idle: the group may have skipped another client's join. */
+ * joins again. An empty queue does not prove the name idle: the group may have skipped another client's join. */
 static next_step decide_seen(attempt_state *op, const hf__db_sighting *seen)
 {
     const hf__place *place = hf__queue_find(&op->q.queue, &op->claim->id);
@@ -696,6 +696,12 @@ static next_step decide_seen(attempt_state *op, const hf__db_sighting *seen)
     return decide(op);
 }
 
+/* Only a lone attempt can find that a name is given up. */
+static bool may_join_in_group(const attempt_state *op)
+{
+    return op->claim->mark == 0 && !hf__mark_refuses(op->mark.found, op->claim, true);
+}
+
 hf__db_progress hf__db_attempt_settle(hf__db *db, hf_request *request, const hf__db_sighting *seen)
 {
     hf_claim     *claim = request->claim;
@@ -709,7 +715,7 @@ hf__db_progress hf__db_attempt_settle(hf__db *db, hf_request *request, const hf_
                         .wake_count = seen->wake_count};
     next_step     step = decide_seen(&op, seen);
     bool          marked = step == DONE && is_marked(&op);
-    bool          skipped = step == JOIN_AGAIN && seen->complete && claim->mark == 0;
+    bool          skipped = step == JOIN_AGAIN && seen->complete && may_join_in_group(&op);
 
     fail_if_in_doubt(&op);
     if (op.status == HF_OK && (step != DONE || (marked && claim->mark != 0))) {
