@@ -412,6 +412,18 @@ def test_a_script_does_not_commit_a_block_that_went_wrong(bank, name, result):
 
 
 @only("psycopg-plain")
+def test_a_savepoint_that_outlasts_the_block_leaves_the_connection_usable(bank, name):
+    savepoint = bank.db.transaction()
+    with pytest.raises(holdfast.TransactionError), holdfast.once_in(bank.db, name):
+        bank.deposit()
+        savepoint.__enter__()
+    with suppress(psycopg.Error):
+        savepoint.__exit__(None, None, None)
+    bank.db.commit()
+    assert bank.balance == 0
+
+
+@only("psycopg-plain")
 def test_a_script_keeps_the_isolation_level_and_reports_a_failed_commit(bank, name):
     bank.db.isolation_level = psycopg.IsolationLevel.SERIALIZABLE
     with pytest.raises(psycopg.errors.UniqueViolation), holdfast.once_in(bank.db, name) as job:

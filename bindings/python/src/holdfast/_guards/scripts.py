@@ -26,13 +26,15 @@ class _Scripted(Psycopg):
     def _transaction(self) -> Around:
         """The two fields are as in psycopg's own transaction(), so the block cannot call commit() or rollback()."""
         connection, before = self.connection, self.connection._autocommit
+        connection._autocommit = True
+        connection._num_transactions += 1
         try:
-            connection._autocommit, connection._num_transactions = True, 1
             yield from Driver._transaction(self)
         except sys.modules["psycopg"].Rollback:
             refuse_early_end()
         finally:
-            connection._autocommit, connection._num_transactions = before, 0
+            connection._autocommit = before
+            connection._num_transactions -= 1
 
     def _begin(self) -> None:
         self._must_begin = True
@@ -43,13 +45,12 @@ class _Scripted(Psycopg):
     def _commit(self) -> None:
         if self.connection._num_transactions != 1:
             refuse_early_end()
-        self.connection._num_transactions = 0
         if not self._has_committed:
-            self.connection.commit()
+            self._run("COMMIT", ())
 
     def _rollback(self) -> None:
-        self.connection._num_transactions = 0
-        self.connection.rollback()
+        if not self._has_no_transaction():
+            self._run("ROLLBACK", ())
 
     def execute(self, sql: str, parameters: Row = ()) -> Row | None:
         if not self._must_begin:
