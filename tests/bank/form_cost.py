@@ -14,6 +14,7 @@ import sqlalchemy.orm
 import holdfast
 from proxy import Trips, proxy
 from servers import connect, execute, unguarded, within_ten_seconds
+from watched import join_session
 
 DRIVERS = {"postgresql": "psycopg", "mysql": "pymysql", "sqlite": "pysqlite"}
 GUARD = {
@@ -26,7 +27,7 @@ JOIN = {
     "mysql": "CALL holdfast_join(%s, 10000)",
     "sqlite": "INSERT INTO holdfast_join VALUES (?)",
 }
-COLUMNS = ["by hand µs", "transaction()", "join's SQL", "join", "trips"]
+COLUMNS = ["by hand µs", "transaction()", "join's SQL", "with checks", "join", "trips"]
 COUNTED_ROUNDS = 15
 
 Meter = Callable[[], float]
@@ -57,10 +58,20 @@ class Way(NamedTuple):
     def join_by_hand(self, lock: holdfast.Lock) -> None:
         """The floor of a guard whose wait is bounded, and whose refusal keeps the transaction."""
         with lock, self.begin():
-            sql = JOIN[self.kind]
-            statement = [sql % lock.stamp] if self.kind == "postgresql" else [sql, lock.stamp]
-            within_ten_seconds(self.connection, self.run, *statement)
+            self.guard_within_ten_seconds(lock)
             self.deposit()
+
+    def join_with_checks(self, lock: holdfast.Lock) -> None:
+        with self.begin():
+            join_session(self.db, lock)
+            self.guard_within_ten_seconds(lock)
+            self.db.expire_all()
+            self.deposit()
+
+    def guard_within_ten_seconds(self, lock: holdfast.Lock) -> None:
+        sql = JOIN[self.kind]
+        statement = [sql % lock.stamp] if self.kind == "postgresql" else [sql, lock.stamp]
+        within_ten_seconds(self.connection, self.run, *statement)
 
     def join(self, lock: holdfast.Lock) -> None:
         with self.begin():
@@ -74,7 +85,7 @@ def forms_of(kind: str, layer: str, db: Any) -> list[Callable[[holdfast.Lock], N
         return [way.by_hand, way.transaction]
     session = sqlalchemy.orm.Session(sqlalchemy.create_engine(f"{kind}+{DRIVERS[kind]}://", creator=lambda: db))
     way = Way(kind, db, session, session.begin, lambda sql, *values: session.connection().exec_driver_sql(sql, values))
-    return [way.by_hand, way.transaction, way.join_by_hand, way.join]
+    return [way.by_hand, way.transaction, way.join_by_hand, way.join_with_checks, way.join]
 
 
 def measure(kind: str, layer: str, lock: holdfast.Lock, url: str, rounds: int, meter: Meter) -> list[float]:
@@ -96,4 +107,4 @@ def row(kind: str, layer: str, lock: holdfast.Lock, url: str, rounds: int) -> st
             counted = measure(kind, layer, lock, counted_url, COUNTED_ROUNDS, lambda: trips.count)
         assert max(counted) == counted[0], f"{kind}, {layer}: a form needs more round trips than by hand: {counted}"
     ratios = "".join(f"{other / hand:14.2f}" for other in others)
-    return f"{kind:12}{layer:>14}{1e6 * hand:14.0f}{ratios:42}{'/'.join(map(str, counted)):>14}"
+    return f"{kind:12}{layer:>14}{1e6 * hand:14.0f}{ratios:56}{'/'.join(map(str, counted)):>14}"
