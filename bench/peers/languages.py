@@ -123,11 +123,14 @@ def print_floor(url: str, options: argparse.Namespace) -> None:
     print(f"The floor of a lone pair is {floor_us:.0f} us: the C library's pair, and two exchanges with cat.")
 
 
-def print_crowd_floor(pair: Pair, url: str, options: argparse.Namespace) -> None:
+def print_client_floor(name: str, pair: Pair, url: str, options: argparse.Namespace) -> None:
+    floor = [*pair[0][:-1], "floor" if name.startswith("Go") else f"{options.build}/clients/node/floor.mjs"]
     with ExitStack() as stack:
-        sides = [stack.enter_context(closing(Agent(argv, url, options.log))) for argv in ([pair[0][0], "floor"], pair[1])]
-        rounds = [[rate(side) for side in sides] for _ in range(1 + options.rounds)]
-    print(f"64 callers of a Go client without any safety rule, against redsync: {cell(rounds[1:])}.")
+        sides = [stack.enter_context(closing(Agent(argv, url, options.log))) for argv in (floor, pair[1])]
+        for side in sides:
+            rate(side, options.warm_up)
+        crowd, lone = (cell([list(map(measure, sides)) for _ in range(options.rounds)]) for measure in (rate, pair_us))
+    print(f"{name}, with a client that follows no safety rule: 64 callers {crowd}, lone pair {lone}.")
 
 
 def main() -> None:
@@ -150,7 +153,8 @@ def main() -> None:
                 lines.append([name, *compare(pair, urls, options)])
         service.print_table(lines, 1)
         print_floor(url, options)
-        print_crowd_floor(libraries(build)["Go / redsync"], url, options)
+        for name in "Go / redsync", "Node / node-redlock":
+            print_client_floor(name, libraries(build)[name], url, options)
         print_costs(libraries(build)["Go / redsync"][0], url, options)
 
 
