@@ -134,22 +134,23 @@ static hf__members later_namesakes(const hf__db_group *group, size_t index)
     return members;
 }
 
-static hf__members first_of_each_name(const hf__db_group *group, hf__members members)
+static hf__members first_of_each_name(const group_reply *read, hf__members members)
 {
-    for (size_t i = 0; i < group->count; i++)
-        members &= members & hf__member(i) ? ~later_namesakes(group, i) : members;
+    for (size_t i = 0; i < read->count; i++)
+        if (members & hf__member(i))
+            members &= ~read->namesakes[i];
     return members;
 }
 
 /* A statement draws one ticket for each name, so further claims of a name join in further statements. */
-static void add_joins(hf__db_group *group, hf__members members)
+static void add_joins(hf__db_group *group, const group_reply *read, hf__members members)
 {
     bool              once = has_once(group);
     hf__group_row_fn *row = once ? hf__group_outcome_row : hf__group_key_row;
 
     hf__group_add(group, once ? HF__DB_SET_CREATE_ROWS_ONCE : HF__DB_SET_CREATE_ROWS, members, row);
     while (members != 0) {
-        hf__members next = first_of_each_name(group, members);
+        hf__members next = first_of_each_name(read, members);
         hf__group_add(group, once ? HF__DB_SET_TICKETS_ONCE : HF__DB_SET_TICKETS, next, row);
         hf__group_add(group, HF__DB_SET_JOIN, next, claim_row);
         hf__group_add(group, HF__DB_SET_COUNT_TRIES, next & counted_claims(group), hf__group_outcome_row);
@@ -157,13 +158,13 @@ static void add_joins(hf__db_group *group, hf__members members)
     }
 }
 
-static void add_statements(hf__db_group *group)
+static void add_statements(hf__db_group *group, const group_reply *read)
 {
     hf__members all = hf__group_all(group), joining = new_claims(group), queued = all & ~joining;
     hf__members may_be_awaited = group->db->has_notify ? 0 : joining & claims_for_permits(group);
 
     hf__batch_add(&group->batch, HF__DB_BEGIN_GROUP, NULL, 0);
-    add_joins(group, joining);
+    add_joins(group, read, joining);
     hf__group_add(group, HF__DB_SET_RENEW, queued & stale_places(group), hf__group_key_row);
     hf__group_add(group, HF__DB_SET_ENTER, queued & ~claims_for_permits(group), hf__group_key_row);
     hf__group_add(group, HF__DB_SET_COUNT_TRIES, queued & counted_claims(group), hf__group_outcome_row);
@@ -171,7 +172,7 @@ static void add_statements(hf__db_group *group)
         hf__batch_add(&group->batch, HF__DB_PROVE_RIGHTS, NULL, 0);
     hf__batch_add(&group->batch, HF__DB_COMMIT_GROUP, NULL, 0);
     hf__group_add(group, HF__DB_SET_ENTERED, may_be_awaited, hf__group_key_row);
-    hf__group_add(group, HF__DB_SET_QUEUES, first_of_each_name(group, all), hf__group_key_row);
+    hf__group_add(group, HF__DB_SET_QUEUES, first_of_each_name(read, all), hf__group_key_row);
     hf__group_add(group, HF__DB_SET_MARKS, has_once(group) ? all : 0, hf__group_key_row);
 }
 
@@ -294,7 +295,7 @@ void hf__group_attempt(hf__db_group *group)
         read->seen[i].q.id = &group->requests[i]->claim->id;
         read->namesakes[i] = later_namesakes(group, i);
     }
-    add_statements(group);
+    add_statements(group, read);
     complete = hf__group_round_trip(group, &reply);
     if (complete)
         hf__db_record_clock(group->db, read->seen[0].q.now_us);
