@@ -292,17 +292,23 @@ bool hf__listener_maintain(hf__listener *listener, int64_t now_us)
     return unavailable;
 }
 
+static int64_t sooner(int64_t a_us, int64_t b_us)
+{
+    return a_us < b_us ? a_us : b_us;
+}
+
 static int64_t conn_due_us(const hf__listener *listener)
 {
     const hf__pending_subscribe *oldest = hf__pending_queue_oldest(&listener->queue);
     int64_t                      due_us = hf__subscriptions_due_us(&listener->subs);
 
     if (oldest == NULL)
-        return listener->subs.watchers == NULL ? due_us
-                                               : MIN(due_us, hf__after_ms(listener->last_reply_us, ping_ms(listener)));
+        return listener->subs.watchers == NULL
+                   ? due_us
+                   : sooner(due_us, hf__after_ms(listener->last_reply_us, ping_ms(listener)));
     if (oldest->sub != NULL && !atomic_load(&listener->unavailable))
-        due_us = MIN(due_us, hf__after_ms(reply_due_us(listener, oldest), SILENT_MS));
-    return MIN(due_us, hf__after_ms(oldest->sent_us, listener->config->server_timeout_ms));
+        due_us = sooner(due_us, hf__after_ms(reply_due_us(listener, oldest), SILENT_MS));
+    return sooner(due_us, hf__after_ms(oldest->sent_us, listener->config->server_timeout_ms));
 }
 
 int64_t hf__listener_maintenance_due_us(const hf__listener *listener)
@@ -312,10 +318,10 @@ int64_t hf__listener_maintenance_due_us(const hf__listener *listener)
     if (listener->conn != NULL)
         due_us = conn_due_us(listener);
     if (listener->unsubscribed_us != 0 && !atomic_load(&listener->unavailable))
-        due_us = MIN(due_us, hf__after_ms(subscription_due_us(listener), SILENT_MS));
-    due_us = MIN(due_us, hf__reconnect_stale_us(&listener->reconnect, node_due_us(listener)));
+        due_us = sooner(due_us, hf__after_ms(subscription_due_us(listener), SILENT_MS));
+    due_us = sooner(due_us, hf__reconnect_stale_us(&listener->reconnect, node_due_us(listener)));
     if (listener->subscribe_us != 0 && listener->subs.watchers != NULL)
-        due_us = MIN(due_us, listener->subscribe_us);
+        due_us = sooner(due_us, listener->subscribe_us);
     return due_us;
 }
 
@@ -331,7 +337,7 @@ static int64_t connect_due_us(const hf__listener *listener)
 
 int64_t hf__listener_step_due_us(const hf__listener *listener)
 {
-    return MIN(hf__listener_maintenance_due_us(listener), connect_due_us(listener));
+    return sooner(hf__listener_maintenance_due_us(listener), connect_due_us(listener));
 }
 
 static bool on_connect_failed(hf__listener *listener, const hf_error *err, int64_t now_us)
