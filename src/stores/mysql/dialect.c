@@ -7,6 +7,7 @@
 #include "stores/mysql/dialect.h"
 
 #define NOW "TIMESTAMPDIFF(MICROSECOND,'1970-01-01 00:00:00',SYSDATE(6))"
+#define STATEMENT_NOW "TIMESTAMPDIFF(MICROSECOND,'1970-01-01 00:00:00',UTC_TIMESTAMP(6))"
 #define NO_CLIENT "X'00000000000000000000000000000000'"
 
 #define MARK_TABLE                                                                                                     \
@@ -74,7 +75,7 @@ static const char view[] =
     "FROM (SELECT c.*, SUM(c.weight) OVER (PARTITION BY c.name ORDER BY c.ticket) AS taken,\n"
     "    ROW_NUMBER() OVER (PARTITION BY c.name ORDER BY c.ticket) AS place\n"
     "  FROM holdfast_claim c WHERE c.mode <> 0\n"
-    "    AND c.expires_us > TIMESTAMPDIFF(MICROSECOND,'1970-01-01 00:00:00',UTC_TIMESTAMP(6))) q";
+    "    AND c.expires_us > " STATEMENT_NOW ") q";
 
 #define PLACE "c.ticket,c.id,c.kind,c.mode,c.capacity,c.weight,c.expires_us,c.client,c.bell,0"
 #define HOLDER                                                                                                         \
@@ -234,7 +235,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     /* Without ONLY_FULL_GROUP_BY, the columns are those of each name's first row in the index. Aggregates that promise
      * this take twice as long, and another row would only delay a waiter or cost an attempt. */
     [HF__DB_SCAN] = "SELECT id AS first_id,client,entered_us FROM holdfast_claim FORCE INDEX (PRIMARY) WHERE weight>0"
-                    " GROUP BY name HAVING entered_us=0 AND client=?1",
+                    " AND expires_us>" STATEMENT_NOW " GROUP BY name HAVING entered_us=0 AND client=?1",
     [HF__DB_REAP] = "DELETE FROM holdfast_claim WHERE name=?1 AND expires_us<=" NOW,
     /* The successor of a semaphore's waiter waits for it to enter, so entering clears its named lock (`bell`). */
     [HF__DB_RENEW] = "UPDATE holdfast_claim SET expires_us=GREATEST(expires_us," NOW "+?4),"

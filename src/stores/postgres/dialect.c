@@ -251,7 +251,8 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_POLL] = "SELECT name,id,weight,capacity FROM holdfast_claim"
                     " WHERE mode<>0 AND expires_us>" NOW " AND name IN ?0 ORDER BY name,ticket",
     [HF__DB_SCAN] = "SELECT id AS first_id FROM (SELECT DISTINCT ON (name) id,client,entered_us FROM holdfast_claim"
-                    " WHERE weight>0 ORDER BY name,ticket) c WHERE client=?1 AND entered_us=0",
+                    " WHERE weight>0 AND expires_us>(SELECT " NOW ") ORDER BY name,ticket) c"
+                    " WHERE client=?1 AND entered_us=0",
     [HF__DB_REAP] = "DELETE FROM holdfast_claim WHERE name=?1 AND expires_us<=" NOW,
     [HF__DB_RENEW] = "EXECUTE hf_renew(?1,?2,?3,?4,?5)",
     [HF__DB_RENEW_ALL] = "UPDATE holdfast_claim SET expires_us=greatest(expires_us," NOW "+?1)"

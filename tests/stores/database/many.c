@@ -202,6 +202,7 @@ static void scans_wake_only_the_waiters_that_are_first(void **state)
     queue_behind(&held, &waiting, open_via_relay("?news=no", LONG_LEASE_MS), WAITERS);
     sleep_ms(5 * POLL_MOST_MS);
     uint64_t attempts = stats_of(waiting.client).attempts;
+    int64_t  began_ms = now_ms();
     scans = shortest_scan = longest_scan = 0;
     while (released < LEAST || longest_scan - shortest_scan < ID_BYTES) {
         assert_in_range(released, 0, MOST);
@@ -209,8 +210,23 @@ static void scans_wake_only_the_waiters_that_are_first(void **state)
         sleep_ms(released < LEAST ? 20 : 100);
     }
     AWAIT((hf_dispatch(waiting.client), waiting.granted == released));
-    assert_in_range(scans, 2, released);
+    assert_in_range(scans, 2, released + 10 * (now_ms() - began_ms) / POLL_MOST_MS);
     assert_int_equal(stats_of(waiting.client).attempts - attempts, released);
+    serve(&held, &waiting);
+}
+
+/* A release that keeps the name only shortens the lease. The waiter's own timer would outlast its wait. */
+static void scans_see_a_lease_that_has_ended_early(void **state)
+{
+    enum { WAITERS = 1100 };
+    static locks held, waiting;
+
+    (void)state;
+    queue_behind(&held, &waiting, open_via_relay("?news=no", LONG_LEASE_MS), WAITERS);
+    scans = 0;
+    AWAIT(scans >= 3);
+    db_do("UPDATE holdfast_claim SET expires_us=1 WHERE name='order:7' AND entered_us>0");
+    AWAIT((hf_dispatch(waiting.client), waiting.granted == 1));
     serve(&held, &waiting);
 }
 
@@ -490,6 +506,7 @@ static int run_cases(void)
         CASE(waiters_of_many_names_share_their_polls),
         CASE(extra_polls_end_when_the_queues_stand_still),
         CASE(scans_wake_only_the_waiters_that_are_first),
+        CASE(scans_see_a_lease_that_has_ended_early),
         CASE(waiters_renew_their_places_in_groups),
         CASE(a_waiter_that_polls_enters_after_a_minimum_hold),
         CASE(a_large_renewal_finds_the_one_lost_lock),

@@ -3,7 +3,10 @@
 #ifndef HF_STORES_DATABASE_SHARING_STATE_H
 #define HF_STORES_DATABASE_SHARING_STATE_H
 
+#include "base/time/clock.h"
 #include "stores/shared/database/client/pool.h"
+
+#define HF__SHARING_GATHER_MS 2
 
 enum { HF__SHARING_RELEASES, HF__SHARING_ATTEMPTS, HF__SHARING_QUEUES };
 
@@ -29,6 +32,9 @@ typedef struct hf__db_sharing {
     size_t                queued, sent;
     bool                  closing;
 
+    size_t  expected;    /* attempts of waiters that were woken together, and have not arrived yet */
+    int64_t expected_us; /* until then, the attempts wait for each other */
+
     pthread_cond_t senders_wake;
     hf__db_sender  senders[HF__POOL_SIZE_MAX];
 
@@ -36,5 +42,15 @@ typedef struct hf__db_sharing {
     hf__db_thread  timeouts;    /* fails queued requests at their deadlines */
     int64_t        timeouts_us; /* when that thread next looks at the queues */
 } hf__db_sharing;
+
+/* Announces the attempts of waiters that are about to be woken. If they came one by one, the first few would take all
+ * connections, and the others would wait for a further round trip. */
+static inline void hf__sharing_expect(hf__db_sharing *sharing, size_t attempts)
+{
+    pthread_mutex_lock(&sharing->mutex);
+    sharing->expected = attempts;
+    sharing->expected_us = hf__after_ms(hf__now_us(), HF__SHARING_GATHER_MS);
+    pthread_mutex_unlock(&sharing->mutex);
+}
 
 #endif

@@ -31,7 +31,7 @@ enum hf__db_statement {
     HF__DB_QUEUE,             /* (name) -> place holder now; an empty queue gives a NULL ticket */
     HF__DB_AHEAD,             /* (name ticket) -> as QUEUE, up to this ticket */
     HF__DB_POLL,              /* names as ?0 -> name id weight capacity; unexpired claims, by name and ticket */
-    HF__DB_SCAN,              /* (client) -> id ...; of the client's claims that are first and have not entered */
+    HF__DB_SCAN,              /* (client) -> id ...; the client's waiting claims with no unexpired claim ahead */
     HF__DB_REAP,              /* (name): deletes the expired claims */
     HF__DB_RENEW,             /* (name ticket id lease entered): extends a live claim */
     HF__DB_RENEW_ALL,         /* (lease), keys as ?0, and names: extends the live claims; see renew.c */

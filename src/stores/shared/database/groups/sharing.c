@@ -42,14 +42,22 @@ static member **queue_of(hf__db_sharing *sharing, const hf_request *request)
     return &sharing->queues[request->verb == HF_VERB_RELEASE ? HF__SHARING_RELEASES : HF__SHARING_ATTEMPTS];
 }
 
+static bool is_gathering(const hf__db_sharing *sharing)
+{
+    return sharing->expected > 0 && sharing->queued < HF__GROUP_MAX && sharing->queues[HF__SHARING_RELEASES] == NULL &&
+           hf__now_us() < sharing->expected_us;
+}
+
 static void enqueue(hf__db_sharing *sharing, member *m)
 {
     member **queue = queue_of(sharing, m->request), *before = *queue != NULL ? (*queue)->prev : NULL;
+    bool     gathered = is_gathering(sharing);
 
     while (before != NULL && before->request->deadline_us > m->request->deadline_us)
         before = before != *queue ? before->prev : NULL;
     DL_APPEND_ELEM(*queue, before, m);
-    if (sharing->queued++ == 0)
+    sharing->expected -= sharing->expected > 0 && m->request->verb == HF_VERB_ATTEMPT;
+    if (sharing->queued++ == 0 || (gathered && !is_gathering(sharing)))
         pthread_cond_broadcast(&sharing->senders_wake); /* the connection of any one sender may stay taken */
     if (m->request->deadline_us < sharing->timeouts_us)
         pthread_cond_signal(&sharing->timeouts_wake);
@@ -352,6 +360,8 @@ static bool await_work(hf__db_sender *sender)
             return false;
         hf__cond_wait_until(&sharing->senders_wake, &sharing->mutex, until_us);
     }
+    while (!sharing->closing && is_gathering(sharing))
+        hf__cond_wait_until(&sharing->senders_wake, &sharing->mutex, sharing->expected_us);
     return !sharing->closing;
 }
 
@@ -389,6 +399,7 @@ static bool is_crowded(hf__db *db, const hf_request *request)
     unsigned        name = releases ? 0 : hf__db_name_hash(claim->name, claim->name_len);
 
     return db->sharing.queued + db->sharing.sent >= (size_t)db->pool.size ||
+           (!releases && is_gathering(&db->sharing)) ||
            !hf__pool_has_free(&db->pool, number, name) || (!request->driven && hf__executor_is_busy(&db->executor));
 }
 

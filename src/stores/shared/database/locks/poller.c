@@ -18,9 +18,10 @@
 #define REST_MOST_MS 25
 #define REST_LEAST_MS 2
 #define EXTRA_MAX 32
+#define ALONE_MAX 2 /* more waiters that are woken together attempt in a group */
 #define SCAN_SLOW_MS 150 /* a table that takes longer is polled sooner by names */
 #define SCAN_AGAIN_MS 10000
-#define POSTPONED_MS 1500
+#define POLL_US_PER_NAME 12 /* about what each name of a poll costs the server */
 
 enum { COLUMN_NAME, COLUMN_ID, COLUMN_WEIGHT, COLUMN_CAPACITY, COLUMNS };
 
@@ -55,27 +56,40 @@ static int64_t rest_ms(const hf__db_poller *poller)
     return MAX(REST_MOST_MS - (int64_t)poller->extra, REST_LEAST_MS);
 }
 
-/* Whether the extra requests are scans. */
+/* The interval at which so many idle waiters take turns. */
+static int64_t turn_ms(size_t waiters)
+{
+    return HF__DB_POLL_MOST_MS / (int64_t)((waiters + WAITERS_MAX - 1) / WAITERS_MAX);
+}
+
+static bool is_scannable(const hf__db_waiter *waiter)
+{
+    return waiter->is_exclusive && is_idle(waiter) && waiter->pace.position == 1;
+}
+
 static bool scans(const hf__db_poller *poller)
 {
-    return poller->exclusive > WAITERS_MAX && poller->sent_us >= poller->no_scan_us;
+    return poller->scannable > WAITERS_MAX && poller->sent_us >= poller->no_scan_us;
 }
 
 static int64_t due_us(const hf__db_poller *poller, const hf__db_waiter *waiter)
 {
-    int64_t turns = (int64_t)(poller->polled + WAITERS_MAX - 1) / WAITERS_MAX;
+    int64_t poll_us = waiter->poll_us;
 
     if (!is_idle(waiter))
-        return waiter->poll_us;
-    if (poller->extra > 0 && waiter->pace.position == 1 && !(waiter->is_exclusive && scans(poller)))
+        return poll_us;
+    if (is_scannable(waiter) && scans(poller))
+        poll_us = MAX(poll_us, poller->covered_us);
+    else if (poller->extra > 0 && waiter->pace.position == 1)
         return hf__after_ms(waiter->polled_us, rest_ms(poller));
-    return turns > 1 ? MAX(waiter->poll_us, hf__after_ms(poller->sent_us, HF__DB_POLL_MOST_MS / turns))
-                     : waiter->poll_us;
+    return MAX(poll_us, poller->turn_us);
 }
 
 static bool is_nearly_due(const hf__db_poller *poller, const hf__db_waiter *waiter, int64_t now_us)
 {
-    return waiter->poll_us != 0 && waiter->polled_us / 2 + MIN(due_us(poller, waiter), waiter->poll_us) / 2 <= now_us;
+    if (waiter->poll_us == 0 || (is_scannable(waiter) && scans(poller) && now_us < poller->covered_us))
+        return false;
+    return waiter->polled_us / 2 + MIN(due_us(poller, waiter), waiter->poll_us) / 2 <= now_us;
 }
 
 /* ---- The request ------------------------------------------------------------------------------------------------- */
@@ -216,6 +230,8 @@ static void wake(tick *t, bool answered)
 
     select_woken(t, answered);
     pthread_mutex_unlock(&t->db->waiters.mutex);
+    if (t->count > ALONE_MAX)
+        hf__sharing_expect(&t->db->sharing, t->count);
     for (size_t i = 0; i < t->count; i++)
         env->post_claim(env->core, &t->ids[i]);
     pthread_mutex_lock(&t->db->waiters.mutex);
@@ -249,44 +265,68 @@ static bool on_scanned_row(void *arg, const hf__sql_value *columns, int count)
     return true;
 }
 
-/* A whole scan postpones the polls of the idle waiters that must be first. It does so only for a while, because it
- * sees neither an expired predecessor nor a lost row. */
-static void note_scan(tick *t, int64_t sent_us)
+/* The caller holds the mutex. */
+static void note_found(tick *t)
 {
-    hf__db_waiters *waiters = &t->db->waiters;
-    hf__db_waiter  *waiter;
-
-    DL_FOREACH (waiters->list, waiter)
-        if (t->count < WAITERS_MAX && waiter->poll_us != 0 && waiter->is_exclusive && is_idle(waiter))
-            waiter->poll_us = MAX(waiter->poll_us, MIN(hf__after_ms(sent_us, HF__DB_POLL_MOST_MS),
-                                                       hf__after_ms(waiter->polled_us, POSTPONED_MS)));
-    for (size_t i = 0; i < t->count; i++)
-        if ((waiter = hf__db_waiters_find(waiters, &t->ids[i])) != NULL)
+    for (size_t i = 0; i < t->count; i++) {
+        hf__db_waiter *waiter = hf__db_waiters_find(&t->db->waiters, &t->ids[i]);
+        if (waiter != NULL)
             waiter->in_poll = waiter->poll_us != 0;
+    }
+}
+
+/* Idle scans take no more requests, and no more of the server's time, than the polls that they replace. One slow scan
+ * may be chance, so the quicker of the last two counts. */
+static void plan_idle_scan(hf__db_poller *poller, int64_t server_us)
+{
+    int64_t cost_us = MIN(server_us, poller->scan_cost_us);
+    int64_t fair_ms = HF__DB_POLL_MOST_MS * cost_us / ((int64_t)poller->scannable * POLL_US_PER_NAME);
+    int64_t pause_ms = fair_ms < HF__DB_POLL_MOST_MS ? MAX(fair_ms, turn_ms(poller->scannable)) : SCAN_AGAIN_MS;
+
+    poller->idle_scan_us = hf__after_ms(poller->scanned_us - cost_us, pause_ms);
+    poller->scan_cost_us = server_us;
 }
 
 static void scan_once(tick *t)
 {
-    hf__db       *db = t->db;
-    hf__sql_value client = HF__BYTES(db->base.env->client.bytes, sizeof(hf_id));
-    int64_t       sent_us = hf__now_us(), server_ms;
-    bool          answered;
+    hf__db        *db = t->db;
+    hf__db_poller *poller = &db->poller;
+    hf__sql_value  client = HF__BYTES(db->base.env->client.bytes, sizeof(hf_id));
+    int64_t        sent_us = hf__now_us(), server_us;
+    bool           answered;
 
     hf__batch_clear(&t->batch);
     hf__batch_add(&t->batch, HF__DB_SCAN, &client, 1);
     answered = send_batch(t, &(hf__reply){.row = on_scanned_row, .arg = t, .restart = forget_ids});
-    server_ms = (hf__now_us() - sent_us - atomic_load(&db->trip_us)) / HF_US_PER_MS;
-    db->poller.scanned_us = hf__now_us();
-    if (!answered || server_ms >= SCAN_SLOW_MS)
-        db->poller.no_scan_us = hf__after_ms(sent_us, SCAN_AGAIN_MS);
-    db->poller.extra--;
+    poller->scanned_us = hf__now_us();
+    poller->extra -= poller->extra > 0;
+    server_us = MAX(poller->scanned_us - sent_us - atomic_load(&db->trip_us), 0);
+    plan_idle_scan(poller, server_us);
+    if (!answered || server_us >= hf__after_ms(0, SCAN_SLOW_MS))
+        poller->no_scan_us = hf__after_ms(sent_us, SCAN_AGAIN_MS);
     if (!answered)
         return;
-    note_scan(t, sent_us);
+    if (t->count < WAITERS_MAX)
+        poller->covered_us = hf__after_ms(poller->scanned_us, HF__DB_POLL_MOST_MS);
+    note_found(t);
     wake(t, true);
 }
 
 /* ---- The thread -------------------------------------------------------------------------------------------------- */
+
+/* The caller holds the mutex. */
+static void count_waiters(hf__db_poller *poller, const hf__db_waiters *waiters)
+{
+    const hf__db_waiter *waiter;
+    size_t               polled = 0;
+
+    poller->scannable = 0;
+    DL_FOREACH (waiters->list, waiter) {
+        polled += waiter->poll_us != 0;
+        poller->scannable += is_scannable(waiter);
+    }
+    poller->turn_us = polled > WAITERS_MAX ? hf__after_ms(poller->sent_us, turn_ms(polled)) : 0;
+}
 
 /* The caller holds the mutex. */
 static int64_t first_due_us(hf__db_poller *poller, const hf__db_waiters *waiters)
@@ -294,11 +334,7 @@ static int64_t first_due_us(hf__db_poller *poller, const hf__db_waiters *waiters
     const hf__db_waiter *waiter;
     int64_t              first_us = HF_NEVER_US;
 
-    poller->polled = poller->exclusive = 0;
-    DL_FOREACH (waiters->list, waiter) {
-        poller->polled += waiter->poll_us != 0;
-        poller->exclusive += waiter->poll_us != 0 && waiter->is_exclusive;
-    }
+    count_waiters(poller, waiters);
     DL_FOREACH (waiters->list, waiter)
         if (waiter->poll_us != 0)
             first_us = MIN(first_us, due_us(poller, waiter));
@@ -307,7 +343,9 @@ static int64_t first_due_us(hf__db_poller *poller, const hf__db_waiters *waiters
 
 static int64_t scan_due_us(const hf__db_poller *poller)
 {
-    return poller->extra > 0 && scans(poller) ? hf__after_ms(poller->scanned_us, rest_ms(poller)) : HF_NEVER_US;
+    if (!scans(poller))
+        return HF_NEVER_US;
+    return poller->extra > 0 ? hf__after_ms(poller->scanned_us, rest_ms(poller)) : poller->idle_scan_us;
 }
 
 static void *poller_run(void *arg)

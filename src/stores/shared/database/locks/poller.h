@@ -4,9 +4,11 @@
  * the poller wakes each waiter that now fits or has lost its row. A poll decides nothing: the waiter's attempt does.
  *
  * A waiter is idle once it has backed off fully. Many idle waiters take turns, in random samples at even intervals, so
- * the client soon notices when their queues begin to move. Each one that it wakes pays for an extra request. If the
- * waiters do not fit into one request, that is a *scan*: the server reads all queues, and names the claims of this
- * client that have become first.
+ * the client soon notices when their queues begin to move. Each one that it wakes pays for an extra request.
+ *
+ * If the idle waiters that are next for a mutex or a write lock do not fit into one request, *scans* replace their
+ * polls: the server reads all queues, and names the claims of this client that have become first. Like a notified
+ * waiter, such a waiter misses a lost row until it renews its place.
  */
 #ifndef HF_STORES_DATABASE_POLLER_H
 #define HF_STORES_DATABASE_POLLER_H
