@@ -2,7 +2,8 @@
 """Compares the clients for Go, Node and Java with each language's usual library, on one Redis server.
 
 A client and its peer alternate in each round. A cell has the two medians, and Holdfast's ratio to the peer. The last
-column compares the most that Redis's own time allows Holdfast's 64 callers with the rate that the peer reaches.
+column compares the most that Redis's own time allows Holdfast's 64 callers with the rate that the peer reaches. The
+row below each client is its floor: a client that follows none of the protocol's safety rules, in the same rounds.
 """
 
 import argparse
@@ -10,9 +11,10 @@ import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack, closing
 from pathlib import Path
+from typing import NamedTuple
 from urllib.parse import urlsplit
 
 import replay
@@ -21,18 +23,25 @@ import servers
 import service
 from agents import Agent
 
-Pair = tuple[list[str], list[str]]
+JVM_WARM_UPS = 20  # Redisson's rate still rises after half as many
 
 
-def libraries(build: Path) -> dict[str, Pair]:
+class Commands(NamedTuple):
+    client: list[str]
+    peer: list[str]
+    floor: list[str]
+
+
+def libraries(build: Path) -> dict[str, Commands]:
     clients, peers = build / "clients", build / "interop"
     node = ["env", f"NODE_PATH={peers}/node-redlock/node_modules", "node", f"{Path(__file__).parent}/node/agent.js"]
     classes = f"{clients}/java/classes:{clients}/bench:{peers}/redisson/jars/*"
     java = ["java", "-Xmx256m", "-XX:+UseSerialGC", "-cp", classes]
+    go = f"{clients}/bench/agent"
     return {
-        "Go / redsync": ([f"{clients}/bench/agent", "holdfast"], [f"{peers}/go-locks/agent", "redsync"]),
-        "Node / node-redlock": ([*node, f"{clients}/node/agent.mjs"], node),
-        "Java / Redisson": ([*java, "HoldfastAgent"], [*java, "RedissonAgent"]),
+        "Go / redsync": Commands([go, "holdfast"], [f"{peers}/go-locks/agent", "redsync"], [go, "floor"]),
+        "Node / node-redlock": Commands([*node, f"{clients}/node/agent.mjs"], node, [*node, f"{clients}/node/floor.mjs"]),
+        "Java / Redisson": Commands([*java, "HoldfastAgent"], [*java, "RedissonAgent"], [*java, "FloorAgent"]),
     }
 
 
@@ -56,6 +65,7 @@ COLUMNS: dict[str, Callable[[list[Agent]], float]] = {
     "1 ms each way, us": lambda agents: pair_us(agents[2]),
     "hand-over, us": hand_over_us,
 }
+FLOOR_COLUMNS = 2  # these need only the first agent
 
 
 def server_limit(agent: Agent, url: str) -> float:
@@ -69,19 +79,35 @@ def server_limit(agent: Agent, url: str) -> float:
     return pairs / (spent_s() - before)
 
 
-def cell(rounds: list[list[float]]) -> str:
-    ours, theirs = (statistics.median(each[side] for each in rounds) for side in (0, 1))
-    return f"{ours:.0f} / {theirs:.0f} ({ours / theirs:.2f})"
+def cell(ours: Sequence[float], theirs: Sequence[float]) -> str:
+    our, their = statistics.median(ours), statistics.median(theirs)
+    return f"{our:.0f} / {their:.0f} ({our / their:.2f})"
 
 
-def compare(pair: Pair, urls: list[str], options: argparse.Namespace) -> list[str]:
+def warm_up(side: list[Agent], is_jvm: bool, ms: int) -> None:
+    """The first agent takes the most measurements."""
+    for agent in side:
+        for _ in range((JVM_WARM_UPS if agent is side[0] else JVM_WARM_UPS // 3) if is_jvm else 1):
+            rate(agent, ms)
+        pair_us(agent)
+
+
+def compare(name: str, commands: Commands, urls: list[str], options: argparse.Namespace) -> list[list[str]]:
     with ExitStack() as stack:
-        sides = [[stack.enter_context(closing(Agent(argv, url, options.log))) for url in urls] for argv in pair]
-        for agent in sides[0] + sides[1]:
-            rate(agent, options.warm_up * (8 if pair[0][0] == "java" else 1))
-        rounds = range(options.rounds)
-        cells = [cell([[measure(side) for side in sides] for _ in rounds]) for measure in COLUMNS.values()]
-        return [*cells, cell([[server_limit(sides[0][0], urls[0]), rate(sides[1][0])] for _ in rounds])]
+        def start(argv: list[str], count: int) -> list[Agent]:
+            side = [stack.enter_context(closing(Agent(argv, url, options.log))) for url in urls[:count]]
+            warm_up(side, argv[0] == "java", options.warm_up)
+            return side
+
+        client, peer, floor = start(commands.client, 3), start(commands.peer, 3), start(commands.floor, 1)
+        row, floor_row, rounds = [name], ["  its floor"], range(options.rounds)
+        for column, measure in enumerate(COLUMNS.values()):
+            sides = [client, peer, floor] if column < FLOOR_COLUMNS else [client, peer]
+            ours, theirs, *least = zip(*([measure(side) for side in sides] for _ in rounds))
+            row.append(cell(ours, theirs))
+            floor_row.append(cell(least[0], theirs) if least else "")
+        row.append(cell(*zip(*((server_limit(client[0], urls[0]), rate(peer[0])) for _ in rounds))))
+        return [row, [*floor_row, ""]]
 
 
 def resident_mb(client: Agent) -> float:
@@ -123,21 +149,11 @@ def print_floor(url: str, options: argparse.Namespace) -> None:
     print(f"The floor of a lone pair is {floor_us:.0f} us: the C library's pair, and two exchanges with cat.")
 
 
-def print_client_floor(name: str, pair: Pair, url: str, options: argparse.Namespace) -> None:
-    floor = [*pair[0][:-1], "floor" if name.startswith("Go") else f"{options.build}/clients/node/floor.mjs"]
-    with ExitStack() as stack:
-        sides = [stack.enter_context(closing(Agent(argv, url, options.log))) for argv in (floor, pair[1])]
-        for side in sides:
-            rate(side, options.warm_up)
-        crowd, lone = (cell([list(map(measure, sides)) for _ in range(options.rounds)]) for measure in (rate, pair_us))
-    print(f"{name}, with a client that follows no safety rule: 64 callers {crowd}, lone pair {lone}.")
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path)
-    parser.add_argument("--rounds", type=int, default=9)
-    parser.add_argument("--warm-up", type=int, default=1000, help="milliseconds; a JVM gets eight times as many")
+    parser.add_argument("--rounds", type=int, default=15)
+    parser.add_argument("--warm-up", type=int, default=1000, help="milliseconds; a JVM gets up to 20 times as many")
     parser.add_argument("--pairs", type=int, default=1_000_000, help="before the memory is read again")
     parser.add_argument("--only", default="", help="Go, Node or Java")
     options = parser.parse_args()
@@ -147,15 +163,13 @@ def main() -> None:
         url = stack.enter_context(servers.private(f"{build}/tests/lib/with_store", "redis", False, options.log.parent))
         proxy = servers.delayed(f"{build}/bench/peers/peers_delay_proxy", urlsplit(url).port or 0, 1000, sleep=True)
         urls = [url, url, f"redis://127.0.0.1:{stack.enter_context(proxy)}"]
-        for name, pair in libraries(build).items():
+        for name, commands in libraries(build).items():
             if name.lower().startswith(options.only.lower()):
                 print(name, file=sys.stderr)
-                lines.append([name, *compare(pair, urls, options)])
+                lines += compare(name, commands, urls, options)
         service.print_table(lines, 1)
         print_floor(url, options)
-        for name in "Go / redsync", "Node / node-redlock":
-            print_client_floor(name, libraries(build)[name], url, options)
-        print_costs(libraries(build)["Go / redsync"][0], url, options)
+        print_costs(libraries(build)["Go / redsync"].client, url, options)
 
 
 if __name__ == "__main__":
