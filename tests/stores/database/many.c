@@ -192,13 +192,12 @@ static void extra_polls_end_when_the_queues_stand_still(void **state)
 }
 
 /* The releases come one by one until some scan has found more than another. A slow scan delays the next for long. */
-static void scans_wake_only_the_waiters_that_are_first(void **state)
+static void scans_must_find(void (*free_name)(locks *held, int index))
 {
     enum { WAITERS = 900, LEAST = 40, MOST = 350, ID_BYTES = 16 };
     static locks held, waiting;
     int          released = 0;
 
-    (void)state;
     queue_behind(&held, &waiting, open_via_relay("?news=no", LONG_LEASE_MS), WAITERS);
     sleep_ms(5 * POLL_MOST_MS);
     uint64_t attempts = stats_of(waiting.client).attempts;
@@ -206,7 +205,7 @@ static void scans_wake_only_the_waiters_that_are_first(void **state)
     scans = shortest_scan = longest_scan = 0;
     while (released < LEAST || longest_scan - shortest_scan < ID_BYTES) {
         assert_in_range(released, 0, MOST);
-        must_release(held.of[released++]);
+        free_name(&held, released++);
         sleep_ms(released < LEAST ? 20 : 100);
     }
     AWAIT((hf_dispatch(waiting.client), waiting.granted == released));
@@ -215,19 +214,31 @@ static void scans_wake_only_the_waiters_that_are_first(void **state)
     serve(&held, &waiting);
 }
 
-/* A release that keeps the name only shortens the lease. The waiter's own timer would outlast its wait. */
+static void release(locks *held, int index)
+{
+    must_release(held->of[index]);
+}
+
+static void scans_wake_only_the_waiters_that_are_first(void **state)
+{
+    (void)state;
+    scans_must_find(release);
+}
+
+/* A release that keeps the name only shortens the lease, so the waiter's own timer comes too late. */
+static void shorten_lease(locks *held, int index)
+{
+    char sql[96];
+
+    (void)held;
+    snprintf(sql, sizeof sql, "UPDATE holdfast_claim SET expires_us=1 WHERE name='order:%d' AND entered_us>0", index);
+    db_do(sql);
+}
+
 static void scans_see_a_lease_that_has_ended_early(void **state)
 {
-    enum { WAITERS = 1100 };
-    static locks held, waiting;
-
     (void)state;
-    queue_behind(&held, &waiting, open_via_relay("?news=no", LONG_LEASE_MS), WAITERS);
-    scans = 0;
-    AWAIT(scans >= 3);
-    db_do("UPDATE holdfast_claim SET expires_us=1 WHERE name='order:7' AND entered_us>0");
-    AWAIT((hf_dispatch(waiting.client), waiting.granted == 1));
-    serve(&held, &waiting);
+    scans_must_find(shorten_lease);
 }
 
 /* Alone, each renewal of a place would take two round trips. Groups form only while requests take some time. */

@@ -240,8 +240,8 @@ void hf__db_close(hf__db *db)
     hf__loop_finish(&db->sweeper);
     hf__sharing_stop(db);
     hf__executor_finish(&db->executor);
-    hf__sharing_finish(db);
     hf__db_poller_finish(db);
+    hf__sharing_finish(db);
     if (db->notifier != NULL)
         db->notifier->close(db);
     hf__db_openings_finish(db);

@@ -49,7 +49,8 @@ static inline void hf__sharing_expect(hf__db_sharing *sharing, size_t attempts)
 {
     pthread_mutex_lock(&sharing->mutex);
     sharing->expected = attempts;
-    sharing->expected_us = hf__after_ms(hf__now_us(), HF__SHARING_GATHER_MS);
+    if (sharing->queued == 0)
+        sharing->expected_us = hf__after_ms(hf__now_us(), HF__SHARING_GATHER_MS);
     pthread_mutex_unlock(&sharing->mutex);
 }
 

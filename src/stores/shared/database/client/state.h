@@ -46,7 +46,8 @@ typedef struct hf__db_poller {
     int64_t        covered_us;   /* until then, the last whole scan stands in for polls */
     int64_t        idle_scan_us; /* when the next scan is due if no waiter pays for it */
     int64_t        no_scan_us;   /* after a slow or failed scan, it sends none until then */
-    size_t         scannable;    /* waiters that a scan can serve, when it last looked */
+    size_t         polled;       /* waiters, when it last looked */
+    size_t         scannable;    /* of those, the ones that a scan can serve */
     size_t         extra;        /* requests that it may send early */
     bool           started, closing;
 } hf__db_poller;

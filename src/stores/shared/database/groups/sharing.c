@@ -360,7 +360,7 @@ static bool await_work(hf__db_sender *sender)
             return false;
         hf__cond_wait_until(&sharing->senders_wake, &sharing->mutex, until_us);
     }
-    while (!sharing->closing && is_gathering(sharing))
+    while (!sharing->closing && is_gathering(sharing) && sender->unlocks.count == 0)
         hf__cond_wait_until(&sharing->senders_wake, &sharing->mutex, sharing->expected_us);
     return !sharing->closing;
 }
@@ -399,8 +399,8 @@ static bool is_crowded(hf__db *db, const hf_request *request)
     unsigned        name = releases ? 0 : hf__db_name_hash(claim->name, claim->name_len);
 
     return db->sharing.queued + db->sharing.sent >= (size_t)db->pool.size ||
-           (!releases && is_gathering(&db->sharing)) ||
-           !hf__pool_has_free(&db->pool, number, name) || (!request->driven && hf__executor_is_busy(&db->executor));
+           (!releases && is_gathering(&db->sharing)) || !hf__pool_has_free(&db->pool, number, name) ||
+           (!request->driven && hf__executor_is_busy(&db->executor));
 }
 
 /* The caller holds the mutex. */

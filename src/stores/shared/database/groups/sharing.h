@@ -2,7 +2,8 @@
 /*
  * Collects concurrent attempts and releases into groups (group.h). A request that finds a free connection runs alone
  * at once. The others queue here, and each connection's sender takes a group whenever its connection is free. No
- * request waits for a group to fill, except that waiters which one poll has woken wait up to 2 ms for each other.
+ * request waits for a group to fill, with one exception: after a poll has woken several waiters, attempts wait up to
+ * 2 ms for theirs.
  *
  * Releases are sent before attempts. Renewals do not queue here: they take the next free connection.
  *

@@ -18,9 +18,10 @@
 #define REST_MOST_MS 25
 #define REST_LEAST_MS 2
 #define EXTRA_MAX 32
-#define ALONE_MAX 2 /* more waiters that are woken together attempt in a group */
+#define ALONE_MAX 2      /* more waiters that are woken together attempt in a group */
 #define SCAN_SLOW_MS 150 /* a table that takes longer is polled sooner by names */
 #define SCAN_AGAIN_MS 10000
+#define RECHECK_MS 10000    /* a scan cannot see that a waiter has lost its row, but a poll can */
 #define POLL_US_PER_NAME 12 /* about what each name of a poll costs the server */
 
 enum { COLUMN_NAME, COLUMN_ID, COLUMN_WEIGHT, COLUMN_CAPACITY, COLUMNS };
@@ -31,6 +32,8 @@ typedef struct tick {
     hf__batch batch;
     hf_id     ids[WAITERS_MAX];
     size_t    count;
+    size_t    exclusive; /* of the woken waiters. Those for permits would not attempt in a group */
+    int64_t   took_us;   /* without the wait for a connection */
 
     /* The queue whose rows are arriving. */
     char    name[HF_NAME_MAX];
@@ -56,10 +59,10 @@ static int64_t rest_ms(const hf__db_poller *poller)
     return MAX(REST_MOST_MS - (int64_t)poller->extra, REST_LEAST_MS);
 }
 
-/* The interval at which so many idle waiters take turns. */
-static int64_t turn_ms(size_t waiters)
+/* The number of polls that so many waiters need. */
+static int64_t turns(size_t waiters)
 {
-    return HF__DB_POLL_MOST_MS / (int64_t)((waiters + WAITERS_MAX - 1) / WAITERS_MAX);
+    return (int64_t)((waiters + WAITERS_MAX - 1) / WAITERS_MAX);
 }
 
 static bool is_scannable(const hf__db_waiter *waiter)
@@ -72,22 +75,28 @@ static bool scans(const hf__db_poller *poller)
     return poller->scannable > WAITERS_MAX && poller->sent_us >= poller->no_scan_us;
 }
 
+/* Until when the last scan stands in for the waiter's poll. */
+static int64_t covered_us(const hf__db_poller *poller, const hf__db_waiter *waiter)
+{
+    int64_t recheck_us = hf__after_ms(waiter->polled_us, RECHECK_MS);
+
+    return is_scannable(waiter) && scans(poller) ? MIN(poller->covered_us, recheck_us) : 0;
+}
+
 static int64_t due_us(const hf__db_poller *poller, const hf__db_waiter *waiter)
 {
-    int64_t poll_us = waiter->poll_us;
+    int64_t earliest_us = covered_us(poller, waiter);
 
     if (!is_idle(waiter))
-        return poll_us;
-    if (is_scannable(waiter) && scans(poller))
-        poll_us = MAX(poll_us, poller->covered_us);
-    else if (poller->extra > 0 && waiter->pace.position == 1)
+        return waiter->poll_us;
+    if (poller->extra > 0 && waiter->pace.position == 1 && !(is_scannable(waiter) && scans(poller)))
         return hf__after_ms(waiter->polled_us, rest_ms(poller));
-    return MAX(poll_us, poller->turn_us);
+    return MAX(waiter->poll_us, MAX(earliest_us, poller->turn_us));
 }
 
 static bool is_nearly_due(const hf__db_poller *poller, const hf__db_waiter *waiter, int64_t now_us)
 {
-    if (waiter->poll_us == 0 || (is_scannable(waiter) && scans(poller) && now_us < poller->covered_us))
+    if (waiter->poll_us == 0 || now_us < covered_us(poller, waiter))
         return false;
     return waiter->polled_us / 2 + MIN(due_us(poller, waiter), waiter->poll_us) / 2 <= now_us;
 }
@@ -193,9 +202,11 @@ static bool send_batch(tick *t, hf__reply *reply)
     pthread_mutex_unlock(&db->waiters.mutex);
     conn = take_conn(db);
     if (conn != NULL) {
+        int64_t sent_us = hf__now_us();
         conn->stop_fd = db->closing.fd;
         reply->restart(t);
         status = hf__db_round_trip(db, conn, &t->batch, hf__db_deadline(db), reply, NULL);
+        t->took_us = hf__now_us() - sent_us;
         hf__pool_return(&db->pool, conn);
     }
     pthread_mutex_lock(&db->waiters.mutex);
@@ -208,6 +219,7 @@ static void select_woken(tick *t, bool answered)
     hf__db_poller *poller = &t->db->poller;
     size_t         woken = 0;
 
+    t->exclusive = 0;
     for (size_t i = 0; i < t->count; i++) {
         hf__db_waiter *waiter = hf__db_waiters_find(&t->db->waiters, &t->ids[i]);
         if (waiter == NULL || !waiter->in_poll)
@@ -216,6 +228,7 @@ static void select_woken(tick *t, bool answered)
             poller->extra = MIN(poller->extra + is_idle(waiter), EXTRA_MAX);
             hf__db_waiter_stop_polling(waiter);
             t->ids[woken++] = waiter->id;
+            t->exclusive += waiter->is_exclusive;
         } else {
             schedule(waiter, hf__now_us(), RETRY_MS);
         }
@@ -230,8 +243,8 @@ static void wake(tick *t, bool answered)
 
     select_woken(t, answered);
     pthread_mutex_unlock(&t->db->waiters.mutex);
-    if (t->count > ALONE_MAX)
-        hf__sharing_expect(&t->db->sharing, t->count);
+    if (t->exclusive > ALONE_MAX)
+        hf__sharing_expect(&t->db->sharing, t->exclusive);
     for (size_t i = 0; i < t->count; i++)
         env->post_claim(env->core, &t->ids[i]);
     pthread_mutex_lock(&t->db->waiters.mutex);
@@ -275,16 +288,24 @@ static void note_found(tick *t)
     }
 }
 
-/* Idle scans take no more requests, and no more of the server's time, than the polls that they replace. One slow scan
- * may be chance, so the quicker of the last two counts. */
+/* Idle scans take no more requests, and no more of the server's time, than the polls that they replace. A scan's time
+ * varies, so the quicker of the last two counts. */
 static void plan_idle_scan(hf__db_poller *poller, int64_t server_us)
 {
     int64_t cost_us = MIN(server_us, poller->scan_cost_us);
+    int64_t turn_ms = HF__DB_POLL_MOST_MS / (turns(poller->polled) - turns(poller->polled - poller->scannable));
     int64_t fair_ms = HF__DB_POLL_MOST_MS * cost_us / ((int64_t)poller->scannable * POLL_US_PER_NAME);
-    int64_t pause_ms = fair_ms < HF__DB_POLL_MOST_MS ? MAX(fair_ms, turn_ms(poller->scannable)) : SCAN_AGAIN_MS;
+    int64_t pause_ms = fair_ms < HF__DB_POLL_MOST_MS ? MAX(fair_ms, turn_ms) : SCAN_AGAIN_MS;
 
     poller->idle_scan_us = hf__after_ms(poller->scanned_us - cost_us, pause_ms);
     poller->scan_cost_us = server_us;
+}
+
+/* Only a woken waiter pays for the next try. */
+static void give_up_scans(hf__db_poller *poller)
+{
+    poller->no_scan_us = hf__after_ms(poller->scanned_us, SCAN_AGAIN_MS);
+    poller->idle_scan_us = HF_NEVER_US;
 }
 
 static void scan_once(tick *t)
@@ -292,7 +313,7 @@ static void scan_once(tick *t)
     hf__db        *db = t->db;
     hf__db_poller *poller = &db->poller;
     hf__sql_value  client = HF__BYTES(db->base.env->client.bytes, sizeof(hf_id));
-    int64_t        sent_us = hf__now_us(), server_us;
+    int64_t        server_us;
     bool           answered;
 
     hf__batch_clear(&t->batch);
@@ -300,10 +321,11 @@ static void scan_once(tick *t)
     answered = send_batch(t, &(hf__reply){.row = on_scanned_row, .arg = t, .restart = forget_ids});
     poller->scanned_us = hf__now_us();
     poller->extra -= poller->extra > 0;
-    server_us = MAX(poller->scanned_us - sent_us - atomic_load(&db->trip_us), 0);
-    plan_idle_scan(poller, server_us);
-    if (!answered || server_us >= hf__after_ms(0, SCAN_SLOW_MS))
-        poller->no_scan_us = hf__after_ms(sent_us, SCAN_AGAIN_MS);
+    server_us = t->took_us - atomic_load(&db->trip_us);
+    if (answered && server_us < hf__after_ms(0, SCAN_SLOW_MS))
+        plan_idle_scan(poller, MAX(server_us, 0));
+    else
+        give_up_scans(poller);
     if (!answered)
         return;
     if (t->count < WAITERS_MAX)
@@ -318,14 +340,14 @@ static void scan_once(tick *t)
 static void count_waiters(hf__db_poller *poller, const hf__db_waiters *waiters)
 {
     const hf__db_waiter *waiter;
-    size_t               polled = 0;
 
-    poller->scannable = 0;
+    poller->polled = poller->scannable = 0;
     DL_FOREACH (waiters->list, waiter) {
-        polled += waiter->poll_us != 0;
+        poller->polled += waiter->poll_us != 0;
         poller->scannable += is_scannable(waiter);
     }
-    poller->turn_us = polled > WAITERS_MAX ? hf__after_ms(poller->sent_us, turn_ms(polled)) : 0;
+    poller->turn_us =
+        poller->polled > WAITERS_MAX ? hf__after_ms(poller->sent_us, HF__DB_POLL_MOST_MS / turns(poller->polled)) : 0;
 }
 
 /* The caller holds the mutex. */

@@ -7,8 +7,7 @@
  * the client soon notices when their queues begin to move. Each one that it wakes pays for an extra request.
  *
  * If the idle waiters that are next for a mutex or a write lock do not fit into one request, *scans* replace their
- * polls: the server reads all queues, and names the claims of this client that have become first. Like a notified
- * waiter, such a waiter misses a lost row until it renews its place.
+ * polls: the server reads all queues, and names the claims of this client that have become first.
  */
 #ifndef HF_STORES_DATABASE_POLLER_H
 #define HF_STORES_DATABASE_POLLER_H
