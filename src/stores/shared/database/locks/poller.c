@@ -16,7 +16,6 @@
 #define RETRY_MS 300
 #define BUSY_MS 1000
 #define REST_MOST_MS 25
-#define REST_LEAST_MS 2
 #define EXTRA_MAX 32
 #define ALONE_MAX 2      /* more waiters that are woken together attempt in a group */
 #define SCAN_SLOW_MS 150 /* a table that takes longer is polled sooner by names */
@@ -53,10 +52,10 @@ static bool is_idle(const hf__db_waiter *waiter)
     return waiter->poll_us >= hf__after_ms(waiter->polled_us, HF__DB_POLL_MOST_MS);
 }
 
-/* The pause before an extra request. It is short if wake-ups pay for more requests than are sent. */
+/* The pause before an extra request. It vanishes if wake-ups pay for many more requests than are sent. */
 static int64_t rest_ms(const hf__db_poller *poller)
 {
-    return MAX(REST_MOST_MS - (int64_t)poller->extra, REST_LEAST_MS);
+    return MAX(REST_MOST_MS - (int64_t)poller->extra, 0);
 }
 
 /* The number of polls that so many waiters need. */
@@ -328,8 +327,7 @@ static void scan_once(tick *t)
         give_up_scans(poller);
     if (!answered)
         return;
-    if (t->count < WAITERS_MAX)
-        poller->covered_us = hf__after_ms(poller->scanned_us, HF__DB_POLL_MOST_MS);
+    poller->covered_us = t->count < WAITERS_MAX ? hf__after_ms(poller->scanned_us, HF__DB_POLL_MOST_MS) : 0;
     note_found(t);
     wake(t, true);
 }
