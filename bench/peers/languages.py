@@ -37,10 +37,10 @@ def libraries(build: Path) -> dict[str, Commands]:
     node = ["env", f"NODE_PATH={peers}/node-redlock/node_modules", "node", f"{Path(__file__).parent}/node/agent.js"]
     classes = f"{clients}/java/classes:{clients}/bench:{peers}/redisson/jars/*"
     java = ["java", "-Xmx256m", "-XX:+UseSerialGC", "-cp", classes]
-    go = f"{clients}/bench/agent"
+    go, scripts = f"{clients}/bench/agent", clients / "node"
     return {
         "Go / redsync": Commands([go, "holdfast"], [f"{peers}/go-locks/agent", "redsync"], [go, "floor"]),
-        "Node / node-redlock": Commands([*node, f"{clients}/node/agent.mjs"], node, [*node, f"{clients}/node/floor.mjs"]),
+        "Node / node-redlock": Commands([*node, f"{scripts}/agent.mjs"], node, [*node, f"{scripts}/floor.mjs"]),
         "Java / Redisson": Commands([*java, "HoldfastAgent"], [*java, "RedissonAgent"], [*java, "FloorAgent"]),
     }
 
