@@ -114,6 +114,7 @@ static void take_due(tick *t, hf__db_waiter **chosen, bool also_idle, size_t mos
             return;
         if (!is_nearly_due(&t->db->poller, waiter, now_us) || (is_idle(waiter) && !also_idle))
             continue;
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a list that holds the waiter is not empty */
         DL_DELETE(waiters->list, waiter);
         DL_APPEND(*chosen, waiter);
         waiter->in_poll = true;
