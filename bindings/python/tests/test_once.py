@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 import asyncio
+import json
 import os
 import subprocess
 import threading
@@ -104,18 +105,37 @@ def test_force_ends_no_run(store, other, name):
         other.once(name, force=True, timeout=0.2).__enter__()
 
 
+def queued(store):
+    """The waiters that the store has. The client's own gauge counts them before their first request."""
+    listed = subprocess.check_output([BUILD / "cli/holdfast", "ls", "--json", "--store", store.url])
+    return sum(lock["waiting"] for lock in json.loads(listed)["locks"])
+
+
 @pytest.mark.parametrize("awaited", [False, True])
 def test_force_waits_in_line(local, name, awaited):
-    async def work():
+    runs = []
+
+    def work():
+        runs.append("forced")
         return "again"
 
+    async def work_async():
+        return work()
+
+    def take_mutex():
+        with local.lock(name, fair=True, timeout=PATIENCE):
+            runs.append("mutex")
+
     forced = local.once(name, force=True, fair=True, timeout=PATIENCE)
-    with ThreadPoolExecutor() as pool, local.once(name, fair=True):
-        first = pool.submit(asyncio.run, forced(work)()) if awaited else pool.submit(forced(lambda: "again"))
-        until(lambda: waiting(local) == 1)
+    with ThreadPoolExecutor() as pool, local.once(name, fair=True) as job:
+        job.result = "first"
+        first = pool.submit(asyncio.run, forced(work_async)()) if awaited else pool.submit(forced(work))
+        until(lambda: queued(local) == 1)
         later = pool.submit(local.once(name, fair=True)(lambda: "not forced"))
-        until(lambda: waiting(local) == 2)
-    assert first.result() == later.result() == "again"
+        pool.submit(take_mutex)
+        until(lambda: waiting(local) == 3)
+    assert (first.result(), runs) == ("again", ["forced", "mutex"])
+    assert later.result() in ("first", "again")  # until its removal, the first mark answers whoever asks
 
 
 @in_loop
