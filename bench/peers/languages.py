@@ -23,7 +23,7 @@ import servers
 import service
 from agents import Agent
 
-JVM_WARM_UPS = 20  # Redisson's rate still rises after half as many
+JVM_WARM_UPS = 20  # Redisson's rate still rises after 8 of them
 
 
 class Commands(NamedTuple):
@@ -65,7 +65,7 @@ COLUMNS: dict[str, Callable[[list[Agent]], float]] = {
     "1 ms each way, us": lambda agents: pair_us(agents[2]),
     "hand-over, us": hand_over_us,
 }
-FLOOR_COLUMNS = 2  # these need only the first agent
+FLOOR_COLUMNS = {"64 callers, pairs/s", "lone pair, us"}  # these need only the first agent
 
 
 def server_limit(agent: Agent, url: str) -> float:
@@ -101,8 +101,8 @@ def compare(name: str, commands: Commands, urls: list[str], options: argparse.Na
 
         client, peer, floor = start(commands.client, 3), start(commands.peer, 3), start(commands.floor, 1)
         row, floor_row, rounds = [name], ["  its floor"], range(options.rounds)
-        for column, measure in enumerate(COLUMNS.values()):
-            sides = [client, peer, floor] if column < FLOOR_COLUMNS else [client, peer]
+        for column, measure in COLUMNS.items():
+            sides = [client, peer, floor] if column in FLOOR_COLUMNS else [client, peer]
             ours, theirs, *least = zip(*([measure(side) for side in sides] for _ in rounds))
             row.append(cell(ours, theirs))
             floor_row.append(cell(least[0], theirs) if least else "")
