@@ -13,6 +13,8 @@ hf_test_program(test_database_stale_reads SOURCES stale_reads.c fixture.c LIBS t
 hf_test_program(test_database_slow SOURCES slow.c tls.c fixture.c)
 hf_test_program(test_database_clock SOURCES clock.c fixture.c)
 
+hf_test(NAME unit-database-scan-plan SOURCES scan_plan.c INTERNAL)
+
 # hf_database_tests(<scheme> [<more labels>...])
 function(hf_database_tests db)
   set(guards GUARDS ${db} ${ARGN})

@@ -8,6 +8,7 @@
 #include "base/os/wakeup.h"
 #include "base/threads/loop.h"
 #include "stores/shared/database/client/pool.h"
+#include "stores/shared/database/client/scan_plan.h"
 #include "stores/shared/database/client/sharing_state.h"
 #include "stores/shared/database/client/waiters.h"
 #include "stores/shared/executor.h"
@@ -36,20 +37,15 @@ typedef struct hf__db_notifier {
 
 /* The state of poller.c, under the waiters' mutex. */
 typedef struct hf__db_poller {
-    pthread_t      thread;
-    pthread_cond_t wake;
-    int64_t        next_us;      /* when the thread next looks at the waiters */
-    int64_t        sent_us;      /* of its last poll by names */
-    int64_t        turn_us;      /* the next turn of idle waiters that do not fit into one poll */
-    int64_t        scanned_us;   /* the end of its last scan */
-    int64_t        scan_cost_us; /* the server's time for that scan */
-    int64_t        covered_us;   /* until then, the last whole scan stands in for polls */
-    int64_t        idle_scan_us; /* when the next scan is due if no waiter pays for it */
-    int64_t        no_scan_us;   /* after a slow or failed scan, it sends none until then */
-    size_t         polled;       /* waiters, when it last looked */
-    size_t         scannable;    /* of those, the ones that a scan can serve */
-    size_t         extra;        /* requests that it may send early */
-    bool           started, closing;
+    pthread_t        thread;
+    pthread_cond_t   wake;
+    int64_t          next_us; /* when the thread next looks at the waiters */
+    int64_t          sent_us; /* of its last poll by names */
+    hf__db_scan_plan plan;
+    size_t           polled;    /* waiters, when it last looked */
+    size_t           scannable; /* of those, the ones that a scan can serve */
+    size_t           extra;     /* requests that it may send early */
+    bool             started, closing;
 } hf__db_poller;
 
 typedef struct hf__db {

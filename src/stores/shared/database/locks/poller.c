@@ -18,10 +18,7 @@
 #define REST_MOST_MS 25
 #define EXTRA_MAX 32
 #define ALONE_MAX 2      /* more waiters that are woken together attempt in a group */
-#define SCAN_SLOW_MS 150 /* a table that takes longer is polled sooner by names */
-#define SCAN_AGAIN_MS 10000
-#define RECHECK_MS 10000    /* a scan cannot see that a waiter has lost its row, but a poll can */
-#define POLL_US_PER_NAME 12 /* about what each name of a poll costs the server */
+#define RECHECK_MS 10000 /* a scan cannot see that a waiter has lost its row, but a poll can */
 
 enum { COLUMN_NAME, COLUMN_ID, COLUMN_WEIGHT, COLUMN_CAPACITY, COLUMNS };
 
@@ -71,7 +68,12 @@ static bool is_scannable(const hf__db_waiter *waiter)
 
 static bool scans(const hf__db_poller *poller)
 {
-    return poller->scannable > WAITERS_MAX && poller->sent_us >= poller->no_scan_us;
+    return poller->scannable > WAITERS_MAX && poller->sent_us >= poller->plan.resume_us;
+}
+
+static bool is_scanned(const hf__db_poller *poller, const hf__db_waiter *waiter)
+{
+    return is_scannable(waiter) && scans(poller);
 }
 
 /* Until when the last scan stands in for the waiter's poll. */
@@ -79,18 +81,24 @@ static int64_t covered_us(const hf__db_poller *poller, const hf__db_waiter *wait
 {
     int64_t recheck_us = hf__after_ms(waiter->polled_us, RECHECK_MS);
 
-    return is_scannable(waiter) && scans(poller) ? MIN(poller->covered_us, recheck_us) : 0;
+    return is_scanned(poller, waiter) ? MIN(poller->plan.covered_us, recheck_us) : 0;
+}
+
+/* The next turn of idle waiters that do not fit into one poll. */
+static int64_t turn_us(const hf__db_poller *poller)
+{
+    if (poller->polled <= WAITERS_MAX)
+        return 0;
+    return hf__after_ms(poller->sent_us, HF__DB_POLL_MOST_MS / turns(poller->polled));
 }
 
 static int64_t due_us(const hf__db_poller *poller, const hf__db_waiter *waiter)
 {
-    int64_t earliest_us = covered_us(poller, waiter);
-
     if (!is_idle(waiter))
         return waiter->poll_us;
-    if (poller->extra > 0 && waiter->pace.position == 1 && !(is_scannable(waiter) && scans(poller)))
+    if (poller->extra > 0 && waiter->pace.position == 1 && !is_scanned(poller, waiter))
         return hf__after_ms(waiter->polled_us, rest_ms(poller));
-    return MAX(waiter->poll_us, MAX(earliest_us, poller->turn_us));
+    return MAX(waiter->poll_us, MAX(covered_us(poller, waiter), turn_us(poller)));
 }
 
 static bool is_nearly_due(const hf__db_poller *poller, const hf__db_waiter *waiter, int64_t now_us)
@@ -288,24 +296,18 @@ static void note_found(tick *t)
     }
 }
 
-/* Idle scans take no more requests, and no more of the server's time, than the polls that they replace. A scan's time
- * varies, so the quicker of the last two counts. */
-static void plan_idle_scan(hf__db_poller *poller, int64_t server_us)
+static void plan_next_scan(const tick *t, bool answered)
 {
-    int64_t cost_us = MIN(server_us, poller->scan_cost_us);
-    int64_t turn_ms = HF__DB_POLL_MOST_MS / (turns(poller->polled) - turns(poller->polled - poller->scannable));
-    int64_t fair_ms = HF__DB_POLL_MOST_MS * cost_us / ((int64_t)poller->scannable * POLL_US_PER_NAME);
-    int64_t pause_ms = fair_ms < HF__DB_POLL_MOST_MS ? MAX(fair_ms, turn_ms) : SCAN_AGAIN_MS;
+    hf__db_poller *poller = &t->db->poller;
+    int64_t        server_us = t->took_us - atomic_load(&t->db->trip_us);
+    hf__db_scan    scan = {.answered = answered,
+                           .whole = t->count < WAITERS_MAX,
+                           .ended_us = hf__now_us(),
+                           .server_us = MAX(server_us, 0),
+                           .waiters = (int64_t)poller->scannable,
+                           .polls = turns(poller->polled) - turns(poller->polled - poller->scannable)};
 
-    poller->idle_scan_us = hf__after_ms(poller->scanned_us - cost_us, pause_ms);
-    poller->scan_cost_us = server_us;
-}
-
-/* Only a woken waiter pays for the next try. */
-static void give_up_scans(hf__db_poller *poller)
-{
-    poller->no_scan_us = hf__after_ms(poller->scanned_us, SCAN_AGAIN_MS);
-    poller->idle_scan_us = HF_NEVER_US;
+    hf__db_scan_plan_update(&poller->plan, &scan);
 }
 
 static void scan_once(tick *t)
@@ -313,22 +315,15 @@ static void scan_once(tick *t)
     hf__db        *db = t->db;
     hf__db_poller *poller = &db->poller;
     hf__sql_value  client = HF__BYTES(db->base.env->client.bytes, sizeof(hf_id));
-    int64_t        server_us;
     bool           answered;
 
     hf__batch_clear(&t->batch);
     hf__batch_add(&t->batch, HF__DB_SCAN, &client, 1);
     answered = send_batch(t, &(hf__reply){.row = on_scanned_row, .arg = t, .restart = forget_ids});
-    poller->scanned_us = hf__now_us();
     poller->extra -= poller->extra > 0;
-    server_us = t->took_us - atomic_load(&db->trip_us);
-    if (answered && server_us < hf__after_ms(0, SCAN_SLOW_MS))
-        plan_idle_scan(poller, MAX(server_us, 0));
-    else
-        give_up_scans(poller);
+    plan_next_scan(t, answered);
     if (!answered)
         return;
-    poller->covered_us = t->count < WAITERS_MAX ? hf__after_ms(poller->scanned_us, HF__DB_POLL_MOST_MS) : 0;
     note_found(t);
     wake(t, true);
 }
@@ -345,8 +340,6 @@ static void count_waiters(hf__db_poller *poller, const hf__db_waiters *waiters)
         poller->polled += waiter->poll_us != 0;
         poller->scannable += is_scannable(waiter);
     }
-    poller->turn_us =
-        poller->polled > WAITERS_MAX ? hf__after_ms(poller->sent_us, HF__DB_POLL_MOST_MS / turns(poller->polled)) : 0;
 }
 
 /* The caller holds the mutex. */
@@ -366,7 +359,7 @@ static int64_t scan_due_us(const hf__db_poller *poller)
 {
     if (!scans(poller))
         return HF_NEVER_US;
-    return poller->extra > 0 ? hf__after_ms(poller->scanned_us, rest_ms(poller)) : poller->idle_scan_us;
+    return poller->extra > 0 ? hf__after_ms(poller->plan.ended_us, rest_ms(poller)) : poller->plan.idle_us;
 }
 
 static void *poller_run(void *arg)
