@@ -192,13 +192,13 @@ static void extra_polls_end_when_the_queues_stand_still(void **state)
 }
 
 /* The releases come one by one until some scan has found more than another. A slow scan delays the next for long. */
-static void scans_must_find(void (*free_name)(locks *held, int index))
+static void scans_must_find(const char *options, void (*free_name)(locks *held, int index))
 {
     enum { WAITERS = 900, LEAST = 40, MOST = 350, ID_BYTES = 16 };
     static locks held, waiting;
     int          released = 0;
 
-    queue_behind(&held, &waiting, open_via_relay("?news=no", LONG_LEASE_MS), WAITERS);
+    queue_behind(&held, &waiting, open_via_relay(options, LONG_LEASE_MS), WAITERS);
     sleep_ms(5 * POLL_MOST_MS);
     uint64_t attempts = stats_of(waiting.client).attempts;
     int64_t  began_ms = now_ms();
@@ -222,7 +222,13 @@ static void release(locks *held, int index)
 static void scans_wake_only_the_waiters_that_are_first(void **state)
 {
     (void)state;
-    scans_must_find(release);
+    scans_must_find("?news=no", release);
+}
+
+static void scans_share_a_single_connection_with_the_attempts(void **state)
+{
+    (void)state;
+    scans_must_find("?news=no&connections=1", release);
 }
 
 /* A release that keeps the name only shortens the lease, so the waiter's own timer comes too late. */
@@ -238,7 +244,7 @@ static void shorten_lease(locks *held, int index)
 static void scans_see_a_lease_that_has_ended_early(void **state)
 {
     (void)state;
-    scans_must_find(shorten_lease);
+    scans_must_find("?news=no", shorten_lease);
 }
 
 /* Alone, each renewal of a place would take two round trips. Groups form only while requests take some time. */
@@ -517,6 +523,7 @@ static int run_cases(void)
         CASE(waiters_of_many_names_share_their_polls),
         CASE(extra_polls_end_when_the_queues_stand_still),
         CASE(scans_wake_only_the_waiters_that_are_first),
+        CASE(scans_share_a_single_connection_with_the_attempts),
         CASE(scans_see_a_lease_that_has_ended_early),
         CASE(waiters_renew_their_places_in_groups),
         CASE(a_waiter_that_polls_enters_after_a_minimum_hold),
