@@ -148,7 +148,7 @@ static const char view[] =
  * each join is forced to look rows up by their key.
  *
  * An UPDATE or a DELETE cannot skip locked rows. So a SELECT locks them first, and leaves their members in @holdfast.
- * The writing statement then looks up no other row: the name of a skipped member becomes NULL.
+ * The writing statement then looks up no other row: it leaves a skipped member out, or its name becomes NULL.
  */
 #define SET(columns) "(SELECT " columns " FROM DUAL WHERE FALSE?0) v"
 #define KEYS SET("0 n,X'' name,0 ticket,X'' id,0 lease")
@@ -185,7 +185,7 @@ static const char view[] =
     "INSERT IGNORE INTO holdfast_lock (name,tail) SELECT v.name,f.floor FROM " set                                     \
     ",holdfast_meta f WHERE f.id=1 AND " NONE("holdfast_lock l WHERE l.name=v.name") condition                         \
         " ORDER BY v.name LOCK IN SHARE MODE"
-/* The INSERT only updates, since its rows exist and are locked. An UPDATE with a join would use a table on disk. */
+/* These INSERTs only update, since their rows exist and are locked. An UPDATE with a join would use a table on disk. */
 #define SET_TICKETS(set, condition)                                                                                    \
     LOCK_ROWS(set WITH_LOCK("v.name"), "TRUE" condition)                                                               \
     "INSERT INTO holdfast_lock (name,tail) SELECT v.name,0 FROM " set " WHERE @holdfast>>v.n&1"                        \
@@ -193,6 +193,10 @@ static const char view[] =
 #define LOCK_GRANTS(set) LOCK_CLAIMS(set, IS_LIVE " AND " FITS)
 #define LOCK_LIVE_KEYS LOCK_CLAIMS(KEYS, IS_LIVE)
 #define LOCK_GRANTED_KEYS LOCK_GRANTS(KEYS)
+#define EXTEND_LOCKED_KEYS                                                                                             \
+    "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT v.name,v.ticket,v.id,0,0,1,0," NOW "+v.lease,0,0," NO_CLIENT  \
+    ",0,'','','',0 FROM " KEYS " WHERE @holdfast>>v.n&1"                                                               \
+    " ON DUPLICATE KEY UPDATE expires_us=GREATEST(expires_us,VALUES(expires_us))"
 #define SET_DELETE(set) "DELETE c FROM " set LOCKED_CLAIM ";" MEMBERS
 
 #define SET_WRITE_MARKS(from)                                                                                          \
@@ -231,7 +235,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_QUEUE] = QUEUE(""),
     [HF__DB_AHEAD] = QUEUE(" AND c.ticket<=?2"),
     [HF__DB_POLL] = "SELECT name,id,weight,capacity FROM holdfast_claim FORCE INDEX (PRIMARY)"
-                    " WHERE mode<>0 AND expires_us>" NOW " AND name IN ?0 ORDER BY name,ticket",
+                    " WHERE mode<>0 AND expires_us>" STATEMENT_NOW " AND name IN ?0 ORDER BY name,ticket",
     /* Without ONLY_FULL_GROUP_BY, the columns are those of each name's first row in the index. Aggregates that promise
      * this take twice as long, and another row would only delay a waiter or cost an attempt. */
     [HF__DB_SCAN] = "SELECT id AS first_id,client,entered_us FROM holdfast_claim FORCE INDEX (PRIMARY) WHERE weight>0"
@@ -312,12 +316,10 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_SET_JOIN] =
         "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT v.name,l.tail,v.id,v.kind,v.mode,v.capacity,v.weight," NOW
         "+v.lease," NOW ",IF(" ROOM "," NOW ",0),?1,IF(v.named_lock='',0,COALESCE(GET_LOCK(v.named_lock,0),0)),"
-        "?2,?3,v.note,?4 FROM " CLAIMS LOCKED_LOCK " WHERE " NOW "<=v.not_after AND " MAY_JOIN,
-    [HF__DB_SET_RENEW] =
-        LOCK_LIVE_KEYS "UPDATE " KEYS LOCKED_CLAIM " SET c.expires_us=GREATEST(c.expires_us," NOW "+v.lease)",
+        "?2,?3,v.note,?4 FROM " CLAIMS  LOCKED_LOCK " WHERE " NOW "<=v.not_after AND " MAY_JOIN,
+    [HF__DB_SET_RENEW] = LOCK_LIVE_KEYS EXTEND_LOCKED_KEYS,
     [HF__DB_SET_ENTER] =
-        LOCK_GRANTED_KEYS "UPDATE " KEYS LOCKED_CLAIM " SET c.expires_us=GREATEST(c.expires_us," NOW "+v.lease),"
-                          "c.entered_us=IF(c.entered_us=0," NOW ",c.entered_us);" MEMBERS,
+        LOCK_GRANTED_KEYS EXTEND_LOCKED_KEYS ",entered_us=IF(entered_us=0," NOW ",entered_us);" MEMBERS,
     /* A claim that has just joined has the last ticket. */
     [HF__DB_SET_COUNT_TRIES] = SET_WRITE_MARKS(
         TRIES " STRAIGHT_JOIN holdfast_claim c FORCE INDEX (PRIMARY) ON c.name=" LOCKED_NAME " AND c.id=v.id"
