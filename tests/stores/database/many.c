@@ -247,6 +247,49 @@ static void scans_see_a_lease_that_has_ended_early(void **state)
     scans_must_find("?news=no", shorten_lease);
 }
 
+/* Each waiter is woken because the one ahead of it gives up, but the holder is still there. */
+static void woken_waiters_that_do_not_fit_stay_in_groups(void **state)
+{
+    enum { WAITERS = 300 };
+    static locks held, leaving, waiting;
+    hf_client   *client = open_via_relay("", LONG_LEASE_MS);
+
+    (void)state;
+    queue_behind(&held, &leaving, client, WAITERS);
+    start_all(&waiting, client, "order", WAITERS);
+    db_await("SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0", 3 * WAITERS, 3 * WAITERS);
+    proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .delay_ms = 20});
+    uint64_t attempts = stats_of(client).attempts;
+    int      before = turns;
+    for (int i = 0; i < WAITERS; i++)
+        hf_free_start(leaving.of[i]);
+    AWAIT(stats_of(client).attempts >= attempts + WAITERS);
+    sleep_ms(2 * POLL_MOST_MS);
+    print_message("%d round trips\n", turns - before);
+    assert_in_range(turns - before, 0, WAITERS);
+    hf_dispatch(client);
+    assert_int_equal(waiting.granted, 0);
+    assert_int_equal(stats_of(client).server_errors, 0);
+    serve(&held, &waiting);
+}
+
+static int tables_on_disk(void)
+{
+    return (int)strtol(strpbrk(db_query("SHOW GLOBAL STATUS LIKE 'Created_tmp_disk_tables'"), "0123456789"), NULL, 10);
+}
+
+static void waiters_enter_without_a_table_on_disk(void **state)
+{
+    enum { WAITERS = 300 };
+    static locks held, waiting;
+
+    (void)state;
+    queue_behind(&held, &waiting, open_via_relay("", LONG_LEASE_MS), WAITERS);
+    int first = tables_on_disk(), before = tables_on_disk(); /* the query itself may need one */
+    serve(&held, &waiting);
+    assert_int_equal(tables_on_disk() - before, before - first);
+}
+
 /* Alone, each renewal of a place would take two round trips. Groups form only while requests take some time. */
 static void waiters_renew_their_places_in_groups(void **state)
 {
@@ -525,6 +568,7 @@ static int run_cases(void)
         CASE(scans_wake_only_the_waiters_that_are_first),
         CASE(scans_share_a_single_connection_with_the_attempts),
         CASE(scans_see_a_lease_that_has_ended_early),
+        CASE(woken_waiters_that_do_not_fit_stay_in_groups),
         CASE(waiters_renew_their_places_in_groups),
         CASE(a_waiter_that_polls_enters_after_a_minimum_hold),
         CASE(a_large_renewal_finds_the_one_lost_lock),
@@ -535,8 +579,10 @@ static int run_cases(void)
         CASE(a_new_names_fence_is_above_the_floor),
         CASE(waiters_for_permits_renew_their_places_in_groups),
     };
+    const struct CMUnitTest mysql_tests[] = {CASE(waiters_enter_without_a_table_on_disk)};
+    int                     failed = cmocka_run_group_tests_name("many", tests, NULL, NULL);
 
-    return cmocka_run_group_tests_name("many", tests, NULL, NULL);
+    return failed + (server.postgres ? 0 : cmocka_run_group_tests_name("many-mysql", mysql_tests, NULL, NULL));
 }
 
 int main(int argc, char **argv)

@@ -22,7 +22,7 @@ typedef struct hf__db_group {
     size_t       count;
     int64_t      deadline_us;              /* the earliest of the members */
     hf__members  settled;                  /* their status is final */
-    hf__members  skipped;                  /* the committed transaction has surely done nothing for them */
+    hf__members  skipped;                  /* the committed transaction has surely added or removed no claim for them */
     bool         unlocks;                  /* the batch begins with the named locks that earlier groups have left */
     hf__members  to_unlock;                /* their named locks must still be released */
     int          locked_on[HF__GROUP_MAX]; /* for those members, the connection that holds the named lock */

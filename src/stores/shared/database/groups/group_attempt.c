@@ -2,7 +2,7 @@
 /*
  * In one transaction, new claims join their queues, and queued claims renew their places and enter if they fit. The
  * same round trip then reads each member's queue and mark. attempt.c decides from them, as it does for a request that
- * runs alone.
+ * runs alone. A woken waiter probably enters, so its queue is not read. If it does not enter, a later group reads it.
  *
  * The transaction can wait only where it inserts the rows of new names, and where it writes marks. It inserts first,
  * in the order of the names, so two groups cannot deadlock.
@@ -17,6 +17,7 @@
 
 #include "base/time/clock.h"
 #include "stores/shared/database/client/cookie.h"
+#include "stores/shared/database/client/opening.h"
 #include "stores/shared/database/client/round_trip.h"
 #include "stores/shared/database/driver/statements.h"
 #include "stores/shared/database/groups/group_release.h"
@@ -28,6 +29,7 @@
 typedef struct group_reply {
     size_t          count;
     int64_t         started_us; /* the server's clock before the transaction */
+    hf__members     woken;      /* they only try to enter */
     hf__members     entered;
     hf__members     namesakes[HF__GROUP_MAX]; /* of each member: the later ones with its name */
     hf__members     marked;                   /* a mark refuses them, and their claims are still queued */
@@ -89,6 +91,16 @@ static hf__members new_claims(const hf__db_group *group)
 
     for (size_t i = 0; i < group->count; i++)
         members |= group->requests[i]->claim->mark == 0 ? hf__member(i) : 0;
+    return members;
+}
+
+/* Far from the server, a second round trip would cost more than all the reads that this saves. */
+static hf__members woken_waiters(const hf__db_group *group)
+{
+    hf__members members = 0;
+
+    for (size_t i = 0; i < group->count && !hf__db_is_far(group->db); i++)
+        members |= hf__db_was_woken(group->db, group->requests[i]->claim) ? hf__member(i) : 0;
     return members;
 }
 
@@ -165,14 +177,14 @@ static void add_statements(hf__db_group *group, const group_reply *read)
 
     hf__batch_add(&group->batch, HF__DB_BEGIN_GROUP, NULL, 0);
     add_joins(group, read, joining);
-    hf__group_add(group, HF__DB_SET_RENEW, queued & stale_places(group), hf__group_key_row);
+    hf__group_add(group, HF__DB_SET_RENEW, queued & ~read->woken & stale_places(group), hf__group_key_row);
     hf__group_add(group, HF__DB_SET_ENTER, queued & ~claims_for_permits(group), hf__group_key_row);
     hf__group_add(group, HF__DB_SET_COUNT_TRIES, queued & counted_claims(group), hf__group_outcome_row);
     if (has_once(group))
         hf__batch_add(&group->batch, HF__DB_PROVE_RIGHTS, NULL, 0);
     hf__batch_add(&group->batch, HF__DB_COMMIT_GROUP, NULL, 0);
     hf__group_add(group, HF__DB_SET_ENTERED, may_be_awaited, hf__group_key_row);
-    hf__group_add(group, HF__DB_SET_QUEUES, first_of_each_name(read, all), hf__group_key_row);
+    hf__group_add(group, HF__DB_SET_QUEUES, first_of_each_name(read, all & ~read->woken), hf__group_key_row);
     hf__group_add(group, HF__DB_SET_MARKS, has_once(group) ? all : 0, hf__group_key_row);
 }
 
@@ -248,7 +260,7 @@ static void answer_marked(hf__db_group *group, size_t index, const hf__db_sighti
 static void remove_marked(hf__db_group *group, const group_reply *read)
 {
     hf__db_group leaving = {.db = group->db, .conn = group->conn, .deadline_us = group->deadline_us};
-    hf_request  *releases = calloc(group->count, sizeof *releases); /* by the index in `group` */
+    hf_request  *releases = calloc(read->count, sizeof *releases); /* by the index in `group` */
 
     if (releases == NULL)
         return;
@@ -291,17 +303,19 @@ void hf__group_attempt(hf__db_group *group)
     if (read == NULL)
         return;
     read->count = group->count;
+    read->woken = woken_waiters(group);
     for (size_t i = 0; i < group->count; i++) {
         read->seen[i].q.id = &group->requests[i]->claim->id;
         read->namesakes[i] = later_namesakes(group, i);
     }
     add_statements(group, read);
     complete = hf__group_round_trip(group, &reply);
-    if (complete)
+    if (complete && read->seen[0].q.now_us != 0)
         hf__db_record_clock(group->db, read->seen[0].q.now_us);
     for (size_t i = 0; i < group->count; i++) {
         hf__db_sighting *seen = &read->seen[i];
         seen->complete = complete && !seen->q.failed && !seen->mark.failed;
+        seen->woken = (read->woken & hf__member(i)) != 0;
         seen->entered = (read->entered & hf__member(i)) != 0;
         seen->in_doubt = reply.in_doubt;
         seen->started_us = read->started_us;

@@ -514,19 +514,17 @@ static next_step decide(attempt_state *op)
     return decide_present(op, place);
 }
 
-/* Whether a notification caused this attempt, as opposed to the retry timer. */
-static bool was_woken(attempt_state *op)
+bool hf__db_was_woken(hf__db *db, const hf_claim *claim)
 {
-    hf__db_waiters *waiters = &op->db->waiters;
-    hf__db_waiter  *waiter;
-    bool            woken;
+    hf__db_waiter *waiter;
+    bool           woken;
 
-    if (op->claim->mark == 0 || op->claim->kind == HF_KIND_SEMAPHORE)
+    if (claim->mark == 0 || claim->kind == HF_KIND_SEMAPHORE)
         return false;
-    pthread_mutex_lock(&waiters->mutex);
-    waiter = hf__db_waiters_find(waiters, &op->claim->id);
+    pthread_mutex_lock(&db->waiters.mutex);
+    waiter = hf__db_waiters_find(&db->waiters, &claim->id);
     woken = waiter != NULL && hf__now_us() < waiter->quiet_until_us;
-    pthread_mutex_unlock(&waiters->mutex);
+    pthread_mutex_unlock(&db->waiters.mutex);
     return woken;
 }
 
@@ -656,7 +654,7 @@ int hf__db_attempt(hf__db *db, hf_request *request)
     if (op.status != HF_OK)
         return op.status;
     op.doubt = hf__cookie_in_doubt(claim->mark);
-    op.woken = was_woken(&op);
+    op.woken = hf__db_was_woken(db, claim);
     op.status = hf__db_checkout_for(db, wish_of(&op), checkout_deadline_us(&op), &op.conn, &op.batch, &request->err);
     if (op.status != HF_OK)
         return op.status;
@@ -678,18 +676,36 @@ int hf__db_attempt(hf__db *db, hf_request *request)
 
 /* ---- After a group's round trip ---------------------------------------------------------------------------------- */
 
+/* The waiter has not entered, so its next attempt must read the queue. */
+static void forget_wake(attempt_state *op)
+{
+    hf__db_waiter *waiter;
+
+    pthread_mutex_lock(&op->db->waiters.mutex);
+    waiter = hf__db_waiters_find(&op->db->waiters, &op->claim->id);
+    if (waiter != NULL)
+        waiter->quiet_until_us = 0;
+    pthread_mutex_unlock(&op->db->waiters.mutex);
+}
+
 /* A new claim is fresh if its whole lease lies after the start of the batch. A queued claim that has lost its row
  * joins again. An empty queue does not prove the name idle: the group may have skipped another client's join. */
 static next_step decide_seen(attempt_state *op, const hf__db_sighting *seen)
 {
     const hf__place *place = hf__queue_find(&op->q.queue, &op->claim->id);
 
-    if (!seen->complete || (op->claim->mark != 0 && (has_lost_its_place(op) || place == NULL)))
+    if (!seen->complete)
         return JOIN_AGAIN;
     if (seen->entered && op->claim->mark != 0 && !hf__mark_must_count(op->mark.found, op->claim)) {
         grant_entered(op);
         return DONE;
     }
+    if (seen->woken) {
+        forget_wake(op);
+        return is_marked(op) ? DONE : READ_AGAIN;
+    }
+    if (op->claim->mark != 0 && (has_lost_its_place(op) || place == NULL))
+        return JOIN_AGAIN;
     op->fresh = op->claim->mark == 0 && place != NULL &&
                 place->expires_us >= hf__after_ms(seen->started_us, op->claim->lease_ms);
     op->entered = seen->entered;
@@ -715,7 +731,7 @@ hf__db_progress hf__db_attempt_settle(hf__db *db, hf_request *request, const hf_
                         .wake_count = seen->wake_count};
     next_step     step = decide_seen(&op, seen);
     bool          marked = step == DONE && is_marked(&op);
-    bool          skipped = step == JOIN_AGAIN && seen->complete && may_join_in_group(&op);
+    bool          skipped = seen->complete && (seen->woken || (step == JOIN_AGAIN && may_join_in_group(&op)));
 
     fail_if_in_doubt(&op);
     if (op.status == HF_OK && (step != DONE || (marked && claim->mark != 0))) {

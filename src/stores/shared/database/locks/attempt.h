@@ -8,6 +8,7 @@
 
 /* What the round trip of a group has found out for one attempt. */
 typedef struct hf__db_sighting {
+    bool         woken;    /* the member has only tried to enter, so `q` was not read */
     bool         in_doubt; /* the batch was sent twice */
     bool         complete; /* the batch has succeeded, so the fields below are valid */
     bool         entered;  /* a queued claim is now granted and renewed; a new one was granted as it joined */
@@ -23,11 +24,14 @@ int hf__db_attempt(hf__db *db, hf_request *request);
 typedef enum hf__db_progress {
     HF__DB_ATTEMPT_SETTLED, /* its status is set */
     HF__DB_ATTEMPT_OPEN,    /* hf__db_attempt() must continue it */
-    HF__DB_ATTEMPT_SKIPPED, /* open too; its claim has surely not joined, so another group may take it */
+    HF__DB_ATTEMPT_SKIPPED, /* open too; it has surely not joined here, so another group may take it */
     HF__DB_ATTEMPT_MARKED,  /* open too, but the mark that was seen answers it as soon as its claim is removed */
 } hf__db_progress;
 
 /* Decides an attempt without a round trip. */
 hf__db_progress hf__db_attempt_settle(hf__db *db, hf_request *request, const hf__db_sighting *seen);
+
+/* Whether a wake caused the claim's attempt, as opposed to the retry timer. */
+bool hf__db_was_woken(hf__db *db, const hf_claim *claim);
 
 #endif

@@ -17,6 +17,7 @@
 #define BUSY_MS 1000
 #define REST_MOST_MS 25
 #define EXTRA_MAX 32
+#define WAKE_MS 300      /* for so long after a wake, an attempt is not taken for a timed retry */
 #define ALONE_MAX 2      /* more waiters that are woken together attempt in a group */
 #define RECHECK_MS 10000 /* a scan cannot see that a waiter has lost its row, but a poll can */
 
@@ -61,9 +62,22 @@ static int64_t turns(size_t waiters)
     return (int64_t)((waiters + WAITERS_MAX - 1) / WAITERS_MAX);
 }
 
-static bool is_scannable(const hf__db_waiter *waiter)
+/* Among waiters of one class, due_us() rises with poll_us. */
+typedef enum waiter_class {
+    CLASS_ACTIVE,
+    CLASS_SCANNABLE, /* idle, and next for a mutex or a write lock */
+    CLASS_NEXT,      /* idle, and next for anything else */
+    CLASS_BEHIND,    /* idle, and not next */
+    CLASSES
+} waiter_class;
+
+static waiter_class class_of(const hf__db_waiter *waiter)
 {
-    return waiter->is_exclusive && is_idle(waiter) && waiter->pace.position == 1;
+    if (!is_idle(waiter))
+        return CLASS_ACTIVE;
+    if (waiter->pace.position != 1)
+        return CLASS_BEHIND;
+    return waiter->is_exclusive ? CLASS_SCANNABLE : CLASS_NEXT;
 }
 
 static bool scans(const hf__db_poller *poller)
@@ -73,7 +87,7 @@ static bool scans(const hf__db_poller *poller)
 
 static bool is_scanned(const hf__db_poller *poller, const hf__db_waiter *waiter)
 {
-    return is_scannable(waiter) && scans(poller);
+    return class_of(waiter) == CLASS_SCANNABLE && scans(poller);
 }
 
 /* Until when the last scan stands in for the waiter's poll. */
@@ -225,6 +239,7 @@ static bool send_batch(tick *t, hf__reply *reply)
 static void select_woken(tick *t, bool answered)
 {
     hf__db_poller *poller = &t->db->poller;
+    int64_t        now_us = hf__now_us();
     size_t         woken = 0;
 
     t->exclusive = 0;
@@ -235,10 +250,11 @@ static void select_woken(tick *t, bool answered)
         if (answered) {
             poller->extra = MIN(poller->extra + is_idle(waiter), EXTRA_MAX);
             hf__db_waiter_stop_polling(waiter);
+            waiter->quiet_until_us = MAX(waiter->quiet_until_us, hf__after_ms(now_us, WAKE_MS));
             t->ids[woken++] = waiter->id;
             t->exclusive += waiter->is_exclusive;
         } else {
-            schedule(waiter, hf__now_us(), RETRY_MS);
+            schedule(waiter, now_us, RETRY_MS);
         }
     }
     t->count = woken;
@@ -330,28 +346,33 @@ static void scan_once(tick *t)
 
 /* ---- The thread -------------------------------------------------------------------------------------------------- */
 
-/* The caller holds the mutex. */
-static void count_waiters(hf__db_poller *poller, const hf__db_waiters *waiters)
+/* Counts the waiters, and finds the one of each class that is due first. The caller holds the mutex. */
+static void survey(hf__db_poller *poller, const hf__db_waiters *waiters, const hf__db_waiter *firsts[CLASSES])
 {
     const hf__db_waiter *waiter;
 
     poller->polled = poller->scannable = 0;
     DL_FOREACH (waiters->list, waiter) {
-        poller->polled += waiter->poll_us != 0;
-        poller->scannable += is_scannable(waiter);
+        if (waiter->poll_us == 0)
+            continue;
+        waiter_class class = class_of(waiter);
+        poller->polled++;
+        poller->scannable += class == CLASS_SCANNABLE;
+        if (firsts[class] == NULL || waiter->poll_us < firsts[class]->poll_us)
+            firsts[class] = waiter;
     }
 }
 
 /* The caller holds the mutex. */
 static int64_t first_due_us(hf__db_poller *poller, const hf__db_waiters *waiters)
 {
-    const hf__db_waiter *waiter;
+    const hf__db_waiter *firsts[CLASSES] = {NULL};
     int64_t              first_us = HF_NEVER_US;
 
-    count_waiters(poller, waiters);
-    DL_FOREACH (waiters->list, waiter)
-        if (waiter->poll_us != 0)
-            first_us = MIN(first_us, due_us(poller, waiter));
+    survey(poller, waiters, firsts);
+    for (int i = 0; i < CLASSES; i++)
+        if (firsts[i] != NULL)
+            first_us = MIN(first_us, due_us(poller, firsts[i]));
     return first_us;
 }
 
