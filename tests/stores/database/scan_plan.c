@@ -43,7 +43,7 @@ static void idle_scans_cost_no_more_than_the_polls(void **state)
     assert_int_equal(idle_scans(1 * MS), 6 * ROUNDS);
     for (int64_t server_us = 0; server_us <= 200 * MS; server_us += 3 * MS) {
         assert_in_range(idle_scans(server_us), 1, 6 * ROUNDS);
-        assert_in_range(idle_scans(server_us) * server_us, 0, 3000 * 12 * ROUNDS * 101 / 100);
+        assert_in_range(idle_scans(server_us) * server_us, 0, 3000 * 24 * ROUNDS * 101 / 100);
     }
 }
 

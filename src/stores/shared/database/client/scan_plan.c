@@ -9,10 +9,10 @@
 
 #define SLOW_MS 150 /* a table that takes longer is polled sooner by names */
 #define AGAIN_MS 10000
-#define POLL_US_PER_NAME 12 /* about what each name of a poll costs the server */
+#define POLL_US_PER_NAME 24 /* about what each name of a poll costs a slow server */
 
-/* Idle scans take no more requests, and no more of the server's time, than the polls that they replace. A scan's time
- * varies, so the quicker of the last two counts. */
+/* Idle scans take no more requests, and no more of the server's time than a slow server needs for the polls that
+ * they replace. A scan's time varies, so the quicker of the last two counts. */
 static void plan_idle_scan(hf__db_scan_plan *plan, const hf__db_scan *scan)
 {
     int64_t cost_us = MIN(scan->server_us, plan->server_us);
