@@ -667,6 +667,33 @@ static void a_blocked_name_holds_up_no_other(void **state)
     close_party(&p);
 }
 
+/* The release finds the connection of its named lock taken, so it becomes a group of one on the other. */
+static void a_blocked_release_waits_only_on_its_own_connection(void **state)
+{
+    party p;
+    pid_t pid;
+
+    (void)state;
+    open_party(&p, 2);
+    make_mutexes(&p, "own");
+    must_acquire(p.calls[0].lock, 0);
+    pid = sleep_after("UPDATE holdfast_claim SET pid=1 WHERE name='own/00'");
+    int deletes = proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "DELETE"});
+    take_conns(&p);
+    start_release(&p.calls[0]);
+    await_queued(&p, 1);
+    hf__pool_return(&p.db->pool, p.conns[1]);
+    for (int64_t until_ms = now_ms() + PATIENCE_MS; proxy_hits(relay, deletes) == 0; sleep_ms(2))
+        assert_true(now_ms() < until_ms);
+    assert_int_equal(db_query("SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'DELETE%'")[0], '0');
+    proxy_clear(relay);
+    end_sleep(pid);
+    hf__pool_return(&p.db->pool, p.conns[0]);
+    expect(&p, 0, 1, HF_OK);
+    await_no_claims();
+    close_party(&p);
+}
+
 static void a_failing_member_fails_alone(void **state)
 {
     party p;
@@ -1012,8 +1039,11 @@ static int run_cases(void)
         cmocka_unit_test(a_timeout_in_the_queue_says_why),
         cmocka_unit_test(the_url_sets_the_number_of_connections),
     };
+    const struct CMUnitTest mysql_tests[] = {cmocka_unit_test(a_blocked_release_waits_only_on_its_own_connection)};
+    int                     failed = cmocka_run_group_tests_name("sharing", tests, set_up, tear_down);
 
-    return cmocka_run_group_tests_name("sharing", tests, set_up, tear_down);
+    return failed +
+           (server.postgres ? 0 : cmocka_run_group_tests_name("sharing-mysql", mysql_tests, set_up, tear_down));
 }
 
 int main(int argc, char **argv)

@@ -10,6 +10,7 @@
 #include "stores/shared/database/locks/notify.h"
 
 #define RESULT_MOST 4096 /* a longer result would delay the other members */
+#define PLAIN_DELETE 2   /* its index among the statements of add_plain_delete() */
 
 typedef struct group_reply {
     const hf_store_env *env;
@@ -42,7 +43,27 @@ static hf__members locked_here(const hf__db_group *group)
     return members;
 }
 
-static void add_statements(hf__db_group *group)
+/* On MySQL a release queues as soon as its own connection is busy, so many groups have one member. Plain statements
+ * cost the server far less than those for a set. */
+static bool is_plain(const hf__db_group *group)
+{
+    return group->count == 1 && group->db->named_locks && !group->requests[0]->complete;
+}
+
+/* If the row is locked, the batch fails at once. */
+static void add_plain_delete(hf__db_group *group)
+{
+    const hf_claim *claim = group->requests[0]->claim;
+    hf__sql_value   args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__cookie_ticket(claim->mark)),
+                              HF__BYTES(claim->id.bytes, sizeof claim->id.bytes)};
+
+    hf__batch_add(&group->batch, HF__DB_BEGIN, NULL, 0);
+    hf__batch_add(&group->batch, HF__DB_LOCK_NOW, args, 3);
+    hf__batch_add(&group->batch, HF__DB_DELETE, args, 3);
+    hf__batch_add(&group->batch, HF__DB_COMMIT, NULL, 0);
+}
+
+static void add_set_delete(hf__db_group *group)
 {
     hf__members all = hf__group_all(group);
 
@@ -52,6 +73,13 @@ static void add_statements(hf__db_group *group)
     else
         hf__group_add(group, HF__DB_SET_DELETE, all, hf__group_key_row);
     hf__batch_add(&group->batch, HF__DB_COMMIT_GROUP, NULL, 0);
+}
+
+static void add_statements(hf__db_group *group)
+{
+    hf__members all = hf__group_all(group);
+
+    (is_plain(group) ? add_plain_delete : add_set_delete)(group);
     hf__group_add(group, HF__DB_SET_UNLOCK, locked_here(group), unlock_row);
     hf__group_add(group, HF__DB_SET_NOTIFY, group->db->has_notify ? all : 0, hf__group_key_row);
 }
@@ -91,17 +119,22 @@ static void settle_deleted(hf__db_group *group, size_t index)
 void hf__group_release(hf__db_group *group)
 {
     group_reply read = {.env = group->db->base.env};
+    int64_t     changed[PLAIN_DELETE + 2] = {0};
     hf__reply   reply = {.row = on_row, .arg = &read, .restart = discard_rows};
     bool        complete;
 
+    reply.changed = changed;
+    reply.capacity = sizeof changed / sizeof changed[0];
     add_statements(group);
     complete = hf__group_round_trip(group, &reply);
+    if (is_plain(group))
+        read.deleted = changed[group->unlocks + PLAIN_DELETE] > 0;
     for (size_t i = 0; i < group->count; i++) {
         bool deleted = (read.deleted & hf__member(i)) != 0;
         group->requests[i]->verdict.found = deleted || reply.in_doubt;
         if (complete && deleted)
             settle_deleted(group, i);
-        else if (complete && !reply.in_doubt)
+        else if (complete && !reply.in_doubt && !is_plain(group))
             group->skipped |= hf__member(i);
     }
 }
