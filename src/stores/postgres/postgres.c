@@ -41,7 +41,8 @@ static int apply_description(hf__postgres *store, hf_error *err)
 
     schema += schema[0] == ' ';
     db->ascii = strncmp(db->description, "UTF8 ", 5) != 0;
-    return set_schema(store, schema, ((const hf__pg_conn *)db->pool.conns[0].native)->pooled, err);
+    db->is_pooled = ((const hf__pg_conn *)db->pool.conns[0].native)->pooled;
+    return set_schema(store, schema, db->is_pooled, err);
 }
 
 static int postgres_open(hf_store *base, const hf_url *url, hf_error *err)

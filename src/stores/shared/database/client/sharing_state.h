@@ -30,6 +30,7 @@ typedef struct hf__db_sharing {
     pthread_mutex_t       mutex;                      /* guards the members below, the senders included */
     struct hf__db_member *queues[HF__SHARING_QUEUES]; /* by deadline */
     size_t                queued, sent;
+    size_t                groups; /* in flight */
     bool                  closing;
 
     size_t  expected;    /* attempts of waiters that were woken together, and have not arrived yet */

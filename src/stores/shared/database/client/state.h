@@ -59,6 +59,7 @@ typedef struct hf__db {
     void                  *notifier_state;
     bool                   named_locks; /* use HF__DB_JOIN_LOCKED and HF__DB_UNLOCK */
     bool                   has_notify;  /* use HF__DB_NOTIFY */
+    bool                   is_pooled;   /* a pooler makes the server plan each request anew */
     bool                   ascii;
     char                   description[128];      /* the last column of HF__DB_OPEN */
     atomic_uint            hints[HF__HINTS];      /* by hash of the name; see uncontended.c */

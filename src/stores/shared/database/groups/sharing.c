@@ -18,6 +18,8 @@
 
 #define IDLE_MS 50 /* after this time without work, a thread ends */
 #define REQUEUES_MAX 3
+#define SMALL_GROUP 4  /* fewer releases may wait for more */
+#define GROUPS_EAGER 2 /* but not while fewer groups are in flight */
 
 /* Both divide the server timeout. */
 #define SPREAD_DIVISOR 8  /* the deadlines within a group differ by this much at most */
@@ -48,16 +50,35 @@ static bool is_gathering(const hf__db_sharing *sharing)
            hf__now_us() < sharing->expected_us;
 }
 
-static void enqueue(hf__db_sharing *sharing, member *m)
+/* Until when the queued releases wait for more; 0: they do not. */
+static int64_t releases_wait_us(const hf__db *db)
 {
-    member **queue = queue_of(sharing, m->request), *before = *queue != NULL ? (*queue)->prev : NULL;
-    bool     gathered = is_gathering(sharing);
+    const hf__db_sharing *sharing = &db->sharing;
+    const member         *first = sharing->queues[HF__SHARING_RELEASES];
+
+    if (!db->is_pooled || first == NULL || sharing->queues[HF__SHARING_ATTEMPTS] != NULL)
+        return 0;
+    if (sharing->groups < GROUPS_EAGER || sharing->queued >= SMALL_GROUP)
+        return 0;
+    return hf__after_ms(first->queued_us, HF__SHARING_GATHER_MS);
+}
+
+static bool is_held_back(const hf__db *db)
+{
+    return is_gathering(&db->sharing) || releases_wait_us(db) != 0;
+}
+
+static void enqueue(hf__db *db, member *m)
+{
+    hf__db_sharing *sharing = &db->sharing;
+    member        **queue = queue_of(sharing, m->request), *before = *queue != NULL ? (*queue)->prev : NULL;
+    bool            was_held_back = is_held_back(db);
 
     while (before != NULL && before->request->deadline_us > m->request->deadline_us)
         before = before != *queue ? before->prev : NULL;
     DL_APPEND_ELEM(*queue, before, m);
     sharing->expected -= sharing->expected > 0 && m->request->verb == HF_VERB_ATTEMPT;
-    if (sharing->queued++ == 0 || (gathered && !is_gathering(sharing)))
+    if (sharing->queued++ == 0 || (was_held_back && !is_held_back(db)))
         pthread_cond_broadcast(&sharing->senders_wake); /* the connection of any one sender may stay taken */
     if (m->request->deadline_us < sharing->timeouts_us)
         pthread_cond_signal(&sharing->timeouts_wake);
@@ -137,6 +158,7 @@ static void take_group(hf__db_group *group, member **members)
         group->requests[group->count++] = m->request;
     }
     sharing->sent += group->count;
+    sharing->groups++;
 }
 
 /* ---- Handing members back ---------------------------------------------------------------------------------------- */
@@ -243,9 +265,10 @@ static hf__members requeue_skipped(const hf__db_group *group, member **members)
     if (group->skipped == 0 || group->db->sharing.closing || !start_threads(group->db))
         return 0;
     for (size_t i = 0; i < group->count; i++) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): take_group() has set that many members */
         if (!(group->skipped & hf__member(i)) || ++members[i]->skips > REQUEUES_MAX)
             continue;
-        enqueue(&group->db->sharing, members[i]);
+        enqueue(group->db, members[i]);
         requeued |= hf__member(i);
     }
     return requeued;
@@ -342,10 +365,11 @@ static void send_next(hf__db_sender *sender)
     pthread_mutex_unlock(&sharing->mutex);
     hf__db_checkin(db, group.conn, &group.batch);
     for (size_t i = 0; i < group.count; i++)
-        if (!(requeued & hf__member(i)))
+        if (!(requeued & hf__member(i))) /* NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): see take_group() */
             hand_back(db, members[i], group.settled & hf__member(i) ? SETTLED : ALONE);
     pthread_mutex_lock(&sharing->mutex);
     sharing->sent -= group.count;
+    sharing->groups -= group.count > 0;
     pthread_mutex_unlock(&sharing->mutex);
 }
 
@@ -362,6 +386,8 @@ static bool await_work(hf__db_sender *sender)
     }
     while (!sharing->closing && is_gathering(sharing) && sender->unlocks.count == 0)
         hf__cond_wait_until(&sharing->senders_wake, &sharing->mutex, sharing->expected_us);
+    while (!sharing->closing && hf__now_us() < (until_us = releases_wait_us(sender->db)))
+        hf__cond_wait_until(&sharing->senders_wake, &sharing->mutex, until_us);
     return !sharing->closing;
 }
 
@@ -397,10 +423,10 @@ static bool is_crowded(hf__db *db, const hf_request *request)
     bool            releases = request->verb == HF_VERB_RELEASE;
     int             number = releases ? hf__db_conn_of(db, claim) : HF__POOL_ANY;
     unsigned        name = releases ? 0 : hf__db_name_hash(claim->name, claim->name_len);
+    bool            gathers = releases ? db->is_pooled && db->sharing.groups > 0 : is_gathering(&db->sharing);
 
-    return db->sharing.queued + db->sharing.sent >= (size_t)db->pool.size ||
-           (!releases && is_gathering(&db->sharing)) || !hf__pool_has_free(&db->pool, number, name) ||
-           (!request->driven && hf__executor_is_busy(&db->executor));
+    return db->sharing.queued + db->sharing.sent >= (size_t)db->pool.size || gathers ||
+           !hf__pool_has_free(&db->pool, number, name) || (!request->driven && hf__executor_is_busy(&db->executor));
 }
 
 /* The caller holds the mutex. */
@@ -428,22 +454,22 @@ bool hf__sharing_begin(hf__db *db, hf_request *request)
     pthread_mutex_lock(&db->sharing.mutex);
     if (must_queue(db, request) && (m = malloc(sizeof *m)) != NULL) {
         *m = (member){.request = request, .queued_us = hf__now_us()};
-        enqueue(&db->sharing, m);
+        enqueue(db, m);
     }
     pthread_mutex_unlock(&db->sharing.mutex);
     return m != NULL;
 }
 
 /* The caller holds the mutex. */
-static member_state wait_for_group(hf__db_sharing *sharing, hf_request *request)
+static member_state wait_for_group(hf__db *db, hf_request *request)
 {
     pthread_cond_t wake;
     member         m = {.request = request, .queued_us = hf__now_us(), .wake = &wake};
 
     pthread_cond_init(&wake, NULL);
-    enqueue(sharing, &m);
+    enqueue(db, &m);
     while (m.state == WAITING)
-        pthread_cond_wait(&wake, &sharing->mutex);
+        pthread_cond_wait(&wake, &db->sharing.mutex);
     pthread_cond_destroy(&wake);
     return m.state;
 }
@@ -455,7 +481,7 @@ bool hf__sharing_drive(hf__db *db, hf_request *request)
     if (!prepare(db, request))
         return false;
     pthread_mutex_lock(&db->sharing.mutex);
-    settled = must_queue(db, request) && wait_for_group(&db->sharing, request) == SETTLED;
+    settled = must_queue(db, request) && wait_for_group(db, request) == SETTLED;
     pthread_mutex_unlock(&db->sharing.mutex);
     if (settled)
         request->done(request);

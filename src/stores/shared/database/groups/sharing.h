@@ -2,8 +2,9 @@
 /*
  * Collects concurrent attempts and releases into groups (group.h). A request that finds a free connection runs alone
  * at once. The others queue here, and each connection's sender takes a group whenever its connection is free. No
- * request waits for a group to fill, with one exception: after a poll has woken several waiters, attempts wait up to
- * 2 ms for theirs.
+ * request waits for a group to fill, with two exceptions of up to 2 ms. After a poll has woken several waiters, their
+ * attempts wait for each other. And behind a pooler, where each request costs the server much, releases join the groups
+ * as long as one is in flight, and a few of them wait for more if two are.
  *
  * Releases are sent before attempts. Renewals do not queue here: they take the next free connection.
  *
