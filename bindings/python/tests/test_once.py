@@ -113,29 +113,17 @@ def queued(store):
 
 @pytest.mark.parametrize("awaited", [False, True])
 def test_force_waits_in_line(local, name, awaited):
-    runs = []
-
-    def work():
-        runs.append("forced")
+    async def work():
         return "again"
 
-    async def work_async():
-        return work()
-
-    def take_mutex():
-        with local.lock(name, fair=True, timeout=PATIENCE):
-            runs.append("mutex")
-
     forced = local.once(name, force=True, fair=True, timeout=PATIENCE)
-    with ThreadPoolExecutor() as pool, local.once(name, fair=True) as job:
+    with holdfast.Store(local.url) as other, ThreadPoolExecutor() as pool, local.once(name, fair=True) as job:
         job.result = "first"
-        first = pool.submit(asyncio.run, forced(work_async)()) if awaited else pool.submit(forced(work))
+        first = pool.submit(asyncio.run, forced(work)()) if awaited else pool.submit(forced(lambda: "again"))
         until(lambda: queued(local) == 1)
-        later = pool.submit(local.once(name, fair=True)(lambda: "not forced"))
-        pool.submit(take_mutex)
-        until(lambda: waiting(local) == 3)
-    assert (first.result(), runs) == ("again", ["forced", "mutex"])
-    assert later.result() in ("first", "again")  # until its removal, the first mark answers whoever asks
+        later = pool.submit(other.once(name, fair=True, timeout=PATIENCE)(lambda: "not forced"))
+        until(lambda: queued(local) == 2)
+    assert first.result() == later.result() == "again"
 
 
 @in_loop
