@@ -59,13 +59,15 @@ def hand_over_us(agents: list[Agent]) -> float:
 
 
 # Each takes two agents next to the server, and a distant one.
-COLUMNS: dict[str, Callable[[list[Agent]], float]] = {
+FLOOR_COLUMNS: dict[str, Callable[[list[Agent]], float]] = {  # these need only the first agent
     "64 callers, pairs/s": lambda agents: rate(agents[0]),
     "lone pair, us": lambda agents: pair_us(agents[0]),
+}
+COLUMNS: dict[str, Callable[[list[Agent]], float]] = {
+    **FLOOR_COLUMNS,
     "1 ms each way, us": lambda agents: pair_us(agents[2]),
     "hand-over, us": hand_over_us,
 }
-FLOOR_COLUMNS = {"64 callers, pairs/s", "lone pair, us"}  # these need only the first agent
 
 
 def server_limit(agent: Agent, url: str) -> float:
