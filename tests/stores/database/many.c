@@ -580,9 +580,10 @@ static int run_cases(void)
         CASE(waiters_for_permits_renew_their_places_in_groups),
     };
     const struct CMUnitTest mysql_tests[] = {CASE(waiters_enter_without_a_table_on_disk)};
-    int                     failed = cmocka_run_group_tests_name("many", tests, NULL, NULL);
 
-    return failed + (server.postgres ? 0 : cmocka_run_group_tests_name("many-mysql", mysql_tests, NULL, NULL));
+    /* The case counts all claims, so it gets the table while that is new. */
+    int failed = server.postgres ? 0 : cmocka_run_group_tests_name("many-mysql", mysql_tests, NULL, NULL);
+    return failed + cmocka_run_group_tests_name("many", tests, NULL, NULL);
 }
 
 int main(int argc, char **argv)
