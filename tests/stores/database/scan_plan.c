@@ -35,7 +35,7 @@ static int64_t idle_scans(int64_t server_us)
     return scans;
 }
 
-static void idle_scans_cost_no_more_than_the_polls(void **state)
+static void idle_scans_are_bounded_in_number_and_server_time(void **state)
 {
     enum { ROUNDS = 60000 / 300 };
 
@@ -86,7 +86,7 @@ static void a_failed_scan_stops_the_scans_for_a_while(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(idle_scans_cost_no_more_than_the_polls),
+        cmocka_unit_test(idle_scans_are_bounded_in_number_and_server_time),
         cmocka_unit_test(one_long_scan_does_not_delay_the_next),
         cmocka_unit_test(only_a_whole_reply_stands_in_for_polls),
         cmocka_unit_test(a_failed_scan_stops_the_scans_for_a_while),
