@@ -197,6 +197,8 @@ static const char view[] =
     "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT v.name,v.ticket,v.id,0,0,1,0," NOW "+v.lease,0,0," NO_CLIENT  \
     ",0,'','','',0 FROM " KEYS " WHERE @holdfast>>v.n&1"                                                               \
     " ON DUPLICATE KEY UPDATE expires_us=GREATEST(expires_us,VALUES(expires_us))"
+#define ENTER_GRANTED_KEYS                                                                                             \
+    LOCK_GRANTED_KEYS EXTEND_LOCKED_KEYS ",bell=IF(kind=3,0,bell),entered_us=IF(entered_us=0," NOW ",entered_us)"
 #define SET_DELETE(set) "DELETE c FROM " set LOCKED_CLAIM ";" MEMBERS
 
 #define SET_WRITE_MARKS(from)                                                                                          \
@@ -318,8 +320,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
         "+v.lease," NOW ",IF(" ROOM "," NOW ",0),?1,IF(v.named_lock='',0,COALESCE(GET_LOCK(v.named_lock,0),0)),"
         "?2,?3,v.note,?4 FROM " CLAIMS  LOCKED_LOCK " WHERE " NOW "<=v.not_after AND " MAY_JOIN,
     [HF__DB_SET_RENEW] = LOCK_LIVE_KEYS EXTEND_LOCKED_KEYS,
-    [HF__DB_SET_ENTER] =
-        LOCK_GRANTED_KEYS EXTEND_LOCKED_KEYS ",entered_us=IF(entered_us=0," NOW ",entered_us);" MEMBERS,
+    [HF__DB_SET_ENTER] = ENTER_GRANTED_KEYS ";" MEMBERS,
     /* A claim that has just joined has the last ticket. */
     [HF__DB_SET_COUNT_TRIES] = SET_WRITE_MARKS(
         TRIES " STRAIGHT_JOIN holdfast_claim c FORCE INDEX (PRIMARY) ON c.name=" LOCKED_NAME " AND c.id=v.id"

@@ -17,7 +17,7 @@ static proxy     *relay;
 static atomic_int turns;                       /* how often the client has spoken after the server */
 static atomic_int scans;                       /* of the poller */
 static atomic_int shortest_scan, longest_scan; /* the bytes of their replies */
-static bool       for_permits;                 /* start_all() makes semaphores instead of mutexes */
+static int        permits;                     /* of two, which start_all() asks for; 0: it makes mutexes */
 
 /* Locks on the names PREFIX:0, PREFIX:1 and so on. */
 typedef struct locks {
@@ -108,8 +108,8 @@ static void start_all(locks *all, hf_client *client, const char *prefix, int cou
     for (int i = 0; i < count; i++) {
         char name[32];
         snprintf(name, sizeof name, "%s:%d", prefix, i);
-        if (for_permits)
-            assert_status(HF_OK, hf_semaphore(&all->of[i], client, name, 2, HF_OPTIONS(.weight = 2), NULL));
+        if (permits > 0)
+            assert_status(HF_OK, hf_semaphore(&all->of[i], client, name, 2, HF_OPTIONS(.weight = permits), NULL));
         else
             all->of[i] = must_mutex(client, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE));
         assert_status(HF_OK, hf_acquire_start(all->of[i], WAIT_MS, on_acquired, all));
@@ -310,9 +310,42 @@ static void waiters_renew_their_places_in_groups(void **state)
 
 static void waiters_for_permits_renew_their_places_in_groups(void **state)
 {
-    for_permits = true;
+    permits = 2;
     waiters_renew_their_places_in_groups(state);
-    for_permits = false;
+    permits = 0;
+}
+
+/* Each name has two waiters that fit together, and no timer rescues the second. Alone, each would take two round trips
+ * on the connection that holds its named lock. */
+static void waiters_for_permits_enter_in_groups(void **state)
+{
+    enum { NAMES = 150 };
+    static locks held, first, second;
+    hf_client   *client = open_via_relay("", LONG_LEASE_MS);
+
+    (void)state;
+    permits = 2;
+    start_all(&held, open_directly(), "order", NAMES);
+    await_all(&held);
+    permits = 1;
+    start_all(&first, client, "order", NAMES);
+    start_all(&second, client, "order", NAMES);
+    permits = 0;
+    db_await("SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0", 3 * NAMES, 3 * NAMES);
+    proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .delay_ms = 20});
+    int before = turns;
+    close_all(&held);
+    await_all(&first);
+    await_all(&second);
+    print_message("%d round trips\n", turns - before);
+    assert_in_range(turns - before, 0, NAMES);
+    if (!server.postgres) /* another client's waiter would wait for such a named lock */
+        db_await("SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0"
+                 " AND (bell=1 OR IS_USED_LOCK(CONCAT('holdfast:',LOWER(HEX(id)))) IS NOT NULL)",
+                 0, 0);
+    for (int i = 0; i < NAMES; i++)
+        hf_free_start(second.of[i]);
+    close_all(&first);
 }
 
 /* One name never gets the last connection. Its threads must not queue for the others one by one meanwhile. */
@@ -577,13 +610,13 @@ static int run_cases(void)
         CASE(a_name_that_was_not_new_costs_one_more_round_trip),
         CASE(a_held_name_is_not_taken_for_a_new_one),
         CASE(a_new_names_fence_is_above_the_floor),
+        CASE(waiters_for_permits_enter_in_groups),
         CASE(waiters_for_permits_renew_their_places_in_groups),
     };
     const struct CMUnitTest mysql_tests[] = {CASE(waiters_enter_without_a_table_on_disk)};
 
-    /* The case counts all claims, so it gets the table while that is new. */
-    int failed = server.postgres ? 0 : cmocka_run_group_tests_name("many-mysql", mysql_tests, NULL, NULL);
-    return failed + cmocka_run_group_tests_name("many", tests, NULL, NULL);
+    int failed = cmocka_run_group_tests_name("many", tests, NULL, NULL);
+    return failed + (server.postgres ? 0 : cmocka_run_group_tests_name("many-mysql", mysql_tests, NULL, NULL));
 }
 
 int main(int argc, char **argv)

@@ -2,7 +2,8 @@
 /*
  * In one transaction, new claims join their queues, and queued claims renew their places and enter if they fit. The
  * same round trip then reads each member's queue and mark. attempt.c decides from them, as it does for a request that
- * runs alone. A woken waiter probably enters, so its queue is not read. If it does not enter, a later group reads it.
+ * runs alone. A woken waiter probably enters (see hf__db_was_woken), so its queue is not read. If it does not enter, a
+ * later group reads it.
  *
  * The transaction can wait only where it inserts the rows of new names, and where it writes marks. It inserts first,
  * in the order of the names, so two groups cannot deadlock.
@@ -36,21 +37,9 @@ typedef struct group_reply {
     hf__db_sighting seen[];
 } group_reply;
 
-static bool has_used_share(const hf_request *request, int64_t divisor)
-{
-    int64_t lease_ms = request->claim->lease_ms;
-
-    return hf__ms_until(request->place_until_us, hf__now_us()) < lease_ms - lease_ms / divisor;
-}
-
-/* A queued claim for permits needs its own connection, to release its named lock when it enters. So a group takes it
- * only when its place is due for a renewal, and leaves the entering to it. */
 bool hf__group_takes_attempt(const hf_request *request)
 {
-    const hf_claim *claim = request->claim;
-
-    return hf__claim_check_weight(claim, NULL) == HF_OK &&
-           (claim->mark == 0 || claim->kind != HF_KIND_SEMAPHORE || has_used_share(request, 4));
+    return hf__claim_check_weight(request->claim, NULL) == HF_OK;
 }
 
 /* ---- The statements ---------------------------------------------------------------------------------------------- */
@@ -99,7 +88,9 @@ static hf__members woken_waiters(const hf__db_group *group)
 {
     hf__members members = 0;
 
-    for (size_t i = 0; i < group->count && !hf__db_is_far(group->db); i++)
+    if (hf__db_is_far(group->db))
+        return 0;
+    for (size_t i = 0; i < group->count; i++)
         members |= hf__db_was_woken(group->db, group->requests[i]->claim) ? hf__member(i) : 0;
     return members;
 }
@@ -118,8 +109,11 @@ static hf__members stale_places(const hf__db_group *group)
 {
     hf__members members = 0;
 
-    for (size_t i = 0; i < group->count; i++)
-        members |= has_used_share(group->requests[i], 12) ? hf__member(i) : 0;
+    for (size_t i = 0; i < group->count; i++) {
+        const hf_request *request = group->requests[i];
+        int64_t           lease_ms = request->claim->lease_ms;
+        members |= hf__ms_until(request->place_until_us, hf__now_us()) < lease_ms - lease_ms / 12 ? hf__member(i) : 0;
+    }
     return members;
 }
 
@@ -178,7 +172,7 @@ static void add_statements(hf__db_group *group, const group_reply *read)
     hf__batch_add(&group->batch, HF__DB_BEGIN_GROUP, NULL, 0);
     add_joins(group, read, joining);
     hf__group_add(group, HF__DB_SET_RENEW, queued & ~read->woken & stale_places(group), hf__group_key_row);
-    hf__group_add(group, HF__DB_SET_ENTER, queued & ~claims_for_permits(group), hf__group_key_row);
+    hf__group_add(group, HF__DB_SET_ENTER, queued, hf__group_key_row);
     hf__group_add(group, HF__DB_SET_COUNT_TRIES, queued & counted_claims(group), hf__group_outcome_row);
     if (has_once(group))
         hf__batch_add(&group->batch, HF__DB_PROVE_RIGHTS, NULL, 0);
@@ -224,6 +218,18 @@ static void discard_rows(void *arg)
         hf__db_queue_restart(&read->seen[i].q);
         hf__sql_mark_clear(&read->seen[i].mark);
     }
+}
+
+/* The successor of a waiter for permits waits for it to enter, not to leave. */
+static void pass_on_first_place(hf__db_group *group, size_t index)
+{
+    const hf_claim *claim = group->requests[index]->claim;
+
+    if (claim->kind != HF_KIND_SEMAPHORE || claim->mark == 0)
+        return;
+    hf__group_unlock_later(group, index, hf__db_conn_of(group->db, claim));
+    hf__db_waiters_wake(&group->db->waiters, group->db->base.env, claim->name, claim->name_len,
+                        hf__cookie_ticket(claim->mark));
 }
 
 static void settle_member(hf__db_group *group, size_t index, group_reply *read)
@@ -323,6 +329,8 @@ void hf__group_attempt(hf__db_group *group)
         seen->conn = group->conn->number;
         if (!complete && group->requests[i]->claim->mark == 0)
             hf__group_unlock_later(group, i, group->conn->number);
+        if (complete && seen->entered)
+            pass_on_first_place(group, i);
         if (!(group->settled & hf__member(i)))
             settle_member(group, i, read);
     }

@@ -225,7 +225,7 @@ static int renew(attempt_state *op, const hf__place *place, bool enters)
     hf__batch_clear(&op->batch);
     hf__batch_add(&op->batch, HF__DB_RENEW, args, 5);
     if (passes_on)
-        hf__db_add_unlock(op->db, &op->batch, place);
+        hf__db_add_own_unlock(op->db, &op->batch, op->claim); /* a group may have cleared only `bell` */
     op->status = hf__db_round_trip(op->db, op->conn, &op->batch, op->request->deadline_us, &reply, &op->request->err);
     if (op->status != HF_OK)
         return -1;

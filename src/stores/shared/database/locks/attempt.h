@@ -31,7 +31,8 @@ typedef enum hf__db_progress {
 /* Decides an attempt without a round trip. */
 hf__db_progress hf__db_attempt_settle(hf__db *db, hf_request *request, const hf__db_sighting *seen);
 
-/* Whether a wake caused the claim's attempt, as opposed to the retry timer. */
+/* Whether a wake caused the claim's attempt, as opposed to the retry timer, so that it probably fits. Never true for
+ * permits: such a waiter is also woken when it only becomes the first. */
 bool hf__db_was_woken(hf__db *db, const hf_claim *claim);
 
 #endif

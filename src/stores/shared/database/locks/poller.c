@@ -29,8 +29,7 @@ typedef struct tick {
     hf__batch batch;
     hf_id     ids[WAITERS_MAX];
     size_t    count;
-    size_t    exclusive; /* of the woken waiters. Those for permits would not attempt in a group */
-    int64_t   took_us;   /* without the wait for a connection */
+    int64_t   took_us; /* without the wait for a connection */
 
     /* The queue whose rows are arriving. */
     char    name[HF_NAME_MAX];
@@ -242,7 +241,6 @@ static void select_woken(tick *t, bool answered)
     int64_t        now_us = hf__now_us();
     size_t         woken = 0;
 
-    t->exclusive = 0;
     for (size_t i = 0; i < t->count; i++) {
         hf__db_waiter *waiter = hf__db_waiters_find(&t->db->waiters, &t->ids[i]);
         if (waiter == NULL || !waiter->in_poll)
@@ -252,7 +250,6 @@ static void select_woken(tick *t, bool answered)
             hf__db_waiter_stop_polling(waiter);
             waiter->quiet_until_us = MAX(waiter->quiet_until_us, hf__after_ms(now_us, WAKE_MS));
             t->ids[woken++] = waiter->id;
-            t->exclusive += waiter->is_exclusive;
         } else {
             schedule(waiter, now_us, RETRY_MS);
         }
@@ -267,8 +264,8 @@ static void wake(tick *t, bool answered)
 
     select_woken(t, answered);
     pthread_mutex_unlock(&t->db->waiters.mutex);
-    if (t->exclusive > ALONE_MAX)
-        hf__sharing_expect(&t->db->sharing, t->exclusive);
+    if (t->count > ALONE_MAX)
+        hf__sharing_expect(&t->db->sharing, t->count);
     for (size_t i = 0; i < t->count; i++)
         env->post_claim(env->core, &t->ids[i]);
     pthread_mutex_lock(&t->db->waiters.mutex);
