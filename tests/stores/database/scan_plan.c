@@ -83,6 +83,23 @@ static void a_failed_scan_stops_the_scans_for_a_while(void **state)
     assert_int_equal(plan.idle_us, HF_NEVER_US);
 }
 
+static void a_scan_is_quicker_only_than_a_long_poll(void **state)
+{
+    hf__db_scan_plan plan = {.server_us = 6 * MS};
+    hf__db_scan      scan = scan_at(0, 6 * MS);
+
+    (void)state;
+    assert_false(hf__db_scan_is_quicker(&plan, 400));
+    scan.waiters = 400;
+    scan.polls = 0; /* other waiters need the same poll */
+    hf__db_scan_plan_update(&plan, &scan);
+    assert_true(hf__db_scan_is_quicker(&plan, 400));
+    assert_false(hf__db_scan_is_quicker(&plan, 100));
+    scan.answered = false;
+    hf__db_scan_plan_update(&plan, &scan);
+    assert_false(hf__db_scan_is_quicker(&plan, 400));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -90,6 +107,7 @@ int main(void)
         cmocka_unit_test(one_long_scan_does_not_delay_the_next),
         cmocka_unit_test(only_a_whole_reply_stands_in_for_polls),
         cmocka_unit_test(a_failed_scan_stops_the_scans_for_a_while),
+        cmocka_unit_test(a_scan_is_quicker_only_than_a_long_poll),
     };
 
     return cmocka_run_group_tests_name("scan-plan", tests, NULL, NULL);

@@ -16,12 +16,13 @@
 static void plan_idle_scan(hf__db_scan_plan *plan, const hf__db_scan *scan)
 {
     int64_t cost_us = MIN(scan->server_us, plan->server_us);
-    int64_t turn_ms = HF__DB_POLL_MOST_MS / scan->polls;
+    int64_t turn_ms = HF__DB_POLL_MOST_MS / MAX(scan->polls, 1);
     int64_t fair_ms = HF__DB_POLL_MOST_MS * cost_us / (scan->waiters * POLL_US_PER_NAME);
     int64_t pause_ms = fair_ms < HF__DB_POLL_MOST_MS ? MAX(fair_ms, turn_ms) : AGAIN_MS;
 
     plan->idle_us = hf__after_ms(scan->ended_us - cost_us, pause_ms);
     plan->server_us = scan->server_us;
+    plan->break_even = cost_us / POLL_US_PER_NAME + 1;
 }
 
 /* Only a woken waiter pays for the next try. */
@@ -29,6 +30,7 @@ static void give_up(hf__db_scan_plan *plan)
 {
     plan->resume_us = hf__after_ms(plan->ended_us, AGAIN_MS);
     plan->idle_us = HF_NEVER_US;
+    plan->break_even = 0;
 }
 
 void hf__db_scan_plan_update(hf__db_scan_plan *plan, const hf__db_scan *scan)
@@ -40,4 +42,9 @@ void hf__db_scan_plan_update(hf__db_scan_plan *plan, const hf__db_scan *scan)
         plan_idle_scan(plan, scan);
     else
         give_up(plan);
+}
+
+bool hf__db_scan_is_quicker(const hf__db_scan_plan *plan, int64_t waiters)
+{
+    return plan->break_even > 0 && waiters >= plan->break_even;
 }

@@ -13,7 +13,7 @@ typedef struct hf__db_scan {
     int64_t ended_us;
     int64_t server_us; /* its time without the way there and back */
     int64_t waiters;   /* that it has served; at least 1 */
-    int64_t polls;     /* that those would have needed; at least 1 */
+    int64_t polls;     /* that it has saved */
 } hf__db_scan;
 
 /* Starts as zero. */
@@ -23,8 +23,12 @@ typedef struct hf__db_scan_plan {
     int64_t covered_us; /* until then, the last whole scan stands in for polls */
     int64_t idle_us;    /* when the next scan is due if no woken waiter pays for it */
     int64_t resume_us;  /* after a slow or failed scan, none is sent until then */
+    int64_t break_even; /* a poll of so many names takes longer than a scan; 0: unknown */
 } hf__db_scan_plan;
 
 void hf__db_scan_plan_update(hf__db_scan_plan *plan, const hf__db_scan *scan);
+
+/* Whether the last scans took less time than a poll for so many waiters would. */
+bool hf__db_scan_is_quicker(const hf__db_scan_plan *plan, int64_t waiters);
 
 #endif
