@@ -17,7 +17,6 @@ static proxy     *relay;
 static atomic_int turns;                       /* how often the client has spoken after the server */
 static atomic_int scans;                       /* of the poller */
 static atomic_int shortest_scan, longest_scan; /* the bytes of their replies */
-static int        permits;                     /* of two, which start_all() asks for; 0: it makes mutexes */
 
 /* Locks on the names PREFIX:0, PREFIX:1 and so on. */
 typedef struct locks {
@@ -102,7 +101,8 @@ static void on_acquired(hf_lock *lock, int status, const hf_grant *grant, const 
     ((locks *)arg)->granted += status == HF_OK;
 }
 
-static void start_all(locks *all, hf_client *client, const char *prefix, int count)
+/* Each lock asks for so many of two permits. With 0, it is a mutex. */
+static void start_weighted(locks *all, hf_client *client, const char *prefix, int count, int permits)
 {
     *all = (locks){.client = client, .count = count};
     for (int i = 0; i < count; i++) {
@@ -114,6 +114,11 @@ static void start_all(locks *all, hf_client *client, const char *prefix, int cou
             all->of[i] = must_mutex(client, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE));
         assert_status(HF_OK, hf_acquire_start(all->of[i], WAIT_MS, on_acquired, all));
     }
+}
+
+static void start_all(locks *all, hf_client *client, const char *prefix, int count)
+{
+    start_weighted(all, client, prefix, count, 0);
 }
 
 static void await_all(locks *all)
@@ -135,12 +140,17 @@ static int claims_in_table(void)
 
 /* ---- Waiters ----------------------------------------------------------------------------------------------------- */
 
+static void queue_weighted(locks *held, locks *waiting, hf_client *waiter, int count, int permits)
+{
+    start_weighted(held, open_directly(), "order", count, permits);
+    await_all(held);
+    start_weighted(waiting, waiter, "order", count, permits);
+    db_await("SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0", 2 * count, 2 * count);
+}
+
 static void queue_behind(locks *held, locks *waiting, hf_client *waiter, int count)
 {
-    start_all(held, open_directly(), "order", count);
-    await_all(held);
-    start_all(waiting, waiter, "order", count);
-    db_await("SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0", 2 * count, 2 * count);
+    queue_weighted(held, waiting, waiter, count, 0);
 }
 
 static void serve(locks *held, locks *waiting)
@@ -291,13 +301,12 @@ static void waiters_enter_without_a_table_on_disk(void **state)
 }
 
 /* Alone, each renewal of a place would take two round trips. Groups form only while requests take some time. */
-static void waiters_renew_their_places_in_groups(void **state)
+static void places_must_be_renewed_in_groups(int permits)
 {
     enum { WAITERS = 600 };
     static locks held, waiting;
 
-    (void)state;
-    queue_behind(&held, &waiting, open_via_relay("", 15000), WAITERS);
+    queue_weighted(&held, &waiting, open_via_relay("", 15000), WAITERS, permits);
     proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .delay_ms = 20});
     uint64_t attempts = stats_of(waiting.client).attempts;
     int      before = turns;
@@ -308,44 +317,65 @@ static void waiters_renew_their_places_in_groups(void **state)
     serve(&held, &waiting);
 }
 
-static void waiters_for_permits_renew_their_places_in_groups(void **state)
+static void waiters_renew_their_places_in_groups(void **state)
 {
-    permits = 2;
-    waiters_renew_their_places_in_groups(state);
-    permits = 0;
+    (void)state;
+    places_must_be_renewed_in_groups(0);
 }
 
-/* Each name has two waiters that fit together, and no timer rescues the second. Alone, each would take two round trips
- * on the connection that holds its named lock. */
-static void waiters_for_permits_enter_in_groups(void **state)
+static void waiters_for_permits_renew_their_places_in_groups(void **state)
 {
-    enum { NAMES = 150 };
-    static locks held, first, second;
-    hf_client   *client = open_via_relay("", LONG_LEASE_MS);
-
     (void)state;
-    permits = 2;
-    start_all(&held, open_directly(), "order", NAMES);
+    places_must_be_renewed_in_groups(2);
+}
+
+enum { SEMAPHORES = 150 };
+
+/* Each semaphore has two waiters that fit together, and no timer rescues the second. `fault` may be NULL. Returns the
+ * round trips that they took to enter. */
+static int let_waiters_for_permits_enter(const proxy_rule *fault)
+{
+    static locks held, first, second;
+
+    start_weighted(&held, open_directly(), "order", SEMAPHORES, 2);
     await_all(&held);
-    permits = 1;
-    start_all(&first, client, "order", NAMES);
-    start_all(&second, client, "order", NAMES);
-    permits = 0;
-    db_await("SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0", 3 * NAMES, 3 * NAMES);
+    start_weighted(&first, open_via_relay("", LONG_LEASE_MS), "order", SEMAPHORES, 1);
+    start_weighted(&second, first.client, "order", SEMAPHORES, 1);
+    db_await("SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0", 3 * SEMAPHORES, 3 * SEMAPHORES);
     proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .delay_ms = 20});
+    int rule = fault != NULL ? proxy_add(relay, fault) : 0;
     int before = turns;
     close_all(&held);
     await_all(&first);
     await_all(&second);
-    print_message("%d round trips\n", turns - before);
-    assert_in_range(turns - before, 0, NAMES);
+    int trips = turns - before;
+    assert_true(fault == NULL || proxy_hits(relay, rule) > 0);
     if (!server.postgres) /* another client's waiter would wait for such a named lock */
         db_await("SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0"
                  " AND (bell=1 OR IS_USED_LOCK(CONCAT('holdfast:',LOWER(HEX(id)))) IS NOT NULL)",
                  0, 0);
-    for (int i = 0; i < NAMES; i++)
+    for (int i = 0; i < SEMAPHORES; i++)
         hf_free_start(second.of[i]);
     close_all(&first);
+    return trips;
+}
+
+/* Alone, each would take two round trips on the connection that holds its named lock. */
+static void waiters_for_permits_enter_in_groups(void **state)
+{
+    int trips = let_waiters_for_permits_enter(NULL);
+
+    (void)state;
+    print_message("%d round trips\n", trips);
+    assert_in_range(trips, 0, SEMAPHORES);
+}
+
+/* The members of that group have entered, but other connections may still hold their named locks. */
+static void a_groups_lost_reply_leaves_no_named_lock_held(void **state)
+{
+    (void)state;
+    let_waiters_for_permits_enter(
+        &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .match = "@holdfast", .times = 1});
 }
 
 /* One name never gets the last connection. Its threads must not queue for the others one by one meanwhile. */
@@ -613,7 +643,8 @@ static int run_cases(void)
         CASE(waiters_for_permits_enter_in_groups),
         CASE(waiters_for_permits_renew_their_places_in_groups),
     };
-    const struct CMUnitTest mysql_tests[] = {CASE(waiters_enter_without_a_table_on_disk)};
+    const struct CMUnitTest mysql_tests[] = {CASE(waiters_enter_without_a_table_on_disk),
+                                             CASE(a_groups_lost_reply_leaves_no_named_lock_held)};
 
     int failed = cmocka_run_group_tests_name("many", tests, NULL, NULL);
     return failed + (server.postgres ? 0 : cmocka_run_group_tests_name("many-mysql", mysql_tests, NULL, NULL));
