@@ -83,21 +83,36 @@ static void a_failed_scan_stops_the_scans_for_a_while(void **state)
     assert_int_equal(plan.idle_us, HF_NEVER_US);
 }
 
-static void a_scan_is_quicker_only_than_a_long_poll(void **state)
+static hf__db_scan_plan plan_after(const hf__db_scan *scan)
 {
-    hf__db_scan_plan plan = {.server_us = 6 * MS};
-    hf__db_scan      scan = scan_at(0, 6 * MS);
+    hf__db_scan_plan plan = {.server_us = scan->server_us, .break_even = 1};
+
+    hf__db_scan_plan_update(&plan, scan);
+    return plan;
+}
+
+static void scans_go_on_until_a_poll_is_quicker_or_has_been_sent(void **state)
+{
+    hf__db_scan scan = scan_at(0, 6 * MS);
 
     (void)state;
-    assert_false(hf__db_scan_is_quicker(&plan, 400));
     scan.waiters = 400;
     scan.polls = 0; /* other waiters need the same poll */
-    hf__db_scan_plan_update(&plan, &scan);
-    assert_true(hf__db_scan_is_quicker(&plan, 400));
-    assert_false(hf__db_scan_is_quicker(&plan, 100));
-    scan.answered = false;
-    hf__db_scan_plan_update(&plan, &scan);
-    assert_false(hf__db_scan_is_quicker(&plan, 400));
+    hf__db_scan_plan plan = plan_after(&scan);
+    assert_true(hf__db_scans_go_on(&plan, 400, 0));
+    assert_false(hf__db_scans_go_on(&plan, 100, 0));
+    assert_false(hf__db_scans_go_on(&plan, 400, scan.ended_us));
+}
+
+static void scans_go_on_only_after_a_whole_reply(void **state)
+{
+    hf__db_scan cut = scan_at(0, 1 * MS), failed = cut;
+
+    (void)state;
+    cut.whole = failed.answered = false;
+    hf__db_scan_plan after_cut = plan_after(&cut), after_failure = plan_after(&failed);
+    assert_false(hf__db_scans_go_on(&after_cut, 400, 0));
+    assert_false(hf__db_scans_go_on(&after_failure, 400, 0));
 }
 
 int main(void)
@@ -107,7 +122,8 @@ int main(void)
         cmocka_unit_test(one_long_scan_does_not_delay_the_next),
         cmocka_unit_test(only_a_whole_reply_stands_in_for_polls),
         cmocka_unit_test(a_failed_scan_stops_the_scans_for_a_while),
-        cmocka_unit_test(a_scan_is_quicker_only_than_a_long_poll),
+        cmocka_unit_test(scans_go_on_until_a_poll_is_quicker_or_has_been_sent),
+        cmocka_unit_test(scans_go_on_only_after_a_whole_reply),
     };
 
     return cmocka_run_group_tests_name("scan-plan", tests, NULL, NULL);

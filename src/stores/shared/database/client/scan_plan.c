@@ -22,7 +22,7 @@ static void plan_idle_scan(hf__db_scan_plan *plan, const hf__db_scan *scan)
 
     plan->idle_us = hf__after_ms(scan->ended_us - cost_us, pause_ms);
     plan->server_us = scan->server_us;
-    plan->break_even = cost_us / POLL_US_PER_NAME + 1;
+    plan->break_even = scan->whole ? cost_us / POLL_US_PER_NAME + 1 : 0;
 }
 
 /* Only a woken waiter pays for the next try. */
@@ -44,7 +44,7 @@ void hf__db_scan_plan_update(hf__db_scan_plan *plan, const hf__db_scan *scan)
         give_up(plan);
 }
 
-bool hf__db_scan_is_quicker(const hf__db_scan_plan *plan, int64_t waiters)
+bool hf__db_scans_go_on(const hf__db_scan_plan *plan, int64_t waiters, int64_t polled_us)
 {
-    return plan->break_even > 0 && waiters >= plan->break_even;
+    return plan->ended_us > polled_us && plan->break_even > 0 && waiters >= plan->break_even;
 }

@@ -28,7 +28,8 @@ typedef struct hf__db_scan_plan {
 
 void hf__db_scan_plan_update(hf__db_scan_plan *plan, const hf__db_scan *scan);
 
-/* Whether the last scans took less time than a poll for so many waiters would. */
-bool hf__db_scan_is_quicker(const hf__db_scan_plan *plan, int64_t waiters);
+/* Whether to scan again for so many waiters, though one poll could serve them. `polled_us` is the time of the last
+ * poll. A poll ends a series of scans, because it may serve other waiters in the same request. */
+bool hf__db_scans_go_on(const hf__db_scan_plan *plan, int64_t waiters, int64_t polled_us);
 
 #endif

@@ -81,7 +81,7 @@ static waiter_class class_of(const hf__db_waiter *waiter)
 
 static bool scans(const hf__db_poller *poller)
 {
-    if (poller->extra > 0 && hf__db_scan_is_quicker(&poller->plan, (int64_t)poller->scannable))
+    if (poller->extra > 0 && hf__db_scans_go_on(&poller->plan, (int64_t)poller->scannable, poller->sent_us))
         return true;
     return poller->scannable > WAITERS_MAX && poller->sent_us >= poller->plan.resume_us;
 }

@@ -8,7 +8,7 @@
  *
  * If the idle waiters that are next for a mutex or a write lock do not fit into one request, *scans* replace their
  * polls: the server reads all queues, and names the claims of this client that have become first. When fewer waiters
- * remain, the extra requests are still scans for as long as those are quicker than polls.
+ * remain, a series of extra scans goes on for as long as they are quicker than polls.
  */
 #ifndef HF_STORES_DATABASE_POLLER_H
 #define HF_STORES_DATABASE_POLLER_H
