@@ -19,7 +19,7 @@ from typing import NamedTuple
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(sys.argv[1]).resolve()
 ONLY = "".join(sys.argv[2:])
-RELEASES = ("96a061a", "34bf0e5", "a66eb3ff", "631dbfbf")
+RELEASES = ("96a061a", "34bf0e5", "a66eb3ff", "631dbfbf", "58983fb7")
 PYTEST = ["-q", "-rfE", "-p", "no:cacheprovider", "--basetemp=tmp"]
 if os.geteuid() == 0:  # this test of a66eb3ff would use root's default store, which no variable moves
     PYTEST += ["-k", "not test_an_empty_variable_warns"]
