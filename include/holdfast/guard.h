@@ -43,6 +43,14 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  "join"      stamp, wait_ms                   like "guard"; reads before it are not protected
  *  "try_once"  key, request, keep_ms, wait_ms   like "once"; gives a row (state, result): "run", "done" or "mismatch"
  *
+ * On PostgreSQL and MySQL, two more enclose the work, and also notice a commit or a rollback inside it. Their arguments
+ * and answers are ASCII. docs/transactions/sql.md describes them.
+ *
+ *  "open"      nonce, stamps, key, request, keep_ms, wait_ms   guards, marks, or both; says whether the work is to run
+ *  "close"     nonce, key, result                              just before the commit
+ *  "answer"                                                    MySQL: a query for the answer of "open"
+ *  "undo"      nonce, key                                      MySQL: rolls back the work and its mark, and no more
+ *
  * The dialect "redis" has only "guard", a script: EVAL script 1 KEY STAMP COMMAND ARGUMENT...
  *
  * A refusal is an error whose message contains "holdfast " and a code:
@@ -50,6 +58,7 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  LK001  stale            LK004  no transaction       LK007  done for another request
  *  LK002  fences fell      LK005  the grant is too old LK008  read before the guard; retry
  *  LK003  bad argument     LK006  already done         LK009  Redis may evict the guard
+ *  LK010  not the transaction that was opened          LK011  a commit before "close"
  *
  * SQLite cannot raise LK004. Check that sqlite3_get_autocommit() returns 0.
  */

@@ -11,3 +11,11 @@ WHERE name = CAST(CONVERT(? USING utf8mb4) AS BINARY) AND expires_at > UTC_TIMES
 CALL holdfast_join(?, ?)
 ---- try_once
 CALL holdfast_try_once(?, ?, ?, ?)
+---- open
+CALL holdfast_open(?, ?, ?, ?, ?, ?)
+---- answer
+SELECT @holdfast_answer
+---- close
+CALL holdfast_close(?, ?, ?)
+---- undo
+CALL holdfast_undo(?, ?)

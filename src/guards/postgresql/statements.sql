@@ -10,3 +10,7 @@ SELECT request, coalesce(result, '') FROM holdfast_done WHERE name = $1 AND expi
 SELECT holdfast_join($1, $2)
 ---- try_once
 SELECT state, result FROM holdfast_try_once($1, $2, $3, $4)
+---- open
+SELECT holdfast_open($1, $2, $3, $4, $5, $6)
+---- close
+SELECT holdfast_close($1, $2, $3)
