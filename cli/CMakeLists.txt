@@ -39,6 +39,7 @@ add_executable(holdfast_cli
   common/duration.c
   common/exit.c
   common/exposition.c
+  common/full_result.c
   common/help.c
   common/holder.c
   common/log.c

@@ -1,10 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * The result of `holdfast once`: the beginning of the command's output.
- *
- * A mark has no flag for a cut result, and all releases cut results to HF_RESULT_MAX bytes. So a result of that length
- * counts as cut, unless a companion's mark says that it is whole.
- */
+/* The result of `holdfast once`: the beginning of the command's output. */
 #include <errno.h>
 #include <string.h>
 #include <sys/param.h>
@@ -12,46 +7,25 @@
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "common/companion.h"
 #include "common/exit.h"
+#include "common/full_result.h"
 #include "common/log.h"
 #include "common/lost_output.h"
 #include "run/run.h"
 
 #define FLUSH_STEP_MS 50
-#define TRAILING_MS 250                   /* the tee of `exec > >(tee log)` writes just after the shell's exit */
-#define MARGIN_MS (3 * INT64_C(86400000)) /* covers the default --keep, and the grace of a period */
-
-static const char *companion_of(const struct run *run, int64_t writer, char name[HF_NAME_MAX + 1])
-{
-    hf_period period = once_period(run);
-
-    return companion_name(period.name, COMPANION_WHOLE, writer, name);
-}
-
-/* After a failure the result only counts as cut. */
-static void mark_whole(const struct run *run, const char *name)
-{
-    int64_t  keep_ms = MAX(run->options.keep_ms, once_period(run).end_ms - clock_epoch_ms());
-    hf_lock *lock = NULL;
-
-    keep_ms = MIN(MIN(keep_ms, HF_LEASE_MAX_MS) + MARGIN_MS, HF_LEASE_MAX_MS);
-    if (hf_once(&lock, run->client, name, HF_ONCE_OPTIONS(.keep_ms = keep_ms), NULL, NULL) == HF_OK &&
-        hf_acquire(lock, HF_NOWAIT, NULL, NULL) == HF_OK)
-        hf_complete(lock, NULL, 0, NULL);
-    hf_free(lock);
-}
+#define TRAILING_MS 250 /* the tee of `exec > >(tee log)` writes just after the shell's exit */
 
 size_t result_collect(struct run *run)
 {
-    int  length = run->options.no_result ? 0 : relay_record(&run->relay);
-    char name[HF_NAME_MAX + 1];
+    int length = run->options.no_result ? 0 : relay_record(&run->relay);
 
     if (length >= 0 && length < HF_RESULT_MAX)
         return (size_t)length;
-    hf_break(run->client, companion_of(run, getpid(), name), NULL, NULL, NULL); /* of an earlier run with this pid */
+    hf_period period = once_period(run);
+    full_result_forget(run->client, period.name);
     if (length == HF_RESULT_MAX)
-        mark_whole(run, name);
+        full_result_mark_whole(run->client, period.name, MAX(run->options.keep_ms, period.end_ms - clock_epoch_ms()));
     else if (length < 0)
         log_message("the relay process was killed or stopped, so the result of %s is cut", run->escaped_name);
     else if (run->options.result || run->options.verbose)
@@ -92,19 +66,12 @@ int result_find_loss(struct run *run, struct outcome *outcome, size_t *length)
     return error;
 }
 
-static bool copy_done(const hf_mark *mark, void *done)
-{
-    *(bool *)done = mark->done;
-    return false;
-}
-
 static bool is_whole(const struct run *run, const hf_holder *writer)
 {
-    char name[HF_NAME_MAX + 1];
-    bool done = false;
+    hf_period period = once_period(run);
+    bool      whole;
 
-    hf_list_marks(run->client, companion_of(run, writer->pid, name), copy_done, &done, NULL);
-    return done;
+    return full_result_is_whole(run->client, period.name, writer, &whole, NULL) == HF_OK && whole;
 }
 
 int result_check_output(int error)

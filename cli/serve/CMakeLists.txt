@@ -1,6 +1,6 @@
 # holdfast serve. It needs only POSIX, so on other systems than Linux it is the whole command.
 if(NOT TARGET holdfast_cli)
-  add_executable(holdfast_cli main.c)
+  add_executable(holdfast_cli main.c ../common/companion.c ../common/full_result.c)
   target_include_directories(holdfast_cli PRIVATE ..)
   target_link_libraries(holdfast_cli PRIVATE Holdfast::holdfast_static)
   set_target_properties(holdfast_cli PROPERTIES OUTPUT_NAME holdfast)

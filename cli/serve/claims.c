@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * A claim has one call of the library at a time. A blocking call passes through fewer threads, so it answers a lone
- * caller sooner. Many claims use the non-blocking forms, in which a waiter costs no thread. hf_all has none.
+ * caller sooner. Many claims use the non-blocking forms, in which a waiter costs no thread. hf_all has none,
+ * nor has a result that needs a companion's mark.
  */
 #include "serve/claims.h"
 
@@ -26,6 +27,7 @@ struct claim {
     int64_t        id, release_id; /* of the requests; 0: no release was asked for */
     int64_t        wait_ms, asked_us, promised_us;
     struct bytes   result;
+    hf_error      *unchecked; /* of HF_DONE, while the result is being checked */
     UT_hash_handle hh;
 };
 
@@ -48,6 +50,7 @@ static void end_claim(struct claim *claim, int release_status, const hf_error *e
     HASH_DEL(claim->call.agent->claims, claim);
     handle_free(&claim->handle);
     free(claim->result.data);
+    free(claim->unchecked);
     free(claim);
 }
 
@@ -106,6 +109,25 @@ static void on_withdrawn(struct claim *claim, bool granted)
         end_claim(claim, HF_OK, NULL);
 }
 
+static int check_result(struct call *call, hf_error *err)
+{
+    struct claim *claim = (struct claim *)call;
+
+    *err = *claim->unchecked;
+    return handle_check_result(&claim->handle, call->agent->client, err);
+}
+
+/* The claim goes on waiting, and gets HF_DONE again after the check. */
+static void start_check(struct claim *claim, const hf_error *err)
+{
+    claim->call.run = check_result;
+    claim->unchecked = malloc(sizeof(*err));
+    if (claim->unchecked != NULL)
+        *claim->unchecked = *err;
+    if (claim->unchecked == NULL || !call_start(&claim->call, false))
+        on_refused(claim, exhausted.status, &exhausted);
+}
+
 static void on_done(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
     struct claim *claim = arg;
@@ -117,6 +139,8 @@ static void on_done(hf_lock *lock, int status, const hf_grant *grant, const hf_e
         on_withdrawn(claim, status == HF_OK);
     else if (status == HF_OK)
         on_granted(claim);
+    else if (status == HF_DONE && claim->unchecked == NULL && handle_has_full_result(&claim->handle))
+        start_check(claim, err);
     else
         on_refused(claim, status, err);
 }
@@ -150,15 +174,16 @@ static int release(struct call *call, hf_error *err)
     struct claim *claim = (struct claim *)call;
 
     if (claim->result.data != NULL)
-        return hf_complete(claim->handle.lock, claim->result.data, claim->result.length, err);
+        return handle_complete(&claim->handle, call->agent->client, &claim->result, err);
     return hf_release(claim->handle.lock, err);
 }
 
 static bool start_blocking(struct claim *claim, int (*run)(struct call *call, hf_error *err), bool may_keep)
 {
+    bool must_block = claim->handle.count > 1 || claim->result.length == HF_RESULT_MAX;
+
     claim->call.run = run;
-    return (claim->handle.count > 1 || HASH_COUNT(claim->call.agent->claims) <= FEW_CLAIMS) &&
-           call_start(&claim->call, may_keep);
+    return (must_block || HASH_COUNT(claim->call.agent->claims) <= FEW_CLAIMS) && call_start(&claim->call, may_keep);
 }
 
 /* ---- the requests ---- */

@@ -2,8 +2,18 @@
 /* See handle.h. */
 #include "serve/handle.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <time.h>
+
+#include "common/full_result.h"
+
+#define DAY_MS INT64_C(86400000)
+
+/* A result with this tag is an error in the clients of every release; see docs/formats.md. */
+static const char cut_result[] = "\x1eholdfast:lost\nit was cut at 64 KiB";
 
 static int open_member(hf_lock **lock, hf_client *client, const char *name, const struct serve_request *request,
                        hf_error *err)
@@ -33,7 +43,8 @@ static bool has_member(const struct handle *handle, const char *name)
 /* A name that is given twice would wait for itself. */
 int handle_open(struct handle *handle, hf_client *client, const struct serve_request *request, hf_error *err)
 {
-    *handle = (struct handle){.members = calloc(json_array_size(request->names), sizeof(hf_lock *))};
+    *handle = (struct handle){.members = calloc(json_array_size(request->names), sizeof(hf_lock *)),
+                              .keep_ms = request->once.keep_ms};
     if (handle->members == NULL) {
         *err = (hf_error){.status = HF_EEXHAUSTED, .text = "the agent is out of memory"};
         return err->status;
@@ -57,6 +68,51 @@ void handle_free(struct handle *handle)
     for (size_t i = 0; i < handle->count; i++)
         hf_free_start(handle->members[i]);
     free(handle->members);
+}
+
+/* Work without periods gets one that has the handle's name, and has ended. */
+static hf_period period_of(const struct handle *handle)
+{
+    hf_period period = {0};
+
+    if (hf_once_period(handle->lock, &period) != HF_OK)
+        snprintf(period.name, sizeof(period.name), "%s", hf_name(handle->lock));
+    return period;
+}
+
+/* How long a mark that is written now must last, to cover the whole period and the request's keep_ms. */
+static int64_t keep_ms_of(const struct handle *handle, const hf_period *period)
+{
+    int64_t until_end_ms = period->end_ms - 1000 * (int64_t)time(NULL);
+
+    return MAX(handle->keep_ms, MAX(period->end_ms - period->start_ms, until_end_ms) + DAY_MS);
+}
+
+bool handle_has_full_result(const struct handle *handle)
+{
+    return hf_result(handle->lock, NULL, 0) == HF_RESULT_MAX;
+}
+
+int handle_check_result(struct handle *handle, hf_client *client, hf_error *err)
+{
+    hf_period period = period_of(handle);
+    hf_error  failure;
+    bool      is_whole;
+
+    if (full_result_is_whole(client, period.name, &err->holder, &is_whole, &failure) != HF_OK)
+        *err = failure;
+    handle->is_cut = !is_whole;
+    return err->status;
+}
+
+int handle_complete(struct handle *handle, hf_client *client, const struct bytes *result, hf_error *err)
+{
+    if (result->length == HF_RESULT_MAX) {
+        hf_period period = period_of(handle);
+        full_result_forget(client, period.name);
+        full_result_mark_whole(client, period.name, keep_ms_of(handle, &period));
+    }
+    return hf_complete(handle->lock, result->data, result->length, err);
 }
 
 /* A client that guarded only some of its names would not notice. */
@@ -88,8 +144,11 @@ void handle_describe_grant(const struct handle *handle, struct output *output)
     output_number(output, ",\"fence\":\"", hf_fence(handle->members[0]));
     output_json(output, "\"");
     describe_stamps(handle, output);
-    if (hf_once_period(handle->members[0], &period) == HF_OK)
-        output_string(output, ",\"period\":", period.label);
+    if (hf_once_period(handle->members[0], &period) != HF_OK)
+        return;
+    output_string(output, ",\"period\":", period.label);
+    output_string(output, ",\"key\":", period.name);
+    output_number(output, ",\"keep\":", keep_ms_of(handle, &period));
 }
 
 void handle_describe_result(const struct handle *handle, struct output *output)
@@ -99,6 +158,10 @@ void handle_describe_result(const struct handle *handle, struct output *output)
     char              hex[2 * HF_RESULT_MAX + 1], *at = hex;
     int64_t           length = hf_result(handle->lock, result, sizeof(result));
 
+    if (handle->is_cut) {
+        length = sizeof(cut_result) - 1;
+        memcpy(result, cut_result, (size_t)length);
+    }
     for (int64_t i = 0; i < length; i++) {
         *at++ = digits[result[i] >> 4];
         *at++ = digits[result[i] & 15];

@@ -79,6 +79,30 @@ def test_a_result_of_the_largest_size(box):
     assert agent.call("once", names=["name"])["result"] == result
 
 
+@pytest.mark.parametrize("other_claims", [0, 8])  # with many claims, the agent uses the calls that do not block
+def test_only_a_cut_result_is_lost(box, other_claims):
+    agent = Agent(box)
+    for number in range(other_claims):
+        agent.call("mutex", names=[f"other{number}"])
+    for name, size in ("whole", 65536), ("cut", 65537):
+        assert box.code("once", name, "--", "head", "-c", str(size), "/dev/zero") == 0
+    assert agent.call("once", names=["whole"])["result"] == "00" * 65536
+    assert bytes.fromhex(agent.call("once", names=["cut"])["result"]).startswith(b"\x1eholdfast:lost\n")
+
+    grant = agent.call("once", names=["own"])["id"]
+    assert agent.call("release", of=grant, result="61" * 65536)["status"] == "HF_OK"
+    assert agent.call("once", names=["own"])["result"] == "61" * 65536
+    assert box.code("once", "--result", "own", "--", "false") == 0
+
+
+def test_the_grant_of_a_period_has_its_key_for_a_database(box):
+    agent, day_ms = Agent(box), 86_400_000
+    grant = agent.call("once", names=["größe"], every="day", zone="UTC")
+    assert grant["key"] == f"größe#holdfast-period-day-{grant['period']}"
+    assert 2 * day_ms <= grant["keep"] < 2 * day_ms + 10_000  # the last 5 s of a day count for the next
+    assert agent.call("once", names=["other"], every="day", keep=9 * day_ms)["keep"] == 9 * day_ms
+
+
 def test_a_broken_lock_is_reported(box):
     agent = Agent(box, watchdog=3000)
     grant = agent.call("mutex", names=["name", "other"])["id"]
