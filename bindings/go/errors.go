@@ -2,7 +2,10 @@
 
 package holdfast
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // An Error is an outcome or a failure that Holdfast reports. [errors.Is] compares only the codes.
 type Error struct {
@@ -21,7 +24,16 @@ var (
 	ErrUnreachable = fail("HF_EUNREACHABLE", "the store does not answer")
 	ErrAgent       = fail("HF_EAGENT", "the agent is missing or has ended")
 	ErrClosed      = fail("HF_ECLOSED", "the store was closed")
+	ErrInvalid     = fail("HF_EINVALID", "an argument, an option or a result is not valid")
+	ErrTransaction = fail("HF_ETRANSACTION", "the transaction cannot be guarded, or has ended too early")
+	ErrResultLost  = fail("HF_RESULT_LOST", "the work is done, but its result is not available")
+	ErrUnsupported = fail("HF_EUNSUPPORTED", "the store, the agent or the kind of lock cannot do this")
 )
+
+// ErrCommitUnknown means that [Transact] has sent the commit, but has not learned whether it succeeded, as when the
+// connection breaks. It is wrapped together with the driver's error, and has no code. A call with a [Key] is safe to
+// repeat. Without a key, look at the data first.
+var ErrCommitUnknown = errors.New("holdfast: the commit may or may not have succeeded")
 
 func fail(code, format string, args ...any) error {
 	return &Error{code, fmt.Errorf(format, args...)}

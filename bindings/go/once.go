@@ -3,15 +3,9 @@
 package holdfast
 
 import (
-	"bytes"
 	"context"
 	"encoding/hex"
 	"fmt"
-)
-
-const (
-	resultMax = 65536
-	resultTag = "\x1eholdfast:" // see docs/python.md
 )
 
 // Once runs work, unless it has succeeded before, and returns the result of the run that succeeded. It waits for a
@@ -22,7 +16,10 @@ func (s *Store) Once(ctx context.Context, name string, work func(context.Context
 	options ...Option) ([]byte, error) {
 	r := s.acquire(ctx, newRequest("once", []string{name}, options))
 	if r.Status == "HF_DONE" {
-		stored, _ := hex.DecodeString(r.Result)
+		stored, err := r.storedResult()
+		if err != nil {
+			return nil, err
+		}
 		return decodeResult(stored)
 	}
 	if r.err != nil {
@@ -36,30 +33,9 @@ func (s *Store) Once(ctx context.Context, name string, work func(context.Context
 	if err != nil {
 		return nil, err
 	}
-	stored := encodeResult(result)
-	if len(stored) > resultMax {
-		stored = []byte(resultTag + "lost\nit is larger than 64 KiB")
-	}
+	stored := fitIntoStore(encodeResult(result))
 	if err := <-r.grant.release(pointer(hex.EncodeToString(stored))); err != nil {
 		return result, fmt.Errorf("%w; the work of %q has run, but may run again", err, name)
 	}
 	return result, nil
-}
-
-func encodeResult(result []byte) []byte {
-	if bytes.HasPrefix(result, []byte(resultTag)) {
-		return append([]byte(resultTag+"bytes\n"), result...)
-	}
-	return result
-}
-
-func decodeResult(stored []byte) ([]byte, error) {
-	tag, rest, _ := bytes.Cut(stored, []byte("\n"))
-	switch string(tag) {
-	case resultTag + "bytes", resultTag + "json":
-		return rest, nil
-	case resultTag + "lost":
-		return nil, fail("HF_RESULT_LOST", "the work is done, but its result is not available: %.200s", rest)
-	}
-	return stored, nil
 }

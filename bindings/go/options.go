@@ -33,6 +33,12 @@ type request struct {
 	PID      int      `json:"pid,omitempty"`
 	URL      string   `json:"url,omitempty"`
 	Watchdog float64  `json:"watchdog,omitempty"`
+
+	// Transact reads these and never sends them. Any other call sends them, and so the agent refuses it.
+	Key     *string `json:"key,omitempty"`
+	Retries *int    `json:"retries,omitempty"`
+
+	hasKeep bool // tells Keep(0) from no Keep
 }
 
 // An Option changes one call. A call refuses options that do not apply to it.
@@ -77,7 +83,15 @@ func Note(text string) Option { return func(r *request) { r.Note = text } }
 func Weight(permits int) Option { return func(r *request) { r.Weight = &permits } }
 
 // Keep sets how long work is remembered as done. The default is a day.
-func Keep(d time.Duration) Option { return func(r *request) { r.Keep = millis(d) } }
+func Keep(d time.Duration) Option { return func(r *request) { r.Keep, r.hasKeep = millis(d), true } }
+
+// Key makes [Transact] do its work only once for this key, which has 1 to 2,048 bytes. With [Every], the key is also
+// the job's name in the store.
+func Key(key string) Option { return func(r *request) { r.Key = &key } }
+
+// Retries lets [Transact] start over at most this many times after [ErrStale] or [ErrRetry], each time with a new lock
+// and after a short random pause. The work may then run more than once, but commits only once. The default is 0.
+func Retries(count int) Option { return func(r *request) { r.Retries = &count } }
 
 // Tries makes [Store.Once] return [ErrGaveUp] after this many failures.
 func Tries(count int) Option { return func(r *request) { r.Tries = count } }
@@ -87,7 +101,7 @@ func Request(body []byte) Option {
 	return func(r *request) { r.Request = pointer(hex.EncodeToString(body)) }
 }
 
-// Every makes [Store.Once] do the work once in each period, such as "day" or "15m".
+// Every makes [Store.Once] or [Transact] do the work once in each period, such as "day" or "15m".
 func Every(period string) Option { return func(r *request) { r.Every = &period } }
 
 // Zone sets the time zone of the periods, such as "Europe/Berlin". The default is the host's.

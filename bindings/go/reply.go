@@ -3,6 +3,7 @@
 package holdfast
 
 import (
+	"encoding/hex"
 	"encoding/json"
 	"strconv"
 	"strings"
@@ -18,6 +19,8 @@ type reply struct {
 	Fence    int64      `json:"fence,string"`
 	Stamps   []string   `json:"stamps"`
 	Period   string     `json:"period"`
+	Key      string     `json:"key"`
+	Keep     float64    `json:"keep"`
 	Result   string     `json:"result"`
 	Grants   [][2]int64 `json:"grants"`
 	Lost     int64      `json:"lost"`
@@ -35,6 +38,15 @@ func parseReply(line []byte) (reply, error) {
 	var r reply
 	err := json.Unmarshal(line, &r)
 	return r, err
+}
+
+// storedResult returns the result of a reply that has the status HF_DONE.
+func (r reply) storedResult() ([]byte, error) {
+	stored, err := hex.DecodeString(r.Result)
+	if err != nil {
+		return nil, fail("HF_RESULT_LOST", "the work is done, but the agent's copy of its result is damaged: %w", err)
+	}
+	return stored, nil
 }
 
 // parseUsual reads a release's reply or a grant of one name, much faster than encoding/json.

@@ -2,6 +2,8 @@
 
 // Package holdfast has locks that hold across machines, and guards that keep a database right when a lock fails.
 //
+// To change a database under a lock, or exactly once, use [Transact]. For other work, use [Store.Lock] or [Store.Once].
+//
 // The locks are held by a child process, "holdfast serve", which must be on the PATH or named by $HOLDFAST_AGENT.
 // Stores and grants are safe for concurrent use. Like a [sync.Mutex], a lock is not re-entrant.
 package holdfast

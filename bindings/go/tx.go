@@ -5,25 +5,28 @@ package holdfast
 import (
 	"context"
 	"database/sql"
+	"reflect"
 )
 
 // A Tx is a transaction that the application has begun, and will commit. One goroutine uses it at a time.
+// Get one from [Postgres], [MySQL], [Pgx] or [Gorm].
 type Tx struct {
 	mysql    bool
 	identity any
 	exec     func(ctx context.Context, query string, args ...any) error
 	queryRow func(ctx context.Context, query string, args ...any) row
 	rollback func() error
+	err      error // why the adapter has refused its argument
 }
 
 type row interface{ Scan(dest ...any) error }
 
-// Postgres adapts a transaction of database/sql on PostgreSQL.
+// Postgres adapts a transaction of database/sql on PostgreSQL. For a *sqlx.Tx, pass its field Tx.
 func Postgres(tx *sql.Tx) Tx {
 	return adapt(tx, false, tx.ExecContext, tx.QueryRowContext, tx.Rollback)
 }
 
-// MySQL adapts a transaction of database/sql on MySQL or MariaDB.
+// MySQL adapts a transaction of database/sql on MySQL or MariaDB. For a *sqlx.Tx, pass its field Tx.
 func MySQL(tx *sql.Tx) Tx { return adapt(tx, true, tx.ExecContext, tx.QueryRowContext, tx.Rollback) }
 
 // Pgx adapts a pgx.Tx.
@@ -41,6 +44,9 @@ func Pgx[Tag any, Row row](tx interface {
 
 func adapt[Tag any, Row row](identity any, mysql bool, exec func(context.Context, string, ...any) (Tag, error),
 	queryRow func(context.Context, string, ...any) Row, rollback func() error) Tx {
+	if !reflect.ValueOf(identity).Comparable() { // a wrapper that cannot be the key of a map
+		identity = new(byte)
+	}
 	return Tx{
 		mysql:    mysql,
 		identity: identity,
@@ -53,11 +59,21 @@ func adapt[Tag any, Row row](identity any, mysql bool, exec func(context.Context
 	}
 }
 
-// undo returns to a savepoint, even after ctx has ended. If that fails, nothing may commit.
-func (tx Tx) undo(ctx context.Context, savepoint string) {
+func (tx Tx) check() error {
+	if tx.err == nil && tx.exec == nil {
+		return fail("HF_ETRANSACTION", "the Tx is empty; get one from Postgres, MySQL, Pgx or Gorm")
+	}
+	return tx.err
+}
+
+// undo returns to a savepoint, even after ctx has ended, and reports whether the transaction can go on. If it cannot,
+// undo rolls it back through its library, so that the caller's commit fails.
+func (tx Tx) undo(ctx context.Context, savepoint string) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), databaseWait)
 	defer cancel()
 	if tx.exec(ctx, "ROLLBACK TO SAVEPOINT "+savepoint) != nil || tx.exec(ctx, "RELEASE SAVEPOINT "+savepoint) != nil {
 		_ = tx.rollback()
+		return false
 	}
+	return true
 }

@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+var (
+	// Each match of escapes is a surrogate pair, a lone surrogate, or the start of any other escape.
+	escapes = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|\\ud[89a-f]..|\\.`)
+
+	// typedObject matches, in compact JSON, an object that Python or Node turns into a value under the typed tag.
+	typedObject = regexp.MustCompile(`\{"holdfast:(uuid|decimal|datetime|date|time)":`)
+)
+
+// encodeJSON returns the tag and the JSON of a value, after it has checked that they give an equal value back.
+func encodeJSON[R any](value R) ([]byte, error) {
+	text, err := marshal(&value)
+	if err != nil {
+		return nil, err
+	}
+	replay, err := decodeJSON[R](text)
+	if err != nil {
+		return nil, err
+	}
+	if !isEqual(reflect.ValueOf(&value), reflect.ValueOf(&replay)) {
+		return nil, errors.New("JSON would change it; export all fields, keep strings in UTF-8, " +
+			"and give numbers and structs their own types instead of any")
+	}
+	if len(bigIntegers(text)) == 0 {
+		return append([]byte(jsonTag), text...), nil
+	}
+	if typedObject.Match(text) {
+		return nil, errors.New(`beside an integer above 2^53, other languages would misread its member "holdfast:..."; ` +
+			"rename that member")
+	}
+	return append([]byte(typedTag), text...), nil
+}
+
+// decodeJSON is json.Unmarshal, but it fails where that would drop a member, round an integer, replace a character,
+// or return a zero value for a result that is null.
+func decodeJSON[R any](text []byte) (value R, err error) {
+	if err := checkUTF8(text); err != nil {
+		return value, err
+	}
+	if !json.Valid(text) {
+		return value, fmt.Errorf("%.40q is not JSON", text)
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&value); err != nil {
+		return value, err
+	}
+	kept, err := marshal(&value)
+	if err != nil {
+		return value, err
+	}
+	return value, checkKept(text, kept)
+}
+
+// checkKept compares stored JSON with the JSON of the value that it was decoded into.
+func checkKept(stored, kept []byte) error {
+	if string(bytes.TrimSpace(stored)) == "null" && string(kept) != "null" {
+		return errors.New("it is null")
+	}
+	if hasLoneSurrogate(stored) && !hasLoneSurrogate(kept) {
+		return errors.New("it has a lone surrogate, which a string cannot hold")
+	}
+	keptIntegers := bigIntegers(kept)
+	slices.Sort(keptIntegers)
+	for _, digits := range bigIntegers(stored) {
+		_, isKept := slices.BinarySearch(keptIntegers, digits)
+		if !isKept && !bytes.Contains(kept, []byte(`"`+digits+`"`)) { // a decimal type may write it as a string
+			return fmt.Errorf("the integer %.40s would be rounded; it needs an int64 or a json.Number", digits)
+		}
+	}
+	return nil
+}
+
+// marshal is json.Marshal without the escapes for HTML, which no other language writes.
+func marshal(value any) ([]byte, error) {
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(value)
+	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), err
+}
+
+// bigIntegers returns those integers of valid JSON that a float64 may round.
+func bigIntegers(text []byte) (found []string) {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	for {
+		token, err := decoder.Token()
+		if err != nil {
+			return found
+		}
+		if number, ok := token.(json.Number); ok && isBigInteger(string(number)) {
+			found = append(found, string(number))
+		}
+	}
+}
+
+func isBigInteger(number string) bool {
+	const safeBits = 53
+	_, err := strconv.ParseUint(strings.TrimPrefix(number, "-"), 10, safeBits)
+	return err != nil && !strings.ContainsAny(number, ".eE")
+}
+
+func hasLoneSurrogate(text []byte) bool {
+	return slices.ContainsFunc(escapes.FindAll(text, -1), func(escape []byte) bool {
+		return len(escape) == len(`\ud800`)
+	})
+}
+
+func checkUTF8(text []byte) error {
+	if !utf8.Valid(text) {
+		return errors.New("it is not UTF-8")
+	}
+	return nil
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import (
+	"reflect"
+	"slices"
+	"time"
+)
+
+const (
+	defaultKeep = 24 * time.Hour
+	leastKeep   = 100 * time.Millisecond
+	keyMax      = 2048
+)
+
+// A plan has the checked arguments of Transact. Each attempt works on its own copy. Times are in milliseconds.
+type plan struct {
+	store   *Store
+	mutex   request  // it has no names if there are none to lock
+	once    *request // for the store's lock of a periodic job, or nil
+	key     string   // empty if there is none
+	digest  string   // of the request; empty if there is none
+	keep    float64
+	wait    float64 // for another transaction in the database
+	retries int
+	grants  []*Grant // those that the attempt holds
+}
+
+func newPlan(store *Store, names []string, options []Option) (plan, error) {
+	given := newRequest("", names, options)
+	if err := checkPlan(store, given); err != nil {
+		return plan{}, err
+	}
+	p := plan{
+		store:   store,
+		mutex:   mutexOptions(given),
+		key:     valueOr(given.Key, ""),
+		digest:  digest(given.Request),
+		keep:    millis(defaultKeep),
+		wait:    valueOr(given.Wait, millis(databaseWait)),
+		retries: valueOr(given.Retries, 0),
+	}
+	p.mutex.Op, p.mutex.Names = "mutex", slices.Clone(names)
+	if given.hasKeep {
+		p.keep = given.Keep
+	}
+	if given.Every != nil {
+		once := given
+		once.Op, once.Names, once.Key, once.Retries = "once", []string{p.key}, nil, nil
+		p.once = &once
+		// The job's lock is the mutex of its name, so a second request for that name would wait for the first.
+		p.mutex.Names = slices.DeleteFunc(p.mutex.Names, func(name string) bool { return name == p.key })
+	}
+	return p, nil
+}
+
+// mutexOptions returns only those options of r that a mutex has.
+func mutexOptions(r request) request {
+	return request{Wait: r.Wait, Fair: r.Fair, Lease: r.Lease, MaxHold: r.MaxHold, MinHold: r.MinHold, Note: r.Note}
+}
+
+func checkPlan(store *Store, r request) error {
+	takesLock := len(r.Names) > 0 || r.Every != nil
+	hasLockOptions := !reflect.DeepEqual(mutexOptions(r), request{Wait: r.Wait})
+	switch {
+	case len(r.Names) == 0 && r.Key == nil:
+		return fail("HF_EINVALID", "Transact needs names to lock, a Key, or both")
+	case r.Tries != 0 || r.Weight != nil || r.Watchdog != 0:
+		return fail("HF_EINVALID", "Tries, Weight and Watchdog do not apply to Transact")
+	case r.Key == nil && (r.Request != nil || r.hasKeep || r.Every != nil):
+		return fail("HF_EINVALID", "Request, Keep and Every need a Key")
+	case r.Every == nil && (r.Zone != "" || r.Offset != 0 || r.Period != nil):
+		return fail("HF_EINVALID", "Zone, Offset and Period need Every")
+	case takesLock && store == nil:
+		return fail("HF_EINVALID", "names and Every need a store, but it is nil")
+	case hasLockOptions && !takesLock:
+		return fail("HF_EINVALID", "Fair, Lease, MaxHold, MinHold and Note need names or Every")
+	case r.hasKeep && r.Keep < millis(leastKeep):
+		return fail("HF_EINVALID", "Keep must be at least %v", leastKeep)
+	case r.Retries != nil && *r.Retries < 0:
+		return fail("HF_EINVALID", "Retries must not be negative")
+	case r.Key != nil:
+		return checkKey(*r.Key)
+	}
+	return nil
+}
+
+func checkKey(key string) error {
+	if len(key) == 0 || len(key) > keyMax {
+		return fail("HF_EINVALID", "a key must have 1 to %d bytes, but this one has %d", keyMax, len(key))
+	}
+	return nil
+}
+
+// stamps returns the stamps of all grants, sorted, so that two transactions lock their rows in the same order.
+func (p plan) stamps() []string {
+	var stamps []string
+	for _, grant := range p.grants {
+		stamps = append(stamps, grant.stamps...)
+	}
+	slices.Sort(stamps)
+	return slices.Compact(stamps)
+}
+
+func valueOr[T any](optional *T, fallback T) T {
+	if optional == nil {
+		return fallback
+	}
+	return *optional
+}

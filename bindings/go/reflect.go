@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import "reflect"
+
+// This package imports no database library. Where an interface cannot describe a library's exported field or method,
+// because that would need the name of one of its types, these functions reach it.
+
+// field returns an exported field of the struct that value is or points to. If there is none, it returns the zero Value.
+func field(value reflect.Value, name string) reflect.Value {
+	for value.Kind() == reflect.Pointer || value.Kind() == reflect.Interface {
+		value = value.Elem()
+	}
+	if value.Kind() != reflect.Struct {
+		return reflect.Value{}
+	}
+	description, ok := value.Type().FieldByName(name)
+	if !ok {
+		return reflect.Value{}
+	}
+	found, _ := value.FieldByIndexErr(description.Index) // the zero Value, behind an embedded pointer that is nil
+	return found
+}
+
+// fieldAs returns the field at the end of a path of names, if it exists and holds a T.
+func fieldAs[T any](owner any, path ...string) (found T, ok bool) {
+	value := reflect.ValueOf(owner)
+	for _, name := range path {
+		value = field(value, name)
+	}
+	if value.IsValid() && value.CanInterface() {
+		found, ok = value.Interface().(T)
+	}
+	return found, ok
+}
+
+// callGetter calls a method that has no arguments and one result. For anything else it returns the zero Value.
+func callGetter(method reflect.Value) reflect.Value {
+	if !method.IsValid() || method.Type().NumIn() != 0 || method.Type().NumOut() != 1 {
+		return reflect.Value{}
+	}
+	return method.Call(nil)[0]
+}
+
+// getterType returns the type of a method's only result.
+func getterType(method reflect.Method, exists bool) (reflect.Type, bool) {
+	if !exists || method.Type.NumOut() != 1 {
+		return nil, false
+	}
+	return method.Type.Out(0), true
+}

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"regexp"
+	"strings"
+)
+
+var conflict = regexp.MustCompile(`^(40001|40P01|Error (1213|1020|31008)\b)`)
+
+// refusals gives the code for an error of one of Holdfast's own statements. The first pattern that matches counts.
+// It is matched against the server's code, if the driver has one, followed by the error's text.
+var refusals = []struct {
+	pattern      *regexp.Regexp
+	code, remedy string
+}{
+	{regexp.MustCompile(`holdfast LK00[125]`), "HF_STALE", ""},
+	{conflict, "HF_RETRY", "; roll back and repeat the transaction"},
+	{regexp.MustCompile(`^(55P03|Error 1205)`), "HF_BUSY",
+		"; another transaction uses this name, and is slow or frozen"},
+	{regexp.MustCompile(`holdfast LK01[01]`), "HF_ETRANSACTION", ""},
+	{regexp.MustCompile(`LK004|no open mark|^25P0|^3B001|SAVEPOINT holdfast_`), "HF_ETRANSACTION",
+		"; the transaction has ended or failed"},
+	{regexp.MustCompile(`holdfast LK003`), "HF_EINVALID", ""},
+	{regexp.MustCompile(`^(25006|Error 1792)`), "HF_ETRANSACTION",
+		"; guards and marks write, so they need a read-write transaction on the primary"},
+	{regexp.MustCompile(`^(42601|42809|Error 1064|Error 1305.*FUNCTION)`), "HF_EINVALID",
+		"; the adapter or dialect, Postgres or MySQL, must be that of the database"},
+	{regexp.MustCompile(`^(42883|42P01|Error (1305|1146))`), "HF_ETRANSACTION",
+		"; call InstallGuards, or apply the output of 'holdfast schema --guards' to this database"},
+	{regexp.MustCompile(`^(42501|Error (1370|1142))`), "HF_ETRANSACTION",
+		"; grant this account EXECUTE on the holdfast_ routines, and the rights that docs/guards.md lists"},
+}
+
+// translate gives Holdfast's code to an error of one of its own statements. It returns other errors unchanged.
+func translate(err error) error {
+	if err == nil {
+		return nil
+	}
+	text := strings.TrimSpace(serverCode(err) + " " + err.Error())
+	for _, refusal := range refusals {
+		if refusal.pattern.MatchString(text) {
+			return fail(refusal.code, "%w%s", err, refusal.remedy)
+		}
+	}
+	return err
+}
+
+// translateConflict wraps an error of the work if it is a deadlock or a serialization failure, and no other.
+func translateConflict(err error) error {
+	if isConflict(err) && !errors.Is(err, ErrRetry) {
+		return fail("HF_RETRY", "%w; the transaction was rolled back, so repeat it, or pass Retries", err)
+	}
+	return err
+}
+
+// translateCommit tells a commit that the server has refused from one that may have succeeded.
+func translateCommit(err error) error {
+	const constraintClass, raisedClass = "23", "P0" // from deferred constraints and triggers on PostgreSQL
+	code := serverCode(err)
+	switch {
+	case isConflict(err):
+		return translateConflict(err)
+	case strings.HasPrefix(code, "LK"):
+		return translate(err)
+	case strings.HasPrefix(code, constraintClass) || strings.HasPrefix(code, raisedClass):
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrCommitUnknown, err)
+}
+
+func isConflict(err error) bool { return conflict.MatchString(serverCode(err)) }
+
+// serverCode finds a driver's error in the tree of err. It returns PostgreSQL's SQLSTATE, or "Error " and MySQL's
+// number, or "". It goes by types, because the text of an application's error may look like anything.
+func serverCode(err error) string {
+	if number, ok := fieldAs[uint16](err, "Number"); ok && strings.HasSuffix(reflect.TypeOf(err).String(), "MySQLError") {
+		return fmt.Sprint("Error ", number)
+	}
+	switch err := err.(type) {
+	case interface{ SQLState() string }:
+		return err.SQLState()
+	case interface{ Unwrap() error }:
+		return serverCode(err.Unwrap())
+	case interface{ Unwrap() []error }:
+		for _, cause := range err.Unwrap() {
+			if code := serverCode(cause); code != "" {
+				return code
+			}
+		}
+	}
+	return ""
+}

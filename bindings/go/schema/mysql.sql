@@ -1,0 +1,408 @@
+-- Holdfast's guards for MySQL and MariaDB: see holdfast-guards(7).
+-- The highest stamp of each name. `uses` counts the guards, and so reveals an old snapshot.
+CREATE TABLE IF NOT EXISTS holdfast_guards (
+    name   VARBINARY(32) PRIMARY KEY,
+    stamp  VARBINARY(87) NOT NULL,
+    used_s BIGINT NOT NULL,
+    uses   BIGINT NOT NULL
+) ENGINE = InnoDB
+----
+-- expires_at is in UTC.
+CREATE TABLE IF NOT EXISTS holdfast_done (
+    name       VARBINARY(2048) PRIMARY KEY,
+    request    VARBINARY(255) NOT NULL,
+    result     LONGBLOB,
+    keep_ms    BIGINT NOT NULL,
+    expires_at DATETIME(3) NOT NULL
+) ENGINE = InnoDB ROW_FORMAT = DYNAMIC
+----
+CREATE PROCEDURE IF NOT EXISTS holdfast_refuse(code CHAR(5), reason VARCHAR(112))
+BEGIN
+    DECLARE message VARCHAR(128) DEFAULT CONCAT('holdfast ', code, ': ', reason);
+    DECLARE errno INT DEFAULT 31000 + RIGHT(code, 3); -- some drivers read it as a signed 16-bit number
+    IF code = 'LK008' THEN
+        SIGNAL SQLSTATE '40001' SET MESSAGE_TEXT = message, MYSQL_ERRNO = errno;
+    END IF;
+    SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = message, MYSQL_ERRNO = errno;
+END
+----
+-- Outside a transaction, a savepoint is gone at once.
+CREATE PROCEDURE IF NOT EXISTS holdfast_need_transaction()
+BEGIN
+    DECLARE EXIT HANDLER FOR 1305 CALL holdfast_refuse('LK004', 'no transaction: turn autocommit off, or send BEGIN first');
+    SAVEPOINT holdfast_probe;
+    RELEASE SAVEPOINT holdfast_probe;
+END
+----
+-- Raises the reason why holdfast_guard could not store a stamp.
+CREATE PROCEDURE IF NOT EXISTS holdfast_refuse_stamp(mine VARBINARY(87))
+BEGIN
+    DECLARE highest VARBINARY(87);
+    SELECT stamp INTO highest FROM holdfast_guards WHERE name = SUBSTR(mine, 5, 32) FOR UPDATE;
+    IF highest > mine AND SUBSTR(highest, 58, 13) < SUBSTR(mine, 58, 13) THEN
+        CALL holdfast_refuse('LK002', 'fences fell: if the lock store was restored or replaced, raise epoch= in its URL; see docs/restore.md');
+    ELSEIF highest > mine THEN
+        CALL holdfast_refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over');
+    ELSEIF highest < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) NOT BETWEEN -86400 AND 604799 THEN
+        CALL holdfast_refuse('LK005', 'the grant is over 7 days old, or the clocks differ by over a day; acquire the lock again');
+    END IF;
+    CALL holdfast_refuse('LK008', 'this transaction has read before its guard, and may have missed a write; retry with the guard first');
+END
+----
+-- Writes the name's row, and so locks it until the transaction ends. An error does not end a MySQL transaction. So
+-- the handler does, and begins one in which a caller that ignores the error cannot write.
+CREATE PROCEDURE IF NOT EXISTS holdfast_guard(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin)
+BEGIN
+    DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
+    DECLARE seen BIGINT;
+    DECLARE EXIT HANDLER FOR 31004 RESIGNAL;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; START TRANSACTION READ ONLY; RESIGNAL; END;
+
+    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+        CALL holdfast_need_transaction();
+    END IF;
+    IF (LENGTH(mine) = 87 AND mine REGEXP '^hs1-[0-9a-f]{32}-(?!0{19})[0-9]{19}-[0-9]{13}-[0-9a-f]{16}') IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
+    END IF;
+
+    -- This locks the row and leaves it unchanged. FOR UPDATE would lock the gap of a missing row, and so other names.
+    INSERT INTO holdfast_guards VALUES (digest, '', 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+    -- The SELECT reads the transaction's snapshot. The UPDATE reads the newest row.
+    SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
+    UPDATE holdfast_guards SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = uses + 1
+    WHERE name = digest AND uses = seen
+      AND (stamp = mine OR stamp < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
+    IF ROW_COUNT() <> 1 THEN
+        CALL holdfast_refuse_stamp(mine);
+    END IF;
+END
+----
+CREATE PROCEDURE IF NOT EXISTS holdfast_once(job TEXT CHARACTER SET utf8mb4, digest TEXT CHARACTER SET utf8mb4, span_ms BIGINT)
+BEGIN
+    DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+    DECLARE same BOOLEAN;
+    DECLARE EXIT HANDLER FOR 31004 RESIGNAL;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; START TRANSACTION READ ONLY; RESIGNAL; END;
+
+    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+        CALL holdfast_need_transaction();
+    END IF;
+    IF (LENGTH(job) BETWEEN 1 AND 2048 AND LENGTH(digest) <= 255 AND span_ms BETWEEN 1 AND 1e14) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a key of 1 to 2048 bytes, a request of 0 to 255 bytes, and keep_ms from 1 to 10^14');
+    END IF;
+
+    INSERT INTO holdfast_done VALUES (job, '', NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
+    UPDATE holdfast_done
+    SET request = digest, result = NULL, keep_ms = span_ms, expires_at = UTC_TIMESTAMP(3) + INTERVAL span_ms * 1000 MICROSECOND
+    WHERE name = CAST(job AS BINARY) AND expires_at <= called_at;
+    IF ROW_COUNT() <> 1 THEN
+        SELECT request = CAST(digest AS BINARY) INTO same FROM holdfast_done WHERE name = CAST(job AS BINARY) FOR UPDATE;
+        IF same THEN
+            CALL holdfast_refuse('LK006', 'already done: roll back, and use the stored result');
+        END IF;
+        CALL holdfast_refuse('LK007', 'mismatch: this key was done for another request; use a new key');
+    END IF;
+END
+----
+CREATE PROCEDURE IF NOT EXISTS holdfast_complete(job TEXT CHARACTER SET utf8mb4, outcome LONGBLOB)
+BEGIN
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; START TRANSACTION READ ONLY; RESIGNAL; END;
+
+    UPDATE holdfast_done SET result = COALESCE(outcome, ''), expires_at = UTC_TIMESTAMP(3) + INTERVAL keep_ms * 1000 MICROSECOND
+    WHERE name = CAST(job AS BINARY) AND result IS NULL;
+    IF ROW_COUNT() <> 1 THEN
+        CALL holdfast_refuse('LK003', 'this key has no open mark: call holdfast_once first, in the same transaction');
+    END IF;
+END
+----
+-- Like holdfast_guard, but a refusal leaves the transaction open. It waits at most wait_ms for another transaction,
+-- rounded up to whole seconds. MySQL's shortest wait is one, and MariaDB's none.
+CREATE PROCEDURE IF NOT EXISTS holdfast_join(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
+BEGIN
+    DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
+    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
+    DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000);
+    DECLARE seen BIGINT;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
+
+    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+        CALL holdfast_need_transaction();
+    END IF;
+    IF (LENGTH(mine) = 87 AND mine REGEXP '^hs1-[0-9a-f]{32}-(?!0{19})[0-9]{19}-[0-9]{13}-[0-9a-f]{16}') IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
+    END IF;
+
+    SET innodb_lock_wait_timeout = wait_s;
+    INSERT INTO holdfast_guards VALUES (digest, '', 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+    SET innodb_lock_wait_timeout = own_wait;
+    SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
+    UPDATE holdfast_guards SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = uses + 1
+    WHERE name = digest AND uses = seen
+      AND (stamp = mine OR stamp < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
+    IF ROW_COUNT() <> 1 THEN
+        CALL holdfast_refuse_stamp(mine);
+    END IF;
+END
+----
+-- Like holdfast_once, but it answers 'run', 'done' or 'mismatch', so the transaction can go on.
+CREATE PROCEDURE IF NOT EXISTS holdfast_try_once(job TEXT CHARACTER SET utf8mb4, digest TEXT CHARACTER SET utf8mb4, span_ms BIGINT,
+                                                 wait_ms BIGINT)
+BEGIN
+    DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
+    DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000);
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
+
+    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+        CALL holdfast_need_transaction();
+    END IF;
+    IF (LENGTH(job) BETWEEN 1 AND 2048 AND LENGTH(digest) <= 255 AND span_ms BETWEEN 1 AND 1e14) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a key of 1 to 2048 bytes, a request of 0 to 255 bytes, and keep_ms from 1 to 10^14');
+    END IF;
+
+    SET innodb_lock_wait_timeout = wait_s;
+    INSERT INTO holdfast_done VALUES (job, '', NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
+    SET innodb_lock_wait_timeout = own_wait;
+    UPDATE holdfast_done
+    SET request = digest, result = NULL, keep_ms = span_ms, expires_at = UTC_TIMESTAMP(3) + INTERVAL span_ms * 1000 MICROSECOND
+    WHERE name = CAST(job AS BINARY) AND expires_at <= called_at;
+    IF ROW_COUNT() = 1 THEN
+        SELECT 'run' AS state, NULL AS result;
+    ELSE
+        SELECT IF(request = CAST(digest AS BINARY), 'done', 'mismatch') AS state,
+               IF(request = CAST(digest AS BINARY), COALESCE(result, ''), NULL) AS result
+        FROM holdfast_done WHERE name = CAST(job AS BINARY) FOR UPDATE;
+    END IF;
+END
+----
+-- A savepoint that a procedure sets outlives the call, and ends with the transaction. So it proves that a later call is
+-- in the same transaction. Its name cannot be computed, so there are eight slots. `verb` is set, release or undo.
+CREATE PROCEDURE IF NOT EXISTS holdfast_savepoint(verb VARCHAR(7) CHARACTER SET ascii, slot INT)
+BEGIN
+    IF verb = 'undo' THEN
+        CASE slot
+            WHEN 0 THEN ROLLBACK TO holdfast_s0; WHEN 1 THEN ROLLBACK TO holdfast_s1;
+            WHEN 2 THEN ROLLBACK TO holdfast_s2; WHEN 3 THEN ROLLBACK TO holdfast_s3;
+            WHEN 4 THEN ROLLBACK TO holdfast_s4; WHEN 5 THEN ROLLBACK TO holdfast_s5;
+            WHEN 6 THEN ROLLBACK TO holdfast_s6; WHEN 7 THEN ROLLBACK TO holdfast_s7;
+        END CASE;
+    END IF;
+    IF verb = 'set' THEN
+        CASE slot
+            WHEN 0 THEN SAVEPOINT holdfast_s0; WHEN 1 THEN SAVEPOINT holdfast_s1;
+            WHEN 2 THEN SAVEPOINT holdfast_s2; WHEN 3 THEN SAVEPOINT holdfast_s3;
+            WHEN 4 THEN SAVEPOINT holdfast_s4; WHEN 5 THEN SAVEPOINT holdfast_s5;
+            WHEN 6 THEN SAVEPOINT holdfast_s6; WHEN 7 THEN SAVEPOINT holdfast_s7;
+        END CASE;
+    ELSE
+        CASE slot
+            WHEN 0 THEN RELEASE SAVEPOINT holdfast_s0; WHEN 1 THEN RELEASE SAVEPOINT holdfast_s1;
+            WHEN 2 THEN RELEASE SAVEPOINT holdfast_s2; WHEN 3 THEN RELEASE SAVEPOINT holdfast_s3;
+            WHEN 4 THEN RELEASE SAVEPOINT holdfast_s4; WHEN 5 THEN RELEASE SAVEPOINT holdfast_s5;
+            WHEN 6 THEN RELEASE SAVEPOINT holdfast_s6; WHEN 7 THEN RELEASE SAVEPOINT holdfast_s7;
+        END CASE;
+    END IF;
+END
+----
+-- The name of a key's mark. A key that is not UTF-8, or has a NUL, is replaced by its digest, as on PostgreSQL. But
+-- holdfast_once accepts a NUL, and a mark that it has written counts.
+CREATE PROCEDURE IF NOT EXISTS holdfast_mark_name(hex_key TEXT CHARACTER SET ascii, OUT job VARBINARY(2048))
+BEGIN
+    DECLARE is_plain BOOLEAN DEFAULT FALSE;
+    DECLARE CONTINUE HANDLER FOR 1300, 1366, 1977, 3854 BEGIN END; -- the servers' errors for bytes that are not UTF-8
+
+    SET job = UNHEX(hex_key);
+    SET is_plain = CAST(CONVERT(CONVERT(CONVERT(job USING utf8mb4) USING utf32) USING utf8mb4) AS BINARY) <=> job;
+    IF is_plain AND LOCATE(X'00', job) THEN
+        SELECT COUNT(*) INTO is_plain FROM holdfast_done WHERE name = job;
+    END IF;
+    IF is_plain IS NOT TRUE THEN
+        SET job = CONCAT(_ascii'#holdfast-sha256-', CONVERT(SHA2(job, 256) USING ascii));
+    END IF;
+END
+----
+-- Writes an open mark and gives 'run', or describes the mark that is there. The request of an open mark begins with
+-- '#holdfast-open-' and the nonce, so holdfast_once and holdfast_try_once take it for a mismatch, and never for done.
+CREATE PROCEDURE IF NOT EXISTS holdfast_open_mark(nonce CHAR(32) CHARACTER SET ascii, job VARBINARY(2048), digest VARBINARY(128),
+                                                  span_ms BIGINT, wait_ms BIGINT, OUT state LONGTEXT CHARACTER SET ascii)
+BEGIN
+    DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
+    DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(wait_ms / 1000), 1 /*M! - 1 */), 100000000);
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
+
+    SET innodb_lock_wait_timeout = wait_s;
+    INSERT INTO holdfast_done VALUES (job, X'', NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
+    SET innodb_lock_wait_timeout = own_wait;
+    UPDATE holdfast_done
+    SET request = CONCAT(_ascii'#holdfast-open-', nonce, digest), result = X'', keep_ms = span_ms,
+        expires_at = UTC_TIMESTAMP(3) + INTERVAL span_ms * 1000 MICROSECOND
+    WHERE name = job AND expires_at <= called_at;
+    IF ROW_COUNT() = 1 THEN
+        SET state = 'run';
+    ELSE
+        SELECT CASE WHEN LEFT(request, 15) = '#holdfast-open-' THEN 'unfinished'
+                    WHEN request <> digest THEN 'mismatch'
+                    WHEN result IS NULL THEN 'bare'
+                    ELSE CONCAT('done:', LOWER(HEX(result))) END
+        INTO state FROM holdfast_done WHERE name = job FOR UPDATE;
+    END IF;
+END
+----
+-- Guards the stamps, in the given order, and opens the key's mark; '-' stands for none. It sets @holdfast_answer to
+-- 'hf1:NONCE:' and a state of holdfast_open_mark. Only 'run' opens a scope, which holdfast_close must close before the
+-- commit. A refusal leaves the transaction as it was.
+--
+-- @holdfast_scopes lists the open scopes, innermost first. Each has one digit for its savepoint's slot, and 64 of a hash.
+CREATE PROCEDURE IF NOT EXISTS holdfast_open(nonce LONGTEXT CHARACTER SET ascii, stamps LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin,
+    hex_key LONGTEXT CHARACTER SET ascii, digest LONGTEXT CHARACTER SET ascii, span_ms BIGINT, wait_ms BIGINT)
+BEGIN
+    DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+    DECLARE slot INT DEFAULT (COALESCE(ASCII(@holdfast_scopes), 0) + 1) MOD 8;
+    DECLARE left_ms BIGINT DEFAULT wait_ms;
+    DECLARE job VARBINARY(2048);
+    DECLARE state LONGTEXT CHARACTER SET ascii DEFAULT 'run';
+
+    SET @holdfast_answer = NULL;
+    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+        CALL holdfast_need_transaction();
+    END IF;
+    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(stamps) > 0 AND (stamps <> '-' OR hex_key <> '-')
+        AND (hex_key = '-' OR LENGTH(hex_key) BETWEEN 2 AND 4096 AND LENGTH(UNHEX(hex_key)) * 2 = LENGTH(hex_key))
+        AND (digest = '-' OR LENGTH(digest) BETWEEN 1 AND 128 AND UNHEX(digest) IS NOT NULL)
+        AND span_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a nonce, stamps or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
+    END IF;
+
+    CALL holdfast_savepoint('set', slot);
+    BEGIN
+        DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
+            BEGIN
+                -- A deadlock has ended the transaction, or a timeout on a server that rolls back after one.
+                DECLARE CONTINUE HANDLER FOR 1305 IF @@innodb_rollback_on_timeout THEN
+                    CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
+                END IF;
+                CALL holdfast_savepoint('undo', slot);
+            END;
+            RESIGNAL;
+        END;
+        WHILE stamps <> '-' AND LENGTH(stamps) > 0 DO
+            CALL holdfast_join(SUBSTRING_INDEX(stamps, ',', 1), left_ms);
+            SET stamps = SUBSTR(stamps, 89); -- after a stamp of 87 characters, and its comma
+            SET left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
+        END WHILE;
+        IF hex_key <> '-' THEN
+            CALL holdfast_mark_name(hex_key, job);
+            CALL holdfast_open_mark(nonce, job, IF(digest = '-', X'', LOWER(digest)), span_ms, left_ms, state);
+        END IF;
+    END;
+
+    IF state = 'run' THEN
+        SET @holdfast_scopes = LEFT(CONCAT_WS(X'', CHAR(48 + slot), CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii),
+                                              @holdfast_scopes), 8 * 65);
+    ELSE
+        CALL holdfast_savepoint('release', slot);
+    END IF;
+    SET @holdfast_answer = CONCAT(_ascii'hf1:', nonce, _ascii':', state);
+END
+----
+-- Ends the innermost scope by this verb of holdfast_savepoint. It fails if that is another scope, or has no savepoint left.
+CREATE PROCEDURE IF NOT EXISTS holdfast_end_scope(verb VARCHAR(7) CHARACTER SET ascii, nonce LONGTEXT CHARACTER SET ascii,
+                                                  hex_key LONGTEXT CHARACTER SET ascii)
+BEGIN
+    DECLARE slot INT DEFAULT ASCII(@holdfast_scopes) MOD 8;
+    DECLARE scope VARBINARY(64) DEFAULT CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii);
+    DECLARE is_same BOOLEAN DEFAULT (SUBSTR(@holdfast_scopes, 2, 64) = scope) IS TRUE;
+    DECLARE CONTINUE HANDLER FOR 1305 SET is_same = FALSE;
+
+    IF is_same THEN
+        SET @holdfast_scopes = SUBSTR(@holdfast_scopes, 66);
+        CALL holdfast_savepoint(verb, slot);
+    END IF;
+    IF NOT is_same THEN
+        CALL holdfast_refuse('LK010', 'not the transaction that was opened: the work has committed it, rolled it back or shared its connection');
+    END IF;
+END
+----
+-- Rolls back, and begins a transaction in which a caller that ignores an error cannot write. In autocommit it does
+-- nothing, since nobody would end that transaction.
+CREATE PROCEDURE IF NOT EXISTS holdfast_abort()
+BEGIN
+    DECLARE EXIT HANDLER FOR 31004 BEGIN END;
+
+    CALL holdfast_need_transaction();
+    ROLLBACK;
+    START TRANSACTION READ ONLY;
+END
+----
+-- Proves that this is still the transaction of holdfast_open, and its innermost scope, and completes the mark. '-'
+-- stands for no result, which is stored as its tag.
+CREATE PROCEDURE IF NOT EXISTS holdfast_close(nonce LONGTEXT CHARACTER SET ascii, hex_key LONGTEXT CHARACTER SET ascii,
+                                              hex_result LONGTEXT CHARACTER SET ascii)
+BEGIN
+    DECLARE prefix VARBINARY(255) DEFAULT CONCAT(_ascii'#holdfast-open-', LEFT(nonce, 32));
+    DECLARE job VARBINARY(2048);
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_abort(); RESIGNAL; END;
+
+    SET @holdfast_answer = NULL;
+    CALL holdfast_end_scope('release', nonce, hex_key);
+    IF hex_key <> '-' THEN
+        IF hex_result = '-' THEN
+            SET hex_result = CONCAT('1e', HEX(_ascii'holdfast:bytes'), '0a');
+        ELSEIF (LENGTH(hex_result) > 0 AND LENGTH(UNHEX(hex_result)) * 2 = LENGTH(hex_result)) IS NOT TRUE THEN
+            CALL holdfast_refuse('LK003', 'pass the result in hexadecimal, or - for none');
+        END IF;
+        CALL holdfast_mark_name(hex_key, job);
+        UPDATE holdfast_done
+        SET request = SUBSTR(request, LENGTH(prefix) + 1), result = UNHEX(hex_result),
+            expires_at = UTC_TIMESTAMP(3) + INTERVAL keep_ms * 1000 MICROSECOND
+        WHERE name = job AND LEFT(request, LENGTH(prefix)) = prefix;
+        IF ROW_COUNT() <> 1 THEN
+            CALL holdfast_refuse('LK010', 'the work has changed or deleted its own mark; roll back');
+        END IF;
+    END IF;
+    SET @holdfast_answer = CONCAT(_ascii'hf1:', nonce, _ascii':closed');
+END
+----
+-- Rolls the work and the mark of a scope back, in a transaction that goes on. It fails if more than that was lost, as
+-- after a deadlock, or if the work has committed.
+CREATE PROCEDURE IF NOT EXISTS holdfast_undo(nonce LONGTEXT CHARACTER SET ascii, hex_key LONGTEXT CHARACTER SET ascii)
+BEGIN
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_abort(); RESIGNAL; END;
+
+    CALL holdfast_end_scope('undo', nonce, hex_key);
+END
+----
+-- Finds old rows without locks, and deletes them by key. A DELETE of a range would wait for every row that is in use.
+CREATE PROCEDURE IF NOT EXISTS holdfast_prune()
+BEGIN
+    DECLARE unused_since BIGINT DEFAULT UNIX_TIMESTAMP() - 8 * 86400;
+    DECLARE deleted BIGINT DEFAULT 0;
+    DECLARE is_mark BOOLEAN;
+    DECLARE old_name VARBINARY(2048);
+    DECLARE old_rows CURSOR FOR
+        SELECT FALSE, name FROM holdfast_guards WHERE used_s < unused_since
+        UNION ALL SELECT TRUE, name FROM holdfast_done WHERE expires_at < UTC_TIMESTAMP(3);
+    DECLARE EXIT HANDLER FOR NOT FOUND COMMIT;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
+
+    -- This fails inside a transaction, whose work the batches would otherwise commit.
+    BEGIN
+        DECLARE EXIT HANDLER FOR 1568 CALL holdfast_refuse('LK003', 'call holdfast_prune outside a transaction');
+        SET TRANSACTION ISOLATION LEVEL REPEATABLE READ;
+    END;
+    START TRANSACTION;
+    OPEN old_rows;
+    LOOP
+        IF deleted MOD 500 = 0 THEN
+            COMMIT AND CHAIN;
+        END IF;
+        FETCH old_rows INTO is_mark, old_name;
+        IF is_mark THEN
+            DELETE FROM holdfast_done WHERE name = old_name AND expires_at < UTC_TIMESTAMP(3);
+        ELSE
+            DELETE FROM holdfast_guards WHERE name = old_name AND used_s < unused_since;
+        END IF;
+        SET deleted = deleted + 1;
+    END LOOP;
+END

@@ -1,0 +1,329 @@
+-- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
+DO $schema$
+DECLARE
+    older_function regprocedure;
+BEGIN
+PERFORM pg_advisory_xact_lock(hashtext('holdfast_guards'));
+SET LOCAL client_min_messages = warning;
+
+-- The highest stamp of each name. used_at has no index, so that an update stays within its page.
+CREATE TABLE IF NOT EXISTS holdfast_guards (
+    name     text COLLATE "C" PRIMARY KEY,
+    stamp    text COLLATE "C" NOT NULL,
+    used_at  timestamptz NOT NULL,
+    alone_at timestamptz
+) WITH (fillfactor = 90);
+
+CREATE TABLE IF NOT EXISTS holdfast_done (
+    name       text COLLATE "C" PRIMARY KEY,
+    request    text COLLATE "C" NOT NULL,
+    result     bytea,
+    keep       interval NOT NULL,
+    expires_at timestamptz NOT NULL,
+    alone_at   timestamptz
+);
+
+CREATE OR REPLACE FUNCTION holdfast_refuse(code text, reason text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    RAISE USING ERRCODE = replace(code, 'LK008', '40001'), MESSAGE = 'holdfast ' || code || ': ' || reason;
+END $$;
+
+-- The time of the client's message, if that is a single statement which calls Holdfast directly. A commit within
+-- the same message is autocommit. A script or a function of the user's may rightly guard, work and commit in one message.
+CREATE OR REPLACE FUNCTION holdfast_alone_at() RETURNS timestamptz LANGUAGE sql AS $$
+    SELECT CASE WHEN strpos(lower(current_query() COLLATE "C"), 'holdfast_') > 0
+                 AND (strpos(current_query(), ';') = 0 OR current_query() !~ E';(\\s|--[^\\n]*\\n|/\\*.*\\*/)*[\\w(]')
+                THEN statement_timestamp() END
+$$;
+
+-- An older schema may be applied later, and would put its own trigger function back under the name that it knows. The
+-- triggers follow a rename. New triggers would have to wait for every guarded transaction.
+FOR older_function IN SELECT p.oid FROM pg_trigger t JOIN pg_proc p ON p.oid = t.tgfoid
+    WHERE t.tgrelid = to_regclass('holdfast_guards') AND t.tgname = 'holdfast_at_commit' AND p.proname <> 'holdfast_check_commit'
+LOOP
+    EXECUTE format('ALTER FUNCTION %s RENAME TO holdfast_check_commit', older_function);
+END LOOP;
+
+-- This and holdfast_complete change their row by ON CONFLICT. An UPDATE would count as a read of the whole table or of
+-- an index page, and so make unrelated transactions fail at SERIALIZABLE.
+--
+-- SET CONSTRAINTS fires the triggers early, and is no commit. After it, only holdfast_close notices an early commit.
+CREATE OR REPLACE FUNCTION holdfast_check_commit() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    IF NEW.alone_at = statement_timestamp() THEN
+        PERFORM holdfast_refuse('LK004', 'no transaction: turn autocommit off, or send BEGIN first');
+    ELSIF current_setting('holdfast.scopes', true) <> '' AND current_query() !~* E'set\\s+constraints' THEN
+        PERFORM holdfast_refuse('LK011', 'the work tried to commit before holdfast_close, and is rolled back; remove that commit');
+    ELSIF TG_TABLE_NAME = 'holdfast_guards' THEN
+        -- The next holder compares this time with the start of its own transaction.
+        IF clock_timestamp() - NEW.used_at > interval '1 ms' THEN
+            INSERT INTO holdfast_guards VALUES (NEW.name, NEW.stamp, clock_timestamp())
+            ON CONFLICT (name) DO UPDATE SET used_at = excluded.used_at;
+        END IF;
+    END IF;
+    RETURN NULL;
+END $$;
+
+IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = to_regclass('holdfast_guards') AND tgname = 'holdfast_at_commit') THEN
+    CREATE CONSTRAINT TRIGGER holdfast_at_commit AFTER INSERT OR UPDATE OF alone_at ON holdfast_guards
+        INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION holdfast_check_commit();
+END IF;
+IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = to_regclass('holdfast_done') AND tgname = 'holdfast_at_commit') THEN
+    CREATE CONSTRAINT TRIGGER holdfast_at_commit AFTER INSERT OR UPDATE OF alone_at ON holdfast_done
+        INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION holdfast_check_commit();
+END IF;
+
+-- A transaction keeps a lock on each table that it has used. System tables have ids below 16384.
+CREATE OR REPLACE FUNCTION holdfast_has_read() RETURNS boolean LANGUAGE sql AS $$
+    SELECT EXISTS (SELECT FROM pg_locks l JOIN pg_class c ON c.oid = l.relation
+                   WHERE l.pid = pg_backend_pid() AND c.oid >= 16384 AND NOT starts_with(c.relname, 'holdfast_'))
+$$;
+
+-- An older grant may have had a successor whose row is pruned by now.
+CREATE OR REPLACE FUNCTION holdfast_is_recent(stamp text) RETURNS boolean LANGUAGE sql AS $$
+    SELECT date_part('epoch', clock_timestamp()) - substr(stamp, 58, 10)::float8 BETWEEN -86400 AND 7 * 86400
+$$;
+
+-- Writes the name's row, and so locks it until the transaction ends.
+CREATE OR REPLACE FUNCTION holdfast_guard(mine text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    highest text COLLATE "C";
+BEGIN
+    IF (mine COLLATE "C" LIKE 'hs1-________________________________-___________________-_____________-________________'
+        AND mine COLLATE "C" ~ '^hs1-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$') IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
+    END IF;
+
+    -- The usual case: the grant is recent, and its predecessor had finished when this transaction began.
+    IF holdfast_is_recent(mine) THEN
+        INSERT INTO holdfast_guards AS g VALUES (substr(mine, 5, 32), mine, clock_timestamp(), holdfast_alone_at())
+        ON CONFLICT (name) DO UPDATE SET stamp = mine, used_at = excluded.used_at, alone_at = excluded.alone_at
+            WHERE g.stamp <= mine AND g.used_at < now();
+        IF FOUND THEN
+            RETURN;
+        END IF;
+    END IF;
+
+    SELECT stamp INTO highest FROM holdfast_guards WHERE name = substr(mine, 5, 32) FOR UPDATE;
+    IF highest = mine THEN
+        NULL;
+    ELSIF highest > mine AND substr(highest, 58, 13) < substr(mine, 58, 13) THEN
+        PERFORM holdfast_refuse('LK002', 'fences fell: if the lock store was restored or replaced, raise epoch= in its URL; see docs/restore.md');
+    ELSIF highest > mine THEN
+        PERFORM holdfast_refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over');
+    ELSIF highest IS NULL OR NOT holdfast_is_recent(mine) THEN
+        PERFORM holdfast_refuse('LK005', 'the grant is over 7 days old, or the clocks differ by over a day; acquire the lock again');
+    ELSIF holdfast_has_read() THEN
+        PERFORM holdfast_refuse('LK008', 'this transaction has read before its guard, and may have missed a write; retry with the guard first');
+    END IF;
+    UPDATE holdfast_guards SET stamp = mine, used_at = clock_timestamp(), alone_at = holdfast_alone_at()
+    WHERE name = substr(mine, 5, 32);
+END $$;
+
+-- The SET clause of the calling function restores the session's own timeout, in which 0 means for ever.
+CREATE OR REPLACE FUNCTION holdfast_limit_wait(wait_ms bigint) RETURNS text LANGUAGE sql AS $$
+    SELECT set_config('lock_timeout', least(greatest(wait_ms, 1), 2147483647)::text, true)
+$$;
+
+-- The guard for a transaction that may have read before. It waits at most wait_ms for another transaction.
+CREATE OR REPLACE FUNCTION holdfast_join(mine text, wait_ms bigint) RETURNS void LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+DECLARE
+    wait text := holdfast_limit_wait(wait_ms);
+BEGIN
+    IF mine COLLATE "C" LIKE 'hs1-________________________________-___________________-_____________-________________'
+       AND mine COLLATE "C" ~ '^hs1-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$' THEN
+        INSERT INTO holdfast_guards AS g
+        SELECT substr(mine, 5, 32), mine, clock_timestamp(), holdfast_alone_at() WHERE holdfast_is_recent(mine)
+        ON CONFLICT (name) DO UPDATE SET stamp = mine, used_at = excluded.used_at, alone_at = excluded.alone_at
+            WHERE g.stamp <= mine;
+    END IF;
+    IF NOT FOUND THEN
+        PERFORM holdfast_guard(mine); -- it raises the refusal, or admits an old grant that has had no successor
+    END IF;
+END $$;
+
+CREATE OR REPLACE FUNCTION holdfast_once(job text, digest text, keep_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    span interval := keep_ms * interval '1 ms';
+BEGIN
+    IF (octet_length(job) BETWEEN 1 AND 2048 AND octet_length(digest) <= 255 AND keep_ms BETWEEN 1 AND 1e14) IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', 'pass a key of 1 to 2048 bytes, a request of 0 to 255 bytes, and keep_ms from 1 to 10^14');
+    END IF;
+    INSERT INTO holdfast_done AS d VALUES (job, digest, NULL, span, clock_timestamp() + span, holdfast_alone_at())
+    ON CONFLICT (name) DO UPDATE
+        SET request = digest, result = NULL, keep = span, expires_at = clock_timestamp() + span, alone_at = excluded.alone_at
+        WHERE d.expires_at <= statement_timestamp();
+    IF FOUND THEN
+        RETURN;
+    ELSIF (SELECT request <> digest FROM holdfast_done WHERE name = job) THEN
+        PERFORM holdfast_refuse('LK007', 'mismatch: this key was done for another request; use a new key');
+    END IF;
+    PERFORM holdfast_refuse('LK006', 'already done: roll back, and use the stored result');
+END $$;
+
+-- Like holdfast_once, but it answers 'run', 'done' or 'mismatch', so the transaction can go on.
+CREATE OR REPLACE FUNCTION holdfast_try_once(job text, digest text, keep_ms bigint, wait_ms bigint, OUT state text, OUT result bytea)
+LANGUAGE plpgsql SET lock_timeout = 0 SET enable_seqscan = off AS $$
+DECLARE
+    wait text := holdfast_limit_wait(wait_ms);
+    span interval := keep_ms * interval '1 ms';
+BEGIN
+    IF (octet_length(job) BETWEEN 1 AND 2048 AND octet_length(digest) <= 255 AND keep_ms BETWEEN 1 AND 1e14) IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', 'pass a key of 1 to 2048 bytes, a request of 0 to 255 bytes, and keep_ms from 1 to 10^14');
+    END IF;
+    INSERT INTO holdfast_done AS d VALUES (job, digest, NULL, span, clock_timestamp() + span, holdfast_alone_at())
+    ON CONFLICT (name) DO UPDATE
+        SET request = digest, result = NULL, keep = span, expires_at = clock_timestamp() + span, alone_at = excluded.alone_at
+        WHERE d.expires_at <= statement_timestamp();
+    IF FOUND THEN
+        state := 'run';
+    ELSE
+        SELECT CASE d.request WHEN digest THEN 'done' ELSE 'mismatch' END, CASE d.request WHEN digest THEN coalesce(d.result, '') END
+        INTO state, result FROM holdfast_done d WHERE d.name = job;
+    END IF;
+END $$;
+
+CREATE OR REPLACE FUNCTION holdfast_complete(job text, outcome bytea) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    is_open boolean;
+BEGIN
+    INSERT INTO holdfast_done AS d VALUES (coalesce(job, ''), '', NULL, '0', '-infinity')
+    ON CONFLICT (name) DO UPDATE SET result = coalesce(outcome, ''), expires_at = clock_timestamp() + d.keep
+        WHERE d.result IS NULL
+    RETURNING d.result IS NOT NULL INTO is_open;
+    IF is_open IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', 'this key has no open mark: call holdfast_once first, in the same transaction');
+    END IF;
+END $$;
+
+-- The name of a key's mark. A key that this database's text cannot hold unchanged is replaced by its digest.
+CREATE OR REPLACE FUNCTION holdfast_mark_name(hex_key text) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+    key bytea := decode(hex_key, 'hex');
+BEGIN
+    BEGIN
+        IF convert_to(convert_from(key, 'UTF8'), 'UTF8') = key THEN
+            RETURN convert_from(key, 'UTF8');
+        END IF;
+    EXCEPTION WHEN character_not_in_repertoire OR untranslatable_character THEN
+        NULL;
+    END;
+    RETURN '#holdfast-sha256-' || encode(sha256(key), 'hex');
+END $$;
+
+CREATE OR REPLACE FUNCTION holdfast_ms_since(began timestamptz) RETURNS bigint LANGUAGE sql AS $$
+    SELECT (1000 * date_part('epoch', clock_timestamp() - began))::bigint
+$$;
+
+-- Writes an open mark and returns 'run', or describes the mark that is there. The request of an open mark begins with
+-- '#holdfast-open-' and the nonce, so holdfast_once and holdfast_try_once take it for a mismatch, and never for done.
+CREATE OR REPLACE FUNCTION holdfast_open_mark(nonce text, job text, digest text, keep_ms bigint, wait_ms bigint) RETURNS text
+LANGUAGE plpgsql SET lock_timeout = 0 SET enable_seqscan = off AS $$
+DECLARE
+    wait text := holdfast_limit_wait(wait_ms);
+    span interval := keep_ms * interval '1 ms';
+BEGIN
+    INSERT INTO holdfast_done AS d
+    VALUES (job, '#holdfast-open-' || nonce || digest, '', span, clock_timestamp() + span, holdfast_alone_at())
+    ON CONFLICT (name) DO UPDATE
+        SET request = excluded.request, result = '', keep = span, expires_at = clock_timestamp() + span, alone_at = excluded.alone_at
+        WHERE d.expires_at <= statement_timestamp();
+    IF FOUND THEN
+        RETURN 'run';
+    END IF;
+    RETURN (SELECT CASE WHEN starts_with(request, '#holdfast-open-') THEN 'unfinished'
+                        WHEN request <> digest THEN 'mismatch'
+                        WHEN result IS NULL THEN 'bare'
+                        ELSE 'done:' || encode(result, 'hex') END
+            FROM holdfast_done WHERE name = job);
+END $$;
+
+-- Guards the stamps and opens the key's mark; '-' stands for none. It answers 'hf1:NONCE:' and a state of
+-- holdfast_open_mark. Only 'run' opens a scope, which holdfast_close must close before the commit.
+--
+-- The setting holdfast.scopes lists the open scopes, innermost first. It is local, so it ends with the transaction, and
+-- with a rollback to an earlier savepoint.
+CREATE OR REPLACE FUNCTION holdfast_open(nonce text, stamps text, hex_key text, digest text, keep_ms bigint, wait_ms bigint)
+RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+    began timestamptz := clock_timestamp();
+    stamp text;
+    state text := 'run';
+BEGIN
+    IF (length(nonce) = 32 AND nonce ~ '^[0-9a-f]+$' AND stamps <> '' AND (stamps <> '-' OR hex_key <> '-')
+        AND hex_key ~ '^(-|[0-9a-f]+)$' AND (hex_key = '-' OR length(hex_key) % 2 = 0) AND length(hex_key) <= 4096
+        AND digest ~ '^(-|[0-9a-f]+)$' AND length(digest) <= 128 AND keep_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', 'pass a nonce, stamps or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
+    END IF;
+    SET CONSTRAINTS holdfast_at_commit DEFERRED;
+    FOR stamp IN SELECT s FROM unnest(string_to_array(nullif(stamps, '-'), ',')) s ORDER BY s COLLATE "C" LOOP
+        PERFORM holdfast_join(stamp, wait_ms - holdfast_ms_since(began));
+    END LOOP;
+    IF hex_key <> '-' THEN
+        state := holdfast_open_mark(nonce, holdfast_mark_name(hex_key), replace(digest, '-', ''), keep_ms,
+                                    wait_ms - holdfast_ms_since(began));
+    END IF;
+    IF state = 'run' THEN
+        PERFORM set_config('holdfast.scopes', concat(nonce, hex_key, ';', current_setting('holdfast.scopes', true)), true);
+    END IF;
+    RETURN 'hf1:' || nonce || ':' || state;
+END $$;
+
+-- Completes the open mark that has this nonce. '-' stands for no result, which is stored as its tag.
+CREATE OR REPLACE FUNCTION holdfast_close_mark(nonce text, job text, hex_result text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    prefix    text := '#holdfast-open-' || nonce;
+    is_closed boolean;
+BEGIN
+    IF (hex_result = '-' OR hex_result ~ '^[0-9a-f]+$' AND length(hex_result) % 2 = 0) IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', 'pass the result in hexadecimal, or - for none');
+    END IF;
+    INSERT INTO holdfast_done AS d VALUES (job, '', NULL, '0', '-infinity')
+    ON CONFLICT (name) DO UPDATE
+        SET request = substr(d.request, length(prefix) + 1), expires_at = clock_timestamp() + d.keep,
+            result = coalesce(decode(nullif(hex_result, '-'), 'hex'), convert_to(E'\x1eholdfast:bytes\n', 'UTF8'))
+        WHERE starts_with(d.request, prefix)
+    RETURNING d.result IS NOT NULL INTO is_closed;
+    IF is_closed IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK010', 'the work has changed or deleted its own mark; roll back');
+    END IF;
+END $$;
+
+-- Proves that this is still the transaction of holdfast_open, and its innermost scope, and completes the mark. In a
+-- transaction that has failed, the server refuses the call itself.
+CREATE OR REPLACE FUNCTION holdfast_close(nonce text, hex_key text, hex_result text) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+    scope  text := nonce || hex_key || ';';
+    scopes text := current_setting('holdfast.scopes', true);
+BEGIN
+    IF starts_with(scopes, scope) IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK010', 'not the transaction that was opened: the work has committed it, rolled it back or shared its connection');
+    END IF;
+    IF hex_key <> '-' THEN
+        PERFORM holdfast_close_mark(nonce, holdfast_mark_name(hex_key), hex_result);
+    END IF;
+    PERFORM set_config('holdfast.scopes', substr(scopes, length(scope) + 1), true);
+    RETURN 'hf1:' || nonce || ':closed';
+END $$;
+
+-- Commits after each batch, and passes over rows that are in use.
+CREATE OR REPLACE PROCEDURE holdfast_prune() LANGUAGE plpgsql AS $$
+DECLARE
+    batch text[] := ARRAY[''];
+BEGIN
+    WHILE cardinality(batch) > 0 LOOP
+        batch := ARRAY(SELECT name FROM holdfast_guards
+                       WHERE name > batch[cardinality(batch)] AND used_at < now() - interval '192 hours'
+                       ORDER BY name LIMIT 1000 FOR UPDATE SKIP LOCKED);
+        DELETE FROM holdfast_guards WHERE name = ANY (batch);
+        COMMIT;
+    END LOOP;
+    batch := ARRAY[''];
+    WHILE cardinality(batch) > 0 LOOP
+        batch := ARRAY(SELECT name FROM holdfast_done WHERE name > batch[cardinality(batch)] AND expires_at < now()
+                       ORDER BY name LIMIT 1000 FOR UPDATE SKIP LOCKED);
+        DELETE FROM holdfast_done WHERE name = ANY (batch);
+        COMMIT;
+    END LOOP;
+END $$;
+END $schema$

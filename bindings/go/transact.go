@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"math/rand"
+	"slices"
+	"time"
+)
+
+// Transact locks the names, runs work in a new transaction of db, commits, and releases the locks. The database
+// refuses the transaction if a later holder of one of the names has been there. Transact returns nil only after the
+// commit has succeeded, even if a lock was lost meanwhile. The database needs the schema of [InstallGuards].
+//
+// With the option [Key], the work is done once: a mark commits with it, and later calls return nil without running it.
+// A call needs names, a key, or both. With a key alone, store may be nil.
+//
+// The work must send all its statements through tx, and must neither commit nor roll back. If it returns an error,
+// the transaction is rolled back and Transact returns that same error, except that a deadlock or a serialization
+// failure is wrapped in [ErrRetry]. A panic or [runtime.Goexit] also rolls back and releases. A lost lock does not
+// cancel the work's context; see [Lost].
+//
+// If ctx ends before the commit is sent, the transaction is rolled back. A commit that is under way gets 10 s more.
+//
+// The options are:
+//   - [Wait], which limits the wait for the locks (by default there is no limit), and also each wait for another
+//     transaction in the database (by default 10 s)
+//   - [Fair], [Lease], [MaxHold], [MinHold] and [Note], as for [Store.Lock]
+//   - [Key], and with it [Request] and [Keep]
+//   - [Every], and with it [Zone], [Offset] and [Period], to do the key's work once in each period; this needs a store
+//   - [Retries]
+//
+// After [ErrBusy], [ErrStale], [ErrRetry], [ErrMismatch], [ErrInvalid] or [ErrUnsupported], nothing was committed.
+// [ErrTransaction] reports a mistake, such as a call inside the work of another one. After [ErrCommitUnknown], the
+// work may have been committed.
+func Transact[T any](ctx context.Context, store *Store, db Database[T], names []string,
+	work func(ctx context.Context, tx T) error, options ...Option) error {
+	p, err := newPlan(store, names, options)
+	if err != nil {
+		return err
+	}
+	_, err = transact(ctx, p, db, func(ctx context.Context, tx T) ([]byte, error) {
+		return emptyResult(), work(ctx, tx)
+	})
+	return err
+}
+
+// TransactResult is [Transact] for work that has a result. With a [Key], the result commits with the work, and later
+// calls return it. The type R decides how it is stored and read: []byte as it is, string as text in UTF-8, and any
+// other type as JSON, through encoding/json.
+//
+// If a result would not come back equal, the transaction is rolled back with [ErrInvalid]. Examples are a value in
+// an unexported field, a string that is not UTF-8, and an int inside an any, which JSON turns into a float64. With
+// [Every], the same happens to a result above 64 KiB.
+//
+// [ErrResultLost] means that the work was done before, but its stored result is lost or does not fit into R.
+func TransactResult[T, R any](ctx context.Context, store *Store, db Database[T], names []string,
+	work func(ctx context.Context, tx T) (R, error), options ...Option) (R, error) {
+	var none, result R
+	p, err := newPlan(store, names, options)
+	if err != nil {
+		return none, err
+	}
+	out, err := transact(ctx, p, db, func(ctx context.Context, tx T) (_ []byte, err error) {
+		result, err = work(ctx, tx)
+		if err != nil || p.key == "" {
+			return nil, err
+		}
+		return encodeAs(result)
+	})
+	if err != nil {
+		return none, err
+	}
+	if out.wasDone {
+		return decodeAs[R](out.stored)
+	}
+	return result, nil
+}
+
+// A storedWork is the application's work. It returns its result in the stored form.
+type storedWork[T any] func(ctx context.Context, tx T) ([]byte, error)
+
+// An outcome is the success of this call or, if wasDone, of an earlier one.
+type outcome struct {
+	stored  []byte
+	wasDone bool
+}
+
+// transact makes the first attempt, and the retries that the caller has allowed.
+func transact[T any](ctx context.Context, p plan, db Database[T], work storedWork[T]) (outcome, error) {
+	if db.Begin == nil {
+		return outcome{}, fail("HF_EINVALID", "the Database has no Begin; set it, or use an adapter such as FromSQL")
+	}
+	if err := db.check(ctx); err != nil {
+		return outcome{}, err
+	}
+	attempt := runLocked[T]
+	if p.once != nil {
+		attempt = runInPeriod[T]
+	}
+	for retries := 0; ; retries++ {
+		out, err := attempt(ctx, p, db, work)
+		canRetry := errors.Is(err, ErrStale) || errors.Is(err, ErrRetry)
+		if !canRetry || retries == p.retries {
+			return out, err
+		}
+		if pause(ctx, retries) != nil {
+			return outcome{}, fmt.Errorf("%w before a retry: %w", ctx.Err(), err)
+		}
+	}
+}
+
+// pause waits for a random time, so that rivals do not meet again. Its limit doubles from 10 ms to 320 ms.
+func pause(ctx context.Context, earlierPauses int) error {
+	limit := 10 * time.Millisecond << min(earlierPauses, 5)
+	timer := time.NewTimer(time.Duration(rand.Int63n(int64(limit))))
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// runInPeriod takes the store's lock of a periodic job around runLocked. The database's mark decides whether the
+// period is done. The store gets a copy, which spares later callers the transaction and shows in "holdfast jobs".
+func runInPeriod[T any](ctx context.Context, p plan, db Database[T], work storedWork[T]) (outcome, error) {
+	began := time.Now()
+	r := p.store.acquire(ctx, *p.once)
+	if r.Status == "HF_DONE" {
+		stored, err := r.storedResult()
+		return outcome{stored: stored, wasDone: true}, err
+	}
+	if r.err != nil {
+		return outcome{}, r.err
+	}
+	defer r.grant.Unlock()
+	if r.Key == "" || r.Keep == 0 {
+		return outcome{}, fail("HF_EUNSUPPORTED", "the agent is too old for Every in a transaction; upgrade holdfast")
+	}
+	p.key, p.keep, p.grants = r.Key, r.Keep, []*Grant{r.grant}
+	if p.mutex.Wait != nil {
+		Wait(duration(*p.mutex.Wait) - time.Since(began))(&p.mutex)
+	}
+	out, err := runLocked(ctx, p, db, work)
+	if err == nil {
+		// If this fails, the next caller finds the database's mark and completes the store's.
+		<-r.grant.release(pointer(hex.EncodeToString(fitIntoStore(out.stored))))
+	}
+	return out, err
+}
+
+// runLocked holds the locks of the names from before the transaction begins until it has ended.
+func runLocked[T any](ctx context.Context, p plan, db Database[T], work storedWork[T]) (outcome, error) {
+	if len(p.mutex.Names) > 0 {
+		r := p.store.acquire(ctx, p.mutex)
+		if r.err != nil {
+			return outcome{}, r.err
+		}
+		defer r.grant.Unlock()
+		p.grants = append(p.grants, r.grant)
+	}
+	if slices.ContainsFunc(p.grants, func(g *Grant) bool { return len(g.stamps) == 0 }) {
+		return outcome{}, fail("HF_EUNSUPPORTED", "this store's grants have no fence, so they cannot be guarded; "+
+			"use a store that has fences, or a Key without names")
+	}
+	ctx, endWork := workContext(ctx, p.grants)
+	defer endWork()
+	return runTransaction(ctx, p, db, work)
+}

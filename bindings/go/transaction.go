@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// reopenings is how often a transaction begins again after a conflict that came before its work.
+const reopenings = 10
+
+// A transaction is one transaction of Transact, from its beginning to its commit or rollback.
+type transaction[T any] struct {
+	routines
+	db         Database[T]
+	tx         T
+	cancel     context.CancelFunc // of the context that the library has kept
+	commitSent bool
+}
+
+// runTransaction runs the work in one transaction, and returns when that has ended. Duplicates of a key can conflict
+// in the opening: MySQL deadlocks those that waited for a rollback. No work has run then, so it is safe to begin again.
+func runTransaction[T any](ctx context.Context, p plan, db Database[T], work storedWork[T]) (outcome, error) {
+	for conflicts := 0; ; conflicts++ {
+		hasWorked := false
+		out, err := tryTransaction(ctx, p, db, func(ctx context.Context, tx T) ([]byte, error) {
+			hasWorked = true
+			return work(ctx, tx)
+		})
+		if hasWorked || !errors.Is(err, ErrRetry) || conflicts == reopenings {
+			return out, err
+		}
+	}
+}
+
+func tryTransaction[T any](ctx context.Context, p plan, db Database[T], work storedWork[T]) (outcome, error) {
+	t, err := begin(ctx, p, db)
+	if err != nil {
+		return outcome{}, err
+	}
+	defer t.end(ctx)
+	out, err := t.open(ctx)
+	if err != nil {
+		return outcome{}, err
+	}
+	if !out.wasDone {
+		if out.stored, err = t.runWork(ctx, work); err != nil {
+			return outcome{}, err
+		}
+		if err := t.close(ctx, out.stored); err != nil {
+			return outcome{}, err
+		}
+	}
+	return out, t.commit(ctx)
+}
+
+// begin lets ctx end only the wait for a connection and for BEGIN. If database/sql kept ctx, it would roll back in the
+// background when ctx ends, and we could not wait for that before we release the locks.
+func begin[T any](ctx context.Context, p plan, db Database[T]) (*transaction[T], error) {
+	calls, err := newRoutines(db.Dialect, p)
+	if err != nil {
+		return nil, err
+	}
+	kept, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stopForwarding := context.AfterFunc(ctx, cancel)
+	defer stopForwarding()
+	t := &transaction[T]{routines: calls, db: db, cancel: cancel}
+	t.tx, t.session, err = db.Begin(showingDeadline{kept, ctx})
+	if err == nil {
+		return t, nil
+	}
+	cancel()
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	return nil, err
+}
+
+// showingDeadline is a context that reports the caller's deadline, but does not end with it. For a context without
+// any deadline, GORM would apply its DefaultTransactionTimeout.
+type showingDeadline struct {
+	context.Context
+	caller context.Context
+}
+
+func (c showingDeadline) Deadline() (time.Time, bool) { return c.caller.Deadline() }
+
+func (t *transaction[T]) runWork(ctx context.Context, work storedWork[T]) (stored []byte, err error) {
+	call := func(tx T) error {
+		return callWork(func() (err error) {
+			stored, err = work(ctx, tx)
+			return err
+		})
+	}
+	if t.db.wrapWork != nil {
+		err = t.db.wrapWork(ctx, t.tx, call)
+	} else {
+		err = call(t.tx)
+	}
+	if err != nil {
+		return nil, translateConflict(err)
+	}
+	if t.plan.once != nil && len(stored) > resultMax {
+		return nil, fail("HF_EINVALID", "with Every a result has at most 64 KiB, but this one has %d bytes; "+
+			"the work was rolled back", len(stored))
+	}
+	return stored, ctx.Err()
+}
+
+// commit is not cut short by the end of ctx, because nobody would know its outcome. It gets databaseWait more.
+func (t *transaction[T]) commit(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	patient, cancel := outlast(ctx, databaseWait)
+	defer cancel()
+	t.commitSent = true
+	err := t.session.Commit(patient)
+	if err == nil {
+		return nil
+	}
+	if patient.Err() != nil {
+		return fmt.Errorf("%w: no answer came within %v after the context ended: %w",
+			ErrCommitUnknown, databaseWait, ctx.Err())
+	}
+	return translateCommit(err)
+}
+
+// end rolls back unless the commit was sent. A transaction whose rollback fails can never commit either.
+func (t *transaction[T]) end(ctx context.Context) {
+	defer t.cancel()
+	if t.commitSent {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), databaseWait)
+	defer cancel()
+	_ = t.session.Rollback(ctx)
+}
+
+// outlast returns a context that ends a grace later than ctx.
+func outlast(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
+	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })
+	return longer, func() {
+		stop()
+		cancel()
+	}
+}
