@@ -11,7 +11,7 @@
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
-  <!-- A program that uses the client gets none of these. SpringGuards is compiled against the first two. -->
+  <!-- A program that uses the client gets none of these. It is compiled against those that are provided. -->
   <dependencies>
     <dependency>
       <groupId>org.springframework</groupId><artifactId>spring-orm</artifactId><version>7.0.11</version>
@@ -19,6 +19,14 @@
     </dependency>
     <dependency>
       <groupId>org.hibernate.orm</groupId><artifactId>hibernate-core</artifactId><version>7.4.15.Final</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.mybatis</groupId><artifactId>mybatis</artifactId><version>3.5.19</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.mybatis</groupId><artifactId>mybatis-spring</artifactId><version>4.0.0</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
@@ -34,6 +42,10 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>3.1.8</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.14</version>
       <scope>test</scope>
     </dependency>
@@ -43,6 +55,16 @@
     </dependency>
   </dependencies>
   <build>
+    <resources>
+      <resource>
+        <directory>../../src/guards</directory>
+        <targetPath>holdfast/guards</targetPath>
+        <includes>
+          <include>postgresql/schema.sql</include>
+          <include>mysql/schema.sql</include>
+        </includes>
+      </resource>
+    </resources>
     <plugins>
       <plugin><artifactId>maven-compiler-plugin</artifactId><version>3.15.0</version></plugin>
       <plugin><artifactId>maven-dependency-plugin</artifactId><version>3.10.0</version></plugin>

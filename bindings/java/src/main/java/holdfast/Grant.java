@@ -41,11 +41,26 @@ public final class Grant implements AutoCloseable {
     /**
      * Makes the database refuse earlier holders of this lock. Call it before the transaction reads what the lock
      * protects, and close the grant after the commit. It waits at most 10 s for an earlier holder's transaction.
+     *
+     * <p>In a transaction of Spring, it also clears the cache of MyBatis' session, flushes Hibernate's session, and
+     * reads its entities again. If an entity has changes that stem from stale values, the code is {@code HF_RETRY}.
      */
     public void guard(Connection connection) {
+        guardDatabase(connection);
+        if (Libraries.HAS_SPRING && SpringThread.hasTransaction()) Sessions.refresh();
+    }
+
+    void guardDatabase(Connection connection) {
         guarded = false;
+        requireStamps();
         Jdbc.guard(connection, stamps());
         guarded = true;
+    }
+
+    void requireStamps() {
+        if (stamps().isEmpty()) {
+            throw HoldfastException.of("HF_EUNSUPPORTED", "only an exclusive grant with a fence can be guarded");
+        }
     }
 
     /**

@@ -25,6 +25,12 @@ public class HoldfastException extends RuntimeException {
         return (HoldfastException) of(code, message).initCause(cause);
     }
 
+    /** Reports an interrupt from a call that declares no InterruptedException. The thread stays interrupted. */
+    static HoldfastException interrupted(String wait, InterruptedException cause) {
+        Thread.currentThread().interrupt();
+        return of("HF_CANCELLED", wait + " was interrupted", cause);
+    }
+
     /** Returns the name of the outcome, such as {@code HF_MISMATCH} or {@code HF_EUNREACHABLE}. */
     public String code() {
         return code;

@@ -60,6 +60,12 @@ public final class Option {
     /** Gives the work up after this many failures, with {@code HF_GAVE_UP}. */
     public static Option tries(int count) { return new Option("tries", count); }
 
+    /**
+     * For {@link Transactions}: after {@code HF_STALE} or {@code HF_RETRY}, pauses briefly and repeats the whole call
+     * with a new lock, at most this often. The default is 0. The work must be safe to run again after a rollback.
+     */
+    public static Option retries(int count) { return new Option("retries", count); }
+
     /** Binds the name of the work to these bytes. A caller with other bytes gets {@code HF_MISMATCH}. */
     public static Option request(byte[] body) { return new Option("request", HexFormat.of().formatHex(body)); }
 

@@ -14,8 +14,6 @@ import java.util.concurrent.Future;
  * ends a wait, and leaves nothing held. Only the locks of {@link #asLock} are re-entrant.
  */
 public final class Store implements AutoCloseable {
-    private static final int RESULT_MAX = 65536;
-
     private final ThreadLocal<Map<String, ThreadLock.Hold>> holds = ThreadLocal.withInitial(HashMap::new);
     private final Map<String, Object> hello;
     private volatile Agent agent;
@@ -83,18 +81,42 @@ public final class Store implements AutoCloseable {
 
     /**
      * Runs the work, unless it has succeeded before, and returns the result of the run that succeeded. The work runs
-     * again if its process dies just after it; {@link Jdbc#onceIn} has no such gap.
+     * again if its process dies just after it; {@link Transactions#once} and {@link Jdbc#onceIn} have no such gap.
+     *
+     * <p>If the work writes in an open transaction of Spring or of {@link Transactions}, the lock is held until that
+     * transaction ends, and the work is marked done only if it commits. Until then, this thread waits at most 10 s for
+     * other locks by default. Holdfast cannot see a transaction that you commit yourself, so commit it in the work.
      */
     public <E extends Exception> String once(String name, Work<E> work, Option... options)
             throws E, InterruptedException {
-        Grant grant = acquire("once", List.of(name), Option.collect(options));
-        if (grant.reply.is("HF_DONE")) return Results.decode(HexFormat.of().parseHex(grant.reply.text("result")));
-        try (grant) {
-            String result = work.run(grant);
-            grant.end(HexFormat.of().formatHex(Results.encode(result, RESULT_MAX)))
-                    .requireOk("; the work of " + name + " has run, but may run again");
-            return result;
+        Map<String, Object> terms = Option.collect(options);
+        PendingMark pending = PendingMark.find(this, name, terms);
+        if (pending != null) return pending.result();
+        Grant grant = acquire("once", List.of(name), new HashMap<>(terms));
+        if (grant.reply.is("HF_DONE")) {
+            return Codec.TEXT_OR_JSON.decode(name, HexFormat.of().parseHex(grant.reply.text("result")));
         }
+        try {
+            WriteWatch watch = new WriteWatch();
+            String result = work.run(grant);
+            if (watch.hasWritten() && !grant.left().isZero()) {
+                new PendingMark(this, name, terms, result).await(watch.transaction, grant, hexOf(result));
+            } else {
+                grant.end(hexOf(result)).requireOk("; the work of " + name + " has run, but may run again");
+            }
+            return result;
+        } catch (Throwable error) {
+            try (grant) {
+                throw error;
+            }
+        }
+    }
+
+    /** The work is done even if its result cannot be stored. Later callers then get HF_RESULT_LOST. */
+    private static String hexOf(String result) {
+        boolean isText = result == null || Utf8.canEncode(result);
+        byte[] stored = isText ? Results.ofText(result) : Results.lost("the text has a lone surrogate");
+        return "".equals(result) ? "" : HexFormat.of().formatHex(Results.forStore(stored));
     }
 
     /** Ends all waits. Grants that are still held are lost, and their names become free within one lease. */
@@ -110,8 +132,8 @@ public final class Store implements AutoCloseable {
     }
 
     /** Asks again if a pause has cost the wait or its grant, and once if the agent has died. */
-    private Grant acquire(String op, Collection<String> names, Map<String, Object> request)
-            throws InterruptedException {
+    Grant acquire(String op, Collection<String> names, Map<String, Object> request) throws InterruptedException {
+        PendingMark.limitWait(this, names, request);
         request.putAll(Map.of("op", op, "names", List.copyOf(names)));
         for (int restarts = 0; ; ) {
             Lease.Moment began = Lease.Moment.now();

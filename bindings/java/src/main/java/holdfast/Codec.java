@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.util.Objects;
+
+/**
+ * Says how {@link Transactions#once} stores a result, and reads it for later callers in any language.
+ *
+ * <p>Before the commit, the result is stored and read back. If that fails or gives a value that is not equal, the
+ * transaction is rolled back with {@code HF_EINVALID}. A stored result that the codec cannot read gives
+ * {@code HF_RESULT_LOST}; its work stays done.
+ *
+ * @param <T> the type of the result
+ */
+public final class Codec<T> {
+    /** Any bytes, but not null. It reads a result in JSON as its text in UTF-8. */
+    public static final Codec<byte[]> BYTES = new Codec<>(Results::ofBytes, Results::bytes);
+
+    /** Any text without a lone surrogate, or null. It also reads the strings of Python and Node. */
+    public static final Codec<String> TEXT = new Codec<>(Results::ofText, Results::text);
+
+    /** The text of one JSON value, which Python and Node read as that value. It also reads bytes that are JSON. */
+    public static final Codec<String> JSON = new Codec<>(Results::ofJson, Results::json);
+
+    /** The results of {@link Store#once} and {@link Jdbc#onceIn}. */
+    static final Codec<String> TEXT_OR_JSON = new Codec<>(Results::ofText, Results::textOrJson);
+
+    /**
+     * A function that may throw, such as a method of a JSON library.
+     *
+     * @param <A> the type of its argument
+     * @param <B> the type of its result
+     */
+    @FunctionalInterface
+    public interface Conversion<A, B> {
+        /** Returns the converted value. */
+        B apply(A value) throws Exception;
+    }
+
+    private final Conversion<T, byte[]> encoder;
+    private final Conversion<byte[], T> decoder;
+
+    private Codec(Conversion<T, byte[]> encoder, Conversion<byte[], T> decoder) {
+        this.encoder = encoder;
+        this.decoder = decoder;
+    }
+
+    /**
+     * Returns a codec that stores values as JSON through your own library. The type needs {@code equals}, as a record
+     * has it. With Jackson: {@code Codec.json(mapper::writeValueAsString, json -> mapper.readValue(json, Bill.class))}.
+     *
+     * @param write turns a value into the text of one JSON value
+     * @param read turns that text into an equal value
+     */
+    public static <T> Codec<T> json(Conversion<T, String> write, Conversion<String, T> read) {
+        Objects.requireNonNull(write, "write");
+        Objects.requireNonNull(read, "read");
+        return new Codec<>(value -> Results.ofJson(write.apply(value)), stored -> read.apply(Results.json(stored)));
+    }
+
+    byte[] encode(String key, T value) {
+        try {
+            byte[] stored = encoder.apply(value);
+            if (Objects.deepEquals(value, decoder.apply(stored))) return stored;
+            throw new IllegalArgumentException("it would not come back equal; use a record, or define equals()");
+        } catch (Exception e) {
+            throw HoldfastException.of("HF_EINVALID", "cannot store the result of " + key + ": " + e.getMessage(), e);
+        }
+    }
+
+    T decode(String key, byte[] stored) {
+        try {
+            return decoder.apply(stored);
+        } catch (Exception e) {
+            String message = "the work of " + key + " is done, but its result is not available: " + e.getMessage();
+            throw HoldfastException.of("HF_RESULT_LOST", message, e);
+        }
+    }
+}

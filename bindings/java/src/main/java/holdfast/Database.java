@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+
+/** Sends Holdfast's own statements on a connection of the application, and translates their errors. */
+final class Database {
+    /** How long a statement waits for another transaction by default, in milliseconds. */
+    static final long WAIT = 10_000;
+
+    private static final Class<?> DRUID = Libraries.find("com.alibaba.druid.pool.DruidPooledConnection");
+
+    /** A step that uses JDBC. */
+    interface Call<T> {
+        T run() throws SQLException;
+    }
+
+    /** A step that uses JDBC and has no result. */
+    interface Action {
+        void run() throws SQLException;
+    }
+
+    /** Reads the first row of an answer. */
+    interface Reader<T> {
+        T read(ResultSet row) throws SQLException;
+    }
+
+    final Connection connection;
+    final boolean isMysql;
+
+    /** Refuses any other database than PostgreSQL, MySQL and MariaDB. */
+    Database(Connection connection) {
+        this.connection = connection;
+        String product = productOf(connection);
+        isMysql = "MySQL".equals(product) || "MariaDB".equals(product);
+        if (!isMysql && !"PostgreSQL".equals(product)) {
+            throw HoldfastException.of("HF_ETRANSACTION",
+                    "this connection leads to " + product + ", but the guards need PostgreSQL, MySQL or MariaDB");
+        }
+    }
+
+    /** Returns the name of the database, which the drivers know without a round trip. */
+    static String productOf(Connection connection) {
+        return call(() -> connection.getMetaData().getDatabaseProductName());
+    }
+
+    static <T> T call(Call<T> call) {
+        try {
+            return call.run();
+        } catch (SQLException e) {
+            throw SqlErrors.translate(e);
+        }
+    }
+
+    static void perform(Action action) {
+        call(() -> {
+            action.run();
+            return null;
+        });
+    }
+
+    /** Tells whether the connection comes from Druid, whose wall filter refuses SQL that it cannot parse. */
+    boolean isBehindDruid() {
+        return DRUID != null && call(() -> connection.isWrapperFor(DRUID));
+    }
+
+    boolean isAutoCommit() {
+        return call(connection::getAutoCommit);
+    }
+
+    /** Sends a statement as it is, without preparing it. Returns its first value, or null if it has none. */
+    String send(String sql) {
+        return call(() -> {
+            try (Statement statement = connection.createStatement()) {
+                statement.setEscapeProcessing(false);
+                return firstRow(statement, statement.execute(sql), row -> row.getString(1));
+            }
+        });
+    }
+
+    void execute(String sql, Object... values) {
+        query(sql, row -> null, values);
+    }
+
+    /** Runs a prepared statement. Returns what the reader makes of its first row, or null if it has none. */
+    <T> T query(String sql, Reader<T> reader, Object... values) {
+        return call(() -> {
+            try (PreparedStatement statement = connection.prepareStatement(sql)) {
+                for (int i = 0; i < values.length; i++) statement.setObject(i + 1, values[i]);
+                return firstRow(statement, statement.execute(), reader);
+            }
+        });
+    }
+
+    private static <T> T firstRow(Statement statement, boolean hasRows, Reader<T> reader) throws SQLException {
+        if (!hasRows) return null;
+        try (ResultSet rows = statement.getResultSet()) {
+            return rows.next() ? reader.read(rows) : null;
+        }
+    }
+}

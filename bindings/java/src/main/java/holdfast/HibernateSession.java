@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import jakarta.persistence.CacheRetrieveMode;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.hibernate.FlushMode;
+import org.hibernate.LockMode;
+import org.hibernate.engine.spi.EntityEntry;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.engine.spi.Status;
+import org.hibernate.persister.entity.EntityPersister;
+import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** The part of {@link Sessions} that needs Hibernate 6 or later, for one session. */
+final class HibernateSession {
+    private static final String RETRIEVE_MODE = "jakarta.persistence.cache.retrieveMode";
+
+    private final SessionImplementor session;
+
+    private HibernateSession(SessionImplementor session) {
+        this.session = session;
+    }
+
+    static List<HibernateSession> bound() {
+        List<HibernateSession> sessions = new ArrayList<>();
+        for (EntityManagerHolder holder : SpringThread.resources(EntityManagerHolder.class)) {
+            if (holder.getEntityManager().getDelegate() instanceof SessionImplementor session) {
+                sessions.add(new HibernateSession(session));
+            }
+        }
+        return sessions;
+    }
+
+    boolean isDirty() {
+        return session.isDirty();
+    }
+
+    void requireUnchanged() {
+        boolean hasWritten = entities().stream().anyMatch(each -> each.getValue().getLockMode() == LockMode.WRITE);
+        if (hasWritten || isDirty()) {
+            throw HoldfastException.of("HF_ETRANSACTION", "entities were changed before the lock, which does not "
+                    + "protect those changes; make them under the lock, or save them in an earlier transaction");
+        }
+    }
+
+    /** Spring makes a read-only transaction of JPA by turning its flush off. MariaDB's driver would take the mark. */
+    void requireWritable() {
+        if (TransactionSynchronizationManager.isCurrentTransactionReadOnly() && !flushesAtCommit()) {
+            throw HoldfastException.of("HF_ETRANSACTION", "the transaction is read-only, so the mark would commit "
+                    + "without the changes of entities; remove readOnly from its @Transactional");
+        }
+    }
+
+    void flush() {
+        if (flushesAtCommit()) {
+            session.flush();
+        } else if (isDirty()) {
+            throw HoldfastException.of("HF_ETRANSACTION", "the work has changed entities that its commit would leave "
+                    + "out; use the JpaTransactionManager of their EntityManager, and a flush mode other than MANUAL");
+        }
+    }
+
+    /**
+     * Reads all entities again. They stay managed: after a clear(), the application's references would keep their old
+     * values, and changes to them would be lost. Pending changes are flushed first, since a refresh would discard them.
+     */
+    void refresh() {
+        bypassSharedCache();
+        if (isDirty()) {
+            entities().forEach(each -> requireNoLostUpdate(each.getKey(), each.getValue()));
+            if (!flushesAtCommit()) return;
+            session.flush();
+        }
+        // The refresh of a deleted row would fail, and make Hibernate roll the transaction back.
+        for (Map.Entry<Object, EntityEntry> each : entities()) {
+            if (rowOf(each.getValue()) == null) session.detach(each.getKey());
+        }
+        for (Map.Entry<Object, EntityEntry> each : entities()) {
+            if (session.contains(each.getKey())) session.refresh(each.getKey());
+        }
+    }
+
+    /** Refuses a changed entity whose row someone else has changed too, since it was read. */
+    private void requireNoLostUpdate(Object entity, EntityEntry entry) {
+        EntityPersister persister = entry.getPersister();
+        Object[] loaded = entry.getLoadedState(); // null for a read-only entity
+        if (loaded == null || persister.findDirty(persister.getValues(entity), loaded, entity, session) == null) return;
+        Object[] row = rowOf(entry);
+        if (row == null || persister.findModified(row, loaded, entity, session) != null) {
+            throw HoldfastException.of("HF_RETRY", entry.getEntityName() + " " + entry.getId() + " was changed before "
+                    + "the guard, from values that are stale by now" + SqlErrors.REPEAT + " with the guard first");
+        }
+    }
+
+    /** Until the transaction ends, reads go past the second-level cache, which other machines do not update. */
+    private void bypassSharedCache() {
+        if (!session.getCacheMode().isGetEnabled() || !SpringThread.canObserveEnd()) return;
+        session.setProperty(RETRIEVE_MODE, CacheRetrieveMode.BYPASS);
+        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+            @Override
+            public void afterCompletion(int status) {
+                if (session.isOpen()) session.setProperty(RETRIEVE_MODE, CacheRetrieveMode.USE);
+            }
+        });
+    }
+
+    private boolean flushesAtCommit() {
+        return session.isTransactionInProgress() && session.getHibernateFlushMode() != FlushMode.MANUAL;
+    }
+
+    /** Returns the values that the database has now, or null if the row is deleted. */
+    private Object[] rowOf(EntityEntry entry) {
+        return entry.getPersister().getDatabaseSnapshot(entry.getId(), session);
+    }
+
+    /** Returns the entities that have a row. */
+    private List<Map.Entry<Object, EntityEntry>> entities() {
+        List<Map.Entry<Object, EntityEntry>> entities = new ArrayList<>();
+        for (var each : session.getPersistenceContextInternal().reentrantSafeEntityEntries()) {
+            EntityEntry entry = each.getValue();
+            boolean isManaged = entry.getStatus() == Status.MANAGED || entry.getStatus() == Status.READ_ONLY;
+            if (isManaged && entry.isExistsInDatabase()) entities.add(Map.entry(each.getKey(), entry));
+        }
+        return entities;
+    }
+}

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+
+/** A transaction of {@link JdbcTransactions}. It owns its connection. */
+final class JdbcTransaction extends Transaction implements OpenTransaction {
+    /** The transaction whose work runs on this thread. */
+    static final ThreadLocal<JdbcTransaction> CURRENT = new ThreadLocal<>();
+
+    private final Connection connection;
+    private final List<Consumer<Boolean>> endActions = new ArrayList<>();
+    private boolean wasAutoCommit;
+    private Integer formerIsolation;
+    private boolean isCommitted;
+
+    JdbcTransaction(Locks locks, Connection connection) {
+        super(locks);
+        this.connection = connection;
+    }
+
+    /** The isolation level may be null. */
+    void begin(Integer isolation) throws SQLException {
+        if (isolation != null) {
+            formerIsolation = connection.getTransactionIsolation();
+            connection.setTransactionIsolation(isolation);
+        }
+        wasAutoCommit = connection.getAutoCommit();
+        if (wasAutoCommit) connection.setAutoCommit(false);
+    }
+
+    @Override
+    public Connection connection() {
+        return connection;
+    }
+
+    @Override
+    void prepare() {
+        CURRENT.set(this);
+    }
+
+    @Override
+    void commit(Runnable close) {
+        close.run();
+        try {
+            connection.commit();
+        } catch (SQLException e) {
+            if (SqlErrors.conflictOf(e) != null) throw SqlErrors.translate(e);
+            throw HoldfastException.of("HF_EREFUSED", "the commit has failed: " + SqlErrors.firstLine(e)
+                    + "; if the connection has broken, the work may have been committed", e);
+        }
+        isCommitted = true;
+        end();
+    }
+
+    @Override
+    boolean isCommitted() {
+        return isCommitted;
+    }
+
+    @Override
+    void rollBack(Throwable reason) {
+        try {
+            if (!isCommitted) rollBackAndEnd();
+        } catch (SQLException e) {
+            reason.addSuppressed(e);
+        }
+    }
+
+    @Override
+    void cancel() {
+        quietly(this::rollBackAndEnd);
+    }
+
+    /** After a failed rollback the connection is aborted, because a return to autocommit would commit the work. */
+    private void rollBackAndEnd() throws SQLException {
+        try {
+            if (!connection.getAutoCommit()) connection.rollback();
+        } catch (SQLException e) {
+            wasAutoCommit = false;
+            quietly(() -> connection.abort(Runnable::run));
+            throw e;
+        } finally {
+            end();
+        }
+    }
+
+    private void end() {
+        CURRENT.remove();
+        if (wasAutoCommit) quietly(() -> connection.setAutoCommit(true));
+        if (formerIsolation != null) quietly(() -> connection.setTransactionIsolation(formerIsolation));
+        quietly(connection::close);
+        endActions.forEach(action -> action.accept(isCommitted));
+    }
+
+    private static void quietly(Database.Action action) {
+        try {
+            action.run();
+        } catch (SQLException e) {
+            // The outcome of the transaction is settled, and the pool drops a broken connection.
+        }
+    }
+
+    @Override
+    public List<Connection> connections() {
+        return List.of(connection);
+    }
+
+    @Override
+    public boolean hasUnsentWrites() {
+        return false;
+    }
+
+    @Override
+    public void atEnd(Consumer<Boolean> action) {
+        endActions.add(action);
+    }
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.Connection;
+import java.util.Objects;
+import javax.sql.DataSource;
+
+/**
+ * {@link Transactions} on a data source of PostgreSQL, MySQL or MariaDB. A call takes a connection only once it has its
+ * locks, and gives it back with the settings that it had. The work must use {@link Transaction#connection}.
+ *
+ * <p>If no connection can be had or the commit fails, the code is {@code HF_EREFUSED}, and the cause is the driver's.
+ */
+public final class JdbcTransactions extends Transactions<Transaction> {
+    /** Null for the level of the connection. */
+    private final Integer isolation;
+
+    /** Takes the store of the locks, and the database of the work. */
+    public JdbcTransactions(Store store, DataSource dataSource) {
+        this(Objects.requireNonNull(store, "store"), dataSource, null);
+    }
+
+    /** Takes no store, so its calls can have a key, but no names and no period. */
+    public JdbcTransactions(DataSource dataSource) {
+        this(null, dataSource, null);
+    }
+
+    private JdbcTransactions(Store store, DataSource dataSource, Integer isolation) {
+        super(store, dataSource);
+        this.isolation = isolation;
+    }
+
+    /** Returns a copy whose transactions have this level, such as {@link Connection#TRANSACTION_SERIALIZABLE}. */
+    public JdbcTransactions withIsolation(int level) {
+        return new JdbcTransactions(store, dataSource, level);
+    }
+
+    @Override
+    void check() {}
+
+    @Override
+    Transaction begin(Locks locks) {
+        JdbcTransaction transaction = new JdbcTransaction(locks, Database.call(dataSource::getConnection));
+        try {
+            Database.perform(() -> transaction.begin(isolation));
+            return transaction;
+        } catch (RuntimeException e) {
+            transaction.cancel();
+            throw e;
+        }
+    }
+}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+
+/** The grants of one attempt of {@link Transactions}: that of a periodic job, that of its names, both, or none. */
+final class Locks implements AutoCloseable {
+    private final Terms terms;
+    private final List<Grant> grants = new ArrayList<>();
+    private Grant job;
+    private String hexResult;
+
+    Locks(Terms terms) {
+        this.terms = terms;
+    }
+
+    /** Acquires the grants. Returns the stored result if the store knows the period as done, or else null. */
+    byte[] acquire(Store store) {
+        try {
+            Lease.Moment began = Lease.Moment.now();
+            byte[] done = terms.isPeriodic() ? acquireJob(store) : null;
+            if (done == null) acquireNames(store, began);
+            return done;
+        } catch (InterruptedException e) {
+            throw HoldfastException.interrupted("the wait for the lock", e);
+        }
+    }
+
+    private byte[] acquireJob(Store store) throws InterruptedException {
+        Grant grant = store.acquire("once", List.of(terms.mark.key()), terms.ofJob());
+        if (grant.reply.is("HF_DONE")) return HexFormat.of().parseHex(grant.reply.text("result"));
+        job = grant;
+        add(grant);
+        if (grant.reply.text("key") == null || grant.reply.number("keep") == 0) {
+            throw HoldfastException.of("HF_EUNSUPPORTED",
+                    "the agent is too old for a transaction with the option every; upgrade the command holdfast");
+        }
+        terms.stayIn(grant.period());
+        return null;
+    }
+
+    /** A job's grant is the lock of its name already. */
+    private void acquireNames(Store store, Lease.Moment began) throws InterruptedException {
+        List<String> names = new ArrayList<>(terms.names);
+        Map<String, Object> request = terms.ofMutex();
+        if (job != null) {
+            names.removeIf(terms.mark.key()::equals);
+            request.computeIfPresent("wait", (name, wait) -> Math.max((Long) wait - began.elapsed(), 0));
+        }
+        if (!names.isEmpty()) add(store.acquire("mutex", names, request));
+    }
+
+    private void add(Grant grant) {
+        grants.add(0, grant);
+        grant.requireStamps();
+    }
+
+    List<String> stamps() {
+        return grants.stream().flatMap(grant -> grant.stamps().stream()).sorted().toList();
+    }
+
+    /** Returns the mark for the database, which for a periodic job is that of its period. It may be null. */
+    Mark mark() {
+        if (job == null) return terms.mark;
+        return new Mark(job.reply.text("key"), terms.mark.request(), job.reply.number("keep"));
+    }
+
+    String period() {
+        return job == null ? null : job.period();
+    }
+
+    CompletableFuture<Void> lost() {
+        CompletableFuture<Void> lost = new CompletableFuture<>();
+        for (Grant grant : grants) grant.lost().thenAccept(lost::complete);
+        return lost;
+    }
+
+    /** Notes the committed result, with which a periodic job is released. */
+    void complete(byte[] stored) {
+        if (job != null) hexResult = HexFormat.of().formatHex(Results.forStore(stored));
+    }
+
+    /** A failed release is no failure of the call: the lease frees the name, and the database has the mark. */
+    @Override
+    public void close() {
+        for (Grant grant : grants) grant.end(grant == job ? hexResult : null);
+    }
+}

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
+import java.util.Map;
+
+/**
+ * What a database needs to know to do a work once.
+ *
+ * @param request the SHA-256 of the request in hexadecimal, or empty for none
+ * @param keep how long the work stays done, in milliseconds
+ */
+record Mark(String key, String request, long keep) {
+    private static final int KEY_MAX = 2048;
+    private static final long DAY = 86_400_000;
+
+    /** Checks the key, and takes the options request and keep. */
+    static Mark of(String key, Map<String, Object> options) {
+        if (!isKey(key)) {
+            throw HoldfastException.of("HF_EINVALID", "a key needs 1 to 2,048 bytes in UTF-8, and no lone surrogate");
+        }
+        return new Mark(key, digest((String) options.get("request")), (Long) options.getOrDefault("keep", DAY));
+    }
+
+    static boolean isKey(String key) {
+        return key != null && !key.isEmpty() && Utf8.canEncode(key) && Utf8.encode(key).length <= KEY_MAX;
+    }
+
+    /** Returns the key in hexadecimal, which no charset of a connection can change. */
+    String hexKey() {
+        return HexFormat.of().formatHex(Utf8.encode(key));
+    }
+
+    HoldfastException mismatch() {
+        return HoldfastException.of("HF_MISMATCH", key + " had another request; use a new key");
+    }
+
+    HoldfastException unfinished() {
+        return HoldfastException.of("HF_ETRANSACTION", key + " has a mark but no result; this call is inside its work, "
+                + "or that has committed halfway; then repair its data, and delete its row in holdfast_done");
+    }
+
+    private static String digest(String hexRequest) {
+        if (hexRequest == null) return "";
+        try {
+            HexFormat hex = HexFormat.of();
+            return hex.formatHex(MessageDigest.getInstance("SHA-256").digest(hex.parseHex(hexRequest)));
+        } catch (NoSuchAlgorithmException e) {
+            throw new AssertionError(e);
+        }
+    }
+}

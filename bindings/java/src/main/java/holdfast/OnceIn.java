@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.SQLException;
+import java.util.HexFormat;
+
+/** One call of {@link Jdbc#onceIn}. It uses only routines that every version of the guards' schema has. */
+final class OnceIn {
+    private static final String MYSQL_KEY = "CONVERT(UNHEX(?) USING utf8mb4)";
+    private static final String POSTGRESQL_KEY = "convert_from(decode(?, 'hex'), 'UTF8')";
+
+    private record Answer(String state, byte[] result) {}
+
+    private final Database database;
+    private final Mark mark;
+    private final long wait;
+    private final boolean isOfSpring;
+    private boolean hasBegun;
+
+    OnceIn(Database database, Mark mark, long wait) {
+        this.database = database;
+        this.mark = mark;
+        this.wait = wait;
+        isOfSpring = Libraries.HAS_SPRING && SpringThread.commits(database.connection);
+    }
+
+    <E extends Exception> String run(Jdbc.Work<E> work) throws E {
+        Savepoint savepoint = new Savepoint(database);
+        try {
+            byte[] done = findOlderMark(savepoint);
+            if (done == null) done = tryOnce(mark.hexKey());
+            String result = done == null ? runAndComplete(work) : Codec.TEXT_OR_JSON.decode(mark.key(), done);
+            savepoint.release();
+            return result;
+        } catch (Throwable error) {
+            undo(savepoint, error);
+            throw error;
+        }
+    }
+
+    /** Returns the stored result if the work is done, or else writes the mark and returns null. */
+    private byte[] tryOnce(String hexKey) {
+        Answer answer = database.query(call("holdfast_try_once", "?, ?, ?"),
+                row -> new Answer(row.getString(1), row.getBytes(2)), hexKey, mark.request(), mark.keep(), wait);
+        String state = answer == null ? null : answer.state();
+        if ("run".equals(state)) return null;
+        if ("mismatch".equals(state)) throw mark.mismatch();
+        if (!"done".equals(state) || answer.result() == null) throw Scope.unknown(state);
+        if (answer.result().length == 0) throw mark.unfinished();
+        return answer.result();
+    }
+
+    /**
+     * Returns the result of a mark that an older client has written under a garbled key, or null. Those clients send
+     * the key as text, which MySQL misreads after a SET NAMES that the driver does not know of. A key in which letters
+     * have become question marks may be anyone's, and is not used.
+     */
+    private byte[] findOlderMark(Savepoint savepoint) {
+        String key = mark.key();
+        if (!database.isMysql || key.chars().allMatch(letter -> letter < 128)) return null;
+        String hexKey = database.query("SELECT LOWER(HEX(CONVERT(? USING utf8mb4)))", row -> row.getString(1), key);
+        String garbled = Utf8.decode(HexFormat.of().parseHex(hexKey));
+        if (garbled.equals(key) || questionMarks(garbled) != questionMarks(key) || !Mark.isKey(garbled)) return null;
+        byte[] done = tryOnce(hexKey);
+        if (done == null) savepoint.rollBack();
+        return done;
+    }
+
+    private static long questionMarks(String text) {
+        return text.chars().filter(letter -> letter == '?').count();
+    }
+
+    private <E extends Exception> String runAndComplete(Jdbc.Work<E> work) throws E {
+        if (isOfSpring) Sessions.requireWritable();
+        hasBegun = true;
+        String result = work.run();
+        database.execute(call("holdfast_complete", "?"), mark.hexKey(), Codec.TEXT_OR_JSON.encode(mark.key(), result));
+        return result;
+    }
+
+    private String call(String routine, String parameters) {
+        String start = database.isMysql ? "CALL " : "SELECT * FROM ";
+        return start + routine + "(" + (database.isMysql ? MYSQL_KEY : POSTGRESQL_KEY) + ", " + parameters + ")";
+    }
+
+    /** Rolls the work and the mark back. If more or less than that is undone, the transaction must not go on. */
+    private void undo(Savepoint savepoint, Throwable error) {
+        boolean isUndone = savepoint.undo(error);
+        if (isOfSpring) {
+            // No savepoint undoes what Hibernate and MyBatis have yet to send, and it would commit without the mark.
+            if (!isUndone || hasBegun && Sessions.haveUnsentWrites()) SpringThread.forbidCommit(mark.key(), error);
+        } else if (!isUndone && forbidWrites(error) && hasBegun && !saysRollBack(error)) {
+            String code = SqlErrors.conflictOf(error) != null ? "HF_RETRY" : "HF_ETRANSACTION";
+            throw HoldfastException.of(code, "the work of " + mark.key() + " has failed and ended the whole "
+                    + "transaction, so earlier calls in it may be lost" + SqlErrors.REPEAT + ": " + error, error);
+        }
+    }
+
+    /**
+     * Keeps a caller that ignores the error from writing in a transaction that has lost its guards. PostgreSQL does
+     * that by itself. Returns false if the connection is closed, so that its commit will fail in any case.
+     */
+    private boolean forbidWrites(Throwable error) {
+        try {
+            if (database.connection.isClosed()) return false;
+            if (database.isMysql && !database.connection.getAutoCommit()) {
+                database.connection.rollback();
+                database.send("START TRANSACTION READ ONLY");
+            }
+        } catch (SQLException | HoldfastException e) {
+            error.addSuppressed(e);
+        }
+        return true;
+    }
+
+    private static boolean saysRollBack(Throwable error) {
+        return error instanceof HoldfastException known
+                && (known.code().equals("HF_RETRY") || known.code().equals("HF_ETRANSACTION"));
+    }
+}

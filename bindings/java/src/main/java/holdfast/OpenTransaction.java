@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.Connection;
+import java.util.List;
+import java.util.function.Consumer;
+
+/** A transaction that is open on this thread, and whose end Holdfast can observe. */
+interface OpenTransaction {
+    /** Returns the transaction of Spring or of {@link JdbcTransactions}, or null if there is none. */
+    static OpenTransaction current() {
+        OpenTransaction ofSpring = Libraries.HAS_SPRING ? SpringThread.current() : null;
+        return ofSpring != null ? ofSpring : JdbcTransaction.CURRENT.get();
+    }
+
+    /** Returns the connections that it commits. The list is empty if they are unknown. */
+    List<Connection> connections();
+
+    /** Tells whether Hibernate or MyBatis may have writes that the database has not seen yet. */
+    boolean hasUnsentWrites();
+
+    /** Runs the action once: with true after the commit, or with false when the writes so far are rolled back. */
+    void atEnd(Consumer<Boolean> action);
+}

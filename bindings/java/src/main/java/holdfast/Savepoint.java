@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * A savepoint in the application's transaction. It is sent as SQL, which also works in a transaction that was begun
+ * by SQL, where JDBC refuses savepoints. Druid's wall filter admits only those of JDBC.
+ */
+final class Savepoint {
+    private static final AtomicLong COUNT = new AtomicLong();
+
+    private final Database database;
+    private final String name = "holdfast_" + COUNT.incrementAndGet();
+    private final java.sql.Savepoint ofJdbc;
+
+    Savepoint(Database database) {
+        this.database = database;
+        if (needsJdbc(database)) {
+            ofJdbc = Database.call(() -> database.connection.setSavepoint(name));
+        } else {
+            ofJdbc = null;
+            database.send("SAVEPOINT " + name);
+        }
+    }
+
+    static boolean needsJdbc(Database database) {
+        return database.isBehindDruid() && !database.isAutoCommit();
+    }
+
+    void release() {
+        if (ofJdbc == null) {
+            database.send("RELEASE SAVEPOINT " + name);
+        } else {
+            Database.perform(() -> database.connection.releaseSavepoint(ofJdbc));
+        }
+    }
+
+    void rollBack() {
+        if (ofJdbc == null) {
+            database.send("ROLLBACK TO SAVEPOINT " + name);
+        } else {
+            Database.perform(() -> database.connection.rollback(ofJdbc));
+        }
+    }
+
+    /** Rolls back after this error. Returns false if the savepoint is gone, because the transaction has ended. */
+    boolean undo(Throwable reason) {
+        try {
+            rollBack();
+            release();
+            return true;
+        } catch (HoldfastException e) {
+            reason.addSuppressed(e);
+            return false;
+        }
+    }
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.Connection;
+import java.util.List;
+import java.util.Map;
+import javax.sql.DataSource;
+import org.springframework.beans.DirectFieldAccessor;
+import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.jdbc.datasource.DataSourceUtils;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
+import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
+import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** The connections of Spring's transaction on the calling thread. This class needs spring-jdbc. */
+final class SpringConnections {
+    private SpringConnections() {}
+
+    /** Returns the connection that the transaction has on this data source, or null if it has none. */
+    static Connection of(DataSource dataSource) {
+        Object resource = TransactionSynchronizationManager.getResource(keyOf(dataSource));
+        boolean isBound = SpringThread.hasTransaction() && resource instanceof ConnectionHolder holder
+                && isInTransaction(holder);
+        return isBound ? ((ConnectionHolder) resource).getConnection() : null;
+    }
+
+    static List<Connection> all() {
+        return SpringThread.resources(ConnectionHolder.class).stream()
+                .filter(SpringConnections::isInTransaction)
+                .map(ConnectionHolder::getConnection)
+                .toList();
+    }
+
+    static boolean commits(Connection connection) {
+        return all().stream().anyMatch(bound -> bound == connection || targetOf(bound) == targetOf(connection));
+    }
+
+    /**
+     * Refuses a work that has used the pool behind the manager's lazy proxy, or a lazy proxy of the manager's pool.
+     * Spring takes that for another database, and gives it a connection outside the transaction.
+     */
+    static void requireNoSecondConnection(DataSource dataSource) {
+        for (Map.Entry<Object, Object> bound : TransactionSynchronizationManager.getResourceMap().entrySet()) {
+            boolean isSamePool = bound.getKey() instanceof DataSource used && poolOf(used) == poolOf(dataSource);
+            if (isSamePool && bound.getValue() instanceof ConnectionHolder holder && !isInTransaction(holder)) {
+                throw HoldfastException.of("HF_ETRANSACTION", "the work has used a connection outside its transaction, "
+                        + "whose writes cannot be rolled back; give the work and the manager the same data source");
+            }
+        }
+    }
+
+    /** A manager binds its connection under the target of a TransactionAwareDataSourceProxy. */
+    private static DataSource keyOf(DataSource dataSource) {
+        return dataSource instanceof TransactionAwareDataSourceProxy proxy ? proxy.getTargetDataSource() : dataSource;
+    }
+
+    private static DataSource poolOf(DataSource dataSource) {
+        boolean isProxy = dataSource instanceof LazyConnectionDataSourceProxy
+                || dataSource instanceof TransactionAwareDataSourceProxy;
+        return isProxy ? poolOf(((DelegatingDataSource) dataSource).getTargetDataSource()) : dataSource;
+    }
+
+    private static Connection targetOf(Connection connection) {
+        return Database.call(() -> DataSourceUtils.getTargetConnection(connection).unwrap(Connection.class));
+    }
+
+    /** Spring also binds the connection of another data source that was merely used, and never commits it. */
+    private static boolean isInTransaction(ConnectionHolder holder) {
+        return !holder.isSynchronizedWithTransaction()
+                || (Boolean) new DirectFieldAccessor(holder).getPropertyValue("transactionActive");
+    }
+}

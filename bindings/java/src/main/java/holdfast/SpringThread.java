@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.Connection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** The transaction that Spring has bound to the calling thread. This class needs only spring-tx. */
+final class SpringThread implements OpenTransaction {
+    private SpringThread() {}
+
+    /** It stays true in afterCommit() and afterCompletion(). */
+    static boolean hasTransaction() {
+        return TransactionSynchronizationManager.isActualTransactionActive();
+    }
+
+    static boolean canObserveEnd() {
+        return hasTransaction() && TransactionSynchronizationManager.isSynchronizationActive();
+    }
+
+    static OpenTransaction current() {
+        return canObserveEnd() ? new SpringThread() : null;
+    }
+
+    /** Tells whether Spring will commit this connection. */
+    static boolean commits(Connection connection) {
+        return canObserveEnd() && Libraries.HAS_SPRING_JDBC && SpringConnections.commits(connection);
+    }
+
+    /** Returns the bound resources of this type, such as the holders of sessions. */
+    static <T> List<T> resources(Class<T> type) {
+        return TransactionSynchronizationManager.getResourceMap().values().stream()
+                .filter(type::isInstance)
+                .map(type::cast)
+                .toList();
+    }
+
+    /** Makes the commit fail. Spring would commit after a checked exception, or after one that the caller catches. */
+    static void forbidCommit(String key, Throwable reason) {
+        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+            @Override
+            public void beforeCommit(boolean readOnly) {
+                String message = "rolled back, because " + key + " failed: " + reason;
+                throw HoldfastException.of("HF_ETRANSACTION", message, reason);
+            }
+        });
+    }
+
+    @Override
+    public List<Connection> connections() {
+        return Libraries.HAS_SPRING_JDBC ? SpringConnections.all() : List.of();
+    }
+
+    @Override
+    public boolean hasUnsentWrites() {
+        return Sessions.haveUnsentWrites();
+    }
+
+    @Override
+    public void atEnd(Consumer<Boolean> action) {
+        TransactionSynchronizationManager.registerSynchronization(new End(connections(), action));
+    }
+
+    private static final class End implements TransactionSynchronization {
+        private final List<Connection> connections;
+        private final Consumer<Boolean> action;
+        private final Set<Object> laterSavepoints = new HashSet<>();
+        private boolean hasRun;
+
+        End(List<Connection> connections, Consumer<Boolean> action) {
+            this.connections = connections;
+            this.action = action;
+        }
+
+        @Override
+        public void savepoint(Object savepoint) {
+            laterSavepoints.add(savepoint);
+        }
+
+        @Override
+        public void savepointRollback(Object savepoint) {
+            if (!laterSavepoints.contains(savepoint)) run(false);
+        }
+
+        /** PostgreSQL answers the commit of a failed transaction with a silent rollback, but refuses a query. */
+        @Override
+        public void beforeCommit(boolean readOnly) {
+            for (Connection connection : connections) {
+                if (Database.productOf(connection).equals("PostgreSQL")) new Database(connection).send("SELECT 1");
+            }
+        }
+
+        @Override
+        public void afterCompletion(int status) {
+            run(status == STATUS_COMMITTED);
+        }
+
+        private void run(boolean isCommitted) {
+            if (hasRun) return;
+            hasRun = true;
+            action.accept(isCommitted);
+        }
+    }
+}

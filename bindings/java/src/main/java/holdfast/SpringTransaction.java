@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import javax.sql.DataSource;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.TransactionStatus;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** The transaction that {@link SpringTransactions} gives to a work. Templates, mappers and repositories all use it. */
+public final class SpringTransaction extends Transaction {
+    private final PlatformTransactionManager manager;
+    private final DataSource dataSource;
+    private final TransactionStatus status;
+    private Connection connection;
+    private boolean isCommitted;
+
+    SpringTransaction(Locks locks, PlatformTransactionManager manager, TransactionDefinition definition,
+            DataSource dataSource) {
+        super(locks);
+        this.manager = manager;
+        this.dataSource = dataSource;
+        status = manager.getTransaction(definition);
+    }
+
+    /** Returns Spring's status of the transaction. After its {@code setRollbackOnly()}, the call fails. */
+    public TransactionStatus status() {
+        return status;
+    }
+
+    @Override
+    public Connection connection() {
+        return connection;
+    }
+
+    /** Checks that the manager has begun a transaction of the kind that Holdfast can guard. */
+    void check() {
+        if (!status.isNewTransaction() || !SpringThread.canObserveEnd()) {
+            throw HoldfastException.of("HF_ETRANSACTION", "the manager has begun no transaction with "
+                    + "synchronization; call this outside other transactions, and leave its synchronization on");
+        }
+        connection = SpringConnections.of(dataSource);
+        if (connection == null) {
+            throw HoldfastException.of("HF_ETRANSACTION", "the manager's transaction is not on this data source; "
+                    + "give SpringTransactions the manager of the data source that the work uses");
+        }
+        Sessions.requireKnown();
+    }
+
+    @Override
+    void prepare() {
+        Sessions.refresh();
+    }
+
+    /** The close is the last of the callbacks before the commit, so it also covers the work of the others. */
+    @Override
+    void commit(Runnable close) {
+        requireNotRollbackOnly();
+        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+            @Override
+            public void beforeCommit(boolean readOnly) {
+                requireNotRollbackOnly();
+                SpringConnections.requireNoSecondConnection(dataSource);
+                status.flush(); // unlike the next line, this gives Spring's exceptions
+                Sessions.flush();
+                close.run();
+            }
+
+            @Override
+            public void afterCompletion(int outcome) {
+                isCommitted = outcome == STATUS_COMMITTED;
+            }
+        });
+        manager.commit(status);
+    }
+
+    /** Spring would roll back in place of the commit, and not always say so. */
+    private void requireNotRollbackOnly() {
+        if (status.isRollbackOnly()) {
+            throw HoldfastException.of("HF_ETRANSACTION", "rolled back, because the work has marked its transaction "
+                    + "rollback-only or caught an exception that did; let the work throw instead");
+        }
+    }
+
+    @Override
+    boolean isCommitted() {
+        return isCommitted;
+    }
+
+    @Override
+    void rollBack(Throwable reason) {
+        try {
+            if (!status.isCompleted()) manager.rollback(status);
+        } catch (RuntimeException e) {
+            reason.addSuppressed(e);
+        }
+    }
+
+    /** The manager commits the emptied transaction, because its rollback would detach the entities of the request. */
+    @Override
+    void cancel() {
+        try {
+            connection.rollback();
+            manager.commit(status);
+        } catch (SQLException | RuntimeException e) {
+            rollBack(new IllegalStateException(e));
+        }
+    }
+}

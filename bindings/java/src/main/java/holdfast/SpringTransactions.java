@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.util.Objects;
+import javax.sql.DataSource;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.support.DefaultTransactionDefinition;
+
+/**
+ * {@link Transactions} of a Spring transaction manager, for work with JDBC, MyBatis or Hibernate 6 and later. Call it
+ * outside {@code @Transactional}. The work may call {@code @Transactional} methods, which join its transaction.
+ *
+ * <p>Under open-in-view, the entities that the request has loaded are read again after the guard, and stay managed. If
+ * one has unsaved changes, the call is refused with {@code HF_ETRANSACTION}. A rollback detaches them all, as it always
+ * does in Spring, so a work with {@link Option#retries} must load its entities itself.
+ *
+ * <p>If the transaction is marked rollback-only, the call fails with {@code HF_ETRANSACTION}. Spring's own exceptions
+ * come unchanged, unless they stem from a conflict. An exception of an {@code afterCommit()} callback reaches the caller
+ * although the work has committed, and is never retried.
+ */
+public final class SpringTransactions extends Transactions<SpringTransaction> {
+    private final PlatformTransactionManager manager;
+    private final TransactionDefinition definition;
+
+    /**
+     * Takes the store of the locks, the manager, and the data source that the work uses. If the manager's transactions
+     * are not on that data source, each call fails with {@code HF_ETRANSACTION}.
+     */
+    public SpringTransactions(Store store, PlatformTransactionManager manager, DataSource dataSource) {
+        this(Objects.requireNonNull(store, "store"), manager, dataSource, TransactionDefinition.withDefaults());
+    }
+
+    /** Takes no store, so its calls can have a key, but no names and no period. */
+    public SpringTransactions(PlatformTransactionManager manager, DataSource dataSource) {
+        this(null, manager, dataSource, TransactionDefinition.withDefaults());
+    }
+
+    private SpringTransactions(Store store, PlatformTransactionManager manager, DataSource dataSource,
+            TransactionDefinition definition) {
+        super(store, dataSource);
+        this.manager = Objects.requireNonNull(manager, "manager");
+        this.definition = definition;
+    }
+
+    /**
+     * Returns a copy whose transactions have the isolation level, the timeout and the name of this definition.
+     *
+     * @throws HoldfastException with {@code HF_ETRANSACTION} if the definition is read-only, or if its propagation
+     *     begins no transaction
+     */
+    public SpringTransactions with(TransactionDefinition definition) {
+        if (definition.isReadOnly()) {
+            throw HoldfastException.of("HF_ETRANSACTION", "guards and marks are writes; do not make them read-only");
+        }
+        if (!beginsTransaction(definition)) {
+            throw HoldfastException.of("HF_ETRANSACTION", "this propagation begins no transaction; use REQUIRED");
+        }
+        return new SpringTransactions(store, manager, dataSource, new DefaultTransactionDefinition(definition));
+    }
+
+    private static boolean beginsTransaction(TransactionDefinition definition) {
+        int propagation = definition.getPropagationBehavior();
+        return propagation == TransactionDefinition.PROPAGATION_REQUIRED
+                || propagation == TransactionDefinition.PROPAGATION_REQUIRES_NEW
+                || propagation == TransactionDefinition.PROPAGATION_NESTED;
+    }
+
+    @Override
+    void check() {
+        Sessions.requireUnchanged();
+    }
+
+    @Override
+    SpringTransaction begin(Locks locks) {
+        SpringTransaction transaction = new SpringTransaction(locks, manager, definition, dataSource);
+        try {
+            transaction.check();
+            return transaction;
+        } catch (RuntimeException e) {
+            transaction.rollBack(e);
+            throw e;
+        }
+    }
+}

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.SQLException;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
+
+/** Gives Holdfast's codes to the errors of a database. */
+final class SqlErrors {
+    static final String REPEAT = "; roll back and repeat the transaction";
+
+    /** Its pattern is sought in the error's number or SQLSTATE, a space, and its message. */
+    private record Refusal(Pattern pattern, String code, String advice) {
+        Refusal(String pattern, String code, String advice) {
+            this(Pattern.compile(pattern), code, advice);
+        }
+    }
+
+    private static final List<Refusal> REFUSALS = List.of(
+            new Refusal("holdfast LK00[125]", "HF_STALE", ""),
+            new Refusal("^(55P03|1205) ", "HF_BUSY", "; another transaction uses this name, and is slow or frozen"),
+            new Refusal("holdfast LK0(04|10|11)", "HF_ETRANSACTION", ""),
+            new Refusal("^(25006|1792) |^S1009 Connection is read-only", "HF_ETRANSACTION",
+                    "; guards and marks are writes, so use a transaction that is not read-only, on the primary"),
+            new Refusal("no open mark|^25P0|^3B001|^1305 .*SAVEPOINT", "HF_ETRANSACTION",
+                    "; no transaction is open, or it has failed or was ended by the work"),
+            new Refusal("holdfast LK003", "HF_EINVALID", ""),
+            new Refusal("^(42883|1305) ", "HF_ETRANSACTION",
+                    "; call installGuards(), or apply the output of 'holdfast schema --guards' to this database"),
+            new Refusal("^(42501|1370) ", "HF_ETRANSACTION",
+                    "; install the guards, and grant this account the rights that docs/guards.md lists"));
+
+    private SqlErrors() {}
+
+    /** Translates the error of one of Holdfast's own statements. */
+    static HoldfastException translate(SQLException error) {
+        if (isConflict(error)) return HoldfastException.of("HF_RETRY", firstLine(error) + REPEAT, error);
+        Object number = error.getErrorCode() != 0 ? error.getErrorCode() : error.getSQLState();
+        String text = number + " " + error.getMessage();
+        for (Refusal refusal : REFUSALS) {
+            if (refusal.pattern().matcher(text).find()) {
+                return HoldfastException.of(refusal.code(), firstLine(error) + refusal.advice(), error);
+            }
+        }
+        return HoldfastException.of("HF_EREFUSED", error.getMessage(), error);
+    }
+
+    /** Returns the conflict with another transaction that has caused this error, or null if there is none. */
+    static SQLException conflictOf(Throwable error) {
+        Set<Throwable> seen = Collections.newSetFromMap(new IdentityHashMap<>());
+        for (Throwable cause = error; cause != null && seen.add(cause); cause = cause.getCause()) {
+            if (cause instanceof SQLException found && isConflict(found)) return found;
+        }
+        return null;
+    }
+
+    static String firstLine(Throwable error) {
+        return String.valueOf(error.getMessage()).lines().findFirst().orElse("");
+    }
+
+    /** Connector/J also gives the SQLSTATE 40001 to error 1205, which is a timeout. */
+    private static boolean isConflict(SQLException error) {
+        return switch (error.getErrorCode()) {
+            case 1213, 1020, 31008 -> true;
+            case 1205 -> false;
+            default -> "40001".equals(error.getSQLState()) || "40P01".equals(error.getSQLState());
+        };
+    }
+}

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** The checked arguments of one call of {@link Transactions}. */
+final class Terms {
+    private static final Set<String> OF_LOCKS = Set.of("wait", "fair", "lease", "maxHold", "minHold", "note");
+    private static final long KEEP_MIN = 100;
+
+    final List<String> names;
+    /** Null for a call without a key. */
+    final Mark mark;
+    private final Map<String, Object> options;
+
+    Terms(Collection<String> names, Mark mark, Map<String, Object> options) {
+        this.names = List.copyOf(names);
+        this.mark = mark;
+        this.options = options;
+        require(!names.isEmpty() || mark != null, "a transaction needs the name of a lock, or a key");
+        require(this.names.stream().allMatch(Utf8::canEncode), "the name of a lock has a lone surrogate");
+        options.keySet().forEach(this::checkOption);
+        require(mark == null || mark.keep() >= KEEP_MIN, "keep must be at least 100 ms");
+        require(retries() >= 0, "retries must not be negative");
+    }
+
+    private void checkOption(String name) {
+        String option = "the option " + name;
+        switch (name) {
+            case "wait", "retries" -> { }
+            case "request", "keep", "every" -> require(mark != null, option + " needs a key; call once()");
+            case "zone", "offset", "period" -> require(isPeriodic(), option + " needs the option every");
+            default -> {
+                require(OF_LOCKS.contains(name), option + " does not apply to a transaction");
+                require(needsStore(), option + " needs the name of a lock");
+            }
+        }
+    }
+
+    private static void require(boolean condition, String message) {
+        if (!condition) throw HoldfastException.of("HF_EINVALID", message);
+    }
+
+    boolean isPeriodic() {
+        return options.containsKey("every");
+    }
+
+    boolean needsStore() {
+        return !names.isEmpty() || isPeriodic();
+    }
+
+    int retries() {
+        return (Integer) options.getOrDefault("retries", 0);
+    }
+
+    long databaseWait() {
+        return (Long) options.getOrDefault("wait", Database.WAIT);
+    }
+
+    /** Returns the options of the agent's "mutex". */
+    Map<String, Object> ofMutex() {
+        Map<String, Object> request = new HashMap<>(options);
+        request.keySet().retainAll(OF_LOCKS);
+        return request;
+    }
+
+    /** Returns the options of the agent's "once". */
+    Map<String, Object> ofJob() {
+        Map<String, Object> request = new HashMap<>(options);
+        request.remove("retries");
+        return request;
+    }
+
+    /** Keeps the call in the period in which it began. Otherwise a late retry would use up the next period. */
+    void stayIn(String period) {
+        options.put("period", period);
+    }
+}

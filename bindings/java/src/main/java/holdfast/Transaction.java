@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.Connection;
+import java.util.concurrent.CompletableFuture;
+
+/** The open, guarded transaction that {@link Transactions} gives to a work. It is valid until that work returns. */
+public abstract class Transaction {
+    private final Locks locks;
+
+    Transaction(Locks locks) {
+        this.locks = locks;
+    }
+
+    /** Returns the connection of the transaction. Do not commit it, roll it back or close it. */
+    public abstract Connection connection();
+
+    /**
+     * Returns a future that completes, on a thread of its own, when a lock of this call is lost. A loss does not end
+     * the transaction, which the guard protects. But the next holder waits for it, so a long work should give up.
+     */
+    public CompletableFuture<Void> lost() {
+        return locks.lost();
+    }
+
+    /** Returns the label of the period for a call with {@link Option#every}, or else null. */
+    public String period() {
+        return locks.period();
+    }
+
+    /** Runs between the guard and the work. */
+    abstract void prepare();
+
+    /** Sends what is left of the work, runs the close, and commits. If this returns, the commit has succeeded. */
+    abstract void commit(Runnable close);
+
+    /** Tells whether the commit has succeeded, although something after it may have failed. */
+    abstract boolean isCommitted();
+
+    /** Ends the transaction after this error, unless it has ended. Its own failure is added to the error. */
+    abstract void rollBack(Throwable reason);
+
+    /** Ends a transaction whose work has not begun. It never fails, because nothing can be lost. */
+    abstract void cancel();
+}

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ThreadLocalRandom;
+import javax.sql.DataSource;
+
+/**
+ * Runs work in a transaction under a lock, or once for a key, or both. A call locks, begins, guards, runs the work,
+ * commits and releases. It returns only after the commit has succeeded, and then it succeeds even if the lock was lost.
+ * Create a {@link JdbcTransactions} or a {@link SpringTransactions}, and share it among all threads.
+ *
+ * <p>If the work throws, whether a checked exception or not, the transaction is rolled back, and the caller gets that
+ * very exception. Only a conflict with another transaction, such as a deadlock, becomes
+ * {@link HoldfastException.Retry}, with the work's exception as its cause. The other codes of a call are:
+ *
+ * <ul>
+ *   <li>{@code HF_STALE}: a later holder of the lock has used the database. The work has not run.
+ *   <li>{@code HF_BUSY}: the wait for the lock, or for another transaction, has ended.
+ *   <li>{@code HF_CANCELLED}: an interrupt has ended a wait. Nothing is held, and the thread stays interrupted.
+ *   <li>{@code HF_ETRANSACTION}: the call is inside another transaction, the work has ended its transaction or hidden
+ *       its failure, or the database lacks the routines of {@link #installGuards}.
+ *   <li>{@code HF_EINVALID}: an argument is wrong, an option does not apply, or the result cannot be stored.
+ * </ul>
+ *
+ * <p>If the connection breaks during the commit, the work may have been committed. A call with a key is safe to repeat.
+ *
+ * @param <X> the transaction that the work gets
+ */
+public abstract class Transactions<X extends Transaction> {
+    private static final ThreadLocal<Boolean> IS_RUNNING = new ThreadLocal<>();
+    private static final long PAUSE_STEP = 20;
+    private static final long PAUSE_MAX = 1000;
+
+    /** Null if the calls need no store. */
+    final Store store;
+    final DataSource dataSource;
+
+    /**
+     * The work of a transaction. It runs on the caller's thread, and must do all its reading itself.
+     *
+     * @param <X> the transaction that it gets
+     * @param <T> its result
+     * @param <E> the checked exception that it may throw
+     */
+    @FunctionalInterface
+    public interface Work<X, T, E extends Exception> {
+        /** Does the work in this transaction, without committing it. */
+        T run(X transaction) throws E;
+    }
+
+    Transactions(Store store, DataSource dataSource) {
+        this.store = store;
+        this.dataSource = Objects.requireNonNull(dataSource, "dataSource");
+    }
+
+    /** Like {@link #run(Collection, Work, Option...)}, with one name. */
+    public <T, E extends Exception> T run(String name, Work<X, T, E> work, Option... options) throws E {
+        return run(List.of(name), work, options);
+    }
+
+    /**
+     * Runs the work in a guarded transaction, under the mutexes of these names.
+     *
+     * @param options {@link Option#retries}, and those of {@link Store#lock}. {@link Option#waitAtMost} bounds the wait
+     *     for the locks, which by default has no limit, and then the wait in the database, by default 10 s
+     * @return the result of the work, which may be anything
+     */
+    public <T, E extends Exception> T run(Collection<String> names, Work<X, T, E> work, Option... options) throws E {
+        return call(new Terms(names, null, Option.collect(options)), null, work);
+    }
+
+    /** Like {@link #once(Collection, String, Codec, Work, Option...)}, without names. It needs no store. */
+    public <T, E extends Exception> T once(String key, Codec<T> codec, Work<X, T, E> work, Option... options)
+            throws E {
+        return once(List.of(), key, codec, work, options);
+    }
+
+    /**
+     * Like {@link #run(Collection, Work, Option...)}, but a mark commits with the work. While the mark is kept, a call
+     * with the same key returns the stored result without running its work. A duplicate waits for the first call.
+     *
+     * @param key 1 to 2,048 bytes in UTF-8
+     * @param codec how the result is stored, such as {@link Codec#TEXT}
+     * @param options also {@link Option#keep}, of at least 100 ms, and {@link Option#request}. With a store,
+     *     {@link Option#every} does the work once in each period, under the lock whose name is the key; it takes
+     *     {@link Option#zone}, {@link Option#offset} and {@link Option#period}, and limits the result to 64 KiB
+     * @return the result of the one run that has committed
+     * @throws HoldfastException with {@code HF_MISMATCH} if the key was done for another request, and with
+     *     {@code HF_RESULT_LOST} if it is done, but the codec cannot read its result
+     */
+    public <T, E extends Exception> T once(Collection<String> names, String key, Codec<T> codec, Work<X, T, E> work,
+            Option... options) throws E {
+        Map<String, Object> members = Option.collect(options);
+        return call(new Terms(names, Mark.of(key, members), members), Objects.requireNonNull(codec, "codec"), work);
+    }
+
+    /**
+     * Creates or upgrades the guards' tables and routines. The account needs the right to create them. On MySQL an
+     * upgrade waits for open guarded transactions. Inside a transaction, it fails with {@code HF_ETRANSACTION}.
+     */
+    public void installGuards() {
+        requireNoTransaction("installGuards()");
+        Schema.install(dataSource);
+    }
+
+    /**
+     * Deletes expired marks, and guards that were unused for 8 days. Call it daily. Inside a transaction, it fails with
+     * {@code HF_ETRANSACTION}.
+     */
+    public void pruneGuards() {
+        requireNoTransaction("pruneGuards()");
+        Schema.prune(dataSource);
+    }
+
+    /** Refuses a call for a reason of the framework, before anything is locked. */
+    abstract void check();
+
+    abstract X begin(Locks locks);
+
+    private <T, E extends Exception> T call(Terms terms, Codec<T> codec, Work<X, T, E> work) throws E {
+        if (store == null && terms.needsStore()) {
+            throw HoldfastException.of("HF_EINVALID", "names and the option every need a store in the constructor");
+        }
+        requireNoTransaction("a transaction of Holdfast");
+        check();
+        IS_RUNNING.set(true);
+        try {
+            return retry(terms, codec, work);
+        } finally {
+            IS_RUNNING.remove();
+        }
+    }
+
+    private <T, E extends Exception> T retry(Terms terms, Codec<T> codec, Work<X, T, E> work) throws E {
+        for (int retries = 0; ; retries++) {
+            Attempt<X, T> attempt = new Attempt<>(terms, codec);
+            try {
+                return attempt.run(store, this::begin, work);
+            } catch (HoldfastException.Stale | HoldfastException.Retry e) {
+                if (retries == terms.retries() || attempt.isCommitted()) throw e;
+            }
+            pause(retries);
+        }
+    }
+
+    /** A random pause keeps two callers that have conflicted from meeting again. */
+    private static void pause(int retries) {
+        long longest = Math.min(PAUSE_STEP * (retries + 1L), PAUSE_MAX);
+        try {
+            Thread.sleep(ThreadLocalRandom.current().nextLong(longest) + 1);
+        } catch (InterruptedException e) {
+            throw HoldfastException.interrupted("the pause before a retry", e);
+        }
+    }
+
+    private static void requireNoTransaction(String what) {
+        if (IS_RUNNING.get() != null || Jdbc.isInOnceIn()) {
+            throw HoldfastException.of("HF_ETRANSACTION", what + " cannot run inside the work of another transaction; "
+                    + "give all names to the outer call, or make this call after it");
+        }
+        if (Libraries.HAS_SPRING && SpringThread.hasTransaction()) {
+            throw HoldfastException.of("HF_ETRANSACTION", what + " cannot run inside a transaction of Spring, or in "
+                    + "its afterCommit(); call it outside @Transactional, or use SpringGuards");
+        }
+    }
+}
