@@ -8,11 +8,15 @@ import functools
 import re
 import warnings
 from collections.abc import Callable, Coroutine, Iterator
+from itertools import zip_longest
 from types import AsyncGeneratorType, FunctionType, GeneratorType, MethodType
-from typing import Any, NoReturn, TypeVar, cast
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
 
 from ._errors import InvalidArgument, Mismatch
 from ._options import Seconds
+
+if TYPE_CHECKING:
+    from inspect import Parameter
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 Arguments = tuple[tuple[Any, ...], dict[str, Any]]
@@ -107,14 +111,21 @@ def _by_name(function: Callable[..., Any]) -> Callable[[Arguments], dict[str, An
     return bind
 
 
-def _named_parameters(function: Callable[..., Any]) -> list[str]:
+def _parameters(function: Callable[..., Any]) -> list[Parameter]:
     import inspect
 
     try:
-        parameters = inspect.signature(function).parameters.values()
+        return list(inspect.signature(function).parameters.values())
     except (TypeError, ValueError):  # a built-in, or not a function
         return []
-    return [("*" if p.kind in (p.VAR_POSITIONAL, p.VAR_KEYWORD) else "") + p.name for p in parameters]
+
+
+def _named_parameters(function: Callable[..., Any]) -> list[str]:
+    return [("*" if p.kind in (p.VAR_POSITIONAL, p.VAR_KEYWORD) else "") + p.name for p in _parameters(function)]
+
+
+def _positional(function: Callable[..., Any]) -> list[Parameter]:
+    return [p for p in _parameters(function) if p.kind in (p.POSITIONAL_ONLY, p.POSITIONAL_OR_KEYWORD)]
 
 
 def _template_fields(function: Callable[..., Any], texts: tuple[object, ...]) -> list[str]:
@@ -161,22 +172,65 @@ def _builder(function: Callable[..., Any], part: Any) -> Callable[[Arguments], o
     """`part` gets the arguments that it names, or else the call's arguments as they are."""
     if not callable(part):
         return lambda arguments: part
-    wanted, known = _named_parameters(part), _named_parameters(function)
-    if isinstance(part, type) or any(name[0] == "*" or name not in known for name in wanted):
+    if isinstance(part, type):
         return lambda arguments: part(*arguments[0], **arguments[1])
+    known = _named_parameters(function)
+    wanted = [name for name in _named_parameters(part) if name not in _own_options(function, part)]
+    if any(name[0] == "*" or name not in known for name in wanted):
+        return _by_position(function, part)
     bind = _by_name(function)
     return lambda arguments: part(**{name: value for name, value in bind(arguments).items() if name in wanted})
 
 
+def _own_options(function: Callable[..., Any], part: Any) -> list[str]:
+    """Return the keyword-only parameters of `part` that have a default, and that no call of `function` can set."""
+    theirs = _parameters(function)
+    if any(parameter.kind is parameter.VAR_KEYWORD for parameter in theirs):
+        return []
+    known = {parameter.name for parameter in theirs}
+    options = [own for own in _parameters(part) if own.kind is own.KEYWORD_ONLY and own.default is not own.empty]
+    return [own.name for own in options if own.name not in known]
+
+
+def _by_position(function: Callable[..., Any], part: Any) -> Callable[[Arguments], object]:
+    """In `lambda order, prefix=tenant`, a second argument would replace the tenant, and two jobs would share a name."""
+    pairs = zip_longest(_positional(part), _positional(function))
+    captures = [(index, own.name) for index, (own, theirs) in enumerate(pairs) if own and _captures(own, theirs)]
+
+    def build(arguments: Arguments) -> object:
+        for index, name in captures:
+            if index < len(arguments[0]):
+                raise TypeError(
+                    f"an argument of this call would replace the default of {name!r} in a function that was given to "
+                    f"Holdfast's decorator; to keep the default, write `*, {name}=...`, and to get the argument, give "
+                    "the parameter the name that it has in the decorated function"
+                )
+        return part(*arguments[0], **arguments[1])
+
+    return build
+
+
+def _captures(own: Parameter, theirs: Parameter | None) -> bool:
+    """Return whether a default may be a value of its own, and not a stand-in for the argument at its position."""
+    if own.default is own.empty or own.default is None:
+        return False
+    return theirs is None or (own.name != theirs.name and own.default != theirs.default)
+
+
+def is_function(part: object) -> bool:
+    """A lock or a scoped session is callable too."""
+    return isinstance(part, _FUNCTIONS)
+
+
 def if_function(function: Callable[..., Any], part: Any) -> Callable[[Arguments], Any]:
-    """Like _builder(), for a part that may itself be callable, as a lock or a scoped session is."""
-    return _builder(function, part) if isinstance(part, _FUNCTIONS) else lambda arguments: part
+    """Like _builder(), for a part that may itself be callable."""
+    return _builder(function, part) if is_function(part) else lambda arguments: part
 
 
 def deferred(part: object) -> object:
     """Return such a part in a form that PerCall takes."""
     value = tuple(part) if isinstance(part, Iterator) else part
-    return part if isinstance(part, _FUNCTIONS) else lambda: value
+    return part if is_function(part) else lambda: value
 
 
 class PerCall:
@@ -201,12 +255,14 @@ class PerCall:
         refresh: Any = (),
         timeout: Seconds | None = None,
         within: Seconds | None = None,
+        retries: int | None = None,
     ) -> PerCall:
         """Also run each call in a guarded transaction. `db`, `refresh` and a job's `lock` may be functions too."""
 
         def make(db: Any, held: Any, objects: Any, *parts: object) -> object:
             locks = [] if lock is None else [held]
-            return self._make(*parts).transaction(db, *locks, refresh=objects, timeout=timeout, within=within)
+            form = self._make(*parts)
+            return form.transaction(db, *locks, refresh=objects, timeout=timeout, within=within, retries=retries)
 
         return PerCall(make, deferred(db), deferred(lock), deferred(refresh), *self._parts)
 

@@ -60,7 +60,7 @@ class BusyDeadlock(Deadlock, Busy):
 
 
 class ResultLost(Error):
-    """The work of a `once` is done, but its result could not be stored."""
+    """The work of a `once` is done, but its result could not be stored whole, or cannot be read."""
 
 
 class NotHeld(Error, RuntimeError):

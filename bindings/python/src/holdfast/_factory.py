@@ -22,6 +22,7 @@ from ._options import (
     Spec,
     count,
     duration_ms,
+    encode_key,
     encode_name,
     offset_ms,
     period_text,
@@ -186,7 +187,8 @@ class Factory:
         }
 
         def make(name: Name, request: Request | None) -> Once:
-            return Once(self._make("once", name, options, False, request=encode_request(request), **fields), force)
+            template = self._make("once", encode_key(name), options, False, request=encode_request(request), **fields)
+            return Once(template, force)
 
         return PerCall(make, name, request) if callable(name) or callable(request) else make(name, request)
 

@@ -3,22 +3,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 
-from . import _call, _records, _result
+from . import _call, _records, _result, _whole
 from ._caller import Caller
 from ._claims import log, undo_async
-from ._errors import Done, ResultLost
+from ._connection import Connection
+from ._errors import Done, Error, ResultLost
 from ._grants import Grant, Target
 from ._guards.mark import Mark
 from ._guards.resources import Stamped
 from ._lock import Lock
 from ._loss import LostEvent
-from ._native import Claim
+from ._native import RESULT_MAX, Claim
 from ._options import Deadline, now_ms
 
 _HOUR_MS = 3_600_000
 _DAY_MS = 24 * _HOUR_MS
+
+
+@contextmanager
+def _counting_as_cut(name: str) -> Iterator[None]:
+    """The job's own mark matters more than its companion."""
+    try:
+        yield
+    except Error as error:
+        log.warning("later callers of %r will take its result of exactly 64 KiB for a cut one: %s", name, error)
 
 
 class _JobLock(Lock):
@@ -90,6 +101,8 @@ class Job(_result.Outcome, Stamped):
             self._lock._acquire(caller, [], self._lock._wait_ms, pin=False)
         except Done as done:
             self._found_done(self._lock.claim.result, done.holder)
+            if (companion := self._companion_to_check()) and not _whole.is_marked(self._connection(), companion):
+                self._stored = _result.CUT
         self._warn_of_period()
 
     async def _enter_async(self, caller: Caller) -> None:
@@ -97,7 +110,38 @@ class Job(_result.Outcome, Stamped):
             await self._lock._acquire_async(caller, self._lock._wait_ms, pin=False)
         except Done as done:
             self._found_done(self._lock.claim.result, done.holder)
+            companion = self._companion_to_check()
+            if companion and not await _whole.is_marked_async(self._connection(), companion):
+                self._stored = _result.CUT
         self._warn_of_period()
+
+    def _connection(self) -> Connection:
+        return self._lock._resolve()[0][0]
+
+    def _companion_to_check(self) -> bytes | None:
+        """Return the name of the mark without which the result that was found counts as cut."""
+        if self.done_by is None or len(self._stored or b"") < RESULT_MAX:
+            return None
+        return _whole.companion_name(self._lock._targets[0][1], self._lock.claim.period, self.done_by.pid)
+
+    def _companion(self) -> Job:
+        spec = _whole.companion_of(self._lock._targets[0][1], self._lock.claim.period)
+        return Job(Lock([(self._connection(), spec)], wait_ms=0, on_lost=None, reentrant=False))
+
+    def _mark_whole(self) -> None:
+        """An earlier run with this pid may have left a companion that expires too soon."""
+        companion = self._companion()
+        with _counting_as_cut(self.name):
+            companion._forget()
+            companion._enter(Caller().register())
+            companion._exit(None)
+
+    async def _mark_whole_async(self) -> None:
+        companion = self._companion()
+        with _counting_as_cut(self.name):
+            await companion._forget_async()
+            await companion._enter_async(Caller().register())
+            await companion._exit_async(None)
 
     def _warn_of_period(self) -> None:
         spec, claim = self._lock._targets[0][1], self._lock.claim
@@ -129,12 +173,22 @@ class Job(_result.Outcome, Stamped):
         self._lock._wait_ms, self._lock.forced = deadline.left_ms(), claim
 
     def _exit(self, error: BaseException | None) -> None:
-        if self._lock._grants:
-            self._lock._exit(self._lock._bound, error, None if error is not None else self._seal())
+        if not self._lock._grants:
+            return
+        stored = _result.for_store(self._seal()) if error is None else None
+        if stored and len(stored) == RESULT_MAX:
+            self._mark_whole()
+        self._lock._exit(self._lock._bound, error, stored)
 
     async def _exit_async(self, error: BaseException | None) -> None:
-        if self._lock._grants:
-            await self._lock._exit_async(self._lock._bound, error, None if error is not None else self._seal())
+        if not self._lock._grants:
+            return
+        stored = _result.for_store(self._seal()) if error is None else None
+        try:
+            if stored and len(stored) == RESULT_MAX:
+                await self._mark_whole_async()
+        finally:  # the work is done, even if this task is cancelled
+            await self._lock._exit_async(self._lock._bound, error, stored)
 
     def _abandon(self) -> None:
         self._lock._force_leave(self._lock._bound, 1, None)

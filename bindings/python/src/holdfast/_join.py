@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from collections.abc import Coroutine, Iterable, Sequence
-from typing import Any, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from . import _aio, _claims
 from ._caller import Caller, current_job, runner
@@ -13,6 +13,9 @@ from ._grants import Address, Grant
 from ._guards.flow import Flow
 from ._guards.waits import DEFAULT_WAIT_MS, waits_of
 from ._options import FOREVER, Seconds, timeout_ms
+
+if TYPE_CHECKING:
+    from ._lock import Journal
 
 
 class Joinable(Protocol):
@@ -26,8 +29,9 @@ class Joinable(Protocol):
     def _only(self, targets: Sequence[Address]) -> Joinable: ...
     def _own(self, current: object) -> Grant | None: ...
     def _held_by(self, current: object) -> Grant | None: ...
-    def _acquire_joining(self, caller: Caller, wait_ms: int) -> Grant: ...
+    def _acquire(self, caller: Caller, journal: Journal, wait_ms: int, pin: bool, joining: bool) -> Grant: ...
     async def _acquire_async(self, caller: Caller, wait_ms: int, pin: bool, joining: bool) -> Grant: ...
+    def _force_leave(self, grant: Grant | None, depth: int, block: None) -> None: ...
     def _exit(self, grant: Grant, error: None) -> None: ...
     async def _exit_async(self, grant: Grant, error: None) -> None: ...
 
@@ -41,38 +45,71 @@ class Joined(NamedTuple):
 
 
 class Hold:
-    """One level of a grant, which a transaction owns."""
+    """One level of a grant, which a transaction owns.
 
-    def __init__(self, lock: Joinable, grant: Grant, is_loan: bool = False) -> None:
+    A signal handler may raise at any call. So a hold exists before it takes its level, and notes each step first.
+    """
+
+    def __init__(self, lock: Joinable) -> None:
         self.lock = lock
-        self._grant = grant
         self.stamps: dict[object, str] = {}
-        self._is_loan = is_loan
-        self._count(1)
+        self.is_joined = False  # whether the end of a transaction will release it
+        self._grant: Grant | None = None  # once the level is taken and counted
+        self._is_loan = False
+        self._journal: Journal = []  # the level that is being entered or left
 
-    def _count(self, step: int) -> None:
-        self._grant.joins += step
-        self._grant.loans += step * self._is_loan
-        for part in () if self._is_loan else self._grant.parts:
+    def _count(self, grant: Grant, step: int) -> None:
+        grant.joins += step
+        grant.loans += step * self._is_loan
+        for part in () if self._is_loan else grant.parts:
             part.joins += step
 
-    @classmethod
-    def extend(cls, lock: Joinable, grant: Grant) -> Hold:
+    def _keep(self, grant: Grant) -> None:
+        self._count(grant, 1)
+        self._grant, self._journal = grant, []
+
+    def extend(self, grant: Grant) -> None:
         """Add a level, so that the owner's release does not come before the commit."""
+        self._is_loan = self.lock._own(runner()) is not grant
+        self._journal = [(grant, grant.depth + 1, None)]
         grant.depth += 1
-        return cls(lock, grant, is_loan=lock._own(runner()) is not grant)
+        self._keep(grant)
+
+    def acquire(self, caller: Caller, wait_ms: int) -> None:
+        job = current_job()
+        grant = self.lock._acquire(caller, self._journal, wait_ms, pin=True, joining=True)
+        for each in grant, *grant.parts:
+            each.job = job
+        self._keep(grant)
+
+    async def acquire_async(self, caller: Caller, wait_ms: int) -> None:
+        _aio.require_loop()
+        grant = await self.lock._acquire_async(caller, wait_ms, pin=True, joining=True)
+        self._journal = [(grant, grant.depth, None)]
+        self._keep(grant)
 
     def note_stamps(self) -> None:
-        self.stamps = {_key(target): claim.stamp for target, claim in zip(self._grant.targets, self._grant.claims)}
+        if grant := self._grant:
+            self.stamps = {_key(target): claim.stamp for target, claim in zip(grant.targets, grant.claims)}
 
     async def release(self, awaited: bool) -> None:
+        """Give the level up, however far an interrupted call has got."""
+        if grant := self._grant:
+            self._count(grant, -1)
+            self._grant, self._journal = None, [(grant, grant.depth, None)]
+            await self._leave(grant, awaited)
+        elif self._journal:
+            grant, depth, _ = self._journal[0]
+            self.lock._force_leave(grant, depth, None)
+        self._journal = []
+
+    async def _leave(self, grant: Grant, awaited: bool) -> None:
         """The transaction's own outcome stands, so a loss is only logged."""
-        self._count(-1)
         try:
             if awaited:
-                await self.lock._exit_async(self._grant, None)
+                await self.lock._exit_async(grant, None)
             else:
-                self.lock._exit(self._grant, None)
+                self.lock._exit(grant, None)
         except Error as error:
             _claims.log.warning("at the end of a transaction: %s", error)
 
@@ -107,52 +144,57 @@ def enclosing(lock: Joinable, flow: Flow) -> Joined | None:
 
 async def _join(lock: Joinable, flow: Flow, caller: Caller, wait_ms: int, awaited: bool) -> Any:
     """A name that the transaction has joined is only guarded again, since a savepoint may have undone its guard."""
+    new = None
     try:
         await flow.call(flow.database.begin_join, flow.is_strict)
         held = flow.holds(map(_key, lock._targets))
         joined, stamps, rest = _split(lock, held) if held else (None, [], lock)
         if rest:
             flow.database.refuse_changes()
-        new = await _hold(rest, caller, flow.limit(wait_ms), awaited) if rest else None
+            new = Hold(rest)
+            await _take(new, caller, flow.limit(wait_ms), awaited)
     except GeneratorExit:
         raise  # a coroutine that is being collected cannot await
     except BaseException:
+        await _drop(new, awaited)
         await flow.cancel_join()
         raise
-    guarding = _guard(flow, lock, stamps, new, awaited)
-    if awaited:
-        from ._guards.shield import ENTRY_PATIENCE, finish
-
-        await finish(guarding, ENTRY_PATIENCE)
-    else:
-        await guarding
+    try:
+        await _guard(flow, lock, stamps, new, awaited)
+    except GeneratorExit:
+        raise
+    except BaseException:
+        await _drop(new, awaited)
+        raise
     return new.lock if new else joined
 
 
+async def _drop(hold: Hold | None, awaited: bool) -> None:
+    if hold and not hold.is_joined:
+        await hold.release(awaited)
+
+
 async def _guard(flow: Flow, lock: Joinable, stamps: list[str], new: Hold | None, awaited: bool) -> None:
-    try:
-        if new:
-            new.note_stamps()
+    if new:
+        new.note_stamps()
+    if awaited:
+        from ._guards.shield import ENTRY_PATIENCE, finish
+
+        await finish(flow.join(lock, stamps, new), ENTRY_PATIENCE)
+    else:
         await flow.join(lock, stamps, new)
-    except BaseException:
-        if new:
-            await new.release(awaited)
-        raise
 
 
-async def _hold(lock: Joinable, caller: Caller, wait_ms: int, awaited: bool) -> Hold:
-    if grant := lock._held_by(caller.runner):
-        return Hold.extend(lock, grant)
+async def _take(hold: Hold, caller: Caller, wait_ms: int, awaited: bool) -> None:
     try:
-        if awaited:
-            _aio.require_loop()
-            return Hold(lock, await lock._acquire_async(caller, wait_ms, pin=True, joining=True))
-        job, grant = current_job(), lock._acquire_joining(caller, wait_ms)
+        if grant := hold.lock._held_by(caller.runner):
+            hold.extend(grant)
+        elif awaited:
+            await hold.acquire_async(caller, wait_ms)
+        else:
+            hold.acquire(caller, wait_ms)
     except BusyDeadlock:
         raise
     except Busy as busy:
         busy.args = (f"{busy}; its holder may be this caller, or wait for a row or a lock that this transaction has",)
         raise
-    for each in grant, *grant.parts:
-        each.job = job
-    return Hold(lock, grant)

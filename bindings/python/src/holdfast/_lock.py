@@ -244,7 +244,13 @@ class Lock(Stamped):
         return token
 
     def transaction(
-        self, db: Any, *, refresh: Refresh = (), timeout: Seconds | None = None, within: Seconds | None = None
+        self,
+        db: Any,
+        *,
+        refresh: Refresh = (),
+        timeout: Seconds | None = None,
+        within: Seconds | None = None,
+        retries: int | None = None,
     ) -> Transaction[Self]:
         """Acquire, begin, guard, run the block, commit and release. A caller that holds the lock keeps it.
 
@@ -253,10 +259,13 @@ class Lock(Stamped):
         refresh  objects of that ORM which were loaded earlier. They are loaded again after the guard
         within   the longest wait for the lock and the guard together, after which Busy is raised
         timeout  the longest wait for the guard alone. The lock has its own timeout
+        retries  how often a decorated function is repeated after Stale or SerializationFailure, each time with a new
+                 lock and new waits. A with statement takes only 0. With any number, a conflict in the work or the
+                 commit raises SerializationFailure, and not the driver's exception
 
         If a later holder has used the database, Stale is raised and the block does not run.
         """
-        return Transaction(self, db, refresh, waits_of(timeout, within))
+        return Transaction(self, db, refresh, waits_of(timeout, within), retries)
 
     def join(
         self, db: Any, *, refresh: Iterable[object] = (), timeout: Seconds | None = None, within: Seconds | None = None
@@ -353,8 +362,9 @@ class Lock(Stamped):
                 yield joined.lock, joined.stamps
             return
         if held := self._held_by(runner()):
-            hold = _join.Hold.extend(self, held)
+            hold = _join.Hold(self)
             try:
+                hold.extend(held)
                 yield self, [claim.stamp for claim in held.claims]
             finally:
                 await hold.release(awaited=True)
@@ -457,14 +467,6 @@ class Lock(Stamped):
             raise
         self._add(grant, block, _loss.in_new_thread)
         return grant
-
-    def _acquire_joining(self, caller: Caller, wait_ms: int) -> Grant:
-        journal: Journal = []
-        try:
-            return self._acquire(caller, journal, wait_ms, pin=True, joining=True)
-        except BaseException:
-            _undo_entry(self, journal)
-            raise
 
     async def _acquire_async(self, caller: Caller, wait_ms: int, pin: bool, joining: bool = False) -> Grant:
         targets = self._resolve()
@@ -700,6 +702,12 @@ class _Entry:
 
     async def __aexit__(self, *exception: Any) -> None:
         await self._lock.__aexit__(*exception)
+
+
+def check_lock(lock: object) -> None:
+    """For the option `lock` of a job."""
+    if lock is not None and not isinstance(lock, Lock):
+        raise TypeError(f"lock must be a lock, such as holdfast.lock(name), not {type(lock).__name__}")
 
 
 def _check_reentry(grant: Grant, inner: Spec) -> None:

@@ -16,11 +16,12 @@ from ._decorator import Check, Function, decorate, refuse_template
 from ._errors import Error, GaveUp, Mismatch, NotHeld, Unsupported
 from ._guarded import guarded
 from ._guards.blocking import complete
+from ._guards.brackets import find_row
 from ._guards.flow import Flow
 from ._guards.scopes import OnceInStore
 from ._guards.waits import waits_of
 from ._job import Job
-from ._lock import Lock
+from ._lock import Lock, check_lock
 from ._options import Seconds
 from ._transaction import Refresh, Transaction
 
@@ -66,17 +67,17 @@ class Once:
         refresh: Refresh = (),
         timeout: Seconds | None = None,
         within: Seconds | None = None,
+        retries: int | None = None,
     ) -> Transaction[Job]:
         """Run the block in a transaction that commits the mark and the result with the work.
 
-        `db`, `refresh`, `within` and `timeout` are as for `Lock.transaction()`. If `job.done`, the block is rolled
-        back. `lock` is held and guarded too, for work that changes what other jobs change.
+        `db`, `refresh`, `within`, `timeout` and `retries` are as for `Lock.transaction()`. If `job.done`, the block is
+        rolled back. `lock` is held and guarded too, for work that changes what other jobs change.
         """
-        if lock is not None and not isinstance(lock, Lock):
-            raise TypeError(f"lock must be a lock, such as holdfast.lock(name), not {type(lock).__name__}")
+        check_lock(lock)
         if self._force:
             raise Unsupported("force=True cannot undo the mark that a transaction has committed; use another name")
-        return Transaction(_Form(self, lock), db, refresh, waits_of(timeout, within))
+        return Transaction(_Form(self, lock), db, refresh, waits_of(timeout, within), retries)
 
     @guarded(_undo_entry)
     def __enter__(self, journal: list[Block[Job]]) -> Job:
@@ -172,7 +173,7 @@ def _attempt(job: Job, flow: Flow, _lock: object, stamps: Sequence[str]) -> Iter
         try:
             job._enter(Caller().register())
         except (GaveUp, Mismatch):  # the store does not know of a try that died after its commit
-            if not complete(flow.find_row(job, job._mark())):
+            if not complete(find_row(flow, job, job._mark())):
                 raise
         with OnceInStore(flow, job, job._mark(), [*stamps, *job._stamps()]):
             yield job
@@ -194,7 +195,7 @@ async def _attempt_async(job: Job, flow: Flow, stamps: Sequence[str]) -> AsyncIt
         try:
             await job._enter_async(Caller().register())
         except (GaveUp, Mismatch):
-            if not await flow.find_row(job, job._mark()):
+            if not await find_row(flow, job, job._mark()):
                 raise
         async with Shielded(OnceInStore(flow, job, job._mark(), [*stamps, *job._stamps()])):
             yield

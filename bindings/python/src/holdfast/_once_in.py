@@ -3,18 +3,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import AbstractAsyncContextManager, closing
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, closing
 from datetime import tzinfo
+from functools import partial
 from typing import Any, overload
 
 from . import _result
-from ._decorator import Check, PerCall, deferred, refuse_template
+from ._decorator import Check, PerCall, deferred, is_function, refuse_template
 from ._errors import InvalidArgument
+from ._guards.blocking import complete
 from ._guards.flow import Flow
 from ._guards.mark import Mark, Period
-from ._guards.scopes import OnceInDatabase
+from ._guards.scopes import COMMIT_ADVICE, OnceInDatabase
 from ._guards.waits import DEFAULT_WAIT_MS, waits_of
+from ._lock import Lock, check_lock
 from ._native import Claim, Client
 from ._options import (
     Name,
@@ -22,7 +25,7 @@ from ._options import (
     Spec,
     decode_name,
     duration_ms,
-    encode_name,
+    encode_key,
     offset_ms,
     period_text,
     zone_name,
@@ -65,25 +68,49 @@ def _period_of(spec: Spec) -> Period | None:
 class _Form:
     _stores_result = True
 
-    def __init__(self, key: Name, request: Request | None, keep_ms: int, calendar: Spec | None, commit: bool) -> None:
-        self._name, self._request = encode_name(key), encode_request(request)
-        self._keep_ms, self._calendar, self._commit = keep_ms, calendar, commit
+    def __init__(
+        self, key: Name, request: Request | None, keep_ms: int, calendar: Spec | None, commit: bool, lock: Lock | None
+    ) -> None:
+        check_lock(lock)
+        self._name, self._request = encode_key(key), encode_request(request)
+        self._keep_ms, self._calendar, self._commit, self._lock = keep_ms, calendar, commit, lock
 
     def _check(self, function: Any) -> Check | None:
         return refuse_template(function, decode_name(self._name), self._request)
 
-    def _begin(self, flow: Flow) -> OnceInDatabase[DatabaseJob]:
-        name, calendar = self._name, self._calendar
-        period = (
-            _period_of(calendar._replace(name=name, request=self._request, keep_ms=self._keep_ms)) if calendar else None
-        )
-        mark, any_run = Mark.of(name, self._request, self._keep_ms, period), Mark.of_any_run(name) if period else None
-        return OnceInDatabase(flow, DatabaseJob(name, period), mark, any_run, self._commit)
+    def _period(self) -> Period | None:
+        if self._calendar is None:
+            return None
+        return _period_of(self._calendar._replace(name=self._name, request=self._request, keep_ms=self._keep_ms))
+
+    def _scope(
+        self, period: Period | None, flow: Flow, _lock: object, stamps: Sequence[str]
+    ) -> OnceInDatabase[DatabaseJob]:
+        mark = Mark.of(self._name, self._request, self._keep_ms, period)
+        any_run = Mark.of_any_run(self._name) if period else None
+        return OnceInDatabase(flow, DatabaseJob(self._name, period), mark, any_run, self._commit, stamps)
+
+    def _begin(self, flow: Flow) -> AbstractContextManager[DatabaseJob]:
+        """A wait for the lock must not move the call into the next period."""
+        scope = partial(self._scope, self._period())
+        if self._lock is None:
+            return scope(flow, None, [])
+        complete(flow.require_idle(may_ask=False, advice=COMMIT_ADVICE))
+        return self._lock._around_transaction(flow, scope, [])
 
     def _begin_async(self, flow: Flow) -> AbstractAsyncContextManager[DatabaseJob]:
         from ._guards.shield import Shielded
 
-        return Shielded(self._begin(flow))
+        scope = partial(self._scope, self._period())
+        return self._locked_async(flow, self._lock, scope) if self._lock else Shielded(scope(flow, None, []))
+
+    @asynccontextmanager
+    async def _locked_async(self, flow: Flow, lock: Lock, scope: Callable[..., Any]) -> AsyncIterator[DatabaseJob]:
+        from ._guards.shield import Shielded
+
+        await flow.require_idle(may_ask=False, advice=COMMIT_ADVICE)
+        async with lock._around_transaction_async(flow) as (held, stamps), Shielded(scope(flow, held, stamps)) as job:
+            yield job
 
 
 def _calendar(every: str | Seconds | None, zone: str | tzinfo | None, offset: Seconds, period: object) -> Spec | None:
@@ -112,15 +139,21 @@ def once_in(  # type: ignore[misc]
     timeout: Seconds | None = None,
     within: Seconds | None = None,
     commit: bool = False,
+    lock: Lock | Callable[..., Lock] | None = None,
+    retries: int | None = None,
 ) -> Transaction[DatabaseJob] | PerCall:
     """Return a context manager and decorator for work in `db` that is to be done once. It needs no store.
 
     A row in the table holdfast_done commits with the work. If a transaction is open, the block runs under a savepoint,
-    and the caller commits. Otherwise the block is a transaction. If `job.done`, the block is rolled back.
+    and the caller must commit; even a read may have opened one. If none is open, the block is a transaction. If
+    `job.done`, or if the result cannot be stored, the block is rolled back.
 
     commit   the block must commit by itself, so an open transaction raises TransactionError
-    within   the longest wait for another caller's transaction, after which Busy is raised; 10 s by default
-    timeout  like `within`, but a deadlock in the server raises the driver's exception, not SerializationFailure
+    lock     is acquired first, guarded together with the mark, and released after the commit. It implies `commit`
+    within   the longest wait for the lock and for another caller's transaction, after which Busy is raised
+    timeout  the longest wait for that transaction alone; 10 s by default. Without `within` or `retries`, a deadlock
+             in the server raises the driver's exception, not SerializationFailure
+    retries  as for `Lock.transaction()`. It implies `commit`
 
     `db` and `refresh` are as for `Lock.transaction()`, and the other options as for `once()`.
     """
@@ -128,10 +161,11 @@ def once_in(  # type: ignore[misc]
     calendar = (
         None if (every, zone, offset, period) == (None, None, 0, None) else _calendar(every, zone, offset, period)
     )
+    commit = commit or lock is not None or retries is not None
 
-    def make(db: Any, refresh: Refresh, key: Name, request: Request | None) -> Transaction[DatabaseJob]:
-        return Transaction(_Form(key, request, keep_ms, calendar, commit), db, refresh, waits)
+    def make(db: Any, refresh: Refresh, lock: Any, key: Name, request: Request | None) -> Transaction[DatabaseJob]:
+        return Transaction(_Form(key, request, keep_ms, calendar, commit, lock), db, refresh, waits, retries)
 
-    if callable(key) or callable(request):
-        return PerCall(make, deferred(db), deferred(refresh), key, request)
-    return make(db, refresh, key, request)
+    if callable(key) or callable(request) or is_function(lock):
+        return PerCall(make, deferred(db), deferred(refresh), deferred(lock), key, request)
+    return make(db, refresh, lock, key, request)

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import math
 import time
+from contextlib import suppress
 from datetime import timedelta, timezone, tzinfo
 from typing import NamedTuple, Union
 
@@ -71,6 +72,15 @@ def encode_name(name: Name) -> bytes:
     if isinstance(name, bytes):
         return name
     raise TypeError(f"a lock's name must be str or bytes, not {type(name).__name__}")
+
+
+def encode_key(key: Name) -> bytes:
+    """Like encode_name(), for work that is done once. Two keys must never have the same bytes."""
+    with suppress(UnicodeEncodeError):
+        encoded = encode_name(key)
+        if isinstance(key, bytes) or decode_name(encoded) == key:
+            return encoded
+    raise InvalidArgument(f"the key {key!r} has a lone surrogate, which UTF-8 cannot hold; pass bytes or valid text")
 
 
 def decode_name(name: bytes) -> str:

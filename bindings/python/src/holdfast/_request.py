@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Union
 
-from ._result import to_object
+from ._json import to_object
 
 Request = Union[str, bytes, dict[Any, Any], list[Any]]
 Requester = Callable[..., Request]

@@ -2,15 +2,15 @@
 """The stored form of a job's result.
 
 Bytes are stored as they are, so the command, C and version 0.1 share them. Anything else follows a tag.
+docs/formats.md describes the format, and tests/vectors/results.json has examples.
 """
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Awaitable, Callable
-from datetime import date, datetime, time
 from typing import Any
 
+from . import _json
 from ._errors import Holder, NotHeld, ResultLost
 from ._native import RESULT_MAX
 
@@ -18,43 +18,12 @@ _TAG = b"\x1eholdfast:"
 _BYTES, _JSON, _LOST = _TAG + b"bytes\n", _TAG + b"json\n", _TAG + b"lost\n"
 # A version that knows only plain JSON must raise ResultLost, and not return another value.
 _TYPED = _LOST + b"a later version wrote a UUID, a decimal or a time\n"
-
-
-def _types() -> dict[str, Any]:
-    """A value of these types is stored as an object with this one key. A datetime is a date too, so it comes first."""
-    from decimal import Decimal
-    from uuid import UUID
-
-    return {f"holdfast:{kind.__name__.lower()}": kind for kind in (UUID, Decimal, datetime, date, time)}
-
-
-def to_object(value: Any) -> dict[str, str]:
-    for key, kind in _types().items():
-        if isinstance(value, kind):
-            return {key: value.isoformat() if hasattr(kind, "isoformat") else str(value)}
-    raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
-
-
-def _from_object(members: dict[str, Any]) -> object:
-    for key, text in members.items() if len(members) == 1 else ():
-        if kind := _types().get(key):
-            return getattr(kind, "fromisoformat", kind)(text)
-    return members
-
-
-@functools.cache
-def _encoder(typed: bool) -> Callable[[object], str]:
-    import json
-
-    return json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), default=to_object if typed else None).encode
+CUT = _LOST + b"it was cut at 64 KiB"
 
 
 def _to_json(value: object) -> bytes:
-    try:
-        tag, text = _JSON, _encoder(False)(value)
-    except TypeError:
-        tag, text = _TYPED, _encoder(True)(value)
-    return tag + text.encode(errors="backslashreplace")
+    text, is_typed = _json.write(value)
+    return (_TYPED if is_typed else _JSON) + text.encode(errors="backslashreplace")
 
 
 def encode(value: object) -> bytes:
@@ -66,9 +35,19 @@ def encode(value: object) -> bytes:
             stored = _to_json(value)
     except Exception as error:
         return _LOST + str(error)[:200].encode(errors="replace")
+    return for_store(stored)
+
+
+def for_store(stored: bytes) -> bytes:
+    """A row that another language has written may hold more than a store takes."""
     if len(stored) > RESULT_MAX:
         return _LOST + f"its {len(stored)} bytes are above the limit of {RESULT_MAX}".encode()
-    return stored
+    return b"" if stored == _BYTES else stored
+
+
+def for_database(stored: bytes) -> bytes:
+    """The clients of other languages take an empty column for a mark without a result, and refuse it."""
+    return stored or _BYTES
 
 
 def is_typed(stored: bytes) -> bool:
@@ -81,15 +60,17 @@ def why_lost(stored: bytes) -> str | None:
 
 
 def decode(stored: bytes, name: str) -> Any:
-    import json
-
-    if stored.startswith(_JSON):
-        return json.loads(stored.removeprefix(_JSON))
+    if stored.startswith(_BYTES) or not stored.startswith(_TAG):
+        return stored.removeprefix(_BYTES)
     if (reason := why_lost(stored)) is not None:
         raise ResultLost(f"{name!r} is done, but its result could not be stored: {reason}")
-    if is_typed(stored):
-        return json.loads(stored.removeprefix(_TYPED), object_hook=_from_object)
-    return stored.removeprefix(_BYTES)
+    tag = _TYPED if is_typed(stored) else _JSON
+    if not stored.startswith(tag):
+        raise ResultLost(f"{name!r} is done, but its result has an unknown format; read it with a later Holdfast")
+    try:
+        return _json.read(stored.removeprefix(tag).decode(), is_typed(stored))
+    except (ValueError, TypeError, AttributeError, ArithmeticError) as error:  # as UUID() and Decimal() raise them
+        raise ResultLost(f"{name!r} is done, but its result cannot be read: {error}") from error
 
 
 class Outcome:
@@ -109,7 +90,8 @@ class Outcome:
     def result(self) -> Any:
         """The answer that later callers get. Set it inside the block.
 
-        It is bytes, or a JSON value that may also hold UUIDs, decimals, dates and times; at most 64 KiB.
+        It is bytes, or a JSON value that may also hold tuples, UUIDs, decimals, dates and times; at most 64 KiB.
+        Reading it raises ResultLost if the earlier caller's result could not be stored whole.
         """
         return decode(self._stored or b"", self.name) if self.done else self._value
 

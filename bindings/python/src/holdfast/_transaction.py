@@ -9,13 +9,14 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from types import FrameType
 from typing import Any, Generic, Protocol, TypeVar, Union, cast
 
-from . import _aio
+from . import _aio, _green
 from ._caller import Block, Blocks, Caller
 from ._decorator import Arguments, Check, Function, decorate, if_function
-from ._errors import NotHeld
+from ._errors import InvalidArgument, NotHeld, SerializationFailure, Stale
 from ._guards.flow import Flow
 from ._guards.waits import Waits
 from ._result import Outcome
+from ._retries import check_retries, pause_after
 
 T = TypeVar("T")
 T_co = TypeVar("T_co", covariant=True)
@@ -39,17 +40,20 @@ class Transaction(Generic[T]):
     In a decorator, `db` and `refresh` may be functions of the call's arguments.
     """
 
-    def __init__(self, form: Form[T], db: Any, refresh: Any, waits: Waits) -> None:
+    def __init__(self, form: Form[T], db: Any, refresh: Any, waits: Waits, retries: int | None) -> None:
+        check_retries(retries)
         self._form = form
         self._db = db
         self._refresh = tuple(refresh) if hasattr(refresh, "__next__") else refresh  # each use needs the objects
         self._waits = waits
+        self._retries = retries
         self._stores_result = form._stores_result
         self._blocks: Blocks[Any] = Blocks()
 
     def __enter__(self) -> T:
+        self._refuse_retries()
         caller = Caller().register()
-        block = Block(caller, self._begin(caller))
+        block = Block(caller, self._form._begin(self._flow(caller, awaited=False)))
         held = block.value.__enter__()
         self._blocks.append(block)
         return held
@@ -58,9 +62,10 @@ class Transaction(Generic[T]):
         self._close_block(sys._getframe()).__exit__(*exception)
 
     async def __aenter__(self) -> T:
+        self._refuse_retries()
         _aio.require_loop()
         caller = Caller().register()
-        block = Block(caller, self._form._begin_async(Flow(caller, self._db, self._refresh, self._waits, awaited=True)))
+        block = Block(caller, self._form._begin_async(self._flow(caller, awaited=True)))
         held = await block.value.__aenter__()
         self._blocks.append(block)
         return held
@@ -72,12 +77,19 @@ class Transaction(Generic[T]):
         db, refresh = if_function(function, self._db), if_function(function, self._refresh)
 
         def of_call(arguments: Arguments) -> Transaction[T]:
-            return Transaction(self._form, db(arguments), refresh(arguments), self._waits)
+            return Transaction(self._form, db(arguments), refresh(arguments), self._waits, self._retries)
 
         return decorate(function, of_call, self._form._check(function))
 
-    def _begin(self, caller: Caller) -> AbstractContextManager[T]:
-        return self._form._begin(Flow(caller, self._db, self._refresh, self._waits, awaited=False))
+    def _flow(self, caller: Caller, awaited: bool) -> Flow:
+        return Flow(caller, self._db, self._refresh, self._waits, awaited, retrying=self._retries is not None)
+
+    def _refuse_retries(self) -> None:
+        if self._retries:
+            raise InvalidArgument("a with statement cannot repeat its block; for retries=, decorate a function")
+
+    def _may_retry(self, flow: Flow, failures: int) -> bool:
+        return failures <= (self._retries or 0) and not flow.may_have_committed
 
     def _close_block(self, method: FrameType) -> Any:
         block = self._blocks.take(method, object())
@@ -87,9 +99,28 @@ class Transaction(Generic[T]):
         return block.value
 
     def _run(self, work: Callable[[], object]) -> object:
-        with self._begin(Caller().register()) as held:
-            return cast(Outcome, held)._perform(work) if self._stores_result else work()
+        failures = 0
+        while True:
+            flow = self._flow(Caller().register(), awaited=False)
+            try:
+                with self._form._begin(flow) as held:
+                    return cast(Outcome, held)._perform(work) if self._stores_result else work()
+            except (Stale, SerializationFailure):
+                failures += 1
+                if not self._may_retry(flow, failures):
+                    raise
+            _green.sleep(pause_after(failures))
 
     async def _run_async(self, work: Callable[[], Awaitable[object]]) -> object:
-        async with self as held:
-            return await (cast(Outcome, held)._perform_async(work) if self._stores_result else work())
+        _aio.require_loop()
+        failures = 0
+        while True:
+            flow = self._flow(Caller().register(), awaited=True)
+            try:
+                async with self._form._begin_async(flow) as held:
+                    return await (cast(Outcome, held)._perform_async(work) if self._stores_result else work())
+            except (Stale, SerializationFailure):
+                failures += 1
+                if not self._may_retry(flow, failures):
+                    raise
+            await _aio.sleep(pause_after(failures))

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+from ._guards import upgrades
 from ._guards.databases import require_dialect
 from ._guards.schema import statements
 
@@ -30,3 +31,4 @@ def install_guards() -> None:
         return
     for statement in schema:
         op.execute(DDL(statement.replace("%", "%%")))
+    upgrades.forget_all()

@@ -20,10 +20,10 @@ from .drivers import (
     SQLiteState,
     class_names,
     has_rows,
-    refuse_early_end,
     savepoint_statements,
     undoing,
 )
+from .refusals import is_missing_savepoint, refuse_early_end
 from .uncommitted import Ends
 
 
@@ -53,7 +53,7 @@ class AsyncDriver(DriverState, Database):
             with self.watch():
                 yield
         except BaseException as error:
-            with undoing(error):
+            with undoing(self, error):
                 await self.execute(undo)
                 await self.execute(release)
             raise
@@ -89,6 +89,10 @@ class Asyncpg(AsyncDriver):
     dialect, placeholder = "postgresql", None
     hides_failure = True
 
+    def __init__(self, connection: Any) -> None:
+        super().__init__(connection)
+        self.origin = getattr(connection, "_con", connection)  # a pool has a new proxy for each use
+
     async def is_idle(self, may_ask: bool) -> bool:
         return not self.can_commit()
 
@@ -112,7 +116,7 @@ class Asyncpg(AsyncDriver):
         await transaction.commit()
 
     async def execute(self, sql: str, parameters: Row = ()) -> Row | None:
-        if not parameters:  # nothing is prepared then
+        if not parameters and not sql.startswith("SELECT"):  # nothing is prepared then
             await self.connection.execute(sql)
             return None
         row = await self.connection.fetchrow(sql, *parameters)
@@ -125,6 +129,10 @@ class Asyncpg(AsyncDriver):
 class AsyncPsycopg(PsycopgState, AsyncDriver):
     async def is_idle(self, may_ask: bool) -> bool:
         return self._has_no_transaction()
+
+    async def in_transaction(self) -> bool:
+        self._refuse_pipeline()
+        return await super().in_transaction()
 
     @asynccontextmanager
     async def _transaction(self) -> AsyncIterator[None]:
@@ -189,7 +197,7 @@ class Aiosqlite(SQLiteState, AsyncDriver):
         try:
             await self.execute("RELEASE holdfast")
         except sys.modules["sqlite3"].OperationalError as error:
-            if "no such savepoint" in str(error):
+            if is_missing_savepoint(error):
                 refuse_early_end()
             raise
         await self.connection.commit()

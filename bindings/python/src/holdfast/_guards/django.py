@@ -5,25 +5,42 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
-from functools import partial
 from typing import Any
 
 from .._errors import TransactionError
+from .._guarded import guarded
 from . import saves, testcase
 from .attempt import attempt
 from .blocking import complete
-from .drivers import Database, Driver, Row, driver_class, first_row, refuse_early_end, undoing
+from .drivers import Database, Driver, Row, driver_class, first_row, undoing
 from .joins import Joins
-from .refusals import TIMEOUTS_ROLL_BACK, is_conflict, is_timeout
+from .lost import refuse_silent_rollback
+from .refusals import TIMEOUTS_ROLL_BACK, is_conflict, is_timeout, refuse_early_end
 from .replicas import check_origin
 from .uncommitted import Ends, Work, expect_commit
 
 _END_METHODS = Ends(lambda connection: not connection.autocommit, ("_commit",), ("_rollback",), ("_close",))
+_ENDS = ("commit", "rollback", "close")
+_SAVEPOINT_ENDS = ("savepoint_commit", "savepoint_rollback")
+
+
+def _end_if_over(joins: Joins, _journal: object) -> None:
+    """Inside atomic(), commit() and rollback() raise and end nothing."""
+    connection: Any = joins.connection()
+    if len(connection.atomic_blocks) < joins.depth or connection.closed_in_transaction:
+        complete(joins.end(awaited=False))
+
+
+@guarded(_end_if_over)
+def _end_after(joins: Joins, journal: list[object], method: Callable[[], object], /) -> object:
+    outcome = method()
+    _end_if_over(joins, journal)
+    return outcome
 
 
 class Django(Database):
     def __init__(self, connection: Any) -> None:
-        self._connection = connection
+        self._connection = self.origin = connection
         self.identity = id(connection)
         self.dialect = connection.vendor
 
@@ -49,6 +66,21 @@ class Django(Database):
         if not (self._connection.in_atomic_block and self._connection.commit_on_exit):
             expect_commit(self._connection, _END_METHODS, job)
 
+    def note_success(self) -> None:
+        for outermost in self._connection.atomic_blocks[:1]:
+            outermost._holdfast_has_jobs = True
+
+    def refuse_commit(self) -> None:
+        """Django will roll back by itself. That may end normally unless a job has reported success before."""
+        blocks = self._connection.atomic_blocks
+        if blocks and hasattr(blocks[0], "_holdfast_has_jobs"):
+            refuse_silent_rollback(self._connection)
+
+    def end_block(self) -> None:
+        if self._connection.needs_rollback:  # atomic() would roll back without an exception
+            refuse_early_end()
+        self._driver().end_block()
+
     def transaction(self) -> AbstractContextManager[None]:
         return self._atomic(durable=True)
 
@@ -70,10 +102,9 @@ class Django(Database):
             try:
                 with driver.watch(), self._connection.execute_wrapper(admit):
                     yield
-                    if self._connection.needs_rollback:  # atomic() would roll back without an exception
-                        refuse_early_end()
+                    self.end_block()
             except BaseException as error:
-                with undoing(error):
+                with undoing(self, error):
                     block.__exit__(type(error), error, error.__traceback__)
                 raise
 
@@ -91,6 +122,7 @@ class Django(Database):
         except Exception as error:
             if self._connection.in_atomic_block and not self._has_survived(driver, error):
                 self._connection.needs_rollback = True
+                self.refuse_commit()
             raise
 
     def _has_survived(self, driver: Driver, error: Exception) -> bool:
@@ -126,15 +158,8 @@ class Django(Database):
         """A TestCase never commits, so there the application's outermost block stands for the transaction."""
         if joins := Joins.of(self._connection):
             return joins
-        blocks, methods = self._connection.atomic_blocks, ["commit", "rollback", "close"]
-        if of_test := sum(block._from_testcase for block in blocks):
-            methods += ["savepoint_commit", "savepoint_rollback"]
-        return Joins(self._connection, methods, partial(self._end_after, max(min(of_test + 1, len(blocks)), 1)))
-
-    def _end_after(self, depth: int, joins: Joins, method: Callable[..., object], *arguments: object) -> object:
-        """Inside atomic(), commit() and rollback() raise and end nothing."""
-        try:
-            return method(*arguments)
-        finally:
-            if len(self._connection.atomic_blocks) < depth or self._connection.closed_in_transaction:
-                complete(joins.end(awaited=False))
+        blocks = self._connection.atomic_blocks
+        of_test = sum(block._from_testcase for block in blocks)
+        joins = Joins(self._connection, _end_after, _ENDS, _SAVEPOINT_ENDS if of_test else ())
+        joins.depth = max(min(of_test + 1, len(blocks)), 1)
+        return joins

@@ -13,8 +13,9 @@ from itertools import count
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from .._errors import SerializationFailure, TransactionError
+from .lost import refuse_mysql_commit
 from .prepared import keeping_prepared
-from .refusals import ROLLED_BACK, is_conflict
+from .refusals import ROLLED_BACK, is_conflict, is_missing_savepoint, refuse_early_end
 from .replacing import Around, replacing
 from .uncommitted import Ends, Work, expect_commit
 
@@ -31,13 +32,6 @@ _in_use: dict[int, DriverState] = {}  # by the id of the driver's connection, wh
 _savepoints = count()
 
 
-def refuse_early_end() -> NoReturn:
-    raise TransactionError(
-        "the guarded transaction failed or was ended inside its block; "
-        "leave commit and rollback to the with statement, and let database errors propagate"
-    )
-
-
 def savepoint_statements() -> tuple[str, str, str]:
     """Return those that set, undo and release a new savepoint. MySQL forgets an outer one of the same name."""
     name = f"SAVEPOINT holdfast_{next(_savepoints)}"
@@ -45,13 +39,27 @@ def savepoint_statements() -> tuple[str, str, str]:
 
 
 @contextmanager
-def undoing(error: BaseException) -> Iterator[None]:
-    """A conflict may have ended the whole transaction with its savepoint. The caller needs that error, to retry."""
+def undoing(database: Database, error: BaseException) -> Iterator[None]:
+    """Surround the rollback to a savepoint after this error. The whole transaction may have ended with the savepoint.
+
+    A conflict or an interruption then propagates as it is, because the caller needs it.
+    """
+    must_propagate = is_conflict(error) or isinstance(error, SerializationFailure) or not isinstance(error, Exception)
     try:
         yield
-    except Exception:
-        if isinstance(error, Exception) and not (is_conflict(error) or isinstance(error, SerializationFailure)):
+    except Exception as failure:
+        if must_propagate or is_missing_savepoint(failure):
+            database.refuse_commit()
+        if must_propagate:
+            return
+        if not is_missing_savepoint(failure):
             raise
+        raise TransactionError(
+            "the whole transaction was ended inside this block, by a commit, a rollback or an error such as a "
+            "deadlock, so its earlier writes may be lost; roll it back and repeat all of it"
+        ) from error
+    if is_missing_savepoint(error):  # of SQLAlchemy's own rollback after a failed flush
+        database.refuse_commit()
 
 
 def refuse_join() -> NoReturn:
@@ -81,6 +89,7 @@ class Database(ABC):
     dialect: str
     identity: int  # of the connection or session
     placeholder: str | None = "%s"  # None keeps the numbers of PostgreSQL
+    origin: object  # stands for the database and the account in a cache
     pool: object = None  # connections with the same pool lead to the same database
     hides_failure = False  # whether a failed transaction would seem to commit
 
@@ -93,6 +102,14 @@ class Database(ABC):
 
     def expect_commit(self, job: Work) -> None:
         """If the open transaction has begun by itself, report its end without a commit."""
+        return
+
+    def note_success(self) -> None:
+        """A job has reported success in the application's transaction."""
+        return
+
+    def refuse_commit(self) -> None:
+        """The application's transaction has ended without its knowledge, so its commit must not succeed."""
         return
 
     def refuse_other_binds(self) -> None:
@@ -136,9 +153,9 @@ class Database(ABC):
         """Like execute(), for a statement whose rows are of no use."""
         return self.execute(sql, parameters)
 
-    def send_last(self, sql: str, parameters: Row) -> Any:
-        """Like send(), if only the commit follows."""
-        return self.send(sql, parameters)
+    def execute_last(self, sql: str, parameters: Row) -> Any:
+        """Like execute(), if only the commit follows."""
+        return self.execute(sql, parameters)
 
     def send_within(self, wait_ms: int, send: Callable[[str, Row], Any], sql: str, parameters: Row) -> Any:
         """SQLite's statements cannot bound their own waits."""
@@ -178,6 +195,10 @@ class Database(ABC):
         refuse_join()
 
     @abstractmethod
+    def end_block(self) -> None:
+        """Prepare for the closing statement. Raise if the transaction is known to have failed or ended."""
+
+    @abstractmethod
     def savepoint(self) -> Any:
         """Like transaction(), inside an open one."""
 
@@ -203,7 +224,7 @@ class DriverState(ABC):
     _ENDS_TRANSACTION = re.compile(rf"{_BLANKS}({_ENDS})\b", re.I)
 
     def __init__(self, connection: Any) -> None:
-        self.connection = connection
+        self.connection = self.origin = connection
         self.identity = id(connection)
 
     def admit(self, sql: object) -> None:
@@ -216,6 +237,10 @@ class DriverState(ABC):
 
     def can_commit(self) -> bool:
         return True
+
+    def end_block(self) -> None:
+        if not self.can_commit():
+            refuse_early_end()
 
     def takes_scripts(self) -> bool:
         """Return whether one request may have several statements."""
@@ -232,8 +257,7 @@ class DriverState(ABC):
     def watching(self) -> Around:
         """Raise if the transaction does not last to the end of the block. What follows its end would be unguarded."""
         yield
-        if not self.can_commit():
-            refuse_early_end()
+        self.end_block()
 
     @contextmanager
     def watch(self) -> Around:
@@ -269,7 +293,7 @@ class Driver(DriverState, Database):
         try:
             yield from self.watching()
         except BaseException as error:
-            with undoing(error):
+            with undoing(self, error):
                 self.execute(undo)
                 self.execute(release)
             raise
@@ -358,7 +382,7 @@ class SQLite(SQLiteState, Driver):
         try:
             self.connection.execute("RELEASE holdfast")
         except self.connection.OperationalError as error:
-            if "no such savepoint" in str(error):
+            if is_missing_savepoint(error):
                 refuse_early_end()
             raise
         self.connection.commit()
@@ -435,10 +459,14 @@ class PsycopgState(PostgreSQLState):
 
     def _refuse_pipeline(self) -> None:
         if self.connection.pgconn.pipeline_status:
-            raise TransactionError("a pipeline would delay the guard's refusal; open it inside the transaction")
+            raise TransactionError("a pipeline would delay the database's answer to Holdfast; open it inside the block")
 
 
 class Psycopg(PsycopgState, _PostgreSQL):
+    def in_transaction(self) -> bool:
+        self._refuse_pipeline()
+        return bool(super().in_transaction())
+
     def _transaction(self) -> Around:
         """Without autocommit, psycopg would hide a COMMIT statement by beginning the next transaction."""
         self._refuse_pipeline()
@@ -471,6 +499,34 @@ class Psycopg2(_PostgreSQL):
 
     def _implicit_ends(self) -> Ends | None:
         return None if self.autocommits() else self._END_METHODS
+
+    def in_transaction(self) -> bool:
+        return not self._has_no_transaction() or self._awaits_begin()
+
+    def _awaits_begin(self) -> bool:
+        """Return whether an idle connection is inside `with connection`, whose transaction begins at a statement.
+
+        Only a second entry reveals that. Its exit commits nothing, and sends nothing.
+        """
+        base = sys.modules["psycopg2.extensions"].connection
+        try:
+            base.__enter__(self.connection)
+        except self.connection.ProgrammingError:
+            return True
+        base.__exit__(self.connection, None, None, None)
+        return False
+
+    def execute_alone(self, sql: str) -> None:
+        """Inside `with connection`, psycopg2 sends BEGIN even in autocommit. That transaction is still empty."""
+        if not self._awaits_begin():
+            super().execute_alone(sql)
+            return
+        try:
+            self.execute("COMMIT")
+            self.execute(sql)
+        finally:
+            if not self.connection.closed:
+                self.connection.rollback()  # or psycopg2 would not begin the block's next transaction
 
     def takes_scripts(self) -> bool:
         return self._has_standard_strings()
@@ -523,6 +579,9 @@ class MySQLState(DriverState):
 
     def autocommits(self) -> bool:
         return bool(self.connection.get_autocommit())
+
+    def refuse_commit(self) -> None:
+        refuse_mysql_commit(self.connection)
 
     def watching(self) -> Around:
         """MySQL begins the next transaction without a sign, so the connection's methods are replaced meanwhile."""

@@ -3,25 +3,32 @@
 
 from __future__ import annotations
 
-import functools
-import re
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from itertools import count
 from typing import Any, NoReturn, Protocol
 from weakref import WeakValueDictionary
 
-from .. import _native
 from .._caller import Caller
-from .._errors import Busy, BusyDeadlock, Done, Mismatch, SerializationFailure, TransactionError
+from .._errors import Busy, BusyDeadlock, SerializationFailure, TransactionError
 from .._options import FOREVER, Deadline
-from .._result import Outcome
 from . import saves
 from .databases import database_of, for_async_with
-from .drivers import Row, refuse_early_end
+from .drivers import Row
 from .joins import Held, Joins
-from .mark import Mark
-from .refusals import TIMEOUTS_ROLL_BACK, is_conflict, is_outdated, is_timeout, raise_if_refusal
+from .refusals import (
+    TIMEOUTS_ROLL_BACK,
+    is_aborted,
+    is_conflict,
+    is_from_hook,
+    is_outdated,
+    is_read_only,
+    is_timeout,
+    raise_if_early_commit,
+    raise_if_refusal,
+    refuse_early_end,
+)
+from .statements import parameters_of, statement
 from .waits import DEFAULT_WAIT_MS, Waits
 
 _TRIES = 10
@@ -31,8 +38,9 @@ _ADVICE = (
     "holdfast.once_in(db, key) works inside any. Threads must not share a connection. In a test's outer "
     'transaction, give the Session join_transaction_mode="create_savepoint"'
 )
-_QUERIES = ("result", "try_once")  # the statements that answer
-_BOUNDED = ("join", "try_once")  # those that take a time limit
+_QUERIES = ("result", "try_once", "open", "answer")  # the statements that answer
+_CLOSINGS = ("complete", "close")  # those that only the commit follows
+_BOUNDED = ("join", "try_once", "open")  # those that take a time limit
 _NO_WAIT = Deadline(0)
 
 Opening = Callable[..., Awaitable[object]]
@@ -49,20 +57,12 @@ class Discard(Exception):
     """Rolls a transaction back."""
 
 
+class StartOver(Exception):
+    """Rolls an opening back, to repeat it with the older routines."""
+
+
 def refuse_open(advice: str = _ADVICE) -> NoReturn:
     raise TransactionError(f"a transaction is already open; commit or roll it back first. {advice}")
-
-
-@functools.cache
-def _statement(dialect: str, name: str, placeholder: str | None) -> str:
-    text = _native.guard_statement(dialect, name)
-    if (dialect, name) == ("mysql", "complete"):  # aiomysql cannot send bytes with PyMySQL 1.2
-        text = text.replace("?)", "UNHEX(?))")
-    return re.sub(r"\?|\$\d", placeholder, text) if placeholder else text
-
-
-def _bytes(value: Any) -> bytes:
-    return value.encode() if isinstance(value, str) else bytes(value)
 
 
 class Flow:
@@ -72,8 +72,12 @@ class Flow:
     _manager: Any = None  # of the transaction or savepoint that has begun
     _deadline = _NO_WAIT
     _waits_for_itself = False
+    has_started_over = False
+    may_have_committed = False  # although the commit has raised
 
-    def __init__(self, caller: Caller, db: Any, refresh: Iterable[object], waits: Waits, awaited: bool) -> None:
+    def __init__(
+        self, caller: Caller, db: Any, refresh: Iterable[object], waits: Waits, awaited: bool, retrying: bool = False
+    ) -> None:
         if type(refresh) is not tuple and not isinstance(refresh, Iterable):
             raise TypeError(f"refresh= takes a list of objects, not {type(refresh).__name__}")
         guard_ms, total_ms = waits
@@ -81,7 +85,8 @@ class Flow:
         self.database, self.call = database_of(db, awaited)
         self.objects = tuple(refresh)
         self.is_enclosed = self.database.is_enclosed()
-        self.is_strict = total_ms is not None  # `within` also selects the refusals that older programs do not expect
+        self.is_retrying = retrying  # whether `retries` is given, even as 0
+        self.is_strict = retrying or total_ms is not None  # these select the refusals that older programs do not expect
         self._send = self.database.send
         # The first schema's routines would refuse a test's earlier reads, or roll back its whole transaction.
         self._wait_ms = DEFAULT_WAIT_MS if guard_ms is None and self.is_enclosed else guard_ms
@@ -90,6 +95,11 @@ class Flow:
     @property
     def _name(self) -> str:
         return self._subject.name
+
+    @property
+    def is_bounded(self) -> bool:
+        """Whether the wait for another transaction has a limit besides the server's."""
+        return self._wait_ms is not None
 
     async def require_idle(self, may_ask: bool, advice: str = _ADVICE) -> None:
         if not await self.call(self.database.is_idle, may_ask):
@@ -119,7 +129,7 @@ class Flow:
             await self.call(self.database.cancel_join)
 
     async def join(self, lock: Named, stamps: Sequence[str], new: Held | None) -> None:
-        """Unless this raises, the transaction's end releases `new`."""
+        """Once `new` is joined, the transaction's end releases it."""
         database = self.database
         self.start(lock)
         await self._guard_inside([*stamps, *new.stamps.values()] if new else stamps)
@@ -128,6 +138,7 @@ class Flow:
         if new:
             if saves.is_enabled:
                 joins.at_end.append(database.check_saves())
+            new.is_joined = True
             joins.holds.append(new)
             for stamp in new.stamps.values() if database.pool else ():
                 _joined[self._place_of(stamp)] = joins
@@ -147,16 +158,28 @@ class Flow:
         """If the opening waits for another transaction, a high isolation level demands a new start."""
         for tries in count(1):
             try:
-                return await self._enter(self.database.transaction(), opening, arguments)
+                return await self._enter(self.database.transaction, opening, arguments)
             except Exception as error:
                 if not await self._may_start_over(error, tries):
                     raise
 
     async def begin_nested(self, opening: Opening, *arguments: object) -> None:
         """After Busy or a refusal, the outer transaction has lost nothing."""
-        await self._enter(self.database.savepoint(), self._open_inside, (opening, *arguments))
+        await self._enter(self.database.savepoint, self._open_inside, (opening, *arguments))
 
-    async def _enter(self, manager: Any, opening: Opening, arguments: Row) -> None:
+    async def begin_reading(self, subject: Named, reading: Opening) -> None:
+        """Begin a transaction that waits for no other."""
+        self._subject = subject
+        await self._enter(self.database.transaction, reading, ())
+
+    async def _enter(self, begin: Callable[[], Any], opening: Opening, arguments: Row) -> None:
+        try:
+            return await self._enter_once(begin(), opening, arguments)
+        except StartOver:
+            self.has_started_over = True
+        await self._enter_once(begin(), opening, arguments)
+
+    async def _enter_once(self, manager: Any, opening: Opening, arguments: Row) -> None:
         if self.awaited:
             manager = for_async_with(manager)
             await manager.__aenter__()
@@ -178,6 +201,19 @@ class Flow:
         elif manager:
             manager.__exit__(*exception)
 
+    async def commit(self) -> None:
+        try:
+            await self.end(None)
+        except Exception as error:
+            self.may_have_committed = is_from_hook(error)
+            raise
+
+    def explain(self, error: BaseException) -> None:
+        """Raise this package's exception for an error of the block or of its commit, if it has one."""
+        raise_if_early_commit(error)
+        if self.is_retrying and not self.may_have_committed:
+            self._raise_if_conflict(error)
+
     async def _may_start_over(self, error: Exception, tries: int) -> bool:
         if self.is_enclosed:  # a new start would have the same snapshot
             await self._raise_if_survived(error)
@@ -186,7 +222,7 @@ class Flow:
         if self._wait_ms is not None and is_timeout(error):
             if not has_time or tries >= _TRIES:  # SQLite's BEGIN IMMEDIATE has the connection's own timeout
                 raise self._busy() from error
-        elif not is_conflict(error) or (tries >= _TRIES and not has_time):
+        elif not (is_conflict(error) or isinstance(error, SerializationFailure)) or (tries >= _TRIES and not has_time):
             self._raise_if_conflict(error)
             return False
         return True
@@ -208,15 +244,15 @@ class Flow:
         if is_timeout(error) and not (self.database.dialect == "mysql" and await self._timeouts_roll_back()):
             raise self._busy() from error
 
-    def _raise_if_conflict(self, error: Exception) -> None:
-        """Programs that do not pass `within` catch the driver's exception."""
+    def _raise_if_conflict(self, error: BaseException) -> None:
+        """Programs that pass neither `within` nor `retries` catch the driver's exception."""
         if self.is_strict and is_conflict(error):
             raise SerializationFailure(
                 f"the server has aborted this transaction in a conflict over {self._name!r}; roll back and retry it"
             ) from error
 
     async def _timeouts_roll_back(self) -> bool:
-        row = await self.call(self.database.execute, TIMEOUTS_ROLL_BACK)
+        row = await self.execute(TIMEOUTS_ROLL_BACK)
         return bool(row and row[0])
 
     def _busy(self) -> Busy:
@@ -231,29 +267,33 @@ class Flow:
         """An object that was loaded before the guard has old values."""
         return self.call(self.database.refresh, self.objects, expire, self.is_strict)
 
-    async def confirm(self) -> None:
-        """After an error, PostgreSQL answers COMMIT with a silent rollback."""
-        try:
-            await self.call(self.database.execute, "SELECT 1")
-        except Exception:
-            refuse_early_end()
-
     # Statements
 
-    async def run(self, statement: str, *parameters: object) -> Any:
-        database = self.database
-        sql = _statement(database.dialect, statement, database.placeholder)
+    def execute(self, sql: str, *parameters: object) -> Awaitable[Row | None]:
+        return self.call(self.database.execute, sql, parameters)
+
+    async def run(self, name: str, *values: object) -> Any:
+        """Run one of the library's statements. This adds the time limit, if it takes one."""
         try:
-            if statement in _BOUNDED:
-                left_ms = min(self._deadline.left_ms(), _WAIT_MAX_MS)
-                if database.dialect == "sqlite":
-                    return await self.call(database.send_within, left_ms, self._send, sql, parameters)
-                parameters += (left_ms,)
-            send = database.send_last if statement == "complete" else self._send
-            return await self.call(database.execute if statement in _QUERIES else send, sql, parameters)
+            return await self._run(name, values)
         except Exception as error:
             raise_if_refusal(error, self._name)
+            if name in _CLOSINGS and is_aborted(error):
+                refuse_early_end()
+            if self.is_retrying and is_read_only(error):
+                raise TransactionError(f"the transaction of {self._name!r} is read-only; use a writable one") from error
             raise
+
+    def _run(self, name: str, values: Row) -> Awaitable[Any]:
+        database, dialect = self.database, self.database.dialect
+        sql = statement(dialect, name, database.placeholder)
+        if name in _BOUNDED:
+            left_ms = min(self._deadline.left_ms(), _WAIT_MAX_MS) if self.is_bounded else None
+            if dialect == "sqlite":
+                return self.call(database.send_within, left_ms, self._send, sql, values)
+            values = (*values, left_ms)
+        send = database.execute if name in _QUERIES else database.execute_last if name in _CLOSINGS else self._send
+        return self.call(send, sql, parameters_of(dialect, name, values))
 
     def _place_of(self, stamp: str) -> object:
         return stamp, id(self.database.pool), id(self.caller.runner)
@@ -262,50 +302,13 @@ class Flow:
         joins = _joined.get(self._place_of(stamp))
         return bool(joins and joins.holds and joins is not self.database.joins())
 
+    def note_own_joins(self, stamps: Sequence[str]) -> None:
+        """A wait for the caller's own join on another connection could only end in Busy."""
+        if self.database.pool and _joined and any(map(self._is_joined_elsewhere, stamps)):
+            self._waits_for_itself, self._wait_ms, self._deadline = True, 0, _NO_WAIT
+
     async def guard(self, stamps: Sequence[str]) -> None:
         """All holders lock the rows in the same order."""
+        self.note_own_joins(stamps)
         for stamp in sorted(stamps):
-            if self.database.pool and _joined and self._is_joined_elsewhere(stamp):
-                self._waits_for_itself, self._wait_ms, self._deadline = True, 0, _NO_WAIT
-            await self.run("guard" if self._wait_ms is None else "join", stamp)
-
-    async def mark(self, job: Outcome, mark: Mark, any_run: Mark | None = None) -> None:
-        if any_run:
-            await self._try_once(any_run)
-        if self._wait_ms is None:
-            await self.run("once", *mark)
-        elif (stored := await self._try_once(mark)) is not None:
-            job._found_done(stored)
-
-    async def find_row(self, job: Outcome, mark: Mark) -> bool:
-        """Return whether the work has committed, and tell the job."""
-
-        async def read() -> None:
-            if (stored := await self._result(mark)) is not None:
-                job._found_done(stored)
-
-        self._subject = job
-        await self._enter(self.database.transaction(), read, ())
-        await self.end(Discard())
-        return job.done
-
-    async def _try_once(self, mark: Mark) -> bytes | None:
-        """Write the mark, or return the result of the earlier work."""
-        try:
-            state, stored = await self.run("try_once", *mark) or ("run", None)
-        except Done:  # SQLite has no answer, and the mark may expire before the query
-            stored = await self._result(mark)
-            return await self._try_once(mark) if stored is None else stored
-        state = _bytes(state)
-        if state == b"mismatch":
-            raise self._mismatch(mark)
-        return None if state == b"run" else _bytes(stored)
-
-    async def _result(self, mark: Mark) -> bytes | None:
-        row = await self.run("result", mark.key)
-        if row is not None and _bytes(row[0]) != mark.request.encode():
-            raise self._mismatch(mark)
-        return None if row is None else _bytes(row[1])
-
-    def _mismatch(self, mark: Mark) -> Mismatch:
-        return Mismatch(f"{mark.key!r} was done for another request; use a new name")
+            await self.run("join" if self.is_bounded else "guard", stamp)

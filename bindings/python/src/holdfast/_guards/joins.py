@@ -17,20 +17,28 @@ from .replacing import Around
 
 _ATTRIBUTE = "_holdfast_joins"
 
+Wrapper = Callable[["Joins", Callable[[], object]], object]
+
 _open: dict[int, object] = {}  # a weak reference calls back only if it outlives the collected objects
 
 
 class Held(Protocol):
     stamps: dict[object, str]  # by store and name
+    is_joined: bool
 
-    async def release(self, awaited: bool) -> None: ...
+    async def release(self, awaited: bool) -> None:
+        """After an interruption, a second call finishes the release."""
 
 
 class Joins:
     """The frameworks have no hook that follows every end of a transaction, so these replace a connection's methods."""
 
-    def __init__(self, connection: object, methods: Iterable[str], wrapper: Callable[..., object]) -> None:
-        """`wrapper` gets these joins, the original method and its arguments. It calls end() when that is due."""
+    depth = 1  # in Django: how many atomic() blocks are open, down to the one that is the transaction
+
+    def __init__(
+        self, connection: object, wrapper: Wrapper, methods: Iterable[str], with_arguments: Iterable[str]
+    ) -> None:
+        """`wrapper` gets these joins and a call of the original method. It calls end() when that is due."""
         self.holds: list[Any] = []
         self.at_end: list[Callable[[], None]] = []
         self.peers: list[Iterable[Any]] = []  # of each session that has joined: a live view of its connections
@@ -38,11 +46,11 @@ class Joins:
         _open[id(self)] = self.connection
         own = vars(connection)
         replacements: dict[str, object] = {_ATTRIBUTE: self}
-        self.before: dict[str, object] = {}  # the connection's own attributes, which the end restores
-        for name in methods:
+        for name in methods:  # no Python code precedes the wrapper, so no signal handler can skip it
             replacements[name] = partial(wrapper, self, getattr(connection, name))
-            if name in own:
-                self.before[name] = own[name]
+        for name in with_arguments:
+            replacements[name] = partial(_pass_arguments, wrapper, self, getattr(connection, name))
+        self.before = {name: own[name] for name in replacements if name in own}  # the end restores these
         self._replaced = list(replacements)
         own.update(replacements)
 
@@ -58,22 +66,31 @@ class Joins:
         self.at_end.clear()
 
     async def end(self, awaited: bool) -> None:
-        if _open.pop(id(self), None):
+        """After an interruption, a second call finishes the end."""
+        if id(self) in _open:
             own = vars(self.connection())
             for name in self._replaced:
                 own.pop(name, None)
             own.update(self.before)
-            for action in self.at_end:
-                action()
+            del _open[id(self)]
+        while self.at_end:
+            self.at_end.pop(0)()
         await _release(self.holds, awaited)
+
+
+def _pass_arguments(
+    wrapper: Wrapper, joins: Joins, method: Callable[..., object], *args: object, **kwargs: object
+) -> object:
+    return wrapper(joins, partial(method, *args, **kwargs))
 
 
 async def _release(holds: list[Held], awaited: bool) -> None:
     """An interruption of one release does not stop the others."""
     interruption = None
-    while holds:
+    for hold in list(holds):
         try:
-            await holds.pop(0).release(awaited)
+            await hold.release(awaited)
+            holds.remove(hold)
         except BaseException as error:
             interruption = error
     if interruption:

@@ -4,11 +4,14 @@
 from __future__ import annotations
 
 import re
+import traceback
+from typing import NoReturn
 
 from .._errors import Done, Error, InvalidArgument, Mismatch, SerializationFailure, Stale, TransactionError, Unsupported
 
 ROLLED_BACK = ((1213,), (1020,))  # MySQL's errors for a deadlock, and for an outdated snapshot
 TIMEOUTS_ROLL_BACK = "SELECT @@innodb_rollback_on_timeout"
+_EVENTS_MODULE = "sqlalchemy.event.attr"
 
 _CLASSES: dict[str, type[Error]] = {
     "LK001": Stale,
@@ -28,10 +31,35 @@ def _of_driver(error: BaseException) -> BaseException:
     return error.__cause__ or error
 
 
+def _text_of(error: BaseException) -> str:
+    return " ".join(map(str, _of_driver(error).args))
+
+
+def refuse_early_end() -> NoReturn:
+    raise TransactionError(
+        "the guarded transaction failed or was ended inside its block; "
+        "leave commit and rollback to the with statement, and let database errors propagate"
+    )
+
+
+def raise_if_early_commit(error: BaseException) -> None:
+    """PostgreSQL refuses a commit inside a block, which is an error of the block's own statement."""
+    if _state(error) == "LK011":
+        raise TransactionError(
+            "the guarded transaction was ended inside its block by a commit, which the server has refused and rolled "
+            "back; leave the commit to the with statement"
+        ) from error
+
+
 def raise_if_refusal(error: Exception, name: str) -> None:
-    text = " ".join(map(str, _of_driver(error).args))
+    text = _text_of(error)
     if "holdfast LK003: this key has no open mark" in text:
         raise TransactionError(f"the transaction of {name!r} was rolled back inside its block") from error
+    if "holdfast LK010" in text:
+        raise TransactionError(
+            f"the transaction of {name!r} was ended inside its block, or the block has changed its own mark; leave "
+            "commit and rollback to the with statement, and let database errors propagate (LK010)"
+        ) from error
     if found := re.search(r"holdfast (LK\d+): (.*)", text):
         raise _CLASSES.get(found[1], Error)(f"the guard of {name!r} says: {found[2]} ({found[1]})") from error
     if re.search(r"no such table: \S*holdfast_|holdfast_.* does(n't| not) exist", text):
@@ -41,12 +69,46 @@ def raise_if_refusal(error: Exception, name: str) -> None:
         ) from error
 
 
-def _state(error: Exception) -> object:
+def _state(error: BaseException) -> object:
     cause = _of_driver(error)
     return getattr(cause, "sqlstate", None) or getattr(cause, "pgcode", None)
 
 
-def is_conflict(error: Exception) -> bool:
+def _has_code(error: BaseException, states: tuple[str, ...], numbers: tuple[int, ...]) -> bool:
+    """Look for an SQLSTATE of PostgreSQL or an error number of MySQL, also behind an exception of this package."""
+    if isinstance(error, Error) and error.__cause__:
+        error = error.__cause__
+    return _state(error) in states or any(_of_driver(error).args[:1] == (number,) for number in numbers)
+
+
+def is_missing_routine(error: Exception) -> bool:
+    """Return whether a routine does not exist, or is not granted."""
+    return _has_code(error, ("42883", "42501"), (1305, 1370))
+
+
+def is_missing_savepoint(error: BaseException) -> bool:
+    is_of_mysql = _has_code(error, (), (1305,)) and "SAVEPOINT" in _text_of(error)
+    return is_of_mysql or _has_code(error, ("3B001", "25P01"), ()) or "no such savepoint" in _text_of(error)
+
+
+def is_aborted(error: Exception) -> bool:
+    """Return whether PostgreSQL refuses all statements, because an earlier one has failed."""
+    return _state(error) == "25P02"
+
+
+def is_read_only(error: Exception) -> bool:
+    return _has_code(error, ("25006",), (1792,))
+
+
+def is_from_hook(error: BaseException) -> bool:
+    """Return whether a callback of Django or SQLAlchemy has raised it. Such a callback may follow the commit."""
+    return any(
+        frame.f_code.co_name == "run_and_clear_commit_hooks" or frame.f_globals.get("__name__") == _EVENTS_MODULE
+        for frame, _ in traceback.walk_tb(error.__traceback__)
+    )
+
+
+def is_conflict(error: BaseException) -> bool:
     """Return whether the server has rolled the transaction back because of another one."""
     conflict = _state(error) in ("40001", "40P01") or _of_driver(error).args[:1] in ROLLED_BACK
     return conflict and not isinstance(error, Error)

@@ -8,6 +8,7 @@ from itertools import count, takewhile
 from typing import Any, cast
 
 from .. import _native
+from . import upgrades
 from .blocking import complete
 from .databases import database_of
 from .flow import refuse_open
@@ -25,6 +26,7 @@ async def _install(db: Any, awaited: bool) -> None:
         refuse_open(_INSTALL_ADVICE)
     for statement in statements(database.dialect):
         await call(database.execute_alone, statement)
+    upgrades.forget_all()
 
 
 async def _prune(db: Any, awaited: bool) -> None:

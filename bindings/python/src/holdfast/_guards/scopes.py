@@ -10,18 +10,20 @@ from typing import Any, Generic, TypeVar
 from weakref import ref
 
 from .._errors import Done, TransactionError
-from .._options import now_ms
-from .._result import Outcome
+from .._result import Outcome, for_database, why_lost
 from . import saves
 from .blocking import complete
+from .brackets import Bracket, find_row, open_bracket, try_once
+from .drivers import Row
 from .flow import Discard, Flow
 from .mark import Mark
 from .scripts import with_scripts
+from .statements import to_bytes
 from .uncommitted import Work, handled_exception
 
-_COMMIT_ADVICE = (
-    "With commit=True, once_in() needs a transaction of its own. Any read may have begun this one, even that of an "
-    "object's attribute in the key"
+COMMIT_ADVICE = (
+    "With commit=True, lock= or retries=, once_in() needs a transaction of its own. Any read may have begun this one, "
+    "even that of an object's attribute in the key"
 )
 
 T = TypeVar("T")
@@ -34,6 +36,7 @@ log = logging.getLogger("holdfast")
 
 class _Scope(Generic[T]):
     _flow: Flow
+    _bracket: Bracket
 
     async def _open(self) -> T:
         raise NotImplementedError
@@ -62,12 +65,23 @@ class _Scope(Generic[T]):
             await self.__aexit__(None, error, None)
             raise
 
+    async def _open_bracket(self, stamps: Sequence[str], mark: Mark | None = None) -> None:
+        self._bracket = await open_bracket(self._flow, stamps, mark, depth=len(self._users))
+
+    async def _close_bracket(self, stored: bytes = b"") -> None:
+        await self._flow.call(self._flow.database.end_block)
+        await self._bracket.close(stored)
+
+    async def _roll_back(self, error: BaseException) -> None:
+        await self._flow.end(error)
+        self._flow.explain(error)
+
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         flow = self._flow
         try:
-            await (self._close() if error is None else flow.end(error))
+            await (self._close() if error is None else self._roll_back(error))
         except BaseException as failure:
-            await flow.end(failure)
+            await self._roll_back(failure)
             raise
         finally:
             self._users.remove(ref(flow))
@@ -84,43 +98,44 @@ class Guarded(_Scope[Any]):
     async def _open(self) -> Any:
         flow = self._flow
         flow.start(self._lock)
-        await flow.begin(flow.guard, self._stamps)
+        await flow.begin(self._open_bracket, self._stamps)
         await flow.load(expire=True)
         return self._lock
 
     async def _close(self) -> None:
-        if self._flow.database.hides_failure:
-            await self._flow.confirm()
-        await self._flow.end(None)
+        flow = self._flow
+        if flow.is_retrying:
+            await flow.call(flow.database.refuse_other_binds)
+        await self._close_bracket()
+        await flow.commit()
 
 
 class _OfJob(_Scope[Job]):
     _job: Job
     _mark: Mark
-    _begun_ms: int
+    _must_commit_alone: bool  # whether a second bind of a session is refused
     _around_rollback: AbstractContextManager[None] = nullcontext()
 
+    async def _open_mark(self, stamps: Sequence[str]) -> None:
+        await self._open_bracket(stamps, self._mark)
+        if self._bracket.found is not None:
+            self._job._found_done(self._bracket.found)
+
     def _note_start(self) -> None:
-        self._begun_ms = now_ms()
         if self._job.done:
             self._around_rollback = self._flow.database.begin_replay()
 
     async def _close(self) -> None:
-        """The row's time counts from its insertion, until "complete" restarts it."""
         flow, job = self._flow, self._job
         if job.done:
             await self._discard()
             return
-        if (stored := job._seal()) or now_ms() - self._begun_ms >= self._mark.keep_ms // 100:
-            await flow.run("complete", self._mark.key, stored.hex() if flow.database.dialect == "mysql" else stored)
-        elif flow.database.hides_failure:
-            await flow.confirm()
+        await self._close_bracket(for_database(job._seal()))
         if flow.database.pool:
             await flow.call(flow.database.commit_last, job.name)
-        await self._commit()
-
-    async def _commit(self) -> None:
-        await self._flow.end(None)
+        if self._must_commit_alone:
+            await flow.call(flow.database.refuse_other_binds)
+        await flow.commit()
 
     async def _discard(self) -> None:
         """Only a blocking session can load an expired object when it is used."""
@@ -138,11 +153,12 @@ class OnceInStore(_OfJob[Job]):
 
     def __init__(self, flow: Flow, job: Job, mark: Mark, stamps: Sequence[str]) -> None:
         self._flow, self._job, self._mark, self._stamps = flow, job, mark, stamps
+        self._must_commit_alone = flow.is_retrying
 
     async def _open(self) -> Job:
         self._flow.start(self._job)
         while not await self._begin():
-            await self._flow.find_row(self._job, self._mark)  # or it has just expired
+            await find_row(self._flow, self._job, self._mark)  # or it has just expired
         self._note_start()
         await self._flow.load(expire=True)
         return self._job
@@ -157,9 +173,16 @@ class OnceInStore(_OfJob[Job]):
     async def _opening(self) -> None:
         flow, job = self._flow, self._job
         if not job.done:
-            await flow.guard(self._stamps)
-            await flow.mark(job, self._mark)
-        elif job.done_by and await flow.run("result", self._mark.key) is None:
+            await self._open_mark(self._stamps)
+        elif job.done_by:
+            self._compare_with(await flow.run("result", self._mark.key))
+
+    def _compare_with(self, row: Row | None) -> None:
+        """The store has found the job done. The row may hold a result that was too large for the store."""
+        job = self._job
+        if row and why_lost(job._stored or b"") is not None and to_bytes(row[0]) == self._mark.request.encode():
+            job._found_done(to_bytes(row[1]) or job._stored or b"", job.done_by)
+        elif row is None:
             log.warning(
                 "the store says that %r is done, but this database has no mark of it. If the database was "
                 "restored, the work is missing; holdfast.once_in() asks only the database",
@@ -168,38 +191,57 @@ class OnceInStore(_OfJob[Job]):
 
 
 class OnceInDatabase(_OfJob[Job]):
-    def __init__(self, flow: Flow, job: Job, mark: Mark, any_run: Mark | None, commit: bool) -> None:
-        self._flow, self._job, self._mark, self._any_run, self._must_commit = flow, job, mark, any_run, commit
+    def __init__(
+        self, flow: Flow, job: Job, mark: Mark, any_run: Mark | None, commit: bool, stamps: Sequence[str]
+    ) -> None:
+        self._flow, self._job, self._mark, self._any_run, self._stamps = flow, job, mark, any_run, stamps
+        self._must_commit_alone = commit
         self._handled = handled_exception()  # the statements may run in another task
-        self._is_nested = False
+        self._is_nested = self._has_opened = False
 
     async def _open(self) -> Job:
-        """Programs that do not pass `within` end the savepoint of an enclosed session themselves."""
         flow = self._flow
         if len(self._users) > 1:
             _refuse_other_user([user for user in self._users if user() is not flow])
         flow.start(self._job)
-        if self._must_commit:
-            await flow.require_idle(True, _COMMIT_ADVICE)
+        if self._must_commit_alone:
+            await flow.require_idle(may_ask=not self._stamps, advice=COMMIT_ADVICE)
         else:
-            self._is_nested = (flow.is_enclosed and not flow.is_strict) or await flow.call(flow.database.in_transaction)
+            self._is_nested = await self._finds_transaction()
         if not self._is_nested:
             flow.database = with_scripts(flow.database)
             if flow.awaited:
                 flow.database.note_objects()  # the opening may have to start over
-        await (flow.begin_nested if self._is_nested else flow.begin)(flow.mark, self._job, self._mark, self._any_run)
+        await (flow.begin_nested if self._is_nested else flow.begin)(self._opening)
+        self._has_opened = True
         self._note_start()
-        if flow.objects:
-            await flow.load(expire=False)
+        if flow.objects or self._stamps:
+            await flow.load(expire=bool(self._stamps))
         return self._job
 
-    async def _commit(self) -> None:
+    async def _finds_transaction(self) -> bool:
+        """Programs that do not pass `within` end the savepoint of an enclosed session themselves."""
         flow = self._flow
-        if self._must_commit:
-            await flow.call(flow.database.refuse_other_binds)
-        await flow.end(None)
-        if self._is_nested and all(user() in (flow, None) for user in self._users):
+        return (flow.is_enclosed and not flow.is_strict) or await flow.call(flow.database.in_transaction)
+
+    async def _opening(self) -> None:
+        if self._any_run:
+            await try_once(self._flow, self._any_run)
+        await self._open_mark(self._stamps)
+
+    async def _close(self) -> None:
+        await super()._close()
+        flow = self._flow
+        if not self._is_nested or self._job.done:
+            return
+        flow.database.note_success()
+        if all(user() in (flow, None) for user in self._users):
             flow.database.expect_commit(Work(self._job.name, self._mark.key, self._handled))
+
+    async def _roll_back(self, error: BaseException) -> None:
+        await super()._roll_back(error)
+        if self._is_nested and self._has_opened:
+            await self._bracket.forget()
 
 
 def _refuse_other_user(users: list[ref[Flow]]) -> None:

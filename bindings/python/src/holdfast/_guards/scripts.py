@@ -3,14 +3,12 @@
 
 from __future__ import annotations
 
-import re
 import sys
 from typing import Any
 
-from .drivers import Database, Driver, Psycopg, Row, refuse_early_end
+from .drivers import Database, Driver, Psycopg, Row
+from .refusals import refuse_early_end
 from .replacing import Around
-
-_PLAIN = re.compile(r"[\w ./:@#=+-]*", re.ASCII)
 
 
 def with_scripts(database: Database) -> Database:
@@ -61,25 +59,14 @@ class _Scripted(Psycopg):
         row: Row | None = cursor.fetchone()
         return row
 
-    def send_last(self, sql: str, parameters: Row) -> None:
+    def execute_last(self, sql: str, parameters: Row) -> Row | None:
         """A block that has failed, has ended the transaction or has left a savepoint open must not commit."""
         if not self.can_commit() or self.connection._num_transactions != 1 or self.connection.pgconn.pipeline_status:
-            self.send(sql, parameters)
-            return
-        self._run(f"{sql}; COMMIT", parameters)
+            return self.execute(sql, parameters)
+        row: Row | None = self._run(f"{sql}; COMMIT", parameters).fetchone()
         self._has_committed = True
+        return row
 
     def _run(self, script: str, parameters: Row) -> Any:
-        return self._cursor().execute(script % tuple(map(self._literal, parameters)), prepare=False)
-
-    def _literal(self, value: int | bytes | str) -> str:
-        """All but plain words are hexadecimal, so nothing needs escaping. Text is encoded as a parameter would be."""
-        if isinstance(value, int):
-            return str(value)
-        if isinstance(value, bytes):
-            return rf"E'\\x{value.hex()}'"
-        if _PLAIN.fullmatch(value):
-            return f"'{value}'"
-        encoding = self.connection.info.encoding
-        digits = value.encode("utf-8" if encoding == "ascii" else encoding).hex()
-        return f"convert_from(decode('{digits}', 'hex'), pg_client_encoding())"
+        """The parameters are numbers, stamps and hexadecimal digits, which need no escaping."""
+        return self._cursor().execute(script % tuple(map(repr, parameters)), prepare=False)

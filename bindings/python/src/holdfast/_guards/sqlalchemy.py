@@ -10,19 +10,23 @@ from itertools import chain
 from typing import Any
 
 from .._errors import TransactionError
+from .._guarded import guarded
 from . import saves
 from .async_drivers import AsyncDriver, async_driver_class
 from .attempt import attempt
 from .binds import commit_last
 from .blocking import complete
-from .drivers import Database, Driver, DriverState, Row, driver_class, refuse_early_end, undoing
+from .drivers import Database, Driver, DriverState, Row, driver_class, undoing
 from .joins import Joins, replacing_ends
+from .lost import refuse_sqlalchemy_commit
+from .refusals import is_conflict, refuse_early_end
 from .replacing import Around, replacing
 from .uncommitted import Ends, Work, expect_commit
 from .unflushed import covering_sessions, sessions_of
 
 # The events commit and rollback come before the statement, so these methods of a Connection are replaced.
-_ENDS = ("_commit_impl", "_rollback_impl", "_commit_twophase_impl", "_rollback_twophase_impl")
+_ENDS = ("_commit_impl", "_rollback_impl")
+_TWO_PHASE_ENDS = ("_commit_twophase_impl", "_rollback_twophase_impl")
 _STATEMENTS = ("execute", "scalar", "exec_driver_sql")
 _END_METHODS = Ends(lambda transaction: transaction.is_active)
 
@@ -36,7 +40,8 @@ def _wait_for(result: object) -> object:
 
 
 def _watch_end(connection: Any, awaited: bool) -> Joins:
-    return Joins.of(connection) or Joins(connection, _ENDS, _end_after_async if awaited else _end_after)
+    wrapper = _end_after_async if awaited else _end_after
+    return Joins.of(connection) or Joins(connection, wrapper, _ENDS, _TWO_PHASE_ENDS)
 
 
 def _end(joins: Joins, awaited: bool) -> Coroutine[Any, Any, None]:
@@ -49,21 +54,25 @@ def _end(joins: Joins, awaited: bool) -> Coroutine[Any, Any, None]:
     return joins.end(awaited)
 
 
-def _end_after(joins: Joins, method: Callable[..., object], *arguments: object) -> object:
-    try:
-        return method(*arguments)
-    finally:
-        complete(_end(joins, awaited=False))
+def _end_now(joins: Joins, _journal: object) -> None:
+    complete(_end(joins, awaited=False))
 
 
-def _end_after_async(joins: Joins, method: Callable[..., object], *arguments: object) -> object:
+@guarded(_end_now)
+def _end_after(joins: Joins, journal: list[object], method: Callable[[], object], /) -> object:
+    outcome = method()
+    _end_now(joins, journal)
+    return outcome
+
+
+def _end_after_async(joins: Joins, method: Callable[[], object]) -> object:
     from sqlalchemy.util import greenlet_spawn
 
     from .shield import EXIT_PATIENCE, finish
 
     async def end() -> object:
         try:
-            return await greenlet_spawn(method, *arguments)
+            return await greenlet_spawn(method)
         finally:
             await _end(joins, awaited=True)
 
@@ -120,17 +129,22 @@ def _watching_mysql(connection: Any, driver: DriverState) -> Around:
         watching.close()
         end()
 
-    methods = {name: partial(stop, getattr(connection, name)) for name in _ENDS[:2]}
+    methods = {name: partial(stop, getattr(connection, name)) for name in _ENDS}
     watching = replacing_ends(connection, methods, driver.watching())
     return watching
 
 
 class SQLAlchemyConnection(Database):
+    _block: Any  # the transaction or savepoint of the block
+    _block_connection: Any
+    _block_driver: DriverState
+
     def __init__(self, source: Any) -> None:
         self._source = source
         self.identity = id(source)
         bind = self._bind()
         dialect, self.pool = bind.dialect, bind.engine.pool
+        self.origin = self.pool
         self.dialect = dialect.name.replace("mariadb", "mysql")
         self._is_async: bool = dialect.is_async
         self.hides_failure = self._is_asyncpg = dialect.driver == "asyncpg"
@@ -201,15 +215,26 @@ class SQLAlchemyConnection(Database):
             yield from self._watching(savepoint, driver)
             savepoint.commit()
         except BaseException as error:
-            with undoing(error):
+            with undoing(self, error):
                 savepoint.rollback()
             raise
 
     def _watching(self, transaction: Any, driver: DriverState) -> Around:
         watching = _watching_mysql if self.dialect == "mysql" else _watching_statements
-        yield from replacing(self._source, {"commit": refuse_early_end}, watching(self._connection(), driver))
-        if not transaction.is_active or not driver.can_commit():
+        self._block, self._block_connection, self._block_driver = transaction, self._connection(), driver
+        yield from replacing(self._source, {"commit": refuse_early_end}, watching(self._block_connection, driver))
+        self.end_block()
+
+    def end_block(self) -> None:
+        if not self._block.is_active:
             refuse_early_end()
+        self._block_driver.end_block()
+
+    def note_success(self) -> None:
+        self._block_connection._holdfast_jobs_in = id(self._block_connection.get_transaction())
+
+    def refuse_commit(self) -> None:
+        refuse_sqlalchemy_commit(self._block_connection)
 
     def execute(self, sql: str, parameters: Row = ()) -> Row | None:
         result = self._connection().exec_driver_sql(sql, tuple(parameters))
@@ -222,7 +247,15 @@ class SQLAlchemyConnection(Database):
         return self._connection().connection.dbapi_connection.cursor()
 
     def attempt(self, sql: str, parameters: Row) -> None:
-        attempt(self, self._begin_on_server(), sql, parameters)
+        """A conflict ends MySQL's transaction. A commit must then fail, if a job has reported success in it."""
+        connection = self._connection()
+        try:
+            attempt(self, self._begin_on_server(), sql, parameters)
+        except Exception as error:
+            has_jobs = vars(connection).get("_holdfast_jobs_in") == id(connection.get_transaction())
+            if self.dialect == "mysql" and is_conflict(error) and has_jobs:
+                refuse_sqlalchemy_commit(connection)
+            raise
 
     def execute_alone(self, sql: str) -> None:
         with self._source.begin():
@@ -266,12 +299,18 @@ class SQLAlchemySession(SQLAlchemyConnection):
     def _around_savepoint(self) -> AbstractContextManager[None]:
         return _beginning_binds(self._source.get_nested_transaction() or self._source.get_transaction())
 
+    def end_block(self) -> None:
+        """The commit would release the savepoints that the block has left open, but MySQL's close removes them."""
+        super().end_block()
+        while (inner := self._source.get_nested_transaction()) and inner not in self._block._iterate_self_and_parents():
+            inner.commit()
+
     def refuse_other_binds(self) -> None:
         self._source.flush()
         if len({entry[0] for entry in self._source.get_transaction()._connections.values()}) > 1:
             raise TransactionError(
-                "this block has used a second bind of the session, which cannot commit together with the mark; with "
-                "commit=True, give once_in() a session of the work's database, and use another for other databases"
+                "this block has used a second bind of the session, which cannot commit together with the first; with "
+                "commit=True, lock= or retries=, pass a session of the work's database alone"
             )
 
     def commit_last(self, name: str) -> None:

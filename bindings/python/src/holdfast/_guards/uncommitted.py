@@ -91,8 +91,7 @@ def _watching_wrapper(kind: Any) -> type:
 def _watching(kind: type, ends: Ends) -> type:
     levels = {
         **dict.fromkeys(ends.commits, logging.NOTSET),
-        **dict.fromkeys(ends.rollbacks, logging.INFO),
-        **dict.fromkeys((*ends.closes, "__del__"), logging.WARNING),
+        **dict.fromkeys((*ends.rollbacks, *ends.closes, "__del__"), logging.WARNING),
     }
     methods = {name: _ending(kind, name, levels[name]) for name in levels if hasattr(kind, name) or name == "__del__"}
     if ends.is_end:
@@ -120,14 +119,18 @@ def _ending(kind: type, name: str, level: int) -> Callable[..., object]:
 def _querying(kind: Any, is_end: Callable[[Any], object]) -> Callable[..., object]:
     def query(target: Any, sql: object, *args: object, **kwargs: object) -> object:
         if is_end(sql):
-            _end(target, logging.NOTSET)
+            _end(target, logging.WARNING if _is_rollback(sql) else logging.NOTSET)
         return kind.query(target, sql, *args, **kwargs)
 
     return query
 
 
+def _is_rollback(sql: Any) -> bool:
+    return sql.lstrip()[:8].upper() in ("ROLLBACK", b"ROLLBACK")
+
+
 def _end(target: Any, level: int) -> None:
-    """A program that calls rollback(), or has met an exception since the job, knows that its transaction has failed."""
+    """A program that has met an exception since the job knows of its failure. A pool's rollback() tells it nothing."""
     if not (pending := _pending.pop(id(target), None)):
         return
     _set_class(target, pending.kind)

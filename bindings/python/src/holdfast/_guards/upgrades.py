@@ -1,0 +1,45 @@
+# SPDX-License-Identifier: MIT
+"""Remembers which databases have holdfast_open and holdfast_close, and let the application call them."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from weakref import WeakKeyDictionary
+
+from .._options import FOREVER, now_ms
+from .drivers import Database
+from .flow import Flow
+
+_RECHECK_MS = 60_000  # a running program notices an upgrade after this time
+_POSTGRESQL_PROBE = (
+    "SELECT 1 WHERE has_function_privilege(to_regproc('holdfast_open'), 'EXECUTE') "
+    "AND has_function_privilege(to_regproc('holdfast_close'), 'EXECUTE')"
+)
+
+_known: WeakKeyDictionary[object, tuple[bool, int]] = WeakKeyDictionary()  # by origin: the answer, and its expiry
+
+
+async def may_have_routines(flow: Flow) -> bool:
+    """A failed call would abort PostgreSQL's transaction, so that server is asked first. On MySQL it does no harm."""
+    database = flow.database
+    if flow.has_started_over:
+        return False
+    with suppress(KeyError, TypeError):  # an application's proxy may allow no weak reference
+        has_routines, until_ms = _known[database.origin]
+        if now_ms() < until_ms:
+            return has_routines
+    if database.dialect != "postgresql":
+        return True
+    has_routines = await flow.execute(_POSTGRESQL_PROBE) is not None
+    note(database, has_routines)
+    return has_routines
+
+
+def note(database: Database, has_routines: bool) -> None:
+    with suppress(TypeError):
+        _known[database.origin] = has_routines, FOREVER if has_routines else now_ms() + _RECHECK_MS
+
+
+def forget_all() -> None:
+    """Call this after an installation."""
+    _known.clear()

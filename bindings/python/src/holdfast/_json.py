@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: MIT
+"""The JSON of a result, with the values that plain JSON lacks: tuples, big integers, UUIDs, decimals and times."""
+
+from __future__ import annotations
+
+import functools
+import re
+from collections.abc import Callable
+from datetime import date, datetime, time
+from typing import Any
+
+_SAFE_INTEGER_MAX = 2**53 - 1  # readers that parse numbers as doubles may change a larger one
+
+
+@functools.cache
+def _types() -> dict[str, Any]:
+    """A value of these types is stored as an object with this one key. A datetime is a date too, so it comes first."""
+    from decimal import Decimal
+    from uuid import UUID
+
+    return {f"holdfast:{kind.__name__.lower()}": kind for kind in (UUID, Decimal, datetime, date, time)}
+
+
+def to_object(value: Any) -> dict[str, str]:
+    for key, kind in _types().items():
+        if isinstance(value, kind):
+            return {key: value.isoformat() if hasattr(kind, "isoformat") else str(value)}
+    raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
+
+
+def _type_of(members: dict[str, Any]) -> Any:
+    """Return the type that this object stands for in typed JSON, or None."""
+    keys = list(members)
+    return _types().get(keys[0]) if len(keys) == 1 and keys[0].startswith("holdfast:") else None
+
+
+def _from_object(members: dict[str, Any]) -> object:
+    kind = _type_of(members)
+    if kind is None:
+        return members
+    (text,) = members.values()
+    return getattr(kind, "fromisoformat", kind)(text)
+
+
+@functools.cache
+def _plain_encoder() -> Callable[[object], str]:
+    import json
+
+    return json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
+
+
+class _Writer:
+    def __init__(self) -> None:
+        self.is_typed = False
+        self.has_lookalike = False  # a dict that a reader of typed JSON would turn into another value
+        self._plain = _plain_encoder()
+
+    def write(self, value: object) -> str:
+        if isinstance(value, str):
+            return self._write_text(value)
+        if isinstance(value, dict):
+            return self._write_dict(value)
+        if isinstance(value, (list, tuple)):
+            opening = "[ " if isinstance(value, tuple) else "["
+            return opening + ",".join(map(self.write, value)) + "]"
+        if isinstance(value, int):
+            self.is_typed |= abs(value) > _SAFE_INTEGER_MAX
+        elif value is not None and not isinstance(value, float):
+            self.is_typed = True
+            value = to_object(value)
+        return self._plain(value)
+
+    def _write_text(self, text: str) -> str:
+        if not text.isascii() and re.search(r"[\ud800-\udbff][\udc00-\udfff]", text):
+            raise ValueError("a pair of surrogates would come back as one character")
+        return self._plain(text)
+
+    def _write_dict(self, members: dict[Any, object]) -> str:
+        for key in members:
+            if not isinstance(key, str):
+                raise TypeError(f"the key {key!r} would come back as text; use str keys")
+        self.has_lookalike |= _type_of(members) is not None
+        return "{" + ",".join(f"{self._write_text(key)}:{self.write(value)}" for key, value in members.items()) + "}"
+
+
+def write(value: object) -> tuple[str, bool]:
+    """Return the text, and whether it is typed. Raise if read() would return another value."""
+    writer = _Writer()
+    text = writer.write(value)
+    if writer.is_typed and writer.has_lookalike:
+        raise ValueError("a dict whose only key begins with 'holdfast:' would come back as another type")
+    return text, writer.is_typed
+
+
+def read(text: str, is_typed: bool) -> Any:
+    import json
+
+    hook = _from_object if is_typed else None
+    if "[ " not in text:
+        return json.loads(text, object_hook=hook)
+    decoder: Any = json.JSONDecoder(object_hook=hook)
+    decoder.parse_array = functools.partial(_read_array, decoder.parse_array)
+    decoder.scan_once = vars(json)["scanner"].py_make_scanner(decoder)  # the native scanner ignores parse_array
+    return decoder.decode(text)
+
+
+def _read_array(parse: Callable[..., Any], position: tuple[str, int], scan: object) -> tuple[object, int]:
+    """A tuple has one space after its opening bracket. A pretty printer also puts one before the closing bracket."""
+    text, start = position
+    values, end = parse(position, scan)
+    opens_as_tuple = text[start] == " " and not text[start + 1].isspace()
+    is_padded = bool(values) and text[end - 2].isspace()
+    return tuple(values) if opens_as_tuple and not is_padded else values, end

@@ -1,0 +1,22 @@
+# SPDX-License-Identifier: MIT
+"""What the worker needs of a driver or framework."""
+
+from contextlib import AbstractContextManager
+from typing import Any, Protocol
+
+
+class Library(Protocol):
+    db: Any  # what the application passes to Holdfast during a request
+    can_join: bool  # whether join() takes it
+
+    def request(self) -> AbstractContextManager[object]:
+        """Surround one call, as a web framework surrounds a request."""
+
+    def transaction(self) -> AbstractContextManager[object]: ...
+
+    def read(self, account_id: str) -> Any:
+        """Return an object with the attribute `balance`."""
+
+    def save(self, account: Any) -> None: ...
+
+    def execute(self, sql: str) -> None: ...

@@ -1,0 +1,26 @@
+# SPDX-License-Identifier: MIT
+"""Runs the worker with a release's Python code over the installed native module.
+
+released.py RELEASE_SOURCE LIBRARY DATABASE_URL STORE_URL [CHARSET]
+"""
+
+import runpy
+import sys
+from importlib.util import find_spec, module_from_spec, spec_from_file_location
+from pathlib import Path
+
+
+def import_release(source: Path) -> None:
+    """A module that the release's source lacks, as the native one, is found in the installed package."""
+    package = source / "bindings/python/src/holdfast"
+    installed = find_spec("holdfast")
+    assert installed and installed.submodule_search_locations, "run this under scripts/with-wheel"
+    folders = [str(package), *installed.submodule_search_locations]
+    spec = spec_from_file_location("holdfast", package / "__init__.py", submodule_search_locations=folders)
+    assert spec and spec.loader
+    sys.modules["holdfast"] = module_from_spec(spec)
+    spec.loader.exec_module(sys.modules["holdfast"])
+
+
+import_release(Path(sys.argv.pop(1)))
+runpy.run_module("main", run_name="__main__")
