@@ -6,14 +6,16 @@ import os
 import subprocess
 import tempfile
 import uuid
+from pathlib import Path
 from urllib.parse import urlsplit
 
-import holdfast
 import psycopg
 import pymysql
 import pytest
 
-from workers import BUILD, COMMANDS, Worker
+from workers import BUILD, COMMANDS, ROOT, Worker
+
+GUARDS = Path(os.environ.get("HF_GUARDS", ROOT / "src/guards"))  # tests/released/clients names a release's
 
 
 @pytest.fixture(scope="session")
@@ -42,7 +44,8 @@ class Database:
         else:
             self.connection = pymysql.connect(host=part.hostname, port=part.port, user=part.username,
                                               database=part.path[1:], autocommit=True)
-        holdfast.install_guards(self.connection)
+        for statement in (GUARDS / part.scheme / "schema.sql").read_text().split("\n----\n"):
+            self.value(statement)
         self.value("CREATE TABLE account (id VARCHAR(32) PRIMARY KEY, balance INT)")
 
     def value(self, statement):

@@ -58,7 +58,7 @@ def without_a_rule(folder, file, old, new):
     worker = ["node", folder / "node/compiled/worker.mjs"]
     if not file.endswith(".c"):
         return worker, HOLDFAST
-    sources = folder.glob("serve/*.c")
+    sources = [*folder.glob("serve/*.c"), ROOT / "cli/common/companion.c", ROOT / "cli/common/full_result.c"]
     subprocess.run(["cc", "-DAGENT_CLOCK=CLOCK_BOOTTIME", f"-I{ROOT}/cli", f"-I{ROOT}/include", *sources,
                     f"-L{BUILD}/src", f"-Wl,-rpath,{BUILD}/src", "-lholdfast", "-ljansson", "-o", folder / "holdfast"],
                    check=True)
