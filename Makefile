@@ -37,6 +37,7 @@
 #   make bench-once measures once_in() beside a hand-written table
 #   make spring     tests examples/spring beside the C workers, and prints its figures (needs Maven's packages)
 #   make test-clients tests the clients for Go, Node and Java (CLIENTS=--quick: the part that the gate runs)
+#   make test-transactions  runs each database library against each mistake, on three servers (TRANSACTIONS=--help)
 #   make install    [PREFIX=/usr/local] [DESTDIR=...]
 #   make static     builds the command as one file that runs on any Linux (ARCH=aarch64 or x86_64: for that processor)
 #   make self-contained  builds a libholdfast.so.0 that needs only libc and SQLite into build/self-contained/
@@ -70,7 +71,7 @@ step      = @printf '\n==> %s\n'
 
 .PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
 .PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-sale bench-service bench-python spring
-.PHONY: bank-web bank-cancel bench-once coverage neighbours sweep test-clients bench-clients month bench-jobs
+.PHONY: bank-web bank-cancel bench-once coverage neighbours sweep test-clients test-transactions bench-clients month bench-jobs
 .PHONY: install static self-contained deb wheel portable-wheels dist clean
 
 all:
@@ -112,6 +113,11 @@ test-clients: test-build wheel
 	$(step) "test the clients for Go, Node and Java"
 	@scripts/install-packages spring
 	@tests/clients/run $(BUILD) $(CLIENTS)
+
+test-transactions: test-build wheel
+	$(step) "test the transactions of all languages"
+	@scripts/install-packages spring
+	@tests/transactions/run $(BUILD) $(TRANSACTIONS)
 
 check: test-build
 	$(step) "test $(T)"

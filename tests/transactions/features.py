@@ -1,0 +1,49 @@
+# SPDX-License-Identifier: MIT
+"""Cells for what only the new form has."""
+import json
+
+from mistakes import COMMIT, OPENING
+from trial import Wrong
+from worker import Refused
+
+ROUND_TRIPS = {"postgresql": 2, "mysql": 3}
+
+
+def round_trips(trial):
+    """Counts from Holdfast's first statement to its last, with an empty work and a warm connection."""
+    worker = trial.bench.worker(0)
+    for number in range(3):
+        worker.proxy.round_trips.clear()
+        worker(trial.lock, f"{trial.key}:{number}", "result=paid").require_ok()
+    requests = [bytes(request) for request in worker.proxy.round_trips]
+    own = [index for index, request in enumerate(requests) if b"holdfast" in request]
+    if own[-1] - own[0] + 1 > ROUND_TRIPS[trial.database.dialect]:
+        raise Refused(f"too many round trips: {[request[:60] for request in requests]}")
+
+
+def period(trial):
+    """The first caller dies between its commit and the store's mark. The next one completes that mark."""
+    victim, words = trial.bench.new_worker(), [trial.key, "every=360d", *trial.payment]
+    victim.await_ready()
+    trap = victim.proxy.set_trap(COMMIT, holds_reply=True, after=OPENING)
+    victim.start(*words, "result=first")
+    victim.await_state(trap.sprung.is_set)
+    victim.kill()
+    outcomes = [trial.bench.worker(0)(*words, "result=again").require_ok() for _ in range(2)]
+    trial.judge_once(outcomes)
+    listing = trial.bench.holdfast("jobs", "--json", trial.key.removeprefix("key=")).stdout
+    if outcomes[0].text != "first" or [job["state"] for job in json.loads(listing)["jobs"]] != ["done"]:
+        raise Wrong(f"the result is {outcomes[0].text}, and the store shows {listing}")
+
+
+def prune(trial):
+    worker = trial.bench.worker(0)
+    worker(trial.key).require_ok()
+    mine = f"name = '{trial.key.removeprefix('key=')}'"
+    trial.database(f"UPDATE holdfast_done SET expires_at = '2001-01-01' WHERE {mine}")
+    worker(command="prune").require_ok()
+    if trial.database(f"SELECT 1 FROM holdfast_done WHERE {mine}"):
+        raise Wrong("an expired mark is left")
+
+
+FEATURES = {"round-trips": round_trips, "period": period, "prune": prune}

@@ -1,0 +1,185 @@
+# SPDX-License-Identifier: MIT
+"""Runs each library on each server against each mistake and case. The script `run` builds the workers, and calls this."""
+import argparse
+import collections
+import contextlib
+import functools
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import NamedTuple
+
+import cases
+from database import SERVERS, Database, serve
+from features import FEATURES
+from mistakes import LIMITS, MISTAKES
+from trial import Bench, Remains, Trial, Wrong
+from worker import Refused
+
+HERE = Path(__file__).resolve().parent
+LIBRARIES = {
+    "java": "datasource spring-jdbc mybatis jpa jpa-in-view druid",
+    "node": "pg mysql2 mariadb postgres.js knex kysely drizzle prisma typeorm sequelize send",
+    "python": "dbapi sqlalchemy django",
+    "go": "sql pgx sqlx gorm",
+}
+ONLY_ON = {"pg": "postgresql", "postgres.js": "postgresql", "pgx": "postgresql", "mysql2": "mysql", "mariadb": "mysql"}
+QUICK_ROWS = ("java/mybatis/mariadb", "node/knex/postgresql", "python/sqlalchemy/mariadb", "go/gorm/postgresql")
+SLOW_CELLS = r"kill-after-(lock|open|write)|cut-in-work"  # each starts a process
+VERDICTS = {Wrong: "wrong", Remains: "remains", Refused: "refused"}
+PASSING = ("right", "limit")
+
+
+class Cell(NamedTuple):
+    table: str
+    name: str
+    verdict: str
+    reason: str
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(prog="tests/transactions/run BUILD", description=__doc__)
+    parser.add_argument("build", type=Path, help=argparse.SUPPRESS)
+    parser.add_argument("workers", type=Path, help=argparse.SUPPRESS)
+    parser.add_argument("released_source", type=Path, help=argparse.SUPPRESS)
+    parser.add_argument("--quick", action="store_true", help="the slice of the gate: one library of each language")
+    parser.add_argument("--release", action="store_true", help="the mistakes, with the last release's nearest form")
+    parser.add_argument("--joined", action="store_true", help="the mistakes, with that form in today's clients")
+    parser.add_argument("--rows", default="", metavar="PATTERN", help="only these rows, such as node/prisma/mariadb")
+    parser.add_argument("--cells", default="", metavar="PATTERN", help="only these cells, such as kill-")
+    parser.add_argument("--jobs", type=int, default=2 * len(os.sched_getaffinity(0)), help="rows at once")
+    options = parser.parse_args()
+    options.form = "joined" if options.release or options.joined else "transact"
+    options.holdfast = (options.released_source / "build" if options.release else options.build) / "cli/holdfast"
+    return options
+
+
+def rows_of(options):
+    for language, libraries in LIBRARIES.items():
+        for library in libraries.split():
+            for server in SERVERS:
+                dialect, row = server.replace("mariadb", "mysql"), f"{language}/{library}/{server}"
+                is_chosen = re.search(options.rows, row) and (row in QUICK_ROWS or not options.quick)
+                if is_chosen and ONLY_ON.get(library, dialect) == dialect:
+                    yield language, library, server
+
+
+def cells_of(bench):
+    """Yields the table, the name, the form and the function of each cell."""
+    form = bench.options.form
+    for name, function in MISTAKES.items():
+        yield "mistakes", name, form, function
+    if form == "joined":
+        return
+    for name, function in FEATURES.items():
+        yield "features", name, form, function
+    for table, form in ("cases", "transact"), ("released cases", "joined"):
+        for name, case in cases.CASES.items():
+            if expected := cases.expectation(case, form, bench):
+                yield table, name, form, functools.partial(cases.check, case, expected)
+
+
+def judge(bench, table, name, function):
+    try:
+        function(Trial(bench))
+        return Cell(table, name, "right", "")
+    except tuple(VERDICTS) as error:
+        verdict = VERDICTS[type(error)]
+        limit = LIMITS.get(name, {}).get(bench.database.dialect) if table == "mistakes" else None
+        is_named = limit is not None and verdict in (limit, "remains")
+        return Cell(table, name, "limit" if is_named else verdict, str(error))
+    except Exception:
+        return Cell(table, name, "broken", traceback.format_exc())
+    finally:
+        bench.end_cell()
+
+
+def prepare(bench, server_url):
+    """Today's clients install the schema themselves, over that of the last release."""
+    options, dialect = bench.options, bench.database.dialect
+    released = (options.released_source / "src/guards" / dialect / "schema.sql").read_text()
+    bench.database.apply(released)
+    if not options.release:
+        bench.worker(0)(command="install").require_ok()
+        bench.released_database = Database(server_url)
+        bench.released_database.apply(released)
+
+
+def run_row(options, urls, row):
+    language, library, server = row
+    bench, cells = Bench(language, library, Database(urls[server]), options), []
+    try:
+        prepare(bench, urls[server])
+        for table, name, form, function in cells_of(bench):
+            bench.form = form
+            if re.search(options.cells, name) and not (options.quick and re.match(SLOW_CELLS, name)):
+                cells.append(judge(bench, table, name, function))
+    except Exception:
+        cells.append(Cell("features", "install", "broken", traceback.format_exc()))
+    finally:
+        bench.end_cell(keeps_workers=False)
+    report_row("/".join(row), cells)
+    return cells
+
+
+def run_own_tests(options, urls, language):
+    """Runs the tests of what only one language can get wrong."""
+    databases = [Database(url) for url in urls.values()]
+    for database in databases:
+        database.apply((HERE.parents[1] / "src/guards" / database.dialect / "schema.sql").read_text())
+    argv = [HERE / language / "test", options.workers / language, *(database.url for database in databases)]
+    ended = subprocess.run(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=1500)
+    cells = [Cell("own tests", language, "broken" if ended.returncode else "right", ended.stdout[-6000:])]
+    report_row(f"{language}/test", cells)
+    return cells
+
+
+def report_row(row, cells):
+    counts = collections.Counter(cell.verdict for cell in cells)
+    lines = [f"{row:32}" + ", ".join(f"{count} {verdict}" for verdict, count in counts.most_common())]
+    for cell in cells:
+        if cell.verdict not in PASSING:
+            reason = cell.reason if cell.verdict == "broken" else cell.reason[:300]
+            lines.append(f"    {cell.table}: {cell.name}: {cell.verdict}: {reason}")
+    print("\n".join(lines), flush=True)
+
+
+def report_totals(cells):
+    verdicts = (*PASSING, *VERDICTS.values(), "broken")
+    print(f"\n{'':16}{'cells':>7}" + "".join(f"{verdict:>9}" for verdict in verdicts))
+    for table in dict.fromkeys(cell.table for cell in cells):
+        counts = collections.Counter(cell.verdict for cell in cells if cell.table == table)
+        print(f"{table:16}{counts.total():7}" + "".join(f"{counts[verdict]:9}" for verdict in verdicts))
+    limits = collections.Counter(cell.name for cell in cells if cell.verdict == "limit")
+    print("limits:", ", ".join(f"{name} {count}" for name, count in limits.items()) or "none")
+
+
+def main():
+    options = parse_options()
+    rows = list(rows_of(options))
+    if not rows:
+        sys.exit(f"no row matches {options.rows!r}; a row is LANGUAGE/LIBRARY/SERVER")
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(dir=options.build))
+        os.chmod(folder, 0o755)  # the servers may run as another user
+        options.store = f"sqlite://{folder}/locks.db"
+        os.environ.update(HOLDFAST_AGENT=str(options.holdfast), HOLDFAST_STORE=options.store)
+        servers = dict.fromkeys(server for _, _, server in rows)
+        urls = {server: stack.enter_context(serve(options.build, server, folder)) for server in servers}
+        pool = stack.enter_context(ThreadPoolExecutor(options.jobs))
+        results = [pool.submit(run_row, options, urls, row) for row in rows]
+        if options.form == "transact" and not (options.quick or options.cells):
+            languages = dict.fromkeys(language for language, _, _ in rows if (HERE / language / "test").exists())
+            results += [pool.submit(run_own_tests, options, urls, language) for language in languages]
+        cells = [cell for result in results for cell in result.result()]
+    report_totals(cells)
+    failing = ("broken",) if options.form == "joined" else (*VERDICTS.values(), "broken")
+    sys.exit(not cells or any(cell.verdict in failing for cell in cells))
+
+
+main()

@@ -1,0 +1,100 @@
+# SPDX-License-Identifier: MIT
+"""What a cell works with: the workers of one library on one database, and new accounts and names."""
+import subprocess
+import uuid
+
+from worker import Worker
+
+
+class Wrong(Exception):
+    """The rows contradict what the callers were told."""
+
+
+class Remains(Exception):
+    """A call has reported its failure, but some of its writes are committed."""
+
+
+class Bench:
+    """Keeps workers from one cell to the next, because some take seconds to start."""
+
+    def __init__(self, language, library, database, options):
+        self.language, self.library, self.database, self.options = language, library, database, options
+        self.form = options.form  # of the present cell
+        self.released_database = None  # with the schema of the last release
+        self._workers, self._others = {}, []
+
+    def worker(self, number):
+        if number not in self._workers:
+            self._workers[number] = self._start(self.database)
+        return self._workers[number]
+
+    def new_worker(self, database=None, charset=None):
+        """Returns a worker that lasts for one cell."""
+        self._others.append(self._start(database or self.database, charset))
+        return self._others[-1]
+
+    def holdfast(self, *arguments):
+        argv = [self.options.holdfast, *arguments, "--store", self.options.store]
+        return subprocess.run(argv, capture_output=True, text=True, timeout=120)
+
+    def retire(self, worker):
+        """A pool may keep connections that were cut, and fail later calls with them."""
+        self._workers = {number: each for number, each in self._workers.items() if each is not worker}
+        self._others.append(worker)
+
+    def end_cell(self, keeps_workers=True):
+        """A cell that has failed may leave a call in progress."""
+        for number, worker in list(self._workers.items()):
+            if not (keeps_workers and worker.is_idle):
+                self._workers.pop(number).close()
+        while self._others:
+            self._others.pop().close()
+
+    def _start(self, database, charset=None):
+        program = self.options.workers / self.language / "worker"
+        return Worker(program, self.library, database.url, self.options.store, lambda: self.form, charset)
+
+
+class Trial:
+    """One cell. Its usual work is a payment: one deposit into each of two accounts, which must commit together."""
+
+    def __init__(self, bench):
+        self.bench, self.database = bench, bench.database
+        self.accounts = [self.database.new_account() for _ in range(2)]
+        self.name = uuid.uuid4().hex
+        self.lock, self.key = f"name={self.name}", f"key=order:{self.name}"
+        self.read, self.write = f"read={self.accounts[0]}", f"write={self.accounts[0]}"
+        self.first_half = [self.read, self.write]
+        self.second_half = [f"read={self.accounts[1]}", f"write={self.accounts[1]}"]
+        self.payment = [*self.first_half, *self.second_half]
+
+    def increment(self, index):
+        """The SQL of one deposit, for a work that an ORM must not put off until its flush."""
+        return f"UPDATE account SET balance = balance + 1 WHERE id = '{self.accounts[index]}'"
+
+    def balances(self):
+        return [self.database.balance(account) for account in self.accounts]
+
+    def take_lock_away(self):
+        broken = self.bench.holdfast("break", "--yes", self.name)
+        assert broken.returncode == 0, broken.stderr
+
+    def judge_each(self, outcomes):
+        """Each success is one whole payment."""
+        self._judge(sum(outcome.ok for outcome in outcomes), outcomes)
+
+    def judge_once(self, outcomes):
+        """All successes are the same payment, and have its result."""
+        if len({outcome.text for outcome in outcomes if outcome.ok}) > 1:
+            raise Wrong(f"one key has several results: {outcomes}")
+        self._judge(int(any(outcome.ok for outcome in outcomes)), outcomes)
+        if any(outcome.ok for outcome in outcomes) and self.balances() != [1, 1]:
+            raise Wrong(f"one key has the effects {self.balances()}")
+
+    def _judge(self, confirmed, outcomes):
+        balances = self.balances()
+        facts = f"{confirmed} confirmed, balances {balances}, outcomes {[outcome.code for outcome in outcomes]}"
+        if min(balances) < confirmed or max(balances) > len(outcomes):
+            raise Wrong(facts)
+        if max(balances) > confirmed:
+            raise (Wrong if all(outcome.ok for outcome in outcomes) else Remains)(facts)
