@@ -41,8 +41,8 @@ func encodeJSON[R any](value R) ([]byte, error) {
 		return append([]byte(jsonTag), text...), nil
 	}
 	if typedObject.Match(text) {
-		return nil, errors.New(`beside an integer above 2^53, other languages would misread its member "holdfast:..."; ` +
-			"rename that member")
+		return nil, errors.New(`it has an integer above 2^53 and a member named "holdfast:...", ` +
+			"which other languages would then misread; rename that member")
 	}
 	return append([]byte(typedTag), text...), nil
 }

@@ -35,10 +35,32 @@ func (tx Tx) markNames(ctx context.Context, key string) ([]string, error) {
 		return []string{key}, nil
 	}
 	shared, err := tx.sharedName(ctx, key)
-	if earlier == "" {
+	if earlier == "" || err != nil {
 		return []string{shared}, err
 	}
+	isTaken, err := tx.isEarlierName(ctx, shared)
+	if isTaken {
+		return []string{earlier}, err
+	}
 	return []string{earlier, shared}, err
+}
+
+// isEarlierName reports whether a name is the earlier name of another key in UTF-8, as "Ã©" is that of "é" in latin1.
+// Then the key "Ã©" must not use it, or the two keys would become one.
+func (tx Tx) isEarlierName(ctx context.Context, name string) (bool, error) {
+	query, args := "SELECT "+postgresName, []any{hex.EncodeToString([]byte(name))}
+	if tx.mysql {
+		query, args = fmt.Sprintf("SELECT CONVERT(X'%x' USING utf8mb4)", name), nil
+	}
+	var other []byte // the name, in the connection's charset
+	if err := tx.queryRow(ctx, query, args...).Scan(&other); err != nil {
+		return false, tx.forgiveCharset(ctx, err)
+	}
+	if string(other) == name || !utf8.Valid(other) {
+		return false, nil
+	}
+	earlier, err := tx.earlierName(ctx, string(other))
+	return earlier == name, err
 }
 
 // earlierName returns what the connection makes of a key that is sent as text. It returns "" if the server refuses

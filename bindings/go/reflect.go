@@ -7,7 +7,7 @@ import "reflect"
 // This package imports no database library. Where an interface cannot describe a library's exported field or method,
 // because that would need the name of one of its types, these functions reach it.
 
-// field returns an exported field of the struct that value is or points to. If there is none, it returns the zero Value.
+// field returns an exported field of the struct that value is or points to, or else the zero Value.
 func field(value reflect.Value, name string) reflect.Value {
 	for value.Kind() == reflect.Pointer || value.Kind() == reflect.Interface {
 		value = value.Elem()

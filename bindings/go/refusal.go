@@ -78,7 +78,8 @@ func isConflict(err error) bool { return conflict.MatchString(serverCode(err)) }
 // serverCode finds a driver's error in the tree of err. It returns PostgreSQL's SQLSTATE, or "Error " and MySQL's
 // number, or "". It goes by types, because the text of an application's error may look like anything.
 func serverCode(err error) string {
-	if number, ok := fieldAs[uint16](err, "Number"); ok && strings.HasSuffix(reflect.TypeOf(err).String(), "MySQLError") {
+	number, hasNumber := fieldAs[uint16](err, "Number")
+	if hasNumber && strings.HasSuffix(reflect.TypeOf(err).String(), "MySQLError") {
 		return fmt.Sprint("Error ", number)
 	}
 	switch err := err.(type) {

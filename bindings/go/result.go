@@ -57,7 +57,8 @@ func encodeAs[R any](result R) ([]byte, error) {
 	}
 	stored, err := encodeJSON(result)
 	if err != nil {
-		return nil, fail("HF_EINVALID", "the result, a %T, cannot be stored, so the work was rolled back: %w", result, err)
+		return nil, fail("HF_EINVALID",
+			"the result, a %T, cannot be stored, so the work was rolled back: %w", result, err)
 	}
 	return stored, nil
 }

@@ -53,7 +53,8 @@ func (w worker[T]) transact(ctx context.Context, db holdfast.Database[T], c call
 	options := c.options()
 	return holdfast.TransactResult(ctx, w.store, db, c.names, func(ctx context.Context, tx T) (string, error) {
 		return w.work(ctx, tx, c, func() error {
-			return holdfast.Transact(ctx, w.store, db, c.names, func(context.Context, T) error { return nil }, options...)
+			emptyWork := func(context.Context, T) error { return nil }
+			return holdfast.Transact(ctx, w.store, db, c.names, emptyWork, options...)
 		})
 	}, options...)
 }

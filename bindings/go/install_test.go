@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// readFromCheckout reads a file of the repository. It skips the test in a copy of the module alone.
+func readFromCheckout(t *testing.T, path string) []byte {
+	t.Helper()
+	const root = "../.."
+	if _, err := os.Stat(filepath.Join(root, "include/holdfast.h")); err != nil {
+		t.Skip("this module is not inside Holdfast's repository")
+	}
+	return must(os.ReadFile(filepath.Join(root, path)))
+}
+
+func TestSchemasAreCopiesOfTheirSource(t *testing.T) {
+	for _, dialect := range []string{"postgresql", "mysql"} {
+		source := readFromCheckout(t, "src/guards/"+dialect+"/schema.sql")
+		if !bytes.Equal(source, must(schemas.ReadFile("schema/"+dialect+".sql"))) {
+			t.Errorf("schema/%s.sql differs from its source; run 'go generate' in bindings/go", dialect)
+		}
+	}
+}

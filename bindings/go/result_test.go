@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"math"
+	"math/big"
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+)
+
+// A vector is one entry of tests/vectors/results.json, whose member "about" explains the fields.
+type vector struct {
+	Name      string
+	Stored    *string
+	StoredHex *string `json:"stored_hex"`
+	Bytes     *string
+	BytesHex  *string `json:"bytes_hex"`
+	Text      any
+	JSON      *string
+	Writers   []string
+}
+
+func forEachVector(t *testing.T, check func(t *testing.T, v vector, stored []byte)) {
+	var file struct{ Results []vector }
+	if err := json.Unmarshal(readFromCheckout(t, "tests/vectors/results.json"), &file); err != nil {
+		t.Fatal(err)
+	}
+	if len(file.Results) == 0 {
+		t.Fatal("there are no vectors")
+	}
+	for _, v := range file.Results {
+		t.Run(v.Name, func(t *testing.T) { check(t, v, []byte(*textOrHex(v.Stored, v.StoredHex))) })
+	}
+}
+
+func textOrHex(text, digits *string) *string {
+	if digits != nil {
+		return pointer(string(must(hex.DecodeString(*digits))))
+	}
+	return text
+}
+
+// expectRead checks what a reader has returned. If want is nil, the reader must have failed.
+func expectRead(t *testing.T, got string, err error, want *string) {
+	t.Helper()
+	if want == nil && !errors.Is(err, ErrResultLost) {
+		t.Errorf("got %q, %v; want ErrResultLost", got, err)
+	}
+	if want != nil && (err != nil || got != *want) {
+		t.Errorf("got %q, %v; want %q", got, err, *want)
+	}
+}
+
+func expectWritten[R any](t *testing.T, value R, want []byte) {
+	t.Helper()
+	if got, err := encodeAs(value); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("stored %q, %v; want %q", got, err, want)
+	}
+}
+
+func TestVectorsAsBytes(t *testing.T) {
+	forEachVector(t, func(t *testing.T, v vector, stored []byte) {
+		want := textOrHex(v.Bytes, v.BytesHex)
+		for _, decode := range []func([]byte) ([]byte, error){decodeResult, decodeAs[[]byte]} {
+			got, err := decode(stored)
+			expectRead(t, string(got), err, want)
+		}
+		if slices.Contains(v.Writers, "bytes") {
+			expectWritten(t, []byte(*want), stored)
+		}
+	})
+}
+
+func TestVectorsAsText(t *testing.T) {
+	forEachVector(t, func(t *testing.T, v vector, stored []byte) {
+		var want *string
+		if v.Text != nil {
+			text, _ := v.Text.(string) // {"none": true} is the empty string
+			want = &text
+		}
+		got, err := decodeAs[string](stored)
+		expectRead(t, got, err, want)
+		if slices.Contains(v.Writers, "text") {
+			expectWritten(t, *want, stored)
+		}
+	})
+}
+
+func TestVectorsAsJSON(t *testing.T) {
+	forEachVector(t, func(t *testing.T, v vector, stored []byte) {
+		want := v.JSON
+		if want != nil {
+			want = pointer(string(bytes.TrimSpace([]byte(*want))))
+		}
+		got, err := decodeAs[json.RawMessage](stored)
+		expectRead(t, string(got), err, want)
+		if slices.Contains(v.Writers, "json") {
+			expectWritten(t, must(decodeAs[any](stored)), stored)
+		}
+	})
+}
+
+func replay[R any](value R) error {
+	stored, err := encodeAs(value)
+	if err == nil {
+		_, err = decodeAs[R](stored)
+	}
+	return err
+}
+
+func TestResultsThatComeBackEqual(t *testing.T) {
+	type receipt struct {
+		ID     int64
+		At     time.Time
+		Until  *time.Time
+		Items  []string `json:",omitempty"`
+		Total  *big.Int
+		From   netip.Addr
+		Extra  json.RawMessage
+		Data   []byte
+		hidden int
+	}
+	full := receipt{math.MinInt64, time.Now(), pointer(time.Now()), []string{}, new(big.Int).Lsh(big.NewInt(1), 90),
+		netip.MustParseAddr("127.0.0.1"), json.RawMessage(`{ "a": "<" }`), []byte{0xff}, 0}
+	for name, err := range map[string]error{
+		"a struct":            replay(full),
+		"a pointer":           replay(&full),
+		"a zero struct":       replay(receipt{}),
+		"a nil pointer":       replay[*receipt](nil),
+		"an empty struct":     replay(struct{}{}),
+		"integer keys":        replay(map[int]uint64{1: math.MaxUint64}),
+		"JSON's types in any": replay[any](map[string]any{"a": []any{1.5, 1e20, 1e300, "\ufffd", nil}}),
+		"a backslash":         replay([]string{`\ud800`}),
+	} {
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestResultsThatWouldChangeAreRefused(t *testing.T) {
+	type hiding struct{ amount int }
+	type skipping struct {
+		Amount int `json:"-"`
+	}
+	type lookalike struct {
+		ID    int64
+		Total map[string]string
+	}
+	for name, err := range map[string]error{
+		"an unexported field":       replay(hiding{1}),
+		"a skipped field":           replay([]skipping{{1}}),
+		"an int in any":             replay(map[string]any{"id": 1}),
+		"a large integer in any":    replay[any](int64(1<<53 + 1)),
+		"bytes in any":              replay[any]([]byte("a")),
+		"text that is not UTF-8":    replay("\xff"),
+		"such text in JSON":         replay([]string{"\xff"}),
+		"such a key":                replay(map[string]int{"\xff": 1}),
+		"NaN":                       replay(math.NaN()),
+		"a channel":                 replay(make(chan int)),
+		"an error":                  replay(struct{ Err error }{errors.New("declined")}),
+		"a lookalike of typed JSON": replay(lookalike{1 << 60, map[string]string{"holdfast:decimal": "1"}}),
+	} {
+		if !errors.Is(err, ErrInvalid) {
+			t.Errorf("%s: got %v, want ErrInvalid", name, err)
+		}
+	}
+}
+
+func TestStoredResultsThatDoNotFitAreRefused(t *testing.T) {
+	const decimal = typedTag + `{"total":{"holdfast:decimal":"19.90"}}`
+	for name, err := range map[string]error{
+		"a large integer into any":   errOf(decodeAs[any]([]byte(typedTag + `[1234567890123456789]`))),
+		"a large integer into float": errOf(decodeAs[float64]([]byte(jsonTag + `9007199254740993`))),
+		"a decimal into a float":     errOf(decodeAs[struct{ Total float64 }]([]byte(decimal))),
+		"a decimal into a struct":    errOf(decodeAs[struct{ Total struct{ Cents int } }]([]byte(decimal))),
+		"null into an int":           errOf(decodeAs[int]([]byte(jsonTag + `null`))),
+		"a lone surrogate":           errOf(decodeAs[[]string]([]byte(jsonTag + `["\udc00"]`))),
+		"bytes that are not UTF-8":   errOf(decodeAs[[]string]([]byte("[\"\xff\"]"))),
+		"two values":                 errOf(decodeAs[int]([]byte("1 2"))),
+	} {
+		if !errors.Is(err, ErrResultLost) {
+			t.Errorf("%s: got %v, want ErrResultLost", name, err)
+		}
+	}
+}
+
+func TestLargeIntegersAreStoredUnderTheTypedTag(t *testing.T) {
+	expectWritten(t, []int64{1<<53 - 1}, []byte(jsonTag+"[9007199254740991]"))
+	expectWritten(t, []int64{-1 << 53}, []byte(typedTag+"[-9007199254740992]"))
+}
