@@ -20,6 +20,8 @@ export interface Reply {
   fence: string;
   stamps: string[];
   period?: string;
+  key?: string;
+  keep?: number;
   result: string;
   grants?: [id: number, valid: number][];
   lost: number;

@@ -1,10 +1,16 @@
 // SPDX-License-Identifier: MIT
 /** The guard and once, in a transaction that the application has begun and will commit. */
-import { createHash } from 'node:crypto';
 import { HoldfastError } from './error';
-import { decodeResult, EMPTY_RESULT, encodeResult, requestBytes } from './result';
+import { decodeResult, encodeLoosely } from './result';
+import { checkKey, DEFAULT_KEEP, DEFAULT_WAIT, digestOf, KEEP_MAX, wholeWait, type Mark } from './sql/mark';
+import { runPart, undo } from './sql/part';
+import { transactionOf } from './sql/recognise';
+import { Scope } from './sql/scope';
+import type { Session } from './sql/session';
+import { run } from './sql/statements';
+import { TryOnce } from './sql/try-once';
 
-/** A client of `pg` or a connection of `mysql2`, after BEGIN. */
+/** A client of `pg`, or a connection of `mysql2` or `mariadb`. */
 export interface Connection {
   query(sql: string): unknown;
 }
@@ -19,130 +25,86 @@ export interface OnceInOptions {
   wait?: number;
 }
 
-type Row = [state: string | Buffer, result: Buffer];
-
-interface Driver {
-  query(options: object, values: unknown[]): Promise<{ rows: Row[] } & Row[][][]>;
-  promise?(): Driver;
-  connection?: object;
-}
-
-const WAIT = 10_000;
-const DAY = 86_400_000;
-const REFUSALS: [pattern: RegExp, code: string, remedy: string][] = [
-  [/holdfast LK00[125]/, 'HF_STALE', ''],
-  [/^(40001|40P01|1213|1020|31008) /, 'HF_RETRY', '; roll back and repeat the transaction'],
-  [/^(55P03|1205) /, 'HF_BUSY', '; another transaction uses this name, and is slow or frozen'],
-  [/LK004|no open mark|^25P0|SAVEPOINT holdfast_/, 'HF_ETRANSACTION', '; no transaction is open, or it has failed'],
-  [/holdfast LK003/, 'HF_EINVALID', ''],
-  [/^(42883|1305) /, 'HF_ETRANSACTION', "; apply the output of 'holdfast schema --guards' to this database"],
-];
-
 const inOnce = new WeakSet<object>();
 
-class Database {
-  readonly isMysql: boolean;
-  readonly identity: object;
-  readonly #driver: Driver;
-
-  constructor(connection: Connection) {
-    this.isMysql = 'beginTransaction' in connection;
-    if (!this.isMysql && !('escapeLiteral' in connection)) {
-      throw new HoldfastError('HF_ETRANSACTION', 'pass the pg or mysql2 connection of the transaction, and no pool');
-    }
-    const driver = connection as unknown as Driver;
-    this.#driver = driver.promise?.() ?? driver;
-    this.identity = this.#driver.connection ?? driver;
-  }
-
-  async run(sql: string, ...values: unknown[]) {
-    try {
-      const options = this.isMysql ? { sql, rowsAsArray: true, nestTables: false } : { text: sql, rowMode: 'array' };
-      return await this.#driver.query(options, values);
-    } catch (cause) {
-      const { errno, code, message } = cause as NodeJS.ErrnoException;
-      const refusal = REFUSALS.find(([pattern]) => pattern.test(`${errno ?? code} ${message}`));
-      throw refusal ? new HoldfastError(refusal[1], message + refusal[2], { cause }) : cause;
-    }
-  }
-
-  async tryOnce(...values: unknown[]): Promise<Row> {
-    if (this.isMysql) return (await this.run('CALL holdfast_try_once(?, ?, ?, ?)', ...values))[0][0][0];
-    return (await this.run('SELECT state, result FROM holdfast_try_once($1, $2, $3, $4)', ...values)).rows[0];
-  }
-
-  /** It fails only if the transaction has ended already. */
-  async undo(savepoint: string): Promise<void> {
-    await this.run(`ROLLBACK TO SAVEPOINT ${savepoint}`)
-      .then(() => this.run(`RELEASE SAVEPOINT ${savepoint}`))
-      .catch(() => {});
-  }
+export async function guard(transaction: object, stamps: string[]): Promise<void> {
+  const session = transactionOf(transaction);
+  checkStamps(stamps);
+  if (session.kind === 'driver') return join(session, stamps);
+  const scope = new Scope(session, { stamps, wait: DEFAULT_WAIT });
+  await runPart(session, scope, () => scope.close());
 }
 
-/** Without the savepoint, PostgreSQL would answer a COMMIT after a refusal with a silent rollback. */
-export async function guard(connection: Connection, stamps: string[]): Promise<void> {
-  const database = new Database(connection);
-  const calls = stamps.sort().map((stamp) => `holdfast_join('${stamp}', ${WAIT})`);
-  if (calls.length === 0) {
-    throw new HoldfastError('HF_EUNSUPPORTED', 'readers, semaphores and grants without a fence cannot be guarded');
-  }
-  if (database.isMysql) {
-    for (const call of calls) await database.run(`CALL ${call}`);
+export function checkStamps(stamps: string[]): void {
+  if (stamps.length > 0) return;
+  throw new HoldfastError('HF_EUNSUPPORTED', 'readers, semaphores and grants without a fence cannot be guarded');
+}
+
+/**
+ * Guards through holdfast_join, which the schema of every release has. Without the savepoint, PostgreSQL would answer
+ * a COMMIT after a refusal with a silent rollback.
+ */
+async function join(session: Session, stamps: string[]): Promise<void> {
+  const calls = stamps.toSorted().map((stamp) => `holdfast_join('${stamp}', ${DEFAULT_WAIT})`);
+  if (session.dialect === 'mysql') {
+    for (const call of calls) await run(session, `CALL ${call}`);
     return;
   }
   try {
-    await database.run(`SAVEPOINT holdfast_guard; SELECT ${calls.join('; SELECT ')}; RELEASE holdfast_guard`);
+    await run(session, `SAVEPOINT holdfast_guard; SELECT ${calls.join('; SELECT ')}; RELEASE holdfast_guard`);
   } catch (error) {
-    await database.undo('holdfast_guard');
+    await undo(session, 'SAVEPOINT holdfast_guard');
     throw error;
   }
 }
 
 /**
- * Runs `work` in the transaction, unless an earlier run of this key has committed, and returns the result of that one
- * run: bytes or a JSON value. It needs no store, since a row commits with the work. The work is done only once the
- * caller commits. If it fails, its statements are rolled back.
+ * Runs `work` in a transaction that is already open, unless an earlier run of this key has committed. It needs no
+ * store, since a row commits with the work. The work is done only once the caller commits, so prefer `transaction()`
+ * where you can begin the transaction yourself.
+ *
+ * If the work fails, its statements are rolled back, its error is thrown, and the transaction can go on.
+ *
+ * @param transaction a connection of pg, mysql2 or mariadb after BEGIN, the transaction of a library that Holdfast
+ *   knows, or one from `adapt()`. It runs one `onceIn()` at a time, and nothing beside it
+ * @param key 1 to 2,048 bytes in UTF-8
+ * @returns the result of the one run: bytes or a JSON value. A `Date` comes back as text
+ * @throws HoldfastError `HF_BUSY` if the wait ends first, `HF_MISMATCH` for another request, and `HF_RESULT_LOST` for a
+ *   result that cannot be stored or read. After `HF_RETRY` or `HF_ETRANSACTION`, roll the whole transaction back: it
+ *   may be lost, as after a deadlock on MySQL. The work's error is the `cause` then
  */
 export async function onceIn<T>(
-  connection: Connection, key: string, work: () => T | PromiseLike<T>, options: OnceInOptions = {},
+  transaction: object, key: string, work: () => T | PromiseLike<T>, options: OnceInOptions = {},
 ): Promise<T> {
-  const database = new Database(connection);
-  const terms = termsOf(options);
-  if (typeof key !== 'string') throw new TypeError('the key must be a string');
-  if (inOnce.has(database.identity)) {
+  const session = transactionOf(transaction);
+  const { mark, wait } = termsOf(key, options);
+  const part = session.kind === 'driver'
+    ? new TryOnce(session, mark, wait)
+    : new Scope(session, { stamps: [], mark, wait });
+  if (inOnce.has(session.identity)) {
     throw new HoldfastError('HF_ETRANSACTION', 'a connection can run only one onceIn() at a time');
   }
-  inOnce.add(database.identity);
+  inOnce.add(session.identity);
   try {
-    await database.run('SAVEPOINT holdfast_once');
-    const result = await runOnce(database, key, terms, work);
-    await database.run('RELEASE SAVEPOINT holdfast_once');
-    return result as T;
-  } catch (error) {
-    await database.undo('holdfast_once');
-    throw error;
+    return await runPart(session, part, async (earlier) => {
+      if (earlier) return decodeResult(earlier) as T;
+      const stored = encodeLoosely(await work());
+      const result = decodeResult(stored) as T;
+      await part.close(stored);
+      return result;
+    });
   } finally {
-    inOnce.delete(database.identity);
+    inOnce.delete(session.identity);
   }
 }
 
-function termsOf({ request, keep = DAY, wait = WAIT, ...others }: OnceInOptions): unknown[] {
+function termsOf(key: string, options: OnceInOptions): { mark: Mark; wait: number } {
+  const { request, keep = DEFAULT_KEEP, wait = DEFAULT_WAIT, ...others } = options;
   if (Object.keys(others).length > 0 || !Number.isFinite(keep + wait)) {
     throw new HoldfastError('HF_EINVALID', 'onceIn() has only the options request, and a finite keep and wait');
   }
-  const digest = request === undefined ? '' : createHash('sha256').update(requestBytes(request)).digest('hex');
-  return [digest, Math.ceil(keep), Math.ceil(wait)];
-}
-
-async function runOnce(database: Database, key: string, terms: unknown[], work: () => unknown): Promise<unknown> {
-  const [state, earlier] = await database.tryOnce(key, ...terms);
-  if (`${state}` === 'done' && earlier.length === 0) {
-    throw new HoldfastError('HF_ETRANSACTION', `${key} has a mark but no result; its work may have committed halfway`);
-  }
-  if (`${state}` === 'done') return decodeResult(Buffer.from(earlier));
-  if (`${state}` !== 'run') throw new HoldfastError('HF_MISMATCH', `${key} was done for another request`);
-  const stored = encodeResult(await work());
-  const complete = database.isMysql ? 'CALL holdfast_complete(?, ?)' : 'SELECT holdfast_complete($1, $2)';
-  await database.run(complete, key, stored.length > 0 ? stored : EMPTY_RESULT);
-  return decodeResult(stored);
+  if (keep <= 0 || keep > KEEP_MAX) throw new HoldfastError('HF_EINVALID', 'keep must be from 1 to 10^14 ms');
+  if (typeof key !== 'string') throw new TypeError('the key must be a string');
+  checkKey(key);
+  return { mark: { key, digest: digestOf(request), keep: Math.ceil(keep) }, wait: wholeWait(wait) };
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 import { errorOf, failure, type Agent, type Reply } from './agent';
-import { guard, type Connection } from './database';
+import { guard } from './database';
 
 /** A lock that is held. It is renewed until `release()`, which must be called even after a loss. */
 export class Grant {
@@ -40,13 +40,27 @@ export class Grant {
     return this.#reply.period;
   }
 
+  /** @internal The key of the period's mark in a database, and how long to keep it. An old agent gives neither. */
+  get periodMark(): { key: string; keep: number } | undefined {
+    const { key, keep } = this.#reply;
+    return key === undefined || keep === undefined ? undefined : { key, keep };
+  }
+
   /**
    * Makes the database refuse earlier holders of this lock. Call it before the transaction reads what the lock
    * protects, and release after the commit. It waits at most 10 s for an earlier holder's transaction.
+   *
+   * The guard ends with its transaction. It cannot notice if the work ends that early, for example by beginning an
+   * ORM's transaction on the same connection. `Store.transaction()` does, so prefer it where you can.
+   *
+   * @param transaction a connection of pg, mysql2 or mariadb after BEGIN, the transaction of a library that Holdfast
+   *   knows, or one from `adapt()`
+   * @throws HoldfastError `HF_STALE` if a later holder has been here, `HF_RETRY` after a conflict, `HF_BUSY` if the
+   *   wait ends, and `HF_ETRANSACTION` if no transaction is open. Roll back after each
    */
-  async guard(connection: Connection): Promise<void> {
+  async guard(transaction: object): Promise<void> {
     this.#guarded = false;
-    await guard(connection, this.stamps);
+    await guard(transaction, this.stamps);
     this.#guarded = true;
   }
 

@@ -3,9 +3,11 @@ import { Agent, errorOf, type Reply } from './agent';
 import { HoldfastError } from './error';
 import { Grant } from './grant';
 import { prepareLaunch, type Launch } from './launch';
-import { decodeResult, encodeResult, requestBytes } from './result';
-
-const RESULT_MAX = 65536;
+import { decodeResult, encodeLoosely, fitIntoStore, isUnfaithful } from './result';
+import { requestBytes } from './sql/mark';
+import { runTransaction } from './transaction';
+import type { Locker } from './transaction/locks';
+import type { Begin, ConnectionOf, Driver, TransactionOptions, TransactionWork } from './transaction/types';
 
 export interface StoreOptions {
   /** The lease that is renewed while a grant is held; by default 30,000 ms. */
@@ -106,17 +108,55 @@ export class Store {
   }
 
   /**
+   * Locks the names, runs `work` in a new transaction that is guarded, commits, and releases. With the option `key`,
+   * the work is done once: its mark and its result commit with it. The database needs `installGuards()`.
+   *
+   * ```js
+   * await store.transaction('account:7', (fn) => db.transaction(fn), (tx) => charge(tx), { key: 'order:1001' });
+   * ```
+   *
+   * The call succeeds only after the commit, and then even if a lock was lost meanwhile. If the work fails, the
+   * transaction is rolled back, and the call rejects with the work's own error. If the connection fails during the
+   * commit, the call rejects with the library's error, and the work may have committed; with a key, just call again.
+   *
+   * @param names the mutexes to hold, or `[]` for a key alone
+   * @param begin runs the library's own transaction, which must not be inside another one
+   * @returns the work's result. With a key that is nothing, bytes, or a JSON value that may also hold dates, and
+   *   BigInts beyond the safe integers. Each caller gets an equal copy of it
+   * @throws HoldfastError `HF_BUSY` if a wait ends, `HF_STALE` if a later holder has been here, `HF_RETRY` after a
+   *   deadlock or a serialization failure, `HF_MISMATCH` for another request, `HF_RESULT_LOST` if an earlier result
+   *   cannot be read, `HF_EINVALID` for a bad argument or result, and `HF_ETRANSACTION` if the transaction is nested,
+   *   the work has ended it, or the routines are missing
+   */
+  transaction<Tx, T>(
+    names: Names, begin: Begin<Tx>, work: TransactionWork<Tx, T>, options?: TransactionOptions,
+  ): Promise<T>;
+  /**
+   * With a pool or a connection of pg, mysql2 or mariadb in place of `begin`, Holdfast begins and commits the
+   * transaction itself. It takes a pool's connection only once it has the locks, and gives it back.
+   */
+  transaction<D extends Driver, T>(
+    names: Names, driver: D, work: TransactionWork<ConnectionOf<D>, T>, options?: TransactionOptions,
+  ): Promise<T>;
+  transaction(names: Names, begin: unknown, work: unknown, options?: TransactionOptions): Promise<unknown> {
+    const locker: Locker = { lock: this.lock.bind(this), lockOnce: this.#lockOnce.bind(this) };
+    return runTransaction(locker, names, begin, work, options);
+  }
+
+  /**
    * Runs `work`, unless it has succeeded before, and returns the result of the run that succeeded. That is bytes or a
    * JSON value, of at most 64 KiB. The work runs again if its process dies just after it; `onceIn()` has no such gap.
+   *
+   * If JSON would change the result, as it would NaN, the first caller gets it, and later ones `HF_RESULT_LOST`.
    */
   async once<T>(name: string, work: Work<T>, options: OnceOptions = {}): Promise<T> {
-    const request = options.request === undefined ? undefined : requestBytes(options.request).toString('hex');
-    const grant = await this.#acquire('once', name, { ...options, request });
-    if (!(grant instanceof Grant)) return decodeResult(Buffer.from(grant.result, 'hex')) as T;
-    const stored = encodeResult(await perform(work, grant), RESULT_MAX);
+    const grant = await this.#lockOnce(name, options);
+    if (!(grant instanceof Grant)) return decodeResult(grant) as T;
+    const value = await perform(work, grant);
+    const stored = fitIntoStore(encodeLoosely(value));
     const { status, text } = await grant.end(stored.toString('hex'));
     if (status !== 'HF_OK') throw new HoldfastError(status, `${text}; the work of ${name} has run, but may run again`);
-    return decodeResult(stored) as T;
+    return isUnfaithful(stored) ? value : (decodeResult(stored) as T);
   }
 
   /** Ends all waits. Grants that are still held are lost, and their names become free within one lease. */
@@ -127,6 +167,13 @@ export class Store {
 
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  /** Gives the stored result in place of a grant, if the work is done. */
+  async #lockOnce(name: string, options: OnceOptions): Promise<Grant | Buffer> {
+    const request = options.request === undefined ? undefined : requestBytes(options.request).toString('hex');
+    const grant = await this.#acquire('once', name, { ...options, request });
+    return grant instanceof Grant ? grant : Buffer.from(grant.result, 'hex');
   }
 
   /** Asks again if a pause has cost the wait or its grant, and once if the agent has died. */

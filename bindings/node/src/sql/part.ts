@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: MIT
+/** Runs a part of a transaction, so that its failure leaves the rest as it was, or else says that the rest is lost. */
+import { HoldfastError } from '../error';
+import { findServerError, messageOf, translateConflict } from './refusals';
+import { Scope } from './scope';
+import type { Session } from './session';
+import { run, tryToRun } from './statements';
+import type { TryOnce } from './try-once';
+
+const SAVEPOINT = 'SAVEPOINT holdfast_once';
+
+/**
+ * After the loss of a transaction, these begin one that cannot write, for the caller's COMMIT or ROLLBACK to end.
+ * PostgreSQL evaluates a held cursor at the commit, which therefore fails. MySQL has no way to make a COMMIT fail.
+ */
+const SEAL = {
+  postgresql: [
+    'ROLLBACK',
+    'BEGIN READ ONLY',
+    "DECLARE holdfast_lost CURSOR WITH HOLD FOR SELECT holdfast_refuse('LK010', 'onceIn has lost this transaction')",
+  ],
+  mysql: ['ROLLBACK', 'START TRANSACTION READ ONLY'],
+};
+
+/**
+ * Opens the part, and calls `finish` with the stored result, if there is one. If there is none, `finish` must do the
+ * work and close the part.
+ */
+export async function runPart<T>(
+  session: Session, part: Scope | TryOnce, finish: (earlier: Buffer | undefined) => Promise<T>,
+): Promise<T> {
+  const hasOwnSavepoint = part instanceof Scope && session.dialect === 'mysql';
+  let hasBegun = false;
+  if (!hasOwnSavepoint) await run(session, SAVEPOINT);
+  try {
+    const earlier = await part.open();
+    hasBegun = earlier === undefined;
+    const result = await finish(earlier);
+    if (!hasOwnSavepoint) await run(session, `RELEASE ${SAVEPOINT}`);
+    return result;
+  } catch (error) {
+    const isUndone = await (hasOwnSavepoint ? !hasBegun || part.undo() : undo(session, SAVEPOINT));
+    const hadNoTransaction = !hasBegun && findServerError(error)?.code === 'LK004';
+    if (isUndone || hadNoTransaction) throw error;
+    await tryToRun(session, ...SEAL[session.dialect]);
+    throw lost(error);
+  }
+}
+
+/** Returns false if the savepoint is gone, because the transaction has ended. */
+export function undo(session: Session, savepoint: string): Promise<boolean> {
+  return tryToRun(session, `ROLLBACK TO ${savepoint}`, `RELEASE ${savepoint}`);
+}
+
+function lost(cause: unknown): HoldfastError {
+  const translated = translateConflict(cause);
+  const isConflict = translated instanceof HoldfastError && translated.code === 'HF_RETRY';
+  return new HoldfastError(
+    isConflict ? 'HF_RETRY' : 'HF_ETRANSACTION',
+    'the whole transaction is lost, with all that it did before this call, so roll back and start over. ' +
+      `It ended with this error: ${messageOf(cause)}`,
+    { cause },
+  );
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: MIT
+/** Finds out which library an object belongs to. */
+import { HoldfastError } from '../error';
+import { driverSession } from './drivers';
+import { librarySession } from './libraries';
+import { isObject, type Dialect, type Session } from './session';
+
+const adapted = new WeakMap<object, Session>();
+
+/**
+ * Makes the transaction of any other library usable wherever Holdfast takes one. For `installGuards()` and
+ * `pruneGuards()`, adapt the library's pool in the same way.
+ *
+ * ```js
+ * const begin = (fn) => db.tx((t) => fn(adapt(t, 'postgresql', (sql) => t.any(sql))));
+ * ```
+ *
+ * @param transaction the library's object, which is not changed
+ * @param dialect `postgresql`, or `mysql` for MySQL and MariaDB
+ * @param send sends one statement without parameters, unchanged and in that transaction. It must return a promise,
+ *   which gives the rows in any form, or rejects with the server's error
+ * @returns `transaction`
+ * @throws HoldfastError `HF_EINVALID` for a bad argument
+ */
+export function adapt<T extends object>(
+  transaction: T, dialect: Dialect, send: (sql: string) => PromiseLike<unknown>,
+): T {
+  const isDialect = dialect === 'postgresql' || dialect === 'mysql';
+  if (!isObject(transaction) || !isDialect || typeof send !== 'function') {
+    throw new HoldfastError(
+      'HF_EINVALID',
+      "adapt() takes a transaction, 'postgresql' or 'mysql', and a function that sends SQL",
+    );
+  }
+  adapted.set(transaction, { kind: 'sender', dialect, role: 'connection', identity: transaction, send });
+  return transaction;
+}
+
+export function findSession(value: unknown): Session | undefined {
+  if (!isObject(value)) return undefined;
+  return adapted.get(value) ?? librarySession(value) ?? driverSession(value);
+}
+
+export function sessionOf(value: unknown): Session {
+  const session = findSession(value);
+  if (session) return session;
+  throw new HoldfastError(
+    'HF_ETRANSACTION',
+    'Holdfast does not know this database object; pass the transaction of a library that it knows, and no pool, or ' +
+      'pass adapt(transaction, dialect, send)',
+  );
+}
+
+/** The session of something that sends all statements on one connection. */
+export function transactionOf(value: unknown): Session {
+  const session = sessionOf(value);
+  if (session.role !== 'pool') return session;
+  throw new HoldfastError(
+    'HF_ETRANSACTION',
+    'this database object is not a transaction; pass the open transaction or its connection, and no pool',
+  );
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: MIT
+/** Translates the errors of a database, however a library has wrapped them. */
+import { HoldfastError } from '../error';
+import { isObject } from './session';
+
+/** `code` is PostgreSQL's SQLSTATE, MySQL's error number, or Holdfast's own, such as LK001. */
+interface ServerError {
+  code: string;
+  message: string;
+}
+
+const WRAPPERS_MAX = 8;
+const CONFLICT = /^(40001|40P01|1213|1020|LK008)$/;
+const NO_TRANSACTION = 'no transaction is open, or the work has ended it';
+const UPGRADE = "call installGuards(), or apply the output of 'holdfast schema --guards' to this database";
+
+const REFUSALS: [codes: RegExp, code: string, remedy?: string][] = [
+  [/^LK00[125]$/, 'HF_STALE'],
+  [CONFLICT, 'HF_RETRY', 'roll back and repeat the transaction'],
+  [/^(55P03|1205)$/, 'HF_BUSY', 'another transaction uses this name, and is slow or frozen'],
+  [/^LK003$/, 'HF_EINVALID'],
+  [/^22P05$/, 'HF_EINVALID', 'use a key that the encoding of this database can hold'],
+  [/^(LK004|LK010|LK011)$/, 'HF_ETRANSACTION'],
+  [/^(25P01|3B001)$/, 'HF_ETRANSACTION', NO_TRANSACTION],
+  [/^25P02$/, 'HF_ETRANSACTION', 'a statement has failed and its error was ignored, so roll back'],
+  [/^(25006|1792)$/, 'HF_ETRANSACTION', 'Holdfast needs a transaction that can write, on the primary'],
+  [/^(42883|1305)$/, 'HF_ETRANSACTION', UPGRADE],
+  [/^(42501|1142|1370)$/, 'HF_ETRANSACTION', 'grant this account the rights that holdfast-guards(7) lists'],
+  [/^1295$/, 'HF_ETRANSACTION', "it must be sent as text; give Prisma's adapter the option useTextProtocol"],
+];
+
+/** The servers use the same codes for other things, so these refusals are told by their messages. */
+const ENDED = /holdfast LK003: this key has no open mark|SAVEPOINT holdfast_/;
+
+/** Translates the error of one of Holdfast's own statements. It returns an unknown error unchanged. */
+export function translateRefusal(error: unknown): unknown {
+  const refusal = findServerError(error) ?? findOwnCode(error);
+  if (!refusal) return error;
+  if (ENDED.test(refusal.message)) {
+    return explain('HF_ETRANSACTION', refusal, NO_TRANSACTION, error);
+  }
+  const [, code, remedy] = REFUSALS.find(([codes]) => codes.test(refusal.code)) ?? [];
+  return code ? explain(code, refusal, remedy, error) : error;
+}
+
+/** Translates a deadlock or a serialization failure into `HF_RETRY`. It returns any other error unchanged. */
+export function translateConflict(error: unknown): unknown {
+  const conflict = error instanceof HoldfastError ? undefined : findServerError(error);
+  if (!conflict || !CONFLICT.test(conflict.code)) return error;
+  return explain('HF_RETRY', conflict, 'the transaction is rolled back, so repeat it', error);
+}
+
+function explain(code: string, { message }: ServerError, remedy: string | undefined, cause: unknown): HoldfastError {
+  return new HoldfastError(code, remedy ? `${message}; ${remedy}` : message, { cause });
+}
+
+/** Takes the innermost one, since a wrapper may copy its members, and put the whole statement into the message. */
+export function findServerError(error: unknown, depth = 0): ServerError | undefined {
+  if (!isObject(error) || depth > WRAPPERS_MAX) return undefined;
+  return findServerError(wrappedBy(error), depth + 1) ?? asServerError(error);
+}
+
+/** Prisma has `meta`, TypeORM `driverError`, and Sequelize `original`. */
+function wrappedBy(error: Record<string, unknown>): unknown {
+  const ofPrisma = isObject(error.meta) ? error.meta.driverAdapterError : undefined;
+  return ofPrisma ?? error.driverError ?? error.original ?? error.cause;
+}
+
+/** A code alone is not enough, since an error of the application may have the same one. */
+function asServerError(error: Record<string, unknown>): ServerError | undefined {
+  if (typeof error.originalCode === 'string') return serverError(error.originalCode, error.originalMessage);
+  if (error.code === 'P2034' && 'clientVersion' in error) return serverError('40001', error.message);
+  if (typeof error.errno === 'number' && 'sqlState' in error) {
+    return serverError(error.errno, error.sqlMessage ?? error.message);
+  }
+  if (typeof error.code === 'string' && 'severity' in error) return serverError(error.code, error.message);
+  return undefined;
+}
+
+function serverError(code: string | number, text: unknown): ServerError {
+  const message = String(text).replace(/^(SELECT|SAVEPOINT|RELEASE|DO|--) .* - /s, ''); // Knex puts the statement first
+  return { code: String(code).replace(/^31(0\d\d)$/, 'LK$1'), message };
+}
+
+/** An unknown library may keep nothing of a refusal but its text. */
+function findOwnCode(error: unknown): ServerError | undefined {
+  const match = /holdfast (LK\d{3}): .*/.exec(messageOf(error));
+  return match ? { code: match[1], message: match[0] } : undefined;
+}
+
+export function messageOf(error: unknown): string {
+  return String(isObject(error) ? error.message : error);
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: MIT
+/** What Holdfast needs to know about the object of a database library. */
+
+/** The kind of server. MariaDB counts as `mysql`. */
+export type Dialect = 'postgresql' | 'mysql';
+
+/**
+ * What an object stands for. A `pool` may send each statement on another connection. A `connection` may have an open
+ * transaction or not. A `savepoint` is a transaction of the library inside another one.
+ */
+export type Role = 'pool' | 'connection' | 'transaction' | 'savepoint';
+
+export interface Session {
+  /** A `driver` is pg, mysql2 or mariadb. A `sender` comes from `adapt()`. Any other that we know is a `library`. */
+  readonly kind: 'driver' | 'library' | 'sender';
+  readonly dialect: Dialect;
+  readonly role: Role;
+  /** It is the same for all sessions of one connection or transaction. */
+  readonly identity: object;
+  /** The library's savepoints look like its transactions, so only the server can tell them apart. */
+  readonly hidesSavepoints?: boolean;
+  /** Sends SQL without parameters, and returns a promise of the library's own form of the response. */
+  send(sql: string): unknown;
+  /** Whether no transaction is open, as far as the client knows. It is missing or undefined if the client does not. */
+  isIdle?(): boolean | undefined;
+}
+
+export function isObject(value: unknown): value is Record<PropertyKey, unknown> {
+  return (typeof value === 'object' && value !== null) || typeof value === 'function';
+}
+
+export function hasMethod(value: unknown, name: string): boolean {
+  return isObject(value) && typeof value[name] === 'function';
+}

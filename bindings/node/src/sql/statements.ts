@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: MIT
+/** Sends Holdfast's own statements, and reads their answers. */
+import { randomBytes } from 'node:crypto';
+import { types } from 'node:util';
+import { HoldfastError } from '../error';
+import { translateRefusal } from './refusals';
+import { hasMethod, isObject, type Session } from './session';
+
+const RESPONSE_DEPTH = 5;
+
+/** Returns the library's response. A refusal of the server becomes a `HoldfastError`. */
+export async function run(session: Session, sql: string): Promise<unknown> {
+  try {
+    return await promised(session.send(sql));
+  } catch (error) {
+    throw translateRefusal(error);
+  }
+}
+
+/** Returns whether the statements succeeded. It stops at the first that fails. */
+export async function tryToRun(session: Session, ...statements: string[]): Promise<boolean> {
+  try {
+    for (const sql of statements) await run(session, sql);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Without a promise, a refusal would pass for a success. */
+function promised(response: unknown): unknown {
+  if (hasMethod(response, 'then')) return response;
+  if (hasMethod(response, 'on')) (response as NodeJS.EventEmitter).on('error', () => {}); // or it would end the process
+  throw new HoldfastError(
+    'HF_ETRANSACTION',
+    "the function that sends SQL has returned no promise, so the server's answer is unknown; roll back, and pass " +
+      'adapt(transaction, dialect, send) with a send that returns one',
+  );
+}
+
+/** An answer begins with `hf1:NONCE:`, so nothing else in a response can be mistaken for it. */
+export function newNonce(): string {
+  return randomBytes(16).toString('hex');
+}
+
+/** Returns what follows `hf1:NONCE:`. It searches the response, whose shape depends on library and options. */
+export function findAnswer(response: unknown, nonce: string): string | undefined {
+  const prefix = `hf1:${nonce}:`;
+  let level = [response];
+  for (let depth = 0; depth <= RESPONSE_DEPTH; depth++) {
+    const answer = level.map(textOf).find((text) => text?.startsWith(prefix));
+    if (answer) return answer.slice(prefix.length);
+    level = level.flatMap(membersOf);
+  }
+  return undefined;
+}
+
+function textOf(value: unknown): string | undefined {
+  if (types.isUint8Array(value)) return Buffer.from(value).toString('latin1');
+  return typeof value === 'string' ? value : undefined;
+}
+
+function membersOf(value: unknown): unknown[] {
+  return isObject(value) && !ArrayBuffer.isView(value) ? Object.values(value) : [];
+}
+
+export function unknownAnswer(routine: string, answer: string | undefined): HoldfastError {
+  const what = answer === undefined ? 'no answer' : `the unknown answer ${JSON.stringify(answer.slice(0, 80))}`;
+  return new HoldfastError(
+    'HF_ETRANSACTION',
+    `${routine} gave ${what}; roll back, and check that the library sends SQL in the transaction, and returns its rows`,
+  );
+}
+
+/** Whether a connection has an open transaction. It asks the server, unless the client knows that it has none. */
+export async function isInTransaction(session: Session): Promise<boolean> {
+  if (session.role !== 'connection') return session.role !== 'pool';
+  if (session.isIdle?.()) return false;
+  if (session.dialect === 'mysql') {
+    return tryToRun(session, 'SAVEPOINT holdfast_probe', 'RELEASE SAVEPOINT holdfast_probe');
+  }
+  if (session.kind !== 'driver') return false; // the times below differ whenever a library prepares the statement
+  const nonce = newNonce();
+  const response = await run(session, `SELECT 'hf1:${nonce}:' || (now() = statement_timestamp()) AS v`);
+  return findAnswer(response, nonce) !== 'true';
+}

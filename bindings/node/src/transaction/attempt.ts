@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: MIT
+/** One call of `begin`, which is the application's code, and so is not trusted. */
+import { HoldfastError } from '../error';
+import { transactionOf } from '../sql/recognise';
+import { findServerError, translateConflict, translateRefusal } from '../sql/refusals';
+import { nested, Scope, type Terms } from '../sql/scope';
+import type { Session } from '../sql/session';
+import type { Transact } from './begin';
+
+const EXAMPLE = 'write it like (fn) => db.transaction(fn)';
+
+/** What a transaction has given. It has `stored` if it has a key, and `value` if its work has run. */
+export interface Outcome {
+  stored?: Buffer;
+  value?: unknown;
+}
+
+export class Attempt {
+  /** Until the work begins, a transaction that has failed can begin again. */
+  hasWorkBegun = false;
+
+  readonly #terms: Terms;
+  readonly #work: (transaction: unknown) => Promise<Outcome>;
+  /** `begin` must return this very object, which proves that it has not swallowed the failure of the commit. */
+  readonly #receipt = Object.freeze({});
+  /** `calling` lasts until `begin` returns its promise, and `waiting` until that has settled. */
+  #stage: 'calling' | 'waiting' | 'over' = 'calling';
+  #body?: Promise<Outcome>;
+  #isBodyOver = false;
+  #session?: Session;
+  /** An error of the body that says more than whatever `begin` has made of it. */
+  #failure?: { error: unknown };
+
+  constructor(terms: Terms, work: (transaction: unknown) => Promise<Outcome>) {
+    this.#terms = terms;
+    this.#work = work;
+  }
+
+  /** Returns only after a commit. It does not end while the work runs, so that the locks outlast the work. */
+  async run(transact: Transact): Promise<Outcome> {
+    const [ending] = await Promise.allSettled([this.#begin(transact)]);
+    const hasAwaitedBody = this.#isBodyOver;
+    this.#stage = 'over';
+    const [body] = await Promise.allSettled([this.#body]);
+
+    if (this.#failure) throw this.#failure.error;
+    if (ending.status === 'rejected') throw translateEnding(ending.reason);
+    if (!this.#body) throw misuse('has ended without calling its function');
+    if (!hasAwaitedBody) throw misuse('has not awaited its function, so a part of the work may have committed');
+    if (body.status === 'rejected') throw body.reason;
+    if (ending.value !== this.#receipt) {
+      throw misuse('has not returned the result of its function, so it is unknown whether the work has committed');
+    }
+    if (this.#session?.role === 'transaction' && this.#session.isIdle?.() === false) {
+      throw nested('begin has left its transaction open, and the work is still part of it');
+    }
+    return body.value as Outcome;
+  }
+
+  async #begin(transact: Transact): Promise<unknown> {
+    const ending = transact((transaction) => {
+      const receipt = this.#enter(transaction);
+      receipt.catch(() => {}); // `begin` might ignore it, and that must not end the process
+      return receipt;
+    });
+    this.#stage = 'waiting';
+    return ending;
+  }
+
+  async #enter(transaction: unknown): Promise<object> {
+    if (this.#stage === 'over') throw misuse('has called its function after its own end');
+    if (this.#body) throw misuse('has called its function twice, and the first call may have committed');
+    this.#body = this.#runBody(transaction);
+    await this.#body;
+    return this.#receipt;
+  }
+
+  async #runBody(transaction: unknown): Promise<Outcome> {
+    try {
+      const session = this.#accept(transaction);
+      const scope = new Scope(session, this.#terms);
+      const stored = await scope.openOutermost();
+      return stored ? { stored } : await this.#workAndClose(transaction, session, scope);
+    } catch (error) {
+      if (error instanceof HoldfastError && this.#stage !== 'over') this.#failure ??= { error };
+      throw error;
+    } finally {
+      this.#isBodyOver = true;
+    }
+  }
+
+  #accept(transaction: unknown): Session {
+    // A library awaits its BEGIN before it calls the function. So a call without any delay has an older transaction.
+    if (this.#stage === 'calling') throw nested('begin has called its function without beginning a transaction');
+    this.#session = transactionOf(transaction);
+    if (this.#session.role === 'savepoint') throw nested('begin has set a savepoint in an open transaction');
+    return this.#session;
+  }
+
+  async #workAndClose(transaction: unknown, session: Session, scope: Scope): Promise<Outcome> {
+    this.#checkNotOver();
+    this.hasWorkBegun = true;
+    let outcome: Outcome;
+    try {
+      outcome = await this.#work(transaction);
+    } catch (error) {
+      this.#checkNotOver();
+      this.#failure = { error: translateConflict(error) };
+      // If `begin` swallows the error and commits, PostgreSQL refuses that commit, but MySQL cannot.
+      if (session.dialect === 'mysql') await scope.undo();
+      throw error;
+    }
+    this.#checkNotOver();
+    await scope.close(outcome.stored);
+    return outcome;
+  }
+
+  /** Once `begin` has ended, its connection may serve another caller. */
+  #checkNotOver(): void {
+    if (this.#stage === 'over') throw misuse('has ended before its function');
+  }
+}
+
+/** Of the errors of a BEGIN or a commit, it translates conflicts and the refusals of Holdfast's own trigger. */
+function translateEnding(error: unknown): unknown {
+  const isOwn = !(error instanceof HoldfastError) && findServerError(error)?.code.startsWith('LK');
+  return isOwn ? translateRefusal(error) : translateConflict(error);
+}
+
+function misuse(finding: string): HoldfastError {
+  return new HoldfastError('HF_ETRANSACTION', `begin ${finding}; ${EXAMPLE}`);
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: MIT
+/** Turns the argument `begin` into a function that runs a transaction. */
+import { HoldfastError } from '../error';
+import { findSession } from '../sql/recognise';
+import { nested } from '../sql/scope';
+import { checkNoTransaction, isBusy, transactOnConnection, transactOnPool } from './driver';
+
+export type Transact = (body: (transaction: unknown) => Promise<unknown>) => unknown;
+
+/**
+ * It refuses an open transaction before any lock is awaited, since its owner may hold that lock. The objects of Knex
+ * and postgres.js are functions too, so it first looks for a library.
+ */
+export async function transactWith(begin: unknown): Promise<Transact> {
+  const session = findSession(begin);
+  if (!session && typeof begin === 'function') return begin as Transact;
+  if (session?.role === 'transaction' || session?.role === 'savepoint') throw nested('begin is an open transaction');
+  if (session?.kind !== 'driver') {
+    throw new HoldfastError(
+      'HF_ETRANSACTION',
+      'begin must be a function such as (fn) => db.transaction(fn), or a pool or connection of pg, mysql2 or mariadb',
+    );
+  }
+  if (session.role === 'pool') return (body) => transactOnPool(begin as object, body);
+  if (!isBusy(session)) await checkNoTransaction(session);
+  return (body) => transactOnConnection(begin as object, body);
+}

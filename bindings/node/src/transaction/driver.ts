@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: MIT
+/** The transaction function that pg, mysql2 and mariadb lack. */
+import { HoldfastError } from '../error';
+import { isRollback } from '../sql/drivers';
+import { sessionOf } from '../sql/recognise';
+import { nested } from '../sql/scope';
+import { hasMethod, type Session } from '../sql/session';
+import { isInTransaction, run, tryToRun } from '../sql/statements';
+
+type Body = (connection: object) => Promise<unknown>;
+
+interface Pool {
+  connect(): Promise<PoolConnection>;
+  getConnection(done?: (error: unknown, connection: PoolConnection) => void): Promise<PoolConnection>;
+}
+
+interface Connection {
+  on(event: 'error', listener: (error: unknown) => void): unknown;
+  off(event: 'error', listener: (error: unknown) => void): unknown;
+}
+
+interface PoolConnection extends Connection {
+  release(isBroken?: boolean): unknown;
+  destroy(): unknown;
+}
+
+/** The connections that callers have passed themselves, while they have a transaction of ours. */
+const busy = new WeakSet<object>();
+
+/** A BEGIN would commit the caller's open transaction on MySQL, and our COMMIT would on PostgreSQL. */
+export async function checkNoTransaction(session: Session): Promise<void> {
+  if (await isInTransaction(session)) throw nested('this connection has an open transaction');
+}
+
+export function isBusy(session: Session): boolean {
+  return busy.has(session.identity);
+}
+
+export async function transactOnConnection(connection: object, body: Body): Promise<unknown> {
+  const session = sessionOf(connection);
+  if (isBusy(session)) {
+    throw new HoldfastError('HF_ETRANSACTION', 'a connection can run only one transaction at a time; pass a pool');
+  }
+  busy.add(session.identity);
+  try {
+    await checkNoTransaction(session);
+    return await new DriverTransaction(connection as Connection).run(body);
+  } finally {
+    busy.delete(session.identity);
+  }
+}
+
+export async function transactOnPool(pool: object, body: Body): Promise<unknown> {
+  const isPg = sessionOf(pool).dialect === 'postgresql';
+  const connection = await (isPg ? (pool as Pool).connect() : checkOutOfMysql(pool as Pool));
+  const transaction = new DriverTransaction(connection);
+  try {
+    return await transaction.run(body);
+  } finally {
+    if (!transaction.isBroken) connection.release();
+    else if (isPg) connection.release(true);
+    else connection.destroy();
+  }
+}
+
+/** The work gets a connection of the pool's own flavour. */
+function checkOutOfMysql(pool: Pool): Promise<PoolConnection> {
+  const takesCallback = hasMethod(pool, 'promise') || pool.getConnection.length > 0;
+  if (!takesCallback) return pool.getConnection();
+  return new Promise((resolve, reject) => {
+    pool.getConnection((error, connection) => (error ? reject(error) : resolve(connection)));
+  });
+}
+
+class DriverTransaction {
+  /** The connection has ended, or may still have the transaction. */
+  isBroken = false;
+  readonly #connection: Connection;
+  readonly #session: Session;
+  #whyEnded: unknown;
+
+  /** A driver emits an error if the server ends an idle session, and without a listener that would end the process. */
+  readonly #onError = (error: unknown) => {
+    this.isBroken = true;
+    this.#whyEnded ??= error;
+  };
+
+  constructor(connection: Connection) {
+    this.#connection = connection;
+    this.#session = sessionOf(connection);
+  }
+
+  async run(body: Body): Promise<unknown> {
+    this.#connection.on('error', this.#onError);
+    try {
+      await run(this.#session, 'START TRANSACTION');
+      const receipt = await body(this.#connection);
+      await this.#commit();
+      return receipt;
+    } catch (error) {
+      const reason = this.#whyEnded ?? error;
+      if (!(await tryToRun(this.#session, 'ROLLBACK'))) this.isBroken = true;
+      throw reason;
+    } finally {
+      if (!this.isBroken) this.#connection.off('error', this.#onError); // a broken one may emit another error
+    }
+  }
+
+  async #commit(): Promise<void> {
+    if (!isRollback(await this.#session.send('COMMIT'))) return;
+    throw new HoldfastError(
+      'HF_ETRANSACTION',
+      'the server has answered COMMIT with a rollback, because a statement has failed; await each one in the work',
+    );
+  }
+}

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: MIT
+/** The order of a transaction: lock, begin, open, work, close, commit, release. */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { HoldfastError } from '../error';
+import { decodeResult, encodeExactly, RESULT_MAX } from '../result';
+import { DEFAULT_KEEP, DEFAULT_WAIT, digestOf, wholeWait } from '../sql/mark';
+import { nested, type Terms } from '../sql/scope';
+import { Attempt, type Outcome } from './attempt';
+import { transactWith, type Transact } from './begin';
+import { Locks, type Locker } from './locks';
+import { checkNames, checkOptions, invalid } from './options';
+import type { Begin, ConnectionOf, Driver, KeyOptions, TransactionOptions, TransactionWork } from './types';
+
+const REOPENINGS_MAX = 10;
+const FIRST_PAUSE = 10;
+const PAUSE_MAX = 1000;
+
+interface Call {
+  locker?: Locker;
+  names: string[];
+  transact: Transact;
+  work: TransactionWork<unknown, unknown>;
+  options: TransactionOptions;
+}
+
+/** The work from which the running code descends. A timer or a task that the work has started may outlive it. */
+const enclosingWork = new AsyncLocalStorage<{ isRunning: boolean }>();
+
+/**
+ * Runs `work` in a new transaction and commits it, unless an earlier run of the key has committed. It needs no store
+ * and no agent. In all else it is like `Store.transaction()`, which describes the result and the errors.
+ *
+ * ```js
+ * const receipt = await transaction((fn) => db.transaction(fn), (tx) => charge(tx), { key: 'order:1001' });
+ * ```
+ */
+export function transaction<Tx, T>(begin: Begin<Tx>, work: TransactionWork<Tx, T>, options: KeyOptions): Promise<T>;
+/** With a pool or a connection of pg, mysql2 or mariadb, Holdfast begins and commits the transaction itself. */
+export function transaction<D extends Driver, T>(
+  driver: D, work: TransactionWork<ConnectionOf<D>, T>, options: KeyOptions,
+): Promise<T>;
+export function transaction(begin: unknown, work: unknown, options: KeyOptions): Promise<unknown> {
+  return runTransaction(undefined, [], begin, work, options);
+}
+
+/** @internal */
+export async function runTransaction(
+  locker: Locker | undefined, givenNames: unknown, begin: unknown, work: unknown, options: TransactionOptions = {},
+): Promise<unknown> {
+  const names = checkNames(givenNames);
+  if (typeof work !== 'function') throw invalid('the work must be a function, which follows begin');
+  checkOptions(options, names, locker !== undefined);
+  if (enclosingWork.getStore()?.isRunning) throw nested('this call comes from the work of another transaction()');
+  const call = { locker, names, work: work as Call['work'], options: { ...options } };
+  const { stored, value } = await withRetries({ ...call, transact: await transactWith(begin) });
+  return stored ? decodeResult(stored) : value;
+}
+
+async function withRetries(call: Call): Promise<Outcome> {
+  const { retries = 0, signal } = call.options;
+  for (let retry = 0; ; retry++) {
+    signal?.throwIfAborted();
+    try {
+      return await withLocks(call);
+    } catch (error) {
+      const isCurable = hasCode(error, 'HF_STALE') || hasCode(error, 'HF_RETRY');
+      if (!isCurable || retry === retries) throw error;
+    }
+    await sleep(Math.random() * Math.min(FIRST_PAUSE * 2 ** retry, PAUSE_MAX));
+  }
+}
+
+async function withLocks(call: Call): Promise<Outcome> {
+  const locks = new Locks();
+  let outcome: Outcome | undefined;
+  try {
+    const stored = await (call.locker && locks.acquire(call.locker, call.names, call.options));
+    outcome = stored ? { stored } : await withReopenings(call, locks);
+    return outcome;
+  } finally {
+    await locks.release(outcome?.stored);
+  }
+}
+
+/**
+ * Begins again after a conflict that precedes the work. Such conflicts are normal: if the first caller of a key rolls
+ * back, MySQL finds a deadlock among those that have waited for it.
+ */
+async function withReopenings(call: Call, locks: Locks): Promise<Outcome> {
+  const terms = termsOf(call.options, locks);
+  for (let reopenings = 0; ; reopenings++) {
+    const attempt = new Attempt(terms, (tx) => perform(call, locks, tx));
+    try {
+      return await attempt.run(call.transact);
+    } catch (error) {
+      const isCurable = hasCode(error, 'HF_RETRY') && !attempt.hasWorkBegun;
+      if (!isCurable || reopenings === REOPENINGS_MAX) throw error;
+    }
+  }
+}
+
+function termsOf({ key, request, keep = DEFAULT_KEEP, wait = DEFAULT_WAIT }: TransactionOptions, locks: Locks): Terms {
+  const terms = { stamps: locks.stamps, wait: wholeWait(wait) };
+  if (key === undefined) return terms;
+  return { ...terms, mark: { key, keep: Math.ceil(keep), digest: digestOf(request), ...locks.periodMark } };
+}
+
+async function perform({ work, options }: Call, locks: Locks, tx: unknown): Promise<Outcome> {
+  const state = { isRunning: true };
+  try {
+    // The await is inside, because a query builder that the work returns runs only when it is awaited.
+    const value = await enclosingWork.run(state, async () => await work(tx, locks.newContext()));
+    return options.key === undefined ? { value } : { stored: encode(value, options) };
+  } finally {
+    state.isRunning = false;
+  }
+}
+
+function encode(value: unknown, { every }: TransactionOptions): Buffer {
+  const stored = encodeExactly(value);
+  if (every === undefined || stored.length <= RESULT_MAX) return stored;
+  throw invalid(`the work's result has ${stored.length} bytes; with every, return at most ${RESULT_MAX}`);
+}
+
+function hasCode(error: unknown, code: string): boolean {
+  return error instanceof HoldfastError && error.code === code;
+}

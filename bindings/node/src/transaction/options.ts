@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: MIT
+/** Checks the names and options of `transaction()`, before anything is sent. */
+import { types } from 'node:util';
+import { HoldfastError } from '../error';
+import { checkKey, checkText, KEEP_MAX } from '../sql/mark';
+import type { TransactionOptions } from './types';
+
+const KEEP_MIN = 100;
+
+/** What each option needs in order to apply. */
+const NEEDS: Record<keyof TransactionOptions, 'nothing' | 'a key' | 'a lock' | 'a store and a key' | 'every'> = {
+  key: 'nothing',
+  wait: 'nothing',
+  retries: 'nothing',
+  signal: 'nothing',
+  request: 'a key',
+  keep: 'a key',
+  fair: 'a lock',
+  lease: 'a lock',
+  maxHold: 'a lock',
+  minHold: 'a lock',
+  note: 'a lock',
+  every: 'a store and a key',
+  zone: 'every',
+  offset: 'every',
+  period: 'every',
+};
+
+export function checkNames(names: unknown): string[] {
+  const list = typeof names === 'string' ? [names] : names;
+  if (!Array.isArray(list) || !list.every((name) => typeof name === 'string')) {
+    throw invalid('the names must be a string or an array of strings; for a key alone, pass []');
+  }
+  for (const name of list) checkText('name', name);
+  return [...list];
+}
+
+/** The agent checks the values of the options for locks and periods. */
+export function checkOptions(options: TransactionOptions, names: string[], hasStore: boolean): void {
+  if (Object.prototype.toString.call(options) !== '[object Object]') {
+    throw invalid('the options must be an object, such as { key, wait }');
+  }
+  if (names.length === 0 && options.key === undefined) throw invalid('transaction() needs a name to lock, or a key');
+  checkThatAllApply(options, names, hasStore);
+  checkMark(options);
+  const { wait = 0, retries = 0, signal } = options;
+  if (typeof wait !== 'number' || !(wait >= 0)) throw invalid('wait must be a number of milliseconds, from 0');
+  if (!Number.isSafeInteger(retries) || retries < 0) throw invalid('retries must be a whole number, from 0');
+  if (signal !== undefined && typeof signal?.throwIfAborted !== 'function') {
+    throw invalid('signal must be an AbortSignal');
+  }
+}
+
+function checkThatAllApply(options: TransactionOptions, names: string[], hasStore: boolean): void {
+  const has = {
+    'nothing': true,
+    'a key': options.key !== undefined,
+    'a lock': names.length > 0 || options.every !== undefined,
+    'a store and a key': hasStore && options.key !== undefined,
+    'every': options.every !== undefined,
+  };
+  for (const [name, value] of Object.entries(options)) {
+    if (!Object.hasOwn(NEEDS, name)) throw invalid(`transaction() has no option ${name}`);
+    const need = NEEDS[name as keyof TransactionOptions];
+    if (value !== undefined && !has[need]) throw invalid(`the option ${name} needs ${need}`);
+  }
+}
+
+function checkMark(options: TransactionOptions): void {
+  const { key, request = '', keep = KEEP_MIN } = options;
+  if (key === undefined) return;
+  if (typeof key !== 'string') throw invalid('the key must be a string');
+  checkKey(key);
+  if (typeof request === 'string') checkText('request', request);
+  else if (!types.isUint8Array(request)) throw invalid('a request must be a string or bytes');
+  if (typeof keep !== 'number' || !(keep >= KEEP_MIN && keep <= KEEP_MAX)) {
+    throw invalid(`keep must be from ${KEEP_MIN} to 10^14 ms`);
+  }
+}
+
+export function invalid(message: string): HoldfastError {
+  return new HoldfastError('HF_EINVALID', message);
+}
