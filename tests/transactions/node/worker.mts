@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: MIT
+/** The Node worker of the judge. ../README.md describes its commands. */
+import { createInterface } from 'node:readline';
+import * as holdfast from 'holdfast-locks';
+import { connect, targetOf, type Library } from './library.mjs';
+
+interface Call {
+  names: string[];
+  options: holdfast.TransactionOptions;
+  result?: string;
+  peek?: string;
+  isInside: boolean;
+  steps: [verb: string, text: string][];
+}
+
+type Form = (call: Call, begin: Library['begin']) => Promise<unknown>;
+
+class ApplicationError extends Error {}
+
+const [libraryName, databaseUrl, storeUrl, charset] = process.argv.slice(2);
+const input = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
+const library = await connect(libraryName, targetOf(databaseUrl, charset));
+const store = await holdfast.open(storeUrl);
+
+function parse(words: string[]): Call {
+  const call: Call = { names: [], options: {}, isInside: false, steps: [] };
+  for (const word of words) {
+    const [name] = word.split('=', 1);
+    const text = word.slice(name.length + 1);
+    if (name === 'name') call.names.push(text);
+    else if (name === 'key' || name === 'request' || name === 'every') call.options[name] = text;
+    else if (name === 'wait' || name === 'keep' || name === 'lease' || name === 'retries') call.options[name] = +text;
+    else if (name === 'result' || name === 'peek') call[name] = text;
+    else if (name === 'inside') call.isInside = true;
+    else call.steps.push([name, text]);
+  }
+  return call;
+}
+
+async function work(form: Form, call: Call, tx: object): Promise<Buffer | undefined> {
+  const balances = new Map<string, number>();
+  const steps: Record<string, (text: string) => unknown> = {
+    read: async (id) => balances.set(id, await library.read(tx, id)),
+    write: (id) => library.write(tx, id, (balances.get(id) as number) + 1),
+    sql: (text) => library.sql(tx, text),
+    try: (text) => library.sql(tx, text).then(undefined, () => {}),
+    pause() {
+      console.log('paused');
+      return input.next();
+    },
+    nested: () => form({ ...call, steps: [] }, library.begin),
+    fail: () => Promise.reject(new ApplicationError('the work has failed')),
+  };
+  console.log('began');
+  for (const [verb, text] of call.steps) await steps[verb](text);
+  return call.result === undefined ? undefined : Buffer.from(call.result);
+}
+
+const transact: Form = async (call, given) => {
+  const { names, options } = call;
+  const begin = given as holdfast.Begin<object>; // or a driver's pool
+  const body = (tx: object) => work(transact, call, tx);
+  if (call.peek) await library.peek(call.peek);
+  const needsStore = names.length > 0 || options.every !== undefined;
+  if (needsStore) return store.transaction(names, begin, body, options);
+  return holdfast.transaction(begin, body, options as holdfast.KeyOptions);
+};
+
+/** The form that releases before `transaction()` teach. */
+function joined(call: Call, outer?: object): Promise<unknown> {
+  const { key, request, keep, wait, lease, every } = call.options;
+
+  function guarded(grants: holdfast.Grant[], markKey: string | undefined): Promise<unknown> {
+    const body = async (tx: object) => {
+      const run = () => work((inner) => joined(inner), call, tx);
+      if (call.peek) await library.read(tx, call.peek);
+      for (const grant of grants) await grant.guard(tx);
+      return markKey === undefined ? run() : holdfast.onceIn(tx, markKey, run, { request, keep, wait });
+    };
+    return outer ? body(outer) : library.transact(body);
+  }
+
+  function locked(names: string[], grants: holdfast.Grant[], markKey: string | undefined): Promise<unknown> {
+    if (names.length === 0) return guarded(grants, markKey);
+    return store.withLock(names, (grant) => guarded([...grants, grant], markKey), { wait, lease });
+  }
+
+  if (key === undefined || every === undefined) return locked(call.names, [], key);
+  const others = call.names.filter((name) => name !== key);
+  return store.once(key, (grant) => locked(others, [grant], `${key}:${grant.period}`), { every, request, wait, lease });
+}
+
+const commands: Record<string, (call: Call) => Promise<unknown>> = {
+  transact(call) {
+    if (!call.isInside) return transact(call, library.begin);
+    return library.transact((tx) => transact(call, library.beginInside(tx)));
+  },
+  joined: (call) => (call.isInside ? library.transact((tx) => joined(call, tx)) : joined(call)),
+  install: () => holdfast.installGuards(library.database),
+  prune: () => holdfast.pruneGuards(library.database),
+};
+
+function describe(error: unknown): string {
+  if (error instanceof ApplicationError) return 'failed';
+  const line = error instanceof holdfast.HoldfastError ? `${error.code} ${error.message}` : `other ${error}`;
+  return line.replace(/\s+/g, ' ');
+}
+
+console.log('ready');
+for await (const line of input) {
+  const [command, ...words] = line.split('\t');
+  try {
+    console.log(`ok ${(await commands[command](parse(words))) ?? ''}`);
+  } catch (error) {
+    console.log(describe(error));
+  }
+}
+process.exit();
