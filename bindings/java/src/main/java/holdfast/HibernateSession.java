@@ -40,8 +40,7 @@ final class HibernateSession {
     }
 
     void requireUnchanged() {
-        boolean hasWritten = entities().stream().anyMatch(each -> each.getValue().getLockMode() == LockMode.WRITE);
-        if (hasWritten || isDirty()) {
+        if (hasChanges()) {
             throw HoldfastException.of("HF_ETRANSACTION", "entities were changed before the lock, which does not "
                     + "protect those changes; make them under the lock, or save them in an earlier transaction");
         }
@@ -55,10 +54,10 @@ final class HibernateSession {
         }
     }
 
-    void flush() {
-        if (flushesAtCommit()) {
-            session.flush();
-        } else if (isDirty()) {
+    /** Under another manager, Spring gives a session a transaction of its own, or none. */
+    void requireInTransaction() {
+        if (flushesAtCommit() && session.doReturningWork(SpringThread::commits)) return;
+        if (hasChanges()) {
             throw HoldfastException.of("HF_ETRANSACTION", "the work has changed entities that its commit would leave "
                     + "out; use the JpaTransactionManager of their EntityManager, and a flush mode other than MANUAL");
         }
@@ -106,6 +105,11 @@ final class HibernateSession {
                 if (session.isOpen()) session.setProperty(RETRIEVE_MODE, CacheRetrieveMode.USE);
             }
         });
+    }
+
+    /** Tells whether entities have unsaved changes, or were written in this transaction. */
+    private boolean hasChanges() {
+        return isDirty() || entities().stream().anyMatch(each -> each.getValue().getLockMode() == LockMode.WRITE);
     }
 
     private boolean flushesAtCommit() {

@@ -71,7 +71,10 @@ final class OnceIn {
     }
 
     private <E extends Exception> String runAndComplete(Jdbc.Work<E> work) throws E {
-        if (isOfSpring) Sessions.requireWritable();
+        if (isOfSpring) {
+            Sessions.requireWritable();
+            SpringConnections.checkBeforeCommit(database.connection);
+        }
         hasBegun = true;
         String result = work.run();
         database.execute(call("holdfast_complete", "?"), mark.hexKey(), Codec.TEXT_OR_JSON.encode(mark.key(), result));

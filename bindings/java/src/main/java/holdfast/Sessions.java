@@ -16,12 +16,6 @@ final class Sessions {
         if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::refresh);
     }
 
-    /** Sends the delayed writes. */
-    static void flush() {
-        if (Libraries.HAS_MYBATIS) MyBatisSessions.flush();
-        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::flush);
-    }
-
     static boolean haveUnsentWrites() {
         if (Libraries.HAS_MYBATIS && MyBatisSessions.haveBatch()) return true;
         return Libraries.HAS_RECENT_HIBERNATE && HibernateSession.bound().stream().anyMatch(HibernateSession::isDirty);
@@ -32,7 +26,12 @@ final class Sessions {
         if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::requireUnchanged);
     }
 
-    /** Refuses a transaction whose commit would leave the changes of entities out. */
+    /** Refuses a work that has changed entities outside its transaction. */
+    static void requireInTransaction() {
+        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::requireInTransaction);
+    }
+
+    /** Refuses a read-only transaction, whose commit would leave the changes of entities out. */
     static void requireWritable() {
         if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::requireWritable);
     }

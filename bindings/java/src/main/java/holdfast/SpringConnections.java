@@ -3,7 +3,6 @@ package holdfast;
 
 import java.sql.Connection;
 import java.util.List;
-import java.util.Map;
 import javax.sql.DataSource;
 import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.jdbc.datasource.ConnectionHolder;
@@ -11,6 +10,7 @@ import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
 import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** The connections of Spring's transaction on the calling thread. This class needs spring-jdbc. */
@@ -32,6 +32,20 @@ final class SpringConnections {
                 .toList();
     }
 
+    /** PostgreSQL answers the commit of a failed transaction with a silent rollback. This makes that commit fail. */
+    static void checkBeforeCommit(Connection connection) {
+        if (!Database.productOf(connection).equals("PostgreSQL")) return;
+        TransactionSynchronizationManager.registerSynchronization(new HealthCheck(connection));
+    }
+
+    /** Spring keeps its callbacks in a set, so a connection is checked only once. */
+    private record HealthCheck(Connection connection) implements TransactionSynchronization {
+        @Override
+        public void beforeCommit(boolean readOnly) {
+            new Database(connection).send("SELECT 1");
+        }
+    }
+
     static boolean commits(Connection connection) {
         return all().stream().anyMatch(bound -> bound == connection || targetOf(bound) == targetOf(connection));
     }
@@ -41,9 +55,8 @@ final class SpringConnections {
      * Spring takes that for another database, and gives it a connection outside the transaction.
      */
     static void requireNoSecondConnection(DataSource dataSource) {
-        for (Map.Entry<Object, Object> bound : TransactionSynchronizationManager.getResourceMap().entrySet()) {
-            boolean isSamePool = bound.getKey() instanceof DataSource used && poolOf(used) == poolOf(dataSource);
-            if (isSamePool && bound.getValue() instanceof ConnectionHolder holder && !isInTransaction(holder)) {
+        for (Object key : TransactionSynchronizationManager.getResourceMap().keySet()) {
+            if (key instanceof DataSource used && poolOf(used) == poolOf(dataSource) && of(used) == null) {
                 throw HoldfastException.of("HF_ETRANSACTION", "the work has used a connection outside its transaction, "
                         + "whose writes cannot be rolled back; give the work and the manager the same data source");
             }

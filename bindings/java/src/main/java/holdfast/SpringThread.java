@@ -62,17 +62,16 @@ final class SpringThread implements OpenTransaction {
 
     @Override
     public void atEnd(Consumer<Boolean> action) {
-        TransactionSynchronizationManager.registerSynchronization(new End(connections(), action));
+        for (Connection connection : connections()) SpringConnections.checkBeforeCommit(connection);
+        TransactionSynchronizationManager.registerSynchronization(new End(action));
     }
 
     private static final class End implements TransactionSynchronization {
-        private final List<Connection> connections;
         private final Consumer<Boolean> action;
         private final Set<Object> laterSavepoints = new HashSet<>();
         private boolean hasRun;
 
-        End(List<Connection> connections, Consumer<Boolean> action) {
-            this.connections = connections;
+        End(Consumer<Boolean> action) {
             this.action = action;
         }
 
@@ -84,14 +83,6 @@ final class SpringThread implements OpenTransaction {
         @Override
         public void savepointRollback(Object savepoint) {
             if (!laterSavepoints.contains(savepoint)) run(false);
-        }
-
-        /** PostgreSQL answers the commit of a failed transaction with a silent rollback, but refuses a query. */
-        @Override
-        public void beforeCommit(boolean readOnly) {
-            for (Connection connection : connections) {
-                if (Database.productOf(connection).equals("PostgreSQL")) new Database(connection).send("SELECT 1");
-            }
         }
 
         @Override

@@ -64,8 +64,8 @@ public final class SpringTransaction extends Transaction {
             public void beforeCommit(boolean readOnly) {
                 requireNotRollbackOnly();
                 SpringConnections.requireNoSecondConnection(dataSource);
-                status.flush(); // unlike the next line, this gives Spring's exceptions
-                Sessions.flush();
+                Sessions.requireInTransaction();
+                flush();
                 close.run();
             }
 
@@ -75,6 +75,12 @@ public final class SpringTransaction extends Transaction {
             }
         });
         manager.commit(status);
+    }
+
+    /** The manager's flush gives Spring's own exceptions, but does not reach MyBatis. */
+    private void flush() {
+        status.flush();
+        if (Libraries.HAS_MYBATIS) MyBatisSessions.flush();
     }
 
     /** Spring would roll back in place of the commit, and not always say so. */

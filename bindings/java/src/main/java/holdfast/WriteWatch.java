@@ -12,7 +12,8 @@ import java.sql.SQLException;
 final class WriteWatch {
     private static final long UNKNOWN = -1;
     private static final String POSTGRESQL_ROWS = "SELECT 'rows', sum(n_tup_ins + n_tup_upd + n_tup_del) "
-            + "FROM pg_stat_xact_all_tables HAVING current_setting('track_counts') = 'on'";
+            + "FROM pg_stat_xact_all_tables "
+            + "HAVING (SELECT setting FROM pg_settings WHERE name = 'track_counts') = 'on'";
     private static final String MYSQL_STATEMENTS =
             "SHOW SESSION STATUS WHERE Variable_name REGEXP '^Com_(insert|update|delete|replace|load)'";
 

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: MIT
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.zaxxer.hikari.HikariDataSource;
+import holdfast.Codec;
+import holdfast.Jdbc;
+import holdfast.JdbcTransactions;
+import holdfast.Option;
+import holdfast.Transaction;
+import java.io.IOException;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.time.ZoneOffset;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
+
+/** The form in which Holdfast runs the transaction, on a data source. */
+class JdbcTransactionsTest extends Bank {
+    private final JdbcTransactions transactions = new JdbcTransactions(STORE, POOL);
+
+    private String pay(Transaction transaction) throws SQLException {
+        new PlainJdbc.Table(transaction.connection()).send(deposit);
+        return "paid";
+    }
+
+    @Test
+    void aCheckedExceptionOrAnErrorRollsBack() throws Exception {
+        IOException failure = new IOException();
+        assertSame(failure, assertThrows(IOException.class, () -> transactions.run(id, transaction -> {
+            pay(transaction);
+            throw failure;
+        })));
+        assertThrows(StackOverflowError.class, () -> transactions.once(id, Codec.TEXT, transaction -> {
+            pay(transaction);
+            throw new StackOverflowError();
+        }));
+        assertEquals(0, balance(id));
+        assertFree();
+    }
+
+    @Test
+    void aKeyNeedsNoStore() throws Exception {
+        JdbcTransactions alone = new JdbcTransactions(POOL);
+        byte[] bytes = {0, -1, 39, 92};
+        assertArrayEquals(bytes, alone.once(id, Codec.BYTES, transaction -> bytes));
+        assertArrayEquals(bytes, alone.once(id, Codec.BYTES, transaction -> new byte[0]));
+        assertCode("HF_RESULT_LOST", () -> alone.once(id, Codec.TEXT, this::pay));
+        assertCode("HF_EINVALID", () -> alone.run(id, this::pay));
+        assertCode("HF_EINVALID", () -> alone.once(id, Codec.TEXT, this::pay, Option.every("day")));
+    }
+
+    @Test
+    void badArgumentsAreRefused() {
+        List<Option> notForKeys = List.of(Option.fair(), Option.tries(1), Option.weight(2), Option.retries(-1),
+                Option.keep(Duration.ofMillis(99)), Option.zone(ZoneOffset.UTC));
+        for (Option option : notForKeys) {
+            assertCode("HF_EINVALID", () -> transactions.once(id, Codec.TEXT, this::pay, option));
+        }
+        assertCode("HF_EINVALID", () -> transactions.run(id, this::pay, Option.every("day")));
+        assertCode("HF_EINVALID", () -> transactions.run("\ud800", this::pay));
+        assertCode("HF_EINVALID", () -> transactions.once("\ud800", Codec.TEXT, this::pay));
+    }
+
+    @Test
+    void aResultThatCannotBeStoredRollsBack() throws Exception {
+        String large = "x".repeat(70_000);
+        assertCode("HF_EINVALID", () -> transactions.once(id, Codec.JSON, this::pay));
+        assertCode("HF_EINVALID",
+                () -> transactions.once(id, Codec.TEXT, transaction -> pay(transaction) + large, Option.every("day")));
+        assertEquals(0, balance(id));
+        transactions.once(id, Codec.TEXT, transaction -> large);
+        assertEquals(large, transactions.once(id, Codec.TEXT, this::pay));
+    }
+
+    @Test
+    void aPeriodHasItsLabelAndSurvivesARetry() throws Exception {
+        AtomicInteger runs = new AtomicInteger();
+        Option[] options = {Option.every("360d"), Option.retries(1)};
+        String period = transactions.once(List.of(id, id + "-other"), id, Codec.TEXT, transaction -> {
+            pay(transaction);
+            if (runs.incrementAndGet() == 1) throw new SQLException("a conflict", "40001");
+            return transaction.period();
+        }, options);
+        assertTrue(period.matches("\\d{4}-\\d\\d-\\d\\d"));
+        assertEquals(period, STORE.once(id, grant -> "again", Option.every("360d")));
+        assertEquals(1, balance(id));
+    }
+
+    @Test
+    void retriesAreBounded() {
+        AtomicInteger runs = new AtomicInteger();
+        RuntimeException conflict = new RuntimeException(new SQLException("a conflict", "40001"));
+        assertSame(conflict, assertCode("HF_RETRY", () -> transactions.run(id, transaction -> {
+            runs.incrementAndGet();
+            throw conflict;
+        }, Option.retries(2))).getCause());
+        assertEquals(3, runs.get());
+    }
+
+    @Test
+    void aLostLockDoesNotFailTheCall() throws Exception {
+        transactions.run(id, transaction -> {
+            transaction.lost().get(2, TimeUnit.MINUTES);
+            return pay(transaction);
+        }, Option.lease(Duration.ofSeconds(2)));
+        assertEquals(1, balance(id));
+    }
+
+    @Test
+    void anInterruptEndsOnlyAWait() throws Exception {
+        Thread.currentThread().interrupt();
+        assertCode("HF_CANCELLED", () -> transactions.run(id, this::pay));
+        assertTrue(Thread.interrupted());
+        transactions.run(id, transaction -> {
+            pay(transaction);
+            Thread.currentThread().interrupt();
+            return null;
+        });
+        assertTrue(Thread.interrupted());
+        assertEquals(1, balance(id));
+        assertFree();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aConnectionKeepsItsSettings(boolean autoCommit) throws Exception {
+        try (Connection connection = DriverManager.getConnection(SERVER.jdbcUrl())) {
+            int level = connection.getTransactionIsolation();
+            connection.setAutoCommit(autoCommit);
+            var single = new JdbcTransactions(STORE, new SingleConnectionDataSource(connection, true));
+            single.installGuards();
+            single.pruneGuards();
+            int inside = single.withIsolation(Connection.TRANSACTION_SERIALIZABLE).run(id, transaction -> {
+                pay(transaction);
+                return transaction.connection().getTransactionIsolation();
+            });
+            assertEquals(Connection.TRANSACTION_SERIALIZABLE, inside);
+            assertEquals(1, balance(id));
+            assertEquals(autoCommit, connection.getAutoCommit());
+            assertEquals(level, connection.getTransactionIsolation());
+        }
+    }
+
+    @Test
+    void aReturnToAutoCommitIsNoSuccess() {
+        assertThrows(Exception.class, () -> transactions.run(id, transaction -> {
+            transaction.connection().setAutoCommit(true);
+            return null;
+        }));
+    }
+
+    @Test
+    void aReadOnlyDatabaseIsRefused() {
+        String readOnly = SERVER.isPostgresql() ? "SET default_transaction_read_only = on"
+                : "SET SESSION TRANSACTION READ ONLY";
+        try (HikariDataSource pool = Pools.hikari(new Server(SERVER.jdbcUrl(), SERVER.driver(), readOnly))) {
+            assertCode("HF_ETRANSACTION", () -> new JdbcTransactions(STORE, pool).run(id, this::pay));
+        }
+    }
+
+    @Test
+    void nothingRunsInsideAKnownTransaction() throws Exception {
+        transactions.run(id, transaction -> assertCode("HF_ETRANSACTION", transactions::installGuards));
+        transactions.run(id, transaction -> assertCode("HF_ETRANSACTION", transactions::pruneGuards));
+        try (Connection connection = POOL.getConnection()) {
+            connection.setAutoCommit(false);
+            assertCode("HF_ETRANSACTION",
+                    () -> Jdbc.onceIn(connection, id, () -> transactions.once(id, Codec.TEXT, this::pay)));
+        }
+    }
+
+    @Test
+    void theMarkOfAStoreWaitsForTheCommit() throws Exception {
+        assertThrows(IOException.class, () -> transactions.run(id + "-outer", transaction -> {
+            STORE.once(id, grant -> pay(transaction));
+            throw new IOException();
+        }));
+        transactions.run(id + "-outer", transaction -> STORE.once(id, grant -> pay(transaction)));
+        assertEquals("paid", STORE.once(id, grant -> "again"));
+        assertEquals(1, balance(id));
+    }
+
+    @Test
+    void onceInSharesKeysAndNests() throws Exception {
+        String key = id + "-Größe";
+        transactions.run(id, transaction -> {
+            assertNull(transaction.period());
+            assertFalse(transaction.lost().isDone());
+            return Jdbc.onceIn(transaction.connection(), key, () -> pay(transaction));
+        });
+        assertEquals("paid", transactions.once(key, Codec.TEXT, this::pay));
+        assertEquals(1, balance(id));
+    }
+}

@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: MIT
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.zaxxer.hikari.HikariDataSource;
+import holdfast.Grant;
+import holdfast.Jdbc;
+import holdfast.Option;
+import holdfast.SpringGuards;
+import java.io.IOException;
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.sql.SQLException;
+import java.util.concurrent.Callable;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.Test;
+import org.springframework.dao.DataAccessException;
+import org.springframework.jdbc.datasource.DataSourceUtils;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** The calls for a transaction that is already open: guard, join, onceIn, and the store's once. */
+class OpenTransactionTest extends Bank {
+    private final SpringJdbc bank = new SpringJdbc(POOL);
+    private final SpringGuards guards = new SpringGuards(POOL);
+
+    private String pay() {
+        bank.send(deposit);
+        return "paid";
+    }
+
+    private String pay(Connection connection) throws SQLException {
+        new PlainJdbc.Table(connection).send(deposit);
+        return "paid";
+    }
+
+    private static Connection begin(DataSource pool) throws SQLException {
+        Connection connection = pool.getConnection();
+        connection.setAutoCommit(false);
+        return connection;
+    }
+
+    private void rollBackAfter(Callable<String> steps) {
+        assertThrows(IOException.class, () -> bank.inTransaction(() -> {
+            throw new IOException(steps.call());
+        }));
+    }
+
+    @Test
+    void aGuardClearsTheCacheOfMyBatis() throws Exception {
+        SpringMyBatis mybatis = new SpringMyBatis(POOL);
+        TransactionTemplate template = new TransactionTemplate(mybatis.manager());
+        template.setIsolationLevel(TransactionDefinition.ISOLATION_READ_COMMITTED);
+        try (Grant grant = STORE.lock(id)) {
+            template.executeWithoutResult(status -> {
+                mybatis.read(id);
+                outside(deposit);
+                grant.guard(DataSourceUtils.getConnection(POOL));
+                assertEquals(1, mybatis.read(id));
+            });
+        }
+    }
+
+    @Test
+    void aCheckedExceptionIsTheCauseOfTheFailedCommit() {
+        IOException failure = new IOException();
+        assertSame(failure, assertCode("HF_ETRANSACTION", () -> bank.inTransaction(
+                () -> assertThrows(IOException.class, () -> guards.onceIn(id, () -> {
+                    throw failure;
+                })))).getCause());
+    }
+
+    @Test
+    void aFailedTransactionDoesNotPassForCommitted() throws Exception {
+        assumeTrue(SERVER.isPostgresql());
+        Callable<?> ignoreAnError = () -> assertThrows(DataAccessException.class, () -> bank.send("SELECT nothing"));
+        assertCode("HF_ETRANSACTION", () -> bank.inTransaction(() -> {
+            guards.join(STORE, id);
+            return pay() + ignoreAnError.call();
+        }));
+        assertCode("HF_ETRANSACTION",
+                () -> bank.inTransaction(() -> guards.onceIn(id, this::pay) + ignoreAnError.call()));
+        assertCode("HF_ETRANSACTION",
+                () -> bank.inTransaction(() -> STORE.once(id, grant -> pay()) + ignoreAnError.call()));
+        assertEquals("again", STORE.once(id, grant -> "again"));
+    }
+
+    @Test
+    void onceMarksWritesOnlyAfterTheirCommit() throws Exception {
+        rollBackAfter(() -> STORE.once(id, grant -> pay()));
+        bank.inTransaction(() -> {
+            STORE.once(id, grant -> pay());
+            assertEquals("paid", STORE.once(id, grant -> "again"));
+            assertCode("HF_MISMATCH", () -> STORE.once(id, grant -> "again", Option.request(new byte[1])));
+            return assertCode("HF_ETRANSACTION", () -> STORE.lock(id));
+        });
+        assertEquals("paid", STORE.once(id, grant -> "again"));
+        assertEquals(1, balance(id));
+    }
+
+    @Test
+    void onceForgetsWritesThatASavepointHasUndone() throws Exception {
+        TransactionTemplate nested = new TransactionTemplate(bank.manager());
+        nested.setPropagationBehavior(TransactionDefinition.PROPAGATION_NESTED);
+        bank.inTransaction(() -> {
+            var status = bank.manager().getTransaction(nested);
+            STORE.once(id, grant -> pay());
+            bank.manager().rollback(status);
+            return null;
+        });
+        assertEquals("again", STORE.once(id, grant -> "again"));
+    }
+
+    @Test
+    void aRollbackDoesNotRepeatWorkOutsideTheDatabase() throws Exception {
+        rollBackAfter(() -> pay() + STORE.once(id, grant -> "charged " + bank.read(id)) + pay());
+        assertEquals("charged 1", STORE.once(id, grant -> "again"));
+    }
+
+    @Test
+    void onceInSaysThatTheWholeTransactionIsLost() throws Exception {
+        SQLException conflict = new SQLException("a deadlock", "40001");
+        try (Connection connection = begin(POOL)) {
+            Jdbc.onceIn(connection, id, () -> pay(connection));
+            assertSame(conflict, assertCode("HF_RETRY", () -> Jdbc.onceIn(connection, id + "-second", () -> {
+                connection.rollback(); // as MySQL does in a deadlock
+                throw conflict;
+            })).getCause());
+            assertThrows(SQLException.class, () -> pay(connection));
+            connection.rollback();
+            Jdbc.onceIn(connection, id, () -> pay(connection));
+            connection.commit();
+        }
+        assertEquals(1, balance(id));
+    }
+
+    @Test
+    void onceInRefusesLoneSurrogates() throws Exception {
+        try (Connection connection = begin(POOL)) {
+            assertCode("HF_EINVALID", () -> Jdbc.onceIn(connection, id + "\ud800", () -> pay(connection)));
+            assertCode("HF_EINVALID", () -> Jdbc.onceIn(connection, id, () -> pay(connection) + "\ud800"));
+            connection.commit();
+        }
+        assertEquals(0, balance(id));
+    }
+
+    @Test
+    void onceInFindsTheMarkOfAnOlderClientOnAnOddConnection() throws Exception {
+        assumeFalse(SERVER.isPostgresql());
+        String key = id + "-Köln";
+        try (HikariDataSource odd = Pools.hikari(server("latin1")); Connection connection = begin(odd)) {
+            for (String call : new String[] {"holdfast_try_once(?, '', 60000, 0)", "holdfast_complete(?, 'older')"}) {
+                try (PreparedStatement statement = connection.prepareStatement("CALL " + call)) {
+                    statement.setString(1, key);
+                    statement.execute();
+                }
+            }
+            assertEquals("older", Jdbc.onceIn(connection, key, () -> "again"));
+        }
+    }
+
+    @Test
+    void aTransactionMayBeBegunBySql() throws Exception {
+        try (Grant grant = STORE.lock(id); Connection connection = POOL.getConnection()) {
+            new PlainJdbc.Table(connection).send("BEGIN");
+            grant.guard(connection);
+            Jdbc.onceIn(connection, id, () -> pay(connection));
+            new PlainJdbc.Table(connection).send("COMMIT");
+        }
+        assertEquals(1, balance(id));
+    }
+
+    @Test
+    void druidsWallAdmitsAllStatements() throws Exception {
+        DataSource druid = Pools.druid(SERVER);
+        SpringJdbc walled = new SpringJdbc(druid);
+        walled.inTransaction(() -> {
+            new SpringGuards(druid).join(STORE, id);
+            return new SpringGuards(druid).onceIn(id + "-Größe", () -> pay(DataSourceUtils.getConnection(druid)));
+        });
+        assertThrows(IOException.class, () -> walled.inTransaction(() -> {
+            throw new IOException(STORE.once(id, grant -> "charged"));
+        }));
+        assertEquals("charged", STORE.once(id, grant -> "again"));
+        assertEquals(1, balance(id));
+    }
+}
