@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MIT
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -236,10 +235,15 @@ class HibernateTest extends Bank {
     }
 
     @Test
-    void theMarkOfAStoreWaitsForTheFlush() throws Exception {
+    void theMarkOfAStoreWaitsOnlyForTheChangesOfItsOwnWork() throws Exception {
         assertThrows(IOException.class, () -> JPA.inTransaction(() -> {
-            throw new IOException(STORE.once(id, grant -> "paid " + account().balance++));
+            STORE.once(id + "-first", grant -> "paid " + account().balance++);
+            STORE.once(id + "-second", grant -> "paid " + account().balance++);
+            STORE.once(id + "-gateway", grant -> "charged");
+            throw new IOException();
         }));
-        assertFalse(STORE.once(id, grant -> "again").startsWith("paid"));
+        assertEquals("again", STORE.once(id + "-first", grant -> "again"));
+        assertEquals("again", STORE.once(id + "-second", grant -> "again"));
+        assertEquals("charged", STORE.once(id + "-gateway", grant -> "again"));
     }
 }

@@ -77,10 +77,6 @@ class OpenTransactionTest extends Bank {
     void aFailedTransactionDoesNotPassForCommitted() throws Exception {
         assumeTrue(SERVER.isPostgresql());
         Callable<?> ignoreAnError = () -> assertThrows(DataAccessException.class, () -> bank.send("SELECT nothing"));
-        assertCode("HF_ETRANSACTION", () -> bank.inTransaction(() -> {
-            guards.join(STORE, id);
-            return pay() + ignoreAnError.call();
-        }));
         assertCode("HF_ETRANSACTION",
                 () -> bank.inTransaction(() -> guards.onceIn(id, this::pay) + ignoreAnError.call()));
         assertCode("HF_ETRANSACTION",

@@ -47,9 +47,7 @@ public final class Grant implements AutoCloseable {
      */
     public void guard(Connection connection) {
         guardDatabase(connection);
-        if (!Libraries.HAS_SPRING || !SpringThread.hasTransaction()) return;
-        if (SpringThread.commits(connection)) SpringConnections.checkBeforeCommit(connection);
-        Sessions.refresh();
+        if (Libraries.HAS_SPRING && SpringThread.hasTransaction()) Sessions.refresh();
     }
 
     void guardDatabase(Connection connection) {

@@ -3,6 +3,7 @@ package holdfast;
 
 import jakarta.persistence.CacheRetrieveMode;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import org.hibernate.FlushMode;
@@ -35,8 +36,18 @@ final class HibernateSession {
         return sessions;
     }
 
-    boolean isDirty() {
-        return session.isDirty();
+    /** Returns the values of each entity that the next flush will insert, update or delete. */
+    List<Object> changes() {
+        if (!session.isDirty()) return List.of();
+        List<Object> changes = new ArrayList<>();
+        changes.add(session); // it may be dirty through a collection alone
+        for (var each : session.getPersistenceContextInternal().reentrantSafeEntityEntries()) {
+            EntityEntry entry = each.getValue();
+            if (!hasRow(entry) || isModified(each.getKey(), entry)) {
+                changes.add(Arrays.asList(entry.getPersister().getValues(each.getKey())));
+            }
+        }
+        return changes;
     }
 
     void requireUnchanged() {
@@ -69,7 +80,7 @@ final class HibernateSession {
      */
     void refresh() {
         bypassSharedCache();
-        if (isDirty()) {
+        if (session.isDirty()) {
             entities().forEach(each -> requireNoLostUpdate(each.getKey(), each.getValue()));
             if (!flushesAtCommit()) return;
             session.flush();
@@ -85,11 +96,9 @@ final class HibernateSession {
 
     /** Refuses a changed entity whose row someone else has changed too, since it was read. */
     private void requireNoLostUpdate(Object entity, EntityEntry entry) {
-        EntityPersister persister = entry.getPersister();
-        Object[] loaded = entry.getLoadedState(); // null for a read-only entity
-        if (loaded == null || persister.findDirty(persister.getValues(entity), loaded, entity, session) == null) return;
+        if (isWritten(entry) || !isModified(entity, entry)) return; // a written row is locked since then
         Object[] row = rowOf(entry);
-        if (row == null || persister.findModified(row, loaded, entity, session) != null) {
+        if (row == null || entry.getPersister().findModified(row, entry.getLoadedState(), entity, session) != null) {
             throw HoldfastException.of("HF_RETRY", entry.getEntityName() + " " + entry.getId() + " was changed before "
                     + "the guard, from values that are stale by now" + SqlErrors.REPEAT + " with the guard first");
         }
@@ -109,7 +118,22 @@ final class HibernateSession {
 
     /** Tells whether entities have unsaved changes, or were written in this transaction. */
     private boolean hasChanges() {
-        return isDirty() || entities().stream().anyMatch(each -> each.getValue().getLockMode() == LockMode.WRITE);
+        return session.isDirty() || entities().stream().anyMatch(each -> isWritten(each.getValue()));
+    }
+
+    private static boolean isWritten(EntityEntry entry) {
+        return entry.getLockMode() == LockMode.WRITE;
+    }
+
+    private boolean isModified(Object entity, EntityEntry entry) {
+        EntityPersister persister = entry.getPersister();
+        Object[] loaded = entry.getLoadedState(); // null for a read-only entity
+        return loaded != null && persister.findDirty(persister.getValues(entity), loaded, entity, session) != null;
+    }
+
+    private static boolean hasRow(EntityEntry entry) {
+        boolean isManaged = entry.getStatus() == Status.MANAGED || entry.getStatus() == Status.READ_ONLY;
+        return isManaged && entry.isExistsInDatabase();
     }
 
     private boolean flushesAtCommit() {
@@ -125,9 +149,7 @@ final class HibernateSession {
     private List<Map.Entry<Object, EntityEntry>> entities() {
         List<Map.Entry<Object, EntityEntry>> entities = new ArrayList<>();
         for (var each : session.getPersistenceContextInternal().reentrantSafeEntityEntries()) {
-            EntityEntry entry = each.getValue();
-            boolean isManaged = entry.getStatus() == Status.MANAGED || entry.getStatus() == Status.READ_ONLY;
-            if (isManaged && entry.isExistsInDatabase()) entities.add(Map.entry(each.getKey(), entry));
+            if (hasRow(each.getValue())) entities.add(each);
         }
         return entities;
     }

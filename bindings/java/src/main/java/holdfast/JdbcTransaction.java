@@ -111,8 +111,8 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
     }
 
     @Override
-    public boolean hasUnsentWrites() {
-        return false;
+    public List<Object> unsentWrites() {
+        return List.of();
     }
 
     @Override

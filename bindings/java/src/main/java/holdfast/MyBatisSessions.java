@@ -17,9 +17,9 @@ final class MyBatisSessions {
         bound().forEach(holder -> holder.getSqlSession().flushStatements());
     }
 
-    /** MyBatis does not tell whether a batch has statements. */
-    static boolean haveBatch() {
-        return bound().stream().anyMatch(holder -> holder.getExecutorType() == ExecutorType.BATCH);
+    /** Returns the sessions that delay their writes. MyBatis does not tell which statements they have. */
+    static List<?> batches() {
+        return bound().stream().filter(holder -> holder.getExecutorType() == ExecutorType.BATCH).toList();
     }
 
     private static List<SqlSessionHolder> bound() {

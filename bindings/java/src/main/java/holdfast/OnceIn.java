@@ -3,6 +3,7 @@ package holdfast;
 
 import java.sql.SQLException;
 import java.util.HexFormat;
+import java.util.List;
 
 /** One call of {@link Jdbc#onceIn}. It uses only routines that every version of the guards' schema has. */
 final class OnceIn {
@@ -16,6 +17,7 @@ final class OnceIn {
     private final long wait;
     private final boolean isOfSpring;
     private boolean hasBegun;
+    private List<Object> unsentBefore;
 
     OnceIn(Database database, Mark mark, long wait) {
         this.database = database;
@@ -74,6 +76,7 @@ final class OnceIn {
         if (isOfSpring) {
             Sessions.requireWritable();
             SpringConnections.checkBeforeCommit(database.connection);
+            unsentBefore = Sessions.unsentWrites();
         }
         hasBegun = true;
         String result = work.run();
@@ -91,21 +94,26 @@ final class OnceIn {
         boolean isUndone = savepoint.undo(error);
         if (isOfSpring) {
             // No savepoint undoes what Hibernate and MyBatis have yet to send, and it would commit without the mark.
-            if (!isUndone || hasBegun && Sessions.haveUnsentWrites()) SpringThread.forbidCommit(mark.key(), error);
-        } else if (!isUndone && forbidWrites(error) && hasBegun && !saysRollBack(error)) {
-            String code = SqlErrors.conflictOf(error) != null ? "HF_RETRY" : "HF_ETRANSACTION";
-            throw HoldfastException.of(code, "the work of " + mark.key() + " has failed and ended the whole "
-                    + "transaction, so earlier calls in it may be lost" + SqlErrors.REPEAT + ": " + error, error);
+            boolean isWhole = isUndone && (!hasBegun || Sessions.unsentWrites().equals(unsentBefore));
+            if (!isWhole) SpringThread.forbidCommit(mark.key(), error);
+        } else if (!isUndone) {
+            reportLostTransaction(error);
         }
     }
 
-    /**
-     * Keeps a caller that ignores the error from writing in a transaction that has lost its guards. PostgreSQL does
-     * that by itself. Returns false if the connection is closed, so that its commit will fail in any case.
-     */
-    private boolean forbidWrites(Throwable error) {
+    /** The error itself suffices if it is Holdfast's own refusal, or if the connection is closed and cannot commit. */
+    private void reportLostTransaction(Throwable error) {
+        if (Database.call(database.connection::isClosed)) return;
+        forbidWrites(error);
+        if (!hasBegun || saysRollBack(error)) return;
+        String code = SqlErrors.conflictOf(error) != null ? "HF_RETRY" : "HF_ETRANSACTION";
+        throw HoldfastException.of(code, "the work of " + mark.key() + " has failed and ended the whole transaction, "
+                + "so earlier calls in it may be lost" + SqlErrors.REPEAT + ": " + error, error);
+    }
+
+    /** Keeps a caller that ignores the error from writing without its guards. PostgreSQL does that by itself. */
+    private void forbidWrites(Throwable error) {
         try {
-            if (database.connection.isClosed()) return false;
             if (database.isMysql && !database.connection.getAutoCommit()) {
                 database.connection.rollback();
                 database.send("START TRANSACTION READ ONLY");
@@ -113,7 +121,6 @@ final class OnceIn {
         } catch (SQLException | HoldfastException e) {
             error.addSuppressed(e);
         }
-        return true;
     }
 
     private static boolean saysRollBack(Throwable error) {

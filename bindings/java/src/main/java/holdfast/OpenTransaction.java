@@ -16,8 +16,8 @@ interface OpenTransaction {
     /** Returns the connections that it commits. The list is empty if they are unknown. */
     List<Connection> connections();
 
-    /** Tells whether Hibernate or MyBatis may have writes that the database has not seen yet. */
-    boolean hasUnsentWrites();
+    /** Describes the writes that Hibernate and MyBatis have yet to send, for a comparison with a later list. */
+    List<Object> unsentWrites();
 
     /** Runs the action once: with true after the commit, or with false when the writes so far are rolled back. */
     void atEnd(Consumer<Boolean> action);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import java.util.ArrayList;
+import java.util.List;
 import org.springframework.orm.jpa.EntityManagerHolder;
 
 /**
@@ -16,9 +18,12 @@ final class Sessions {
         if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::refresh);
     }
 
-    static boolean haveUnsentWrites() {
-        if (Libraries.HAS_MYBATIS && MyBatisSessions.haveBatch()) return true;
-        return Libraries.HAS_RECENT_HIBERNATE && HibernateSession.bound().stream().anyMatch(HibernateSession::isDirty);
+    /** Describes the writes that the database has not seen yet. If two such lists differ, so do the writes. */
+    static List<Object> unsentWrites() {
+        List<Object> writes = new ArrayList<>();
+        if (Libraries.HAS_MYBATIS) writes.addAll(MyBatisSessions.batches());
+        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(each -> writes.addAll(each.changes()));
+        return writes;
     }
 
     /** Refuses entities that were changed before the lock, since their new values may stem from stale ones. */

@@ -56,8 +56,8 @@ final class SpringThread implements OpenTransaction {
     }
 
     @Override
-    public boolean hasUnsentWrites() {
-        return Sessions.haveUnsentWrites();
+    public List<Object> unsentWrites() {
+        return Sessions.unsentWrites();
     }
 
     @Override

@@ -112,7 +112,7 @@ public final class SpringTransaction extends Transaction {
             connection.rollback();
             manager.commit(status);
         } catch (SQLException | RuntimeException e) {
-            rollBack(new IllegalStateException(e));
+            rollBack(e);
         }
     }
 }

@@ -106,7 +106,7 @@ public final class Store implements AutoCloseable {
             }
             return result;
         } catch (Throwable error) {
-            try (grant) {
+            try (grant) { // it releases, and adds a loss to the error
                 throw error;
             }
         }

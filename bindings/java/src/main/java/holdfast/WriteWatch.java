@@ -4,6 +4,7 @@ package holdfast;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.util.List;
 
 /**
  * Tells whether the work of {@link Store#once} has written in the transaction around it. Then its mark must wait for
@@ -11,40 +12,43 @@ import java.sql.SQLException;
  */
 final class WriteWatch {
     private static final long UNKNOWN = -1;
-    private static final String POSTGRESQL_ROWS = "SELECT 'rows', sum(n_tup_ins + n_tup_upd + n_tup_del) "
-            + "FROM pg_stat_xact_all_tables "
-            + "HAVING (SELECT setting FROM pg_settings WHERE name = 'track_counts') = 'on'";
+    private static final String POSTGRESQL_ROWS =
+            "SELECT 'rows', sum(n_tup_ins + n_tup_upd + n_tup_del) FROM pg_stat_xact_all_tables";
     private static final String MYSQL_STATEMENTS =
             "SHOW SESSION STATUS WHERE Variable_name REGEXP '^Com_(insert|update|delete|replace|load)'";
 
     /** Null outside a transaction. */
     final OpenTransaction transaction = OpenTransaction.current();
-    private final long before = transaction == null ? 0 : count();
+    private final Writes before = writes();
 
-    /** It is also true if the database cannot tell: once may repeat a work, but must not mark one that is undone. */
+    /** The count of a connection is UNKNOWN on another database, and in a transaction that has failed. */
+    private record Writes(List<Long> counts, List<Object> unsent) {}
+
     boolean hasWritten() {
-        if (transaction == null) return false;
-        return before == UNKNOWN || transaction.hasUnsentWrites() || count() != before;
+        return transaction != null && !writes().equals(before);
     }
 
-    private long count() {
-        if (transaction.connections().isEmpty()) return UNKNOWN;
+    private Writes writes() {
+        if (transaction == null) return null;
+        List<Long> counts = transaction.connections().stream().map(WriteWatch::countOrUnknown).toList();
+        return new Writes(counts, transaction.unsentWrites());
+    }
+
+    private static long countOrUnknown(Connection connection) {
         try {
-            return transaction.connections().stream().mapToLong(WriteWatch::count).sum();
+            return count(new Database(connection));
         } catch (HoldfastException e) {
             return UNKNOWN;
         }
     }
 
     /** The savepoint keeps a refusal from failing the application's transaction. */
-    private static long count(Connection connection) {
-        Database database = new Database(connection);
+    private static long count(Database database) {
         Savepoint savepoint = new Savepoint(database);
         try {
             Long count = database.query(database.isMysql ? MYSQL_STATEMENTS : POSTGRESQL_ROWS, WriteWatch::sum);
-            if (count == null) throw HoldfastException.of("HF_EUNSUPPORTED", "this database counts no writes");
             savepoint.release();
-            return count;
+            return count == null ? UNKNOWN : count;
         } catch (HoldfastException e) {
             savepoint.undo(e);
             throw e;
