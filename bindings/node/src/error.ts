@@ -8,3 +8,7 @@ export class HoldfastError extends Error {
     super(message, options);
   }
 }
+
+export function hasCode(error: unknown, ...codes: string[]): boolean {
+  return error instanceof HoldfastError && codes.includes(error.code);
+}

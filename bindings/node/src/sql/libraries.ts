@@ -74,7 +74,7 @@ export function librarySession(object: object): Session | undefined {
   if (hasMethod(object, 'unsafe') && hasMethod(object, 'typed')) return postgresJsSession(object as PostgresJs);
   if (hasMethod(object, 'raw') && hasMethod(object, 'queryBuilder')) return knexSession(object as Knex);
   if (hasMethod(object, 'withoutPlugins') && hasMethod(object, 'executeQuery')) return kyselySession(object as Kysely);
-  if ((object as Partial<Drizzle>).dialect?.constructor[DRIZZLE_KIND]) return drizzleSession(object as Drizzle);
+  if ((object as Partial<Drizzle>).dialect?.constructor?.[DRIZZLE_KIND]) return drizzleSession(object as Drizzle);
   if ('@instanceof' in object && hasMethod(object, 'query')) return typeOrmSession(object as TypeOrm);
   if (hasMethod(object, 'getDialect') && hasMethod(object, 'query')) return sequelizeSession(object as Sequelize);
   if (hasMethod(object, 'afterCommit') && 'sequelize' in object) {
@@ -116,7 +116,7 @@ function postgresJsSession(postgres: PostgresJs): Session {
     dialect: 'postgresql',
     role: isReserved ? 'connection' : roleOf(hasMethod(postgres, 'savepoint'), false),
     identity: postgres,
-    hidesSavepoints: true,
+    usesPostgresJs: true,
     send: (sql) => postgres.unsafe(sql),
   };
 }
@@ -164,7 +164,7 @@ function drizzleSession(drizzle: Drizzle): Session {
     dialect: dialectOf('Drizzle', drizzle.dialect.constructor[DRIZZLE_KIND]),
     role: roleOf(hasMethod(drizzle, 'rollback'), (drizzle.nestedIndex ?? 0) > 0),
     identity: drizzle,
-    hidesSavepoints: hasMethod(drizzle.session.client, 'savepoint'), // its driver is postgres.js
+    usesPostgresJs: hasMethod(drizzle.session.client, 'savepoint'),
     send: (sql) => drizzle.execute(sql),
   };
 }

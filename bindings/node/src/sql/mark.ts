@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** The mark of work that is done once: what the caller asks for, and what the database answers. */
 import { createHash } from 'node:crypto';
+import { types } from 'node:util';
 import { HoldfastError } from '../error';
 import { unknownAnswer } from './statements';
 
@@ -35,7 +36,7 @@ export function checkText(what: string, text: string): void {
 
 export function requestBytes(request: string | Uint8Array): Buffer {
   if (typeof request === 'string') checkText('request', request);
-  if (typeof request === 'string' || request instanceof Uint8Array) return Buffer.from(request);
+  if (typeof request === 'string' || types.isUint8Array(request)) return Buffer.from(request);
   throw new TypeError('a request must be a string or bytes, such as the body of the HTTP request');
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** Runs a part of a transaction, so that its failure leaves the rest as it was, or else says that the rest is lost. */
-import { HoldfastError } from '../error';
-import { findServerError, messageOf, translateConflict } from './refusals';
+import { hasCode, HoldfastError } from '../error';
+import { messageOf, translateConflict } from './refusals';
 import { Scope } from './scope';
 import type { Session } from './session';
 import { run, tryToRun } from './statements';
@@ -17,7 +17,7 @@ const SEAL = {
   postgresql: [
     'ROLLBACK',
     'BEGIN READ ONLY',
-    "DECLARE holdfast_lost CURSOR WITH HOLD FOR SELECT holdfast_refuse('LK010', 'onceIn has lost this transaction')",
+    "DECLARE holdfast_lost CURSOR WITH HOLD FOR SELECT holdfast_refuse('LK010', 'this transaction was lost')",
   ],
   mysql: ['ROLLBACK', 'START TRANSACTION READ ONLY'],
 };
@@ -40,8 +40,9 @@ export async function runPart<T>(
     return result;
   } catch (error) {
     const isUndone = await (hasOwnSavepoint ? !hasBegun || part.undo() : undo(session, SAVEPOINT));
-    const hadNoTransaction = !hasBegun && findServerError(error)?.code === 'LK004';
-    if (isUndone || hadNoTransaction) throw error;
+    // Any other failure of the opening may mean that there never was a transaction.
+    const hadTransaction = hasBegun || hasCode(error, 'HF_RETRY', 'HF_BUSY');
+    if (isUndone || !hadTransaction) throw error;
     await tryToRun(session, ...SEAL[session.dialect]);
     throw lost(error);
   }
@@ -53,8 +54,7 @@ export function undo(session: Session, savepoint: string): Promise<boolean> {
 }
 
 function lost(cause: unknown): HoldfastError {
-  const translated = translateConflict(cause);
-  const isConflict = translated instanceof HoldfastError && translated.code === 'HF_RETRY';
+  const isConflict = hasCode(translateConflict(cause), 'HF_RETRY');
   return new HoldfastError(
     isConflict ? 'HF_RETRY' : 'HF_ETRANSACTION',
     'the whole transaction is lost, with all that it did before this call, so roll back and start over. ' +

@@ -36,7 +36,7 @@ export class Scope {
 
   /** Like `open()`, but where only the server can see a savepoint, it refuses one in the same statement. */
   async openOutermost(): Promise<Buffer | undefined> {
-    if (!this.#session.hidesSavepoints) return this.open();
+    if (!this.#session.usesPostgresJs) return this.open();
     const sql = `SELECT CASE WHEN (${OWN_IDS}) > 1 THEN 'hf1:${this.#nonce}:nested' ELSE v END AS v`;
     const answer = findAnswer(await run(this.#session, `${sql} FROM ${this.#opening()} AS v`), this.#nonce);
     if (answer === 'nested') throw nested('begin has set a savepoint in a transaction that is already open');

@@ -17,8 +17,8 @@ export interface Session {
   readonly role: Role;
   /** It is the same for all sessions of one connection or transaction. */
   readonly identity: object;
-  /** The library's savepoints look like its transactions, so only the server can tell them apart. */
-  readonly hidesSavepoints?: boolean;
+  /** The driver is postgres.js, whose savepoints look like its transactions. Only the server can tell them apart. */
+  readonly usesPostgresJs?: boolean;
   /** Sends SQL without parameters, and returns a promise of the library's own form of the response. */
   send(sql: string): unknown;
   /** Whether no transaction is open, as far as the client knows. It is missing or undefined if the client does not. */

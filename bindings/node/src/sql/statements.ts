@@ -61,7 +61,7 @@ function textOf(value: unknown): string | undefined {
 }
 
 function membersOf(value: unknown): unknown[] {
-  return isObject(value) && !ArrayBuffer.isView(value) ? Object.values(value) : [];
+  return isObject(value) && !types.isUint8Array(value) ? Object.values(value) : [];
 }
 
 export function unknownAnswer(routine: string, answer: string | undefined): HoldfastError {

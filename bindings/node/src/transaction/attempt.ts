@@ -4,10 +4,11 @@ import { HoldfastError } from '../error';
 import { transactionOf } from '../sql/recognise';
 import { findServerError, translateConflict, translateRefusal } from '../sql/refusals';
 import { nested, Scope, type Terms } from '../sql/scope';
-import type { Session } from '../sql/session';
+import { isObject, type Session } from '../sql/session';
 import type { Transact } from './begin';
 
 const EXAMPLE = 'write it like (fn) => db.transaction(fn)';
+const NO_RECEIPT = 'has not returned the result of its function, so it is unknown how much of the work has committed';
 
 /** What a transaction has given. It has `stored` if it has a key, and `value` if its work has run. */
 export interface Outcome {
@@ -26,8 +27,8 @@ export class Attempt {
   /** `calling` lasts until `begin` returns its promise, and `waiting` until that has settled. */
   #stage: 'calling' | 'waiting' | 'over' = 'calling';
   #body?: Promise<Outcome>;
-  #isBodyOver = false;
   #session?: Session;
+  #hasLostConnection = false;
   /** An error of the body that says more than whatever `begin` has made of it. */
   #failure?: { error: unknown };
 
@@ -39,18 +40,15 @@ export class Attempt {
   /** Returns only after a commit. It does not end while the work runs, so that the locks outlast the work. */
   async run(transact: Transact): Promise<Outcome> {
     const [ending] = await Promise.allSettled([this.#begin(transact)]);
-    const hasAwaitedBody = this.#isBodyOver;
     this.#stage = 'over';
+    this.#hasLostConnection = ending.status === 'rejected' && isClosedConnection(ending.reason);
     const [body] = await Promise.allSettled([this.#body]);
 
     if (this.#failure) throw this.#failure.error;
     if (ending.status === 'rejected') throw translateEnding(ending.reason);
     if (!this.#body) throw misuse('has ended without calling its function');
-    if (!hasAwaitedBody) throw misuse('has not awaited its function, so a part of the work may have committed');
-    if (body.status === 'rejected') throw body.reason;
-    if (ending.value !== this.#receipt) {
-      throw misuse('has not returned the result of its function, so it is unknown whether the work has committed');
-    }
+    if (body.status === 'rejected') throw misuse(NO_RECEIPT, { cause: body.reason });
+    if (ending.value !== this.#receipt) throw misuse(NO_RECEIPT);
     if (this.#session?.role === 'transaction' && this.#session.isIdle?.() === false) {
       throw nested('begin has left its transaction open, and the work is still part of it');
     }
@@ -71,6 +69,9 @@ export class Attempt {
     if (this.#stage === 'over') throw misuse('has called its function after its own end');
     if (this.#body) throw misuse('has called its function twice, and the first call may have committed');
     this.#body = this.#runBody(transaction);
+    await Promise.allSettled([this.#body]);
+    // Once its function ends, postgres.js 3 writes ROLLBACK to the closed socket, and that ends the process.
+    if (this.#hasLostConnection && this.#session?.usesPostgresJs) return new Promise(() => {});
     await this.#body;
     return this.#receipt;
   }
@@ -84,8 +85,6 @@ export class Attempt {
     } catch (error) {
       if (error instanceof HoldfastError && this.#stage !== 'over') this.#failure ??= { error };
       throw error;
-    } finally {
-      this.#isBodyOver = true;
     }
   }
 
@@ -127,6 +126,10 @@ function translateEnding(error: unknown): unknown {
   return isOwn ? translateRefusal(error) : translateConflict(error);
 }
 
-function misuse(finding: string): HoldfastError {
-  return new HoldfastError('HF_ETRANSACTION', `begin ${finding}; ${EXAMPLE}`);
+function isClosedConnection(error: unknown): boolean {
+  return isObject(error) && error.code === 'CONNECTION_CLOSED';
+}
+
+function misuse(finding: string, options?: { cause: unknown }): HoldfastError {
+  return new HoldfastError('HF_ETRANSACTION', `begin ${finding}; ${EXAMPLE}`, options);
 }

@@ -2,7 +2,7 @@
 /** The order of a transaction: lock, begin, open, work, close, commit, release. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { HoldfastError } from '../error';
+import { hasCode } from '../error';
 import { decodeResult, encodeExactly, RESULT_MAX } from '../result';
 import { DEFAULT_KEEP, DEFAULT_WAIT, digestOf, wholeWait } from '../sql/mark';
 import { nested, type Terms } from '../sql/scope';
@@ -64,7 +64,7 @@ async function withRetries(call: Call): Promise<Outcome> {
     try {
       return await withLocks(call);
     } catch (error) {
-      const isCurable = hasCode(error, 'HF_STALE') || hasCode(error, 'HF_RETRY');
+      const isCurable = hasCode(error, 'HF_STALE', 'HF_RETRY');
       if (!isCurable || retry === retries) throw error;
     }
     await sleep(Math.random() * Math.min(FIRST_PAUSE * 2 ** retry, PAUSE_MAX));
@@ -121,8 +121,4 @@ function encode(value: unknown, { every }: TransactionOptions): Buffer {
   const stored = encodeExactly(value);
   if (every === undefined || stored.length <= RESULT_MAX) return stored;
   throw invalid(`the work's result has ${stored.length} bytes; with every, return at most ${RESULT_MAX}`);
-}
-
-function hasCode(error: unknown, code: string): boolean {
-  return error instanceof HoldfastError && error.code === code;
 }

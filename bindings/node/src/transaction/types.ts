@@ -25,12 +25,12 @@ export type Driver =
 
 /** The connection that the work gets from a driver's pool, or the given connection itself. */
 export type ConnectionOf<D> =
-  D extends { totalCount: number; connect(done: (error: never, client: infer C, release: never) => void): void }
-    ? NonNullable<C>
-    : D extends { promise: unknown; getConnection(done: (error: never, connection: infer C) => void): void }
-      ? C
-      : D extends { getConnection(): Promise<infer C> }
-        ? C
+  D extends { totalCount: number; connect(done: (...given: infer Given) => void): void }
+    ? NonNullable<Given[1]>
+    : D extends { promise: unknown; getConnection(done: (...given: infer Given) => void): void }
+      ? Given[1]
+      : D extends { getConnection(): Promise<infer Connection> }
+        ? Connection
         : D;
 
 /** What the work can learn about its locks. */

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: MIT
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { runInNewContext } from 'node:vm';
+import { open } from 'holdfast-locks';
+import { decodeResult, encodeExactly, encodeLoosely } from '../dist/result.js';
+
+const vectors = JSON.parse(readFileSync(new URL('results.json', import.meta.url), 'utf8'));
+const evaluate = (expression) => new Function(`return ${expression}`)();
+
+for (const vector of vectors.results) {
+  test(`the vector: ${vector.name}`, () => {
+    const stored = vector.stored_hex ? Buffer.from(vector.stored_hex, 'hex') : Buffer.from(vector.stored);
+    if (vector.node === null) assert.throws(() => decodeResult(stored), { code: 'HF_RESULT_LOST' });
+    else assert.deepEqual(decodeResult(stored), evaluate(vector.node));
+    if (vector.writers.includes('node')) assert.deepEqual(encodeExactly(evaluate(vector.node)), stored);
+  });
+}
+
+test('a transaction refuses the unwritable vectors', () => {
+  for (const expression of vectors.unwritable.node) {
+    assert.throws(() => encodeExactly(evaluate(expression)), { code: 'HF_EINVALID' }, expression);
+  }
+});
+
+test('a refusal names the member', () => {
+  const cycle = { order: {} };
+  cycle.order.parent = cycle;
+  const cases = [
+    [{ items: [1, { price: NaN }] }, /result\.items\[1\]\.price is NaN/],
+    [{ order: new (class Order {})() }, /result\.order is an instance of Order/],
+    [new Array(1), /result\[0\] is undefined/],
+    [Object.assign([1], { count: 1 }), /result is an array with named members/],
+    [cycle, /result\.order\.parent contains itself/],
+    [{ at: new Date('+010000-01-01T00:00:00Z') }, /result\.at is not a valid Date/],
+    [[new Date(0), { 'holdfast:datetime': '1970-01-01T00:00:00.000+00:00' }], /result\[1\] has the reserved member/],
+  ];
+  for (const [value, message] of cases) assert.throws(() => encodeExactly(value), { code: 'HF_EINVALID', message });
+});
+
+test('awkward values come back equal', () => {
+  const shared = { a: 1 };
+  const numbers = [-0, 2 ** 53, -(2 ** 60), 1e21, 1e-7, 0.12345678901234568, Number.MAX_VALUE];
+  const texts = ['\\', '"12345678901234567890', '\\"12345678901234567891', '\ufeff'];
+  for (const value of [...numbers, ...texts, [shared, shared], JSON.parse('{"__proto__":{"a":1}}')]) {
+    for (const result of [value, [value, new Date(0), 2n ** 53n]]) {
+      assert.deepEqual(decodeResult(encodeExactly(result)), result);
+    }
+  }
+});
+
+test('an object of another realm is plain, and an undefined member is left out', () => {
+  const value = runInNewContext('({ list: [new Date(0)], coupon: undefined })');
+  assert.deepEqual(decodeResult(encodeExactly(value)), { list: [new Date(0)] });
+});
+
+test('once and onceIn keep the conventions of JSON.stringify', () => {
+  const value = [new Date(0), new (class Header { rows = 1; })(), undefined, 2 ** 60];
+  assert.deepEqual(decodeResult(encodeLoosely(value)), ['1970-01-01T00:00:00.000Z', { rows: 1 }, null, 2 ** 60]);
+});
+
+test('once gives only the first caller a result that JSON would change', async () => {
+  const store = await open('memory:');
+  for (const [i, value] of [NaN, { mean: Infinity }, [new Date(NaN)], { pdf: Buffer.from('a') }].entries()) {
+    assert.equal(await store.once(`changed-${i}`, () => value), value);
+    await assert.rejects(store.once(`changed-${i}`, assert.fail), { code: 'HF_RESULT_LOST' });
+  }
+  store.close();
+});
