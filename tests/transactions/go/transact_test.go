@@ -194,6 +194,28 @@ func TestACommitIsRefusedOrUnknown(t *testing.T) {
 	})
 }
 
+func TestACommitThatHangsEndsAfterItsGrace(t *testing.T) {
+	onPostgres(t, func(t trial) {
+		t.run("CREATE TABLE %s (n int UNIQUE INITIALLY DEFERRED)", t.name)
+		insert := fmt.Sprintf("INSERT INTO %s VALUES (1)", t.name)
+		rival := must(t.judge.Begin()) // the commit waits for this transaction's row
+		defer rival.Rollback()
+		must(rival.Exec(insert))
+		brief, cancel := context.WithCancel(ctx)
+		defer cancel()
+		db := watch(hideType(t.database(), sqlLibrary{}), func(step string) {
+			if step == "commit" {
+				cancel()
+			}
+		})
+		work := func(ctx context.Context, tx send) error { return tx(ctx, insert) }
+		err := holdfast.Transact(brief, t.store, db, t.names, work)
+		t.expect(err, holdfast.ErrCommitUnknown)
+		t.expect(err, context.Canceled)
+		t.expectEnded()
+	})
+}
+
 func TestAnErrorThatOnlyLooksLikeAConflictIsUnchanged(t *testing.T) {
 	forEachServer(t, func(t trial) {
 		own := errors.New("Error 1020: access denied by the payment service")
