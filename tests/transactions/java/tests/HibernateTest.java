@@ -139,6 +139,19 @@ class HibernateTest extends Bank {
 
     @ParameterizedTest
     @ValueSource(strings = {"run", "join", "guard"})
+    void changesToHeldChildrenAreSaved(String form) throws Exception {
+        outside("INSERT INTO basket VALUES ('%s')".formatted(id));
+        outside("INSERT INTO item VALUES ('%1$s-a', '%1$s'), ('%1$s-b', '%1$s')".formatted(id));
+        inRequest(() -> {
+            Basket basket = ENTITIES.find(Basket.class, id);
+            Item held = basket.items.get(0);
+            guarded(form, () -> ENTITIES.contains(held) && basket.items.remove(held));
+        });
+        assertEquals(1, OUTSIDE.queryForObject("SELECT count(*) FROM item WHERE id LIKE ?", Integer.class, id + "%"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"run", "join", "guard"})
     void theSecondLevelCacheIsBypassed(String form) throws Exception {
         Callable<Integer> read = () -> ENTITIES.find(CachedAccount.class, id).balance;
         JPA.inRequest(read);

@@ -8,12 +8,13 @@ shopt -s extglob
 out=$(dirname "$0")
 
 spring='spring-!(orm*)|commons-logging-*|micrometer-*'
+jpa='spring-orm-*|hibernate-@(core|models)-*|jakarta.*|jaxb-*|jboss-*|byte-buddy-*|antlr4-*'
 case $1 in
     datasource) wanted='HikariCP-*' ;;
     spring-jdbc) wanted="HikariCP-*|$spring" ;;
     mybatis) wanted="HikariCP-*|$spring|mybatis-*" ;;
     druid) wanted="druid-*|$spring|mybatis-*" ;;
-    *) wanted="HikariCP-*|$spring|spring-orm-*|hibernate-@(core|models)-*|jakarta.*|jaxb-*|jboss-*|byte-buddy-*|antlr4-*" ;;
+    *) wanted="HikariCP-*|$spring|$jpa" ;;
 esac
 path=$out/client:$out/classes
 for jar in "$out"/jars/@($wanted|slf4j-*|postgresql-*|mariadb-*|mysql-*); do

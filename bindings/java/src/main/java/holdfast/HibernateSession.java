@@ -11,6 +11,8 @@ import org.hibernate.LockMode;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.engine.spi.Status;
+import org.hibernate.event.spi.EventSource;
+import org.hibernate.event.spi.RefreshContext;
 import org.hibernate.persister.entity.EntityPersister;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -85,13 +87,21 @@ final class HibernateSession {
             if (!flushesAtCommit()) return;
             session.flush();
         }
-        // The refresh of a deleted row would fail, and make Hibernate roll the transaction back.
+        RefreshContext handled = detachDeleted();
         for (Map.Entry<Object, EntityEntry> each : entities()) {
-            if (rowOf(each.getValue()) == null) session.detach(each.getKey());
+            ((EventSource) session).refresh(each.getValue().getEntityName(), each.getKey(), handled);
         }
+    }
+
+    /** The refresh of a deleted row would fail the transaction. The returned context keeps cascades away from them. */
+    private RefreshContext detachDeleted() {
+        RefreshContext deleted = RefreshContext.create();
         for (Map.Entry<Object, EntityEntry> each : entities()) {
-            if (session.contains(each.getKey())) session.refresh(each.getKey());
+            if (rowOf(each.getValue()) != null) continue;
+            deleted.add(each.getKey());
+            session.detach(each.getKey());
         }
+        return deleted;
     }
 
     /** Refuses a changed entity whose row someone else has changed too, since it was read. */

@@ -16,8 +16,8 @@ import org.springframework.transaction.support.DefaultTransactionDefinition;
  * does in Spring, so a work with {@link Option#retries} must load its entities itself.
  *
  * <p>If the transaction is marked rollback-only, the call fails with {@code HF_ETRANSACTION}. Spring's own exceptions
- * come unchanged, unless they stem from a conflict. An exception of an {@code afterCommit()} callback reaches the caller
- * although the work has committed, and is never retried.
+ * come unchanged, unless they stem from a conflict. An exception of an {@code afterCommit()} callback reaches the
+ * caller although the work has committed, and is never retried.
  */
 public final class SpringTransactions extends Transactions<SpringTransaction> {
     private final PlatformTransactionManager manager;
