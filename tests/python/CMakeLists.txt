@@ -31,7 +31,7 @@ set(stores sqlite)
 if(HF_TEST_REDIS)
   string(APPEND stores " redis")
 endif()
-set(parts lock asyncio loss once tokens)
+set(parts lock asyncio loss once results tokens)
 list(TRANSFORM parts REPLACE ".+" "${source}/tests/test_\\0.py")
 hf_test_command(NAME python-package TIMEOUT 240
                 COMMAND ${HF_PYTHON} -B -m pytest -q -p no:cacheprovider -p holdfast.testing --basetemp=tmp ${parts}

@@ -8,6 +8,7 @@ import sqlite3
 import subprocess
 import tempfile
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from pathlib import Path
 from urllib.parse import quote, unquote, urlsplit
@@ -92,6 +93,15 @@ def pgbouncer(url):
                 yield f"postgresql://app@{quote(folder, safe='')}:6432/bank"
             finally:
                 process.kill()
+
+
+def deadlock(bank):
+    """Make MySQL roll back the bank's transaction, which has made a deposit. The lighter of two transactions loses."""
+    bank.outside("CREATE TABLE IF NOT EXISTS ballast(id INT PRIMARY KEY)")
+    with bank.rival() as rival, ThreadPoolExecutor() as pool:
+        rival.run("INSERT INTO ballast VALUES" + ",".join(f"({n})" for n in range(99)))
+        pool.submit(lambda: (rival.deposit(), rival.db.rollback()))
+        bank.run("INSERT INTO ballast VALUES(1)")
 
 
 def django_connection(dialect, url):

@@ -4,70 +4,23 @@
 import asyncio
 import sys
 import uuid
-from contextlib import ExitStack, asynccontextmanager, suppress
+from contextlib import ExitStack, suppress
 
-import aiomysql
-import aiosqlite
-import asyncmy
-import asyncpg
 import psycopg
 import pytest
 import sqlalchemy.orm
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 import holdfast
-from databases import login, only
+from async_databases import DEPOSIT, opened, run, through
+from databases import only
 from support import in_loop, is_free, superseded, until_async
-
-BLOCKING = {"asyncpg": "psycopg", "psycopg": "psycopg", "aiomysql": "pymysql", "asyncmy": "pymysql"}
-BLOCKING["aiosqlite"] = "sqlite3"
-WAYS = [f"{driver}-{layer}" for driver in BLOCKING for layer in ("plain", "session", "core")]
-DEPOSIT = "UPDATE account SET balance = balance + 1"
-
-
-def through(*parts):
-    ways = [way for way in WAYS if any(part in way for part in parts)]
-    pairs = [(BLOCKING[way.split("-")[0]] + "-plain", way) for way in ways]
-    return pytest.mark.parametrize(("bank", "way"), pairs, indirect=["bank"], ids=ways)
 
 
 class Row(sqlalchemy.orm.declarative_base()):
     __tablename__ = "account"
     id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
     balance = sqlalchemy.Column(sqlalchemy.Integer)
-
-
-async def connect(driver, url):
-    if driver in ("aiomysql", "asyncmy"):
-        given = login(url)
-        return await (aiomysql if driver == "aiomysql" else asyncmy).connect(db=given.pop("database"), **given)
-    return await {"asyncpg": asyncpg, "psycopg": psycopg.AsyncConnection, "aiosqlite": aiosqlite}[driver].connect(url)
-
-
-@asynccontextmanager
-async def opened(bank, way):
-    driver, layer = way.split("-")
-    if layer == "plain":
-        db = await connect(driver, bank.url)
-        try:
-            yield db
-        finally:
-            await getattr(db, "ensure_closed", db.close)()
-        return
-    location = f"///{bank.url}" if driver == "aiosqlite" else bank.url.partition(":")[2]
-    engine = create_async_engine(f"{bank.dialect}+{driver}:{location}", poolclass=sqlalchemy.NullPool)
-    async with engine.connect() if layer == "core" else AsyncSession(engine, expire_on_commit=False) as db:
-        yield db
-
-
-async def run(db, sql):
-    if hasattr(db, "run_sync"):
-        await db.execute(sqlalchemy.text(sql))
-    elif hasattr(db, "execute"):
-        await db.execute(sql)
-    else:
-        async with db.cursor() as cursor:
-            await cursor.execute(sql)
 
 
 @through("")

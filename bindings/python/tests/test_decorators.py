@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: MIT
 import asyncio
 import functools
+from collections import OrderedDict
 from contextlib import contextmanager
+from http import HTTPStatus
 
 import pytest
 
@@ -69,6 +71,20 @@ def test_names_and_requests_from_arguments(local):
         pytest.fail("entered")
 
 
+def test_an_argument_does_not_replace_the_default_of_a_name(local):
+    def bill(order, cents=5):
+        return cents
+
+    for tenant, cents in ("north", 1), ("south", 2):
+        assert local.once(lambda order, *, prefix=tenant: f"{prefix}:{order}")(bill)(7, cents) == cents
+        captured = local.once(lambda order, prefix=tenant: f"{prefix}:{order}")(bill)
+        assert captured(7) == cents
+        with pytest.raises(TypeError, match=r"\*, prefix="):
+            captured(7, 500)
+    for stand_in in lambda order, amount=5: f"a:{amount}", lambda order, amount=None: f"b:{amount}":
+        assert [local.once(stand_in)(bill)(7, cents) for cents in (1, 2)] == [1, 2]
+
+
 def test_braces_are_literal(local):
     assert local.lock("{shop}:a")(lambda order: local.holder("{shop}:a"))(1)
     with pytest.warns(UserWarning, match="lambda order"):
@@ -87,8 +103,8 @@ def test_each_call_returns_the_same_value(local, name, value):
 
 
 def test_the_first_caller_gets_the_stored_form_too(local, name):
-    work = local.once(name)([{1: (2,)}].pop)
-    assert work() == work() == {"1": [2]}
+    work = local.once(name)([OrderedDict(a=(HTTPStatus.OK,))].pop)
+    assert repr(work()) == repr(work()) == "{'a': (200,)}"
 
 
 @pytest.mark.parametrize("value", [object(), bytes(65537)], ids=["object", "large"])

@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: MIT
 """A profile function raises where a signal handler can: at each call and return inside the package."""
 
+import gc
 import inspect
 import itertools
+import sqlite3
 import sys
+from contextlib import closing
 
 import pytest
+import sqlalchemy.orm
 
 import holdfast
 
@@ -54,6 +58,40 @@ def test_an_interrupted_with_statement_holds_nothing(memory, name, kind):
     for step in interruptions(lambda: enter_and_leave(lock)):
         assert not memory.holder(name) and not memory.holder(name + "b"), step
         memory.break_lock(name)  # forgets that the work is done
+
+
+@pytest.fixture
+def late_collection():
+    """A finalizer would swallow an interruption. Those of the coroutines that one has abandoned give warnings."""
+    gc.disable()
+    yield
+    gc.enable()
+    gc.collect()
+
+
+@pytest.mark.usefixtures("late_collection")
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+def test_an_interrupted_join_holds_nothing_after_its_transaction(memory, name):
+    def join():
+        with sqlalchemy.orm.Session(engine) as session, session.begin():
+            memory.lock(name).join(session, within=1)
+
+    engine = sqlalchemy.create_engine("sqlite://")
+    with engine.connect() as connection:
+        holdfast.install_guards(connection)
+    for step in interruptions(join):
+        assert not memory.holder(name), step
+    engine.dispose()
+
+
+@pytest.mark.usefixtures("late_collection")
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+def test_an_interrupted_transaction_holds_nothing(memory, name):
+    with closing(sqlite3.connect(":memory:")) as db:
+        holdfast.install_guards(db)
+        transaction = memory.lock(name).transaction(db)
+        for step in interruptions(lambda: enter_and_leave(transaction)):
+            assert not memory.holder(name) and not db.in_transaction, step
 
 
 def test_an_interrupted_inner_block_leaves_only_its_level(memory, name):

@@ -480,7 +480,8 @@ def test_the_guard_gets_only_the_rest_of_within(bank, local, name):
         until(lambda: waiting(local))
         time.sleep(0.2)
     waiter.result()
-    assert 0 < sent[0][1] < 99_900
+    (opening,) = [parameters for parameters in sent if len(parameters) == 6]
+    assert 0 < opening[-1] < 99_900
 
 
 @only("core")

@@ -167,7 +167,7 @@ def test_work_that_ends_without_a_commit_is_reported(bank, name, caplog, end):
             getattr(own.db, end)()
         own.run("SELECT balance FROM account")
     levels = [record.levelname for record in caplog.records if name in record.message and "commit=" in record.message]
-    assert levels == {"commit": [], "rollback": ["INFO"], None: ["WARNING"]}[end]
+    assert levels == ([] if end == "commit" else ["WARNING"])
     assert bank.balance == (end == "commit")
 
 

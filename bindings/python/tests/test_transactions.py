@@ -166,13 +166,13 @@ def test_a_savepoint_inside_the_block(bank, local, name):
 
 
 @only("sqlite3-plain")
-def test_one_more_statement_and_the_release_comes_last(bank, local, name):
+def test_the_lock_is_held_during_every_statement(bank, local, name):
     for lock in local.lock(name), local.once(name):
         held = {}
         bank.db.set_trace_callback(lambda sql, held=held: held.update({sql: bool(local.holder(name))}))
         with lock.transaction(bank.db):
             bank.deposit()
-        assert [held[sql] for sql in held if not sql.startswith("--")] == [True] * 4
+        assert "RELEASE holdfast" in held and all(held.values())
 
 
 @only("sqlite3-plain")

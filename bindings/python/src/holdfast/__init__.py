@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Locks that hold across threads, processes and machines.
 
-    with session.begin():
-        holdfast.lock("order:1001").join(session, within=10)
+    with holdfast.lock("order:1001").transaction(session, within=10):
         charge(session, order)
 
 The functions of this module use the store of $HOLDFAST_STORE or /etc/holdfast/store, or else the user's SQLite file.

@@ -53,7 +53,6 @@ class Hold:
     def __init__(self, lock: Joinable) -> None:
         self.lock = lock
         self.stamps: dict[object, str] = {}
-        self.is_joined = False  # whether the end of a transaction will release it
         self._grant: Grant | None = None  # once the level is taken and counted
         self._is_loan = False
         self._journal: Journal = []  # the level that is being entered or left
@@ -94,6 +93,7 @@ class Hold:
 
     async def release(self, awaited: bool) -> None:
         """Give the level up, however far an interrupted call has got."""
+        self.stamps = {}
         if grant := self._grant:
             self._count(grant, -1)
             self._grant, self._journal = None, [(grant, grant.depth, None)]
@@ -170,7 +170,7 @@ async def _join(lock: Joinable, flow: Flow, caller: Caller, wait_ms: int, awaite
 
 
 async def _drop(hold: Hold | None, awaited: bool) -> None:
-    if hold and not hold.is_joined:
+    if hold:
         await hold.release(awaited)
 
 

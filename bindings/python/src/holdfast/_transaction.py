@@ -7,13 +7,15 @@ import sys
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from types import FrameType
-from typing import Any, Generic, Protocol, TypeVar, Union, cast
+from typing import Any, Generic, NamedTuple, Protocol, TypeVar, Union, cast
 
 from . import _aio, _green
 from ._caller import Block, Blocks, Caller
 from ._decorator import Arguments, Check, Function, decorate, if_function
 from ._errors import InvalidArgument, NotHeld, SerializationFailure, Stale
-from ._guards.flow import Flow
+from ._guarded import guarded
+from ._guards.blocking import complete
+from ._guards.flow import Discard, Flow
 from ._guards.waits import Waits
 from ._result import Outcome
 from ._retries import check_retries, pause_after
@@ -34,6 +36,27 @@ class Form(Protocol[T_co]):
         """Take a decorated function, and return the check of each call's arguments."""
 
 
+class _Use(NamedTuple):
+    """One with statement."""
+
+    manager: Any
+    flow: Flow
+
+
+def _roll_back(transaction: Transaction[Any], journal: list[Block[_Use]]) -> None:
+    """After a signal handler's exception, the block's transaction may still be open and its lock held."""
+    for block in journal:
+        transaction._blocks.discard(block)
+        block.value.manager.__exit__(Discard, Discard(), None)
+        complete(block.value.flow.end(Discard()))
+
+
+def _finish_exit(transaction: Transaction[Any], journal: list[Block[_Use]]) -> None:
+    if not journal and (block := transaction._blocks.take(sys._getframe(), journal)):
+        journal.append(block)
+    _roll_back(transaction, journal)
+
+
 class Transaction(Generic[T]):
     """A context manager and decorator, also for asyncio. Each use runs one guarded transaction.
 
@@ -48,30 +71,37 @@ class Transaction(Generic[T]):
         self._waits = waits
         self._retries = retries
         self._stores_result = form._stores_result
-        self._blocks: Blocks[Any] = Blocks()
+        self._blocks: Blocks[_Use] = Blocks()
 
-    def __enter__(self) -> T:
+    @guarded(_roll_back)
+    def __enter__(self, journal: list[Block[_Use]]) -> T:
         self._refuse_retries()
         caller = Caller().register()
-        block = Block(caller, self._form._begin(self._flow(caller, awaited=False)))
-        held = block.value.__enter__()
+        flow = self._flow(caller, awaited=False)
+        block = Block(caller, _Use(self._form._begin(flow), flow))
+        journal.append(block)
+        held: T = block.value.manager.__enter__()
         self._blocks.append(block)
         return held
 
-    def __exit__(self, *exception: Any) -> None:
-        self._close_block(sys._getframe()).__exit__(*exception)
+    @guarded(_finish_exit)
+    def __exit__(
+        self, journal: list[Block[_Use]], kind: object, error: BaseException | None, traceback: object, /
+    ) -> None:
+        self._close_block(sys._getframe(), journal).__exit__(kind, error, traceback)
 
     async def __aenter__(self) -> T:
         self._refuse_retries()
         _aio.require_loop()
         caller = Caller().register()
-        block = Block(caller, self._form._begin_async(self._flow(caller, awaited=True)))
-        held = await block.value.__aenter__()
+        flow = self._flow(caller, awaited=True)
+        block = Block(caller, _Use(self._form._begin_async(flow), flow))
+        held: T = await block.value.manager.__aenter__()
         self._blocks.append(block)
         return held
 
     async def __aexit__(self, *exception: Any) -> None:
-        await self._close_block(sys._getframe()).__aexit__(*exception)
+        await self._close_block(sys._getframe(), []).__aexit__(*exception)
 
     def __call__(self, function: Function) -> Function:
         db, refresh = if_function(function, self._db), if_function(function, self._refresh)
@@ -91,12 +121,13 @@ class Transaction(Generic[T]):
     def _may_retry(self, flow: Flow, failures: int) -> bool:
         return failures <= (self._retries or 0) and not flow.may_have_committed
 
-    def _close_block(self, method: FrameType) -> Any:
-        block = self._blocks.take(method, object())
+    def _close_block(self, method: FrameType, journal: list[Block[_Use]]) -> Any:
+        block = self._blocks.take(method, journal)
         if block is None:
             raise NotHeld("the transaction has not begun")
+        journal.append(block)
         self._blocks.discard(block)
-        return block.value
+        return block.value.manager
 
     def _run(self, work: Callable[[], object]) -> object:
         failures = 0

@@ -13,6 +13,7 @@ import sqlalchemy
 from alembic.autogenerate import compare_metadata
 from alembic.migration import MigrationContext
 from alembic.operations import Operations
+from django.core.management import call_command
 from servers import TIMEOUT, environment, write_recipes
 
 import holdfast
@@ -45,6 +46,15 @@ def test_alembic_installs_the_guards_and_keeps_all_tables(bank, name):
         assert [change[1].name for change in changes] == ["holdfast_of_the_user"]
 
 
+@only("psycopg-django")
+def test_the_last_migration_upgrades_the_schema(bank):
+    with closing(Bank("psycopg-django", new_database(bank))) as new:
+        call_command("migrate", "holdfast", "0002", database=new.db.alias, verbosity=0)
+        new.outside("DROP FUNCTION holdfast_open")
+        call_command("migrate", database=new.db.alias, verbosity=0)
+        assert new.outside("SELECT to_regproc('holdfast_open')")
+
+
 @pytest.mark.parametrize("dialect", ["postgresql", "mysql"])
 def test_alembic_prints_the_schema(dialect):
     script = io.StringIO()
@@ -53,7 +63,7 @@ def test_alembic_prints_the_schema(dialect):
         MigrationContext.configure(dialect_name=dialect, dialect_opts={"paramstyle": "named"}, opts=options)
     ):
         holdfast.alembic.install_guards()
-    assert "holdfast_try_once" in script.getvalue()
+    assert "holdfast_close" in script.getvalue()
     assert script.getvalue().startswith("DELIMITER") == (dialect == "mysql")
 
 

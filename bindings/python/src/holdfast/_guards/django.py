@@ -106,6 +106,8 @@ class Django(Database):
             except BaseException as error:
                 with undoing(self, error):
                     block.__exit__(type(error), error, error.__traceback__)
+                if self._connection.needs_rollback:  # atomic() has hidden that its savepoint is gone
+                    self.refuse_commit()
                 raise
 
     def execute(self, sql: str, parameters: Row = ()) -> Row | None:

@@ -284,7 +284,10 @@ class Driver(DriverState, Database):
                 raise TransactionError("other code has a transaction on this connection; give each thread its own")
             yield from self._transaction()
         finally:
-            self._vacate()
+            try:
+                self._vacate()
+            finally:  # a signal handler may have interrupted that call, and the connection would stay refused
+                self._vacate()
 
     @contextmanager
     def savepoint(self) -> Iterator[None]:

@@ -10,7 +10,7 @@ from typing import Any, NoReturn, Protocol
 from weakref import WeakValueDictionary
 
 from .._caller import Caller
-from .._errors import Busy, BusyDeadlock, SerializationFailure, TransactionError
+from .._errors import Busy, BusyDeadlock, Error, SerializationFailure, TransactionError
 from .._options import FOREVER, Deadline
 from . import saves
 from .databases import database_of, for_async_with
@@ -28,6 +28,7 @@ from .refusals import (
     raise_if_refusal,
     refuse_early_end,
 )
+from .scripts import with_scripts
 from .statements import parameters_of, statement
 from .waits import DEFAULT_WAIT_MS, Waits
 
@@ -101,6 +102,11 @@ class Flow:
         """Whether the wait for another transaction has a limit besides the server's."""
         return self._wait_ms is not None
 
+    def use_scripts(self) -> None:
+        """Call this before a transaction of Holdfast's own begins."""
+        self.database = with_scripts(self.database)
+        self._send = self.database.send
+
     async def require_idle(self, may_ask: bool, advice: str = _ADVICE) -> None:
         if not await self.call(self.database.is_idle, may_ask):
             refuse_open(advice)
@@ -129,7 +135,7 @@ class Flow:
             await self.call(self.database.cancel_join)
 
     async def join(self, lock: Named, stamps: Sequence[str], new: Held | None) -> None:
-        """Once `new` is joined, the transaction's end releases it."""
+        """The transaction's end releases `new`. If this raises, the caller must."""
         database = self.database
         self.start(lock)
         await self._guard_inside([*stamps, *new.stamps.values()] if new else stamps)
@@ -138,7 +144,6 @@ class Flow:
         if new:
             if saves.is_enabled:
                 joins.at_end.append(database.check_saves())
-            new.is_joined = True
             joins.holds.append(new)
             for stamp in new.stamps.values() if database.pool else ():
                 _joined[self._place_of(stamp)] = joins
@@ -210,6 +215,8 @@ class Flow:
 
     def explain(self, error: BaseException) -> None:
         """Raise this package's exception for an error of the block or of its commit, if it has one."""
+        if isinstance(error, Error):
+            return
         raise_if_early_commit(error)
         if self.is_retrying and not self.may_have_committed:
             self._raise_if_conflict(error)

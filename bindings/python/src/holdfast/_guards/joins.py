@@ -24,7 +24,6 @@ _open: dict[int, object] = {}  # a weak reference calls back only if it outlives
 
 class Held(Protocol):
     stamps: dict[object, str]  # by store and name
-    is_joined: bool
 
     async def release(self, awaited: bool) -> None:
         """After an interruption, a second call finishes the release."""

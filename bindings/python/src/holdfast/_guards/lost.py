@@ -86,8 +86,11 @@ def refuse_silent_rollback(connection: Any) -> None:
 
     def rollback() -> None:
         del own["_rollback"]
-        connection._rollback()
-        if sys.exc_info()[1] is None:
-            _refuse()
+        is_silent = sys.exc_info()[1] is None
+        try:
+            connection._rollback()
+        finally:  # atomic() would also hide a broken connection
+            if is_silent:
+                _refuse()
 
     own["_rollback"] = rollback

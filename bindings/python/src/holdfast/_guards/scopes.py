@@ -17,7 +17,6 @@ from .brackets import Bracket, find_row, open_bracket, try_once
 from .drivers import Row
 from .flow import Discard, Flow
 from .mark import Mark
-from .scripts import with_scripts
 from .statements import to_bytes
 from .uncommitted import Work, handled_exception
 
@@ -37,6 +36,7 @@ log = logging.getLogger("holdfast")
 class _Scope(Generic[T]):
     _flow: Flow
     _bracket: Bracket
+    _is_entered = False
 
     async def _open(self) -> T:
         raise NotImplementedError
@@ -56,6 +56,7 @@ class _Scope(Generic[T]):
         self._stop_checks = None
         self._users = _users.setdefault(flow.database.identity, [])
         self._users.append(ref(flow))
+        self._is_entered = True
         try:
             value = await self._open()
             if saves.is_enabled:
@@ -77,7 +78,10 @@ class _Scope(Generic[T]):
         self._flow.explain(error)
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        flow = self._flow
+        """A second call does nothing, unless the first was interrupted at its start."""
+        if not self._is_entered:
+            return
+        flow, self._is_entered = self._flow, False
         try:
             await (self._close() if error is None else self._roll_back(error))
         except BaseException as failure:
@@ -209,7 +213,7 @@ class OnceInDatabase(_OfJob[Job]):
         else:
             self._is_nested = await self._finds_transaction()
         if not self._is_nested:
-            flow.database = with_scripts(flow.database)
+            flow.use_scripts()
             if flow.awaited:
                 flow.database.note_objects()  # the opening may have to start over
         await (flow.begin_nested if self._is_nested else flow.begin)(self._opening)

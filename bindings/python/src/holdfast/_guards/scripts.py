@@ -12,7 +12,7 @@ from .replacing import Around
 
 
 def with_scripts(database: Database) -> Database:
-    """Use the result only for transactions that begin with a query. Until that, none is open."""
+    """Use the result only for transactions whose first statement is Holdfast's. Until that, none is open."""
     return _Scripted(database.connection) if type(database) is Psycopg and database.takes_scripts() else database
 
 
@@ -58,6 +58,9 @@ class _Scripted(Psycopg):
         cursor.nextset()
         row: Row | None = cursor.fetchone()
         return row
+
+    def send(self, sql: str, parameters: Row) -> None:
+        self.execute(sql, parameters)
 
     def execute_last(self, sql: str, parameters: Row) -> Row | None:
         """A block that has failed, has ended the transaction or has left a savepoint open must not commit."""

@@ -1,0 +1,218 @@
+# SPDX-License-Identifier: MIT
+"""The statements around a block: with the routines that open and close it, and with the older ones."""
+
+import uuid
+from contextlib import ExitStack, closing, contextmanager, suppress
+
+import psycopg
+import pytest
+import sqlalchemy.orm
+
+import holdfast
+from async_databases import DEPOSIT, opened, run, through
+from databases import Bank, connect, deadlock, only
+from support import PATIENCE, in_loop
+
+ROUTINE = {"postgresql": "FUNCTION", "mysql": "PROCEDURE"}
+
+
+def commit_unseen(bank):
+    """Commit in a way that neither the driver nor the text of the statement reveals."""
+    if bank.dialect == "mysql":
+        bank.run("EXECUTE hidden")
+    elif bank.dialect == "postgresql":
+        bank.run("SELECT 1; COMMIT; BEGIN")
+    else:
+        driver = bank.db.connection().connection.dbapi_connection if bank.layer == "session" else bank.db
+        driver.executescript("BEGIN")
+
+
+@only("plain", "sqlite3-session", "psycopg-django", "pymysql-session")
+def test_a_block_that_commits_is_no_success_and_its_mark_is_not_done(bank, local, name):
+    def work(error=None):
+        if bank.dialect == "mysql":
+            bank.run("PREPARE hidden FROM 'COMMIT'")
+        bank.deposit()
+        commit_unseen(bank)
+        if error:
+            raise error
+
+    for form in local.lock(name).transaction(bank.db), holdfast.once_in(bank.db, name + "ends"):
+        with pytest.raises(holdfast.TransactionError, match="ended inside"):
+            form(work)()
+    with pytest.raises((KeyError, holdfast.TransactionError)):
+        holdfast.once_in(bank.db, name + "fails")(work)(KeyError)
+    for key in name + "ends", name + "fails":
+        for form in holdfast.once_in(bank.db, key), local.once(key).transaction(bank.db):
+            if bank.dialect == "postgresql":
+                with pytest.raises(KeyError), form as job:
+                    assert not job.done and bank.balance == 0
+                    raise KeyError
+            else:
+                with pytest.raises(holdfast.TransactionError, match="has not finished"), form:
+                    pytest.fail("entered")
+
+
+@contextmanager
+def scratch(bank):
+    """Yield a bank in a new database that has the guards."""
+    database = f"db_{uuid.uuid4().hex}"
+    bank.outside(f"CREATE DATABASE {database}")
+    with closing(Bank(f"{bank.driver}-{bank.layer}", f"{bank.url.rpartition('/')[0]}/{database}")) as new:
+        new.outside("CREATE TABLE account(id INT PRIMARY KEY, balance INT)", "INSERT INTO account VALUES(1, 0)")
+        holdfast.install_guards(new.db)
+        yield new
+
+
+def use_every_form(bank, local, name):
+    """Make five deposits."""
+    local.lock(name).transaction(bank.db)(bank.deposit)()
+    for _ in range(2):
+        with bank.begun():
+            holdfast.once_in(bank.db, name + "joined")(bank.deposit)()
+        holdfast.once_in(bank.db, name + "alone")(bank.deposit)()
+        holdfast.once_in(bank.db, name + "locked", lock=local.lock(name), retries=1)(bank.deposit)()
+        local.once(name + "stored").transaction(bank.db)(bank.deposit)()
+        local.break_lock(name + "stored")
+
+
+@only("psycopg-plain", "psycopg2-session", "pymysql-session", "mysqldb-django")
+def test_a_schema_without_the_new_routines(bank, local, name):
+    with scratch(bank) as old:
+        use_every_form(old, local, name + "before")  # so the package expects the routines
+        old.outside(f"DROP {ROUTINE[bank.dialect]} holdfast_open")
+        use_every_form(old, local, name)
+        with closing(Bank(f"{bank.driver}-{bank.layer}", old.url)) as fresh:
+            use_every_form(fresh, local, name + "fresh")
+        assert old.balance == 15
+        assert not old.outside("SELECT count(*) FROM holdfast_done WHERE result IS NULL OR length(result) = 0")
+        holdfast.install_guards(old.db)
+        use_every_form(old, local, name)
+        assert old.balance == 16
+
+
+@only("psycopg-plain", "pymysql-plain")
+def test_an_account_without_rights_on_the_new_routines(bank, local, name):
+    user = f"u{uuid.uuid4().hex[:16]}"
+    with scratch(bank) as admin:
+        if bank.dialect == "postgresql":
+            admin.outside(
+                f"CREATE USER {user}",
+                f"GRANT ALL ON ALL TABLES IN SCHEMA public TO {user}",
+                "REVOKE ALL ON FUNCTION holdfast_open, holdfast_close FROM PUBLIC",
+            )
+        else:
+            older = "guard", "join", "once", "try_once", "complete"
+            admin.outside(
+                f"CREATE USER {user}@'127.0.0.1'",
+                *(f"GRANT SELECT, UPDATE ON {table} TO {user}@'127.0.0.1'" for table in ("account", "holdfast_done")),
+                *(f"GRANT EXECUTE ON PROCEDURE holdfast_{routine} TO {user}@'127.0.0.1'" for routine in older),
+            )
+        with closing(Bank(f"{bank.driver}-plain", admin.url.replace("//app", f"//{user}"))) as limited:
+            use_every_form(limited, local, name)
+        assert admin.balance == 5
+
+
+@only("psycopg-plain", "pymysql-plain")
+@pytest.mark.parametrize("has_routines", [True, False])
+def test_no_charset_merges_two_keys(bank, name, has_routines):
+    keys = ["東京", "大阪", "Köln", "Kóln", "😀", "😁", "\\'", "\0", "\udcff"]
+    with scratch(bank) as usual, usual.rival() as odd:
+        if not has_routines:
+            usual.outside(f"DROP {ROUTINE[bank.dialect]} holdfast_open")
+        with odd.begun():
+            odd.run("SET NAMES 'latin1'" if bank.dialect == "postgresql" else "SET NAMES utf8mb3, sql_mode = ''")
+        assert [holdfast.once_in(odd.db, key)(lambda key: key)(key) for key in keys] == keys
+        assert [holdfast.once_in(usual.db, key)(lambda: "again")() for key in keys] == keys
+
+
+@only("sqlite3-plain")
+@pytest.mark.parametrize("key", ["\ud800", "é".encode().decode("ascii", "surrogateescape")], ids=["lone", "like é"])
+def test_a_key_that_utf8_cannot_tell_from_another_is_refused(bank, local, key):
+    for form in local.once, lambda key: holdfast.once_in(bank.db, key):
+        with pytest.raises(holdfast.InvalidArgument, match="surrogate"):
+            form(key)
+
+
+@only("psycopg-plain", "psycopg-django")
+def test_a_pipeline_does_not_repeat_work(bank, name):
+    holdfast.once_in(bank.db, name)(bank.deposit)()
+    with pytest.raises(holdfast.TransactionError, match="pipeline"), bank.begun():
+        with getattr(bank.db, "connection", bank.db).pipeline():
+            holdfast.once_in(bank.db, name)(bank.deposit)()
+    assert bank.balance == 1
+
+
+@through("psycopg-plain")
+@in_loop
+async def test_an_async_pipeline_does_not_repeat_work(bank, way, name):
+    async with opened(bank, way) as db, db.transaction(), db.pipeline():
+        with pytest.raises(holdfast.TransactionError, match="pipeline"):
+            await holdfast.once_in(db, name)(run)(db, DEPOSIT)
+
+
+@only("psycopg2-plain", "psycopg2-autocommit")
+def test_the_with_statement_of_psycopg2_is_a_transaction(bank, local, name):
+    deposit = holdfast.once_in(bank.db, name)(bank.deposit)
+    with pytest.raises(KeyError), bank.db:
+        holdfast.install_guards(bank.db)
+        holdfast.prune_guards(bank.db)
+        deposit()
+        raise KeyError
+    assert bank.balance == 0
+    with bank.db:
+        holdfast.once_in(bank.db, name + "own", commit=True)(bank.deposit)()
+        local.lock(name).transaction(bank.db)(bank.deposit)()
+        assert bank.balance == 2
+        deposit()
+    assert bank.balance == 3
+
+
+@only("pymysql-plain", "mysqldb-django", "pymysql-session", "psycopg-plain", "sqlite3-plain")
+def test_an_outer_block_outlives_failed_and_deep_inner_ones(bank, local, name):
+    with local.lock(name).transaction(bank.db):
+        with suppress(KeyError), holdfast.once_in(bank.db, name):
+            bank.deposit()
+            raise KeyError
+        with ExitStack() as stack:
+            for depth in range(10):
+                stack.enter_context(holdfast.once_in(bank.db, f"{name}:{depth}"))
+            bank.deposit()
+    assert bank.balance == 1
+
+
+@only("pymysql-session")
+def test_a_failed_flush_and_an_open_savepoint_leave_the_outer_block_intact(bank, local, name):
+    class Row(sqlalchemy.orm.declarative_base()):
+        __tablename__ = "account"
+        id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
+
+    with local.lock(name).transaction(bank.db):
+        with pytest.raises(sqlalchemy.exc.IntegrityError), holdfast.once_in(bank.db, name):
+            bank.db.add(Row(id=1))
+            bank.db.flush()
+        bank.db.begin_nested()
+        bank.deposit()
+    assert bank.balance == 1
+
+
+@only("pymysql-plain", "mysqldb-autocommit", "pymysql-session", "mysqldb-django")
+def test_a_transaction_that_a_deadlock_has_ended_cannot_commit(bank, name):
+    with pytest.raises(holdfast.TransactionError, match="cannot commit"), bank.begun():
+        holdfast.once_in(bank.db, name + "first")(bank.deposit)()
+        with pytest.raises(Exception, match="Deadlock"), holdfast.once_in(bank.db, name + "second"):
+            deadlock(bank)
+    assert bank.balance == 0
+    with bank.begun():
+        holdfast.once_in(bank.db, name + "first")(bank.deposit)()
+    assert bank.balance == 1
+
+
+@only("psycopg-plain", "pymysql-plain")
+def test_without_a_limit_the_wait_is_that_of_the_session(bank, local, name):
+    with bank.begun():
+        bank.run("SET lock_timeout = '20ms'" if bank.dialect == "postgresql" else "SET innodb_lock_wait_timeout = 0")
+    with closing(connect(bank.driver, bank.url)) as frozen, local.lock(name).transaction(frozen):
+        local.break_lock(name)
+        with pytest.raises((psycopg.OperationalError, bank.db.OperationalError), match="timeout"):
+            local.lock(name, timeout=PATIENCE).transaction(bank.db)(bank.deposit)()
