@@ -49,7 +49,7 @@ interface Drizzle {
 
 /** A data source, an entity manager or a query runner. The first and the last have a manager. */
 interface TypeOrm {
-  '@instanceof': symbol;
+  '@instanceof'?: symbol;
   manager?: TypeOrm;
   dataSource?: { options: { type: string } };
   /** The name of `dataSource` before TypeORM 1. */
@@ -75,7 +75,7 @@ export function librarySession(object: object): Session | undefined {
   if (hasMethod(object, 'raw') && hasMethod(object, 'queryBuilder')) return knexSession(object as Knex);
   if (hasMethod(object, 'withoutPlugins') && hasMethod(object, 'executeQuery')) return kyselySession(object as Kysely);
   if ((object as Partial<Drizzle>).dialect?.constructor?.[DRIZZLE_KIND]) return drizzleSession(object as Drizzle);
-  if ('@instanceof' in object && hasMethod(object, 'query')) return typeOrmSession(object as TypeOrm);
+  if (managerOf(object as TypeOrm)['@instanceof']) return typeOrmSession(object as TypeOrm);
   if (hasMethod(object, 'getDialect') && hasMethod(object, 'query')) return sequelizeSession(object as Sequelize);
   if (hasMethod(object, 'afterCommit') && 'sequelize' in object) {
     const transaction = object as SequelizeTransaction;
@@ -169,8 +169,12 @@ function drizzleSession(drizzle: Drizzle): Session {
   };
 }
 
+function managerOf(typeOrm: TypeOrm): TypeOrm {
+  return typeOrm.manager ?? typeOrm;
+}
+
 function typeOrmSession(given: TypeOrm): Session {
-  const manager = given.manager ?? given;
+  const manager = managerOf(given);
   const runner = manager.queryRunner;
   return {
     kind: 'library',
@@ -185,13 +189,14 @@ function typeOrmSession(given: TypeOrm): Session {
 /** A `transaction` of null keeps Sequelize from taking the one of its CLS namespace. */
 function sequelizeSession(sequelize: Sequelize, transaction: SequelizeTransaction | null = null): Session {
   // They override the application's defaults. With `bind` or `replacements`, Sequelize would rewrite `$` or `:`.
-  const options = { type: 'RAW', bind: undefined, replacements: undefined, retry: { max: 1 } };
+  const options = { transaction, bind: undefined, replacements: undefined, retry: { max: 1 } };
   return {
     kind: 'library',
     dialect: dialectOf('Sequelize', sequelize.getDialect()),
     role: roleOf(transaction !== null, Boolean(transaction?.parent)),
     identity: transaction ?? sequelize,
-    send: (sql) => sequelize.query(sql, { ...options, transaction }),
+    // With version 3 of mariadb, Sequelize 6 fails on the rows of a RAW query.
+    send: (sql) => sequelize.query(sql, { ...options, type: sql.startsWith('SELECT') ? 'SELECT' : 'RAW' }),
     isIdle: () => transaction?.finished !== undefined,
   };
 }

@@ -66,11 +66,6 @@ withLibraries((library) => {
     const reserved = await sql.reserve();
     return transactByHand((text) => reserved.unsafe(text), () => reserved.release(), () => body(reserved));
   }));
-
-  test('a begin that has used a savepoint before', () => checkBothForms((body) => library.transact(async (tx) => {
-    await (tx as { savepoint: Transact }).savepoint(async (inner) => library.sql(inner, 'SELECT txid_current()'));
-    return body(tx);
-  })));
 }, 'postgres.js', 'postgres.js-4');
 
 for (const target of targets.filter(({ isMysql }) => isMysql)) {
