@@ -57,8 +57,8 @@ function lost(cause: unknown): HoldfastError {
   const isConflict = hasCode(translateConflict(cause), 'HF_RETRY');
   return new HoldfastError(
     isConflict ? 'HF_RETRY' : 'HF_ETRANSACTION',
-    'the whole transaction is lost, with all that it did before this call, so roll back and start over. ' +
-      `It ended with this error: ${messageOf(cause)}`,
+    'the whole transaction has ended during this call, so its earlier work may be lost too; roll back and start ' +
+      `over. The cause: ${messageOf(cause)}`,
     { cause },
   );
 }

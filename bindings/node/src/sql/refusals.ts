@@ -36,9 +36,7 @@ const ENDED = /holdfast LK003: this key has no open mark|SAVEPOINT holdfast_/;
 export function translateRefusal(error: unknown): unknown {
   const refusal = findServerError(error) ?? findOwnCode(error);
   if (!refusal) return error;
-  if (ENDED.test(refusal.message)) {
-    return explain('HF_ETRANSACTION', refusal, NO_TRANSACTION, error);
-  }
+  if (ENDED.test(refusal.message)) return explain('HF_ETRANSACTION', refusal, NO_TRANSACTION, error);
   const [, code, remedy] = REFUSALS.find(([codes]) => codes.test(refusal.code)) ?? [];
   return code ? explain(code, refusal, remedy, error) : error;
 }
