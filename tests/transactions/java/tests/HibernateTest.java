@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import holdfast.Codec;
 import holdfast.Grant;
 import holdfast.Jdbc;
+import holdfast.Option;
 import holdfast.SpringGuards;
 import holdfast.SpringTransactions;
 import jakarta.persistence.Cacheable;
@@ -19,9 +20,11 @@ import jakarta.persistence.OneToMany;
 import jakarta.persistence.Table;
 import java.io.IOException;
 import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.hibernate.annotations.Cache;
 import org.hibernate.annotations.CacheConcurrencyStrategy;
 import org.junit.jupiter.api.BeforeAll;
@@ -217,6 +220,26 @@ class HibernateTest extends Bank {
             assertEquals("paid", TRANSACTIONS.once(id, Codec.TEXT, transaction -> "again"));
             assertTrue(ENTITIES.contains(held));
         });
+    }
+
+    private void conflictOnce(Runnable work) {
+        AtomicBoolean isFirst = new AtomicBoolean(true);
+        TRANSACTIONS.run(id, transaction -> {
+            work.run();
+            if (isFirst.getAndSet(false)) throw new RuntimeException(new SQLException("a conflict", "40001"));
+            return null;
+        }, Option.retries(1));
+    }
+
+    @Test
+    void aRetryLosesNoChangeToADetachedEntity() throws Exception {
+        inRequest(() -> {
+            Account held = account();
+            assertCode("HF_ETRANSACTION", () -> conflictOnce(() -> held.balance = 7));
+            account();
+            conflictOnce(() -> account().balance++);
+        });
+        assertEquals(1, balance(id));
     }
 
     @Test

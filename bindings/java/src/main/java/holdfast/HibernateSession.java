@@ -52,6 +52,15 @@ final class HibernateSession {
         return changes;
     }
 
+    void addStates(Map<Object, EarlierEntities.State> states) {
+        for (Map.Entry<Object, EntityEntry> each : entities()) {
+            Object entity = each.getKey();
+            EntityPersister persister = each.getValue().getPersister();
+            states.put(entity, new EarlierEntities.State(persister.getValues(entity),
+                    () -> persister.getValues(entity), values -> persister.setValues(entity, values)));
+        }
+    }
+
     void requireUnchanged() {
         if (hasChanges()) {
             throw HoldfastException.of("HF_ETRANSACTION", "entities were changed before the lock, which does not "

@@ -3,6 +3,7 @@ package holdfast;
 
 import java.sql.Connection;
 import java.util.Objects;
+import java.util.function.Function;
 import javax.sql.DataSource;
 
 /**
@@ -36,10 +37,11 @@ public final class JdbcTransactions extends Transactions<Transaction> {
     }
 
     @Override
-    void check() {}
+    Function<Locks, Transaction> startCall() {
+        return this::begin;
+    }
 
-    @Override
-    Transaction begin(Locks locks) {
+    private Transaction begin(Locks locks) {
         JdbcTransaction transaction = new JdbcTransaction(locks, Database.call(dataSource::getConnection));
         try {
             Database.perform(() -> transaction.begin(isolation));

@@ -2,7 +2,9 @@
 package holdfast;
 
 import java.util.ArrayList;
+import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Map;
 import org.springframework.orm.jpa.EntityManagerHolder;
 
 /**
@@ -24,6 +26,13 @@ final class Sessions {
         if (Libraries.HAS_MYBATIS) writes.addAll(MyBatisSessions.batches());
         if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(each -> writes.addAll(each.changes()));
         return writes;
+    }
+
+    /** Returns the state of each managed entity, by its identity. */
+    static Map<Object, EarlierEntities.State> entityStates() {
+        Map<Object, EarlierEntities.State> states = new IdentityHashMap<>();
+        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(each -> each.addStates(states));
+        return states;
     }
 
     /** Refuses entities that were changed before the lock, since their new values may stem from stale ones. */

@@ -19,10 +19,9 @@ final class SpringConnections {
 
     /** Returns the connection that the transaction has on this data source, or null if it has none. */
     static Connection of(DataSource dataSource) {
+        if (!SpringThread.hasTransaction()) return null;
         Object resource = TransactionSynchronizationManager.getResource(keyOf(dataSource));
-        boolean isBound = SpringThread.hasTransaction() && resource instanceof ConnectionHolder holder
-                && isInTransaction(holder);
-        return isBound ? ((ConnectionHolder) resource).getConnection() : null;
+        return resource instanceof ConnectionHolder holder && isInTransaction(holder) ? holder.getConnection() : null;
     }
 
     static List<Connection> all() {

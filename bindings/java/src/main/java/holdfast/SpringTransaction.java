@@ -14,15 +14,17 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 public final class SpringTransaction extends Transaction {
     private final PlatformTransactionManager manager;
     private final DataSource dataSource;
+    private final EarlierEntities entities;
     private final TransactionStatus status;
     private Connection connection;
     private boolean isCommitted;
 
     SpringTransaction(Locks locks, PlatformTransactionManager manager, TransactionDefinition definition,
-            DataSource dataSource) {
+            DataSource dataSource, EarlierEntities entities) {
         super(locks);
         this.manager = manager;
         this.dataSource = dataSource;
+        this.entities = entities;
         status = manager.getTransaction(definition);
     }
 
@@ -53,6 +55,7 @@ public final class SpringTransaction extends Transaction {
     @Override
     void prepare() {
         Sessions.refresh();
+        entities.beginAttempt(Sessions.entityStates());
     }
 
     /** The close is the last of the callbacks before the commit, so it also covers the work of the others. */
@@ -65,6 +68,7 @@ public final class SpringTransaction extends Transaction {
                 requireNotRollbackOnly();
                 SpringConnections.requireNoSecondConnection(dataSource);
                 Sessions.requireInTransaction();
+                entities.requireNoLostChange();
                 flush();
                 close.run();
             }

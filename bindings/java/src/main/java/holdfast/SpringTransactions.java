@@ -2,6 +2,7 @@
 package holdfast;
 
 import java.util.Objects;
+import java.util.function.Function;
 import javax.sql.DataSource;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
@@ -67,13 +68,14 @@ public final class SpringTransactions extends Transactions<SpringTransaction> {
     }
 
     @Override
-    void check() {
+    Function<Locks, SpringTransaction> startCall() {
         Sessions.requireUnchanged();
+        EarlierEntities entities = new EarlierEntities();
+        return locks -> begin(locks, entities);
     }
 
-    @Override
-    SpringTransaction begin(Locks locks) {
-        SpringTransaction transaction = new SpringTransaction(locks, manager, definition, dataSource);
+    private SpringTransaction begin(Locks locks, EarlierEntities entities) {
+        SpringTransaction transaction = new SpringTransaction(locks, manager, definition, dataSource, entities);
         try {
             transaction.check();
             return transaction;

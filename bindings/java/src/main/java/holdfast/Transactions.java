@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Function;
 import javax.sql.DataSource;
 
 /**
@@ -116,30 +117,29 @@ public abstract class Transactions<X extends Transaction> {
         Schema.prune(dataSource);
     }
 
-    /** Refuses a call for a reason of the framework, before anything is locked. */
-    abstract void check();
-
-    abstract X begin(Locks locks);
+    /** Returns the function that begins the transactions of one call. It may refuse the call instead. */
+    abstract Function<Locks, X> startCall();
 
     private <T, E extends Exception> T call(Terms terms, Codec<T> codec, Work<X, T, E> work) throws E {
         if (store == null && terms.needsStore()) {
             throw HoldfastException.of("HF_EINVALID", "names and the option every need a store in the constructor");
         }
         requireNoTransaction("a transaction of Holdfast");
-        check();
+        Function<Locks, X> begin = startCall();
         IS_RUNNING.set(true);
         try {
-            return retry(terms, codec, work);
+            return retry(terms, codec, begin, work);
         } finally {
             IS_RUNNING.remove();
         }
     }
 
-    private <T, E extends Exception> T retry(Terms terms, Codec<T> codec, Work<X, T, E> work) throws E {
+    private <T, E extends Exception> T retry(Terms terms, Codec<T> codec, Function<Locks, X> begin,
+            Work<X, T, E> work) throws E {
         for (int retries = 0; ; retries++) {
             Attempt<X, T> attempt = new Attempt<>(terms, codec);
             try {
-                return attempt.run(store, this::begin, work);
+                return attempt.run(store, begin, work);
             } catch (HoldfastException.Stale | HoldfastException.Retry e) {
                 if (retries == terms.retries() || attempt.isCommitted()) throw e;
             }
