@@ -50,6 +50,7 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  "close"     nonce, key, result                              just before the commit
  *  "answer"                                                    MySQL: a query for the answer of "open"
  *  "undo"      nonce, key                                      MySQL: rolls back the work and its mark, and no more
+ *  "forget"                                                    MySQL: instead, after a rollback to your own savepoint
  *
  * The dialect "redis" has only "guard", a script: EVAL script 1 KEY STAMP COMMAND ARGUMENT...
  *

@@ -249,63 +249,6 @@ BEGIN
     END IF;
 END
 ----
--- Guards the stamps, in the given order, and opens the key's mark; '-' stands for none. It sets @holdfast_answer to
--- 'hf1:NONCE:' and a state of holdfast_open_mark. Only 'run' opens a scope, which holdfast_close must close before the
--- commit. A refusal leaves the transaction as it was.
---
--- @holdfast_scopes lists the open scopes, innermost first. Each has one digit for its savepoint's slot, and 64 of a hash.
-CREATE PROCEDURE IF NOT EXISTS holdfast_open(nonce LONGTEXT CHARACTER SET ascii, stamps LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin,
-    hex_key LONGTEXT CHARACTER SET ascii, digest LONGTEXT CHARACTER SET ascii, span_ms BIGINT, wait_ms BIGINT)
-BEGIN
-    DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-    DECLARE slot INT DEFAULT (COALESCE(ASCII(@holdfast_scopes), 0) + 1) MOD 8;
-    DECLARE left_ms BIGINT DEFAULT wait_ms;
-    DECLARE job VARBINARY(2048);
-    DECLARE state LONGTEXT CHARACTER SET ascii DEFAULT 'run';
-
-    SET @holdfast_answer = NULL;
-    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-        CALL holdfast_need_transaction();
-    END IF;
-    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(stamps) > 0 AND (stamps <> '-' OR hex_key <> '-')
-        AND (hex_key = '-' OR LENGTH(hex_key) BETWEEN 2 AND 4096 AND LENGTH(UNHEX(hex_key)) * 2 = LENGTH(hex_key))
-        AND (digest = '-' OR LENGTH(digest) BETWEEN 1 AND 128 AND UNHEX(digest) IS NOT NULL)
-        AND span_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass a nonce, stamps or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
-    END IF;
-
-    CALL holdfast_savepoint('set', slot);
-    BEGIN
-        DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
-            BEGIN
-                -- A deadlock has ended the transaction, or a timeout on a server that rolls back after one.
-                DECLARE CONTINUE HANDLER FOR 1305 IF @@innodb_rollback_on_timeout THEN
-                    CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
-                END IF;
-                CALL holdfast_savepoint('undo', slot);
-            END;
-            RESIGNAL;
-        END;
-        WHILE stamps <> '-' AND LENGTH(stamps) > 0 DO
-            CALL holdfast_join(SUBSTRING_INDEX(stamps, ',', 1), left_ms);
-            SET stamps = SUBSTR(stamps, 89); -- after a stamp of 87 characters, and its comma
-            SET left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
-        END WHILE;
-        IF hex_key <> '-' THEN
-            CALL holdfast_mark_name(hex_key, job);
-            CALL holdfast_open_mark(nonce, job, IF(digest = '-', X'', LOWER(digest)), span_ms, left_ms, state);
-        END IF;
-    END;
-
-    IF state = 'run' THEN
-        SET @holdfast_scopes = LEFT(CONCAT_WS(X'', CHAR(48 + slot), CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii),
-                                              @holdfast_scopes), 8 * 65);
-    ELSE
-        CALL holdfast_savepoint('release', slot);
-    END IF;
-    SET @holdfast_answer = CONCAT(_ascii'hf1:', nonce, _ascii':', state);
-END
-----
 -- Ends the innermost scope by this verb of holdfast_savepoint. It fails if that is another scope, or has no savepoint left.
 CREATE PROCEDURE IF NOT EXISTS holdfast_end_scope(verb VARCHAR(7) CHARACTER SET ascii, nonce LONGTEXT CHARACTER SET ascii,
                                                   hex_key LONGTEXT CHARACTER SET ascii)
@@ -371,6 +314,65 @@ BEGIN
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_abort(); RESIGNAL; END;
 
     CALL holdfast_end_scope('undo', nonce, hex_key);
+END
+----
+-- Guards the stamps, in the given order, and opens the key's mark; '-' stands for none. It sets @holdfast_answer to
+-- 'hf1:NONCE:' and a state of holdfast_open_mark. Only 'run' opens a scope, which holdfast_close must close before the
+-- commit. A refusal leaves the transaction as it was.
+--
+-- @holdfast_scopes lists the open scopes, innermost first. Each has one digit for its savepoint's slot, and 64 of a hash.
+--
+-- It is created after the procedures that end a scope, so that a program which runs during an upgrade can end its own.
+CREATE PROCEDURE IF NOT EXISTS holdfast_open(nonce LONGTEXT CHARACTER SET ascii, stamps LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin,
+    hex_key LONGTEXT CHARACTER SET ascii, digest LONGTEXT CHARACTER SET ascii, span_ms BIGINT, wait_ms BIGINT)
+BEGIN
+    DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+    DECLARE slot INT DEFAULT (COALESCE(ASCII(@holdfast_scopes), 0) + 1) MOD 8;
+    DECLARE left_ms BIGINT DEFAULT wait_ms;
+    DECLARE job VARBINARY(2048);
+    DECLARE state LONGTEXT CHARACTER SET ascii DEFAULT 'run';
+
+    SET @holdfast_answer = NULL;
+    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+        CALL holdfast_need_transaction();
+    END IF;
+    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(stamps) > 0 AND (stamps <> '-' OR hex_key <> '-')
+        AND (hex_key = '-' OR LENGTH(hex_key) BETWEEN 2 AND 4096 AND LENGTH(UNHEX(hex_key)) * 2 = LENGTH(hex_key))
+        AND (digest = '-' OR LENGTH(digest) BETWEEN 1 AND 128 AND UNHEX(digest) IS NOT NULL)
+        AND span_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a nonce, stamps or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
+    END IF;
+
+    CALL holdfast_savepoint('set', slot);
+    BEGIN
+        DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
+            BEGIN
+                -- A deadlock has ended the transaction, or a timeout on a server that rolls back after one.
+                DECLARE CONTINUE HANDLER FOR 1305 IF @@innodb_rollback_on_timeout THEN
+                    CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
+                END IF;
+                CALL holdfast_savepoint('undo', slot);
+            END;
+            RESIGNAL;
+        END;
+        WHILE stamps <> '-' AND LENGTH(stamps) > 0 DO
+            CALL holdfast_join(SUBSTRING_INDEX(stamps, ',', 1), left_ms);
+            SET stamps = SUBSTR(stamps, 89); -- after a stamp of 87 characters, and its comma
+            SET left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
+        END WHILE;
+        IF hex_key <> '-' THEN
+            CALL holdfast_mark_name(hex_key, job);
+            CALL holdfast_open_mark(nonce, job, IF(digest = '-', X'', LOWER(digest)), span_ms, left_ms, state);
+        END IF;
+    END;
+
+    IF state = 'run' THEN
+        SET @holdfast_scopes = LEFT(CONCAT_WS(X'', CHAR(48 + slot), CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii),
+                                              @holdfast_scopes), 8 * 65);
+    ELSE
+        CALL holdfast_savepoint('release', slot);
+    END IF;
+    SET @holdfast_answer = CONCAT(_ascii'hf1:', nonce, _ascii':', state);
 END
 ----
 -- Finds old rows without locks, and deletes them by key. A DELETE of a range would wait for every row that is in use.

@@ -19,3 +19,5 @@ SELECT @holdfast_answer
 CALL holdfast_close(?, ?, ?)
 ---- undo
 CALL holdfast_undo(?, ?)
+---- forget
+SET @holdfast_scopes = SUBSTR(@holdfast_scopes, 66)

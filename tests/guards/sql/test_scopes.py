@@ -219,6 +219,19 @@ def test_documented_rights_are_enough_for_a_scope(new, url):
     assert [pay(clerk, stamp(fence)) for fence in (1, 2)] == ["run", done()]
 
 
+def test_an_outer_scope_closes_after_a_rollback_over_an_inner_one(new):
+    new.begin()
+    outer = Scope(new)
+    new("SAVEPOINT before_inner")
+    Scope(new, key=b"inner")
+    new("ROLLBACK TO before_inner")
+    if DIALECT == "mysql":
+        new("forget")
+    outer.close()
+    new("COMMIT")
+    assert [pay(new, key=key) for key in (b"job", b"inner")] == [done(), "run"]
+
+
 if DIALECT == "postgresql":
 
     def test_a_swallowed_error_fails_the_close(new):

@@ -23,7 +23,6 @@ from .statements import to_bytes
 
 _OPEN_PREFIX = "#holdfast-open-"  # begins the request of a mark whose work has not finished
 _MYSQL_DEPTH_MAX = 8  # of the scopes that holdfast_open can nest there
-_MYSQL_DROP_SCOPE = "SET @holdfast_scopes = SUBSTR(@holdfast_scopes, 66)"
 _SQLITE_RESTORE_REQUEST = "UPDATE holdfast_done SET request = ? WHERE name = ?"
 
 
@@ -131,7 +130,7 @@ class _ServerBracket(Bracket):
         if self._is_open and self._flow.database.dialect == "mysql":
             self._is_open = False
             with suppress(Exception):  # the transaction or the connection is lost, and an outer block fails anyway
-                await self._flow.execute(_MYSQL_DROP_SCOPE)
+                await self._flow.run("forget")
 
     def _state_in(self, row: Row | None) -> str:
         answer = to_bytes(row[0]).decode(errors="replace") if row else ""
