@@ -6,8 +6,20 @@ from concurrent.futures import ThreadPoolExecutor
 
 from database import DIALECT, Session, apply_schema
 from support import output, refused, stamp
+from test_scopes import Scope, done
 
 WAIT = [] if DIALECT == "sqlite" else [1000]
+
+
+def check_scopes(new: Session, fence: int) -> None:
+    """The new routines read the release's mark, and refuse a commit in a scope whichever schema was applied last."""
+    new.begin()
+    assert Scope(new, stamp(fence)).state == done()
+    if DIALECT == "postgresql":
+        Scope(new, key=b"other")
+        with refused("LK011"):
+            new("COMMIT")
+    new.rollback()
 
 
 def test_upgrade(empty_database: str) -> None:
@@ -34,9 +46,11 @@ def test_upgrade(empty_database: str) -> None:
             old.transact("once", f"job{fence}", "", 10**9)
         old.guard(stamp(fence + 1))
         assert bytes(new("result", "job")[0][1]) == b"paid"
+        if DIALECT != "sqlite":
+            check_scopes(new, fence + 1)
         apply_schema(empty_database, released)  # an old program starts
     if DIALECT == "postgresql":
         triggers = new("SELECT DISTINCT tgfoid::regproc::text FROM pg_trigger WHERE tgname = 'holdfast_at_commit'")
-        assert triggers == [("holdfast_before_commit",)]
+        assert triggers == [("holdfast_check_commit",)]
     apply_schema(empty_database)
     new.guard(stamp(9))
