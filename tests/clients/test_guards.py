@@ -102,7 +102,7 @@ def test_once_commits_with_its_work_or_not_at_all(account):
         first(*work, "ROLLBACK")
     first("rollback")
 
-    for statements, error in (["COMMIT", "SELECT nothing"], "^other"), ([], "no result"):
+    for statements, error in (["COMMIT", "SELECT nothing"], "^HF_ETRANSACTION"), ([], "no result"):
         first("begin")
         with pytest.raises(Refused, match=error):
             first("once_in", account.name + "-halfway", "", "", *statements)

@@ -38,7 +38,7 @@ def test_node(run):
 
 @pytest.mark.parametrize("java", JAVAS[-1:] if QUICK else JAVAS)
 def test_java(run, java):
-    run(java, *junit("holdfast.StoreTest"))
+    run(java, *junit("holdfast.StoreTest"), "-c", "holdfast.ResultsTest", cwd=ROOT)
 
 
 if not QUICK:

@@ -14,6 +14,7 @@ from trial import Wrong
 from worker import Refused
 
 TAG = b"\x1eholdfast:"
+OPEN_REQUEST = "#holdfast-open-" + "0" * 32
 
 
 def plainly(trial, words):
@@ -76,6 +77,12 @@ def on_released_schema(trial, words):
     return trial.bench.new_worker(trial.bench.released_database)(*words)
 
 
+def on_node_libraries(outcome):
+    """No release took the transactions of these libraries, so guard and onceIn use the new routines with them."""
+    libraries = ("postgres.js", "knex", "kysely", "drizzle", "prisma", "typeorm", "sequelize", "send")
+    return {f"released node {library}": outcome for library in libraries}
+
+
 class Case(NamedTuple):
     words: str  # LOCK, KEY, PAY and CROSS stand for the trial's name, key, payment, and a payment with a pause
     new: Optional[str]
@@ -88,7 +95,7 @@ class Case(NamedTuple):
 CASES = {
     "a-name": Case("LOCK result=Größe PAY", "ok Größe", "ok Größe"),
     "two-names": Case("LOCK LOCK-other PAY", "ok", "ok"),
-    "a-name-twice": Case("LOCK LOCK PAY", "ok", None),
+    "a-name-twice": Case("LOCK LOCK PAY", "ok", None, unless={"new python": "HF_EINVALID"}),  # as its all() always has
     "a-key": Case("KEY result=Größe PAY", "ok Größe", "ok Größe"),
     "a-name-and-a-key": Case("LOCK KEY request=a keep=60000 PAY", "ok", "ok"),
     "a-period": Case("LOCK KEY every=day result=paid PAY", "ok paid", None),
@@ -110,7 +117,8 @@ CASES = {
     "a-lost-result": Case("KEY PAY", "HF_RESULT_LOST", "HF_RESULT_LOST", with_mark(TAG + b"lost\ntoo large")),
     "an-unknown-tag": Case("KEY PAY", "HF_RESULT_LOST", "HF_RESULT_LOST", with_mark(TAG + b"cbor\n1")),
     # The older routines take an open mark for another request's.
-    "an-unfinished-mark": Case("KEY PAY", "HF_ETRANSACTION", "HF_MISMATCH", with_mark(b"", "#holdfast-open-" + "0" * 32)),
+    "an-unfinished-mark": Case("KEY PAY", "HF_ETRANSACTION", "HF_MISMATCH", with_mark(b"", OPEN_REQUEST),
+                               unless={"released python": "HF_ETRANSACTION", **on_node_libraries("HF_ETRANSACTION")}),
     # Released Python leaves such a row after work without a result, and the other clients after a commit in the work.
     "a-bare-mark": Case("KEY PAY", "HF_ETRANSACTION", "HF_ETRANSACTION", with_mark(None), effects=0,
                         unless={"new python": "ok", "released python": "ok"}),
@@ -122,10 +130,14 @@ CASES = {
     "a-deadlock": Case("LOCK KEY CROSS", "HF_RETRY", None, in_deadlock),
     "a-deadlock-with-retries": Case("LOCK KEY retries=1 CROSS", "ok", None, in_deadlock),
     # Transactions
-    "inside-a-transaction": Case("LOCK inside PAY", "HF_ETRANSACTION", None),
+    # These three take only a pool, so the call commits on a connection of its own.
+    "inside-a-transaction": Case("LOCK inside PAY", "HF_ETRANSACTION", None,
+                                 unless={"new go sql": "ok", "new go sqlx": "ok", "new java datasource": "ok"}),
     "inside-its-own-work": Case("LOCK PAY nested", "HF_ETRANSACTION", None),
     "a-rollback-in-the-work": Case("LOCK KEY sql=ROLLBACK", "HF_ETRANSACTION", "HF_ETRANSACTION"),
-    "the-released-schema": Case("LOCK KEY result=paid", "HF_ETRANSACTION", "ok paid", on_released_schema, effects=0),
+    # Python's form is a released one, so it falls back to the older routines.
+    "the-released-schema": Case("LOCK KEY result=paid", "HF_ETRANSACTION", "ok paid", on_released_schema, effects=0,
+                                unless={"new python": "ok paid", **on_node_libraries("HF_ETRANSACTION")}),
 }
 
 

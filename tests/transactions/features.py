@@ -17,7 +17,9 @@ def round_trips(trial):
         worker(trial.lock, f"{trial.key}:{number}", "result=paid").require_ok()
     requests = [bytes(request) for request in worker.proxy.round_trips]
     own = [index for index, request in enumerate(requests) if b"holdfast" in request]
-    if own[-1] - own[0] + 1 > ROUND_TRIPS[trial.database.dialect]:
+    # An unknown library might drop an error, so Node also reads the answer of its close.
+    checks_close = (trial.bench.library, trial.database.dialect) == ("send", "mysql")
+    if own[-1] - own[0] + 1 > ROUND_TRIPS[trial.database.dialect] + checks_close:
         raise Refused(f"too many round trips: {[request[:60] for request in requests]}")
 
 
