@@ -1,15 +1,23 @@
 # SPDX-License-Identifier: MIT
-"""The JSON of a result, with the values that plain JSON lacks: tuples, big integers, UUIDs, decimals and times."""
+"""The JSON of a result, with what plain JSON lacks: big integers, UUIDs, decimals, times, tuples and keys like 1.
+
+White space marks the last two, so that other readers see the plain JSON that every release has written for them.
+"""
 
 from __future__ import annotations
 
 import functools
+import os
 import re
 from collections.abc import Callable
 from datetime import date, datetime, time
 from typing import Any
 
+_Hook = Callable[[dict[Any, Any]], object]
+
 _SAFE_INTEGER_MAX = 2**53 - 1  # readers that parse numbers as doubles may change a larger one
+_SCALAR = r"-?\d[\d.e+-]*|true|false|null"
+_SCALAR_KEY = rf'(?<=[{{,])"({_SCALAR})"\t:'  # a JSON string cannot contain a tab
 
 
 @functools.cache
@@ -28,10 +36,10 @@ def to_object(value: Any) -> dict[str, str]:
     raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
 
 
-def _type_of(members: dict[str, Any]) -> Any:
+def _type_of(members: dict[Any, Any]) -> Any:
     """Return the type that this object stands for in typed JSON, or None."""
     keys = list(members)
-    return _types().get(keys[0]) if len(keys) == 1 and keys[0].startswith("holdfast:") else None
+    return _types().get(keys[0]) if len(keys) == 1 and str(keys[0]).startswith("holdfast:") else None
 
 
 def _from_object(members: dict[str, Any]) -> object:
@@ -75,12 +83,20 @@ class _Writer:
             raise ValueError("a pair of surrogates would come back as one character")
         return self._plain(text)
 
+    def _write_key(self, key: object) -> str:
+        if isinstance(key, str):
+            return self._write_text(key)
+        is_scalar = key is None or isinstance(key, (int, float))
+        if not (is_scalar and re.fullmatch(_SCALAR, self._plain(key))):
+            raise TypeError(f"the key {key!r} is no text, finite number, boolean or None")
+        return f'"{self._plain(key)}"\t'
+
     def _write_dict(self, members: dict[Any, object]) -> str:
-        for key in members:
-            if not isinstance(key, str):
-                raise TypeError(f"the key {key!r} would come back as text; use str keys")
+        keys = [self._write_key(key) for key in members]
+        if len({key.rstrip("\t") for key in keys}) < len(keys):
+            raise ValueError("two keys, such as 1 and '1', would become one in other languages")
         self.has_lookalike |= _type_of(members) is not None
-        return "{" + ",".join(f"{self._write_text(key)}:{self.write(value)}" for key, value in members.items()) + "}"
+        return "{" + ",".join(f"{key}:{self.write(value)}" for key, value in zip(keys, members.values())) + "}"
 
 
 def write(value: object) -> tuple[str, bool]:
@@ -95,13 +111,31 @@ def write(value: object) -> tuple[str, bool]:
 def read(text: str, is_typed: bool) -> Any:
     import json
 
-    hook = _from_object if is_typed else None
+    hook: _Hook | None = _from_object if is_typed else None
+    if "\t" in text:
+        text, hook = _with_scalar_keys(text, hook)
     if "[ " not in text:
         return json.loads(text, object_hook=hook)
     decoder: Any = json.JSONDecoder(object_hook=hook)
     decoder.parse_array = functools.partial(_read_array, decoder.parse_array)
     decoder.scan_once = vars(json)["scanner"].py_make_scanner(decoder)  # the native scanner ignores parse_array
     return decoder.decode(text)
+
+
+def _with_scalar_keys(text: str, finish: _Hook | None) -> tuple[str, _Hook]:
+    """The parser drops white space. So each marked key gets a random prefix, by which the returned hook knows it."""
+    import json
+
+    prefix = os.urandom(16).hex()
+
+    def restore(key: str) -> object:
+        return json.loads(key.removeprefix(prefix)) if key.startswith(prefix) else key
+
+    def hook(members: dict[Any, Any]) -> object:
+        members = {restore(key): value for key, value in members.items()}
+        return finish(members) if finish else members
+
+    return re.sub(_SCALAR_KEY, rf'"{prefix}\1":', text), hook
 
 
 def _read_array(parse: Callable[..., Any], position: tuple[str, int], scan: object) -> tuple[object, int]:
