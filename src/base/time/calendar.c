@@ -221,14 +221,14 @@ hf__period hf__calendar_period(const hf__calendar *calendar, int64_t utc_ms)
 }
 
 /* The labels of a calendar sort by time, so a binary search needs no parser. */
-bool hf__calendar_find(const hf__calendar *calendar, const char *label, hf__period *period)
+static bool find_number(const hf__calendar *calendar, const char *label, int64_t *number)
 {
     int64_t first = 0, last = number_at(calendar, LAST_LABEL_MS);
 
     while (first <= last) {
         int64_t middle = first + (last - first) / 2;
-        *period = period_of(calendar, middle);
-        int order = strcasecmp(period->label, label);
+        int     order = strcasecmp(period_of(calendar, middle).label, label);
+        *number = middle;
         if (order == 0)
             return true;
         if (order < 0)
@@ -237,4 +237,86 @@ bool hf__calendar_find(const hf__calendar *calendar, const char *label, hf__peri
             last = middle - 1;
     }
     return false;
+}
+
+bool hf__calendar_find(const hf__calendar *calendar, const char *label, hf__period *period)
+{
+    int64_t number = 0;
+    bool    found = find_number(calendar, label, &number);
+
+    *period = period_of(calendar, number);
+    return found;
+}
+
+/* The labels of elapsed time depend on a zone's standard time, which is a multiple of a quarter of an hour. */
+static bool find_number_in_any_zone(hf__calendar *calendar, const char *label, int64_t *number)
+{
+    for (int quarters = 0; quarters < 4 * 24; quarters++) {
+        calendar->zone.rule.standard_s = calendar->zone.rule.summer_s = quarters * 900;
+        if (find_number(calendar, label, number))
+            return true;
+    }
+    return false;
+}
+
+/* Sets the offset with which a period begins at this instant. Returns false if no zone could explain that offset. */
+static bool anchor(hf__calendar *calendar, int64_t number, int64_t utc_ms)
+{
+    calendar->offset_ms = 0;
+    if (hf__calendar_is_local(calendar))
+        calendar->offset_ms = hf__zone_local_ms(&calendar->zone, utc_ms) - nominal_ms(calendar, number);
+    else
+        calendar->offset_ms = utc_ms - start_ms(calendar, number);
+    return llabs(calendar->offset_ms) < 2 * calendar->length_ms + (hf__calendar_is_local(calendar) ? 2 * DAY_MS : 0);
+}
+
+/* A change of the clock may have skipped one boundary, so each of the three is tried. */
+static bool fit_offset(hf__calendar *calendar, int64_t number, const hf__period *known)
+{
+    const int64_t boundaries[] = {known->start_ms, known->end_ms, known->next_end_ms};
+
+    for (int i = 0; i < 3 && anchor(calendar, number + i, boundaries[i]); i++) {
+        hf__period fitted = period_of(calendar, number);
+        if (fitted.start_ms == known->start_ms && fitted.end_ms == known->end_ms &&
+            fitted.next_end_ms == known->next_end_ms)
+            return true;
+    }
+    return false;
+}
+
+/* The zone is not the calendar's, so the nearest known boundary is the best anchor. */
+static bool extend_roughly(hf__period *period, hf__calendar *calendar, int64_t number, const hf__period *known,
+                           int64_t utc_ms)
+{
+    bool earlier = utc_ms < known->start_ms;
+
+    calendar->zone = (hf__zone){0};
+    if (!anchor(calendar, earlier ? number : number + 2, earlier ? known->start_ms : known->next_end_ms))
+        return false;
+    if (earlier || utc_ms >= known->next_end_ms) {
+        *period = hf__calendar_period(calendar, utc_ms);
+    } else {
+        *period = period_of(calendar, number + 1);
+        period->start_ms = known->end_ms;
+    }
+    return true;
+}
+
+bool hf__calendar_extend(hf__period *period, const hf__period *known, const hf__zone *zone, int64_t utc_ms)
+{
+    hf__calendar calendar = {0};
+    int64_t      number;
+
+    *period = *known;
+    if (known->start_ms <= utc_ms && utc_ms < known->end_ms)
+        return true;
+    if (set_length(&calendar, known->every, NULL) != HF_OK ||
+        !find_number_in_any_zone(&calendar, known->label, &number))
+        return false;
+    if (zone != NULL && hf__calendar_is_local(&calendar))
+        calendar.zone = *zone;
+    if (!fit_offset(&calendar, number, known))
+        return extend_roughly(period, &calendar, number, known, utc_ms);
+    *period = hf__calendar_period(&calendar, utc_ms);
+    return true;
 }

@@ -32,4 +32,9 @@ hf__period hf__calendar_period(const hf__calendar *calendar, int64_t utc_ms);
 /* Finds the period with this label. Returns false if there is none. */
 bool hf__calendar_find(const hf__calendar *calendar, const char *label, hf__period *period);
 
+/* Gives the period of an instant in the calendar of a known period, whose zone and offset are not known. `zone` is the
+ * best guess, and may be NULL. If the guess is wrong, a boundary beyond a change of the clock is off by that change,
+ * except for the three that `known` has. Returns false if `known` is no period. */
+bool hf__calendar_extend(hf__period *period, const hf__period *known, const hf__zone *zone, int64_t utc_ms);
+
 #endif
