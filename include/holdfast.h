@@ -591,7 +591,7 @@ HF_API int hf_force(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_erro
  *  - Periods above an hour follow the zone's clock: a day may have 23 or 25 hours. Weeks begin on Monday. Shorter
  *    periods count elapsed time and have labels in UTC; only a zone that is given moves their start.
  *  - `period` names any period that begins within 366 days. An old one runs again if its mark has expired. Only a run
- *    of the current period counts for hf_list_jobs().
+ *    of the current period counts for hf_list_jobs(), unless the job has none and is called for the period before.
  *  - `begun_ms` is for a call that began earlier, for example with a wait for hf_open(). An acquire returns
  *    HF_EUNREACHABLE if that period ended so long ago that its mark may have expired.
  *  - The name has at most HF_JOB_NAME_MAX bytes. An unknown zone is HF_EINVALID. hf_detach() returns HF_EUNSUPPORTED.
@@ -627,8 +627,16 @@ HF_API int hf_once_expect(hf_lock *lock, hf_error *err);
  * and writes nothing. It has one call or wait at a time. Opaque. */
 typedef struct hf_latch hf_latch;
 
-/* The last five fields are those of hf_once_options, and choose one period for all names. Without `every`, a name that
- * is a job's stands for its own period at begun_ms. */
+/*
+ * The fields from `every` to `period` are those of hf_once_options, and choose one period for all names. Without
+ * `every`, a name that is a job's stands for its own period at begun_ms.
+ *
+ * `consumer` excludes `every`. It is the handle of a periodic job that will use these works as its inputs:
+ *
+ *  - An input with the same length of period counts neither for a later period than the consumer's, nor for the one
+ *    that the consumer's last success used. docs/jobs.md has examples.
+ *  - An input with a shorter period may also be done for a later period than that at begun_ms.
+ */
 typedef struct hf_latch_options {
     uint32_t    size;   /* set by HF_LATCH_OPTIONS */
     size_t      needed; /* this many works open the latch; 0: all */
@@ -637,12 +645,14 @@ typedef struct hf_latch_options {
     int64_t     offset_ms;
     int64_t     begun_ms; /* 0: the time of hf_latch_new() */
     const char *period;
+    hf_lock    *consumer; /* only hf_latch_new() reads it; may be NULL */
+    bool        reuse;    /* the consumer may use the inputs of its last success again, as a forced run does */
 } hf_latch_options;
 
 #define HF_LATCH_OPTIONS(...) HF_MAKE_OPTIONS_(hf_latch_options, __VA_ARGS__)
 #define HF_LATCH_OPTIONS_INIT                                                                                          \
     {                                                                                                                  \
-        sizeof(hf_latch_options), 0, NULL, NULL, 0, 0, NULL                                                            \
+        sizeof(hf_latch_options), 0, NULL, NULL, 0, 0, NULL, NULL, false                                               \
     }
 
 /* A mark whose note begins with this is done, but its output is incomplete. A latch counts it as given up. */
@@ -815,6 +825,7 @@ typedef struct hf_run {
     int     state;         /* enum hf_run_state */
     int     exit_code;     /* of hf_once_set_exit(); -1: none */
     int     signal_number; /* the same; 0: none */
+    int64_t max_hold_ms;   /* of hf_options, if the run has reached that limit without a success; otherwise 0 */
 } hf_run;
 
 #define HF_RUNS_MAX 20
@@ -824,6 +835,67 @@ typedef bool hf_run_fn(const hf_run *run, void *arg);
 
 /* Reports a job's last HF_RUNS_MAX runs, the newest first. Runs of clients up to 0.3 are missing, except the last. */
 HF_API int hf_list_runs(hf_client *client, const char *name, hf_run_fn *each, void *arg, hf_error *err);
+
+/* The times at which a scheduler starts a job. Opaque and immutable, so threads may share it. */
+typedef struct hf_timetable hf_timetable;
+
+/*
+ * `cron` has the five time fields of a crontab, such as "0 3 * * 1-5", or a word such as "@monthly". They mean what
+ * they do in Debian's cron, also at a change of the clock; docs/jobs.md has the rules. `zone` is as in hf_once_options.
+ * `since` is a time in that zone, "2026-03-29" or "2026-03-29T14:30", before which nothing counts; it may be NULL.
+ *
+ * Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. hf_timetable_free() accepts NULL.
+ */
+HF_API int  hf_timetable_new(hf_timetable **timetable, const char *cron, const char *zone, const char *since,
+                             hf_error *err);
+HF_API void hf_timetable_free(hf_timetable *timetable);
+
+/* Returns the latest scheduled time that is not after at_ms, or 0 if there is none. Both count from 1970. */
+HF_API int64_t hf_timetable_latest(const hf_timetable *timetable, int64_t at_ms);
+
+/* What became of the period that contains a scheduled time. A job is late in all states but the first two. */
+enum hf_due_state {
+    HF_DUE_NOT_YET = 1, /* no scheduled time lies far enough back */
+    HF_DUE_DONE = 2,
+    HF_DUE_UNKNOWN = 3, /* the store does not know the job */
+    HF_DUE_MISSED = 4,  /* no run is on record */
+    HF_DUE_RUNNING = 5,
+    HF_DUE_BLOCKED = 6, /* no run is on record, and another run or a lock holds the job's name */
+    HF_DUE_FAILED = 7,  /* its last run has failed, lost its lock or died */
+    HF_DUE_LOST_OUTPUT = 8
+};
+
+typedef struct hf_due {
+    uint32_t size;  /* set by the caller to sizeof(hf_due); fields beyond it are left out */
+    int      state; /* enum hf_due_state */
+    bool     late;
+    int64_t  scheduled_ms;  /* since 1970; 0 for HF_DUE_NOT_YET */
+    char     scheduled[32]; /* the same on the timetable's clock, such as "2026-03-29 03:00 +0200" */
+    char     period[32];    /* the label of the job's period that contains it; empty if the job is unknown */
+    hf_run   run;           /* for HF_DUE_FAILED, the period's last run */
+} hf_due;
+
+/*
+ * Takes the latest scheduled time that lies at least within_ms back, and tells whether the job's period which contains
+ * that time is done. If the store has forgotten that period and a later one is done, it takes the oldest scheduled time
+ * that the store remembers. Each of its requests may take one server timeout. Returns HF_OK or a failure.
+ */
+HF_API int hf_check_job(hf_client *client, const char *name, const hf_timetable *timetable, int64_t within_ms,
+                        hf_due *due, hf_error *err);
+
+/* Consecutive periods that are over, and have had no run. */
+typedef struct hf_gap {
+    char    first[32], last[32]; /* labels */
+    int64_t start_ms, end_ms;    /* since 1970: the start of the first, and the end of the last */
+} hf_gap;
+
+/* Return false to stop. */
+typedef bool hf_gap_fn(const hf_gap *gap, void *arg);
+
+/* Reports the gaps between and after the runs of hf_list_runs(), the newest first. With a timetable, a gap begins and
+ * ends with periods that contain a scheduled time. `timetable` may be NULL. */
+HF_API int hf_list_gaps(hf_client *client, const char *name, const hf_timetable *timetable, hf_gap_fn *each, void *arg,
+                        hf_error *err);
 
 /*
  * Removes the claim with this id by force. If claim is NULL, removes the name's grants and mark but not its waiters. A

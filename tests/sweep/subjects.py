@@ -10,6 +10,8 @@ from ctypes import byref, c_char_p, c_int, c_size_t, c_void_p
 from library import BUSY, CANCELLED, OK, OK_OR_PENDING, Client, Done, Failed, ScanOptions, ms, options
 from scenes import LONG_LEASE
 
+DUE_DONE = 2
+
 
 def holdfast(trial, line, expect=(0,)):
     wait = trial.wait if "{wait}" in line else 0
@@ -221,6 +223,17 @@ def force(trial, client, lock):
 def expect_job(trial, client, lock):
     client.call("hf_once_expect", lock, wait=10)
     trial.require(trial.store.rival.listing("hf_list_jobs", trial.name.encode()), "the expected job is not listed")
+
+
+@program
+def check_job(trial, client, _):
+    timetable, name = c_void_p(), trial.name.encode()
+    due = (c_int * 2)(8)  # the beginning of an hf_due: its size and its state
+    client.call("hf_timetable_new", byref(timetable), b"* * * * *", b"UTC", None)
+    trial.cleanup.callback(client.plain, "hf_timetable_free", timetable)
+    client.call("hf_check_job", client.pointer, name, timetable, ms(0), due)
+    trial.require(due[1] == DUE_DONE, f"a job that is done has the state {due[1]}")
+    trial.require(not client.listing("hf_list_gaps", name, timetable), "a job that is done has a gap")
 
 
 @program

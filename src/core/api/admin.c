@@ -13,6 +13,8 @@
 #include "core/client/client.h"
 #include "core/client/scan.h"
 #include "core/drivers/job_admin.h"
+#include "core/drivers/job_due.h"
+#include "core/drivers/job_gaps.h"
 #include "core/drivers/job_history.h"
 #include "core/drivers/job_list.h"
 
@@ -96,6 +98,35 @@ int hf_list_runs(hf_client *client, const char *name, hf_run_fn *each, void *arg
         return hf__fail(err, HF_EINVALID, "hf_list_runs needs a client, a name and a function to call");
     status = check_target(client, name, err);
     return status == HF_OK ? hf__job_history(client, name, each, arg, err) : status;
+}
+
+int hf_list_gaps(hf_client *client, const char *name, const hf_timetable *timetable, hf_gap_fn *each, void *arg,
+                 hf_error *err)
+{
+    int status;
+
+    if (client == NULL || name == NULL || each == NULL)
+        return hf__fail(err, HF_EINVALID, "hf_list_gaps needs a client, a name and a function to call");
+    status = check_target(client, name, err);
+    return status == HF_OK ? hf__job_gaps(client, name, timetable, each, arg, err) : status;
+}
+
+int hf_check_job(hf_client *client, const char *name, const hf_timetable *timetable, int64_t within_ms, hf_due *due,
+                 hf_error *err)
+{
+    hf_due found;
+    int    status;
+
+    if (client == NULL || name == NULL || timetable == NULL || within_ms < 0)
+        return hf__fail(err, HF_EINVALID, "hf_check_job needs a client, a name, a timetable and 0 ms or more");
+    if (due == NULL || due->size < sizeof due->size)
+        return hf__fail(err, HF_EINVALID, "hf_check_job needs an hf_due whose size is set");
+    if ((status = check_target(client, name, err)) != HF_OK ||
+        (status = hf__job_check(client, name, timetable, within_ms, &found, err)) != HF_OK)
+        return status;
+    found.size = due->size;
+    memcpy(due, &found, found.size < sizeof found ? found.size : sizeof found);
+    return HF_OK;
 }
 
 int hf_break(hf_client *client, const char *name, const char *claim, int64_t *removed, hf_error *err)

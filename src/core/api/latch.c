@@ -75,12 +75,30 @@ static int add_works(hf_latch *latch, const char *const names[], size_t count, c
     if (latch->works == NULL || latch->items == NULL)
         return fail_memory(err);
     for (size_t i = 0; i < count; latch->count = ++i)
-        if (!hf__work_init(&latch->works[i], names[i], options->every != NULL ? &period : NULL, begun_ms))
+        if (!hf__work_init(&latch->works[i], names[i], options->every != NULL ? &period : NULL, begun_ms,
+                           &latch->consumer))
             return fail_memory(err);
     drop_repeated(latch);
     latch->needed = options->needed > 0 ? options->needed : latch->count;
     if (latch->needed > latch->count)
         return hf__fail(err, HF_EINVALID, "cannot wait for %zu of %zu different names", latch->needed, latch->count);
+    return HF_OK;
+}
+
+static int set_consumer(hf_latch *latch, const hf_latch_options *options, hf_error *err)
+{
+    const hf_lock *consumer = options->consumer;
+    int            status;
+
+    if (consumer == NULL)
+        return HF_OK;
+    if ((status = hf__lock_check(consumer, err)) != HF_OK)
+        return status;
+    if (consumer->calendar == NULL || options->every != NULL)
+        return hf__fail(err, HF_EINVALID, "a latch's consumer is the handle of a periodic job, and excludes `every`");
+    latch->consumer.period = hf__lock_period(consumer);
+    if (!options->reuse && (latch->consumer_name = strdup(consumer->name)) == NULL)
+        return fail_memory(err);
     return HF_OK;
 }
 
@@ -101,6 +119,8 @@ int hf_latch_new(hf_latch **latch, hf_client *client, const char *const names[],
         return fail_memory(err);
     hf__latch_init(made, client);
     status = make_handle(made, client, names, count, &copy, err);
+    if (status == HF_OK)
+        status = set_consumer(made, &copy, err);
     if (status == HF_OK)
         status = add_works(made, names, count, &copy, err);
     if (status == HF_OK)
@@ -128,6 +148,7 @@ void hf_latch_free(hf_latch *latch)
         free(latch->works[i].name);
     free(latch->works);
     free(latch->items);
+    free(latch->consumer_name);
     free(latch);
 }
 

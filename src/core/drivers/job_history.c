@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/time/clock.h"
-#include "core/drivers/series.h"
 #include "core/values/history.h"
 
 /* A run writes its end a few requests after its release. The reader allows that much time. */
@@ -84,6 +83,7 @@ static void add_from_record(ring *r, const hf__job_record *record)
 
     entry->number = record->mark.tries;
     entry->by_store_clock = true;
+    entry->other = r->other;
     entry->run = (hf_run){
         .pid = writer->pid, .start_ms = writer->since_ms, .took_ms = -1, .state = HF_RUN_RUNNING, .exit_code = -1};
     memcpy(entry->run.host, writer->host, sizeof writer->host);
@@ -146,31 +146,48 @@ static hf__history_entry *take_newest(ring *a, ring *b)
 }
 
 /* A period's success belongs to its last run, even if an earlier one had the same host and id. */
-static bool was_repeated(const hf_run *run, const hf_run *const newer[], int count)
+static bool was_repeated(const hf_run *run, const hf__history *newer)
 {
-    for (int i = 0; i < count; i++)
-        if (strcmp(newer[i]->period, run->period) == 0)
+    for (int i = 0; i < newer->count; i++)
+        if (strcmp(newer->entries[i].run.period, run->period) == 0)
             return true;
     return false;
 }
 
-int hf__job_history(hf_client *client, const char *job, hf_run_fn *each, void *arg, hf_error *err)
+/* The ring overwrites old entries, and an earlier client leaves its number out. */
+static int64_t whole_since_ms(const ring *r)
 {
-    hf__series    s = {.client = client};
-    ring          current = {.series = &s, .job = job}, other = {.series = &s, .job = job, .other = true};
-    const hf_run *newer[HF_RUNS_MAX];
+    const hf__history_entry *oldest = r->entries;
+
+    while (oldest + 1 < r->entries + r->count && oldest[1].number == oldest->number - 1)
+        oldest++;
+    return r->count > 0 && oldest->number > 1 ? oldest->run.start_ms : 0;
+}
+
+void hf__job_history_read(hf__series *s, const char *job, int limit, hf__history *history)
+{
+    ring               current = {.series = s, .job = job}, other = {.series = s, .job = job, .other = true};
+    hf__history_entry *entry;
 
     read_ring(&current, HF_JOB_BEGUN);
     read_ring(&other, HF_HISTORY_OTHER);
-    for (int i = 0; i < HF_RUNS_MAX && s.status == HF_OK; i++) {
-        hf__history_entry *entry = take_newest(&current, &other);
-        if (entry == NULL)
-            break;
-        if (entry->run.state == HF_RUN_DIED && !was_repeated(&entry->run, newer, i) && has_succeeded(&current, entry))
+    history->count = 0;
+    history->whole_since_ms = whole_since_ms(current.count > 0 ? &current : &other);
+    while (history->count < limit && (entry = take_newest(&current, &other)) != NULL) {
+        if (entry->run.state == HF_RUN_DIED && !was_repeated(&entry->run, history) && has_succeeded(&current, entry))
             entry->run.state = HF_RUN_SUCCEEDED;
-        newer[i] = &entry->run;
-        if (s.status != HF_OK || !each(&entry->run, arg))
-            break;
+        history->entries[history->count++] = *entry;
     }
+}
+
+int hf__job_history(hf_client *client, const char *job, hf_run_fn *each, void *arg, hf_error *err)
+{
+    hf__series  s = {.client = client};
+    hf__history history;
+
+    hf__job_history_read(&s, job, HF_RUNS_MAX, &history);
+    for (int i = 0; i < history.count && s.status == HF_OK; i++)
+        if (!each(&history.entries[i].run, arg))
+            break;
     return hf__series_end(&s, err);
 }

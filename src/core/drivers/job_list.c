@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Two scans collect the records of all jobs, so a job whose last run has succeeded costs no request of its own. */
+/* Three scans collect the records of all jobs, so a job whose last run has succeeded costs no request of its own. */
 #include "core/drivers/job_list.h"
 
 #include <stdlib.h>
@@ -10,6 +10,7 @@
 #include "base/table.h"
 #include "core/client/scan.h"
 #include "core/drivers/job_state.h"
+#include "core/drivers/job_trailing.h"
 #include "core/values/job.h"
 
 typedef struct listed_job {
@@ -62,6 +63,8 @@ static bool add_record(const hf_mark *mark, void *arg)
         hf__job_record_parse(&job->records.done, mark);
     else if ((job = job_of(all, mark, HF_JOB_AWAITED)) != NULL)
         hf__job_record_parse(&job->records.expected, mark);
+    else if ((job = job_of(all, mark, HF_HISTORY_OTHER)) != NULL)
+        hf__job_record_parse(&job->records.other, mark);
     return !all->exhausted;
 }
 
@@ -75,15 +78,24 @@ static void collect(hf__series *s, collection *all, const char *prefix)
         s->status = hf__fail(&s->err, HF_EEXHAUSTED, "out of memory for a list of jobs");
 }
 
+/* Returns false if the records are not those of a job that is due again. */
+static bool describe(hf__series *s, hf_job *job, hf__job_records *records)
+{
+    if (hf__job_trails(records))
+        return hf__job_describe_trailing(s, job, records);
+    if (!records->begun.found && !records->expected.found)
+        return false;
+    hf__job_describe(s, job, records);
+    return true;
+}
+
 /* Returns false to stop. */
 static bool report(hf__series *s, const char *name, hf__job_records *records, hf_job_fn *each, void *arg)
 {
     hf_job job = {.name = name, .name_len = strlen(name)};
+    bool   is_job = s->status == HF_OK && describe(s, &job, records);
 
-    if (s->status != HF_OK || (!records->begun.found && !records->expected.found))
-        return s->status == HF_OK;
-    hf__job_describe(s, &job, records);
-    return s->status == HF_OK && each(&job, arg);
+    return s->status == HF_OK && (!is_job || each(&job, arg));
 }
 
 static int by_name(const listed_job *a, const listed_job *b)
@@ -99,6 +111,10 @@ static void list_all(hf__series *s, hf_job_fn *each, void *arg)
 
     collect(s, &all, HF_JOB_BEGUN);
     collect(s, &all, HF_JOB_OUTCOMES);
+    if (s->status == HF_OK) {
+        collect(s, &all, HF_HISTORY_OTHER);
+        hf__series_ignore_refusal(s);
+    }
     HASH_SORT(all.jobs, by_name);
     job = all.jobs;
     HASH_CLEAR(hh, all.jobs);
@@ -111,15 +127,10 @@ static void list_all(hf__series *s, hf_job_fn *each, void *arg)
 
 static void list_one(hf__series *s, const char *name, hf_job_fn *each, void *arg)
 {
-    hf__job_records records = {0};
+    hf__job_records records;
 
-    if (hf__series_record(s, name, HF_JOB_BEGUN, &records.begun))
-        hf__series_record(s, name, HF_JOB_DONE, &records.done);
-    if (s->status == HF_OK) {
-        hf__series_record(s, name, HF_JOB_AWAITED, &records.expected);
-        hf__series_ignore_refusal(s);
-    }
-    report(s, name, &records, each, arg);
+    if (hf__job_records_read(s, name, &records))
+        report(s, name, &records, each, arg);
 }
 
 int hf__job_list(hf_client *client, const char *name, hf_job_fn *each, void *arg, hf_error *err)

@@ -111,38 +111,42 @@ static int64_t due_ms(const hf_job *job, const hf__job_records *records)
     return ms;
 }
 
-/* A period that is made up afterwards was missed all the same. */
-static bool was_done_in_time(hf__series *s, const hf_job *job, const hf__period *period)
+static bool was_done_by(hf__series *s, const hf_job *job, const hf__period *period, int64_t by_ms)
 {
     hf_period described;
     hf_mark   mark;
 
     hf__job_describe_period(&described, job->name, period);
     mark = hf__series_mark(s, described.name);
-    return mark.done && mark.holder.since_ms < period->end_ms && !hf__has_lost_output(mark.holder.note);
+    return mark.done && mark.holder.since_ms < by_ms && !hf__has_lost_output(mark.holder.note);
 }
 
-/* A period that was done in advance has only its mark. Just the one at at_ms and the one before it can help the job. */
-static void count_advance_runs(hf__series *s, hf_job *job, int64_t at_ms)
+/* A success has only its mark if it was done in advance, or if that of an older period has replaced its record. Just
+ * the period at at_ms and the one before it can help the job. A period that is made up afterwards was missed all the
+ * same. */
+static void count_unrecorded_successes(hf__series *s, hf_job *job, const hf__job_record *schedule, int64_t at_ms)
 {
-    hf__job_record other;
-    hf__period     period;
+    const hf__period *known = &schedule->period;
+    hf__job_record    other;
+    hf__period        period;
 
-    if (!hf__series_record(s, job->name, HF_HISTORY_OTHER, &other) || strcmp(other.period.every, job->every) != 0)
-        return;
-    for (int i = 0; i < 2 && hf__job_estimate_period(&period, &other.period, at_ms); i++) {
-        if (period.next_end_ms > job->due_ms && was_done_in_time(s, job, &period))
+    hf__series_record(s, job->name, HF_HISTORY_OTHER, &other);
+    hf__series_ignore_refusal(s);
+    for (int i = 0; i < 2 && hf__calendar_extend(&period, known, NULL, at_ms); i++) {
+        if (period.next_end_ms > job->due_ms && strcmp(period.label, job->done.label) != 0 &&
+            was_done_by(s, job, &period, other.found ? period.end_ms : INT64_MAX))
             job->due_ms = period.next_end_ms;
         at_ms = period.start_ms - 1;
     }
 }
 
-static void postpone(hf__series *s, hf_job *job, const hf__job_times *begun, int64_t now_ms)
+static void postpone(hf__series *s, hf_job *job, const hf__job_record *schedule, int64_t now_ms)
 {
-    bool runs = job->state == HF_JOB_RUNNING;
+    const hf__job_times *begun = &schedule->times;
+    bool                 runs = job->state == HF_JOB_RUNNING;
 
     if (now_ms > job->due_ms && s->status == HF_OK) {
-        count_advance_runs(s, job, runs ? (begun->start_ms + begun->end_ms) / 2 : now_ms);
+        count_unrecorded_successes(s, job, schedule, runs ? (begun->start_ms + begun->end_ms) / 2 : now_ms);
         hf__series_ignore_refusal(s);
     }
     if (runs && job->due_ms > begun->start_ms && job->due_ms <= begun->end_ms)
@@ -199,7 +203,7 @@ void hf__job_describe(hf__series *s, hf_job *job, hf__job_records *records)
         if (schedule == last)
             job->due_ms = due_ms(job, records);
     }
-    postpone(s, job, &schedule->times, now_ms);
+    postpone(s, job, schedule, now_ms);
     if (job->state != HF_JOB_RUNNING && now_ms > schedule->times.end_ms)
         job->state = state_after_period(job, records, now_ms);
 }

@@ -3,11 +3,7 @@
 #ifndef HF_CORE_JOB_STATE_H
 #define HF_CORE_JOB_STATE_H
 
-#include "core/drivers/series.h"
-
-typedef struct hf__job_records {
-    hf__job_record begun, done, expected;
-} hf__job_records;
+#include "core/drivers/job_timeline.h"
 
 /* Whether the job was expected with another length of period after its last run had begun. */
 bool hf__job_awaits_change(const hf__job_record *expected, const hf__job_record *begun);

@@ -12,7 +12,7 @@
 #include "base/name.h"
 #include "base/time/clock.h"
 #include "core/client/client.h"
-#include "core/drivers/series.h"
+#include "core/drivers/job_timeline.h"
 #include "core/values/holder.h"
 #include "core/values/job.h"
 
@@ -22,6 +22,7 @@
 #define EXPIRY_MARGIN_MS 2000
 #define SHOWN_NAMES 4
 #define SHOWN_NAME 70
+#define TRACED_NAMES_MAX 20 /* with more missing, the wait does not look for unknown names */
 
 static void set_period(hf__work *work, const hf__period *period)
 {
@@ -31,14 +32,20 @@ static void set_period(hf__work *work, const hf__period *period)
     memcpy(work->mark, described.name, strlen(described.name) + 1);
 }
 
-bool hf__work_init(hf__work *work, const char *name, const hf__period *period, int64_t begun_ms)
+bool hf__work_init(hf__work *work, const char *name, const hf__period *period, int64_t begun_ms,
+                   const hf__consumer *consumer)
 {
     size_t len = strlen(name), room = len + sizeof HF_PERIOD_INFIX + sizeof period->every + sizeof period->label;
-    char  *names = calloc(3, room);
+    char  *names = calloc(4, room);
 
     if (names == NULL)
         return false;
-    *work = (hf__work){.name = names, .mark = names + room, .record = names + 2 * room, .begun_ms = begun_ms};
+    *work = (hf__work){.name = names,
+                       .mark = names + room,
+                       .record = names + 2 * room,
+                       .success = names + 3 * room,
+                       .begun_ms = begun_ms,
+                       .consumer = consumer};
     memcpy(work->name, name, len + 1);
     memcpy(work->mark, name, len + 1);
     if (period != NULL)
@@ -46,6 +53,16 @@ bool hf__work_init(hf__work *work, const char *name, const hf__period *period, i
     else if (len <= HF_JOB_NAME_MAX)
         snprintf(work->record, room, HF_JOB_BEGUN "%s", name);
     return true;
+}
+
+static void choose_input(hf__work *work, const hf__period *recorded)
+{
+    hf__period wanted;
+
+    work->used_up = !hf__job_choose_input(&wanted, work->consumer, recorded, work->begun_ms);
+    set_period(work, &wanted);
+    if (work->used_up)
+        work->mark[0] = '\0';
 }
 
 /* The schedule may have changed since the record, so a period is settled only once it has a mark. */
@@ -57,10 +74,32 @@ static void on_record(const hf_mark *mark, void *arg)
 
     if (!hf__job_note_parse(&recorded, &clock_ms, mark->holder.note))
         return;
-    if (hf__job_infer_period(&wanted, &recorded, work->begun_ms))
+    work->known = true;
+    work->success[0] = '\0';
+    if (hf__job_input_is_shorter(work->consumer, &recorded))
+        stpcpy(stpcpy(work->success, HF_JOB_DONE), work->name);
+    if (!hf__job_infer_period(&wanted, &recorded, work->begun_ms)) {
+        if (strcmp(work->mark, work->name) == 0)
+            work->mark[0] = '\0';
+    } else if (strcmp(recorded.every, work->consumer->period.every) == 0) {
+        choose_input(work, &recorded);
+    } else {
         set_period(work, &wanted);
-    else if (strcmp(work->mark, work->name) == 0)
-        work->mark[0] = '\0';
+    }
+}
+
+/* The mark of that period still decides, because the success may have lost its output or been removed. */
+static void on_success(const hf_mark *mark, void *arg)
+{
+    hf__work  *work = arg;
+    hf__period done;
+    int64_t    clock_ms;
+
+    if (!hf__job_note_parse(&done, &clock_ms, mark->holder.note) || !hf__job_input_is_shorter(work->consumer, &done) ||
+        done.start_ms <= work->begun_ms + hf__job_tolerance_ms(&done))
+        return;
+    work->record[0] = '\0';
+    set_period(work, &done);
 }
 
 static void on_mark(const hf_mark *mark, void *arg)
@@ -68,7 +107,7 @@ static void on_mark(const hf_mark *mark, void *arg)
     hf__work *work = arg;
 
     work->record[0] = '\0';
-    work->seen = true;
+    work->seen = work->known = true;
     work->last = mark->holder;
     work->expiry_us = hf__after_ms(hf__now_us(), MAX(mark->holder.left_ms - EXPIRY_MARGIN_MS, 0));
     if (mark->done)
@@ -93,9 +132,10 @@ static bool is_cancelled(const void *arg)
 
 void hf__latch_init(hf_latch *latch, hf_client *client)
 {
-    latch->records = latch->marks = latch->holders =
+    latch->records = latch->successes = latch->marks = latch->holders =
         (hf__survey){.client = client, .is_interrupted = is_cancelled, .owner = latch};
     latch->records.on_mark = on_record;
+    latch->successes.on_mark = on_success;
     latch->marks.on_mark = on_mark;
     latch->holders.on_holder = on_holder;
 }
@@ -108,6 +148,11 @@ typedef const char *choose_fn(hf__work *work);
 static const char *choose_record(hf__work *work)
 {
     return work->record;
+}
+
+static const char *choose_success(hf__work *work)
+{
+    return work->state != HF__WORK_DONE ? work->success : "";
 }
 
 /* A mark that expires still counts. One that is removed does not, since its work is to run again. */
@@ -195,6 +240,48 @@ static int fail_given_up(const hf_latch *latch, hf_error *err)
     return HF_GAVE_UP;
 }
 
+/* A work that runs for the first time has only its lock, and a job may have only one of its records. A failure to
+ * read them proves nothing. */
+static bool has_trace(hf__series *s, const char *name)
+{
+    hf__job_records records;
+
+    return hf__series_holder(s, name).held || hf__job_records_read(s, name, &records) || s->status != HF_OK;
+}
+
+static const hf__work *find_unknown(hf_latch *latch)
+{
+    hf__series s = {.client = latch->marks.client};
+
+    if (latch->count - count_of(latch, HF__WORK_DONE) > TRACED_NAMES_MAX)
+        return NULL;
+    for (hf__work *work = latch->works; work < latch->works + latch->count && !is_cancelled(latch); work++) {
+        work->known = work->known || has_trace(&s, work->name);
+        if (!work->known)
+            return work;
+    }
+    return NULL;
+}
+
+/* Adds a cause to the text of fail_missing(), if more waiting is unlikely to help. */
+static int explain_missing(hf_latch *latch, hf_error *err)
+{
+    const hf__work *work = latch->works, *end = work + latch->count;
+    size_t          len = strlen(err->text);
+    char            name[SHOWN_NAME];
+
+    while (work < end && !work->used_up)
+        work++;
+    if (work < end)
+        snprintf(err->text + len, sizeof err->text - len,
+                 "; the last success has already used \"%s\", whose next period is too late; --force uses it again",
+                 hf__name_show(work->name, strlen(work->name), name, sizeof name));
+    else if ((work = find_unknown(latch)) != NULL)
+        snprintf(err->text + len, sizeof err->text - len, "; the store has no trace of \"%s\" yet, so check that name",
+                 hf__name_show(work->name, strlen(work->name), name, sizeof name));
+    return HF_BUSY;
+}
+
 static int fail_missing(const hf_latch *latch, hf_error *err)
 {
     char   names[SHOWN_NAMES * (SHOWN_NAME + 2)] = "", name[SHOWN_NAME], more[40] = "";
@@ -209,10 +296,42 @@ static int fail_missing(const hf_latch *latch, hf_error *err)
     return hf__fail(err, HF_BUSY, "%zu of %zu done; missing: %s%s", latch->count - missing, latch->needed, names, more);
 }
 
+/* A success of the consumer's own period or of a later one has not used this call's input up. */
+static int read_consumer(hf_latch *latch, hf_error *err)
+{
+    hf__series        s = {.client = latch->marks.client};
+    const hf__period *own = &latch->consumer.period;
+    hf__job_record    done;
+
+    if (latch->consumer_name == NULL)
+        return HF_OK;
+    if (hf__series_record(&s, latch->consumer_name, HF_JOB_DONE, &done) && strcmp(done.period.every, own->every) == 0 &&
+        strcmp(done.period.label, own->label) < 0) {
+        latch->consumer.last = done.period;
+        latch->consumer.last_start_ms = (done.clock_ms != 0 ? done.clock_ms : done.mark.holder.since_ms) -
+                                        MAX(hf__job_note_duration_ms(done.mark.holder.note), 0);
+    }
+    hf__series_ignore_refusal(&s);
+    if (s.status == HF_OK) {
+        free(latch->consumer_name);
+        latch->consumer_name = NULL;
+    }
+    return hf__series_end(&s, err);
+}
+
+static int find_periods(hf_latch *latch, hf_error *err)
+{
+    int status = read_consumer(latch, err);
+
+    if (status == HF_OK)
+        status = run_survey(latch, &latch->records, choose_record, err);
+    return status == HF_OK ? run_survey(latch, &latch->successes, choose_success, err) : status;
+}
+
 /* An account that may not read records can still wait for plain works. */
 static int tick(hf_latch *latch, hf_error *err)
 {
-    int status = run_survey(latch, &latch->records, choose_record, err);
+    int status = find_periods(latch, err);
 
     if (status == HF_OK || (status == HF_EREFUSED && !hf_error_is_temporary(err)))
         status = read_marks(latch, err);
@@ -253,7 +372,7 @@ int hf__latch_wait(hf_latch *latch, hf_error *err)
         int     status = tick(latch, err);
         bool    may_pass = status == HF_BUSY || (status < 0 && latch->has_read && hf_error_is_temporary(err));
         if (!may_pass || hf__now_us() >= latch->until_us)
-            return status;
+            return status == HF_BUSY ? explain_missing(latch, err) : status;
         pause_until(latch, MIN(next_us, latch->until_us));
     }
     return hf__fail(err, HF_CANCELLED, "the wait was cancelled");

@@ -6,8 +6,8 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "base/time/calendar.h"
 #include "core/drivers/survey.h"
+#include "core/values/job_input.h"
 
 enum hf__work_state {
     HF__WORK_MISSING,
@@ -18,15 +18,19 @@ enum hf__work_state {
 };
 
 typedef struct hf__work {
-    char     *name;
-    char     *mark;   /* the name of the mark that decides; empty for a job whose period is still unknown */
-    char     *record; /* the name of its record as a job; empty once `mark` is settled */
-    int64_t   begun_ms;
-    int       state;     /* enum hf__work_state */
-    bool      seen;      /* the last survey of all marks has found its mark */
-    bool      idle;      /* it had no holder after its last try had begun */
-    int64_t   expiry_us; /* of its mark, at the earliest */
-    hf_holder last;      /* of its mark */
+    char               *name;
+    char               *mark;    /* the name of the mark that decides; empty for a job whose period is still unknown */
+    char               *record;  /* the name of its record as a job; empty once `mark` is settled */
+    char               *success; /* the name of its record of a success, if a later period may count; otherwise empty */
+    int64_t             begun_ms;
+    const hf__consumer *consumer;
+    bool                known;     /* the store has had a trace of it */
+    bool                used_up;   /* by the consumer's last success, so no period of it can count */
+    int                 state;     /* enum hf__work_state */
+    bool                seen;      /* the last survey of all marks has found its mark */
+    bool                idle;      /* it had no holder after its last try had begun */
+    int64_t             expiry_us; /* of its mark, at the earliest */
+    hf_holder           last;      /* of its mark */
 } hf__work;
 
 struct hf_latch {
@@ -34,7 +38,9 @@ struct hf_latch {
     hf__work        *works;  /* by name */
     hf__survey_item *items;  /* room for all works */
     size_t           count, needed;
-    hf__survey       records, marks, holders;
+    hf__survey       records, successes, marks, holders;
+    hf__consumer     consumer;
+    char            *consumer_name; /* until its last success has been read; NULL if that does not matter */
     bool             has_read;
     int64_t          holders_due_us;
     atomic_bool      waiting, freed;
@@ -50,7 +56,8 @@ struct hf_latch {
 };
 
 /* Without a period, the work may turn out to be a job. Returns false if out of memory. Free work->name afterwards. */
-bool hf__work_init(hf__work *work, const char *name, const hf__period *period, int64_t begun_ms);
+bool hf__work_init(hf__work *work, const char *name, const hf__period *period, int64_t begun_ms,
+                   const hf__consumer *consumer);
 
 void hf__latch_init(hf_latch *latch, hf_client *client);
 int  hf__latch_wait(hf_latch *latch, hf_error *err);

@@ -81,6 +81,8 @@ bool hf__series_entry(hf__series *s, const char *job, bool other, int64_t number
 {
     char    name[HF_NAME_MAX + 1];
     hf_mark mark = hf__series_mark(s, hf__history_name(name, job, other, number));
+    bool    found = hf__history_parse(entry, &mark.holder);
 
-    return hf__history_parse(entry, &mark.holder);
+    entry->other = other;
+    return found;
 }

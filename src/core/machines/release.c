@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/error.h"
 #include "base/threads/thread.h"
@@ -28,6 +29,8 @@
 #include "core/values/job.h"
 
 #define CLOSE_DIVISOR 8 /* a closing client releases one by one if that fits into this fraction of the server timeout */
+#define MARGIN_DIVISOR 20 /* a holder without a grace stops this fraction of max_hold_ms early, */
+#define MARGIN_MAX_MS 500 /* but at most this long */
 
 static void fill_request(hf__release *release, bool completes, int64_t now_us)
 {
@@ -55,6 +58,18 @@ static void vacate_handle(hf__release *release)
     hf__lock_wake_acquires(release->lock);
 }
 
+/* Under the mutex. A holder stops one grace before its limit. A grant that was lost earlier has not reached it. */
+static bool has_reached_max_hold(const hf__release *release, int64_t now_us)
+{
+    const hf__held_grant *held = release->held;
+    int64_t               margin_ms = MIN(release->lock->max_hold_ms / MARGIN_DIVISOR, MARGIN_MAX_MS);
+
+    if (release->completes || (release->was_lost && held->deadline_us < held->hold_until_us))
+        return false;
+    return hf__ms_until(held->hold_until_us, now_us) - margin_ms <=
+           MIN(held->client->grace_ms, release->lock->max_hold_ms / 3);
+}
+
 /* Under the mutex. */
 static void end_job(hf__release *release, int64_t now_us)
 {
@@ -63,6 +78,8 @@ static void end_job(hf__release *release, int64_t now_us)
     release->lost_output = release->completes && hf__has_lost_output(release->result->note);
     release->run = release->lock->entry;
     release->lock->entry = NULL;
+    if (release->run != NULL && has_reached_max_hold(release, now_us))
+        release->run->once->run->entry.run.max_hold_ms = release->lock->max_hold_ms;
     hf__held_grant_end(release->period, now_us);
 }
 

@@ -23,6 +23,7 @@ typedef struct hf__history_entry {
     int     tries; /* the bound that its caller gave, as in contract 33 */
     char    every[16];
     bool    by_store_clock; /* of run.start_ms; otherwise by the clock of its host. It is not stored */
+    bool    other;          /* it is from the ring of other periods than the current one. It is not stored */
     hf_run  run;
 } hf__history_entry;
 

@@ -66,21 +66,9 @@ bool hf__job_infer_period(hf__period *period, const hf__period *known, int64_t b
     return found;
 }
 
-bool hf__job_estimate_period(hf__period *period, const hf__period *known, int64_t at_ms)
+int64_t hf__job_tolerance_ms(const hf__period *period)
 {
-    hf__calendar *utc;
-    bool          found = hf__calendar_new(&utc, known->every, "+00:00", 0, NULL) == HF_OK &&
-                 hf__calendar_find(utc, known->label, period);
-
-    if (found) {
-        int64_t shift_ms = known->end_ms - period->end_ms;
-        *period = hf__calendar_period(utc, MAX(at_ms - shift_ms, 0));
-        period->start_ms += shift_ms;
-        period->end_ms += shift_ms;
-        period->next_end_ms += shift_ms;
-    }
-    hf__calendar_free(utc);
-    return found;
+    return tolerance_ms(period->end_ms - period->start_ms);
 }
 
 int64_t hf__job_grace_ms(const hf__calendar *calendar)

@@ -32,8 +32,8 @@ hf__period hf__job_period(const hf__calendar *calendar, int64_t begun_ms);
  * change of the zone's clock could make it another one. */
 bool hf__job_infer_period(hf__period *period, const hf__period *known, int64_t begun_ms);
 
-/* Gives the period of an instant with its times, as if the zone's clock never changed. Returns false if it cannot. */
-bool hf__job_estimate_period(hf__period *period, const hf__period *known, int64_t at_ms);
+/* A call that begins this shortly before the end of a period belongs to the next one. */
+int64_t hf__job_tolerance_ms(const hf__period *period);
 
 /* A period's mark lasts at least this long after it was written, and after the period's end. */
 int64_t hf__job_grace_ms(const hf__calendar *calendar);

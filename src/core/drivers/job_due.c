@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Three things can tell whether a period is done: its mark, the record of the last success, and the history. The mark
+ * expires soon after the period, and the record is replaced by the next success. The history costs the most requests,
+ * so it is read last.
+ */
+#include "core/drivers/job_due.h"
+
+#include <string.h>
+
+#include "base/time/clock.h"
+#include "core/drivers/job_timeline.h"
+#include "core/values/timetable.h"
+
+#define LOST_OUTPUT_CODE 71 /* the exit code in the entry of a success whose output `holdfast once` has lost */
+
+static bool is_last_success(const hf__timeline *line, int64_t scheduled_ms)
+{
+    const hf__job_record *done = &line->records->done;
+    int64_t               at_ms = scheduled_ms + hf__job_tolerance_ms(&done->period);
+
+    return done->found && done->times.start_ms <= at_ms && at_ms < done->times.end_ms;
+}
+
+/* Whether the last success has lost no output, and no run has begun after it. */
+static bool has_ended_well(const hf__job_records *records)
+{
+    const hf_holder *start = &records->begun.mark.holder, *end = &records->done.mark.holder;
+
+    return hf__job_note_duration_ms(end->note) >= 0 && end->since_ms > start->since_ms && end->pid == start->pid;
+}
+
+/* Returns 0 unless the period is done or has a caller. A monitor's account may read only the records. */
+static int read_period(const hf__timeline *line, const hf__period *period)
+{
+    hf_period described;
+    hf_entry  caller;
+    hf_mark   mark;
+    bool      runs;
+
+    hf__job_describe_period(&described, line->job, period);
+    caller = hf__series_holder(line->series, described.name);
+    runs = caller.held && hf__series_holder(line->series, line->job).holder.pid == caller.holder.pid;
+    mark = hf__series_mark(line->series, described.name); /* last, because the caller may just have succeeded */
+    hf__series_ignore_refusal(line->series);
+    if (mark.done)
+        return hf__has_lost_output(mark.holder.note) ? HF_DUE_LOST_OUTPUT : HF_DUE_DONE;
+    if (caller.held)
+        return runs ? HF_DUE_RUNNING : HF_DUE_BLOCKED;
+    return 0;
+}
+
+static int state_without_run(const hf__timeline *line)
+{
+    bool held = hf__series_holder(line->series, line->job).held;
+
+    hf__series_ignore_refusal(line->series);
+    return held ? HF_DUE_BLOCKED : HF_DUE_MISSED;
+}
+
+/* The success of a client up to 0.3 has only the record. */
+static int read_history(hf__timeline *line, hf_due *due)
+{
+    const hf_run *run = hf__timeline_last_run(line, due->period);
+
+    if (run != NULL)
+        due->run = *run;
+    if (due->run.state == HF_RUN_SUCCEEDED)
+        return due->run.exit_code == LOST_OUTPUT_CODE ? HF_DUE_LOST_OUTPUT : HF_DUE_DONE;
+    if (is_last_success(line, due->scheduled_ms) && line->records->done.mark.holder.since_ms > due->run.start_ms)
+        return HF_DUE_DONE;
+    if (run == NULL)
+        return state_without_run(line);
+    return run->state == HF_RUN_RUNNING ? HF_DUE_RUNNING : HF_DUE_FAILED;
+}
+
+/* Fills the state, the period and the run. Returns false if the run that would decide may have left the history. */
+static bool judge(hf__timeline *line, int64_t scheduled_ms, hf_due *due)
+{
+    hf__period period = hf__timeline_period_of_call(line, scheduled_ms);
+
+    *due = (hf_due){.scheduled_ms = scheduled_ms, .state = HF_DUE_DONE};
+    memcpy(due->period, period.label, sizeof due->period);
+    if (is_last_success(line, scheduled_ms) && has_ended_well(line->records))
+        return true;
+    if ((due->state = read_period(line, &period)) != 0)
+        return true;
+    due->state = read_history(line, due);
+    if (due->state == HF_DUE_DONE || due->state == HF_DUE_LOST_OUTPUT)
+        return true;
+    return (due->run.state != 0 ? due->run.start_ms : period.start_ms - hf__job_tolerance_ms(&period) - 1) >=
+           line->history.whole_since_ms;
+}
+
+/* Returns an instant in the period for which the last success counts, or 0. */
+static int64_t last_success_ms(hf__timeline *line)
+{
+    const hf_run *run;
+
+    if (line->records->done.found)
+        return line->records->done.times.start_ms;
+    run = hf__job_trails(line->records) ? hf__timeline_last_success(line) : NULL;
+    return run != NULL ? run->start_ms : 0;
+}
+
+/* Each period still comes up for judgement, though earlier than within_ms would have it. A period after the last
+ * success needs no history: it is not done. */
+static void judge_oldest_remembered(hf__timeline *line, const hf_timetable *timetable, hf_due *due)
+{
+    int64_t    tolerance_ms = hf__job_tolerance_ms(line->known);
+    hf__period success = hf__timeline_period_of_call(line, last_success_ms(line));
+    hf__period oldest = hf__timeline_period_of_call(line, line->history.whole_since_ms);
+    int64_t    scheduled_ms;
+
+    if (strcmp(success.label, due->period) <= 0)
+        return;
+    scheduled_ms = hf__timetable_first(timetable, oldest.end_ms - tolerance_ms, success.start_ms - tolerance_ms);
+    if (scheduled_ms != 0) {
+        judge(line, scheduled_ms, due);
+    } else {
+        *due = (hf_due){.scheduled_ms = due->scheduled_ms, .state = HF_DUE_DONE};
+        memcpy(due->period, success.label, sizeof due->period);
+    }
+}
+
+int hf__job_check(hf_client *client, const char *job, const hf_timetable *timetable, int64_t within_ms, hf_due *due,
+                  hf_error *err)
+{
+    int64_t         scheduled_ms = hf_timetable_latest(timetable, hf__wall_us() / HF_US_PER_MS - within_ms);
+    hf__series      s = {.client = client};
+    hf__job_records records;
+    hf__timeline    line;
+
+    *due = (hf_due){.scheduled_ms = scheduled_ms, .state = scheduled_ms != 0 ? HF_DUE_UNKNOWN : HF_DUE_NOT_YET};
+    if (scheduled_ms == 0)
+        return HF_OK;
+    if (hf__job_records_read(&s, job, &records)) {
+        hf__timeline_init(&line, &s, job, &records, &timetable->zone);
+        if (!judge(&line, scheduled_ms, due))
+            judge_oldest_remembered(&line, timetable, due);
+    }
+    due->late = due->state != HF_DUE_DONE;
+    hf__timetable_format(timetable, due->scheduled_ms, due->scheduled, sizeof due->scheduled);
+    return hf__series_end(&s, err);
+}

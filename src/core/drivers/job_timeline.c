@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: MIT */
+/* See job_timeline.h. The labels of a calendar sort by time. */
+#include "core/drivers/job_timeline.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "base/error.h"
+#include "base/name.h"
+
+/* An account may be limited to the records that an earlier version has used. */
+bool hf__job_records_read(hf__series *s, const char *job, hf__job_records *records)
+{
+    *records = (hf__job_records){0};
+    if (hf__series_record(s, job, HF_JOB_BEGUN, &records->begun))
+        hf__series_record(s, job, HF_JOB_DONE, &records->done);
+    if (s->status != HF_OK)
+        return false;
+    hf__series_record(s, job, HF_JOB_AWAITED, &records->expected);
+    if (!records->begun.found)
+        hf__series_record(s, job, HF_HISTORY_OTHER, &records->other);
+    hf__series_ignore_refusal(s);
+    return records->begun.found || records->expected.found || records->other.found;
+}
+
+bool hf__job_trails(const hf__job_records *records)
+{
+    const hf__job_record *other = &records->other;
+
+    return !records->begun.found && other->found && other->period.start_ms < other->clock_ms;
+}
+
+void hf__timeline_init(hf__timeline *line, hf__series *s, const char *job, const hf__job_records *records,
+                       const hf__zone *zone)
+{
+    const hf__job_record *last = records->other.found ? &records->other : &records->expected;
+
+    *line = (hf__timeline){.series = s, .job = job, .records = records, .zone = zone};
+    line->known = records->begun.found ? &records->begun.period : &last->period;
+}
+
+hf__period hf__timeline_period(const hf__timeline *line, int64_t at_ms)
+{
+    hf__series *s = line->series;
+    hf__period  period;
+    char        name[100];
+
+    if (!hf__calendar_extend(&period, line->known, line->zone, at_ms) && s->status == HF_OK)
+        s->status = hf__fail(&s->err, HF_EINVALID, "the record of the job \"%s\" is damaged; forget the job",
+                             hf__name_show(line->job, strlen(line->job), name, sizeof name));
+    return period;
+}
+
+hf__period hf__timeline_period_of_call(const hf__timeline *line, int64_t at_ms)
+{
+    return hf__timeline_period(line, at_ms + hf__job_tolerance_ms(line->known));
+}
+
+hf__period hf__timeline_find(const hf__timeline *line, const char *label, const hf__period *latest)
+{
+    hf__period found = *latest;
+    int64_t    low_ms = 0;
+
+    while (low_ms < found.start_ms && strcmp(found.label, label) != 0 && line->series->status == HF_OK) {
+        hf__period middle = hf__timeline_period(line, low_ms + (found.start_ms - low_ms) / 2);
+        if (strcmp(middle.label, label) >= 0)
+            found = middle;
+        else
+            low_ms = middle.end_ms;
+    }
+    return found;
+}
+
+/* Whether an earlier run had already named a later period. */
+static bool makes_up(const hf__history *history, int index)
+{
+    const hf__history_entry *entry = &history->entries[index];
+
+    for (const hf__history_entry *earlier = entry + 1; earlier < history->entries + history->count; earlier++)
+        if (strcmp(earlier->every, entry->every) == 0 && strcmp(earlier->run.period, entry->run.period) > 0)
+            return true;
+    return false;
+}
+
+static void place_entry(hf__timeline *line, int index)
+{
+    const hf__history_entry *entry = &line->history.entries[index];
+    char                    *label = line->counts_for[index];
+
+    if (strcmp(entry->every, line->known->every) != 0) {
+        if (!entry->other) /* the periods before it had another length */
+            line->history.whole_since_ms = MAX(line->history.whole_since_ms, entry->run.start_ms);
+    } else if (!hf__job_trails(line->records)) {
+        memcpy(label, entry->run.period, sizeof entry->run.period);
+    } else if (!makes_up(&line->history, index)) {
+        hf__period period = hf__timeline_period_of_call(line, entry->run.start_ms);
+        memcpy(label, period.label, sizeof period.label);
+    }
+}
+
+void hf__timeline_read_history(hf__timeline *line)
+{
+    if (line->has_history)
+        return;
+    line->has_history = true;
+    hf__job_history_read(line->series, line->job, HF_HISTORY_MAX, &line->history);
+    for (int i = 0; i < line->history.count; i++)
+        place_entry(line, i);
+}
+
+const hf_run *hf__timeline_last_run(hf__timeline *line, const char *label)
+{
+    hf__timeline_read_history(line);
+    for (int i = 0; i < line->history.count; i++)
+        if (strcmp(line->counts_for[i], label) == 0)
+            return &line->history.entries[i].run;
+    return NULL;
+}
+
+const hf_run *hf__timeline_last_success(hf__timeline *line)
+{
+    hf__timeline_read_history(line);
+    for (int i = 0; i < line->history.count; i++)
+        if (line->counts_for[i][0] != '\0' && line->history.entries[i].run.state == HF_RUN_SUCCEEDED)
+            return &line->history.entries[i].run;
+    return NULL;
+}

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: MIT */
+/* The state of a job that trails (job_timeline.h). Such a job has no record of a success, so its history stands in. */
+#ifndef HF_CORE_JOB_TRAILING_H
+#define HF_CORE_JOB_TRAILING_H
+
+#include "core/drivers/job_timeline.h"
+
+/* Fills a job that has only its name. Returns false if its runs have only made up old periods, and nobody expects it:
+ * no further run is then due. */
+bool hf__job_describe_trailing(hf__series *s, hf_job *job, const hf__job_records *records);
+
+#endif

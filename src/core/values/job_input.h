@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+/* Which period of its input a periodic job uses. The job that waits, such as a report, is called the consumer. */
+#ifndef HF_CORE_JOB_INPUT_H
+#define HF_CORE_JOB_INPUT_H
+
+#include "base/time/calendar.h"
+
+typedef struct hf__consumer {
+    hf__period period;        /* of the call; all zero if there is no consumer */
+    hf__period last;          /* of its last success, if that is an earlier one whose input must not be used again */
+    int64_t    last_start_ms; /* when the run of that success began */
+} hf__consumer;
+
+/*
+ * For an input with the consumer's length of period. `known` is any period of the input, and called_ms is the start of
+ * the consumer's call. Returns false if the consumer's last success has used up the latest period that could count.
+ *
+ * The period of the call counts, with two exceptions. If it is later than the consumer's, the one before it counts. If
+ * the last success has used it, the next one does.
+ */
+bool hf__job_choose_input(hf__period *chosen, const hf__consumer *consumer, const hf__period *known, int64_t called_ms);
+
+/* Whether the input's periods are shorter than the consumer's. */
+bool hf__job_input_is_shorter(const hf__consumer *consumer, const hf__period *input);
+
+#endif

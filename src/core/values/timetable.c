@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: MIT */
+/* See timetable.h. */
+#include "core/values/timetable.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "base/name.h"
+#include "base/time/calendar.h"
+#include "base/time/clock.h"
+#include "base/time/date.h"
+
+#define MINUTE_MS INT64_C(60000)
+#define DAY_MINUTES 1440
+#define LAST_MS INT64_C(253402214400000) /* the last day of the year 9999 */
+
+/* A date, with or without a time, is the label of a day or of a minute in UTC. */
+static bool parse_local_time(const char *text, int64_t *local_ms)
+{
+    bool          has_time = strlen(text) > strlen("2026-03-29");
+    char          label[32];
+    hf__calendar *calendar;
+    hf__period    period = {0};
+    bool          found;
+
+    snprintf(label, sizeof label, "%.20s%s", text, has_time ? "Z" : "");
+    found = hf__calendar_new(&calendar, has_time ? "minute" : "day", "UTC", 0, NULL) == HF_OK &&
+            hf__calendar_find(calendar, label, &period);
+    hf__calendar_free(calendar);
+    *local_ms = period.start_ms;
+    return found;
+}
+
+/* A mistyped year would silence the job's alarm for good. */
+static int set_since(hf_timetable *timetable, const char *since, hf_error *err)
+{
+    char    shown[60];
+    int64_t local_ms;
+
+    hf__name_show(since, strlen(since), shown, sizeof shown);
+    if (!parse_local_time(since, &local_ms))
+        return hf__fail(err, HF_EINVALID, "invalid date \"%s\"; write it as 2026-03-29 or 2026-03-29T14:30", shown);
+    timetable->since_ms = hf__zone_utc_ms(&timetable->zone, local_ms);
+    if (timetable->since_ms - hf__wall_us() / HF_US_PER_MS > HF_LEASE_MAX_MS)
+        return hf__fail(err, HF_EINVALID, "the date %s is more than 366 days ahead; check its year", shown);
+    return HF_OK;
+}
+
+int hf_timetable_new(hf_timetable **timetable, const char *cron, const char *zone, const char *since, hf_error *err)
+{
+    hf_timetable *made;
+    int           status;
+
+    if (timetable != NULL)
+        *timetable = NULL;
+    if (timetable == NULL || cron == NULL)
+        return hf__fail(err, HF_EINVALID, "hf_timetable_new needs a place for the timetable, and cron's fields");
+    if ((made = calloc(1, sizeof *made)) == NULL)
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a timetable");
+    status = hf__cron_parse(&made->cron, cron, err);
+    if (status == HF_OK)
+        status = hf__zone_load(&made->zone, zone, err);
+    if (status == HF_OK && since != NULL)
+        status = set_since(made, since, err);
+    if (status == HF_OK)
+        *timetable = made;
+    else
+        hf_timetable_free(made);
+    return status;
+}
+
+void hf_timetable_free(hf_timetable *timetable)
+{
+    if (timetable != NULL)
+        hf__zone_finish(&timetable->zone);
+    free(timetable);
+}
+
+int64_t hf_timetable_latest(const hf_timetable *timetable, int64_t at_ms)
+{
+    int64_t latest_ms;
+
+    if (timetable == NULL || at_ms <= 0 || at_ms > LAST_MS)
+        return 0;
+    latest_ms = hf__cron_latest(&timetable->cron, &timetable->zone, at_ms);
+    return latest_ms >= timetable->since_ms ? latest_ms : 0;
+}
+
+int64_t hf__timetable_first(const hf_timetable *timetable, int64_t from_ms, int64_t until_ms)
+{
+    int64_t first_ms = hf_timetable_latest(timetable, until_ms - 1), low_ms = from_ms;
+
+    if (first_ms < from_ms)
+        return 0;
+    while (low_ms < first_ms) { /* no time from from_ms to before low_ms is scheduled */
+        int64_t middle_ms = low_ms + (first_ms - low_ms) / 2, found_ms = hf_timetable_latest(timetable, middle_ms);
+        if (found_ms >= low_ms)
+            first_ms = found_ms;
+        else
+            low_ms = middle_ms + 1;
+    }
+    return first_ms;
+}
+
+void hf__timetable_format(const hf_timetable *timetable, int64_t at_ms, char *text, size_t size)
+{
+    int64_t  minute = hf__zone_local_ms(&timetable->zone, at_ms) / MINUTE_MS;
+    hf__date date = hf__date_of(minute / DAY_MINUTES);
+    int      of_day = (int)(minute % DAY_MINUTES), east = (int)(minute - at_ms / MINUTE_MS);
+
+    snprintf(text, size, "%04d-%02d-%02d %02d:%02d %c%02d%02d", date.year, date.month, date.day, of_day / 60,
+             of_day % 60, east < 0 ? '-' : '+', abs(east) / 60, abs(east) % 60);
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: MIT */
+/* A timetable: the times at which a scheduler starts a job. <holdfast.h> has its public functions. */
+#ifndef HF_CORE_TIMETABLE_H
+#define HF_CORE_TIMETABLE_H
+
+#include "base/time/cron.h"
+
+struct hf_timetable {
+    hf__cron cron;
+    hf__zone zone;
+    int64_t  since_ms; /* earlier times do not count */
+};
+
+/* Returns the first scheduled time from from_ms to before until_ms, or 0 if there is none. */
+int64_t hf__timetable_first(const hf_timetable *timetable, int64_t from_ms, int64_t until_ms);
+
+/* Writes a time as the timetable's clock shows it, such as "2026-03-29 03:00 +0200". */
+void hf__timetable_format(const hf_timetable *timetable, int64_t at_ms, char *text, size_t size);
+
+#endif
