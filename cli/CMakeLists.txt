@@ -18,6 +18,7 @@ add_executable(holdfast_cli
   admin/break.c
   admin/cells.c
   admin/doctor.c
+  admin/due.c
   admin/follow.c
   admin/history.c
   admin/jobs.c
@@ -46,6 +47,8 @@ add_executable(holdfast_cli
   common/lost_output.c
   common/probe_file.c
   common/run_metrics.c
+  common/schedule.c
+  common/schedule_file.c
   common/secret.c
   common/companion.c
   common/store.c

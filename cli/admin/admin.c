@@ -42,6 +42,7 @@ static const struct option long_options[] = {
     {"every", required_argument, NULL, 'e'},
     {"zone", required_argument, NULL, 'z'},
     {"offset", required_argument, NULL, 'o'},
+    {"schedule", required_argument, NULL, 'u'},
     /* Abbreviations that scripts may use, and that newer options would make ambiguous. */
     {"c", required_argument, NULL, 'c'},
     {"f", no_argument, NULL, 'f'},
@@ -83,6 +84,10 @@ static int parse_job_option(struct admin_options *options, int option)
         options->every = optarg;
     if (option == 'z')
         options->zone = optarg;
+    if (option == 'u' && options->schedule != NULL)
+        return log_usage(options->subcommand, "--schedule takes one file; join the files, or check each by itself");
+    if (option == 'u')
+        options->schedule = optarg;
     if (option == 'o' && !duration_parse_offset(optarg, &options->offset_ms))
         return log_usage(options->subcommand, "--offset takes a time such as 3h, -30m, 1d6h or 03:30, not '%s'",
                          optarg);

@@ -32,13 +32,13 @@ struct admin_options {
 
     /* jobs */
     bool        check, expect, forget;
-    const char *every, *zone;
+    const char *every, *zone, *schedule;
     int64_t     offset_ms;
 };
 
 /* Fills *options. Returns -1 to continue, or an exit code. `allowed` has a letter for each accepted option: j(son),
  * n(ames), 0 (null), c(laim), y(es), p(olite), m(arks), M (no marks), l(ease), f(ence), s(tamp), w(ait), E,
- * F(ollow), d(eadlocks), C(heck), x (expect), g (forget), e(very), z(one), o(ffset). */
+ * F(ollow), d(eadlocks), C(heck), x (expect), g (forget), e(very), z(one), o(ffset), u (schedule). */
 int admin_parse(struct admin_options *options, int argc, char **argv, const char *allowed, void (*help)(void));
 
 /* Returns true, after a pause, if the status is an outage and -w allows another try. */

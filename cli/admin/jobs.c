@@ -7,12 +7,14 @@
 
 #include "admin/admin.h"
 #include "admin/cells.h"
+#include "admin/due.h"
 #include "admin/history.h"
 #include "admin/progress.h"
 #include "common/clock.h"
 #include "common/help.h"
 #include "common/holder.h"
 #include "common/log.h"
+#include "common/schedule_file.h"
 #include "common/store.h"
 #include "common/subcommands.h"
 #include "common/text.h"
@@ -42,10 +44,12 @@ static const char *const states[] = {
 };
 
 struct listing {
-    const char     *pattern; /* NULL: every job that is reported */
+    const char     *operand;  /* NULL: all jobs */
+    struct schedule schedule; /* without entries unless --schedule is given */
     bool            json, troubled;
     int64_t         began_ms, examined;
-    struct table    jobs, runs;
+    struct table    jobs;
+    struct history  history;
     struct progress progress;
 };
 
@@ -91,6 +95,12 @@ static void add_json_row(struct table *table, const hf_job *job, bool overdue)
     table_row(table, cells);
 }
 
+/* The name of a job may look like a pattern, so it counts as both. */
+static bool is_selected(const struct listing *listing, const char *name)
+{
+    return listing->operand == NULL || fnmatch(listing->operand, name, 0) == 0 || strcmp(listing->operand, name) == 0;
+}
+
 static bool add_job(const hf_job *job, void *arg)
 {
     struct listing *listing = arg;
@@ -99,21 +109,44 @@ static bool add_job(const hf_job *job, void *arg)
 
     progress_show(&listing->progress, "jobs", ++listing->examined);
     snprintf(name, sizeof(name), "%.*s", (int)job->name_len, job->name);
-    if (listing->pattern != NULL && fnmatch(listing->pattern, name, 0) != 0 && strcmp(listing->pattern, name) != 0)
+    if (!is_selected(listing, name))
         return true;
     listing->troubled = listing->troubled || overdue || job->state == HF_JOB_GAVE_UP;
     (listing->json ? add_json_row : add_text_row)(&listing->jobs, job, overdue);
     return true;
 }
 
-/* The name of a job may look like a pattern, so it counts as both. */
-static int collect(hf_client *client, const char *operand, struct listing *listing, hf_error *err)
+static int collect_stored(hf_client *client, struct listing *listing, hf_error *err)
 {
-    if (operand != NULL && strpbrk(operand, "*?[\\") != NULL)
-        listing->pattern = operand;
-    int status = hf_list_jobs(client, listing->pattern == NULL ? operand : NULL, add_job, listing, err);
-    return status == HF_OK && operand != NULL ? history_read(&listing->runs, listing->json, client, operand, err)
-                                              : status;
+    bool is_pattern = listing->operand != NULL && strpbrk(listing->operand, "*?[\\") != NULL;
+
+    return hf_list_jobs(client, is_pattern ? NULL : listing->operand, add_job, listing, err);
+}
+
+static int collect_scheduled(hf_client *client, struct listing *listing, hf_error *err)
+{
+    for (size_t i = 0; i < listing->schedule.count; i++) {
+        const struct schedule_entry *entry = &listing->schedule.entries[i];
+        hf_due                       due = {.size = sizeof(due)};
+        if (!is_selected(listing, entry->job))
+            continue;
+        progress_show(&listing->progress, "jobs", ++listing->examined);
+        int status = hf_check_job(client, entry->job, entry->timetable, entry->within_ms, &due, err);
+        if (status != HF_OK)
+            return status;
+        listing->troubled = listing->troubled || due.late;
+        due_add_row(&listing->jobs, listing->json, entry, &due);
+    }
+    return HF_OK;
+}
+
+static int collect(hf_client *client, struct listing *listing, hf_error *err)
+{
+    int status = (listing->schedule.count > 0 ? collect_scheduled : collect_stored)(client, listing, err);
+
+    if (status != HF_OK || listing->operand == NULL)
+        return status;
+    return history_read(&listing->history, client, listing->operand, &listing->schedule, err);
 }
 
 static void log_none(const hf_client *client, const char *operand)
@@ -126,41 +159,59 @@ static void log_none(const hf_client *client, const char *operand)
     free(store);
 }
 
-static bool print(struct listing *listing)
+static void log_unscheduled(const char *operand)
 {
-    if (listing->json)
-        return table_print_all(&listing->jobs, (struct table *const[]){&listing->runs, NULL});
-    return table_print(&listing->jobs) && (listing->runs.rows == 0 || (puts("") >= 0 && table_print(&listing->runs)));
+    char *name = text_escape(operand, strlen(operand));
+
+    log_message("the schedule file has no job %s", name != NULL ? name : "of that name");
+    free(name);
 }
 
-/* A monitor must not be content with a job that the store does not know. */
+static bool print(struct listing *listing)
+{
+    struct table *runs = &listing->history.runs;
+
+    if (listing->json)
+        return table_print_all(&listing->jobs, (struct table *const[]){runs, &listing->history.missed, NULL});
+    return table_print(&listing->jobs) && (runs->rows == 0 || (puts("") >= 0 && table_print(runs)));
+}
+
+/* A monitor must not be content without a job: the store may have been emptied, or be the wrong one. */
 static int report(hf_client *client, const struct admin_options *options, struct listing *listing)
 {
     hf_error err;
 
     progress_begin(&listing->progress);
-    int status = collect(client, options->operand, listing, &err);
+    int status = collect(client, listing, &err);
     progress_clear(&listing->progress);
     if (status != HF_OK)
         return log_error(&err);
-    bool unknown = listing->jobs.rows == 0 && options->operand != NULL;
-    if (listing->jobs.rows == 0 && (listing->runs.rows == 0 || options->check) && !listing->json)
+    bool none = listing->jobs.rows == 0;
+    if (none && listing->schedule.count > 0)
+        log_unscheduled(options->operand);
+    else if (none && (listing->history.runs.rows == 0 || options->check) && !listing->json)
         log_none(client, options->operand);
     if (!print(listing))
         return log_errno("cannot print the jobs");
-    return options->check && (listing->troubled || unknown) ? CODE_OVERDUE : CODE_OK;
+    return options->check && (listing->troubled || none) ? CODE_OVERDUE : CODE_OK;
 }
 
 static int list(hf_client *client, const struct admin_options *options)
 {
     bool           json = options->json;
-    struct listing listing = {.json = json, .began_ms = clock_epoch_ms()};
+    struct listing listing = {.operand = options->operand, .json = json, .began_ms = clock_epoch_ms()};
+    int            code = schedule_load(&listing.schedule, options->schedule);
 
-    table_begin(&listing.jobs, "jobs", json ? keys : columns, json ? COUNT(keys) : COUNT(columns), json);
-    history_begin(&listing.runs, json);
-    int code = report(client, options, &listing);
+    if (options->schedule != NULL)
+        due_begin(&listing.jobs, json);
+    else
+        table_begin(&listing.jobs, "jobs", json ? keys : columns, json ? COUNT(keys) : COUNT(columns), json);
+    history_begin(&listing.history, json);
+    if (code < 0)
+        code = report(client, options, &listing);
     table_end(&listing.jobs);
-    table_end(&listing.runs);
+    history_end(&listing.history);
+    schedule_finish(&listing.schedule);
     return code;
 }
 
@@ -199,8 +250,8 @@ static int jobs(hf_client *client, const struct admin_options *options)
 
 static int check(struct admin_options *options)
 {
-    if (options->expect + options->forget + (options->check || options->json) > 1)
-        return log_usage("jobs", "--expect and --forget exclude each other, --check and --json");
+    if (options->expect + options->forget + (options->check || options->json || options->schedule != NULL) > 1)
+        return log_usage("jobs", "--expect and --forget exclude each other, --check, --schedule and --json");
     if ((options->expect || options->forget) && options->operand == NULL)
         return log_usage("jobs", "missing NAME of the job");
     if (options->expect && strchr(options->operand, '*') != NULL)
@@ -214,5 +265,5 @@ static int check(struct admin_options *options)
 
 int jobs_main(int argc, char **argv)
 {
-    return admin_main(&(struct admin_command){"jCxgezo", help_jobs, check, jobs}, argc, argv);
+    return admin_main(&(struct admin_command){"jCxgezou", help_jobs, check, jobs}, argc, argv);
 }

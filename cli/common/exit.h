@@ -25,7 +25,7 @@ enum {
     CODE_LOST = 79,     /* the lock was lost or has expired */
     CODE_GAVE_UP = 80,  /* once, wait: all tries have failed */
     CODE_CUT = 81,      /* once: the work is done, but its result is cut or its output was lost */
-    CODE_OVERDUE = 82,  /* jobs --check: a job is overdue, given up or unknown */
+    CODE_OVERDUE = 82,  /* jobs --check: a job is late, overdue, given up or unknown */
     CODE_CANNOT_RUN = 126,
     CODE_NOT_FOUND = 127,
     CODE_SIGNAL = 128 /* plus the number of the signal */

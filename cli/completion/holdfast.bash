@@ -52,7 +52,7 @@ _holdfast_takes_value()
             --seconds | --queue | --keep | --tries | --request | --request-file | --request-text | --metrics-dir | \
             --sort | --interval | --output | --top | --depth | --separators | --label | --every | --zone | --offset | \
             --server-timeout | --period | --reload-signal | --reload-master | --probe-file | --sequence | --after | \
-            --count) ;;
+            --count | --schedule) ;;
         --stamp) [[ $subcommand == guard ]] ;;
         *) return 1 ;;
     esac
@@ -111,7 +111,7 @@ _holdfast()
         --reload-signal | --reload-master) COMPREPLY=($(compgen -W 'HUP INT QUIT TERM USR1 USR2' -- "$cur")) ;;
         --sort) COMPREPLY=($(compgen -W 'age waiters left name holder' -- "$cur")) ;;
         --store) [[ $cur == *:* ]] || COMPREPLY=($(compgen -W 'sqlite:' -- "$cur")) ;;
-        --request | --request-file | --output | --probe-file) _filedir ;;
+        --request | --request-file | --output | --probe-file | --schedule) _filedir ;;
         --after) _holdfast_names ;;
         --metrics-dir) _filedir -d ;;
     esac
@@ -133,7 +133,7 @@ _holdfast()
             options+=' --count --every --zone --offset --period --nonblock --wait --conflict-exit-code --quiet'
             options+=' --verbose --server-timeout'
             ;;
-        jobs) options+=' --check --json --expect --every --zone --offset --forget --timeout' ;;
+        jobs) options+=' --check --schedule --json --expect --every --zone --offset --forget --timeout' ;;
         lock) options+=" $waiting $kinds --fence" ;;
         renew) options+=' --lease --fence --stamp --wait --conflict-exit-code --timeout' ;;
         unlock) options+=' --wait --conflict-exit-code --timeout' ;;
@@ -142,7 +142,7 @@ _holdfast()
         schema) options='--help --guards' ;;
         ls) options+=' --json --marks --no-marks --names --null --timeout' ;;
         top) options+=' --once --sort --reverse --interval --marks --timeout' ;;
-        metrics) options+=' --output --top --depth --separators --label --marks --no-jobs --timeout' ;;
+        metrics) options+=' --output --top --depth --separators --label --marks --schedule --no-jobs --timeout' ;;
         bench) options+=' --json --seconds --threads --timeout' ;;
         show) options+=' --follow --json --timeout' ;;
         doctor) options+=' --deadlocks --json --timeout' ;;

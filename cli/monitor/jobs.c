@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Copies and prints the entries of hf_list_jobs(). */
+/* Copies and prints the entries of hf_list_jobs(), and what hf_check_job() says of each job of the schedule. */
 #include "monitor/jobs.h"
 
 #include <stdlib.h>
@@ -16,6 +16,13 @@ struct job_sample {
     char   *mark; /* the name of the last success's */
     double  values[GAUGES];
     int64_t skew_ms;
+};
+
+struct due_sample {
+    const char *job; /* belongs to the schedule */
+    char       *label;
+    bool        late;
+    int64_t     scheduled_ms;
 };
 
 static bool add_job(const hf_job *job, void *arg)
@@ -51,12 +58,48 @@ static int find_lost_output(struct jobs *jobs, hf_client *client, hf_error *err)
     return status;
 }
 
-bool jobs_list(struct jobs *jobs, hf_client *client)
+/* A job may have several lines, but only one series. Returns NULL if out of memory. */
+static struct due_sample *sample_of(struct jobs *jobs, const char *job)
+{
+    struct due_sample *sample = jobs->scheduled, *end = sample + jobs->scheduled_count;
+
+    while (sample < end && strcmp(sample->job, job) != 0)
+        sample++;
+    if (sample == end) {
+        *sample = (struct due_sample){.job = job, .label = exposition_label(job, strlen(job))};
+        jobs->scheduled_count++;
+    }
+    return sample->label != NULL ? sample : NULL;
+}
+
+/* Among a job's lines, one that is late counts first, and then the latest time. */
+static int check_schedule(struct jobs *jobs, hf_client *client, const struct schedule *schedule, hf_error *err)
+{
+    if (schedule->count > 0 && (jobs->scheduled = calloc(schedule->count, sizeof(*jobs->scheduled))) == NULL)
+        return HF_EEXHAUSTED;
+    for (size_t i = 0; i < schedule->count; i++) {
+        const struct schedule_entry *entry = &schedule->entries[i];
+        struct due_sample           *sample = sample_of(jobs, entry->job);
+        hf_due                       due = {.size = sizeof(due)};
+        if (sample == NULL)
+            return HF_EEXHAUSTED;
+        int status = hf_check_job(client, entry->job, entry->timetable, entry->within_ms, &due, err);
+        if (status != HF_OK)
+            return status;
+        if (due.late != sample->late ? due.late : due.scheduled_ms > sample->scheduled_ms) {
+            sample->late = due.late;
+            sample->scheduled_ms = due.scheduled_ms;
+        }
+    }
+    return HF_OK;
+}
+
+bool jobs_list(struct jobs *jobs, hf_client *client, const struct schedule *schedule)
 {
     hf_error err = {.text = "out of memory"};
 
     if (hf_list_jobs(client, NULL, add_job, jobs, &err) == HF_OK && !jobs->exhausted &&
-        find_lost_output(jobs, client, &err) == HF_OK)
+        find_lost_output(jobs, client, &err) == HF_OK && check_schedule(jobs, client, schedule, &err) == HF_OK)
         return true;
     log_message("periodic jobs are not listed (--no-jobs leaves them out): %s", err.text);
     return false;
@@ -71,6 +114,20 @@ static void print_skews(FILE *out, const struct jobs *jobs, const char *store_la
         if (jobs->all[i].skew_ms != 0)
             fprintf(out, "%s{store=\"%s\",name=\"%s\",host=\"%s\"} " EXPOSITION_NUMBER "\n", name, store_label,
                     jobs->all[i].label, jobs->all[i].host_label, (double)jobs->all[i].skew_ms / 1000);
+}
+
+static void print_scheduled(FILE *out, const struct jobs *jobs, const char *store_label)
+{
+    static const char late[] = "holdfast_job_late", time[] = "holdfast_job_scheduled_timestamp_seconds";
+
+    exposition_family(out, late, "1 if a job of the schedule file has not done the period of its scheduled time.");
+    for (size_t i = 0; i < jobs->scheduled_count; i++)
+        fprintf(out, "%s{store=\"%s\",name=\"%s\"} %d\n", late, store_label, jobs->scheduled[i].label,
+                jobs->scheduled[i].late);
+    exposition_family(out, time, "That scheduled time, or 0 if none is due yet.");
+    for (size_t i = 0; i < jobs->scheduled_count; i++)
+        fprintf(out, "%s{store=\"%s\",name=\"%s\"} " EXPOSITION_NUMBER "\n", time, store_label,
+                jobs->scheduled[i].label, (double)jobs->scheduled[i].scheduled_ms / 1000);
 }
 
 void jobs_print(FILE *out, const struct jobs *jobs, const char *store_label)
@@ -90,6 +147,8 @@ void jobs_print(FILE *out, const struct jobs *jobs, const char *store_label)
                     jobs->all[i].label, jobs->all[i].values[which]);
     }
     print_skews(out, jobs, store_label);
+    if (jobs->scheduled_count > 0)
+        print_scheduled(out, jobs, store_label);
 }
 
 void jobs_finish(struct jobs *jobs)
@@ -100,4 +159,7 @@ void jobs_finish(struct jobs *jobs)
         free(jobs->all[i].mark);
     }
     free(jobs->all);
+    for (size_t i = 0; i < jobs->scheduled_count; i++)
+        free(jobs->scheduled[i].label);
+    free(jobs->scheduled);
 }

@@ -11,6 +11,7 @@
 #include "common/exposition.h"
 #include "common/job.h"
 #include "common/log.h"
+#include "common/schedule_file.h"
 #include "common/secret.h"
 #include "common/subcommands.h"
 #include "monitor/clock.h"
@@ -30,6 +31,7 @@ struct scrape {
     const struct monitor_options *options;
     char                         *store; /* the label */
     bool                          up, listed, checked, jobs_listed, exhausted;
+    const struct schedule        *schedule;
     struct jobs                   jobs;
     int64_t                       round_trip_us, list_us;
     size_t                        names;
@@ -152,7 +154,8 @@ static int collect(struct scrape *scrape, hf_client *client)
     if (code != CODE_OK)
         return code;
     code = list(scrape, client);
-    scrape->jobs_listed = code == CODE_OK && !scrape->options->no_jobs && jobs_list(&scrape->jobs, client);
+    scrape->jobs_listed =
+        code == CODE_OK && !scrape->options->no_jobs && jobs_list(&scrape->jobs, client, scrape->schedule);
     int check_code = check(scrape, client);
     return code != CODE_OK ? code : check_code;
 }
@@ -297,9 +300,9 @@ static int publish(struct scrape *scrape, int code)
     return CODE_SYSTEM;
 }
 
-static int scrape_store(struct monitor_options *options)
+static int scrape_store(struct monitor_options *options, const struct schedule *schedule)
 {
-    struct scrape scrape = {.options = options};
+    struct scrape scrape = {.options = options, .schedule = schedule};
     hf_client    *client;
     int           code = monitor_open(&client, options);
 
@@ -319,10 +322,14 @@ static int scrape_store(struct monitor_options *options)
 int metrics_main(int argc, char **argv)
 {
     struct monitor_options options;
+    struct schedule        schedule = {0};
     int                    code = monitor_parse_metrics(&options, argc, argv);
 
     if (code < 0)
-        code = scrape_store(&options);
+        code = schedule_load(&schedule, options.schedule);
+    if (code < 0)
+        code = scrape_store(&options, &schedule);
+    schedule_finish(&schedule);
     secret_free(options.store);
     return code;
 }

@@ -21,17 +21,12 @@
 const char *const sort_names[SORTS] = {"age", "waiters", "left", "name", "holder"};
 
 static const struct option metrics_options[] = {
-    {"output", required_argument, NULL, 'o'},
-    {"top", required_argument, NULL, 'n'},
-    {"depth", required_argument, NULL, 'd'},
-    {"separators", required_argument, NULL, 'p'},
-    {"label", required_argument, NULL, 'l'},
-    {"marks", no_argument, NULL, 'm'},
-    {"store", required_argument, NULL, 'S'},
-    {"timeout", required_argument, NULL, 'T'},
-    {"no-jobs", no_argument, NULL, 'J'},
-    {"help", no_argument, NULL, 'h'},
-    {NULL, 0, NULL, 0},
+    {"output", required_argument, NULL, 'o'}, {"top", required_argument, NULL, 'n'},
+    {"depth", required_argument, NULL, 'd'},  {"separators", required_argument, NULL, 'p'},
+    {"label", required_argument, NULL, 'l'},  {"marks", no_argument, NULL, 'm'},
+    {"store", required_argument, NULL, 'S'},  {"timeout", required_argument, NULL, 'T'},
+    {"no-jobs", no_argument, NULL, 'J'},      {"schedule", required_argument, NULL, 'u'},
+    {"help", no_argument, NULL, 'h'},         {NULL, 0, NULL, 0},
 };
 
 static const struct option top_options[] = {
@@ -76,6 +71,14 @@ static int parse_output(const char **output)
     return -1;
 }
 
+static int parse_schedule(const char **schedule)
+{
+    if (*schedule != NULL)
+        return log_usage("metrics", "--schedule takes one file; join the files");
+    *schedule = optarg;
+    return -1;
+}
+
 static int parse_sort(enum sort *sort)
 {
     for (*sort = 0; *sort < SORTS; ++*sort)
@@ -101,6 +104,8 @@ static int parse_option(struct monitor_options *options, const char *subcommand,
         return parse_sort(&options->sort);
     case 'o':
         return parse_output(&options->output);
+    case 'u':
+        return parse_schedule(&options->schedule);
     case 'p':
         options->separators = optarg;
         return -1;
@@ -145,6 +150,8 @@ int monitor_parse_metrics(struct monitor_options *options, int argc, char **argv
 
     if (code < 0 && optind < argc)
         return log_usage("metrics", "metrics takes no name: it reports on the whole store");
+    if (code < 0 && options->no_jobs && options->schedule != NULL)
+        return log_usage("metrics", "--no-jobs and --schedule exclude each other");
     return code;
 }
 

@@ -17,6 +17,7 @@ struct monitor_options {
     /* metrics */
     const char *output;
     bool        no_jobs;
+    const char *schedule;
     const char *label;
     const char *separators;
     size_t      depth;

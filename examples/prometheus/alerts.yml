@@ -66,12 +66,24 @@ groups:
             Check the guarded data, because the work was interrupted or overlapped with the next holder. Then look for
             an outage of the store, a paused machine, a break, or a job that outlasted its lease or --max-hold.
 
+      - alert: HoldfastJobLate
+        # Needs "holdfast metrics --schedule FILE". It has no "for", because each line of the file has its own limit.
+        expr: max by (store, name) (holdfast_job_late) == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: "The job {{ $labels.name }} was not done in time"
+          action: >-
+            Run "holdfast jobs --schedule FILE NAME" for the scheduled time and the reason. Repair the job or its timer,
+            and run it again. If the job is retired, remove its line and run "holdfast jobs --forget NAME".
+
       - alert: HoldfastPeriodMissed
+        # For the jobs that the schedule file leaves out. It does not notice a single lost run.
         # The time of the scrape, not time(): an old file says nothing about a short period.
         expr: >-
           min by (store, name) (
             holdfast_store_scrape_timestamp_seconds - ignoring (name) group_right holdfast_job_due_timestamp_seconds
-          ) > 0
+          ) > 0 unless on (store, name) holdfast_job_late
         for: 2m
         labels:
           severity: warning
@@ -89,7 +101,8 @@ groups:
           summary: "The job {{ $labels.name }} has succeeded, but its output is incomplete"
           action: >-
             Run "holdfast show NAME" for the host and the cause, such as a full disk. Then print the output with
-            "holdfast once --result", or repeat the job with --force if that is safe.
+            "holdfast once --result". Repeat the job with --force if that is safe. Otherwise accept the run: give its
+            usual line --force, and "true" as the command.
 
       - alert: HoldfastClockWrong
         expr: max by (store, host) (abs(holdfast_job_clock_skew_seconds)) > 60

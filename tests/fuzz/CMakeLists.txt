@@ -50,12 +50,14 @@ set(HF_FUZZ_LINE admin/admin.c run/options.c common/duration.c common/exit.c com
                  common/secret.c common/store.c common/text.c)
 list(TRANSFORM HF_FUZZ_LINE PREPEND ${PROJECT_SOURCE_DIR}/cli/)
 hf_fuzz(line 2000 LIBS Holdfast::holdfast SOURCES ${HF_FUZZ_LINE})
+hf_fuzz(schedule 1000 LIBS Holdfast::holdfast
+        SOURCES ${PROJECT_SOURCE_DIR}/cli/common/schedule.c ${PROJECT_SOURCE_DIR}/cli/common/text.c)
 pkg_check_modules(JANSSON QUIET IMPORTED_TARGET GLOBAL jansson>=2.11)
 if(JANSSON_FOUND)
   hf_fuzz(serve 2000 LIBS Holdfast::holdfast PkgConfig::JANSSON
           SOURCES ${PROJECT_SOURCE_DIR}/cli/serve/input.c ${PROJECT_SOURCE_DIR}/cli/serve/request.c)
 endif()
-foreach(target fuzz_line libfuzz_line fuzz_serve libfuzz_serve)
+foreach(target fuzz_line libfuzz_line fuzz_schedule libfuzz_schedule fuzz_serve libfuzz_serve)
   if(TARGET ${target})
     target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/cli)
   endif()

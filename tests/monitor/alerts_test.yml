@@ -5,6 +5,9 @@ tests:
     input_series:
       - {series: 'holdfast_store_scrape_success{store="down"}', values: 0x10}
       - {series: 'holdfast_store_scrape_success{store="blip"}', values: 1x8 0 0}
+      - {series: 'holdfast_job_due_timestamp_seconds{store="s", name="weekdays"}', values: 300x60}
+      - {series: 'holdfast_job_late{store="s", name="weekdays"}', values: 0x60}
+      - {series: 'holdfast_job_late{store="s", name="unknown"}', values: 0x8 1x3 0x47}
       - {series: 'holdfast_store_scrape_timestamp_seconds{store="stale"}', values: 0x10}
       - {series: 'holdfast_store_scrape_timestamp_seconds{store="fresh"}', values: 0+60x10}
     promql_expr_test:
@@ -92,6 +95,13 @@ tests:
         eval_time: 60m
         exp_samples:
           - {labels: '{name="stopped"}', value: 1}
+      - expr: count by (name) (ALERTS{alertname="HoldfastJobLate", alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{name="unknown"}', value: 1}
+      - expr: count by (name) (ALERTS{alertname="HoldfastJobLate"})
+        eval_time: 20m
+        exp_samples: []
       - expr: count by (store) (ALERTS{alertname="HoldfastJobsUnknown", alertstate="firing"})
         eval_time: 10m
         exp_samples:

@@ -59,3 +59,14 @@ def test_a_run_and_its_waiter_are_listed_once(sandbox):
     claim = sandbox.claims("report")[1]["claim"]
     assert b"1 claim removed" in sandbox.run("break", "--yes", "--claim", claim, "report").out
     assert sandbox.wait(waiter) != 0
+
+
+def test_the_jobs_of_a_schedule(sandbox):
+    with open(sandbox.path("schedule"), "w") as file:
+        file.write("* * * * * 1m report\n* * * * * 1m absent\n")
+        file.write(f"@daily 1h absent since {time.strftime('%F', time.gmtime(time.time() + 3 * DAY))}\n")
+    assert sandbox.code("once", *DAILY, "report", "true") == 0
+    samples = scrape(sandbox, "--schedule", "schedule")
+    assert samples.by("name", "job_late") == {"report": 0, "absent": 1}
+    assert time.time() - 600 < samples.by("name", "job_scheduled_timestamp_seconds")["absent"] <= time.time() - 60
+    assert not scrape(sandbox).by("name", "job_late")

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: MIT */
+/* The table of `jobs --schedule`: for each line of the file, the time that is due and what became of it. */
+#ifndef CLI_DUE_H
+#define CLI_DUE_H
+
+#include "common/schedule.h"
+#include "common/table.h"
+
+void due_begin(struct table *table, bool json);
+void due_add_row(struct table *table, bool json, const struct schedule_entry *entry, const hf_due *due);
+
+#endif

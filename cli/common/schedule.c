@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: MIT */
+/* See schedule.h. The library parses the times, the zone and the date. */
+#include "common/schedule.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "common/text.h"
+
+#define LINE_SIZE_MAX 4096
+#define CRON_FIELDS 5
+#define WORDS_MAX (CRON_FIELDS + 5) /* one more than the longest line has */
+#define BLANKS " \t"
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define NO_BREAK_SPACE "\xc2\xa0"
+#define EXAMPLE "0 3 * * 1-5  2h  nightly/report"
+
+struct parser {
+    struct schedule *schedule;
+    hf_error        *err;
+    int              line;
+    char             zone[LINE_SIZE_MAX + 1]; /* empty: the host's */
+    bool             has_cron_tz;
+    int              unused_zone_line; /* of a zone that no job has followed yet, or 0 */
+};
+
+__attribute__((format(printf, 2, 3))) static int fail(struct parser *parser, const char *format, ...)
+{
+    va_list args;
+
+    *parser->err = (hf_error){.status = HF_EINVALID};
+    va_start(args, format);
+    vsnprintf(parser->err->text, sizeof(parser->err->text), format, args);
+    va_end(args);
+    return HF_EINVALID;
+}
+
+static int fail_memory(struct parser *parser)
+{
+    *parser->err = (hf_error){.status = HF_EEXHAUSTED, .text = "out of memory"};
+    return HF_EEXHAUSTED;
+}
+
+static int fail_word(struct parser *parser, const char *problem, const char *word, const char *advice)
+{
+    char *shown = text_escape(word, strnlen(word, 40));
+    int   status = shown != NULL ? fail(parser, "%s \"%s\"; %s", problem, shown, advice) : fail_memory(parser);
+
+    free(shown);
+    return status;
+}
+
+/* An invisible character would make a job unknown, although its name looks right. */
+static int check_characters(struct parser *parser, const char *word)
+{
+    if (strstr(word, NO_BREAK_SPACE) != NULL)
+        return fail(parser, "the line has a no-break space; replace it with a plain one");
+    if (!text_is_json_safe(word, strlen(word)) || !text_is_printable(word, strlen(word)))
+        return fail_word(parser, "an invisible character, or one that is not UTF-8, is in", word,
+                         "remove it, or save the file as UTF-8");
+    return HF_OK;
+}
+
+/* Divides the text in place. Quotes keep a word together, and a word that begins with # starts a comment. */
+static int split(struct parser *parser, char *text, char *words[WORDS_MAX], int *count)
+{
+    for (*count = 0; *count < WORDS_MAX; ++*count) {
+        text += strspn(text, BLANKS);
+        if (*text == '\0' || *text == '#')
+            break;
+        bool  quoted = *text == '"' || *text == '\'';
+        char *end = quoted ? strchr(text + 1, *text) : text + strcspn(text, BLANKS);
+        if (end == NULL)
+            return fail(parser, "a quote is not closed");
+        words[*count] = text + quoted;
+        text = end + (*end != '\0');
+        *end = '\0';
+        if (check_characters(parser, words[*count]) != HF_OK)
+            return parser->err->status;
+    }
+    return HF_OK;
+}
+
+static bool is_name(const char *text, size_t length, const char *name)
+{
+    return length == strlen(name) && strncasecmp(text, name, length) == 0;
+}
+
+/* In a crontab that has both, CRON_TZ is for the times and TZ for the commands. */
+static int parse_setting(struct parser *parser, char *text)
+{
+    char         *equals = strchr(text, '='), *words[WORDS_MAX];
+    size_t        length = strcspn(text, BLANKS "=");
+    bool          is_cron_tz = is_name(text, length, "CRON_TZ");
+    hf_timetable *trial;
+    int           count, status;
+
+    *equals = '\0';
+    if ((!is_cron_tz && !is_name(text, length, "TZ")) || text + length + strspn(text + length, BLANKS) != equals)
+        return fail_word(parser, "unknown setting", text, "the file has only CRON_TZ and TZ");
+    if ((status = split(parser, equals + 1, words, &count)) != HF_OK)
+        return status;
+    if (count != 1 || words[0][0] == '\0')
+        return fail(parser, "the setting takes one time zone, as in CRON_TZ=Europe/Berlin");
+    status = hf_timetable_new(&trial, "@daily", words[0], NULL, parser->err);
+    hf_timetable_free(trial);
+    if (status == HF_OK && (is_cron_tz || !parser->has_cron_tz)) {
+        snprintf(parser->zone, sizeof(parser->zone), "%s", words[0]);
+        parser->has_cron_tz = is_cron_tz;
+        parser->unused_zone_line = parser->line;
+    }
+    return status;
+}
+
+/* A number without a unit is more likely a sixth field of the times than a count of seconds. */
+static int parse_within(struct parser *parser, const char *word, int64_t *within_ms)
+{
+    if (word[strspn(word, "0123456789.")] == '\0' || hf_parse_duration(word, within_ms, NULL) != HF_OK ||
+        *within_ms == 0 || *within_ms > HF_LEASE_MAX_MS)
+        return fail_word(parser, "invalid time limit", word,
+                         "after the times, give how long the job may take, up to 366d and with a unit, as in " EXAMPLE);
+    return HF_OK;
+}
+
+/* Takes the words after the time limit. */
+static int check_job(struct parser *parser, char *const words[], int count)
+{
+    if (words[0][0] == '\0' || strlen(words[0]) > HF_JOB_NAME_MAX)
+        return fail(parser, "a job's name has 1 to %d bytes", HF_JOB_NAME_MAX);
+    if (count > 1 && strcasecmp(words[1], "since") != 0)
+        return fail_word(parser, "the job's name is followed by", words[1],
+                         "give one name and no command, and put a name with spaces into quotes");
+    if (count > 1 && count != 3)
+        return fail(parser, "\"since\" takes one date, such as 2026-03-29 or 2026-03-29T14:30");
+    return HF_OK;
+}
+
+static int add_entry(struct parser *parser, struct schedule_entry entry, const char *job)
+{
+    struct schedule       *schedule = parser->schedule;
+    struct schedule_entry *entries = reallocarray(schedule->entries, schedule->count + 1, sizeof(entry));
+
+    if (entries != NULL)
+        schedule->entries = entries;
+    if (entries == NULL || (entry.job = strdup(job)) == NULL) {
+        hf_timetable_free(entry.timetable);
+        return fail_memory(parser);
+    }
+    entries[schedule->count++] = entry;
+    parser->unused_zone_line = 0;
+    return HF_OK;
+}
+
+static int parse_entry(struct parser *parser, char *const words[], int count)
+{
+    struct schedule_entry entry = {.line = parser->line};
+    int                   fields = words[0][0] == '@' ? 1 : CRON_FIELDS, status;
+    char                  times[LINE_SIZE_MAX + CRON_FIELDS], *end = times;
+
+    if (count < fields + 2)
+        return fail(parser, "the line needs five fields of times or an @ word, then a time limit and a job, with "
+                            "spaces between them, as in " EXAMPLE);
+    for (int i = 0; i < fields; i++)
+        end = stpcpy(stpcpy(end, i > 0 ? " " : ""), words[i]);
+    if ((status = parse_within(parser, words[fields], &entry.within_ms)) != HF_OK ||
+        (status = check_job(parser, words + fields + 1, count - fields - 1)) != HF_OK)
+        return status;
+    status = hf_timetable_new(&entry.timetable, times, parser->zone[0] != '\0' ? parser->zone : NULL,
+                              count > fields + 2 ? words[count - 1] : NULL, parser->err);
+    return status == HF_OK ? add_entry(parser, entry, words[fields + 1]) : status;
+}
+
+static int parse_line(struct parser *parser, const char *bytes, size_t length)
+{
+    char line[LINE_SIZE_MAX + 1], *text = line, *words[WORDS_MAX];
+    int  count, status;
+
+    if (memchr(bytes, '\0', length) != NULL)
+        return fail(parser, "the file has NUL bytes, as UTF-16 does; save it as UTF-8");
+    if (length > LINE_SIZE_MAX)
+        return fail(parser, "the line is longer than %d bytes", LINE_SIZE_MAX);
+    snprintf(line, sizeof(line), "%.*s", (int)length, bytes);
+    if (strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0) /* also inside files that were joined */
+        text += strlen(BYTE_ORDER_MARK);
+    text += strspn(text, BLANKS);
+    if (isalpha((unsigned char)*text) && strchr(text, '=') != NULL)
+        return parse_setting(parser, text);
+    status = split(parser, text, words, &count);
+    return status == HF_OK && count > 0 ? parse_entry(parser, words, count) : status;
+}
+
+/* A line ends with LF, CRLF or CR. */
+static int parse_lines(struct parser *parser, const char *bytes, size_t length)
+{
+    int status = HF_OK;
+
+    for (size_t at = 0; at < length && status == HF_OK; at++) {
+        size_t begin = at;
+        while (at < length && bytes[at] != '\n' && bytes[at] != '\r')
+            at++;
+        parser->line++;
+        if (length > SCHEDULE_SIZE_MAX && at + 1 >= SCHEDULE_SIZE_MAX)
+            return fail(parser, "the file is larger than 1 MiB; divide it, and check each part");
+        status = parse_line(parser, bytes + begin, at - begin);
+        at += at + 1 < length && bytes[at] == '\r' && bytes[at + 1] == '\n';
+    }
+    return status;
+}
+
+static int check_end(struct parser *parser)
+{
+    if (parser->schedule->count == 0)
+        return fail(parser, "the file has no job, so a check would prove nothing; add a line such as " EXAMPLE);
+    if (parser->unused_zone_line == 0)
+        return HF_OK;
+    parser->line = parser->unused_zone_line;
+    return fail(parser, "no job follows this time zone; put it above the jobs that it is for");
+}
+
+int schedule_parse(struct schedule *schedule, const char *bytes, size_t length, int *line, hf_error *err)
+{
+    struct parser parser = {.schedule = schedule, .err = err};
+
+    *schedule = (struct schedule){0};
+    int status = parse_lines(&parser, bytes, length);
+    if (status == HF_OK)
+        status = check_end(&parser);
+    *line = parser.line > 0 ? parser.line : 1;
+    return status;
+}
+
+void schedule_finish(struct schedule *schedule)
+{
+    for (size_t i = 0; i < schedule->count; i++) {
+        free(schedule->entries[i].job);
+        hf_timetable_free(schedule->entries[i].timetable);
+    }
+    free(schedule->entries);
+}

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: MIT */
+/* Reads the file of --schedule. */
+#ifndef CLI_SCHEDULE_FILE_H
+#define CLI_SCHEDULE_FILE_H
+
+#include "common/schedule.h"
+
+/* A NULL path gives a schedule without entries. Returns -1 to continue, or an exit code. In both cases the caller
+ * finishes the schedule. */
+int schedule_load(struct schedule *schedule, const char *path);
+
+#endif

@@ -1,0 +1,125 @@
+# SPDX-License-Identifier: MIT
+"""The file of `jobs --schedule`, and its check on the store $HF_STORE (default: SQLite)."""
+
+import json
+import time
+
+import pytest
+
+from conftest import AWAIT_GO, TODAY, until
+
+EXAMPLE = """CRON_TZ=Asia/Tokyo
+# schedule   within  job
+0 3 1 jan *  2h      yearly/report
+@annually    1d      billing/invoices
+"""
+
+
+def check(box, text, *args):
+    with open(box.path("schedule"), "wb") as file:
+        file.write(text if isinstance(text, bytes) else text.encode())
+    return box.run("jobs", "--check", "--schedule=schedule", *args)
+
+
+def state(box):
+    checked = check(box, f"* * * * * 1m {box.name}", "--json")
+    [job] = json.loads(checked.out)["jobs"]
+    assert checked.code == (82 if job["late"] else 0) and job["late"] == (job["state"] != "done")
+    return job["state"]
+
+
+def test_each_state(box):
+    assert state(box) == "unknown"
+    assert box.code("jobs", "--expect", *TODAY, box.name) == 0 and state(box) == "missed"
+    other = box.hold(box.name)
+    assert state(box) == "blocked"
+    other.terminate()
+    assert box.code("once", *TODAY, box.name, "-c", "exit 3") == 3 and state(box) == "failed"
+    table = check(box, f"* * * * * 1m {box.name}").out
+    assert b"LATE" in table and b"failed, exit code 3" in table
+    run = box.hold(box.name, *TODAY, subcommand="once", script=AWAIT_GO)
+    assert state(box) == "running"
+    box.touch("go")
+    assert box.wait(run) == 0 and state(box) == "done"
+    assert box.code("once", *TODAY, "--force", box.name, "false") == 1 and state(box) == "failed"
+
+
+def test_lost_output_can_be_accepted(box):
+    with open("/dev/full", "w") as full:
+        assert box.code("once", *TODAY, box.name, "echo", "rows", stdout=full) == 71
+    assert state(box) == "output lost"
+    assert box.code("once", *TODAY, "--force", box.name, "true") == 0
+    assert (state(box), box.code("jobs", "--check", box.name), box.code("wait", "-n", box.name)) == ("done", 0, 0)
+
+
+def test_the_history_shows_missed_periods(box):
+    assert box.code("once", "--every=1s", box.name, "true") == 0
+    [gap] = until(lambda: json.loads(box.run("jobs", "--json", box.name).out).get("missed"), "a period is missed")
+    [run] = json.loads(box.run("jobs", "--json", box.name).out)["runs"]
+    assert gap["first_period"] == time.strftime("%FT%TZ", time.gmtime(gap["start_ms"] // 1000))
+    assert run["period"] == time.strftime("%FT%TZ", time.gmtime(gap["start_ms"] // 1000 - 1))
+
+
+def test_only_the_jobs_of_the_file_count(sandbox):
+    assert sandbox.code("once", *TODAY, "--tries=1", "other", "false") == 1
+    assert sandbox.code("once", *TODAY, "a job", "true") == 0
+    text = '* * * * * 1m "a job"\n@daily 1h absent\n'
+    assert [check(sandbox, text, *args).code for args in ([], ["a job"], ["a *"], ["other"])] == [82, 0, 0, 82]
+    assert sandbox.code("jobs", "--schedule=schedule") == 0
+
+
+@pytest.mark.parametrize("text", [
+    "\ufeff" + EXAMPLE.replace("\n", "\r\n"),
+    EXAMPLE.replace("\n", "\r"),
+    EXAMPLE.replace(" ", "\t").rstrip(),
+    EXAMPLE.replace("CRON_TZ=Asia/Tokyo", ' tz = "Asia/Tokyo" '),
+    EXAMPLE.replace("# schedule   within  job", "TZ=UTC"),
+    EXAMPLE.replace("jan", "JAN").replace("@annually", "@Yearly").replace("report", "report  # a=b"),
+])
+def test_other_ways_to_save_the_file(sandbox, text):
+    wanted, checked = check(sandbox, EXAMPLE), check(sandbox, text)
+    assert b"-01-01 03:00 +0900" in wanted.out and (checked.code, checked.out) == (82, wanted.out)
+
+
+BAD_FILES = {
+    "empty": ("", 1, "has no job"),
+    "comments": ("# a\n# b\n", 2, "has no job"),
+    "minute": (EXAMPLE + "60 3 * * * 2h a", 5, 'invalid minute "60"'),
+    "crlf": (EXAMPLE.replace("\n", "\r\n") + "0 3 * * 8 2h a", 5, 'invalid day of the week "8"'),
+    "four fields": ("0 3 * * 2h a", 1, "needs five fields"),
+    "six fields": ("0 0 3 * * 5 2h a", 1, 'invalid time limit "5"'),
+    "command": ("0 3 * * * 2h holdfast once a", 1, "no command"),
+    "reboot": ("@reboot 2h a", 1, "names no times"),
+    "zone": ("CRON_TZ=Europe/Berlim\n@daily 2h a", 1, "unknown time zone"),
+    "last zone": (EXAMPLE + "CRON_TZ=UTC\n\n", 5, "no job follows"),
+    "setting": ("CRONTZ=UTC\n@daily 2h a", 1, "unknown setting"),
+    "date": ("@daily 2h a since 29.03.2026", 1, "invalid date"),
+    "year": ("@daily 2h a since 2206-03-29", 1, "366 days"),
+    "quote": ('@daily 2h "a', 1, "not closed"),
+    "no-break space": ("@daily 2h a\u00a0", 1, "no-break space"),
+    "invisible": ("@daily 2h a\u200b", 1, "invisible"),
+    "utf-16": (EXAMPLE.encode("utf-16"), 1, "UTF-16"),
+    "long line": ("@daily 2h a\n" + "#" * 5000, 2, "longer than 4096"),
+    "large": ("@daily 2h abcde\n" + "# fifteen bytes\n" * 70000, 65536, "larger than 1 MiB"),
+}
+
+
+@pytest.mark.parametrize("case", BAD_FILES)
+def test_a_bad_file_never_passes(sandbox, case):
+    text, line, cause = BAD_FILES[case]
+    for done in check(sandbox, text), sandbox.run("metrics", "--schedule=schedule"):
+        assert (done.code, done.out) == (64, b"")
+        assert f"schedule, line {line}: ".encode() in done.err and cause.encode() in done.err
+
+
+@pytest.mark.parametrize("args", [
+    "jobs --schedule=absent", "jobs --schedule=.", "jobs --schedule=", "jobs --schedule=schedule --schedule=schedule",
+    "jobs --schedule=schedule --forget a", "metrics --schedule=schedule --no-jobs", "ls --schedule=schedule",
+])
+def test_wrong_arguments(sandbox, args):
+    check(sandbox, EXAMPLE)
+    assert sandbox.code(*args.split()) == 64
+
+
+def test_the_file_may_be_a_pipe(sandbox):
+    assert sandbox.code("jobs", "--check", "--schedule", "/dev/stdin", input=EXAMPLE.encode()) == 82
