@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 
 #include "common/clock.h"
+#include "common/duration.h"
 #include "common/log.h"
 #include "common/probe_file.h"
 #include "run/drain.h"
@@ -127,10 +128,27 @@ static void publish_running(const struct run *run, bool running)
     notify_set_running(running);
 }
 
+/* Names --max-hold or --lease if the command is ended because of that limit. The text is otherwise empty. */
+static const char *describe_limit(const struct run *run, char *text, size_t size)
+{
+    const struct run_options *options = &run->options;
+    bool    by_lease = options->lease_ms > 0 && (options->max_hold_ms == 0 || options->lease_ms < options->max_hold_ms);
+    int64_t limit_ms = by_lease ? options->lease_ms : options->max_hold_ms;
+    int64_t lead_us = options_lead_ms(options) * 1000 + 2 * run->plan.margin_us;
+    char    limit[32];
+
+    *text = '\0';
+    if (limit_ms > 0 && clock_now_us() + lead_us >= run->granted_us + limit_ms * 1000)
+        snprintf(text, size, "; it has reached its %s of %s", by_lease ? "--lease" : "--max-hold",
+                 duration_format(limit_ms, limit, sizeof(limit)));
+    return text;
+}
+
 static void report_loss(struct supervisor *supervisor)
 {
     static const char *const done[] = {"terminating its processes", "killing its processes", "stopping its processes",
                                        "leaving it running"};
+    char                     limit[80];
 
     if (supervisor->outcome->lost)
         return;
@@ -139,8 +157,8 @@ static void report_loss(struct supervisor *supervisor)
     lender_close(&supervisor->run->lender);
     publish_running(supervisor->run, false);
     notify_status("the lock %s is lost", supervisor->run->escaped_name);
-    log_message("the lock %s is lost or about to expire while the command runs: %s", supervisor->run->escaped_name,
-                done[supervisor->run->options.policy]);
+    log_message("the lock %s is lost or about to expire while the command runs: %s%s", supervisor->run->escaped_name,
+                done[supervisor->run->options.policy], describe_limit(supervisor->run, limit, sizeof(limit)));
 }
 
 /* Returns the latest time for `run` to act, shortly after the guardian's. */

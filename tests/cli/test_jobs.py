@@ -89,6 +89,24 @@ def test_a_history_that_cannot_be_written_fails_no_job(box):
     assert (done.code, done.err, state(box)) == (0, b"", ("done", 0))
 
 
+def test_a_store_without_jobs_fails_the_check(sandbox):
+    checked = sandbox.run("jobs", "--check")
+    assert checked.code == 82 and b"has no periodic jobs" in checked.err
+    assert (sandbox.code("jobs", "--check", "--json"), sandbox.code("jobs")) == (82, 0)
+
+
+@pytest.mark.parametrize("policy", ["term", "kill"])
+def test_max_hold_is_named(box, policy):
+    stopped = box.run("once", *TODAY, "--max-hold=3", f"--on-loss={policy}", box.name, "sleep", "60")
+    assert stopped.code == 79 and b"reached its --max-hold of 3.00s" in stopped.err
+    assert b"at its --max-hold of 3.00s" in box.run("jobs", box.name).out
+    broken = box.hold(box.name, *TODAY, "--max-hold=1h", subcommand="once", script=AWAIT_GO)
+    assert box.code("break", "--yes", box.name) == 0
+    box.touch("go")
+    assert box.wait(broken) == 79 and b"--max-hold" not in broken.err
+    assert [run["max_hold_ms"] for run in report(box)["runs"]] == [None, 3000]
+
+
 def test_control_characters_stay_text(box):
     name, evil = f"{box.name}[\x1b]0;x\x07\n", "\x1b[2J\r"
     env = dict(box.with_clock(0), HF_SKEW_HOST=evil) if "HF_SKEW_LIBRARY" in os.environ else box.env
