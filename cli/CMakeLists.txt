@@ -85,6 +85,7 @@ add_executable(holdfast_cli
   run/run.c
   run/session.c
   run/signals.c
+  run/stray_words.c
   run/supersede.c
   run/supervise.c
   run/terminal.c

@@ -13,6 +13,7 @@
 #include "common/subcommands.h"
 #include "run/notify.h"
 #include "run/run.h"
+#include "run/stray_words.h"
 
 #define STEP_MS 1000
 #define EXPIRY_MARGIN_MS 5000
@@ -98,8 +99,9 @@ static int report(const struct latch *latch, struct outcome *outcome)
 }
 
 /* The schedule of `once` is its own. Only a period that it makes up applies to the other jobs too. */
-static hf_latch_options options_of(const struct run_options *options)
+static hf_latch_options options_of(const struct run *run)
 {
+    const struct run_options *options = &run->options;
     hf_latch_options latch = *HF_LATCH_OPTIONS(.needed = (size_t)options->count, .begun_ms = options->called_ms);
 
     if (options->mode == MODE_WAIT || options->period != NULL) {
@@ -107,6 +109,9 @@ static hf_latch_options options_of(const struct run_options *options)
         latch.zone = options->zone;
         latch.offset_ms = options->offset_ms;
         latch.period = options->period;
+    } else if (options->every != NULL) {
+        latch.consumer = run->lock;
+        latch.reuse = options->force;
     }
     return latch;
 }
@@ -121,7 +126,7 @@ static void give_lock_back(struct run *run)
 /* A caller that has the lock keeps it only if it need not wait. */
 static int wait_for_works(struct run *run, struct outcome *outcome)
 {
-    hf_latch_options options = options_of(&run->options);
+    hf_latch_options options = options_of(run);
     struct latch     latch = {.run = run, .stop = HF_STOP_INIT};
 
     if (hf_latch_new(&latch.handle, run->client, run->options.works, run->options.work_count, &options, &latch.last) !=
@@ -175,8 +180,10 @@ static int choose_works_of_period(struct run *run, const hf_period *period)
 int latch_then_lock(struct run *run, struct outcome *outcome)
 {
     hf_period period = once_period(run);
-    int       code;
+    int       code = stray_words_check_store(&run->options, run->client);
 
+    if (code >= 0)
+        return code;
     if (!run->options.force && is_done(run, period.name, false) && (code = run_wait(run, outcome)) >= 0)
         return code;
     code = run->options.period != NULL ? choose_works_of_period(run, &period) : -1;

@@ -571,6 +571,7 @@ static int parse_operands(struct run_options *options, char **operands)
     if (*operands == NULL)
         return log_usage(options->subcommand, "missing COMMAND");
     options->argv = operands;
+    options->bare_command = !dashes;
     return -1;
 }
 

@@ -17,9 +17,10 @@ struct run_options {
     const char       *subcommand;
     enum run_mode     mode;
     const char       *name;
-    char            **argv;      /* the command; ends with NULL */
-    char             *shell[4];  /* storage for argv with -c */
-    char             *on_end[4]; /* the command of --on-end; all NULL without it */
+    char            **argv;         /* the command; ends with NULL */
+    char             *shell[4];     /* storage for argv with -c */
+    bool              bare_command; /* neither -- nor -c precedes it */
+    char             *on_end[4];    /* the command of --on-end; all NULL without it */
     const char       *metrics_dir;
     const char       *probe_file;
     char             *store; /* --store, including its password, or NULL; free with secret_free() */

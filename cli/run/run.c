@@ -17,6 +17,7 @@
 #include "common/text.h"
 #include "run/command.h"
 #include "run/notify.h"
+#include "run/stray_words.h"
 
 #define LINGER_MS 60000      /* longest sleep while staying alive for --at-least */
 #define FLUSH_MS 500         /* a slow reader of messages delays the command this long at most */
@@ -244,6 +245,8 @@ int run_main(int argc, char **argv)
     struct outcome outcome = {0};
     int            code = options_parse(&run.options, argc, argv);
 
+    if (code < 0)
+        code = stray_words_check_line(&run.options);
     if (code < 0 && run.options.request != NULL)
         code = request_load(&run.request, run.options.request, run.options.request_source);
     code = code < 0 ? take_turns(&run, &outcome) : options_code(&run.options, code);

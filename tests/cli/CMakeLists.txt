@@ -103,7 +103,11 @@ if(NOT HF_SANITIZE AND NOT HF_STATIC)
   list(APPEND records test_wrong_clock.py)
 endif()
 list(TRANSFORM records PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
-set(watching ${CMAKE_CURRENT_SOURCE_DIR}/test_jobs.py ${CMAKE_CURRENT_SOURCE_DIR}/test_wait.py)
+set(watching ${CMAKE_CURRENT_SOURCE_DIR}/test_jobs.py ${CMAKE_CURRENT_SOURCE_DIR}/test_wait.py
+             ${CMAKE_CURRENT_SOURCE_DIR}/test_schedule.py)
+if(NOT HF_SANITIZE AND NOT HF_STATIC)
+  hf_test_command(NAME cli-days COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_days.py TIMEOUT 240 ENV ${env})
+endif()
 hf_test_command(NAME cli-watching COMMAND ${pytest} ${watching} TIMEOUT 240 ENV ${env})
 hf_test_command(NAME cli-records COMMAND ${pytest} ${records} TIMEOUT 240 ENV ${env})
 foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND etcd:HF_TEST_ETCD

@@ -135,3 +135,47 @@ def test_a_thousand_names_cost_two_listings(box):
 @pytest.mark.parametrize("args", ["wait", "wait --count=2 a a", "wait --zone=UTC a", "once --after=a a true"])
 def test_wrong_arguments(sandbox, args):
     assert sandbox.code(*args.split()) == 64
+
+
+def test_a_later_success_of_a_shorter_period_is_enough(box):
+    feed = f"{box.name}/feed"
+    assert box.code("once", "--every=1s", feed, "false") == 1
+    report = start_waiting(box, "once", *TODAY, "--after", feed, box.name, "touch", "ran")
+    time.sleep(1)
+    assert box.code("once", "--every=1s", feed, "true") == 0
+    assert box.wait(report) == 0 and os.path.exists(box.path("ran"))
+
+
+@pytest.mark.parametrize("call", ["wait -n {}", "wait -n --every=day {}", "once -n --after {} report true"])
+def test_a_name_without_a_trace_is_pointed_out(box, call):
+    typo, running, expected, failed = (f"{box.name}/{word}" for word in ("typo", "running", "expected", "failed"))
+    box.hold(running, subcommand="once")
+    assert box.code("jobs", "--expect", *TODAY, expected) == 0
+    assert box.code("once", *TODAY, failed, "false") == 1
+    for name in typo, running, expected, failed:
+        waited = box.run(*call.format(name).split())
+        assert waited.code == 75 and (f'no trace of "{name}"'.encode() in waited.err) == (name == typo)
+
+
+@pytest.mark.parametrize("words, code", [
+    ("--after @a @b @c sales -- true", 64),
+    ("--after @a @b sales -c true", 64),
+    ("--after @a @b @c sales true", 64),
+    ("--after @a @b sales true", 64),
+    ("--after @a @b test sales -- true", 64),
+    ("--reload-signal HUP @b sales -- true", 64),
+    ("--note two @b sales -- true", 64),
+    ("@b --force -- true", 127),
+])
+def test_stray_words_do_not_end_in_a_skip(box, words, code):
+    for name in f"{box.name}/a", f"{box.name}/b", f"{box.name}/c", "test":
+        assert box.code("once", "-q", name, "true") == 0
+    refused = box.run("once", "-n", *words.replace("@", f"{box.name}/").split())
+    assert refused.code == code and b"put options before" in refused.err
+
+
+def test_a_command_may_have_dashes_and_the_name_of_its_input(box):
+    assert box.code("once", "-q", "echo", "true") == 0
+    assert box.run("once", "--after", "echo", box.name, "echo", "a", "--", "b").out == b"a -- b\n"
+    assert box.code("once", "--after", "echo", box.name, "echo", "a", "--", "b") == 0
+    assert box.code("once", "--after", "echo", box.name, "./made-by-the-input", "--", "b") == 0
