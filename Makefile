@@ -27,7 +27,9 @@
 #   make mutants    puts faults into the library, one at a time; the short tortures must catch each
 #   make model      checks the model of the guards with spin
 #   make year       runs a daily job through a simulated year
-#   make month      runs 50 jobs through a simulated month, and checks `holdfast jobs` against their log
+#   make month      runs 50 jobs through a simulated month, and checks `holdfast jobs` against their log; then does the
+#                   same for `holdfast jobs --check --schedule`
+#   make cron-times compares the times of 10,000 random schedules with those of cronsim
 #   make bench-jobs measures `holdfast wait` and `holdfast jobs`
 #   make bank       stops holders in the middle of a deposit, on all stores and resources (BANK=--help: the options)
 #   make bank-kills kills 1,000 jobs on each database, and counts their effects
@@ -72,6 +74,7 @@ step      = @printf '\n==> %s\n'
 .PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
 .PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-sale bench-service bench-python spring
 .PHONY: bank-web bank-cancel bench-once coverage neighbours sweep test-clients test-transactions bench-clients month bench-jobs
+.PHONY: cron-times
 .PHONY: install static self-contained deb wheel portable-wheels dist clean
 
 all:
@@ -168,6 +171,12 @@ model:
 month: test-build
 	$(step) "a simulated month"
 	@python3 -B tests/jobs/month.py $(BUILD) "$$(scripts/build-release 631dbfbf)/build/cli/holdfast"
+	$(step) "a simulated month with a schedule file"
+	@python3 -B tests/jobs/alarms.py $(BUILD) "$$(scripts/build-release 631dbfbf)/build/cli/holdfast"
+
+cron-times: all
+	$(step) "10,000 random schedules beside cronsim"
+	@"$$(scripts/python-tools)/python" -B tests/jobs/cron_times.py $(BUILD)
 
 bench-jobs: test-build
 	@cd $(BUILD) && rm -f jobs.db* && python3 -B $(CURDIR)/tests/jobs/times.py . sqlite:jobs.db
