@@ -23,8 +23,9 @@
 #include "run/run.h"
 
 #define POLL_MAX_MS 5000
-#define END_SLACK_MS 10 /* between two readings of the same time */
-#define RETRY_MS 10     /* retry interval while the guardian's socket is full */
+#define END_SLACK_MS 10   /* between two readings of the same time */
+#define DRIFT_DIVISOR 100 /* a deadline is early by this fraction of the lease */
+#define RETRY_MS 10       /* retry interval while the guardian's socket is full */
 
 /* The descriptors of the loop. All from FD_LOST on report a loss. */
 enum { FD_GUARDIAN, FD_SIGNALS, FD_LOANS, FD_LOST, FD_NUMBERS };
@@ -134,8 +135,9 @@ static const char *describe_limit(const struct run *run, char *text, size_t size
     const struct run_options *options = &run->options;
     bool    by_lease = options->lease_ms > 0 && (options->max_hold_ms == 0 || options->lease_ms < options->max_hold_ms);
     int64_t limit_ms = by_lease ? options->lease_ms : options->max_hold_ms;
-    int64_t lead_us = options_lead_ms(options) * 1000 + 2 * run->plan.margin_us;
-    char    limit[32];
+    int64_t lead_us =
+        (options_lead_ms(options) + options_lease_ms(options) / DRIFT_DIVISOR) * 1000 + 2 * run->plan.margin_us;
+    char limit[32];
 
     *text = '\0';
     if (limit_ms > 0 && clock_now_us() + lead_us >= run->granted_us + limit_ms * 1000)

@@ -95,9 +95,9 @@ def test_a_store_without_jobs_fails_the_check(sandbox):
     assert (sandbox.code("jobs", "--check", "--json"), sandbox.code("jobs")) == (82, 0)
 
 
-@pytest.mark.parametrize("policy", ["term", "kill"])
-def test_max_hold_is_named(box, policy):
-    stopped = box.run("once", *TODAY, "--max-hold=3", f"--on-loss={policy}", box.name, "sleep", "60")
+@pytest.mark.parametrize("policy, seconds", [("term", "60"), ("kill", "60"), ("ignore", "3.5")])
+def test_max_hold_is_named(box, policy, seconds):
+    stopped = box.run("once", *TODAY, "--max-hold=3", f"--on-loss={policy}", box.name, "sleep", seconds)
     assert stopped.code == 79 and b"reached its --max-hold of 3.00s" in stopped.err
     assert b"at its --max-hold of 3.00s" in box.run("jobs", box.name).out
     broken = box.hold(box.name, *TODAY, "--max-hold=1h", subcommand="once", script=AWAIT_GO)

@@ -29,8 +29,9 @@
 #include "core/values/job.h"
 
 #define CLOSE_DIVISOR 8 /* a closing client releases one by one if that fits into this fraction of the server timeout */
-#define MARGIN_DIVISOR 20 /* a holder without a grace stops this fraction of max_hold_ms early, */
-#define MARGIN_MAX_MS 500 /* but at most this long */
+#define DRIFT_DIVISOR 100  /* a deadline is early by this fraction of the lease */
+#define MARGIN_DIVISOR 10  /* a holder stops up to this fraction of max_hold_ms before its deadline, */
+#define MARGIN_MAX_MS 1000 /* but no more than this */
 
 static void fill_request(hf__release *release, bool completes, int64_t now_us)
 {
@@ -62,12 +63,13 @@ static void vacate_handle(hf__release *release)
 static bool has_reached_max_hold(const hf__release *release, int64_t now_us)
 {
     const hf__held_grant *held = release->held;
-    int64_t               margin_ms = MIN(release->lock->max_hold_ms / MARGIN_DIVISOR, MARGIN_MAX_MS);
+    int64_t               limit_ms = release->lock->max_hold_ms;
+    int64_t               margin_ms =
+        MIN(limit_ms / MARGIN_DIVISOR, MARGIN_MAX_MS) + hf__lock_lease_ms(release->lock) / DRIFT_DIVISOR;
 
-    if (release->completes || (release->was_lost && held->deadline_us < held->hold_until_us))
+    if (release->completes || (release->was_lost && hf__ms_until(held->hold_until_us, held->deadline_us) > margin_ms))
         return false;
-    return hf__ms_until(held->hold_until_us, now_us) - margin_ms <=
-           MIN(held->client->grace_ms, release->lock->max_hold_ms / 3);
+    return hf__ms_until(held->hold_until_us, now_us) <= margin_ms + MIN(held->client->grace_ms, limit_ms / 3);
 }
 
 /* Under the mutex. */
