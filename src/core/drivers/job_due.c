@@ -74,7 +74,15 @@ static int read_history(hf__timeline *line, hf_due *due)
     return run->state == HF_RUN_RUNNING ? HF_DUE_RUNNING : HF_DUE_FAILED;
 }
 
-/* Fills the state, the period and the run. Returns false if the run that would decide may have left the history. */
+/* For a period that shows no success. Its mark may have expired, and the run that decides may have left the history. */
+static bool is_forgotten(const hf__timeline *line, const hf__period *period, const hf_run *last)
+{
+    int64_t since_ms = last->state != 0 ? last->start_ms : period->start_ms - hf__job_tolerance_ms(period) - 1;
+
+    return hf__wall_us() / HF_US_PER_MS >= hf__job_mark_expiry_ms(period) && since_ms < line->history.whole_since_ms;
+}
+
+/* Fills the state, the period and the run. Returns false if the store may have forgotten the period's success. */
 static bool judge(hf__timeline *line, int64_t scheduled_ms, hf_due *due)
 {
     hf__period period = hf__timeline_period_of_call(line, scheduled_ms);
@@ -86,10 +94,7 @@ static bool judge(hf__timeline *line, int64_t scheduled_ms, hf_due *due)
     if ((due->state = read_period(line, &period)) != 0)
         return true;
     due->state = read_history(line, due);
-    if (due->state == HF_DUE_DONE || due->state == HF_DUE_LOST_OUTPUT)
-        return true;
-    return (due->run.state != 0 ? due->run.start_ms : period.start_ms - hf__job_tolerance_ms(&period) - 1) >=
-           line->history.whole_since_ms;
+    return due->state == HF_DUE_DONE || due->state == HF_DUE_LOST_OUTPUT || !is_forgotten(line, &period, &due->run);
 }
 
 /* Returns an instant in the period for which the last success counts, or 0. */

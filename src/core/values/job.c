@@ -78,6 +78,11 @@ int64_t hf__job_grace_ms(const hf__calendar *calendar)
     return calendar->length_ms > GRACE_MIN_MS ? calendar->length_ms : GRACE_MIN_MS;
 }
 
+int64_t hf__job_mark_expiry_ms(const hf__period *period)
+{
+    return period->end_ms + hf__job_grace_ms(&(hf__calendar){.length_ms = period->end_ms - period->start_ms});
+}
+
 int64_t hf__job_record_keep_ms(const hf__calendar *calendar)
 {
     int64_t ms = MIN(KEEP_PERIODS * calendar->length_ms, HF_LEASE_MAX_MS);

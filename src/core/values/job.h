@@ -38,6 +38,9 @@ int64_t hf__job_tolerance_ms(const hf__period *period);
 /* A period's mark lasts at least this long after it was written, and after the period's end. */
 int64_t hf__job_grace_ms(const hf__calendar *calendar);
 
+/* The mark of a period that is done lasts at least until this time. */
+int64_t hf__job_mark_expiry_ms(const hf__period *period);
+
 /* A record lasts this long, plus its writer's lease. */
 int64_t hf__job_record_keep_ms(const hf__calendar *calendar);
 
