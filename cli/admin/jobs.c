@@ -187,7 +187,7 @@ static int report(hf_client *client, const struct admin_options *options, struct
     if (status != HF_OK)
         return log_error(&err);
     bool none = listing->jobs.rows == 0;
-    if (none && listing->schedule.count > 0)
+    if (none && listing->schedule.count > 0 && options->operand != NULL)
         log_unscheduled(options->operand);
     else if (none && (listing->history.runs.rows == 0 || options->check) && !listing->json)
         log_none(client, options->operand);
