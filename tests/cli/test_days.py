@@ -153,6 +153,15 @@ def test_a_report_does_not_use_an_import_twice(days):
     assert days.at("03-30 03:30").report(report, "--force") == 0
 
 
+def test_summer_time_leaves_one_report_without_an_import(days):
+    """The import has the next day's label. It comes before the report in winter, and after it in summer."""
+    in_tokyo, report = daily("7h", "Asia/Tokyo"), daily("23:30")
+    assert days.at("03-27 23:00").load(in_tokyo) == days.at("03-27 23:30").report(report) == 0
+    refused = days.at("03-28 23:30").sandbox.run("once", "-n", *report, "--after=import", "sales", "true")
+    assert refused.code == 75 and b'already used "import"' in refused.err
+    assert days.at("03-29 00:00").load(in_tokyo) == days.at("03-29 23:30").report(report) == 0
+
+
 @pytest.mark.parametrize("load, load_at, report, report_at", [
     (daily("1h"), 1, daily("0"), 3),  # the report's period begins before the import
     (daily("23h"), -1, daily("1h"), 1),  # the import of the evening before

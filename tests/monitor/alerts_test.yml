@@ -5,9 +5,6 @@ tests:
     input_series:
       - {series: 'holdfast_store_scrape_success{store="down"}', values: 0x10}
       - {series: 'holdfast_store_scrape_success{store="blip"}', values: 1x8 0 0}
-      - {series: 'holdfast_job_due_timestamp_seconds{store="s", name="weekdays"}', values: 300x60}
-      - {series: 'holdfast_job_late{store="s", name="weekdays"}', values: 0x60}
-      - {series: 'holdfast_job_late{store="s", name="unknown"}', values: 0x8 1x3 0x47}
       - {series: 'holdfast_store_scrape_timestamp_seconds{store="stale"}', values: 0x10}
       - {series: 'holdfast_store_scrape_timestamp_seconds{store="fresh"}', values: 0+60x10}
     promql_expr_test:
@@ -78,6 +75,9 @@ tests:
       - {series: 'holdfast_job_due_timestamp_seconds{store="s", name="stopped"}', values: 300x60}
       - {series: 'holdfast_job_due_timestamp_seconds{store="s", name="mended"}', values: 300x20 9000x39}
       - {series: 'holdfast_job_due_timestamp_seconds{store="s", name="minutely"}', values: 60+60x60}
+      - {series: 'holdfast_job_due_timestamp_seconds{store="s", name="weekdays"}', values: 300x60}
+      - {series: 'holdfast_job_late{store="s", name="weekdays"}', values: 0x60}
+      - {series: 'holdfast_job_late{store="s", name="unknown"}', values: 0x8 1x3 0x47}
       - {series: 'holdfast_store_scrape_timestamp_seconds{store="stale"}', values: 0x60}
       - {series: 'holdfast_job_due_timestamp_seconds{store="stale", name="unseen"}', values: 60x60}
       - {series: 'holdfast_store_jobs_listed{store="s"}', values: 1x60}
