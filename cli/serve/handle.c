@@ -137,6 +137,13 @@ static void describe_stamps(const struct handle *handle, struct output *output)
     output_json(output, "]");
 }
 
+/* The mark that a transaction writes for this period into the application's database. */
+static void describe_mark(const struct handle *handle, const hf_period *period, struct output *output)
+{
+    output_string(output, ",\"key\":", period->name);
+    output_number(output, ",\"keep\":", keep_ms_of(handle, period));
+}
+
 void handle_describe_grant(const struct handle *handle, struct output *output)
 {
     hf_period period;
@@ -147,8 +154,7 @@ void handle_describe_grant(const struct handle *handle, struct output *output)
     if (hf_once_period(handle->members[0], &period) != HF_OK)
         return;
     output_string(output, ",\"period\":", period.label);
-    output_string(output, ",\"key\":", period.name);
-    output_number(output, ",\"keep\":", keep_ms_of(handle, &period));
+    describe_mark(handle, &period, output);
 }
 
 void handle_describe_result(const struct handle *handle, struct output *output)
@@ -157,6 +163,7 @@ void handle_describe_result(const struct handle *handle, struct output *output)
     unsigned char     result[HF_RESULT_MAX];
     char              hex[2 * HF_RESULT_MAX + 1], *at = hex;
     int64_t           length = hf_result(handle->lock, result, sizeof(result));
+    hf_period         period = period_of(handle);
 
     if (handle->is_cut) {
         length = sizeof(cut_result) - 1;
@@ -168,4 +175,6 @@ void handle_describe_result(const struct handle *handle, struct output *output)
     }
     *at = '\0';
     output_plain(output, ",\"result\":", hex);
+    if (period.end_ms > 1000 * (int64_t)time(NULL)) /* the database may have forgotten a period that is over */
+        describe_mark(handle, &period, output);
 }

@@ -5,6 +5,7 @@ import json
 import os
 import select
 import subprocess
+import time
 
 import pytest
 
@@ -101,6 +102,17 @@ def test_the_grant_of_a_period_has_its_key_for_a_database(box):
     assert grant["key"] == f"größe#holdfast-period-day-{grant['period']}"
     assert 2 * day_ms <= grant["keep"] < 2 * day_ms + 10_000  # the last 5 s of a day count for the next
     assert agent.call("once", names=["other"], every="day", keep=9 * day_ms)["keep"] == 9 * day_ms
+
+
+def test_a_period_that_is_done_has_its_key_until_it_is_over(box):
+    agent = Agent(box)
+    past_month = time.strftime("%Y-%m", time.gmtime(time.time() - 40 * 86400))
+    for period, has_key in ({}, True), ({"period": past_month}, False):
+        request = {"names": ["name"], "every": "month", "zone": "UTC", **period}
+        grant = agent.call("once", **request)
+        agent.call("release", of=grant["id"], result="")
+        done = agent.call("once", **request)
+        assert (done["status"], done.get("key")) == ("HF_DONE", grant["key"] if has_key else None)
 
 
 def test_a_broken_lock_is_reported(box):
