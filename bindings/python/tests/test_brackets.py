@@ -2,7 +2,7 @@
 """The statements around a block: with the routines that open and close it, and with the older ones."""
 
 import uuid
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, nullcontext, suppress
 
 import psycopg
 import pytest
@@ -216,3 +216,22 @@ def test_without_a_limit_the_wait_is_that_of_the_session(bank, local, name):
         local.break_lock(name)
         with pytest.raises((psycopg.OperationalError, bank.db.OperationalError), match="timeout"):
             local.lock(name, timeout=PATIENCE).transaction(bank.db)(bank.deposit)()
+
+
+@only("psycopg-session", "psycopg2-session")
+@pytest.mark.parametrize("has_savepoint", [False, True])
+def test_a_hook_that_swallows_an_error_makes_no_silent_rollback(bank, local, name, has_savepoint):
+    def audit(session):
+        connection = session.connection()
+        with suppress(sqlalchemy.exc.DBAPIError), connection.begin_nested() if has_savepoint else nullcontext():
+            connection.exec_driver_sql("SELECT nothing")
+
+    sqlalchemy.event.listen(bank.db, "before_commit", audit)
+    for form in local.lock(name).transaction(bank.db), holdfast.once_in(bank.db, name, commit=True):
+        with nullcontext() if has_savepoint else pytest.raises(holdfast.TransactionError, match="hook"), form:
+            bank.deposit()
+    assert bank.balance == 2 * has_savepoint
+    sqlalchemy.event.remove(bank.db, "before_commit", audit)
+    with local.lock(name).transaction(bank.db):
+        bank.deposit()
+    assert bank.balance == 2 * has_savepoint + 1

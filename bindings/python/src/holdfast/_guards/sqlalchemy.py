@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Coroutine, Iterator, Sequence
-from contextlib import AbstractContextManager, closing, contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext, suppress
 from functools import cached_property, partial
 from itertools import chain
 from typing import Any
@@ -17,6 +17,7 @@ from .attempt import attempt
 from .binds import commit_last
 from .blocking import complete
 from .drivers import Database, Driver, DriverState, Row, driver_class, undoing
+from .hooks import refusing_failed_hooks
 from .joins import Joins, replacing_ends
 from .lost import refuse_sqlalchemy_commit
 from .refusals import is_conflict, refuse_early_end
@@ -197,8 +198,9 @@ class SQLAlchemyConnection(Database):
 
     @contextmanager
     def transaction(self) -> Iterator[None]:
-        with self._source.begin() as transaction:
+        with ExitStack() as around_commit, self._source.begin() as transaction:
             yield from self._watching(transaction, self._begin_on_server())
+            around_commit.enter_context(refusing_failed_hooks(self._block_connection))
 
     @contextmanager
     def savepoint(self) -> Iterator[None]:
