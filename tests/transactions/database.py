@@ -18,8 +18,8 @@ def serve(build, server, folder):
     env = {**os.environ, "HF_MYSQLD": os.environ["HF_REAL_MYSQLD"]} if server == "mysql" else None
     kind = "postgresql" if server == "postgresql" else "mysql"
     argv = [build / "tests/lib/with_store", kind, "sh", "-c", 'echo "$0"; cat', "@URL@"]
-    with subprocess.Popen(argv, cwd=folder, env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
-        url = process.stdout.readline().strip()
+    with subprocess.Popen(argv, cwd=folder, env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as child:
+        url = child.stdout.readline().strip()
         assert url, f"{server} has not started"
         yield url
 
@@ -67,7 +67,8 @@ class Database:
     def count_waiters(self):
         """Returns how many statements wait for another transaction's row."""
         if self.dialect == "postgresql":
-            query = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"
+            query = ("SELECT count(*) FROM pg_stat_activity "
+                     "WHERE datname = current_database() AND wait_event_type = 'Lock'")
         else:  # InnoDB's own list is not refreshed while it is being polled
             query = ("SELECT count(*) FROM information_schema.processlist "
                      "WHERE db = DATABASE() AND info REGEXP '^(INSERT|UPDATE)' AND id <> CONNECTION_ID()")

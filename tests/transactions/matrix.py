@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Runs each library on each server against each mistake and case. The script `run` builds the workers, and calls this."""
+"""Runs each library on each server against each mistake and case."""
 import argparse
 import collections
 import contextlib
@@ -90,8 +90,7 @@ def judge(bench, table, name, function):
         return Cell(table, name, "right", "")
     except tuple(VERDICTS) as error:
         verdict = VERDICTS[type(error)]
-        limit = LIMITS.get(name, {}).get(bench.database.dialect) if table == "mistakes" else None
-        is_named = limit is not None and verdict in (limit, "remains")
+        is_named = table == "mistakes" and verdict == "remains" and bench.database.dialect in LIMITS.get(name, ())
         return Cell(table, name, "limit" if is_named else verdict, str(error))
     except Exception:
         return Cell(table, name, "broken", traceback.format_exc())

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: MIT
-"""The columns of the matrix. Each provokes one mistake, and judges it by the rows alone, whatever the errors are called."""
+"""The columns of the matrix. Each provokes one mistake, and judges it by the rows, not by the errors' names."""
 import functools
 from concurrent.futures import ThreadPoolExecutor
 
 from database import connect, execute
-from trial import Wrong
+from trial import Remains, Wrong
 
 STAMP = rb"hs1-[0-9a-f]{32}"
 OPENING = rb"holdfast_(open|join|guard|try_once)"
@@ -13,14 +13,15 @@ COMMIT = rb"(?i)(?<![a-z_])commit(?![a-z_])"
 
 MISTAKES = {}
 
-# The manual names these, under "What cannot be enforced". For each, the dialects and the worst verdict.
+# The mistakes after which a failed call may leave writes, with their dialects. The manual names them, under "What
+# cannot be enforced".
 LIMITS = {
-    "inner-commit": {"mysql": "remains"},
-    "inner-commit-key": {"mysql": "remains"},
-    "inner-transaction": {"mysql": "remains"},
-    "inner-commit-and-loss": {"mysql": "wrong"},
-    "inner-rollback": {"mysql": "remains", "postgresql": "remains"},
-    "swallowed-deadlock": {"mysql": "remains"},
+    "inner-commit": ["mysql"],
+    "inner-commit-key": ["mysql"],
+    "inner-transaction": ["mysql"],
+    "inner-commit-and-loss": ["mysql"],
+    "inner-rollback": ["mysql", "postgresql"],
+    "swallowed-deadlock": ["mysql"],
 }
 
 
@@ -102,12 +103,13 @@ def work_ends_its_transaction(trial, statements):
 @mistake("inner-commit-key")
 def work_commits_and_then_fails(trial):
     worker, words = trial.bench.worker(0), [trial.lock, trial.key, "result=paid"]
-    trial.judge_once([worker(*words, f"sql={trial.increment(0)}", "sql=COMMIT", "fail"), worker(*words, *trial.payment)])
+    halfway = worker(*words, f"sql={trial.increment(0)}", "sql=COMMIT", "fail")
+    trial.judge_once([halfway, worker(*words, *trial.payment)])
 
 
 @mistake("inner-commit-and-loss")
 def work_commits_and_the_lock_is_lost(trial):
-    """The commit ends the guard, so the later holder does not wait. It makes two deposits, which a stale write undoes."""
+    """The commit ends the guard, so the later holder does not wait. A stale write can then undo its two deposits."""
     first, later = trial.bench.worker(0), trial.bench.worker(1)
     first.start(trial.lock, trial.read, "sql=COMMIT", "pause", trial.write, *trial.second_half)
     if ended := first.advance():
@@ -115,7 +117,10 @@ def work_commits_and_the_lock_is_lost(trial):
     trial.take_lock_away()
     outcomes = [later(trial.lock, *trial.payment).require_ok() for _ in range(2)]
     first.resume()
-    return trial.judge_each([*outcomes, first.finish()])
+    outcomes.append(first.finish())
+    if not outcomes[-1].ok and trial.balances() != [2, 2]:
+        raise Remains(f"the failed call has overwritten two deposits; the balances are {trial.balances()}")
+    return trial.judge_each(outcomes)
 
 
 @mistake("swallowed-error", has_key=False)

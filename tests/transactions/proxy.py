@@ -10,7 +10,7 @@ PATIENCE = 120  # seconds for anything that must happen
 
 
 class Trap:
-    """Catches the first message with a pattern, from the one with `after` on. It holds back that request, or its reply."""
+    """Holds back the first request with a pattern, or its reply. It begins to look at the message with `after`."""
 
     def __init__(self, pattern, holds_reply, after):
         self.pattern, self.holds_reply, self.after = pattern, holds_reply, after
