@@ -6,6 +6,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import holdfast.HoldfastException;
 import holdfast.Option;
 import holdfast.Store;
+import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.UUID;
@@ -53,6 +54,11 @@ abstract class Bank {
         HoldfastException error = assertThrows(HoldfastException.class, call);
         assertEquals(code, error.code(), error.getMessage());
         return error;
+    }
+
+    /** Sends a statement that fails, and hides its error. */
+    static void failQuietly(Connection connection) {
+        assertThrows(SQLException.class, () -> new PlainJdbc.Table(connection).send("SELECT missing FROM account"));
     }
 
     void assertFree() throws InterruptedException {

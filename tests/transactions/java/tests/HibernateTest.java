@@ -3,6 +3,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import holdfast.Codec;
 import holdfast.Grant;
@@ -27,6 +28,8 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.hibernate.annotations.Cache;
 import org.hibernate.annotations.CacheConcurrencyStrategy;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.engine.spi.TransactionCompletionCallbacks.BeforeCompletionCallback;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -240,6 +243,22 @@ class HibernateTest extends Bank {
             conflictOnce(() -> account().balance++);
         });
         assertEquals(1, balance(id));
+    }
+
+    @Test
+    void aFailureInACallbackOfHibernateIsNoSuccess() throws Exception {
+        assumeTrue(SERVER.isPostgresql());
+        inRequest(() -> {
+            assertCode("HF_ETRANSACTION", () -> TRANSACTIONS.run(id, transaction -> {
+                BeforeCompletionCallback callback = session -> failQuietly(transaction.connection());
+                var callbacks = ENTITIES.unwrap(SessionImplementor.class).getTransactionCompletionCallbacks();
+                callbacks.registerCallback(callback);
+                return account().balance++;
+            }));
+            TRANSACTIONS.run(id, transaction -> account().balance++);
+            JPA.inTransaction(() -> account().balance++);
+        });
+        assertEquals(2, balance(id));
     }
 
     @Test

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.zaxxer.hikari.HikariDataSource;
 import holdfast.Codec;
+import holdfast.Grant;
 import holdfast.Jdbc;
 import holdfast.JdbcTransactions;
 import holdfast.Option;
@@ -96,6 +97,20 @@ class JdbcTransactionsTest extends Bank {
         }, options);
         assertTrue(period.matches("\\d{4}-\\d\\d-\\d\\d"));
         assertEquals(period, STORE.once(id, grant -> "again", Option.every("360d")));
+        assertEquals(1, balance(id));
+    }
+
+    @Test
+    void theDatabaseMustConfirmAPeriod() throws Exception {
+        Option every = Option.every("360d");
+        transactions.once(id, Codec.TEXT, this::pay, every);
+        Grant held = STORE.lock(id + "-other");
+        try (held) {
+            assertEquals("paid", transactions.once(List.of(id + "-other"), id, Codec.TEXT, this::pay, every, NO_WAIT));
+        }
+        outside("DELETE FROM holdfast_done WHERE name LIKE '%" + id + "%'");
+        assertCode("HF_MISMATCH", () -> transactions.once(id, Codec.TEXT, this::pay, every));
+        assertCode("HF_MISMATCH", () -> transactions.once(id, Codec.TEXT, this::pay, every));
         assertEquals(1, balance(id));
     }
 

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: MIT
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static org.springframework.transaction.support.TransactionSynchronizationManager.registerSynchronization;
 
+import com.alibaba.druid.pool.DruidDataSource;
+import com.alibaba.druid.wall.WallFilter;
 import holdfast.Codec;
 import holdfast.HoldfastException;
 import holdfast.JdbcTransactions;
@@ -12,10 +16,12 @@ import holdfast.SpringTransactions;
 import java.io.IOException;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
 import org.apache.ibatis.session.ExecutorType;
 import org.junit.jupiter.api.Test;
 import org.mybatis.spring.SqlSessionTemplate;
+import org.postgresql.core.BaseConnection;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
 import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
@@ -40,6 +46,15 @@ class SpringTransactionsTest extends Bank {
         registerSynchronization(new TransactionSynchronization() {
             @Override
             public void beforeCommit(boolean readOnly) {
+                action.run();
+            }
+        });
+    }
+
+    private static void beforeCompletion(Runnable action) {
+        registerSynchronization(new TransactionSynchronization() {
+            @Override
+            public void beforeCompletion() {
                 action.run();
             }
         });
@@ -152,6 +167,57 @@ class SpringTransactionsTest extends Bank {
             beforeCommit(() -> new JdbcTemplate(POOL).execute("ROLLBACK"));
             return pay(POOL);
         }));
+    }
+
+    @Test
+    void aFailureAfterTheCloseIsNoSuccess() throws Exception {
+        assumeTrue(SERVER.isPostgresql());
+        Option every = Option.every("360d");
+        AtomicBoolean hasSeenCommit = new AtomicBoolean();
+        assertCode("HF_ETRANSACTION", () -> transactions.once(id, Codec.TEXT, transaction -> {
+            beforeCommit(() -> beforeCompletion(() -> failQuietly(transaction.connection())));
+            afterCommit(() -> hasSeenCommit.set(true));
+            return STORE.once(id + "-inner", grant -> pay(POOL));
+        }, every));
+        assertFalse(hasSeenCommit.get());
+        assertEquals("again", STORE.once(id + "-inner", grant -> "again"));
+        transactions.once(id, Codec.TEXT, transaction -> pay(POOL), every);
+        assertEquals(1, balance(id));
+    }
+
+    @Test
+    void aRollbackAfterTheCloseIsNoSuccess() {
+        assumeTrue(SERVER.isPostgresql());
+        assertCode("HF_ETRANSACTION", () -> transactions.run(id, transaction -> {
+            beforeCompletion(() -> new JdbcTemplate(POOL).execute("ROLLBACK"));
+            return pay(POOL);
+        }));
+    }
+
+    @Test
+    void aFailureAfterTheCloseIsFoundBehindAPoolThatHidesItsDriver() throws Exception {
+        assumeTrue(SERVER.isPostgresql());
+        try (DruidDataSource pool = (DruidDataSource) Pools.druid(SERVER)) {
+            pool.init();
+            pool.unwrap(WallFilter.class).getConfig().setWrapAllow(false);
+            var hidden = new SpringTransactions(STORE, new JdbcTransactionManager(pool), pool);
+            assertCode("HF_ETRANSACTION", () -> hidden.run(id, transaction -> {
+                assertFalse(transaction.connection().isWrapperFor(BaseConnection.class));
+                beforeCompletion(() -> failQuietly(transaction.connection()));
+                return pay(pool);
+            }));
+            hidden.run(id, transaction -> pay(pool));
+        }
+        assertEquals(1, balance(id));
+    }
+
+    @Test
+    void aPeriodOfAPlainOnceIsNoSuccess() throws Exception {
+        Option every = Option.every("360d");
+        STORE.once(id, grant -> "elsewhere", every);
+        assertCode("HF_MISMATCH", () -> transactions.once(id, Codec.TEXT, transaction -> pay(POOL), every));
+        assertCode("HF_MISMATCH", () -> transactions.once(id, Codec.TEXT, transaction -> pay(POOL), every));
+        assertEquals(0, balance(id));
     }
 
     @Test

@@ -25,6 +25,7 @@ final class Attempt<X extends Transaction, T> {
     <E extends Exception> T run(Store store, Function<Locks, X> begin, Transactions.Work<X, T, E> work) throws E {
         try (locks) {
             byte[] done = locks.acquire(store);
+            if (locks.needsConfirmation()) done = confirm(begin);
             if (done == null) done = open(begin);
             if (done == null) return workAndCommit(work);
             locks.complete(done);
@@ -34,6 +35,17 @@ final class Attempt<X extends Transaction, T> {
 
     boolean isCommitted() {
         return transaction != null && transaction.isCommitted();
+    }
+
+    /** Returns this database's result of a period. The store's mark may stem from a work elsewhere. */
+    private byte[] confirm(Function<Locks, X> begin) {
+        byte[] done = open(begin);
+        if (done != null) return done;
+        transaction.cancel();
+        String key = terms.mark.key();
+        throw HoldfastException.of("HF_MISMATCH", "the store has this period of " + key + " as done, but this database "
+                + "has no mark of it; give each database and each plain once its own key, or after a restore of the "
+                + "database, let the period run again with 'holdfast break " + key + "'");
     }
 
     /**

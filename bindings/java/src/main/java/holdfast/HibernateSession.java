@@ -14,6 +14,7 @@ import org.hibernate.engine.spi.Status;
 import org.hibernate.event.spi.EventSource;
 import org.hibernate.event.spi.RefreshContext;
 import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.resource.transaction.spi.TransactionObserver;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -83,6 +84,32 @@ final class HibernateSession {
             throw HoldfastException.of("HF_ETRANSACTION", "the work has changed entities that its commit would leave "
                     + "out; use the JpaTransactionManager of their EntityManager, and a flush mode other than MANUAL");
         }
+    }
+
+    /** Hibernate tells its observers of a commit last, after its flush, callbacks, interceptor and synchronizations. */
+    void afterCallbacks(Runnable action) {
+        if (!session.isTransactionInProgress() || !session.doReturningWork(SpringThread::commits)) return;
+        TransactionObserver observer = new BeforeCommit(action);
+        session.getTransactionCoordinator().addObserver(observer);
+        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+            @Override
+            public void afterCompletion(int status) {
+                session.getTransactionCoordinator().removeObserver(observer);
+            }
+        });
+    }
+
+    private record BeforeCommit(Runnable action) implements TransactionObserver {
+        @Override
+        public void afterBegin() {}
+
+        @Override
+        public void beforeCompletion() {
+            action.run();
+        }
+
+        @Override
+        public void afterCompletion(boolean successful, boolean delayed) {}
     }
 
     /**

@@ -12,10 +12,13 @@ final class Locks implements AutoCloseable {
     private final Terms terms;
     private final List<Grant> grants = new ArrayList<>();
     private Grant job;
+    private Mark mark;
+    private boolean needsConfirmation;
     private String hexResult;
 
     Locks(Terms terms) {
         this.terms = terms;
+        mark = terms.mark;
     }
 
     /** Acquires the grants. Returns the stored result if the store knows the period as done, or else null. */
@@ -32,10 +35,15 @@ final class Locks implements AutoCloseable {
 
     private byte[] acquireJob(Store store) throws InterruptedException {
         Grant grant = store.acquire("once", List.of(terms.mark.key()), terms.ofJob());
-        if (grant.reply.is("HF_DONE")) return HexFormat.of().parseHex(grant.reply.text("result"));
+        boolean hasMark = grant.reply.text("key") != null && grant.reply.number("keep") != 0;
+        if (hasMark) mark = new Mark(grant.reply.text("key"), terms.mark.request(), grant.reply.number("keep"));
+        if (grant.reply.is("HF_DONE")) {
+            needsConfirmation = hasMark;
+            return HexFormat.of().parseHex(grant.reply.text("result"));
+        }
         job = grant;
         add(grant);
-        if (grant.reply.text("key") == null || grant.reply.number("keep") == 0) {
+        if (!hasMark) {
             throw HoldfastException.of("HF_EUNSUPPORTED",
                     "the agent is too old for a transaction with the option every; upgrade the command holdfast");
         }
@@ -65,8 +73,12 @@ final class Locks implements AutoCloseable {
 
     /** Returns the mark for the database, which for a periodic job is that of its period. It may be null. */
     Mark mark() {
-        if (job == null) return terms.mark;
-        return new Mark(job.reply.text("key"), terms.mark.request(), job.reply.number("keep"));
+        return mark;
+    }
+
+    /** Tells whether the store has the period as done, and it is not over, so the database must have its mark. */
+    boolean needsConfirmation() {
+        return needsConfirmation;
     }
 
     String period() {

@@ -45,6 +45,11 @@ final class Sessions {
         if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::requireInTransaction);
     }
 
+    /** Runs the action between the callbacks of a session and its commit, if a session commits the transaction. */
+    static void afterCallbacks(Runnable action) {
+        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(each -> each.afterCallbacks(action));
+    }
+
     /** Refuses a read-only transaction, whose commit would leave the changes of entities out. */
     static void requireWritable() {
         if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::requireWritable);

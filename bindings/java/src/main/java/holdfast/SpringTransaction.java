@@ -58,10 +58,12 @@ public final class SpringTransaction extends Transaction {
         entities.beginAttempt(Sessions.entityStates());
     }
 
-    /** The close is the last of the callbacks before the commit, so it also covers the work of the others. */
+    /** The close is the last beforeCommit(), so it covers the work of the others. A watch covers later callbacks. */
     @Override
     void commit(Runnable close) {
         requireNotRollbackOnly();
+        Database database = new Database(connection);
+        CommitWatch watch = new CommitWatch(database);
         TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
             @Override
             public void beforeCommit(boolean readOnly) {
@@ -71,14 +73,31 @@ public final class SpringTransaction extends Transaction {
                 entities.requireNoLostChange();
                 flush();
                 close.run();
+                if (!database.isMysql) afterAllCallbacks(watch::check);
             }
 
             @Override
             public void afterCompletion(int outcome) {
-                isCommitted = outcome == STATUS_COMMITTED;
+                isCommitted = outcome == STATUS_COMMITTED && !watch.hasFailed();
             }
         });
-        manager.commit(status);
+        try {
+            manager.commit(status);
+        } catch (RuntimeException e) {
+            if (!watch.hasFailed()) throw e;
+        }
+        watch.report();
+    }
+
+    /** Runs the action after the last beforeCompletion() of Spring, and again after Hibernate's own callbacks. */
+    private static void afterAllCallbacks(Runnable action) {
+        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+            @Override
+            public void beforeCompletion() {
+                action.run();
+            }
+        });
+        Sessions.afterCallbacks(action);
     }
 
     /** The manager's flush gives Spring's own exceptions, but does not reach MyBatis. */

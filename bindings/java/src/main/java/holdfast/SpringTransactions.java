@@ -19,6 +19,10 @@ import org.springframework.transaction.support.DefaultTransactionDefinition;
  * <p>If the transaction is marked rollback-only, the call fails with {@code HF_ETRANSACTION}. Spring's own exceptions
  * come unchanged, unless they stem from a conflict. An exception of an {@code afterCommit()} callback reaches the
  * caller although the work has committed, and is never retried.
+ *
+ * <p>On PostgreSQL, a statement that fails in {@code beforeCompletion()}, or whose error a callback of Hibernate hides,
+ * makes the call fail with {@code HF_ETRANSACTION}. On MySQL such a failure goes unnoticed, even a deadlock that has
+ * rolled the work back. So send statements in the work or in {@code beforeCommit()}.
  */
 public final class SpringTransactions extends Transactions<SpringTransaction> {
     private final PlatformTransactionManager manager;

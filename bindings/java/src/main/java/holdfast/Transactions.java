@@ -90,8 +90,9 @@ public abstract class Transactions<X extends Transaction> {
      *     {@link Option#every} does the work once in each period, under the lock whose name is the key; it takes
      *     {@link Option#zone}, {@link Option#offset} and {@link Option#period}, and limits the result to 64 KiB
      * @return the result of the one run that has committed
-     * @throws HoldfastException with {@code HF_MISMATCH} if the key was done for another request, and with
-     *     {@code HF_RESULT_LOST} if it is done, but the codec cannot read its result
+     * @throws HoldfastException with {@code HF_MISMATCH} if the key was done for another request, or if the store has
+     *     the current period as done but this database has no mark of it; and with {@code HF_RESULT_LOST} if the key is
+     *     done, but the codec cannot read its result
      */
     public <T, E extends Exception> T once(Collection<String> names, String key, Codec<T> codec, Work<X, T, E> work,
             Option... options) throws E {
