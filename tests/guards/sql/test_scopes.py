@@ -113,7 +113,8 @@ def test_marks_are_shared_with_the_older_routines(new):
 
 
 def test_two_keys_are_never_one(new, url):
-    keys = [text.encode() for text in ("a", "A", "a ", "a\0", "a\0b", "é", "e\u0301", "東京", "大阪", "??", "😀", "'", "\\")]
+    texts = ("a", "A", "a ", "a\0", "a\0b", "é", "e\u0301", "東京", "大阪", "??", "😀", "'", "\\")
+    keys = [text.encode() for text in texts]
     keys += [b"\xe9", b"\xff", b"\xed\xa0\x80", b"-", b"x" * 2048, b"x" * 2047 + b"y"]
     odd = Session(url) if DIALECT == "postgresql" else Session(url, charset="latin1", sql_mode="")
     with closing(odd.connection):
