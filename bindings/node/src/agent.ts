@@ -33,6 +33,16 @@ export interface Reply {
 export const failure = (status: string, text: string) => ({ status, text }) as Reply;
 export const errorOf = (reply: Reply) => new HoldfastError(reply.status, reply.text);
 
+/** The key of a period's mark in a database, and how long to keep it. */
+export interface PeriodMark {
+  key: string;
+  keep: number;
+}
+
+export function periodMarkOf({ key, keep }: Reply): PeriodMark | undefined {
+  return key === undefined || keep === undefined ? undefined : { key, keep };
+}
+
 /** One process of `holdfast serve`. docs/protocol.md has the rules that the comments cite. */
 export class Agent {
   readonly ready: Promise<Reply>;

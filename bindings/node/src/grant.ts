@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-import { errorOf, failure, type Agent, type Reply } from './agent';
+import { errorOf, failure, periodMarkOf, type Agent, type PeriodMark, type Reply } from './agent';
 import { guard } from './database';
 
 /** A lock that is held. It is renewed until `release()`, which must be called even after a loss. */
@@ -40,10 +40,9 @@ export class Grant {
     return this.#reply.period;
   }
 
-  /** @internal The key of the period's mark in a database, and how long to keep it. An old agent gives neither. */
-  get periodMark(): { key: string; keep: number } | undefined {
-    const { key, keep } = this.#reply;
-    return key === undefined || keep === undefined ? undefined : { key, keep };
+  /** @internal An old agent gives none. */
+  get periodMark(): PeriodMark | undefined {
+    return periodMarkOf(this.#reply);
   }
 
   /**

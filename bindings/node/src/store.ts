@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
-import { Agent, errorOf, type Reply } from './agent';
+import { Agent, errorOf, periodMarkOf, type Reply } from './agent';
 import { HoldfastError } from './error';
 import { Grant } from './grant';
 import { prepareLaunch, type Launch } from './launch';
 import { decodeResult, encodeLoosely, fitIntoStore, isUnfaithful } from './result';
 import { requestBytes } from './sql/mark';
 import { runTransaction } from './transaction';
-import type { Locker } from './transaction/locks';
+import type { Done, Locker } from './transaction/locks';
 import type { Begin, ConnectionOf, Driver, TransactionOptions, TransactionWork } from './transaction/types';
 
 export interface StoreOptions {
@@ -124,9 +124,10 @@ export class Store {
    * @returns the work's result. With a key that is nothing, bytes, or a JSON value that may also hold dates, and
    *   BigInts beyond the safe integers. Each caller gets an equal copy of it
    * @throws HoldfastError `HF_BUSY` if a wait ends, `HF_STALE` if a later holder has been here, `HF_RETRY` after a
-   *   deadlock or a serialization failure, `HF_MISMATCH` for another request, `HF_RESULT_LOST` if an earlier result
-   *   cannot be read, `HF_EINVALID` for a bad argument or result, and `HF_ETRANSACTION` if the transaction is nested,
-   *   the work has ended it, or the routines are missing
+   *   deadlock or a serialization failure, `HF_MISMATCH` for another request or for a period that is done in the store
+   *   but not in this database, `HF_RESULT_LOST` if an earlier result cannot be read, `HF_EINVALID` for a bad argument
+   *   or result, and `HF_ETRANSACTION` if the transaction is nested, the work has ended it, the server has rolled it
+   *   back at the commit, or the routines are missing
    */
   transaction<Tx, T>(
     names: Names, begin: Begin<Tx>, work: TransactionWork<Tx, T>, options?: TransactionOptions,
@@ -151,7 +152,7 @@ export class Store {
    */
   async once<T>(name: string, work: Work<T>, options: OnceOptions = {}): Promise<T> {
     const grant = await this.#lockOnce(name, options);
-    if (!(grant instanceof Grant)) return decodeResult(grant) as T;
+    if (!(grant instanceof Grant)) return decodeResult(grant.stored) as T;
     const value = await perform(work, grant);
     const stored = fitIntoStore(encodeLoosely(value));
     const { status, text } = await grant.end(stored.toString('hex'));
@@ -170,10 +171,11 @@ export class Store {
   }
 
   /** Gives the stored result in place of a grant, if the work is done. */
-  async #lockOnce(name: string, options: OnceOptions): Promise<Grant | Buffer> {
+  async #lockOnce(name: string, options: OnceOptions): Promise<Grant | Done> {
     const request = options.request === undefined ? undefined : requestBytes(options.request).toString('hex');
     const grant = await this.#acquire('once', name, { ...options, request });
-    return grant instanceof Grant ? grant : Buffer.from(grant.result, 'hex');
+    if (grant instanceof Grant) return grant;
+    return { stored: Buffer.from(grant.result, 'hex'), periodMark: periodMarkOf(grant) };
   }
 
   /** Asks again if a pause has cost the wait or its grant, and once if the agent has died. */

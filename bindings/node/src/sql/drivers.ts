@@ -44,6 +44,7 @@ function pgSession(client: Pg, role: 'pool' | 'connection'): Session {
     identity: client,
     send: (sql) => client.query(sql),
     isIdle: () => client.getTransactionStatus && client.getTransactionStatus() === 'I',
+    client: () => client,
   };
 }
 

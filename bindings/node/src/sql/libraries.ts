@@ -21,7 +21,7 @@ interface PostgresJs {
 }
 
 interface Knex {
-  client: { dialect?: string };
+  client: { dialect?: string; acquireConnection(): unknown };
   isTransaction?: boolean;
   parentTransaction?: object;
   isCompleted?(): boolean;
@@ -54,7 +54,7 @@ interface TypeOrm {
   dataSource?: { options: { type: string } };
   /** The name of `dataSource` before TypeORM 1. */
   connection?: { options: { type: string } };
-  queryRunner?: { isTransactionActive: boolean; transactionDepth?: number };
+  queryRunner?: { isTransactionActive: boolean; transactionDepth?: number; databaseConnection?: unknown };
   query(sql: string): unknown;
 }
 
@@ -67,6 +67,7 @@ interface SequelizeTransaction {
   sequelize: Sequelize;
   parent?: object;
   finished?: string;
+  connection?: unknown;
 }
 
 export function librarySession(object: object): Session | undefined {
@@ -131,6 +132,7 @@ function knexSession(knex: Knex): Session {
     // On PostgreSQL, Knex takes each plain question mark for a parameter, even inside a string.
     send: (sql) => knex.raw(dialect === 'postgresql' ? sql.replaceAll('?', '\\?') : sql),
     isIdle: () => knex.isCompleted?.(),
+    client: () => knex.client.acquireConnection(), // a transaction gives its own, which needs no release
   };
 }
 
@@ -166,6 +168,7 @@ function drizzleSession(drizzle: Drizzle): Session {
     identity: drizzle,
     usesPostgresJs: hasMethod(drizzle.session.client, 'savepoint'),
     send: (sql) => drizzle.execute(sql),
+    client: () => drizzle.session.client,
   };
 }
 
@@ -183,6 +186,7 @@ function typeOrmSession(given: TypeOrm): Session {
     identity: runner ?? manager,
     send: (sql) => manager.query(sql),
     isIdle: () => runner && !runner.isTransactionActive,
+    client: () => runner?.databaseConnection,
   };
 }
 
@@ -198,5 +202,6 @@ function sequelizeSession(sequelize: Sequelize, transaction: SequelizeTransactio
     // With version 3 of mariadb, Sequelize 6 fails on the rows of a RAW query.
     send: (sql) => sequelize.query(sql, { ...options, type: sql.startsWith('SELECT') ? 'SELECT' : 'RAW' }),
     isIdle: () => transaction?.finished !== undefined,
+    client: () => transaction?.connection,
   };
 }

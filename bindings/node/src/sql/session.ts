@@ -23,6 +23,8 @@ export interface Session {
   send(sql: string): unknown;
   /** Whether no transaction is open, as far as the client knows. It is missing or undefined if the client does not. */
   isIdle?(): boolean | undefined;
+  /** The driver's connection under a transaction, or a promise of it. It is missing if the library hides that. */
+  client?(): unknown;
 }
 
 export function isObject(value: unknown): value is Record<PropertyKey, unknown> {

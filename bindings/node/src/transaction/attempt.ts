@@ -6,6 +6,7 @@ import { findServerError, translateConflict, translateRefusal } from '../sql/ref
 import { nested, Scope, type Terms } from '../sql/scope';
 import { isObject, type Session } from '../sql/session';
 import type { Transact } from './begin';
+import { reportsRollback, rolledBack, watchCommit, type CommitWatch } from './commit';
 
 const EXAMPLE = 'write it like (fn) => db.transaction(fn)';
 const NO_RECEIPT = 'has not returned the result of its function, so it is unknown how much of the work has committed';
@@ -28,6 +29,7 @@ export class Attempt {
   #stage: 'calling' | 'waiting' | 'over' = 'calling';
   #body?: Promise<Outcome>;
   #session?: Session;
+  #commit?: CommitWatch;
   #hasLostConnection = false;
   /** An error of the body that says more than whatever `begin` has made of it. */
   #failure?: { error: unknown };
@@ -43,16 +45,21 @@ export class Attempt {
     this.#stage = 'over';
     this.#hasLostConnection = ending.status === 'rejected' && isClosedConnection(ending.reason);
     const [body] = await Promise.allSettled([this.#body]);
+    this.#commit?.stop();
 
     if (this.#failure) throw this.#failure.error;
     if (ending.status === 'rejected') throw translateEnding(ending.reason);
     if (!this.#body) throw misuse('has ended without calling its function');
     if (body.status === 'rejected') throw misuse(NO_RECEIPT, { cause: body.reason });
     if (ending.value !== this.#receipt) throw misuse(NO_RECEIPT);
-    if (this.#session?.role === 'transaction' && this.#session.isIdle?.() === false) {
-      throw nested('begin has left its transaction open, and the work is still part of it');
-    }
+    if (this.#commit?.state === 'rolled back') throw rolledBack();
+    if (this.#isStillOpen()) throw nested('begin has left its transaction open, and the work is still part of it');
     return body.value as Outcome;
+  }
+
+  #isStillOpen(): boolean {
+    if (this.#commit?.state === 'open') return true;
+    return this.#session?.role === 'transaction' && this.#session.isIdle?.() === false;
   }
 
   async #begin(transact: Transact): Promise<unknown> {
@@ -109,6 +116,7 @@ export class Attempt {
       if (session.dialect === 'mysql') await scope.undo();
       throw error;
     }
+    this.#commit = await watchCommit(session);
     this.#checkNotOver();
     await scope.close(outcome.stored);
     return outcome;
@@ -120,10 +128,11 @@ export class Attempt {
   }
 }
 
-/** Of the errors of a BEGIN or a commit, it translates conflicts and the refusals of Holdfast's own trigger. */
+/** Of the errors of a BEGIN or a commit, it translates conflicts, rollbacks, and the refusals of Holdfast's trigger. */
 function translateEnding(error: unknown): unknown {
   const isOwn = !(error instanceof HoldfastError) && findServerError(error)?.code.startsWith('LK');
-  return isOwn ? translateRefusal(error) : translateConflict(error);
+  const translated = isOwn ? translateRefusal(error) : translateConflict(error);
+  return reportsRollback(translated) ? rolledBack({ cause: error }) : translated;
 }
 
 function isClosedConnection(error: unknown): boolean {

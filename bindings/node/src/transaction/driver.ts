@@ -6,6 +6,7 @@ import { sessionOf } from '../sql/recognise';
 import { nested } from '../sql/scope';
 import { hasMethod, type Session } from '../sql/session';
 import { isInTransaction, run, tryToRun } from '../sql/statements';
+import { rolledBack } from './commit';
 
 type Body = (connection: object) => Promise<unknown>;
 
@@ -107,10 +108,6 @@ class DriverTransaction {
   }
 
   async #commit(): Promise<void> {
-    if (!isRollback(await this.#session.send('COMMIT'))) return;
-    throw new HoldfastError(
-      'HF_ETRANSACTION',
-      'the server has answered COMMIT with a rollback, because a statement has failed; await each one in the work',
-    );
+    if (isRollback(await this.#session.send('COMMIT'))) throw rolledBack();
   }
 }

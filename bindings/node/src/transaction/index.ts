@@ -2,13 +2,14 @@
 /** The order of a transaction: lock, begin, open, work, close, commit, release. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hasCode } from '../error';
+import type { PeriodMark } from '../agent';
+import { hasCode, HoldfastError } from '../error';
 import { decodeResult, encodeExactly, RESULT_MAX } from '../result';
 import { DEFAULT_KEEP, DEFAULT_WAIT, digestOf, wholeWait } from '../sql/mark';
 import { nested, type Terms } from '../sql/scope';
 import { Attempt, type Outcome } from './attempt';
 import { transactWith, type Transact } from './begin';
-import { Locks, type Locker } from './locks';
+import { Locks, type Done, type Locker } from './locks';
 import { checkNames, checkOptions, invalid } from './options';
 import type { Begin, ConnectionOf, Driver, KeyOptions, TransactionOptions, TransactionWork } from './types';
 
@@ -75,22 +76,38 @@ async function withLocks(call: Call): Promise<Outcome> {
   const locks = new Locks();
   let outcome: Outcome | undefined;
   try {
-    const stored = await (call.locker && locks.acquire(call.locker, call.names, call.options));
-    outcome = stored ? { stored } : await withReopenings(call, locks);
+    const done = await (call.locker && locks.acquire(call.locker, call.names, call.options));
+    if (done) return await confirm(call, done);
+    const terms = termsOf(call.options, locks.stamps, locks.periodMark);
+    outcome = await withReopenings(call, terms, (tx) => perform(call, locks, tx));
     return outcome;
   } finally {
     await locks.release(outcome?.stored);
   }
 }
 
+/** The store's mark may stem from another database or a plain `once()`, so this database must have the mark too. */
+async function confirm(call: Call, { stored, periodMark }: Done): Promise<Outcome> {
+  if (!periodMark) return { stored };
+  const terms = termsOf(call.options, [], periodMark);
+  return withReopenings(call, terms, () => Promise.reject(doneElsewhere(call.options)));
+}
+
+function doneElsewhere({ key }: TransactionOptions): HoldfastError {
+  return new HoldfastError(
+    'HF_MISMATCH',
+    `the store has this period of ${key} as done, but this database has no mark of it; give each database and each ` +
+      `plain once() its own key. After a restore of the database, 'holdfast break ${key}' lets the period run again`,
+  );
+}
+
 /**
  * Begins again after a conflict that precedes the work. Such conflicts are normal: if the first caller of a key rolls
  * back, MySQL finds a deadlock among those that have waited for it.
  */
-async function withReopenings(call: Call, locks: Locks): Promise<Outcome> {
-  const terms = termsOf(call.options, locks);
+async function withReopenings(call: Call, terms: Terms, work: (tx: unknown) => Promise<Outcome>): Promise<Outcome> {
   for (let reopenings = 0; ; reopenings++) {
-    const attempt = new Attempt(terms, (tx) => perform(call, locks, tx));
+    const attempt = new Attempt(terms, work);
     try {
       return await attempt.run(call.transact);
     } catch (error) {
@@ -100,10 +117,11 @@ async function withReopenings(call: Call, locks: Locks): Promise<Outcome> {
   }
 }
 
-function termsOf({ key, request, keep = DEFAULT_KEEP, wait = DEFAULT_WAIT }: TransactionOptions, locks: Locks): Terms {
-  const terms = { stamps: locks.stamps, wait: wholeWait(wait) };
+function termsOf(options: TransactionOptions, stamps: string[], periodMark: PeriodMark | undefined): Terms {
+  const { key, request, keep = DEFAULT_KEEP, wait = DEFAULT_WAIT } = options;
+  const terms = { stamps, wait: wholeWait(wait) };
   if (key === undefined) return terms;
-  return { ...terms, mark: { key, keep: Math.ceil(keep), digest: digestOf(request), ...locks.periodMark } };
+  return { ...terms, mark: { key, keep: Math.ceil(keep), digest: digestOf(request), ...periodMark } };
 }
 
 async function perform({ work, options }: Call, locks: Locks, tx: unknown): Promise<Outcome> {

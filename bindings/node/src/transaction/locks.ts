@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** The grants that one try of `transaction()` holds. */
+import type { PeriodMark } from '../agent';
 import { checkStamps } from '../database';
 import { HoldfastError } from '../error';
 import type { Grant } from '../grant';
@@ -7,11 +8,17 @@ import { fitIntoStore } from '../result';
 import type { LockOptions, OnceOptions } from '../store';
 import type { TransactionContext, TransactionOptions } from './types';
 
+/** The store's word that the work is done. It has no `periodMark` if the period is over, or the agent is old. */
+export interface Done {
+  stored: Buffer;
+  periodMark?: PeriodMark;
+}
+
 /** What a transaction needs of a store. */
 export interface Locker {
   lock(names: string[], options: LockOptions): Promise<Grant>;
   /** Gives the stored result in place of a grant, if the work is done. */
-  lockOnce(name: string, options: OnceOptions): Promise<Grant | Buffer>;
+  lockOnce(name: string, options: OnceOptions): Promise<Grant | Done>;
 }
 
 export class Locks {
@@ -19,7 +26,7 @@ export class Locks {
   #ofNames?: Grant;
 
   /** Returns the store's result if the period's work is done. `release()` must follow, even after an error. */
-  async acquire(locker: Locker, names: string[], options: TransactionOptions): Promise<Buffer | undefined> {
+  async acquire(locker: Locker, names: string[], options: TransactionOptions): Promise<Done | undefined> {
     const { key, request, keep, every, zone, offset, period } = options;
     const { signal, wait = Infinity, fair, lease, maxHold, minHold, note } = options;
     const ofMutex = { signal, wait, fair, lease, maxHold, minHold, note };
@@ -27,7 +34,7 @@ export class Locks {
     if (key !== undefined && every !== undefined) {
       const began = performance.now();
       const found = await locker.lockOnce(key, { ...ofMutex, request, keep, every, zone, offset, period });
-      if (Buffer.isBuffer(found)) return found;
+      if ('stored' in found) return found;
       this.#ofPeriod = found;
       checkPeriod(found);
       others = names.filter((name) => name !== key);
@@ -47,7 +54,7 @@ export class Locks {
   }
 
   /** The key and the keep of the period's mark in the database, for work with `every`. */
-  get periodMark(): { key: string; keep: number } | undefined {
+  get periodMark(): PeriodMark | undefined {
     return this.#ofPeriod?.periodMark;
   }
 

@@ -47,6 +47,26 @@ withLibraries((library, target) => {
     assert.equal(await other.once(key, never, { every: 'day', period: today, zone: 'UTC' }), today);
   });
 
+  test('the database must confirm a period that the store has as done', async () => {
+    const [mail, fee, name] = [newName(), newName(), newName()];
+    const tomorrow = new Date(Date.now() + 864e5).toISOString().slice(0, 10);
+    const options = { every: 'day', period: tomorrow, zone: 'UTC', request: 'fee' };
+    await store.once(mail, () => 'mailed', options);
+    const charge = () => store.transaction(name, begin, never, { ...options, key: mail });
+    await refused(charge(), 'HF_MISMATCH', /this database has no mark/);
+    await refused(charge(), 'HF_MISMATCH', /this database has no mark/); // the first refusal has left none
+
+    await store.transaction(name, begin, () => 'paid', { ...options, key: fee });
+    const repeat = () => store.transaction(name, begin, never, { ...options, key: fee, wait: 1000 });
+    assert.equal(await store.withLock(name, repeat), 'paid');
+  });
+
+  test('the store answers alone for a period that is over', async () => {
+    const [key, options] = [newName(), { every: 'day', period: '2020-02-29' }];
+    await store.once(key, () => 'mailed', options);
+    assert.equal(await store.transaction([], never, never, { ...options, key }), 'mailed');
+  });
+
   test('retries are bounded', async () => {
     const conflict = target.isMysql
       ? "SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213"
