@@ -47,8 +47,8 @@ func encodeJSON[R any](value R) ([]byte, error) {
 	return append([]byte(typedTag), text...), nil
 }
 
-// decodeJSON is json.Unmarshal, but it fails where that would drop a member, round an integer, replace a character,
-// or return a zero value for a result that is null.
+// decodeJSON is json.Unmarshal, but it fails where that would drop or merge members, resize an array, round a number,
+// replace a character, or turn null into a zero value anywhere but in a field of a struct.
 func decodeJSON[R any](text []byte) (value R, err error) {
 	if err := checkUTF8(text); err != nil {
 		return value, err
@@ -65,14 +65,17 @@ func decodeJSON[R any](text []byte) (value R, err error) {
 	if err != nil {
 		return value, err
 	}
-	return value, checkKept(text, kept)
+	if bytes.Equal(text, kept) {
+		return value, nil
+	}
+	if err := checkKept(text, kept); err != nil {
+		return value, err
+	}
+	return value, checkFit(bytes.TrimSpace(text), typeOf[R]())
 }
 
 // checkKept compares stored JSON with the JSON of the value that it was decoded into.
 func checkKept(stored, kept []byte) error {
-	if string(bytes.TrimSpace(stored)) == "null" && string(kept) != "null" {
-		return errors.New("it is null")
-	}
 	if hasLoneSurrogate(stored) && !hasLoneSurrogate(kept) {
 		return errors.New("it has a lone surrogate, which a string cannot hold")
 	}

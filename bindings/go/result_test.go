@@ -192,6 +192,67 @@ func TestStoredResultsThatDoNotFitAreRefused(t *testing.T) {
 	}
 }
 
+func readJSON[R any](text string) error { return errOf(decodeAs[R]([]byte(jsonTag + text))) }
+
+type Inner struct {
+	Rate  float32
+	Sizes []int `json:"sizes"`
+}
+
+// An outer hides the field Rate of its Inner.
+type outer struct {
+	*Inner
+	Rate float64
+}
+
+func TestStoredJSONThatWouldChangeIsRefused(t *testing.T) {
+	for name, err := range map[string]error{
+		"a longer array":          readJSON[[2]int](`[1,2,3]`),
+		"a shorter array":         readJSON[[2]int](`[1]`),
+		"null in a slice":         readJSON[[]int](`[1,null]`),
+		"null for a time":         readJSON[[]time.Time](`[ null ]`),
+		"null in a map":           readJSON[map[string]string](`{"a": null}`),
+		"null in an inner field":  readJSON[[]*outer](`[{"sizes":[null]}]`),
+		"two members for a field": readJSON[struct{ Id int }](`{"id":1,"ID":2}`),
+		"two members for a key":   readJSON[map[int]string](`{"1":"a","01":"b"}`),
+		"two forms of an address": readJSON[map[netip.Addr]int](`{"::1":1,"0::1":2}`),
+		"a repeated member":       readJSON[any](`[{"a":1,"a":2}]`),
+		"a key with a zero":       readJSON[map[int]string](`{"01":"b"}`),
+		"a float32":               readJSON[float32](`16777217.0`),
+		"a float32 in a field":    readJSON[Inner](`{"rate":0.123456789}`),
+		"a float64":               readJSON[float64](`9007199254740993.0`),
+		"a tiny number in any":    readJSON[any](`[1e-400]`),
+	} {
+		if !errors.Is(err, ErrResultLost) {
+			t.Errorf("%s: got %v, want ErrResultLost", name, err)
+		}
+	}
+}
+
+func TestStoredJSONThatFitsIsRead(t *testing.T) {
+	type options struct {
+		Count int     `json:"n,omitempty"`
+		Rate  float32 `json:",string"`
+	}
+	for name, err := range map[string]error{
+		"null or missing members": readJSON[options](`{"n": null}`),
+		"the options of fields":   readJSON[options](`{"n": 0, "rate": "0.10"}`),
+		"fields in two cases":     readJSON[struct{ Id, ID int }](`{"ID": 1, "Id": 2}`),
+		"a hidden field":          readJSON[outer](`{"rate": 16777217.0, "SIZES": [1]}`),
+		"null for a pointer":      readJSON[[2]*int](` [ 1, null ] `),
+		"floats":                  readJSON[[]float32](`[0.1, 19.90, -0.0, 1E+2, 16777216.0, 0.10000000149011612]`),
+		"any":                     readJSON[any](`{"a": [0.10000000000000001, 5.684341886080802e-14, true, "", null]}`),
+		"integer keys":            readJSON[map[int]string](`{"10": "a", "-1": "b", "0": "c"}`),
+		"a time":                  readJSON[[]time.Time](`["2026-03-29T01:15:10.250+00:00"]`),
+		"bytes":                   readJSON[[][]byte](`[ "/w==" ]`),
+		"Go's own floats":         replay([]float32{0.1, 123456792, math.MaxFloat32, math.SmallestNonzeroFloat32}),
+	} {
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 func TestLargeIntegersAreStoredUnderTheTypedTag(t *testing.T) {
 	expectWritten(t, []int64{1<<53 - 1}, []byte(jsonTag+"[9007199254740991]"))
 	expectWritten(t, []int64{-1 << 53}, []byte(typedTag+"[-9007199254740992]"))

@@ -36,7 +36,8 @@ import (
 //
 // After [ErrBusy], [ErrStale], [ErrRetry], [ErrMismatch], [ErrInvalid] or [ErrUnsupported], nothing was committed.
 // [ErrTransaction] reports a mistake, such as a call inside the work of another one. After [ErrCommitUnknown], the
-// work may have been committed.
+// work may have been committed. With [Every], [ErrMismatch] can also mean that the period is done in the store but
+// not in this database; each database needs its own key.
 func Transact[T any](ctx context.Context, store *Store, db Database[T], names []string,
 	work func(ctx context.Context, tx T) error, options ...Option) error {
 	p, err := newPlan(store, names, options)
@@ -128,13 +129,12 @@ func pause(ctx context.Context, earlierPauses int) error {
 }
 
 // runInPeriod takes the store's lock of a periodic job around runLocked. The database's mark decides whether the
-// period is done. The store gets a copy, which spares later callers the transaction and shows in "holdfast jobs".
+// period is done. The store gets a copy, which spares later callers the locks and shows in "holdfast jobs".
 func runInPeriod[T any](ctx context.Context, p plan, db Database[T], work storedWork[T]) (outcome, error) {
 	began := time.Now()
 	r := p.store.acquire(ctx, *p.once)
 	if r.Status == "HF_DONE" {
-		stored, err := r.storedResult()
-		return outcome{stored: stored, wasDone: true}, err
+		return confirmPeriod(ctx, p, db, r)
 	}
 	if r.err != nil {
 		return outcome{}, r.err
@@ -153,6 +153,22 @@ func runInPeriod[T any](ctx context.Context, p plan, db Database[T], work stored
 		<-r.grant.release(pointer(hex.EncodeToString(fitIntoStore(out.stored))))
 	}
 	return out, err
+}
+
+// confirmPeriod asks the database about a period that the store has as done, since the store's mark may stem from
+// another database or a plain Once. If the period is over or the agent is old, the reply has no key to ask for.
+func confirmPeriod[T any](ctx context.Context, p plan, db Database[T], done reply) (outcome, error) {
+	if done.Key == "" || done.Keep == 0 {
+		stored, err := done.storedResult()
+		return outcome{stored: stored, wasDone: true}, err
+	}
+	job := p.key
+	p.key, p.keep = done.Key, done.Keep
+	return runTransaction(ctx, p, db, func(context.Context, T) ([]byte, error) {
+		return nil, fail("HF_MISMATCH", "the store has this period of %q as done, but this database has no mark of "+
+			"it; give each database and each plain Once its own key. After a restore of the database, "+
+			"'holdfast break %s' lets the period run again", job, job)
+	})
 }
 
 // runLocked holds the locks of the names from before the transaction begins until it has ended.

@@ -267,6 +267,32 @@ func TestAPeriodHasItsLabelAndALimitedResult(t *testing.T) {
 	})
 }
 
+func TestTheDatabaseConfirmsAPeriodThatTheStoreHasAsDone(t *testing.T) {
+	forEachLibrary(t, func(t trial, db holdfast.Database[send]) {
+		tomorrow := holdfast.Period(time.Now().UTC().AddDate(0, 0, 1).Format(time.DateOnly))
+		request := holdfast.Request([]byte("fee"))
+		options := []holdfast.Option{holdfast.Every("day"), holdfast.Zone("UTC"), tomorrow, request}
+		pay := func(key, result string) (string, error) {
+			work := func(ctx context.Context, tx send) (string, error) { return result, tx(ctx, t.deposit()) }
+			return holdfast.TransactResult(ctx, t.store, db, t.names, work, append(options, holdfast.Key(key))...)
+		}
+		mail := func(context.Context, *holdfast.Grant) ([]byte, error) { return []byte("mailed"), nil }
+		must(t.store.Once(ctx, t.name+":mail", mail, options...))
+		for i := 0; i < 2; i++ { // the first refusal must leave no mark
+			t.expect(errOf(pay(t.name+":mail", "paid")), holdfast.ErrMismatch)
+		}
+		t.expectBalance(0)
+
+		must(pay(t.name+":fee", "first"))
+		must(t.store.Lock(ctx, t.name)) // the confirmation does not wait for the names
+		options = append(options, holdfast.Wait(time.Second))
+		if got := must(pay(t.name+":fee", "second")); got != "first" {
+			t.Fatalf("got %q, want the first result", got)
+		}
+		t.expectBalance(1)
+	})
+}
+
 func TestDuplicatesInManyGoroutines(t *testing.T) {
 	forEachServer(t, func(t trial) {
 		const orders, copies = 10, 4
