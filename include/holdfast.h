@@ -591,7 +591,8 @@ HF_API int hf_force(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_erro
  *  - Periods above an hour follow the zone's clock: a day may have 23 or 25 hours. Weeks begin on Monday. Shorter
  *    periods count elapsed time and have labels in UTC; only a zone that is given moves their start.
  *  - `period` names any period that begins within 366 days. An old one runs again if its mark has expired. Only a run
- *    of the current period counts for hf_list_jobs(), unless the job has none and is called for the period before.
+ *    of the current period counts for hf_list_jobs(), unless the job has none and has been called for the period
+ *    before in two periods.
  *  - `begun_ms` is for a call that began earlier, for example with a wait for hf_open(). An acquire returns
  *    HF_EUNREACHABLE if that period ended so long ago that its mark may have expired.
  *  - The name has at most HF_JOB_NAME_MAX bytes. An unknown zone is HF_EINVALID. hf_detach() returns HF_EUNSUPPORTED.

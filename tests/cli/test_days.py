@@ -114,13 +114,27 @@ def test_a_job_that_is_always_called_for_yesterday(days):
 
     days.expect("0 3 * * * 2h export")
     assert days.at("03-10 03:00").once(*daily("0"), "--period=2020-01-01", "backfill", "true") == 0
-    assert days.once(*daily("0"), "--period=2027-03-09", "export", "true") == 0
+    for day in 9, 10:
+        assert days.at(f"03-{day:02} 03:00").once(*daily("0"), f"--period=2027-03-{day - 1:02}", "export", "true") == 0
     assert (days.at("03-10 05:00").due(), state()) == (("done", "2027-03-10"), ("done", "2027-03-09", False))
     assert days.at("03-11 03:00").once(*daily("0"), "--period=2027-03-10", "export", "false") == 1
     assert days.once(*daily("0"), "--period=2027-03-01", "export", "true") == 0
     assert days.at("03-11 05:00").due() == ("failed", "2027-03-11")
     assert days.at("03-13 05:00").due() == ("missed", "2027-03-13") and state() == ("missed", "2027-03-09", True)
     assert days.missed("export") == [("2027-03-12", "2027-03-12")]
+
+
+@pytest.mark.parametrize("line, every, labels", [
+    ("0 3 1 * *", "month", {"03-01 03:00": "2027-02"}),
+    ("0 3 1 * *", "month", {"02-05 09:00": "2027-01", "03-05 09:00": "2027-02"}),
+    ("0 3 * * *", "day", {"03-05 09:00": "2027-02-24"}),
+    ("0 3 * * *", "day", {"03-05 03:00": "2027-03-03", "03-05 03:10": "2027-03-04"}),
+])
+def test_a_period_that_is_made_up_does_not_count_for_the_current_one(days, line, every, labels):
+    days.expect(f"{line} 1h bill")
+    for when, label in labels.items():
+        assert days.at(when).once(f"--every={every}", "--zone=Europe/Berlin", f"--period={label}", "bill", "true") == 0
+    assert days.at("03-05 10:00").due() == ("missed", "2027-03" if every == "month" else "2027-03-05")
 
 
 def test_an_older_period_that_ends_last(days):

@@ -104,7 +104,7 @@ static int64_t last_success_ms(hf__timeline *line)
 
     if (line->records->done.found)
         return line->records->done.times.start_ms;
-    run = hf__job_trails(line->records) ? hf__timeline_last_success(line) : NULL;
+    run = line->lag > 0 ? hf__timeline_last_success(line) : NULL;
     return run != NULL ? run->start_ms : 0;
 }
 
@@ -140,7 +140,7 @@ int hf__job_check(hf_client *client, const char *job, const hf_timetable *timeta
     if (scheduled_ms == 0)
         return HF_OK;
     if (hf__job_records_read(&s, job, &records)) {
-        hf__timeline_init(&line, &s, job, &records, &timetable->zone);
+        hf__timeline_init(&line, &s, job, &records, timetable, within_ms);
         if (!judge(&line, scheduled_ms, due))
             judge_oldest_remembered(&line, timetable, due);
     }

@@ -21,7 +21,7 @@ static const char *oldest_label(const hf__timeline *line)
         oldest = expected->period.label;
     for (int i = 0; i < history->count && i < HF_RUNS_MAX; i++) {
         const char *label = line->counts_for[i];
-        bool        is_regular = label[0] != '\0' && (!history->entries[i].other || hf__job_trails(line->records));
+        bool        is_regular = label[0] != '\0' && (!history->entries[i].other || line->lag > 0);
         if (is_regular && history->entries[i].run.start_ms >= history->whole_since_ms &&
             (oldest == NULL || strcmp(label, oldest) < 0))
             oldest = label;
@@ -92,7 +92,7 @@ int hf__job_gaps(hf_client *client, const char *job, const hf_timetable *timetab
     hf__timeline    line;
 
     if (hf__job_records_read(&s, job, &records)) {
-        hf__timeline_init(&line, &s, job, &records, timetable != NULL ? &timetable->zone : NULL);
+        hf__timeline_init(&line, &s, job, &records, timetable, INT64_MAX);
         hf__timeline_read_history(&line);
         walk(&line, timetable, each, arg);
     }

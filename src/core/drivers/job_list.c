@@ -81,8 +81,8 @@ static void collect(hf__series *s, collection *all, const char *prefix)
 /* Returns false if the records are not those of a job that is due again. */
 static bool describe(hf__series *s, hf_job *job, hf__job_records *records)
 {
-    if (hf__job_trails(records))
-        return hf__job_describe_trailing(s, job, records);
+    if (!records->begun.found && records->other.found && hf__job_describe_trailing(s, job, records))
+        return true;
     if (!records->begun.found && !records->expected.found)
         return false;
     hf__job_describe(s, job, records);

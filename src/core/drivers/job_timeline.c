@@ -7,6 +7,9 @@
 
 #include "base/error.h"
 #include "base/name.h"
+#include "core/values/timetable.h"
+
+#define LAG_MAX 100
 
 /* An account may be limited to the records that an earlier version has used. */
 bool hf__job_records_read(hf__series *s, const char *job, hf__job_records *records)
@@ -23,29 +26,71 @@ bool hf__job_records_read(hf__series *s, const char *job, hf__job_records *recor
     return records->begun.found || records->expected.found || records->other.found;
 }
 
-bool hf__job_trails(const hf__job_records *records)
+/* Returns the number of periods from the one that a run has named to the one in which it began, or else 0. */
+static int lag_of(const hf__timeline *line, const hf__history_entry *entry)
 {
-    const hf__job_record *other = &records->other;
+    hf__period period = hf__timeline_period_of_call(line, entry->run.start_ms);
+    int        lag = 0;
 
-    return !records->begun.found && other->found && other->period.start_ms < other->clock_ms;
+    for (; lag < LAG_MAX && strcmp(period.label, entry->run.period) > 0; lag++)
+        period = hf__timeline_period(line, period.start_ms - 1);
+    return strcmp(entry->every, period.every) == 0 && strcmp(entry->run.period, period.label) == 0 ? lag : 0;
 }
 
+/* A time before the timetable's since_ms counts too. */
+static bool was_scheduled(const hf__timeline *line, const hf_run *run, int64_t within_ms)
+{
+    const hf_timetable *timetable = line->timetable;
+    int64_t             at_ms = run->start_ms + hf__job_tolerance_ms(line->known);
+
+    return timetable == NULL || run->start_ms - hf__cron_latest(&timetable->cron, &timetable->zone, at_ms) <= within_ms;
+}
+
+/* Only the smallest lag can be the job's own, because a period is made up after its call. */
+static int find_lag(const hf__timeline *line, int64_t within_ms)
+{
+    const hf__history *history = &line->history;
+    const char        *label = NULL;
+    int                least = LAG_MAX + 1;
+    bool               repeated = false;
+
+    for (const hf__history_entry *entry = history->entries; entry < history->entries + history->count; entry++) {
+        int lag = was_scheduled(line, &entry->run, within_ms) ? lag_of(line, entry) : 0;
+        if (lag == 0 || lag > least)
+            continue;
+        repeated = lag == least && (repeated || strcmp(label, entry->run.period) != 0);
+        least = lag;
+        label = entry->run.period;
+    }
+    return repeated ? least : 0;
+}
+
+static void place_entry(hf__timeline *line, int index);
+
 void hf__timeline_init(hf__timeline *line, hf__series *s, const char *job, const hf__job_records *records,
-                       const hf__zone *zone)
+                       const hf_timetable *timetable, int64_t within_ms)
 {
     const hf__job_record *last = records->other.found ? &records->other : &records->expected;
 
-    *line = (hf__timeline){.series = s, .job = job, .records = records, .zone = zone};
+    *line = (hf__timeline){.series = s, .job = job, .records = records, .timetable = timetable};
     line->known = records->begun.found ? &records->begun.period : &last->period;
+    if (line->known != &records->other.period)
+        return;
+    hf__timeline_read_history(line);
+    line->lag = find_lag(line, within_ms);
+    memset(line->counts_for, 0, sizeof line->counts_for);
+    for (int i = 0; i < line->history.count; i++)
+        place_entry(line, i);
 }
 
 hf__period hf__timeline_period(const hf__timeline *line, int64_t at_ms)
 {
-    hf__series *s = line->series;
-    hf__period  period;
-    char        name[100];
+    hf__series     *s = line->series;
+    const hf__zone *zone = line->timetable != NULL ? &line->timetable->zone : NULL;
+    hf__period      period;
+    char            name[100];
 
-    if (!hf__calendar_extend(&period, line->known, line->zone, at_ms) && s->status == HF_OK)
+    if (!hf__calendar_extend(&period, line->known, zone, at_ms) && s->status == HF_OK)
         s->status = hf__fail(&s->err, HF_EINVALID, "the record of the job \"%s\" is damaged; forget the job",
                              hf__name_show(line->job, strlen(line->job), name, sizeof name));
     return period;
@@ -90,7 +135,7 @@ static void place_entry(hf__timeline *line, int index)
     if (strcmp(entry->every, line->known->every) != 0) {
         if (!entry->other) /* the periods before it had another length */
             line->history.whole_since_ms = MAX(line->history.whole_since_ms, entry->run.start_ms);
-    } else if (!hf__job_trails(line->records)) {
+    } else if (line->lag == 0) {
         memcpy(label, entry->run.period, sizeof entry->run.period);
     } else if (!makes_up(&line->history, index)) {
         hf__period period = hf__timeline_period_of_call(line, entry->run.start_ms);

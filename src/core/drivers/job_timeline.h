@@ -3,8 +3,9 @@
  * A job's timeline places instants and runs in its periods. The store has neither the job's zone nor its offset, so the
  * periods are counted from the one in its record.
  *
- * A job trails if it has never run for its current period, and its last run named a past one, as `--period yesterday`
- * does. A run of such a job counts for the period in which it began.
+ * A job trails if it is always called for a past period, as with `--period yesterday`. One such run may have made up a
+ * period. So it takes two runs for different periods with the same lag, and no run for a current period.
+ * A run of such a job counts for the period in which it began.
  */
 #ifndef HF_CORE_JOB_TIMELINE_H
 #define HF_CORE_JOB_TIMELINE_H
@@ -20,8 +21,9 @@ typedef struct hf__timeline {
     hf__series            *series;
     const char            *job;
     const hf__job_records *records;
-    const hf__zone        *zone; /* the best guess; may be NULL */
+    const hf_timetable    *timetable; /* may be NULL; its zone is the best guess for the job's */
     const hf__period      *known;
+    int                    lag; /* the job trails by this many periods */
 
     bool        has_history;
     hf__history history;
@@ -30,11 +32,11 @@ typedef struct hf__timeline {
 
 /* Returns false if the store does not know the job. */
 bool hf__job_records_read(hf__series *s, const char *job, hf__job_records *records);
-bool hf__job_trails(const hf__job_records *records);
 
-/* The store must know the job. Sends no request. */
+/* The store must know the job. Reads the history if the job may trail. With a timetable, only a run that began at most
+ * within_ms after a scheduled time can show that it does. */
 void hf__timeline_init(hf__timeline *line, hf__series *s, const char *job, const hf__job_records *records,
-                       const hf__zone *zone);
+                       const hf_timetable *timetable, int64_t within_ms);
 
 /* Fills the history and counts_for, unless that has been done. */
 void hf__timeline_read_history(hf__timeline *line);

@@ -6,17 +6,6 @@
 
 #include "base/time/clock.h"
 
-static bool has_run_for_period_before(const hf__timeline *line)
-{
-    for (int i = 0; i < line->history.count; i++) {
-        const hf_run *run = &line->history.entries[i].run;
-        hf__period    before = hf__timeline_period(line, hf__timeline_period_of_call(line, run->start_ms).start_ms - 1);
-        if (strcmp(before.label, run->period) == 0)
-            return true;
-    }
-    return false;
-}
-
 static void describe_success(const hf__timeline *line, hf_job *job, const hf_run *run)
 {
     hf__period began = hf__timeline_period_of_call(line, run->start_ms);
@@ -60,10 +49,10 @@ bool hf__job_describe_trailing(hf__series *s, hf_job *job, const hf__job_records
     const hf__history *history = &line.history;
     const hf_run      *success;
 
-    hf__timeline_init(&line, s, job->name, records, NULL);
-    success = hf__timeline_last_success(&line);
-    if (history->count == 0 || (!records->expected.found && !has_run_for_period_before(&line)))
+    hf__timeline_init(&line, s, job->name, records, NULL, 0);
+    if (line.lag == 0 || (line.lag > 1 && !records->expected.found))
         return false;
+    success = hf__timeline_last_success(&line);
     memcpy(job->every, line.known->every, sizeof job->every);
     hf__job_describe_period(&job->begun, job->name, line.known);
     job->took_ms = -1;

@@ -5,8 +5,7 @@
 
 #include "core/drivers/job_timeline.h"
 
-/* Fills a job that has only its name. Returns false if its runs have only made up old periods, and nobody expects it:
- * no further run is then due. */
+/* Fills a job that has only its name. Returns false unless the job trails by one period, or trails and is expected. */
 bool hf__job_describe_trailing(hf__series *s, hf_job *job, const hf__job_records *records);
 
 #endif
