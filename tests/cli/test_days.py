@@ -137,6 +137,15 @@ def test_a_period_that_is_made_up_does_not_count_for_the_current_one(days, line,
     assert days.at("03-05 10:00").due() == ("missed", "2027-03" if every == "month" else "2027-03-05")
 
 
+def test_a_forced_run_that_fails_undoes_a_past_period(days):
+    days.expect("0 3 * * 1-5 2h report")
+    assert days.at("03-05 03:00").once(*daily("3h"), "report", "true") == 0
+    assert days.at("03-06 09:00").once(*daily("3h"), "--force", "--period=2027-03-04", "report", "false") == 1
+    assert days.due() == ("done", "2027-03-05")
+    assert days.once(*daily("3h"), "--force", "--period=2027-03-05", "report", "false") == 1
+    assert days.due() == ("failed", "2027-03-05")
+
+
 def test_an_older_period_that_ends_last(days):
     late = days.at("03-10 23:00").sandbox.start("once", *daily("0"), "--verbose", "--after=gate", "sync", "true")
     assert b"missing" in late.stderr.readline()

@@ -22,11 +22,13 @@ static bool is_last_success(const hf__timeline *line, int64_t scheduled_ms)
     return done->found && done->times.start_ms <= at_ms && at_ms < done->times.end_ms;
 }
 
-/* Whether the last success has lost no output, and no run has begun after it. */
+/* Whether the last success has lost no output, and no run for any period has begun after it. */
 static bool has_ended_well(const hf__job_records *records)
 {
     const hf_holder *start = &records->begun.mark.holder, *end = &records->done.mark.holder;
 
+    if (records->other.found && records->other.mark.holder.since_ms >= end->since_ms)
+        return false;
     return hf__job_note_duration_ms(end->note) >= 0 && end->since_ms > start->since_ms && end->pid == start->pid;
 }
 

@@ -20,8 +20,7 @@ bool hf__job_records_read(hf__series *s, const char *job, hf__job_records *recor
     if (s->status != HF_OK)
         return false;
     hf__series_record(s, job, HF_JOB_AWAITED, &records->expected);
-    if (!records->begun.found)
-        hf__series_record(s, job, HF_HISTORY_OTHER, &records->other);
+    hf__series_record(s, job, HF_HISTORY_OTHER, &records->other);
     hf__series_ignore_refusal(s);
     return records->begun.found || records->expected.found || records->other.found;
 }

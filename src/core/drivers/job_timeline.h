@@ -13,8 +13,7 @@
 #include "core/drivers/job_history.h"
 
 typedef struct hf__job_records {
-    hf__job_record begun, done, expected;
-    hf__job_record other; /* matters only if `begun` is missing */
+    hf__job_record begun, done, expected, other;
 } hf__job_records;
 
 typedef struct hf__timeline {
