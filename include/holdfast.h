@@ -872,14 +872,15 @@ typedef struct hf_due {
     bool     late;
     int64_t  scheduled_ms;  /* since 1970; 0 for HF_DUE_NOT_YET */
     char     scheduled[32]; /* the same on the timetable's clock, such as "2026-03-29 03:00 +0200" */
-    char     period[32];    /* the label of the job's period that contains it; empty if the job is unknown */
+    char     period[32];    /* the label of the period that a call at that time is for; empty if the job is unknown */
     hf_run   run;           /* for HF_DUE_FAILED, the period's last run */
 } hf_due;
 
 /*
  * Takes the latest scheduled time that lies at least within_ms back, and tells whether the job's period which contains
  * that time is done. If the store has forgotten that period and a later one is done, it takes the oldest scheduled time
- * that the store remembers. Each of its requests may take one server timeout. Returns HF_OK or a failure.
+ * that the store remembers. If a job has only named past periods, and two scheduled runs show the same lag, the period
+ * that lies so far back counts instead. Each of its requests may take one server timeout. Returns HF_OK or a failure.
  */
 HF_API int hf_check_job(hf_client *client, const char *name, const hf_timetable *timetable, int64_t within_ms,
                         hf_due *due, hf_error *err);

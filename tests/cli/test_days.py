@@ -116,12 +116,16 @@ def test_a_job_that_is_always_called_for_yesterday(days):
     assert days.at("03-10 03:00").once(*daily("0"), "--period=2020-01-01", "backfill", "true") == 0
     for day in 9, 10:
         assert days.at(f"03-{day:02} 03:00").once(*daily("0"), f"--period=2027-03-{day - 1:02}", "export", "true") == 0
-    assert (days.at("03-10 05:00").due(), state()) == (("done", "2027-03-10"), ("done", "2027-03-09", False))
+    assert (days.at("03-10 05:00").due(), state()) == (("done", "2027-03-09"), ("done", "2027-03-09", False))
     assert days.at("03-11 03:00").once(*daily("0"), "--period=2027-03-10", "export", "false") == 1
     assert days.once(*daily("0"), "--period=2027-03-01", "export", "true") == 0
-    assert days.at("03-11 05:00").due() == ("failed", "2027-03-11")
-    assert days.at("03-13 05:00").due() == ("missed", "2027-03-13") and state() == ("missed", "2027-03-09", True)
-    assert days.missed("export") == [("2027-03-12", "2027-03-12")]
+    assert days.at("03-11 05:00").due() == ("failed", "2027-03-10")
+    assert days.at("03-13 05:00").due() == ("missed", "2027-03-12") and state() == ("missed", "2027-03-09", True)
+    assert days.missed("export") == [("2027-03-11", "2027-03-11")]
+    assert days.once(*daily("0"), "--period=2027-03-11", "export", "true") == 0
+    assert days.due() == ("missed", "2027-03-12") and state()[1] == "2027-03-11"
+    assert days.at("03-14 01:00").once(*daily("0"), "--period=2027-03-12", "export", "true") == 0
+    assert (days.due(), days.at("03-14 05:00").due()) == (("done", "2027-03-12"), ("missed", "2027-03-13"))
 
 
 @pytest.mark.parametrize("line, every, labels", [

@@ -79,9 +79,10 @@ static int read_history(hf__timeline *line, hf_due *due)
 /* For a period that shows no success. Its mark may have expired, and the run that decides may have left the history. */
 static bool is_forgotten(const hf__timeline *line, const hf__period *period, const hf_run *last)
 {
-    int64_t since_ms = last->state != 0 ? last->start_ms : period->start_ms - hf__job_tolerance_ms(period) - 1;
+    hf__period named = hf__timeline_named(line, period);
+    int64_t    since_ms = last->state != 0 ? last->start_ms : period->start_ms - hf__job_tolerance_ms(period) - 1;
 
-    return hf__wall_us() / HF_US_PER_MS >= hf__job_mark_expiry_ms(period) && since_ms < line->history.whole_since_ms;
+    return hf__wall_us() / HF_US_PER_MS >= hf__job_mark_expiry_ms(&named) && since_ms < line->history.whole_since_ms;
 }
 
 /* Fills the state, the period and the run. Returns false if the store may have forgotten the period's success. */
@@ -102,12 +103,11 @@ static bool judge(hf__timeline *line, int64_t scheduled_ms, hf_due *due)
 /* Returns an instant in the period for which the last success counts, or 0. */
 static int64_t last_success_ms(hf__timeline *line)
 {
-    const hf_run *run;
+    hf__period period;
 
     if (line->records->done.found)
         return line->records->done.times.start_ms;
-    run = line->lag > 0 ? hf__timeline_last_success(line) : NULL;
-    return run != NULL ? run->start_ms : 0;
+    return line->lag > 0 && hf__timeline_latest(line, true, &period) != NULL ? period.start_ms : 0;
 }
 
 /* Each period still comes up for judgement, though earlier than within_ms would have it. A period after the last

@@ -8,6 +8,13 @@
 #include "core/drivers/job_timeline.h"
 #include "core/values/timetable.h"
 
+static bool is_regular(const hf__timeline *line, const hf__history_entry *entry)
+{
+    hf__period called = hf__timeline_period_of_call(line, entry->run.start_ms);
+
+    return !entry->other || (line->lag > 0 && strcmp(called.label, entry->run.period) == 0);
+}
+
 /* Returns the label after which the listed runs are all that there were, or NULL if there is none. A period that was
  * made up says nothing about the time between it and the job's first run. */
 static const char *oldest_label(const hf__timeline *line)
@@ -21,8 +28,8 @@ static const char *oldest_label(const hf__timeline *line)
         oldest = expected->period.label;
     for (int i = 0; i < history->count && i < HF_RUNS_MAX; i++) {
         const char *label = line->counts_for[i];
-        bool        is_regular = label[0] != '\0' && (!history->entries[i].other || line->lag > 0);
-        if (is_regular && history->entries[i].run.start_ms >= history->whole_since_ms &&
+        if (label[0] != '\0' && is_regular(line, &history->entries[i]) &&
+            history->entries[i].run.start_ms >= history->whole_since_ms &&
             (oldest == NULL || strcmp(label, oldest) < 0))
             oldest = label;
     }
@@ -57,9 +64,11 @@ static hf__period first_from(const hf__timeline *line, const hf_timetable *timet
         line, hf__timetable_first(timetable, start_ms - hf__job_tolerance_ms(line->known), end_ms));
 }
 
-static bool report(const hf__period *first, const hf__period *last, hf_gap_fn *each, void *arg)
+static bool report(const hf__timeline *line, const hf__period *first, const hf__period *last, hf_gap_fn *each,
+                   void *arg)
 {
-    hf_gap gap = {.start_ms = first->start_ms, .end_ms = last->end_ms};
+    hf_gap gap = {.start_ms = hf__timeline_named(line, first).start_ms,
+                  .end_ms = hf__timeline_named(line, last).end_ms};
 
     memcpy(gap.first, first->label, sizeof gap.first);
     memcpy(gap.last, last->label, sizeof gap.last);
@@ -79,7 +88,7 @@ static void walk(const hf__timeline *line, const hf_timetable *timetable, hf_gap
         if (period.start_ms == last.start_ms)
             continue;
         period = first_from(line, timetable, period.end_ms, last.end_ms);
-        if (line->series->status != HF_OK || !report(&period, &last, each, arg))
+        if (line->series->status != HF_OK || !report(line, &period, &last, each, arg))
             return;
     }
 }

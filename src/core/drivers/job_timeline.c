@@ -7,6 +7,7 @@
 
 #include "base/error.h"
 #include "base/name.h"
+#include "base/time/clock.h"
 #include "core/values/timetable.h"
 
 #define LAG_MAX 100
@@ -64,8 +65,6 @@ static int find_lag(const hf__timeline *line, int64_t within_ms)
     return repeated ? least : 0;
 }
 
-static void place_entry(hf__timeline *line, int index);
-
 void hf__timeline_init(hf__timeline *line, hf__series *s, const char *job, const hf__job_records *records,
                        const hf_timetable *timetable, int64_t within_ms)
 {
@@ -73,16 +72,13 @@ void hf__timeline_init(hf__timeline *line, hf__series *s, const char *job, const
 
     *line = (hf__timeline){.series = s, .job = job, .records = records, .timetable = timetable};
     line->known = records->begun.found ? &records->begun.period : &last->period;
-    if (line->known != &records->other.period)
-        return;
-    hf__timeline_read_history(line);
-    line->lag = find_lag(line, within_ms);
-    memset(line->counts_for, 0, sizeof line->counts_for);
-    for (int i = 0; i < line->history.count; i++)
-        place_entry(line, i);
+    if (line->known == &records->other.period) {
+        hf__timeline_read_history(line);
+        line->lag = find_lag(line, within_ms);
+    }
 }
 
-hf__period hf__timeline_period(const hf__timeline *line, int64_t at_ms)
+static hf__period period_at(const hf__timeline *line, int64_t at_ms)
 {
     hf__series     *s = line->series;
     const hf__zone *zone = line->timetable != NULL ? &line->timetable->zone : NULL;
@@ -92,6 +88,23 @@ hf__period hf__timeline_period(const hf__timeline *line, int64_t at_ms)
     if (!hf__calendar_extend(&period, line->known, zone, at_ms) && s->status == HF_OK)
         s->status = hf__fail(&s->err, HF_EINVALID, "the record of the job \"%s\" is damaged; forget the job",
                              hf__name_show(line->job, strlen(line->job), name, sizeof name));
+    return period;
+}
+
+hf__period hf__timeline_named(const hf__timeline *line, const hf__period *period)
+{
+    hf__period named = *period;
+
+    for (int i = 0; i < line->lag && named.start_ms > 0; i++)
+        named = period_at(line, named.start_ms - 1);
+    return named;
+}
+
+hf__period hf__timeline_period(const hf__timeline *line, int64_t at_ms)
+{
+    hf__period period = period_at(line, at_ms), named = hf__timeline_named(line, &period);
+
+    memcpy(period.label, named.label, sizeof period.label);
     return period;
 }
 
@@ -115,31 +128,14 @@ hf__period hf__timeline_find(const hf__timeline *line, const char *label, const 
     return found;
 }
 
-/* Whether an earlier run had already named a later period. */
-static bool makes_up(const hf__history *history, int index)
-{
-    const hf__history_entry *entry = &history->entries[index];
-
-    for (const hf__history_entry *earlier = entry + 1; earlier < history->entries + history->count; earlier++)
-        if (strcmp(earlier->every, entry->every) == 0 && strcmp(earlier->run.period, entry->run.period) > 0)
-            return true;
-    return false;
-}
-
 static void place_entry(hf__timeline *line, int index)
 {
     const hf__history_entry *entry = &line->history.entries[index];
-    char                    *label = line->counts_for[index];
 
-    if (strcmp(entry->every, line->known->every) != 0) {
-        if (!entry->other) /* the periods before it had another length */
-            line->history.whole_since_ms = MAX(line->history.whole_since_ms, entry->run.start_ms);
-    } else if (line->lag == 0) {
-        memcpy(label, entry->run.period, sizeof entry->run.period);
-    } else if (!makes_up(&line->history, index)) {
-        hf__period period = hf__timeline_period_of_call(line, entry->run.start_ms);
-        memcpy(label, period.label, sizeof period.label);
-    }
+    if (strcmp(entry->every, line->known->every) == 0)
+        memcpy(line->counts_for[index], entry->run.period, sizeof entry->run.period);
+    else if (!entry->other) /* the periods before it had another length */
+        line->history.whole_since_ms = MAX(line->history.whole_since_ms, entry->run.start_ms);
 }
 
 void hf__timeline_read_history(hf__timeline *line)
@@ -161,11 +157,20 @@ const hf_run *hf__timeline_last_run(hf__timeline *line, const char *label)
     return NULL;
 }
 
-const hf_run *hf__timeline_last_success(hf__timeline *line)
+const hf_run *hf__timeline_latest(hf__timeline *line, bool succeeded, hf__period *period)
 {
+    hf__period    current = hf__timeline_period_of_call(line, hf__wall_us() / HF_US_PER_MS);
+    const hf_run *latest = NULL;
+
     hf__timeline_read_history(line);
-    for (int i = 0; i < line->history.count; i++)
-        if (line->counts_for[i][0] != '\0' && line->history.entries[i].run.state == HF_RUN_SUCCEEDED)
-            return &line->history.entries[i].run;
-    return NULL;
+    for (int i = 0; i < line->history.count; i++) {
+        const char   *label = line->counts_for[i];
+        const hf_run *run = hf__timeline_last_run(line, label);
+        if (strcmp(label, latest != NULL ? latest->period : "") > 0 && strcmp(label, current.label) <= 0 &&
+            (!succeeded || run->state == HF_RUN_SUCCEEDED))
+            latest = run;
+    }
+    if (latest != NULL)
+        *period = hf__timeline_find(line, latest->period, &current);
+    return latest;
 }

@@ -5,7 +5,7 @@
  *
  * A job trails if it is always called for a past period, as with `--period yesterday`. One such run may have made up a
  * period. So it takes two runs for different periods with the same lag, and no run for a current period.
- * A run of such a job counts for the period in which it began.
+ * On such a job's timeline, each period has the label that its call names.
  */
 #ifndef HF_CORE_JOB_TIMELINE_H
 #define HF_CORE_JOB_TIMELINE_H
@@ -46,12 +46,16 @@ hf__period hf__timeline_period(const hf__timeline *line, int64_t at_ms);
 /* The same for a call that begins at this instant. */
 hf__period hf__timeline_period_of_call(const hf__timeline *line, int64_t at_ms);
 
+/* Takes a period of the timeline, and returns it with the times of its label. They differ if the job trails. */
+hf__period hf__timeline_named(const hf__timeline *line, const hf__period *period);
+
 /* Returns the period with this label, which is that of `latest` or an earlier one. */
 hf__period hf__timeline_find(const hf__timeline *line, const char *label, const hf__period *latest);
 
-/* These read the history. They return the newest run that counts for a period, or the newest success that counts for
- * any, or else NULL. */
+/* Reads the history. Returns the newest run that counts for a period, or NULL. */
 const hf_run *hf__timeline_last_run(hf__timeline *line, const char *label);
-const hf_run *hf__timeline_last_success(hf__timeline *line);
+
+/* The same for the latest period up to now that has a run, or whose newest run has succeeded. Fills *period too. */
+const hf_run *hf__timeline_latest(hf__timeline *line, bool succeeded, hf__period *period);
 
 #endif
