@@ -150,6 +150,26 @@ def test_a_forced_run_that_fails_undoes_a_past_period(days):
     assert days.due() == ("failed", "2027-03-05")
 
 
+@pytest.mark.parametrize("line, schedule, when, period", [
+    ("0 * * * *", ["--every=hour"], "03-04 12:30", "2027-03-04T11:00Z"),
+    ("0 1 * * *", daily("1h"), "03-05 12:00", "2027-03-05"),
+])
+def test_a_new_schedule_counts_from_its_announcement(days, line, schedule, when, period):
+    days.expect(f"{line} 10m sync")
+    for day in 3, 4:
+        assert days.at(f"03-0{day} 03:00").once(*daily("3h"), "sync", "true") == 0
+    assert days.at("03-04 04:20").sandbox.code("jobs", "--expect", *schedule, "sync") == 0
+    assert days.at("03-04 05:05").due()[0] == "done"
+    assert days.at(when).due() == ("missed", period)
+
+
+def test_the_success_of_a_day_does_not_cover_the_hours_after_a_change(days):
+    days.expect("0 * * * * 10m sync")
+    assert days.at("03-04 03:00").once(*daily("3h"), "sync", "true") == 0
+    assert days.at("03-04 04:00").once("--every=hour", "sync", "false") == 1
+    assert days.at("03-04 12:30").due() == ("missed", "2027-03-04T11:00Z")
+
+
 def test_an_older_period_that_ends_last(days):
     late = days.at("03-10 23:00").sandbox.start("once", *daily("0"), "--verbose", "--after=gate", "sync", "true")
     assert b"missing" in late.stderr.readline()

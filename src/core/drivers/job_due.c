@@ -7,6 +7,7 @@
 #include "core/drivers/job_due.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/time/clock.h"
 #include "core/drivers/job_timeline.h"
@@ -14,12 +15,14 @@
 
 #define LOST_OUTPUT_CODE 71 /* the exit code in the entry of a success whose output `holdfast once` has lost */
 
+/* A success under an earlier length of period counts only until the new length has begun. */
 static bool is_last_success(const hf__timeline *line, int64_t scheduled_ms)
 {
     const hf__job_record *done = &line->records->done;
     int64_t               at_ms = scheduled_ms + hf__job_tolerance_ms(&done->period);
 
-    return done->found && done->times.start_ms <= at_ms && at_ms < done->times.end_ms;
+    return done->found && done->times.start_ms <= at_ms && at_ms < done->times.end_ms &&
+           (strcmp(done->period.every, line->known->every) == 0 || at_ms < line->known->start_ms);
 }
 
 /* Whether the last success has lost no output, and no run for any period has begun after it. */
@@ -130,6 +133,31 @@ static void judge_oldest_remembered(hf__timeline *line, const hf_timetable *time
     }
 }
 
+static hf__period period_of_call(const hf__job_record *record, const hf_timetable *timetable, int64_t at_ms)
+{
+    hf__period period;
+
+    hf__calendar_extend(&period, &record->period, &timetable->zone, at_ms + hf__job_tolerance_ms(&record->period));
+    return period;
+}
+
+/* Whether an announcement after the last run asks for more at a scheduled time than the schedule of that run does.
+ * A repeated announcement is written again, but keeps its period. */
+static bool was_rescheduled(const hf__job_records *records, const hf_timetable *timetable, int64_t scheduled_ms)
+{
+    const hf__job_record *expected = &records->expected,
+                         *last = records->begun.found ? &records->begun : &records->other;
+    int64_t    announced_ms = expected->mark.holder.since_ms;
+    hf__period before, after;
+
+    if (!expected->found || !last->found || announced_ms <= last->mark.holder.since_ms ||
+        scheduled_ms < MIN(announced_ms, expected->times.end_ms))
+        return false;
+    before = period_of_call(last, timetable, scheduled_ms);
+    after = period_of_call(expected, timetable, scheduled_ms);
+    return strcmp(after.every, before.every) != 0 || strcmp(after.label, before.label) > 0;
+}
+
 int hf__job_check(hf_client *client, const char *job, const hf_timetable *timetable, int64_t within_ms, hf_due *due,
                   hf_error *err)
 {
@@ -142,6 +170,8 @@ int hf__job_check(hf_client *client, const char *job, const hf_timetable *timeta
     if (scheduled_ms == 0)
         return HF_OK;
     if (hf__job_records_read(&s, job, &records)) {
+        if (was_rescheduled(&records, timetable, scheduled_ms))
+            records = (hf__job_records){.expected = records.expected};
         hf__timeline_init(&line, &s, job, &records, timetable, within_ms);
         if (!judge(&line, scheduled_ms, due))
             judge_oldest_remembered(&line, timetable, due);
