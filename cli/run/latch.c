@@ -6,6 +6,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "common/clock.h"
 #include "common/job.h"
 #include "common/log.h"
 #include "common/lost_output.h"
@@ -16,6 +17,7 @@
 #include "run/stray_words.h"
 
 #define STEP_MS 1000
+#define FRESH_US 250000 /* a latch reads no more often than this */
 #define EXPIRY_MARGIN_MS 5000
 
 struct latch {
@@ -123,21 +125,42 @@ static void give_lock_back(struct run *run)
     run->granted_us = 0;
 }
 
-/* A caller that has the lock keeps it only if it need not wait. */
-static int wait_for_works(struct run *run, struct outcome *outcome)
+static int open_latch(struct latch *latch)
 {
+    struct run      *run = latch->run;
     hf_latch_options options = options_of(run);
-    struct latch     latch = {.run = run, .stop = HF_STOP_INIT};
 
-    if (hf_latch_new(&latch.handle, run->client, run->options.works, run->options.work_count, &options, &latch.last) !=
-        HF_OK)
-        return log_error(&latch.last);
-    for (step(&latch); goes_on(&latch); step(&latch)) {
-        give_lock_back(run);
-        show(&latch);
+    if (hf_latch_new(&latch->handle, run->client, run->options.works, run->options.work_count, &options,
+                     &latch->last) == HF_OK)
+        return -1;
+    return log_error(&latch->last);
+}
+
+/* A caller that has the lock keeps it only if it need not wait. */
+static int wait_for_works(struct latch *latch, struct outcome *outcome)
+{
+    for (step(latch); goes_on(latch); step(latch)) {
+        give_lock_back(latch->run);
+        show(latch);
     }
-    hf_latch_free(latch.handle);
-    return report(&latch, outcome);
+    return report(latch, outcome);
+}
+
+/* A work may be undone while the caller waits for its lock, so the works are then read again. */
+static int wait_for_works_and_lock(struct latch *latch, struct outcome *outcome)
+{
+    struct run *run = latch->run;
+    int64_t     read_us;
+    int         code;
+
+    do {
+        code = latch->handle != NULL ? wait_for_works(latch, outcome) : -1;
+        if (code >= 0 || run->granted_us != 0)
+            return code;
+        read_us = clock_now_us();
+        code = run_wait(run, outcome);
+    } while (code < 0 && run->granted_us - read_us > FRESH_US);
+    return code;
 }
 
 static bool copy_mark(const hf_mark *mark, void *copy)
@@ -179,8 +202,9 @@ static int choose_works_of_period(struct run *run, const hf_period *period)
  * moment, it gets the lock before it has looked at them. */
 int latch_then_lock(struct run *run, struct outcome *outcome)
 {
-    hf_period period = once_period(run);
-    int       code = stray_words_check_store(&run->options, run->client);
+    struct latch latch = {.run = run, .stop = HF_STOP_INIT};
+    hf_period    period = once_period(run);
+    int          code = stray_words_check_store(&run->options, run->client);
 
     if (code >= 0)
         return code;
@@ -188,22 +212,29 @@ int latch_then_lock(struct run *run, struct outcome *outcome)
         return code;
     code = run->options.period != NULL ? choose_works_of_period(run, &period) : -1;
     if (code < 0 && run->options.work_count > 0)
-        code = wait_for_works(run, outcome);
+        code = open_latch(&latch);
+    if (code < 0)
+        code = wait_for_works_and_lock(&latch, outcome);
     if (code >= 0)
         give_lock_back(run);
-    return code < 0 && run->granted_us == 0 ? run_wait(run, outcome) : code;
+    hf_latch_free(latch.handle);
+    return code;
 }
 
 int wait_main(int argc, char **argv)
 {
     struct run     run = RUN_INIT;
+    struct latch   latch = {.run = &run, .stop = HF_STOP_INIT};
     struct outcome outcome = {0};
     int            code = options_parse(&run.options, argc, argv);
 
     if (code < 0)
         code = session_open(&run, &outcome);
     if (code < 0)
-        code = wait_for_works(&run, &outcome);
+        code = open_latch(&latch);
+    if (code < 0)
+        code = wait_for_works(&latch, &outcome);
+    hf_latch_free(latch.handle);
     session_close(&run, &outcome);
     return code < 0 ? CODE_OK : options_code(&run.options, code);
 }

@@ -179,3 +179,15 @@ def test_a_command_may_have_dashes_and_the_name_of_its_input(box):
     assert box.run("once", "--after", "echo", box.name, "echo", "a", "--", "b").out == b"a -- b\n"
     assert box.code("once", "--after", "echo", box.name, "echo", "a", "--", "b") == 0
     assert box.code("once", "--after", "echo", box.name, "./made-by-the-input", "--", "b") == 0
+
+
+def test_an_input_that_is_undone_during_the_wait_for_the_lock(box):
+    load = f"{box.name}/load"
+    assert box.code("once", *TODAY, load, "true") == 0
+    other = box.hold(box.name, script=AWAIT_GO)
+    with open(box.path("said"), "w") as said:
+        report = box.start("once", "--verbose", *TODAY, "--after", load, box.name, "touch", "ran", stderr=said)
+    until(lambda: "waiting" in box.read("said"), "the report waits for its lock")
+    assert box.code("once", *TODAY, "--force", "--tries=1", load, "-c", "sleep 0.3; false") == 1
+    box.touch("go")
+    assert (box.wait(other), box.wait(report), os.path.exists(box.path("ran"))) == (0, 80, False)
