@@ -25,7 +25,8 @@ static const struct {
 } states[] = {
     [HF_DUE_NOT_YET] = {"not due", NULL},
     [HF_DUE_DONE] = {"done", NULL},
-    [HF_DUE_UNKNOWN] = {"unknown", "the store does not know this job; if it is new, add 'since DATE' to its line"},
+    [HF_DUE_UNKNOWN] = {"unknown", "the store does not know this job; check the name and the store, or, if the job is "
+                                   "new or has paused for long, add 'since DATE' of its next run to its line"},
     [HF_DUE_MISSED] = {"missed", "no run of this period began"},
     [HF_DUE_RUNNING] = {"running", "the run has not ended, and may hang"},
     [HF_DUE_BLOCKED] = {"blocked", "no run of this period began, and another run or a lock holds the job's name"},

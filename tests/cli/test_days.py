@@ -170,6 +170,15 @@ def test_the_success_of_a_day_does_not_cover_the_hours_after_a_change(days):
     assert days.at("03-04 12:30").due() == ("missed", "2027-03-04T11:00Z")
 
 
+def test_a_job_that_is_forgotten_between_its_seasons(days):
+    days.expect("0 3 * 1-3 * 1h ski")
+    assert days.at("03-31 03:00").once(*daily("3h"), "ski", "true") == 0
+    [job] = days.at("07-15 12:00").jobs("--schedule=schedule")["jobs"]
+    assert job["state"] == "unknown" and "has paused" in job["reason"]
+    days.expect("0 3 * 1-3 * 1h ski since 2028-01-01")
+    assert days.due() == ("not due", None)
+
+
 def test_an_older_period_that_ends_last(days):
     late = days.at("03-10 23:00").sandbox.start("once", *daily("0"), "--verbose", "--after=gate", "sync", "true")
     assert b"missing" in late.stderr.readline()
