@@ -179,6 +179,12 @@ def test_a_job_that_is_forgotten_between_its_seasons(days):
     assert days.due() == ("not due", None)
 
 
+def test_a_forgotten_job_does_not_run_again_and_is_no_input(days):
+    assert days.at("03-03 01:00").load(daily("1h")) == days.sandbox.code("jobs", "--forget", "import") == 0
+    assert (days.load(daily("1h"), "false"), days.at("03-03 03:00").report(daily("3h"))) == (0, 75)
+    assert b"--after no longer finds it" in days.sandbox.run("jobs", "--help").out
+
+
 def test_an_older_period_that_ends_last(days):
     late = days.at("03-10 23:00").sandbox.start("once", *daily("0"), "--verbose", "--after=gate", "sync", "true")
     assert b"missing" in late.stderr.readline()
