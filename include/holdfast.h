@@ -619,7 +619,8 @@ HF_API int hf_once_period(hf_lock *lock, hf_period *period);
 HF_API int hf_once_set_exit(hf_lock *lock, int code, int signal_number);
 
 /* Makes a job known before its first run, whose success is then due by the end of the next period. A repeated call does
- * not move that time. Returns HF_OK; HF_EINVALID (a handle without `every`); HF_BUSY; or another failure. */
+ * not move that time. A new `every`, or an earlier offset, counts for hf_check_job() from then on. Returns HF_OK;
+ * HF_EINVALID (a handle without `every`); HF_BUSY; or another failure. */
 HF_API int hf_once_expect(hf_lock *lock, hf_error *err);
 
 /* ------------------------------------------------------------------ latches ----------------------------------- */
@@ -635,7 +636,8 @@ typedef struct hf_latch hf_latch;
  * `consumer` excludes `every`. It is the handle of a periodic job that will use these works as its inputs:
  *
  *  - An input with the same length of period counts neither for a later period than the consumer's, nor for the one
- *    that the consumer's last success used. docs/jobs.md has examples.
+ *    that the consumer's last success used. If the consumer has a positive offset, a period that begins more than two
+ *    hours after the consumer's is a later one. docs/jobs.md has examples.
  *  - An input with a shorter period may also be done for a later period than that at begun_ms.
  */
 typedef struct hf_latch_options {
@@ -880,7 +882,7 @@ typedef struct hf_due {
  * Takes the latest scheduled time that lies at least within_ms back, and tells whether the job's period which contains
  * that time is done. If the store has forgotten that period and a later one is done, it takes the oldest scheduled time
  * that the store remembers. If a job has only named past periods, and two scheduled runs show the same lag, the period
- * that lies so far back counts instead. Each of its requests may take one server timeout. Returns HF_OK or a failure.
+ * that lies so far back counts instead. Each request may take one server timeout. Returns HF_OK or a failure.
  */
 HF_API int hf_check_job(hf_client *client, const char *name, const hf_timetable *timetable, int64_t within_ms,
                         hf_due *due, hf_error *err);
