@@ -636,8 +636,7 @@ typedef struct hf_latch hf_latch;
  * `consumer` excludes `every`. It is the handle of a periodic job that will use these works as its inputs:
  *
  *  - An input with the same length of period counts neither for a later period than the consumer's, nor for the one
- *    that the consumer's last success used. If the consumer has a positive offset, a period that begins more than two
- *    hours after the consumer's is a later one. docs/jobs.md has examples.
+ *    that the consumer's last success used. docs/jobs.md has examples.
  *  - An input with a shorter period may also be done for a later period than that at begun_ms.
  */
 typedef struct hf_latch_options {
