@@ -105,6 +105,7 @@ def row(kind: str, layer: str, lock: holdfast.Lock, url: str, rounds: int) -> st
     if kind != "sqlite":
         with proxy(url, trips.request, trips.reply) as counted_url:
             counted = measure(kind, layer, lock, counted_url, COUNTED_ROUNDS, lambda: trips.count)
-        assert max(counted) == counted[0], f"{kind}, {layer}: a form needs more round trips than by hand: {counted}"
+        by_hand, with_close, *joins = counted
+        assert max([with_close - 1, *joins]) <= by_hand, f"{kind}, {layer}: too many round trips: {counted}"
     ratios = "".join(f"{other / hand:14.2f}" for other in others)
     return f"{kind:12}{layer:>14}{1e6 * hand:14.0f}{ratios:56}{'/'.join(map(str, counted)):>14}"

@@ -148,7 +148,8 @@ def run(kind: str, rounds: int, delay_ms: float) -> bool:
         ratios = "".join(f"{other / hand:14.2f}" for other in others)
         counted = "".join(f"{count:14g}" for count in (trips[call][0], trips[call][-1]) if count)
         print(f"{kind:12}{call:8}{1e6 * hand:14.0f}{ratios}{counted}", flush=True)
-    return all(ours <= hand for hand, *_, ours in trips.values())
+    answer = kind == "mysql"  # its procedure's answer needs a query of its own
+    return all(ours <= hand + answer for hand, *_, ours in trips.values())
 
 
 def main() -> None:
@@ -159,7 +160,7 @@ def main() -> None:
     options = parser.parse_args()
     print(" " * 20 + "".join(f"{column:>14}" for column in COLUMNS), flush=True)
     if wasteful := [kind for kind in options.databases if not run(kind, options.rounds, options.delay)]:
-        sys.exit(f"bench-once: once_in() needs more round trips than the table on {', '.join(wasteful)}")
+        sys.exit(f"bench-once: once_in() needs too many round trips on {', '.join(wasteful)}")
 
 
 if __name__ == "__main__":
