@@ -87,6 +87,9 @@ def documented_metrics():
 
 def test_the_table_documents_exactly_the_metrics(sandbox):
     assert sandbox.code("run", "--metrics-dir", "metrics", "name", "true") == 0
-    sources = scrape(sandbox, "--marks"), run_samples(sandbox), Samples(get(start_example(sandbox)))
+    with open(sandbox.path("schedule"), "w") as schedule:
+        schedule.write("@daily 1h report\n")
+    scraped = scrape(sandbox, "--marks", "--schedule", "schedule")
+    sources = scraped, run_samples(sandbox), Samples(get(start_example(sandbox)))
     found = {(f.name + "_total" * (f.type == "counter"), f.type) for source in sources for f in source.families}
     assert found == set(documented_metrics())
