@@ -160,7 +160,8 @@ func execute(command string, w []string) any {
 	case "guard":
 		check(grant.Guard(ctx, tx))
 	case "once_in":
-		return string(must(holdfast.OnceIn(ctx, tx, w[0], func() ([]byte, error) {
+		return string(must(holdfast.OnceIn(ctx, tx, w[0], func() (_ []byte, err error) {
+			defer func() { err, _ = recover().(error) }() // query panics, but an application's work returns its error
 			for _, statement := range w[3:] {
 				query(statement)
 			}
