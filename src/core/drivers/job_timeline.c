@@ -50,7 +50,7 @@ static bool was_scheduled(const hf__timeline *line, const hf_run *run, int64_t w
 static int find_lag(const hf__timeline *line, int64_t within_ms)
 {
     const hf__history *history = &line->history;
-    const char        *label = NULL;
+    const char        *label = "";
     int                least = LAG_MAX + 1;
     bool               repeated = false;
 
