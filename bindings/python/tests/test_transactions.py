@@ -167,12 +167,13 @@ def test_a_savepoint_inside_the_block(bank, local, name):
 
 @only("sqlite3-plain")
 def test_the_lock_is_held_during_every_statement(bank, local, name):
-    for lock in local.lock(name), local.once(name):
+    for lock, statements in (local.lock(name), 6), (local.once(name), 8):
         held = {}
         bank.db.set_trace_callback(lambda sql, held=held: held.update({sql: bool(local.holder(name))}))
         with lock.transaction(bank.db):
             bank.deposit()
         assert "RELEASE holdfast" in held and all(held.values())
+        assert len([sql for sql in held if not sql.startswith("--")]) == statements
 
 
 @only("sqlite3-plain")
