@@ -17,11 +17,12 @@ from functools import partial
 from . import _aio, _green, _share
 from ._errors import Busy, Closed, Error, LockLost, Unreachable
 from ._native import Claim
-from ._options import Deadline, decode_name
+from ._options import Deadline, decode_name, now_ms
 
 log = logging.getLogger("holdfast")
 
-_PAUSE_MAX_MS = 64
+_PAUSE_DOUBLINGS = 6
+_PAUSE_MAX_MS = 2000
 
 _Failures = list[tuple[Claim, BaseException]]
 
@@ -33,10 +34,12 @@ class _Rounds(Deadline):
         super().__init__(wait_ms)
         self._claims = claims
         self._blocker = claims[0]
-        self._pause_ms = 0
+        self._pauses = 0
+        self._granted_ms = now_ms()
 
     def attempts(self) -> Iterator[tuple[Claim, int]]:
         yield self._blocker, self.left_ms()
+        self._granted_ms = now_ms()
         for claim in self._claims:
             if not claim.held:
                 self._blocker = claim
@@ -45,9 +48,15 @@ class _Rounds(Deadline):
             raise Busy("a member's lease ended while the other members were being acquired")
 
     def pause(self) -> float:
-        """Return a random, growing pause in seconds. The application's random generator is left alone."""
-        pause_ms = min(self._pause_ms, self.left_ms())
-        self._pause_ms = min(2 * self._pause_ms + 1, _PAUSE_MAX_MS)
+        """Return a random pause in seconds. The application's random generator is left alone.
+
+        Rivals make each other's rounds fail until their pauses are longer than a round. The pause therefore grows in
+        units of the time for which the last round held claims.
+        """
+        unit_ms = max(now_ms() - self._granted_ms, 1)
+        units = 2 ** min(self._pauses, _PAUSE_DOUBLINGS) - 1
+        pause_ms = min(units * unit_ms, _PAUSE_MAX_MS, self.left_ms())
+        self._pauses += 1
         return pause_ms / 1000 * os.urandom(1)[0] / 255
 
 
