@@ -125,6 +125,8 @@ static void malformed_urls_are_refused(void **state)
     assert_int_equal(hf__url_parse(&url, longest, &err), HF_EINVALID);
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
         assert_int_equal(hf__url_parse(&url, bad[i], &err), HF_EINVALID);
+    assert_int_equal(hf__url_parse(&url, "sqlite:C:\\data\\locks.db", &err), HF_EINVALID);
+    assert_non_null(strstr(err.text, "write a path with /"));
 }
 
 /* The error for an unescaped '/' or '?' in a password says how to escape it, and shows no part of the password. */

@@ -265,6 +265,9 @@ int hf__url_parse(hf_url *url, const char *text, hf_error *err)
     status = uriParseSingleUriA(&uri, parts.rest, &at);
     if (status == URI_ERROR_MALLOC)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store URL");
+    if (status != URI_SUCCESS && at != NULL && *at == '\\')
+        return hf__fail(err, HF_EINVALID,
+                        "the store URL is malformed: it has a backslash (write a path with /, or a backslash as %%5C)");
     if (status != URI_SUCCESS)
         return hf__fail(err, HF_EINVALID,
                         "the store URL is malformed%s (write special characters as %%XX, a space as %%20)",
