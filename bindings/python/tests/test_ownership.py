@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The rule of ownership in docs/python.md."""
+"""The rules of ownership, which the docstring of holdfast.Lock states."""
 
 import asyncio
 import contextvars

@@ -4,8 +4,86 @@
     with holdfast.lock("order:1001").transaction(session, within=10):
         charge(session, order)
 
-The functions of this module use the store of $HOLDFAST_STORE or /etc/holdfast/store, or else the user's SQLite file.
-`configure(url)` changes that, and `Store(url)` opens another. Windows has no SQLite store, so it needs a URL.
+These docstrings are the reference. The guide is docs/python.md in Holdfast's repository.
+
+Where to look:
+    lock: Returns a mutex, and describes the options of every kind of lock. The other kinds are `fair`, `reader`,
+        `writer`, `semaphore` and `all`.
+    Lock: Has the methods of every lock, among them `transaction()` and `join()`, and the rules of ownership.
+    once, once_in: Do work once, with a mark in the store or in your own database. `wait` waits for the work of `once`.
+    Store: Opens a store by its URL, and inspects or breaks its locks.
+    PerCall: Describes the rules of decorators.
+    Error: Is the base of the exceptions, and says which of them are worth a retry.
+    holdfast.testing, holdfast.django, holdfast.alembic: Are modules for pytest, Django and Alembic.
+
+Terms:
+    store: The server or file that keeps the locks.
+    name: The text or bytes that identify a lock. A name has 1 to 1,024 bytes, and no NUL.
+    grant: One holder's possession of a lock, from the acquire to the release or loss.
+    lease: The time for which the store keeps a grant without hearing from its holder.
+    fence: A number that rises with each exclusive grant of a name.
+    guard: A check at your database, file or Redis server that refuses a holder once a later holder has been there.
+    stamp: The word that a holder shows to a guard. It contains the fence.
+    mark: The record that a job is done, with its result.
+
+All times are numbers of seconds or timedeltas. Holdfast keeps the real time under freezegun. It writes its messages to
+the logger "holdfast".
+
+The default store
+-----------------
+The functions of this module use `default_store`. Its URL is $HOLDFAST_STORE, or else the URL in /etc/holdfast/store.
+Without either, it is the user's SQLite file, which excludes no other machine. If that file is used because the variable
+is set but empty, you get a warning. Windows has no SQLite store, so it needs a URL. `configure(url)` replaces the
+default store, and `Store(url)` opens another one.
+
+asyncio, gevent and Trio
+------------------------
+Locks, transactions, `once()` and `once_in()` work with `async with`, and a call that waits has a twin whose name ends
+in `_async`. A wait for a lock needs no thread, and a cancelled task leaves the lock's queue. AnyIO works on asyncio.
+Under Trio, `async with` raises Unsupported, so use the lock inside `trio.to_thread.run_sync`.
+
+Under gevent and eventlet, the plain calls let other greenlets run while they wait, with or without monkey patching.
+Under eventlet, they poll for the store's reply at least every 20 ms.
+
+Some calls block the event loop, or all greenlets, until the store has answered. They are `Store()` without `lazy`,
+`renew()`, `downgrade()`, `locked()`, `detach()`, `attach()`, `holder()` and `break_lock()`.
+
+Signals
+-------
+Ctrl-C ends a wait, and removes the waiter from the lock's queue. If the store does not answer, that can take as long as
+`server_timeout`, by default 2 s. The same holds for the cancellation of a task. If a signal handler returns without an
+exception, the wait goes on and keeps its place in the queue.
+
+A signal handler may raise at any moment, as Celery's soft time limit does. A plain `with` statement still releases its
+lock then. The lock of a blocking `join()` or `transaction()` is still released when its transaction ends. But if the
+handler raises just as `acquire()` returns, or just as an `async with` begins or ends, that lock may stay held until the
+store is closed. So prefer `with` to `acquire()`, and under asyncio install handlers with `loop.add_signal_handler`.
+
+Child processes
+---------------
+A forked child connects to the store again by itself, and holds none of its parent's locks. It does not share a
+`memory:` store with its parent, and gets a warning if it uses one. An open store runs threads, and Python warns of a
+fork in a process that has threads. To avoid that warning, open the store with `lazy=True`, and do not use it before the
+fork. On macOS, do not use `sqlite:` in a forked child, because Apple's SQLite may crash there. By default,
+`multiprocessing` does not fork on macOS.
+
+Stores and locks can be pickled, except those of a `memory:` store. A pickle contains the store's URL with its password.
+It contains no grant, so an unpickled lock is not held.
+
+Exit
+----
+A normal exit releases all locks. If the store does not answer, the exit waits for at most a second plus
+`server_timeout`. Nothing is released after a fatal signal such as SIGTERM, or after `os._exit()`, with which Celery's
+prefork workers end. Nothing is released either if a forked worker of `multiprocessing` ends while it has other threads
+that are not daemons. In these cases, a store on a server keeps the locks until their leases end.
+
+Limits
+------
+- Free-threaded Python 3.14 works, but needs an installation from source. Subinterpreters are not supported.
+- Two copies of SQLite in one process drop each other's file locks. Holdfast uses a copy of its own on macOS, and if
+  Python's SQLite is linked statically or is older than 3.35. In these cases, do not open the store's file with
+  `sqlite3` in a process that uses the store.
+- A wheel carries MariaDB's plugins for passwords. To use other plugins, name their folder in $MARIADB_PLUGIN_DIR.
 """
 
 from __future__ import annotations
@@ -64,7 +142,13 @@ def configure(
     watchdog: Seconds | None = None,
     server_timeout: Seconds | None = None,
 ) -> Store:
-    """Replace `default_store`, also for locks and decorators that exist already. It connects on first use."""
+    """Replace the default store, and return the new one. It connects on first use.
+
+    Locks and decorators of the module's functions use the new store from their next acquire on, even if they were made
+    before this call. The old store is not closed.
+
+    `url`, `note`, `watchdog` and `server_timeout` are the arguments of `Store`.
+    """
     global default_store
     default_store = Store(url, note=note, watchdog=watchdog, server_timeout=server_timeout, lazy=True)
     return default_store

@@ -48,7 +48,7 @@ def require_loop() -> AbstractEventLoop:
 
 
 async def sleep(seconds: float) -> None:
-    """A loop's timers never fire while freezegun holds its clock."""
+    """Like asyncio.sleep(), but also under freezegun, which stops the clock of the loop's timers."""
     import asyncio
 
     frozen = abs(require_loop().time() * 1000 - now_ms()) > 60_000
@@ -56,7 +56,7 @@ async def sleep(seconds: float) -> None:
 
 
 def shield() -> AbstractContextManager[object]:
-    """A cancelled scope of AnyIO cancels its task again in each turn of the loop."""
+    """Return a shield against a cancelled scope of AnyIO, which would cancel its task in each turn of the loop."""
     anyio = sys.modules.get("anyio")
     return anyio.CancelScope(shield=True) if anyio else nullcontext()
 

@@ -16,7 +16,14 @@ if TYPE_CHECKING:
 
 
 class MultiLock(Lock):
-    """Holds all of its `members` or none. Each member has its own fence."""
+    """A lock that holds all of its members or none of them. `all()` makes one.
+
+    It is lost if any member is lost, and its `transaction()` and `join()` guard every member. It cannot be downgraded
+    or detached.
+
+    Attributes:
+        members: The tuple of its locks, in the order in which they were given.
+    """
 
     def __init__(self, members: Sequence[Lock], wait_ms: int, on_lost: OnLost | None) -> None:
         if not members:
@@ -34,10 +41,12 @@ class MultiLock(Lock):
 
     @property
     def fence(self) -> int:
+        """Raises Unsupported, because each member has its own fence. Read `lock.members[0].fence` instead."""
         raise Unsupported("all() has one fence per member; read lock.members[i].fence")
 
     @property
     def stamp(self) -> str:
+        """Raises Unsupported, because each member has its own stamp. Read `lock.members[0].stamp` instead."""
         raise Unsupported("all() has one stamp per member; use lock.members[i]")
 
     def _note_contender(self, caller: Caller) -> None:

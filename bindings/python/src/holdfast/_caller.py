@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: MIT
-"""Tells the users of a lock apart. docs/python.md states the rule, under "Ownership".
+"""Tells the callers of a lock apart. The docstring of `Lock` states the rules, under "Ownership".
 
-A thread is not enough. Tasks and greenlets share one, a pool's thread serves many requests, and a generator may resume
-on another thread. So a caller is a runner (task, greenlet or thread) registered in its contextvars, or a generator.
+A thread does not identify a caller. Tasks and greenlets share one thread, a pool's thread serves many requests, and a
+generator may resume on another thread. So a caller is either a generator, or a runner (a task, greenlet or thread) that
+is registered in its contextvars.
 """
 
 from __future__ import annotations
@@ -41,11 +42,11 @@ _local = threading.local()
 
 
 class _Life:
-    """Only its thread refers to it."""
+    """An object to which only one thread's local storage refers, so that it dies with that thread."""
 
 
 class _Thread:
-    """Unlike threading.Thread, it also ends with a thread that another library has started."""
+    """Tells whether a thread has ended. Unlike threading.Thread, it also works for a thread of another library."""
 
     def __init__(self) -> None:
         _local.life = _Life()
@@ -68,7 +69,10 @@ def runner() -> Any:
 
 
 def _job_of(frame: FrameType | None) -> FrameType | None:
-    """The jobs of a ThreadPoolExecutor share their thread's context."""
+    """Return the frame of the ThreadPoolExecutor's job that has led to this frame, or None.
+
+    The jobs of such a pool share their thread's context, so only this frame tells them apart.
+    """
     while frame and frame.f_globals.get("__name__") != "concurrent.futures.thread":
         frame = frame.f_back
     return frame
@@ -183,7 +187,10 @@ class Blocks(SharedList[Block[T]]):
 
 
 def _left_by(caller: Caller, blocks: list[Block[T]]) -> Block[T]:
-    """A bare __exit__() from elsewhere gets the oldest block, so that a stale holder never ends its successor's."""
+    """Choose the block that this caller leaves.
+
+    A bare __exit__() from elsewhere gets the oldest block, so that a stale holder never ends its successor's.
+    """
     at_site = [block for block in blocks if block.caller.site is caller.site]
     if at_site and caller.site:
         return at_site[-1]

@@ -88,7 +88,7 @@ class Connection:
         return self._mutexes.setdefault(os.getpid(), threading.RLock())
 
     def _open_once(self, earlier_failure: Error | None) -> Client:
-        """Callers that arrive during an open share its outcome, so that their timeouts do not add up."""
+        """Open the client. Callers that arrive meanwhile share the outcome, so that their timeouts do not add up."""
         with self.mutex():
             if self.closed:
                 raise Closed("the store was closed")
@@ -146,7 +146,10 @@ def _close(client: Client) -> None:
 
 
 def _pause_after(error: Unreachable, deadline: Deadline) -> float:
-    """Without a timeout, a wrong URL would be retried for ever and in silence."""
+    """Return the pause before the next attempt to connect, or raise the error if there is to be none.
+
+    A wait without a timeout gets no second attempt, because a wrong URL would be retried for ever and in silence.
+    """
     left_ms = deadline.left_ms()
     if left_ms in (0, FOREVER):
         raise error
@@ -157,7 +160,10 @@ _of_worker: dict[int, WeakSet[Connection]] = {}
 
 
 def _close_with_worker(connection: Connection) -> None:
-    """A forked worker of multiprocessing ends with os._exit(), which skips the native module's exit handler."""
+    """In a forked worker of multiprocessing, close the connection when the worker ends.
+
+    Such a worker ends with os._exit(), which skips the native module's exit handler.
+    """
     if "multiprocessing.util" not in sys.modules:
         return
     import multiprocessing.util

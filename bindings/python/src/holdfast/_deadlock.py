@@ -112,7 +112,7 @@ def _holds(grant: Grant, connection: Connection, spec: Spec) -> bool:
 
 
 def _family(spec: Spec) -> tuple[bool, int]:
-    """Between families, the store reports a conflict."""
+    """Return a value that is equal for locks which can share a name. For any others, the store reports a conflict."""
     return spec.kind in ("reader", "writer"), spec.limit
 
 

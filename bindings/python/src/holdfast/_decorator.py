@@ -26,7 +26,11 @@ _FUNCTIONS = (FunctionType, MethodType, functools.partial)
 
 
 def decorate(function: Function, guard_for: Callable[[Arguments], Any], check: Check | None) -> Function:
-    """A guard has the methods _run() and _run_async(), which take the work, and the flag _stores_result."""
+    """Wrap a function, so that each call runs inside the object that `guard_for` returns for its arguments.
+
+    That object is a lock, a `Once` or a `Transaction`. It has the flag _stores_result, and the methods _run() and
+    _run_async(), which take the work.
+    """
 
     def guard(arguments: Arguments) -> Any:
         if check:
@@ -152,7 +156,10 @@ def warn_of_template(function: Callable[..., Any], *texts: object) -> None:
 
 
 def refuse_template(function: Callable[..., Any], *texts: object) -> Check | None:
-    """Warn likewise. The check refuses a second value of that parameter, which would get the first one's result."""
+    """Warn like warn_of_template(), and return a check of each call's arguments, or None if no check is needed.
+
+    The check refuses a second value of the parameter in braces, because that call would get the first one's result.
+    """
     if not (fields := _template_fields(function, texts)):
         warn_of_template(function, *texts)
         return None
@@ -218,7 +225,7 @@ def _captures(own: Parameter, theirs: Parameter | None) -> bool:
 
 
 def is_function(part: object) -> bool:
-    """A lock or a scoped session is callable too."""
+    """Return whether this is a function. callable() would also accept a lock or a scoped session."""
     return isinstance(part, _FUNCTIONS)
 
 
@@ -228,19 +235,46 @@ def if_function(function: Callable[..., Any], part: Any) -> Callable[[Arguments]
 
 
 def deferred(part: object) -> object:
-    """Return such a part in a form that PerCall takes."""
+    """Return a part that may itself be callable as a function, which is the form that PerCall takes."""
     value = tuple(part) if isinstance(part, Iterator) else part
     return part if is_function(part) else lambda: value
 
 
 class PerCall:
-    """A decorator whose name or request is built from the arguments of each call."""
+    """A decorator that builds its name, or another of its arguments, anew for each call.
+
+        @holdfast.lock(lambda order: f"order:{order}")
+        def settle(order, cents): ...
+
+    You get a PerCall by passing a function in place of a name or a `request`. In a decorator for a transaction, `db`,
+    `lock` and `refresh` may be functions too. A PerCall cannot be used in a with statement.
+
+    If all parameters of such a function have the names of parameters of the decorated function, it gets just those
+    arguments. In the example, it gets `order`. If not, it gets all arguments of the call, as they were passed.
+
+    To capture a loop's variable in such a function, write `lambda order, *, prefix=tenant`. Without the `*`, the call's
+    second argument would replace `prefix`, so that call raises TypeError.
+
+    These rules hold for every decorator of Holdfast, also for one with a fixed name:
+
+    - It decorates a plain function or a coroutine function. Put it directly above the `async def`. A plain function
+      that returns a coroutine raises TypeError, because the coroutine would run after the release.
+    - A generator function raises TypeError for the same reason. If a plain function returns a generator, a lock warns,
+      and `once()` and `once_in()` turn the generator into a list.
+    - `once()` and `once_in()` do not call the function if the work is done, and return the result of the first success.
+      A result of None becomes b"".
+    - Braces in a name are literal, so all calls share the name "charge:{order}". If the function has a parameter
+      `order`, you get a warning. `once()` and `once_in()` also raise Mismatch when the same process calls the function
+      with a second order. The placeholders `{}`, `{0}` and `%s` only cause the warning. If you do want such a name, as
+      for a hash tag of Redis, pass `lambda: "{tenant}:schema"`.
+    """
 
     def __init__(self, make: Callable[..., Any], *parts: object) -> None:
         self._make = make
         self._parts = parts
 
     def __call__(self, function: Function) -> Function:
+        """Decorate `function`, which may be a coroutine function."""
         if not callable(function):
             raise TypeError("a function was given as the name; did you write @holdfast.lock without (name)?")
         warn_of_template(function, *self._parts)
@@ -257,7 +291,12 @@ class PerCall:
         within: Seconds | None = None,
         retries: int | None = None,
     ) -> PerCall:
-        """Also run each call in a guarded transaction. `db`, `refresh` and a job's `lock` may be functions too."""
+        """Return a decorator that also runs each call in a guarded transaction.
+
+        `db`, `refresh`, `timeout`, `within` and `retries` are the arguments of `Lock.transaction()`. Only a decorator
+        from `once()` takes `lock`, as in `Once.transaction()`. `db`, `refresh` and `lock` may be functions of the
+        call's arguments.
+        """
 
         def make(db: Any, held: Any, objects: Any, *parts: object) -> object:
             locks = [] if lock is None else [held]

@@ -11,7 +11,17 @@ RawHolder = tuple[bytes, int, bytes, bytes, int, int]
 
 
 class Holder(NamedTuple):
-    """The holder of a name. What the store does not know is empty, 0 or None."""
+    """The holder of a name. A field that the store does not know is empty, 0 or None.
+
+    Attributes:
+        host: The name of the holder's machine.
+        pid: The id of the holder's process on that machine.
+        program: The name of the holder's program.
+        note: The `note` of the holder's lock, or else that of its store.
+        since: When the holder's entry in the store was made, in UTC. In `Job.done_by`, when the mark was written.
+        left: The seconds until the holder's lease ends, unless it is renewed. In `Job.done_by`, the seconds until the
+            mark expires.
+    """
 
     host: str
     pid: int
@@ -22,25 +32,49 @@ class Holder(NamedTuple):
 
 
 class Error(Exception):
-    """The base of this package's exceptions."""
+    """The base of Holdfast's exceptions.
+
+    After Busy, Unreachable, Stale and SerializationFailure, a later try may succeed. After any other LockLost, check
+    the work, which may have overlapped with another holder's. An argument of the wrong type raises Python's own
+    TypeError.
+
+    Attributes:
+        holder: For Busy, the `Holder` of the name. For Mismatch and GaveUp, the caller that last tried the work. It is
+            None for other exceptions, and if the exception comes from your database and not from the store.
+    """
 
     holder: Holder | None = None
 
 
 class Busy(Error, TimeoutError):
-    """The lock was not acquired in time. `holder` says who has it. `wait()` raises it at its timeout too."""
+    """A wait has reached its time limit. Try again later.
+
+    If the wait was for a lock, `holder` says who has it. A wait for another transaction in your database raises Busy
+    too, as does `wait()`.
+    """
 
 
 class LockLost(Error):
-    """The lock ended before its release, so another holder may have run at the same time."""
+    """The lock ended before its release, so another holder may have run at the same time.
+
+    Its lease has run out, the store has lost it, or an operator has broken it. Check any work that had no guard.
+    """
 
 
 class Stale(LockLost):
-    """A guard has refused this holder, because a later one has used the resource. Nothing was written."""
+    """A guard has refused this holder, usually because a later holder has used the database, file or Redis server.
+
+    The refused call has written nothing. Acquire the lock again, and start the work over. A guard also refuses a grant
+    that is over 7 days old, and a grant whose fence has fallen because the store was restored.
+    """
 
 
 class TransactionError(Error, RuntimeError):
-    """A guarded transaction cannot begin on this connection, or it was ended inside its block."""
+    """A transaction cannot begin or commit as Holdfast needs it to. The message says what to change.
+
+    For example, a transaction is already open, the schema of `install_guards()` is missing, or the block has committed
+    or rolled back by itself.
+    """
 
 
 class SerializationFailure(TransactionError):
@@ -48,11 +82,18 @@ class SerializationFailure(TransactionError):
 
 
 class OutdatedObject(TransactionError):
-    """`check_saves()` has found a save that would overwrite a change which the object has not seen."""
+    """`check_saves()` has found a save that would overwrite a change which the object has not seen.
+
+    Pass the object as `refresh`, or load it after the guard.
+    """
 
 
 class Deadlock(Error, RuntimeError):
-    """The wait could never end, because it would block the holder."""
+    """The wait could never end, because the holder cannot go on while the caller waits.
+
+    Usually the caller holds the name itself. To nest a mutex, make it with `reentrant=True`. In a coroutine, use
+    `async with`, so that the wait does not block the task that holds the lock.
+    """
 
 
 class BusyDeadlock(Deadlock, Busy):
@@ -60,47 +101,57 @@ class BusyDeadlock(Deadlock, Busy):
 
 
 class ResultLost(Error):
-    """The work of a `once` is done, but its result could not be stored whole, or cannot be read."""
+    """The work is done, but its result could not be stored whole, or cannot be read. Do not repeat the work."""
 
 
 class NotHeld(Error, RuntimeError):
-    """The caller does not hold the lock."""
+    """The caller does not hold the lock. It was released already, or it belongs to another thread or task.
+
+    `Lock` describes the rules of ownership.
+    """
 
 
 class WaitBroken(Error):
-    """An operator removed the waiter with `holdfast break`."""
+    """An operator has removed this waiter from the lock's queue with `holdfast break`. You may acquire again."""
 
 
 class Conflict(Error):
-    """The name is in use as another kind of lock, or with another limit."""
+    """The name is in use as another kind of lock, or as a semaphore with another limit."""
 
 
 class Mismatch(Error):
-    """The name of a `once` is bound to another request."""
+    """The name of `once()`, or the key of `once_in()`, is bound to another `request`. Use a new name or key."""
 
 
 class GaveUp(Error):
-    """All permitted tries of a `once` have failed."""
+    """The work of `once()` has used all its `tries` without a success. To run it again, pass `force=True`."""
 
 
 class InvalidArgument(Error, ValueError):
-    """A name, URL, token or option is wrong."""
+    """A name, URL, token or option is wrong, or `once_in()` cannot store its result. The message says which."""
 
 
 class Unsupported(Error):
-    """The store or this build lacks the feature."""
+    """The store, this build or this kind of lock lacks the feature. The message names the feature."""
 
 
 class StoreError(Error):
-    """The store refused the request, or a resource has run out."""
+    """The store has refused the request, or memory, disk space or file descriptors have run out.
+
+    Read the message, and run `holdfast doctor`. StoreError is also the base of Unreachable and Closed.
+    """
 
 
 class Unreachable(StoreError, ConnectionError):
-    """The store, or a majority of its servers, did not reply in time."""
+    """The store, or a majority of its servers, did not answer in time. Try again later.
+
+    If an acquire raises this, you do not hold the lock. If the store has granted it after all, Holdfast releases it in
+    the background.
+    """
 
 
 class Closed(StoreError):
-    """The store was closed."""
+    """The store was closed, before this call or during its wait."""
 
 
 class Done(Error):

@@ -41,7 +41,7 @@ Members = Union[Lock, Name, Iterable[Union[Lock, Name]]]
 
 
 class Options(TypedDict, total=False):
-    """The keyword arguments of every kind of lock; see `Store.lock()`."""
+    """The keyword arguments that every kind of lock takes, for type checkers. `Store.lock()` describes each one."""
 
     timeout: Seconds | None
     lease: Seconds | None
@@ -63,7 +63,7 @@ class _OnceOptions(Options, total=False):
 
 
 class Factory:
-    """The methods that a `Store` shares with the module. For a decorator, a name may be a function of the arguments."""
+    """Makes locks. A `Store` has these methods, and the module has them as functions for the default store."""
 
     def __init__(self, connection: Connection | DefaultConnection) -> None:
         self._connection = connection
@@ -73,16 +73,33 @@ class Factory:
     @overload
     def lock(self, name: Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> PerCall: ...
     def lock(self, name: Name | Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> Lock | PerCall:
-        """Return a mutex. Times are seconds or timedeltas.
+        """Return a mutex, which has one holder at a time. This call does not acquire it.
 
-        timeout    the longest wait, after which a with statement raises Busy; no limit by default
-        lease      a fixed lease that is never renewed; by default the lock is renewed until its release
-        max_hold   no renewal beyond this time after the grant
-        min_hold   the name stays taken this long after the grant, even if it is released
-        fair       first come, first served
-        note       shown to clients that find the name busy
-        on_lost    called with the lock when it is lost
-        reentrant  the holder may acquire the name again, and only it may release
+        Use the `Lock` in `with` or `async with`, as a decorator, or through its methods. Times are seconds or
+        timedeltas. All keyword arguments but `reentrant` are the `options` that every kind of lock takes.
+
+        Args:
+            name: Text or bytes that identify the lock. Use each name for only one kind of lock. For a decorator, the
+                name may be a function of the call's arguments; see `PerCall`.
+            timeout: The longest wait for the lock. After it, a with statement raises Busy, and `acquire()` returns
+                False. With 0, the lock is tried once. By default there is no limit.
+            lease: A fixed lease, of 0.1 s to 366 days. With `lease=60`, the lock is lost 60 s after the grant, unless
+                you call `renew()`. By default, Holdfast renews the lock until its release, even while your code holds
+                the GIL.
+            max_hold: The time after the grant beyond which the lock is not renewed. With `max_hold=600`, a holder that
+                hangs loses the lock after ten minutes. By default there is no limit.
+            min_hold: The time after the grant for which the name stays taken, even if you release it. With
+                `min_hold=60`, work that takes 5 s keeps the next holder out for another 55 s.
+            fair: If true, waiters get the lock in the order of their arrival. Only Redis needs this option. Redlock
+                does not support it, and the other stores are always fair.
+            note: A text for callers that find the name busy, who get its first 95 bytes as `Busy.holder.note`. The
+                default is the store's note.
+            on_lost: A function or coroutine function, which is called with the lock when the lock is lost. If the lock
+                was acquired by `async with` or `acquire_async()`, it runs in that event loop. After a blocking acquire,
+                it runs in a new thread.
+            reentrant: If true, the owner may acquire the name again, as with `threading.RLock`, and only the owner may
+                release it. The owner may re-enter through any reentrant lock object of the same store and name. The
+                `lease`, `max_hold` and `min_hold` of the outermost acquire apply.
         """
         return self._named("mutex", name, options, reentrant)
 
@@ -91,7 +108,10 @@ class Factory:
     @overload
     def fair(self, name: Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> PerCall: ...
     def fair(self, name: Name | Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> Lock | PerCall:
-        """Return a mutex that serves its waiters in order of arrival."""
+        """Return a mutex that serves its waiters in the order of their arrival.
+
+        This is `lock()` with `fair=True`. `name`, `reentrant` and the `options` are those of `lock()`.
+        """
         if not options.get("fair", True):
             warnings.warn("fair() is fair even with fair=False; use lock()", stacklevel=2)
         options["fair"] = True
@@ -102,7 +122,21 @@ class Factory:
     @overload
     def reader(self, name: Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> PerCall: ...
     def reader(self, name: Name | Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> Lock | PerCall:
-        """Return the read lock of a name, which has many readers or one writer."""
+        """Return the read lock of `name`, which admits many readers or one writer.
+
+        A reader has no stamp, so it cannot be guarded. `reentrant` and the `options` are those of `lock()`.
+
+        A reader may be nested inside another reader of the same name. If a writer is waiting, the inner reader cannot
+        queue behind that writer, because the writer waits for the outer reader. So the inner reader shares the outer
+        reader's grant. These are the details:
+
+        - A task that the outer reader's owner has started shares the grant too, if the task's reader has no timeout.
+        - A plain thread is another caller, and waits behind the writer. To let it share the grant, start it through
+          `contextvars.copy_context().run`.
+        - The inner reader cannot share the grant if it has a `min_hold`, or a `lease` or `max_hold` that differs from
+          the outer one. Nor can it share the grant of an enclosing `holdfast run -s`. In both cases, a wait that could
+          never end raises Deadlock.
+        """
         return self._named("reader", name, options, reentrant)
 
     @overload
@@ -110,7 +144,11 @@ class Factory:
     @overload
     def writer(self, name: Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> PerCall: ...
     def writer(self, name: Name | Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> Lock | PerCall:
-        """Return the write lock of a name."""
+        """Return the write lock of `name`, which excludes all readers and all other writers.
+
+        `Lock.downgrade()` turns a held write lock into a read lock. A reader cannot become a writer, and must release
+        first. `reentrant` and the `options` are those of `lock()`.
+        """
         return self._named("writer", name, options, reentrant)
 
     @overload
@@ -120,7 +158,16 @@ class Factory:
     def semaphore(
         self, name: Name | Namer, limit: int, *, weight: int = 1, **options: Unpack[Options]
     ) -> Lock | PerCall:
-        """Return a semaphore of `limit` permits. Each acquire takes `weight` of them."""
+        """Return a semaphore, whose holders together have at most `limit` permits.
+
+        A semaphore is never reentrant, so each acquire takes further permits. It has no stamp, so it cannot be guarded.
+        `name` and the `options` are those of `lock()`.
+
+        Args:
+            limit: The number of permits. All users of the name must give the same number, or they get Conflict.
+            weight: The number of permits that each acquire takes. With `limit=10` and `weight=4`, there are at most two
+                holders.
+        """
         return self._named(
             "semaphore", name, options, False, limit=count("limit", limit), weight=count("weight", weight)
         )
@@ -132,9 +179,21 @@ class Factory:
         self, *locks: Callable[..., Members], timeout: Seconds | None = None, on_lost: OnLost | None = None
     ) -> PerCall: ...
     def all(self, *locks: Any, timeout: Seconds | None = None, on_lost: OnLost | None = None) -> MultiLock | PerCall:
-        """Return a lock on all of these or none. A name stands for its mutex. Locks may be of other stores.
+        """Return a `MultiLock`, which acquires all of several locks or none of them.
 
-        Without a timeout, the shortest one of the members applies.
+        It holds none of the locks while it waits for one, so two callers cannot deadlock, whatever the order of their
+        names.
+
+        Args:
+            locks: Names, locks, or iterables of either. A name stands for its mutex in this store. A lock keeps its own
+                options, and may belong to another store. For a decorator, an argument may be a function that returns
+                names or locks; see `PerCall`.
+            timeout: The longest wait for all of the locks. The default is the shortest timeout that any of them has.
+            on_lost: A function that is called when any of the locks is lost, as for `lock()`.
+
+        Raises:
+            InvalidArgument: There is no lock, or a name is listed twice.
+            Unsupported: One of the locks is reentrant, comes from `attach()`, or is itself a `MultiLock`.
         """
         if namers := [item for item in locks if callable(item) and not isinstance(item, Lock)]:
             fixed = [item for item in locks if item not in namers]
@@ -166,16 +225,38 @@ class Factory:
         force: bool = False,
         **options: Unpack[Options],
     ) -> Once | PerCall:
-        """Return a context manager and decorator for work that is to be done once.
+        """Return a `Once`: a context manager and decorator for work that is to be done once.
 
-        request  binds the name to this text, dict or list; callers with another get Mismatch
-        keep     how long the store remembers the outcome, from the job's end; a day by default
-        tries    after this many failures, callers get GaveUp
-        every    once per period: "minute", "hour", "day", "week", "month", "quarter", "year", or a duration
-        zone     the time zone of the periods; the host's by default
-        offset   moves the start of each period; give the job's scheduled time
-        period   the label of the period to run or make up, as in `Job.period`; the current one by default
-        force    forget the mark first, so that work which is done or given up runs again
+            with holdfast.once("charge:1001", request={"cents": 3477}) as job:
+                if not job.done:
+                    job.result = charge()
+
+        The work runs under a mutex, and its success leaves a mark in the store. A process that dies between the work
+        and the mark leaves the name undone, so the work runs again. For work in a database, `once_in()` has no such
+        gap.
+
+        Args:
+            name: Text or bytes that identify the work. For a decorator, `name` and `request` may be functions of the
+                call's arguments; see `PerCall`.
+            request: The content to which the name is bound: text, bytes, a list or a dict. The order of a dict's keys
+                does not matter. If the first caller gave `{"cents": 3477}`, a caller with `{"cents": 5000}`, or with no
+                request, gets Mismatch.
+            keep: How long the store remembers the outcome, counted from the end of the work. The default is a day. With
+                `every`, the mark always outlasts its period, and `keep` can only make it last longer.
+            tries: How often the work may be started without a success. With `tries=3`, callers get GaveUp after three
+                failures. By default there is no limit.
+            every: Makes the work a job that succeeds once in each period. It is "minute", "hour", "day", "week",
+                "month", "quarter", "year", or a duration such as "15m" or 900. A call belongs to the period in which it
+                begins, however long it waits. Runs of different periods never overlap.
+            zone: The time zone of the periods, as a name such as "Europe/Berlin" or as a `ZoneInfo`. The default is
+                $TZ, or else the host's zone. For periods of an hour or less, the default is UTC.
+            offset: Moves the start of each period. Give the job's scheduled time: with `every="day"` and
+                `offset=3 * 3600`, each period lasts from 03:00 to 03:00.
+            period: The label of the period to run, such as "2026-03-29"; see `Job.period`. Use it to make up a period
+                that was missed. The default is the current period.
+            force: If true, the mark is removed first, so that work which is done or given up runs again.
+            options: The options of `lock()` except `reentrant`. For example, `timeout` limits the wait for another
+                caller's run, and by default that wait has no limit.
         """
         fields: dict[str, Any] = {
             "keep_ms": duration_ms("keep", keep),
@@ -193,21 +274,36 @@ class Factory:
         return PerCall(make, name, request) if callable(name) or callable(request) else make(name, request)
 
     def wait(self, *names: Names, **options: Unpack[WaitOptions]) -> None:
-        """Return when these works of `once()` are done. Raise GaveUp as soon as too many have used all their tries.
+        """Wait until other callers have done the work of `once()` under these names. This takes no lock.
 
-        timeout  then raise Busy, which names what is missing
-        count    this many of them suffice
+        Args:
+            names: Names, or iterables of names. A periodic job must be done for its current period.
+            options: The keyword arguments that follow.
+            timeout: The longest wait. By default there is no limit.
+            count: How many of the names must be done. By default all of them must.
+            every, zone, offset, period: These choose one period for all of the names, as they do in `once()`.
 
-        A periodic job must be done for its current period. `every`, `zone`, `offset` and `period` choose one for all.
+        Raises:
+            Busy: The timeout has passed. The message names the work that is missing.
+            GaveUp: So many of the names have used all their `tries` that the wait can no longer succeed.
         """
         wait(self._connection.resolve(), names, options)
 
     async def wait_async(self, *names: Names, **options: Unpack[WaitOptions]) -> None:
-        """Like `wait()`, for asyncio."""
+        """Like `wait()`, for asyncio. It takes the same `names` and `options`."""
         await wait_async(self._connection.resolve(), names, options)
 
     def attach(self, token: str) -> Lock:
-        """Return the held lock of a token. Only renew() extends it, and the exit does not release it."""
+        """Return a lock that holds the grant of `token`, which `Lock.detach()` or the command has made.
+
+        Holdfast does not renew that grant, so call `renew()` before its lease ends. `release()` or the end of a with
+        statement releases it. Closing the store or ending the process does not release it. The lock cannot be acquired
+        again or pickled.
+
+        Raises:
+            LockLost: The token's grant has ended.
+            InvalidArgument: The text is not a token.
+        """
         return AttachedLock(self._connection.resolve(), token)
 
     def _named(self, kind: str, name: Name | Namer, options: Options, reentrant: bool, **fields: Any) -> Lock | PerCall:

@@ -12,7 +12,13 @@ from ._errors import Holder, Unreachable, parse_holder
 
 
 class LockState(NamedTuple):
-    """What one look at the store has shown. Unless `known`, the store was silent, and the name may be held or free."""
+    """The state of a name, as `Store.watch()` has seen it.
+
+    Attributes:
+        known: Whether the store has answered. If it has not, the name may be held or free.
+        holders: The name's holders. The tuple is empty if the name is free, or if its state is not known.
+        claims: An id for each of the holders. Each acquire has a new id, even in the same process.
+    """
 
     known: bool
     holders: tuple[Holder, ...] = ()
@@ -20,6 +26,7 @@ class LockState(NamedTuple):
 
     @property
     def holder(self) -> Holder | None:
+        """The first of the holders, or None if there is none."""
         return self.holders[0] if self.holders else None
 
 

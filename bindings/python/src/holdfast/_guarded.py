@@ -21,7 +21,7 @@ Entry = TypeVar("Entry")
 
 
 class _Method(Guarded):
-    """Unlike its base, it can carry the method's name and docstring."""
+    """A subclass of the native method, whose instances can carry the method's name and docstring."""
 
 
 def _guard_in_python(

@@ -25,7 +25,7 @@ _DAY_MS = 24 * _HOUR_MS
 
 @contextmanager
 def _counting_as_cut(name: str) -> Iterator[None]:
-    """The job's own mark matters more than its companion."""
+    """Log a failure to write the companion mark, and do not raise it, so that the job's own mark is still written."""
     try:
         yield
     except Error as error:
@@ -47,7 +47,17 @@ class _JobLock(Lock):
 
 
 class Job(_result.Outcome, Stamped):
-    """One caller's view of a `once`. If `done`, an earlier caller did the work: see `result` and `done_by`."""
+    """What the with statement of `once()` gives: whether the work is done, and its result.
+
+    Unless `done` is true, the caller holds the job's lock until the end of the block. The job then has that lock's
+    `fence`, `stamp`, `left` and `lost`, and can guard a file or Redis.
+
+    Attributes:
+        done: Whether an earlier caller has done the work. If it is true, skip the work, and read `result`. It stays
+            false for the caller that does the work, even after the block.
+        done_by: The `Holder` that has done the work. It is None if `done` is false, or if only the database knows that
+            the work is done.
+    """
 
     def __init__(self, template: Lock) -> None:
         super().__init__()
@@ -58,28 +68,33 @@ class Job(_result.Outcome, Stamped):
 
     @property
     def name(self) -> str:
+        """The name of the work."""
         return self._lock.name
 
     @property
     def period(self) -> str | None:
-        """With `every`, the label of this run's period, such as "2026-03-29"."""
+        """With `every`, the label of this run's period, such as "2026-03-29" for a day. Without it, None."""
         period = self._lock.claim.period
         return period[0] if period else None
 
     @property
     def fence(self) -> int:
+        """The `Lock.fence` of the job's lock."""
         return self._lock.fence
 
     @property
     def stamp(self) -> str:
+        """The `Lock.stamp` of the job's lock."""
         return self._lock.stamp
 
     @property
     def left(self) -> float:
+        """The `Lock.left` of the job's lock: the seconds for which the caller may still rely on it."""
         return self._lock.left
 
     @property
     def lost(self) -> LostEvent:
+        """The `Lock.lost` of the job's lock: an event that is set when that lock is lost."""
         return self._lock.lost
 
     def _is_running(self) -> bool:
@@ -129,7 +144,7 @@ class Job(_result.Outcome, Stamped):
         return Job(Lock([(self._connection(), spec)], wait_ms=0, on_lost=None, reentrant=False))
 
     def _mark_whole(self) -> None:
-        """An earlier run with this pid may have left a companion that expires too soon."""
+        """Write the companion mark anew, because an earlier run with this pid may have left one that expires early."""
         companion = self._companion()
         with _counting_as_cut(self.name):
             companion._forget()
@@ -154,7 +169,7 @@ class Job(_result.Outcome, Stamped):
             log.warning("%s is older than the marks of %r, so it may have been done before", label, self.name)
 
     def _forget(self) -> None:
-        """The acquire gets the rest of the wait."""
+        """Remove the job's mark, for `force`. The acquire that follows gets the rest of the wait."""
         connection, spec = self._lock._resolve()[0]
         deadline = Deadline(connection.open(self._lock._wait_ms))
         client = connection.client()
@@ -202,5 +217,5 @@ class Job(_result.Outcome, Stamped):
         return Mark.of(spec.name, spec.request, spec.keep_ms, self._lock.claim.period)
 
     def _stamps(self) -> list[str]:
-        """The mark orders the runs of one key. Runs of different periods need the guard too."""
+        """Return the stamps to guard. The mark orders the runs of one key, so only a periodic job needs its stamp."""
         return [self.stamp] if self.period and not self.done else []

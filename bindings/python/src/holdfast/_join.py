@@ -104,7 +104,7 @@ class Hold:
         self._journal = []
 
     async def _leave(self, grant: Grant, awaited: bool) -> None:
-        """The transaction's own outcome stands, so a loss is only logged."""
+        """Release the level. A loss is only logged, because it does not change the outcome of the transaction."""
         try:
             if awaited:
                 await self.lock._exit_async(grant, None)
@@ -117,7 +117,7 @@ class Hold:
 def start(
     lock: Joinable, db: Any, refresh: Iterable[object], timeout: Seconds | None, within: Seconds | None, awaited: bool
 ) -> Coroutine[Any, Any, Any]:
-    """This is a plain function, so that it sees the calling task."""
+    """Return the coroutine of a join. This is a plain function, so that it sees the calling task."""
     caller = Caller().register()
     flow = Flow(caller, db, refresh, waits_of(timeout, within, DEFAULT_WAIT_MS), awaited)
     wait_ms = timeout_ms(timeout, DEFAULT_WAIT_MS if lock._wait_ms == FOREVER and within is None else lock._wait_ms)
@@ -137,7 +137,10 @@ def _split(lock: Joinable, held: dict[object, Hold]) -> Joined:
 
 
 def enclosing(lock: Joinable, flow: Flow) -> Joined | None:
-    """A test's transaction keeps its joins past the session's commit, so transaction() must not wait for them."""
+    """Return the part of the lock that a test's outer transaction has joined, or None.
+
+    That transaction keeps its joins past the session's commit, so transaction() must not wait for them.
+    """
     held = flow.holds(map(_key, lock._targets))
     return _split(lock, held) if held else None
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 """The lock object.
 
-Each acquisition has its own handle. So threads and tasks that share a lock object exclude each other, and each wait is
-cancelled alone. Re-entry and `all` are written in Python, because tasks need them too.
+Each acquire has its own handle of the C library. So threads and tasks that share a lock object exclude each other, and
+one wait can be cancelled without the others. Re-entry and `all` are written in Python, because tasks need them too.
 """
 
 from __future__ import annotations
@@ -69,7 +69,10 @@ def _level(grant: Grant | None, block: Block[Grant] | None = None) -> Level:
 
 
 def _release_orphans() -> None:
-    """Only its owner may release a reentrant lock. A silent store must not delay the thread that reports losses."""
+    """Release each reentrant lock whose owner has ended, because no other caller may release it.
+
+    Each release gets a thread of its own, so that a silent store does not delay the thread that reports losses.
+    """
     for grant, lock in dict(_pinned).items():
         is_orphan = not grant.joins and not grant.owner.generator and grant.owner.has_ended()
         if lock._reentrant and grant.is_held() and is_orphan:
@@ -82,11 +85,53 @@ def _release_orphans() -> None:
 
 
 class Lock(Stamped):
-    """A lock of any kind, made by the methods of `Store`.
+    """A lock of any kind. `holdfast.lock()` and the methods of `Store` make one, and describe its options.
 
-    It works like `threading.Lock`, and also with `async with` and as a decorator. Threads, tasks and greenlets may
-    share it. A with statement releases its own grant. `fence`, `stamp`, `left` and `owned()` speak of the caller's.
-    Code that has never tried to acquire it sees the `fence`, `stamp` and `left` of a sole grant.
+    A lock works like `threading.Lock`, and also with `async with` and as a decorator. It is not reentrant unless it was
+    made with `reentrant=True`.
+
+    A with statement raises Busy if the lock's timeout passes. It raises Unreachable instead if the store is still not
+    answering when the wait ends. At its end, it raises LockLost if the lock was lost. But if the block has raised, that
+    exception propagates, and the loss is only logged.
+
+    Ownership
+    ---------
+    A grant belongs to the caller that acquired it, its owner, and a with statement releases only its own grant. So
+    threads, tasks and greenlets may share one lock object, and they exclude each other through it.
+
+    A caller is a thread, a task or a greenlet. Requests that use one thread in turn are different callers if each has
+    its own `contextvars`, as in FastAPI. A generator stays the same caller, on whichever thread it resumes.
+
+    1. Any caller may release a lock that is not reentrant. Only the owner can re-enter or release a reentrant lock. If
+       that owner ends without a release, Holdfast releases the lock within a second, unless a generator or an open with
+       statement still has it. A lock that is not reentrant stays held after its owner has ended, and even after its
+       object is garbage-collected, until the store is closed.
+    2. The owner's helpers work with the owner's grant, through `fence`, `stamp` and `transaction()`. The helpers are
+       the tasks that the owner starts, its calls of `asyncio.to_thread`, and `on_lost`. A helper stops seeing that
+       grant once an acquire of its own has failed.
+    3. A thread that has never tried to acquire this object sees the `fence`, `stamp` and `left` of the object's grant,
+       if there is exactly one. That may be a later owner's grant. So if the thread can outlive the owner's with
+       statement, pass it the stamp, and not the lock. A caller that has tried to acquire and holds nothing gets NotHeld
+       from `fence` and `stamp`.
+    4. If a caller has no grant, its `lost`, `renew()`, `detach()` and `release()` refer to a grant that another caller
+       has through this object. If there are several, as with a semaphore, they choose a lost one first, then one that
+       came from `acquire()`, and among equals the oldest. This rule does not apply to a reentrant lock.
+    5. `owned()` says whether this caller holds the lock. `held` says whether any caller holds it through this object.
+    6. In a dependency that a thread pool runs, as FastAPI does with a plain `def`, write
+       `with lock as held: yield held`. `held` is then an object for this one grant, and any code that has `held` counts
+       as the owner.
+    7. After `await asyncio.to_thread(lock.acquire)`, Holdfast cannot tell for whom the pool's thread has acquired. Any
+       code may then read the stamp, if the object has only that grant, but a re-entry raises Unsupported.
+    8. A wait without a timeout raises Deadlock if it could never end. That is so if the caller is inside its own with
+       statement for the name, or if a blocking wait would stop the event loop of the task that holds the name. If a
+       fixed lease or another thread's `release()` could still end the wait, Holdfast only logs a warning.
+    9. A reader inside a reader of the same name can share the outer grant; see `Store.reader()`.
+
+    Differences from threading
+    --------------------------
+    A huge timeout means no limit, and raises no OverflowError. Releasing a semaphore that is not held raises NotHeld,
+    which is a RuntimeError, and not ValueError. A semaphore's `release()` takes no count, because each grant has its
+    own lease, and its `repr()` does not show the free permits.
     """
 
     _stores_result = False
@@ -116,27 +161,41 @@ class Lock(Stamped):
 
     @property
     def name(self) -> str:
+        """The lock's name. For a `MultiLock`, it is the names of the members, separated by commas."""
         return ", ".join(decode_name(spec.name) for _, spec in self._targets)
 
     @property
     def fence(self) -> int:
-        """A number that rises with each exclusive grant; 0 if the store has none. Raises NotHeld without a grant."""
+        """The fence of the caller's grant: a number that rises with each exclusive grant of the name.
+
+        It is 0 if the store has no fences. Reading it raises NotHeld if the caller has no grant.
+        """
         return self._require().claims[0].fence
 
     @property
     def stamp(self) -> str:
-        """The word by which a guard refuses earlier holders. Raises Unsupported if the grant cannot have one."""
+        """The stamp of the caller's grant: the word by which a guard refuses earlier holders.
+
+        Reading it raises NotHeld if the caller has no grant. It raises Unsupported for a reader, for a semaphore, and
+        on a store without fences.
+        """
         return self._require().claims[0].stamp
 
     @property
     def left(self) -> float:
-        """The seconds for which the lock is safe without a renewal; 0 if it is lost or the caller does not hold it."""
+        """The seconds for which the caller may rely on the lock, even if no further renewal succeeds.
+
+        It is 0 if the lock is lost, or if the caller does not hold it. Reading it sends no request.
+        """
         grant = self._visible(runner())
         return min(claim.left_ms for claim in grant.claims) / 1000 if grant else 0.0
 
     @property
     def lost(self) -> LostEvent:
-        """An event that is set when the lock is lost. The next acquire clears it."""
+        """A `threading.Event` that is set when the lock is lost. The next acquire clears it.
+
+        Holdfast does not interrupt your work at a loss, so long work should check this event between its steps.
+        """
         if grant := self._any(runner()):
             if not grant.watches:
                 self._watch(grant, LostEvent(), None)
@@ -147,12 +206,12 @@ class Lock(Stamped):
 
     @property
     def held(self) -> bool:
-        """Whether any thread or task holds the lock through this object, and has not lost it. Sends no request."""
+        """Whether any caller holds the lock through this object, and has not lost it. Reading it sends no request."""
         grants = [self._bound] if self._bound else self._grants.snapshot()
         return any(grant.is_held() and not grant.is_lost() for grant in grants)
 
     def owned(self) -> bool:
-        """Return whether the caller holds the lock and has not lost it. Sends no request."""
+        """Return whether the calling thread or task holds the lock, and has not lost it. This sends no request."""
         current = runner()
         grant = self._own(current)
         if grant is None and not self._has_explained_owned and self._grants.sole_for_onlooker(current) and self.held:
@@ -165,7 +224,10 @@ class Lock(Stamped):
         return grant is not None and not grant.is_lost()
 
     def locked(self) -> bool:
-        """Return whether any process holds the name. For a semaphore, return whether an acquire would have to wait."""
+        """Return whether any process holds the name. This asks the store, unless `held` gives the answer.
+
+        For a semaphore, return whether too few permits are free for an acquire.
+        """
         return any(
             connection.client().taken(spec.name) + spec.weight > spec.limit
             if spec.kind == "semaphore"
@@ -174,7 +236,18 @@ class Lock(Stamped):
         )
 
     def acquire(self, blocking: bool = True, timeout: Seconds | None = -1) -> bool:
-        """Acquire the lock, or return False if it stays busy. With -1 the lock's own timeout applies, if it has one."""
+        """Acquire the lock and return True, or return False if it stays busy. You must call `release()` after True.
+
+        Args:
+            blocking: If false, the lock is tried once. You cannot give a timeout then.
+            timeout: The longest wait. With -1 or None, the lock's own timeout applies, and by default there is none.
+
+        Raises:
+            Unreachable: The store was still not answering when the wait ended. You do not hold the lock.
+            Deadlock: The wait has no timeout, and could never end.
+            Conflict: The name is in use as another kind of lock.
+            WaitBroken: An operator has removed this waiter.
+        """
         journal: Journal = []
         try:
             self._acquire(Caller().register(), journal, self._wait_for(blocking, timeout), pin=True)
@@ -187,7 +260,15 @@ class Lock(Stamped):
 
     @guarded(_finish_release)
     def release(self, journal: Journal) -> None:
-        """Release the lock. Raises LockLost if it had ended, and NotHeld if it was not acquired."""
+        """Release the lock. A reentrant lock needs one release for each acquire.
+
+        If the store does not answer, this call logs a warning and returns, and Holdfast repeats the release in the
+        background.
+
+        Raises:
+            LockLost: The lock had ended before this call, so another holder may have run at the same time.
+            NotHeld: The lock is not held through this object, or it is reentrant and the caller is not its owner.
+        """
         current = runner()
         own = self._own(current)
         journal.append(_level(own))
@@ -197,7 +278,10 @@ class Lock(Stamped):
     # The next two are plain functions, so that they see the calling task and not one that wait_for() creates.
 
     def acquire_async(self, blocking: bool = True, timeout: Seconds | None = -1) -> Coroutine[Any, Any, bool]:
-        """Like acquire(), for asyncio. A cancelled call leaves neither a grant nor a waiter."""
+        """Like `acquire()`, for asyncio, with the same `blocking` and `timeout`.
+
+        If the call is cancelled, the caller neither holds the lock nor stays in its queue.
+        """
         caller, wait_ms = Caller().register(), self._wait_for(blocking, timeout)
 
         async def acquire() -> bool:
@@ -210,7 +294,7 @@ class Lock(Stamped):
         return acquire()
 
     def release_async(self) -> Coroutine[Any, Any, None]:
-        """Like release(), for asyncio. Cancellation does not stop a release that has begun."""
+        """Like `release()`, for asyncio. A cancellation does not stop a release that has begun."""
         current = runner()
 
         async def release() -> None:
@@ -220,12 +304,28 @@ class Lock(Stamped):
         return release()
 
     def renew(self, lease: Seconds | None = None) -> None:
-        """Extend the lock to `lease` from now; by default its own lease. This never shortens it."""
+        """Extend the grant, so that it lasts for `lease` from now. The default is the lock's own lease.
+
+        Only a lock with a fixed lease, or one from `attach()`, needs this call. It never shortens a grant: if 50 s are
+        left, `renew(10)` leaves 50 s. It never extends a grant beyond `max_hold`.
+
+        Raises:
+            LockLost: The grant has already ended.
+            NotHeld: The lock is not held.
+            Unreachable: The store did not answer. `left` says how long you may still rely on the lock.
+        """
         for claim in self._found(self._any(runner())).claims:
             claim.renew(duration_ms("lease", lease))
 
     def downgrade(self) -> None:
-        """Turn the write lock into a read lock, with no other writer in between. Release it as before."""
+        """Turn a held write lock into a read lock, so that no other writer gets in between.
+
+        Release the lock through this object, as before. From now on the grant has no stamp.
+
+        Raises:
+            Unsupported: The lock is not a writer, or it is re-entered.
+            LockLost: The grant has already ended.
+        """
         grant = self._found(self._any(runner()))
         connection, spec = grant.targets[0]
         if grant.depth > 1 or grant.parts or self._targets[0][1].kind != "writer":
@@ -234,7 +334,20 @@ class Lock(Stamped):
         grant.claims[0].downgrade()
 
     def detach(self, lease: Seconds | None = None) -> str:
-        """Turn the grant into a token for `Store.attach()`. It outlives this process, and lasts at least `lease`."""
+        """Turn the grant into a token, and return it. Another process can pass that text to `attach()`.
+
+        The grant then outlives this process, and is no longer renewed. This object no longer holds it, so the end of a
+        with statement does not release it.
+
+        Args:
+            lease: The least time for which the grant lasts from now, such as 7200 for two hours. The default is the
+                lock's own lease.
+
+        Raises:
+            Unsupported: The lock is re-entered, is a `MultiLock`, or has `min_hold` or `max_hold`; or the store has no
+                tokens.
+            LockLost: The grant has already ended.
+        """
         grant = self._found(self._any(runner()))
         if grant.depth > 1 or grant.parts:
             raise Unsupported("a lock that is re-entered or has several members cannot be detached")
@@ -252,30 +365,68 @@ class Lock(Stamped):
         within: Seconds | None = None,
         retries: int | None = None,
     ) -> Transaction[Self]:
-        """Acquire, begin, guard, run the block, commit and release. A caller that holds the lock keeps it.
+        """Return a `Transaction`: a context manager and decorator that runs a guarded transaction under this lock.
 
-        db       a driver's connection, a Session or Connection of SQLAlchemy, or a connection of Django, with no open
-                 transaction. An async one needs `async with`
-        refresh  objects of that ORM which were loaded earlier. They are loaded again after the guard
-        within   the longest wait for the lock and the guard together, after which Busy is raised
-        timeout  the longest wait for the guard alone. The lock has its own timeout
-        retries  how often a decorated function is repeated after Stale or SerializationFailure, each time with a new
-                 lock and new waits. A with statement takes only 0. With any number, a conflict in the work or the
-                 commit raises SerializationFailure, and not the driver's exception
+            with holdfast.lock("account:7").transaction(session, within=10):
+                session.get(Account, 7).balance += 5
 
-        If a later holder has used the database, Stale is raised and the block does not run.
+        It acquires the lock, begins a transaction, runs the guard and then your block, commits, and releases the lock.
+        If the caller already holds the lock through this object, it uses that grant, and does not release it. The
+        database needs the schema of `install_guards()`.
+
+        If the block raises, the transaction is rolled back. If the with statement ends without an exception, the work
+        has committed, and a loss of the lock is only logged. Do not commit or roll back inside the block.
+        docs/transactions/python.md has notes on each database library.
+
+        Args:
+            db: A connection or session with no open transaction. It is a connection of Django, sqlite3, psycopg 2 or 3,
+                PyMySQL or mysqlclient, or a Session or Connection of SQLAlchemy. With `async with`, it is a connection
+                of asyncpg, psycopg 3, aiomysql, asyncmy or aiosqlite, or an AsyncSession or AsyncConnection.
+            refresh: Objects of Django or SQLAlchemy that were loaded before the lock. They are loaded again after the
+                guard, which discards their unsaved changes. Saving such an object without that could lose the previous
+                holder's update.
+            within: The longest wait for the lock and the guard together. With `within=10`, a call that has waited 7 s
+                for the lock waits at most 3 s at the guard. It does not limit the block.
+            timeout: The longest wait at the guard alone, where the open transaction of an earlier holder can block it.
+                Without `timeout` and `within`, only the server limits that wait. The lock has its own timeout.
+            retries: How often a decorated function is called again after Stale or SerializationFailure. Each try
+                acquires the lock again, and has the whole of `within`. A with statement cannot repeat its block, so it
+                takes only 0. With any number, a conflict in the work or in the commit raises SerializationFailure, and
+                not the driver's exception.
+
+        Raises:
+            Busy: The lock or the guard was not free in time.
+            Stale: The lock was lost, and a later holder has used the database. The block has not run.
+            SerializationFailure: The transaction conflicts with another one, and can be repeated.
+            TransactionError: A transaction is already open, the schema is missing, or the block has ended the
+                transaction.
+            Unsupported: The grant has no stamp.
         """
         return Transaction(self, db, refresh, waits_of(timeout, within), retries)
 
     def join(
         self, db: Any, *, refresh: Iterable[object] = (), timeout: Seconds | None = None, within: Seconds | None = None
     ) -> Lock:
-        """Acquire and guard inside an open transaction, and release when that ends. Return the held lock.
+        """Acquire the lock and run the guard inside a transaction that is already open. Return the held lock.
 
-        `db` is a connection of Django, or a Session or Connection of SQLAlchemy. Only reads after this call are
-        protected, so pass objects that were loaded earlier as `refresh`. The waits for the lock and for the guard
-        together last at most `within`. Without it, each lasts at most `timeout`: by default 10 s, or for the lock its
-        own timeout. After SerializationFailure, repeat the whole transaction.
+        Holdfast releases the lock when that transaction has ended. Only the reads after this call are protected, so
+        make it the first step of the transaction. If you roll back to a savepoint from before the call, call it again.
+
+        Args:
+            db: A connection of Django inside `atomic()`, or a Session or Connection of SQLAlchemy.
+            refresh: Objects that were loaded earlier, and are to be loaded again after the guard.
+            within: The longest wait for the lock and the guard together.
+            timeout: The longest wait for the lock, and again for the guard. If you give neither `timeout` nor `within`,
+                the guard waits for 10 s, and the lock waits for its own timeout, or for 10 s if it has none.
+
+        Raises:
+            Busy: The lock or the guard was not free in time. The transaction can go on without the guarded work.
+            Stale: A later holder has used the database. The transaction can go on without the guarded work.
+            SerializationFailure: The transaction conflicts with another one. Roll it back, and repeat all of it.
+            Deadlock: The caller has joined this name in another transaction that is still open, or it is inside the
+                with statement of another lock object for this name. This exception is also a Busy.
+            TransactionError: The message names a mistake, such as a missing schema or unflushed changes.
+            Unsupported: The grant has no stamp.
         """
         held: Lock = complete(_join.start(self, db, refresh, timeout, within, awaited=False))
         return held
@@ -283,7 +434,10 @@ class Lock(Stamped):
     def join_async(
         self, db: Any, *, refresh: Iterable[object] = (), timeout: Seconds | None = None, within: Seconds | None = None
     ) -> Coroutine[Any, Any, Lock]:
-        """Like join(), for an AsyncSession or AsyncConnection of SQLAlchemy."""
+        """Like `join()`, for asyncio, with the same `refresh`, `timeout` and `within`.
+
+        `db` is an AsyncSession or AsyncConnection of SQLAlchemy.
+        """
         return _join.start(self, db, refresh, timeout, within, awaited=True)
 
     @guarded(_undo_entry)
@@ -304,7 +458,7 @@ class Lock(Stamped):
         await self._exit_async(self._close_block(self._blocks.take(sys._getframe(), object()), []), error)
 
     def __call__(self, function: Function) -> Function:
-        """Decorate a function or a coroutine function, so that each call holds the lock."""
+        """Decorate `function`, which may be a coroutine function, so that each call holds the lock. See `PerCall`."""
         warn_of_template(function, self.name)
         return decorate(function, lambda arguments: self, None)
 
@@ -353,7 +507,7 @@ class Lock(Stamped):
 
     @asynccontextmanager
     async def _around_transaction_async(self, flow: Flow) -> AsyncIterator[tuple[Self, list[str]]]:
-        """A task that the owner has started may outlast the owner's block."""
+        """Like _around_transaction(). A task may outlast the block of the owner that started it, so it adds a level."""
         if flow.is_enclosed and (joined := _join.enclosing(self, flow)):
             if joined.rest:
                 async with joined.rest._around_transaction_async(flow) as (lock, stamps):
@@ -378,7 +532,7 @@ class Lock(Stamped):
             _claims.raise_unless_committed(error, committed)
 
     def _only(self, targets: Sequence[Address]) -> Lock:
-        """Return a lock on these of the targets."""
+        """Return a lock that has only these of this lock's targets."""
         return self if len(targets) == len(self._targets) else Lock(targets, self._wait_ms, self._on_lost, False)
 
     # For threading.Condition
@@ -540,7 +694,7 @@ class Lock(Stamped):
             _claims.undo(grant.claims)
 
     def _release(self, claims: Sequence[Claim], result: bytes | None = None) -> None:
-        """This releases nothing after detach(), or in a child that was forked meanwhile."""
+        """Release the claims. After detach(), or in a child that was forked meanwhile, there is nothing to release."""
         try:
             _claims.release(claims, result)
         except LockLost:
@@ -577,7 +731,7 @@ class Lock(Stamped):
         return bound if bound and bound.home and bound.is_held() else self._grants.owned_by(current)
 
     def _held_by(self, current: object) -> Grant | None:
-        """The caller's grant, or that of the caller that has started it."""
+        """Return the caller's grant, or else the grant of the caller that has started this task or thread."""
         return (self._own(current) or self._grants.inherited()) if self._grants or self._bound else None
 
     def _visible(self, current: object) -> Grant | None:

@@ -26,7 +26,10 @@ _tasks: set[object] = set()  # a loop holds its tasks only weakly
 
 
 class LostEvent(threading.Event):
-    """An event that is set when a lock is lost. It is true when it is set."""
+    """The event `Lock.lost`, which is set when the lock is lost.
+
+    It is true when it is set, so `if lock.lost:` means the same as `if lock.lost.is_set():`.
+    """
 
     def __init__(self) -> None:
         super().__init__()
@@ -34,6 +37,7 @@ class LostEvent(threading.Event):
         self._wakers: list[Callable[[], None]] = []
 
     def is_set(self) -> bool:
+        """Return whether the lock is lost. This sends no request."""
         # After a pause of the whole process, the caller may run before the thread that sets the event.
         return super().is_set() or any(claim.lost for claim in self._claims)
 
@@ -41,11 +45,13 @@ class LostEvent(threading.Event):
         return self.is_set()
 
     def set(self) -> None:
+        """Set the event, and wake the threads and tasks that wait for it. This does not release the lock."""
         super().set()
         for wake in list(self._wakers):
             wake()
 
     def wait(self, timeout: float | None = None) -> bool:
+        """Wait until the lock is lost, and return True. If `timeout` seconds pass first, return False."""
         if not _green.library():
             return self.is_set() or super().wait(timeout) or self.is_set()
         deadline = Deadline(FOREVER if timeout is None else to_ms("timeout", max(timeout, 0)))
@@ -54,7 +60,7 @@ class LostEvent(threading.Event):
         return self.is_set()
 
     async def wait_async(self) -> None:
-        """Return when the lock is lost."""
+        """Wait until the lock is lost, without blocking the event loop."""
         import asyncio
 
         loop, woken = _aio.require_loop(), asyncio.Event()
@@ -104,7 +110,7 @@ class Watch:
 
 
 def in_new_thread(callback: Callable[[], object]) -> Callable[[], None]:
-    """A callback that blocks must delay neither other reports nor the exit."""
+    """Return a function that runs the callback in a daemon thread, where it delays no other report, nor the exit."""
     context = contextvars.copy_context()
 
     def call() -> None:

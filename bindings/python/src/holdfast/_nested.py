@@ -60,7 +60,7 @@ def _missing(grant: Grant) -> list[Claim]:
 
 
 def _nested_readers(grant: Grant, wait_ms: int) -> Iterator[tuple[int, int]]:
-    """Yield the index of each, and how long it first waits for a claim of its own."""
+    """Yield the index of each nested reader of the grant, and how long it first waits for a claim of its own."""
     for index, (connection, spec) in enumerate(grant.targets):
         if spec.kind != "reader":
             continue
@@ -71,7 +71,7 @@ def _nested_readers(grant: Grant, wait_ms: int) -> Iterator[tuple[int, int]]:
 
 
 def _outer_readers(connection: Connection, spec: Spec, wait_ms: int) -> list[Grant]:
-    """A wait with a timeout stays in line, unless it could not succeed."""
+    """Return the grants that an inner reader may share. A wait with a timeout shares only if it could not succeed."""
     grants = _deadlock.readers(connection, spec)
     if wait_ms != FOREVER:
         return [grant for grant in grants if _deadlock.waits_for_caller(grant)]
@@ -114,7 +114,10 @@ def _is_under_run(spec: Spec) -> bool:
 
 
 def _holder_waits_for_us(connection: Connection, spec: Spec) -> bool:
-    """An ancestor does, unless a script has started this process in the background, which it does without SIGINT."""
+    """Return whether a holder of the name is an ancestor of this process, and waits for its end.
+
+    An ancestor does not wait if a script has started this process in the background. Such a process ignores SIGINT.
+    """
     host, pids = os.fsencode(os.uname().nodename), set()
     with suppress(Unreachable):
         pids = {holder[1] for _, holder in connection.client().grants(spec.name) if holder[0] == host}

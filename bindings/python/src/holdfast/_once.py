@@ -44,9 +44,16 @@ def _finish_exit(once: Once, journal: list[Block[Job]]) -> None:
 
 
 class Once:
-    """A context manager and decorator, made by `Store.once()`.
+    """A context manager and decorator for work that is done once. `once()` makes one, and describes its options.
 
-    A block that ends normally marks the name done. One that raises releases it, so that the next caller tries.
+    `with` and `async with` give a `Job`. The block always runs, so it must check `job.done`. A block that ends without
+    an exception marks the name as done, even if it ends by `return` or `break`. So work that stops early must raise.
+    The name is then released without a success, and the next caller tries.
+
+    Entering the block raises Busy after the `timeout`, Mismatch for another `request`, and GaveUp if no `tries` are
+    left. The end of the block raises LockLost if the lock was lost, and then the name is not marked as done. It raises
+    Unreachable if the store does not answer. Holdfast then goes on trying to write the mark in the background, and the
+    work may run again if that fails.
     """
 
     _stores_result = True
@@ -69,10 +76,21 @@ class Once:
         within: Seconds | None = None,
         retries: int | None = None,
     ) -> Transaction[Job]:
-        """Run the block in a transaction that commits the mark and the result with the work.
+        """Return a `Transaction` that commits the work together with its mark, and then marks the store too.
 
-        `db`, `refresh`, `within`, `timeout` and `retries` are as for `Lock.transaction()`. If `job.done`, the block is
-        rolled back. `lock` is held and guarded too, for work that changes what other jobs change.
+        It writes the same row as `once_in()`. Choose it if you need `tries`, if `holdfast show` should know the job, or
+        if a duplicate should wait without occupying a connection. It cannot run inside an open transaction. It asks the
+        store first, so after a restore of the database it can skip work that the restore has undone.
+
+        The with statement gives a `Job`. If `job.done` is true, whatever the block writes is rolled back. To repeat a
+        job, delete its row from the table holdfast_done, and call `Store.break_lock()`.
+
+        Args:
+            db, refresh, within, timeout, retries: These are the arguments of `Lock.transaction()`.
+            lock: A lock that is held and guarded too. Give one if jobs of other names change the same rows.
+
+        Raises:
+            Unsupported: The job has `force=True`, which could not remove the row.
         """
         check_lock(lock)
         if self._force:
@@ -118,7 +136,10 @@ class Once:
     def __call__(self, function: Function) -> Function: ...
 
     def __call__(self, function: Callable[..., Any]) -> Callable[..., object]:
-        """Decorate a function. Each call returns the result of the first success; None becomes b""."""
+        """Decorate `function`, so that it is not called if the work is done. See `PerCall`.
+
+        Each call returns the result of the first success. A result of None becomes b"".
+        """
         return decorate(function, lambda arguments: self, self._check(function))
 
     def _check(self, function: Callable[..., Any]) -> Check | None:

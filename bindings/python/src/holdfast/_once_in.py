@@ -35,7 +35,14 @@ from ._transaction import Refresh, Transaction
 
 
 class DatabaseJob(_result.Outcome):
-    """One caller's view of a `once_in`. If `done`, an earlier caller did the work: see `result`."""
+    """What the with statement of `once_in()` gives: whether the work is done, and its result.
+
+    Attributes:
+        done: Whether an earlier caller has done the work. If it is true, skip the work, and read `result`. It stays
+            false for the caller that does the work, even after the block.
+        done_by: Always None, because the database does not record who has done the work.
+        period: With `every`, the label of this run's period, such as "2026-03-29" for a day. Without it, None.
+    """
 
     def __init__(self, name: bytes, period: Period | None) -> None:
         super().__init__()
@@ -45,6 +52,7 @@ class DatabaseJob(_result.Outcome):
 
     @property
     def name(self) -> str:
+        """The key of the work."""
         return self._name
 
     def _is_running(self) -> bool:
@@ -60,7 +68,7 @@ class DatabaseJob(_result.Outcome):
 
 
 def _period_of(spec: Spec) -> Period | None:
-    """The library's calendar works on a handle, which sends no request."""
+    """Return the job's period. The library's calendar needs a handle, so this makes one in a `memory:` store."""
     with closing(Client("memory:", None, 0, 0)) as client:
         return Claim(client, spec).period
 
@@ -91,7 +99,7 @@ class _Form:
         return OnceInDatabase(flow, DatabaseJob(self._name, period), mark, any_run, self._commit, stamps)
 
     def _begin(self, flow: Flow) -> AbstractContextManager[DatabaseJob]:
-        """A wait for the lock must not move the call into the next period."""
+        """Choose the period before the wait for the lock, which must not move the call into the next period."""
         scope = partial(self._scope, self._period())
         if self._lock is None:
             return scope(flow, None, [])
@@ -142,20 +150,42 @@ def once_in(  # type: ignore[misc]
     lock: Lock | Callable[..., Lock] | None = None,
     retries: int | None = None,
 ) -> Transaction[DatabaseJob] | PerCall:
-    """Return a context manager and decorator for work in `db` that is to be done once. It needs no store.
+    """Return a `Transaction`: a context manager and decorator for work in a database that commits only once.
 
-    A row in the table holdfast_done commits with the work. If a transaction is open, the block runs under a savepoint,
-    and the caller must commit; even a read may have opened one. If none is open, the block is a transaction. If
-    `job.done`, or if the result cannot be stored, the block is rolled back.
+        with holdfast.once_in(session, "order:1001", commit=True) as job:
+            if not job.done:
+                job.result = charge(session)
 
-    commit   the block must commit by itself, so an open transaction raises TransactionError
-    lock     is acquired first, guarded together with the mark, and released after the commit. It implies `commit`
-    within   the longest wait for the lock and for another caller's transaction, after which Busy is raised
-    timeout  the longest wait for that transaction alone; 10 s by default. Without `within` or `retries`, a deadlock
-             in the server raises the driver's exception, not SerializationFailure
-    retries  as for `Lock.transaction()`. It implies `commit`
+    The key's mark is a row in the table holdfast_done, which commits together with the work. So the call needs the
+    schema of `install_guards()`, but no store. An effect outside that database still needs an idempotency key.
 
-    `db` and `refresh` are as for `Lock.transaction()`, and the other options as for `once()`.
+    If no transaction is open, the call begins one and commits it. If one is open, the block runs under a savepoint, and
+    you must commit. With a Session and with most drivers, even a read opens a transaction.
+
+    The with statement gives a `DatabaseJob`. The block always runs, so it must check `job.done`. If that is true,
+    whatever the block writes is rolled back. A decorated function is not called if the work is done; see `PerCall`.
+
+    Args:
+        db, refresh: These are the arguments of `Lock.transaction()`, except that a transaction may be open.
+        key: Text or bytes that identify the work. They must be the same for each try of the work.
+        request, every, zone, offset, period: These are the arguments of `once()`.
+        keep: How long the key stays done. The default is a day, and with `every` the mark lasts for at least one period
+            and a day. It must cover the latest repeat that you expect.
+        commit: If true, the work must commit by itself, so an open transaction raises TransactionError.
+        lock: A lock that is acquired first, guarded in the transaction, and released after the commit. Give one if jobs
+            with other keys change the same rows. It implies `commit=True`.
+        within: The longest wait for the lock and for another caller's transaction together.
+        timeout: The longest wait for another caller's transaction alone. The default is 10 s, unless you give `within`.
+            The lock has its own timeout.
+        retries: How often a decorated function is called again, as for `Lock.transaction()`. It implies `commit=True`.
+
+    Raises:
+        Busy: The lock was not free in time, or another caller's transaction with this key has not ended in time.
+        Mismatch: The key was done for another request.
+        InvalidArgument: The result cannot be stored. The work is rolled back.
+        SerializationFailure: The transaction conflicts with another one, and can be repeated. If you give neither
+            `within` nor `retries`, a deadlock in the server raises the driver's exception instead.
+        Stale, TransactionError: These have the same causes as in `Lock.transaction()`.
     """
     keep_ms, waits = duration_ms("keep", keep), waits_of(timeout, within, DEFAULT_WAIT_MS)
     calendar = (

@@ -40,7 +40,7 @@ class Spec(NamedTuple):
 
 
 class WaitSpec(NamedTuple):
-    """The same for a latch, which native/client.c reads."""
+    """What the library needs to create a latch. native/client.c reads the fields in this order."""
 
     names: tuple[bytes, ...]
     needed: int

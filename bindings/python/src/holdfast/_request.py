@@ -13,7 +13,7 @@ Requester = Callable[..., Request]
 
 
 def encode_request(request: Request | None) -> str | bytes | None:
-    """Stored digests depend on this form of a dict or list, so it must never change."""
+    """Return the request as text or bytes. Stored digests depend on the form of a dict or list, so never change it."""
     if request is None or isinstance(request, (str, bytes)):
         return request
     if not isinstance(request, (dict, list)):
@@ -29,7 +29,7 @@ def encode_request(request: Request | None) -> str | bytes | None:
 
 
 def _plain(value: Any) -> object:
-    """A form of Django or Werkzeug is a dict whose items() show only one value of each key."""
+    """Copy a value into plain dicts and lists. A form of Django or Werkzeug keeps all values of each of its keys."""
     if isinstance(value, dict):
         return {key: _plain(member) for key, member in getattr(type(value), "lists", type(value).items)(value)}
     return [_plain(member) for member in value] if isinstance(value, (list, tuple)) else value

@@ -39,14 +39,14 @@ def encode(value: object) -> bytes:
 
 
 def for_store(stored: bytes) -> bytes:
-    """A row that another language has written may hold more than a store takes."""
+    """Return the form of a result for a store. A row of another language's client may hold more than a store takes."""
     if len(stored) > RESULT_MAX:
         return _LOST + f"its {len(stored)} bytes are above the limit of {RESULT_MAX}".encode()
     return b"" if stored == _BYTES else stored
 
 
 def for_database(stored: bytes) -> bytes:
-    """The clients of other languages take an empty column for a mark without a result, and refuse it."""
+    """Return the form of a result for a row. It is never empty, because other languages' clients refuse that."""
     return stored or _BYTES
 
 
@@ -88,10 +88,20 @@ class Outcome:
 
     @property
     def result(self) -> Any:
-        """The answer that later callers get. Set it inside the block.
+        """The result of the work. Set it inside the block, and later callers read it here. The default is b"".
 
-        It is bytes, or a JSON value that may also hold tuples, UUIDs, decimals, dates and times; at most 64 KiB.
-        Reading it raises ResultLost if the earlier caller's result could not be stored whole.
+        A result is bytes or a JSON value, of at most 64 KiB. It may also hold tuples, UUIDs, decimals, dates and times.
+        It comes back as it went in, with two exceptions: a subclass such as OrderedDict becomes its base class, and a
+        time zone becomes its offset from UTC. The clients of other languages read the same stored format, which
+        docs/formats.md describes.
+
+        Any other result, such as a set, cannot be stored. `once_in()` then rolls the work back, and raises
+        InvalidArgument. `once()` still marks the work as done, and the caller that did the work keeps its value.
+
+        Raises:
+            ResultLost: You read the result of an earlier caller, and it could not be stored or cannot be decoded. That
+                includes output that the command `holdfast once` has cut at 64 KiB.
+            NotHeld: You set the result outside the block, or although `done` is true.
         """
         return decode(self._stored or b"", self.name) if self.done else self._value
 

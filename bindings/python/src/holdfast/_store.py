@@ -18,11 +18,23 @@ if TYPE_CHECKING:
 class Store(Factory):
     """A connection to a store of locks. Threads, tasks and child processes may share it.
 
-    url             the default is $HOLDFAST_STORE, the URL in /etc/holdfast/store, or else the user's SQLite file
-    note            shown to clients that find a name busy
-    watchdog        the lease that is renewed in the background; 30 s by default
-    server_timeout  the longest wait for a reply; 2 s by default
-    lazy            connect on first use, not now
+    `with` and `async with` close the store at their end.
+
+    Args:
+        url: The store's URL, such as "redis://localhost", "postgresql://app@db/shop" or "memory:". The default is
+            $HOLDFAST_STORE, or else the URL in /etc/holdfast/store, or else the user's SQLite file.
+        note: A text for callers that find one of this store's locks busy. A lock's own `note` replaces it.
+        watchdog: The lease of a lock that has no fixed `lease`. The default is 30 s. Holdfast renews this lease after
+            each third of it. On a server, the lock of a holder that dies stays taken for up to this time.
+        server_timeout: The longest wait for each reply of the store. The default is the URL's, or else 2 s.
+        lazy: If true, the store connects on first use, and not now. An acquire then tries to connect until its timeout.
+            An acquire without a timeout tries only once, so that a wrong URL cannot make it hang.
+
+    Raises:
+        InvalidArgument: The URL or an option is wrong.
+        Unsupported: This build does not have that kind of store.
+        Unreachable: The store did not answer.
+        StoreError: The store has refused the connection, for example because of a wrong password.
     """
 
     _connection: Connection
@@ -47,29 +59,38 @@ class Store(Factory):
 
     @property
     def url(self) -> str:
-        """The store's URL without passwords."""
+        """The store's URL without passwords. Reading it connects a lazy store."""
         self._connection.client()
         return self._connection.shown_url
 
     def holder(self, name: Name) -> Holder | None:
-        """Return the first holder of a name, or None if it is free."""
+        """Ask the store who holds `name`, and return None if it is free. Of several holders, return the first."""
         holder = self._connection.client().holder(encode_name(name))
         return parse_holder(holder) if holder else None
 
     def watch(self, name: Name, interval: Seconds = 0.5) -> LockStates:
-        """Yield a name's state now, and whenever its holders change or the store falls silent. It polls."""
+        """Return an endless iterable of the `LockState`s of `name`, for `for` or `async for`.
+
+        It yields the present state first. It yields another state whenever the holders change, and whenever the store
+        stops or resumes answering. It asks the store every `interval`, by default 0.5 s, so it can miss a hold that is
+        shorter than that.
+        """
         return LockStates(self._connection, encode_name(name), duration_ms("interval", interval) / 1000)
 
     def break_lock(self, name: Name) -> int:
-        """Remove a name's grants and its mark of `once` by force, and return their number."""
+        """Remove the grants of `name` and its mark of `once()` by force, and return how many were removed.
+
+        Waiters stay in the queue. A holder may not notice its loss until its next renewal, so it may still be working
+        when the next holder starts.
+        """
         return self._connection.client().break_lock(encode_name(name))
 
     def metrics(self) -> str:
-        """Return this process's counters and histograms as OpenMetrics text."""
+        """Return the counters and histograms of this process's use of the store, as text in the OpenMetrics format."""
         return self._connection.client().metrics()
 
     def close(self) -> None:
-        """End all waits with Closed, release all locks, and disconnect."""
+        """Release all locks of this store, and disconnect. Calls that are waiting raise Closed, as do later calls."""
         self._connection.close()
 
     def __enter__(self) -> Self:

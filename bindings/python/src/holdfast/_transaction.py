@@ -58,9 +58,13 @@ def _finish_exit(transaction: Transaction[Any], journal: list[Block[_Use]]) -> N
 
 
 class Transaction(Generic[T]):
-    """A context manager and decorator, also for asyncio. Each use runs one guarded transaction.
+    """A context manager and decorator that runs one transaction each time it is used. It also works with asyncio.
 
-    In a decorator, `db` and `refresh` may be functions of the call's arguments.
+    `Lock.transaction()`, `Once.transaction()` and `once_in()` make one, and describe its options and exceptions. With
+    the first, the with statement gives the lock. With the second it gives a `Job`, and with the third a `DatabaseJob`.
+
+    If a task is cancelled during the commit, Holdfast gives the commit up to 30 s to finish before it releases the
+    lock. So after CancelledError, the work may have committed.
     """
 
     def __init__(self, form: Form[T], db: Any, refresh: Any, waits: Waits, retries: int | None) -> None:
@@ -104,6 +108,7 @@ class Transaction(Generic[T]):
         await self._close_block(sys._getframe(), []).__aexit__(*exception)
 
     def __call__(self, function: Function) -> Function:
+        """Decorate `function`, so that each call runs in a transaction. See `PerCall`."""
         db, refresh = if_function(function, self._db), if_function(function, self._refresh)
 
         def of_call(arguments: Arguments) -> Transaction[T]:

@@ -16,7 +16,7 @@ from ._options import Spec
 
 _STEM_MAX = 960  # a longer name is cut here, and its hash is appended
 _DAY_MS = 86_400_000
-_MARGIN_MS = 3 * _DAY_MS  # covers the default `keep`, and the grace of a period
+_MARGIN_MS = 3 * _DAY_MS  # covers the default `keep`, and the retention of a period's mark
 _KEEP_MAX_MS = 366 * _DAY_MS
 
 

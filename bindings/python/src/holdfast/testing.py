@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""A fresh store for each test. pytest loads this module as a plugin."""
+"""Fixtures for an application's tests. pytest loads this module as a plugin, so you need not import it."""
 
 from __future__ import annotations
 
@@ -15,9 +15,10 @@ from holdfast import _system
 def holdfast_store(
     tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[holdfast.Store]:
-    """An empty SQLite store. It is the default store of the test, of existing decorators, and of child processes.
+    """Give the test an empty SQLite store, which needs no server.
 
-    Windows has no SQLite store. There it is a memory: store, and a child process that opens it raises Unsupported.
+    It is the default store of the test, of locks and decorators that already exist, and of child processes. Windows has
+    no SQLite store. There it is a `memory:` store, and a child process that opens it raises Unsupported.
     """
     url = _system.new_test_store(tmp_path_factory.mktemp("holdfast"))
     with holdfast.Store(url, server_timeout=10, lazy=True) as store:
@@ -28,7 +29,7 @@ def holdfast_store(
 
 @pytest.fixture
 def holdfast_check_saves() -> Iterator[None]:
-    """Make a guarded save raise OutdatedObject if it would overwrite a change that its object has not seen."""
+    """Turn `holdfast.check_saves()` on for the test, so that saving an outdated object raises OutdatedObject."""
     holdfast.check_saves()
     yield
     holdfast.check_saves(False)

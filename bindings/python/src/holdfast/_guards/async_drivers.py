@@ -136,7 +136,7 @@ class AsyncPsycopg(PsycopgState, AsyncDriver):
 
     @asynccontextmanager
     async def _transaction(self) -> AsyncIterator[None]:
-        """As for the blocking driver."""
+        """Turn autocommit on, or psycopg would hide a COMMIT statement by beginning the next transaction."""
         self._refuse_pipeline()
         finished = False
         async with self._autocommit(), self.connection.transaction():

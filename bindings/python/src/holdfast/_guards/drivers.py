@@ -416,7 +416,7 @@ class PostgreSQLState(DriverState):
         return self._status() == self._IN_TRANSACTION
 
     def _has_standard_strings(self) -> bool:
-        """Otherwise the routines of an older schema fail in a script."""
+        """Return whether standard_conforming_strings is on. Without it, an older schema's routines fail in a script."""
         return bool(self.connection.info.parameter_status("standard_conforming_strings") == "on")
 
 

@@ -13,7 +13,7 @@ Path = Union[str, bytes, "os.PathLike[str]"]
 
 
 class Stamped:
-    """What the holder of a stamp can do. Each method raises Stale if a later holder has used the resource."""
+    """Guarded access to files and to Redis, for a lock or a job that has a stamp."""
 
     @property
     def name(self) -> str:
@@ -24,18 +24,48 @@ class Stamped:
         raise NotImplementedError
 
     def read(self, path: Path) -> bytes:
-        """Shut earlier holders out of a file, even a missing one, and return its content."""
+        """Guard the file at `path`, and return its content.
+
+        From now on, the guard refuses earlier holders of the lock. It does so even if the file is missing, in which
+        case this call raises FileNotFoundError.
+
+        Raises:
+            Stale: A later holder of the lock has used the file.
+            Unsupported: The grant has no stamp, or the system is Windows.
+        """
         _native.guard_file(os.fsencode(path), self.stamp, None)
         with open(path, "rb") as file:
             return file.read()
 
     def replace(self, path: Path, data: bytes | str) -> None:
-        """Replace or create a file, atomically and durably. Text is written as UTF-8."""
+        """Guard the file at `path`, and replace or create it with `data`, atomically and durably.
+
+        Text is written as UTF-8. If the new content depends on the old one, get the old one with `read()`.
+
+        Raises:
+            Stale: A later holder of the lock has used the file. Nothing was written.
+            Unsupported: The grant has no stamp, or the system is Windows.
+        """
         content = data.encode() if isinstance(data, str) else bytes(memoryview(data))
         _native.guard_file(os.fsencode(path), self.stamp, content)
 
     def redis(self, client: Any, command: str, key: str | bytes, *arguments: str | bytes | float) -> Any:
-        """Run one command through a client of redis-py, and return the server's plain reply. Guard the reads too."""
+        """Run one command of Redis under the guard, and return the server's reply. Send your reads this way too.
+
+            lock.redis(client, "SET", "count", 5)
+
+        redis-py does not convert the reply as it would for its own method of that command.
+
+        Args:
+            client: A blocking client of redis-py. A pipeline or an async client raises TypeError.
+            command: The command's name, such as "GET".
+            key: The key on which the command works.
+            arguments: The arguments that follow the key.
+
+        Raises:
+            Stale: A later holder of the lock has used this server. The command has not run.
+            Unsupported: The grant has no stamp, or the server may evict the guard's key.
+        """
         import inspect
 
         if (

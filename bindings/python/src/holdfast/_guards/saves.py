@@ -16,10 +16,14 @@ _guards: dict[int, list[int]] = {}  # by the id of a connection or session: when
 
 
 def check_saves(enabled: bool = True) -> None:
-    """Raise OutdatedObject if a guarded save would overwrite a change that the object has not seen.
+    """Make a guarded save raise OutdatedObject if it would overwrite a change that its object has not seen.
 
-    This covers Django and SQLAlchemy, and costs a query for each save of an object that was loaded before the guard.
-    Call it before the objects are loaded. It is meant for tests.
+    The check is meant for tests, where it finds objects that are missing from `refresh`. It covers Django and
+    SQLAlchemy, and costs a query for each save of an object that was loaded before the guard. Call it before any object
+    is loaded. With `enabled=False`, the call turns the check off again.
+
+    The check also refuses a save that is meant to overwrite. It does not see `update(balance=old + 1)`, `bulk_update()`
+    or `Session.merge()`.
     """
     global is_enabled
     if enabled:

@@ -38,20 +38,32 @@ async def _prune(db: Any, awaited: bool) -> None:
 
 
 def install_guards(db: Any) -> None:
-    """Create or upgrade the guards' tables and routines in the database of a connection or session."""
+    """Create or upgrade the tables and routines that `transaction()`, `join()` and `once_in()` need.
+
+    Call this when you deploy, and again after each upgrade of Holdfast. A repeated call does no harm.
+
+    `db` is a blocking connection or session, as for `Lock.transaction()`. If it has an open transaction, the call
+    raises TransactionError.
+    """
     complete(_install(db, awaited=False))
 
 
 async def install_guards_async(db: Any) -> None:
-    """Like install_guards(), for an async connection or session."""
+    """Like `install_guards()`, but `db` is an async connection or session."""
     await _install(db, awaited=True)
 
 
 def prune_guards(db: Any) -> None:
-    """Delete expired marks, and guards that were not used for 8 days. SQLite does that by itself."""
+    """Delete the marks that have expired, and the guards' rows of names that have not been guarded for 8 days.
+
+    Call this about once a day. SQLite prunes by itself, so there the call deletes nothing.
+
+    `db` is a blocking connection or session, as for `Lock.transaction()`. If it has an open transaction, the call
+    raises TransactionError.
+    """
     complete(_prune(db, awaited=False))
 
 
 async def prune_guards_async(db: Any) -> None:
-    """Like prune_guards(), for an async connection or session."""
+    """Like `prune_guards()`, but `db` is an async connection or session."""
     await _prune(db, awaited=True)

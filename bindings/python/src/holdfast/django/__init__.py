@@ -1,2 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""A Django app whose migration creates the guards. Add "holdfast.django" to INSTALLED_APPS."""
+"""A Django app whose migrations install the guards' schema.
+
+Add "holdfast.django" to INSTALLED_APPS, and run `manage.py migrate`, also after each upgrade of Holdfast.
+"""
