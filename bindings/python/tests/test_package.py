@@ -15,11 +15,20 @@ import pytest
 import holdfast
 from support import PATIENCE, ROOT
 
-EXAMPLES = re.findall(
-    r"^```python\n(.*?)^```",
-    "".join((ROOT / page).read_text("utf-8") for page in ("docs/python.md", "docs/tutorial.md", "README.md")),
-    re.M | re.S,
-)
+PAGES = ("docs/python.md", "docs/transactions/python.md", "docs/tutorial.md", "README.md")
+
+
+def examples_of(page):
+    """Yield each block of Python with an id that names its page and its heading, as in docs/python.md#tests."""
+    heading = ""
+    blocks_and_headings = r"^```(\w*)\n(.*?)^```|^#+ ([^\n]*)"
+    for language, code, title in re.findall(blocks_and_headings, (ROOT / page).read_text("utf-8"), re.M | re.S):
+        heading = title.lower().replace(" ", "-") or heading
+        if language == "python":
+            yield f"{page}#{heading}", code
+
+
+EXAMPLE_IDS, EXAMPLES = zip(*(example for page in PAGES for example in examples_of(page)))
 
 
 def output(*command, **options):
@@ -60,11 +69,22 @@ def test_the_job_inherits_nothing_from_python(name):
     assert output("holdfast", "run", name, "--", *job, env=env) == output(*job, env=env)
 
 
-@pytest.mark.parametrize("example", EXAMPLES, ids=range(len(EXAMPLES)))
+@pytest.mark.parametrize("example", EXAMPLES, ids=EXAMPLE_IDS)
 def test_example_of_the_manual(example, redis_url):
-    if "sqlalchemy" in example:
-        pytest.importorskip("sqlalchemy")
-    output(sys.executable, "-W", "error", "-c", example.replace("redis://localhost", redis_url))
+    for library in "sqlalchemy", "aiosqlite":
+        if library in example:
+            pytest.importorskip(library)
+    if "def test_" in example:
+        Path("test_example.py").write_text(example)
+        env = {**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}  # the plugins of the frameworks are slow to load
+        output(sys.executable, "-m", "pytest", "-W", "error", "-p", "holdfast.testing", "test_example.py", env=env)
+    else:
+        output(sys.executable, "-W", "error", "-c", example.replace("redis://localhost", redis_url))
+
+
+@pytest.mark.parametrize("page", PAGES[:2])
+def test_each_block_of_the_guide_is_an_example(page):
+    assert (ROOT / page).read_text("utf-8").count("```") == 2 * len(list(examples_of(page)))
 
 
 def test_a_leader_releases_on_sigterm(python, redis_url, name):

@@ -60,7 +60,7 @@ SKIPS = {
         "test_a_cancelled_scope_does_not_spin",
         "test_trio_raises_where_it_would_hang",
     ],
-    "Windows has no guard for files": ["test_a_file", "test_example_of_the_manual[6]"],
+    "Windows has no guard for files": ["test_a_file", "test_example_of_the_manual[docs/python.md#files-and-redis]"],
     "it starts a server of Linux: gunicorn, Celery's prefork, PgBouncer or Redlock's nodes": [
         "test_behind_pgbouncer",
         "test_counter.py",
