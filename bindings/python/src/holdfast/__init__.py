@@ -6,15 +6,15 @@
 
 These docstrings are the reference. The guide is docs/python.md in Holdfast's repository.
 
-Where to look:
-    lock: Returns a mutex, and describes the options of every kind of lock. The other kinds are `fair`, `reader`,
-        `writer`, `semaphore` and `all`.
-    Lock: Has the methods of every lock, among them `transaction()` and `join()`, and the rules of ownership.
-    once, once_in: Do work once, with a mark in the store or in your own database. `wait` waits for the work of `once`.
-    Store: Opens a store by its URL, and inspects or breaks its locks.
-    PerCall: Describes the rules of decorators.
-    Error: Is the base of the exceptions, and says which of them are worth a retry.
-    holdfast.testing, holdfast.django, holdfast.alembic: Are modules for pytest, Django and Alembic.
+- `lock()` returns a mutex, and describes the options of every kind of lock. The other kinds come from `fair()`,
+  `reader()`, `writer()`, `semaphore()` and `all()`.
+- `Lock` has the methods of every lock, among them `transaction()` and `join()`, and states the rules of ownership.
+- `once()` and `once_in()` do work once, with a mark in the store or in your own database. `wait()` waits for the work
+  of `once()`.
+- `Store` opens a store by its URL, and inspects or breaks its locks.
+- `PerCall` states the rules of decorators.
+- `Error` is the base of the exceptions, and says which of them are worth a retry.
+- The modules `holdfast.testing`, `holdfast.django` and `holdfast.alembic` are for pytest, Django and Alembic.
 
 Terms:
     store: The server or file that keeps the locks.
