@@ -5,6 +5,14 @@
 
 #include "self_test/trial.h"
 
+struct check {
+    const char *title;
+    void (*run)(struct trial *trial);
+};
+
+/* The checks that only this system has, from checks_macos.c or checks_none.c. The last entry has no title. */
+extern const struct check system_checks[];
+
 /* It comes first, and sets the trial's in_memory and has_pin for the others. */
 void check_store(struct trial *trial);
 

@@ -19,10 +19,7 @@ static const char usage[] =
     "The exit code is 0 if no check has failed, 69 if the store cannot be opened, and 78 if another check has "
     "failed.\n";
 
-static const struct check {
-    const char *title;
-    void (*run)(struct trial *trial);
-} checks[] = {
+static const struct check checks[] = {
     {"store", check_store},
     {"exclusion", check_exclusion},
     {"hand-over", check_hand_over},
@@ -48,6 +45,14 @@ static void print_versions(void)
     fflush(stdout);
 }
 
+/* The system's own checks follow the others. Returns NULL after the last. */
+static const struct check *check_at(size_t index)
+{
+    const struct check *check = index < CHECKS ? &checks[index] : &system_checks[index - CHECKS];
+
+    return check->title != NULL ? check : NULL;
+}
+
 /* The trial keeps what earlier checks have learnt about the store. */
 static enum outcome run_check(struct trial *trial, size_t index, const char *url)
 {
@@ -56,9 +61,9 @@ static enum outcome run_check(struct trial *trial, size_t index, const char *url
     *trial = (struct trial){.url = url, .in_memory = trial->in_memory, .has_pin = trial->has_pin};
     snprintf(trial->name, sizeof(trial->name), "holdfast-self-test/%lld-%lld-%lld", (long long)time(NULL),
              (long long)system_pid(), (long long)system_now_ms() * 100 + (long long)index);
-    checks[index].run(trial);
+    check_at(index)->run(trial);
     trial_finish(trial);
-    printf("%-8s%s: %s\n", words[trial->outcome], checks[index].title, trial->text);
+    printf("%-8s%s: %s\n", words[trial->outcome], check_at(index)->title, trial->text);
     fflush(stdout);
     return trial->outcome;
 }
@@ -74,7 +79,7 @@ static int run_checks(const char *url)
              "If this store should have opened, please report the whole output above.");
         return CODE_STORE;
     }
-    for (size_t i = 1; i < CHECKS; i++)
+    for (size_t i = 1; check_at(i) != NULL; i++)
         counts[run_check(&trial, i, url)]++;
     printf("%d passed, %d failed, %d skipped.\n", counts[PASSED], counts[FAILED], counts[SKIPPED]);
     if (counts[FAILED] == 0)

@@ -43,4 +43,12 @@ void system_describe(char *text, size_t size);
 /* For system_posix.c: the file of this program, or NULL with errno. */
 const char *system_own_path(void);
 
+/* For checks_macos.c: the seconds since the boot on three clocks. */
+struct boot_clocks {
+    long long awake_s, whole_s; /* without and with the time that the machine has slept */
+    long long leases_s;         /* on the library's clock */
+};
+
+struct boot_clocks system_boot_clocks(void);
+
 #endif

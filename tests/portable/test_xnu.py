@@ -3,10 +3,13 @@
 import json
 import os
 import select
+import socket
 import subprocess
+from pathlib import Path
 
 import pytest
 
+ROOT = Path(__file__).resolve().parents[2]
 HOLDFAST = os.environ["HOLDFAST"]
 PRELOAD = ["env", "LD_PRELOAD=" + os.environ["HF_XNU_LIBRARY"]]
 LEASE_MS = 600_000
@@ -103,3 +106,87 @@ def test_the_self_test_passes(url, store):
     command = [*on_store, *PRELOAD, HOLDFAST, "self-test", "@URL@" if on_store else url]
     result = subprocess.run(command, capture_output=True, text=True, timeout=300, check=False)
     assert result.stdout.endswith("10 passed, 0 failed, 0 skipped.\n"), result.stdout + result.stderr
+
+
+@pytest.mark.parametrize("scheme", ["redis", "postgresql"])
+def test_a_refused_connection_is_reported_as_such(scheme):
+    """On macOS, a socket whose connect() has failed never becomes writable."""
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        url = f"{scheme}://127.0.0.1:{closed.getsockname()[1]}"
+        result = subprocess.run([*PRELOAD, HOLDFAST, "self-test", url], capture_output=True, text=True, timeout=TIMEOUT,
+                                check=False)
+    assert result.returncode == 69 and "refused" in result.stdout, result.stdout + result.stderr
+
+
+# Takes the place of system_macos.c, and runs the check that its first argument names. The others are the three clocks.
+CHECK_PROGRAM = r"""
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "self_test/checks.h"
+
+static char **words;
+
+const char *system_own_path(void) { return getenv("AGENT"); }
+
+struct boot_clocks system_boot_clocks(void)
+{
+    return (struct boot_clocks){.awake_s = atoll(words[2]), .whole_s = atoll(words[3]), .leases_s = atoll(words[4])};
+}
+
+int main(int argc, char **argv)
+{
+    static const char *const outcomes[] = {[PASSED] = "ok", [SKIPPED] = "skipped", [FAILED] = "FAILED"};
+    static struct trial trial = {.url = "memory:", .name = "report"};
+
+    words = argv;
+    for (const struct check *check = system_checks; check->title != NULL; check++)
+        if (strcmp(check->title, argv[1]) == 0)
+            check->run(&trial);
+    trial_finish(&trial);
+    printf("%s: %s\n", outcomes[trial.outcome], trial.text);
+}
+"""
+
+
+@pytest.fixture(scope="module")
+def macos_check(tmp_path_factory):
+    program = tmp_path_factory.mktemp("checks") / "check"
+    sources = [ROOT / f"cli/self_test/{name}.c" for name in ["checks_macos", "peer", "system_posix", "trial"]]
+    command = ["cc", "-D_GNU_SOURCE", f"-I{ROOT}/cli", f"-I{ROOT}/include", "-o", program, "-xc", "-", *sources]
+    subprocess.run([*command, "-ljansson"], input=CHECK_PROGRAM, text=True, check=True)
+
+    def run(*words, agent=HOLDFAST):
+        return subprocess.check_output([*PRELOAD, f"AGENT={agent}", program, *map(str, words)], text=True,
+                                       timeout=TIMEOUT)
+
+    return run
+
+
+def test_the_check_of_signals_passes(macos_check):
+    assert macos_check("signals").startswith("ok: an agent kept its lock")
+
+
+def test_the_check_of_signals_fails_if_one_ends_the_agent(macos_check, tmp_path):
+    agent = tmp_path / "agent"
+    agent.write_text("""#!/bin/sh
+for id in 1 2 3; do read -r request; echo '{"id": '$id', "status": "HF_OK"}'; done
+""")
+    agent.chmod(0o755)
+    assert macos_check("signals", agent=agent) == "FAILED: the agent died during the release\n"
+
+
+MONTH = 30 * 86400
+
+
+@pytest.mark.parametrize(("awake", "whole", "leases", "start_of_line"), [
+    (3600, 4200, 4200, "ok: this Mac has slept for 600 s"),
+    (3600, 4200, 3600, "FAILED: this Mac has slept for 600 s"),
+    (3600, 3600, 3600, "skipped: let this Mac sleep for 3 minutes"),
+    (3600, 3780, 3780, "ok: this Mac"),
+    (MONTH, MONTH + 260, MONTH, "skipped: "),  # a drift of 100 ppm is no sleep
+    (MONTH, MONTH + 28800, MONTH + 28800 - 260, "ok: this Mac"),
+])
+def test_the_check_of_sleep_compares_the_clocks(macos_check, awake, whole, leases, start_of_line):
+    assert macos_check("sleep", awake, whole, leases).startswith(start_of_line)

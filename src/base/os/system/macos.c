@@ -12,7 +12,7 @@
 const char hf__os_boot_id_source[] = "kern.bootsessionuuid";
 
 /* This is mach_continuous_time(), which runs while the machine sleeps. CLOCK_UPTIME_RAW stops then, and
- * CLOCK_MONOTONIC is derived from the wall clock. */
+ * CLOCK_MONOTONIC is derived from the wall clock. The self-test's check "sleep" compares the three. */
 int64_t hf__os_now_us(void)
 {
     return hf__read_clock_us(CLOCK_MONOTONIC_RAW);
