@@ -45,13 +45,20 @@ endif()
 
 # --- the manual: its commands are run, on the embedded store and on a server ---
 if(TARGET holdfast_cli AND HF_TEST_REDIS)
-  hf_test_command(NAME guide TIMEOUT 240 LONG
+  hf_test_command(NAME guide TIMEOUT 480
                   COMMAND with_store redis --durable
                           ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/run_guide.py $<TARGET_FILE:holdfast_cli>
                           ${PROJECT_SOURCE_DIR} @URL@)
 endif()
 
-# --- docs/recipes.md on each other store, if the variable `needs` is set ---
+# --- docs/c.md: its programs are compiled by its own commands, which know no sanitizer ---
+if(TARGET holdfast_cli AND SQLITE_FOUND AND HF_HAS_CXX AND NOT HF_SANITIZE)
+  hf_test_command(NAME guide-c TIMEOUT 240 ENV CC=${CMAKE_C_COMPILER} CXX=${CMAKE_CXX_COMPILER}
+                  COMMAND ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/run_guide.py $<TARGET_FILE:holdfast_cli>
+                          ${PROJECT_SOURCE_DIR} sqlite: c $<TARGET_FILE:Holdfast::holdfast>)
+endif()
+
+# --- docs/recipes.md on each other store, if the variable `needs` is set. The gate runs it on PostgreSQL. ---
 function(recipes_test store needs url)
   if(NOT TARGET holdfast_cli OR NOT ${needs})
     return()
@@ -59,7 +66,12 @@ function(recipes_test store needs url)
   if(NOT store STREQUAL sqlite)
     set(servers with_store ${store})
   endif()
-  hf_test_command(NAME guide-recipes-${store} TIMEOUT 240 LONG
+  if(store STREQUAL postgresql)
+    set(duration TIMEOUT 480)
+  else()
+    set(duration TIMEOUT 240 LONG)
+  endif()
+  hf_test_command(NAME guide-recipes-${store} ${duration}
                   COMMAND ${servers} ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/run_guide.py
                           $<TARGET_FILE:holdfast_cli> ${PROJECT_SOURCE_DIR} ${url} recipes)
 endfunction()

@@ -3,6 +3,7 @@
 
   run_guide.py HOLDFAST ROOT REDIS-URL
   run_guide.py HOLDFAST ROOT URL recipes
+  run_guide.py HOLDFAST ROOT URL c LIBRARY
 
 Each page runs twice, on SQLite and on Redis, in its own directory and database. Each block starts with an empty store,
 except in the tutorial. Its output must match the ```output block that follows it, where "..." matches any text, or any
@@ -13,6 +14,10 @@ by name, such as "recipes-redis".
 The second form runs recipes.md, once.md and jobs.md on any store. It leaves out the blocks that need a feature which,
 by the table in stores/README.md, the store lacks. Both forms run the opening example of the store's own page.
 
+The third form runs c.md on SQLite, with the shared library LIBRARY. It saves each block of C or C++ under the name in
+its first line, and the page's own commands compile and run it. $CC and $CXX name the compilers, and a warning is an
+error. "sleep" is the real one there.
+
 The test substitutes the host locks.example, the group lockers, the folders in /etc, /usr and /var, and the default
 store. Programs such as "report" only record that they ran. "sleep" is replaced, so that load does not matter:
 "sleep 1" waits until a longer sleep has begun, and that lasts until the block reaches its "wait". Only "sleep 60"
@@ -21,9 +26,12 @@ really sleeps, because the example terminates it. Zones and offsets keep each bl
 import concurrent.futures
 import ctypes
 import grp
+import itertools
+import json
 import os
 import re
 import shlex
+import shutil
 import signal
 import subprocess
 import sys
@@ -34,10 +42,12 @@ import yaml
 
 HOLDFAST, ROOT, URL = sys.argv[1:4]
 ONLY_RECIPES = sys.argv[4:] == ["recipes"]
+LIBRARY = sys.argv[5] if sys.argv[4:5] == ["c"] else None
 SCHEME = URL.partition(":")[0]
 DOCS = os.path.join(ROOT, "docs")
-PAGES = ["tutorial.md", "recipes.md", "migration.md", "once.md", "jobs.md", "operation.md", "troubleshooting.md"]
-PROSE_PAGES = ["concepts.md", "guards.md"]  # only their text is checked
+PAGES = ["tutorial.md", "shell.md", "recipes.md", "migration.md", "once.md", "jobs.md", "operation.md",
+         "troubleshooting.md"]
+PROSE_PAGES = ["concepts.md", "guards.md", "c.md"]  # the first two forms check only their text
 STORE_PAGES = {"mysql": "databases", "postgresql": "databases", "redis-sentinel": None, "redis-cluster": None}
 HERE = os.environ.get("HF_TEST_DIR", os.getcwd())
 CASE = os.environ.get("HF_CASE", "")
@@ -60,6 +70,13 @@ while [ $try -lt 1200 ] && [ ! -e $awaited ]; do
     /bin/sleep 0.05
     try=$((try + 1))
 done
+"""
+
+PKG_CONFIG_FILE = """Name: holdfast
+Description: the library in the build tree
+Version: 0
+Cflags: -I{include}
+Libs: -L{folder} -Wl,-rpath,{folder} -lholdfast
 """
 
 
@@ -128,6 +145,17 @@ class Sandbox:
             file.write(text)
         os.chmod(self.path("bin/" + name), 0o755)
 
+    def add_compilers(self):
+        """Makes cc, c++ and pkg-config use the library in the build tree."""
+        for name, variable in ("cc", "CC"), ("c++", "CXX"):
+            compiler = shutil.which(os.environ.get(variable, name))
+            self.program(name, f'#!/bin/sh\nexec {shlex.quote(compiler)} -Wall -Wextra -Werror "$@"\n')
+        with open(self.path("holdfast.pc"), "w") as file:
+            file.write(PKG_CONFIG_FILE.format(include=shlex.quote(os.path.join(ROOT, "include")),
+                                              folder=shlex.quote(os.path.dirname(LIBRARY))))
+        pkg_config = shlex.quote(shutil.which("pkg-config"))
+        self.program("pkg-config", f'#!/bin/sh\nPKG_CONFIG_PATH=.:$PKG_CONFIG_PATH exec {pkg_config} "$@"\n')
+
     def forget_programs(self):
         """Removes the record of the programs that ran and slept."""
         for name in "go", "asleep", "ran":
@@ -142,6 +170,9 @@ class Sandbox:
         for marks in "--no-marks", "--marks":
             for name in self.run(["holdfast", "ls", "--names", marks], "emptying the store").splitlines():
                 self.run(["holdfast", "break", "--yes", name], "emptying the store")
+        if "`once`" not in missing_features():  # a periodic job's history outlives its marks
+            for job in json.loads(self.run(["holdfast", "jobs", "--json"], "emptying the store"))["jobs"]:
+                self.run(["holdfast", "jobs", "--forget", job["name"]], "emptying the store")
 
     def substitute(self, text):
         group = grp.getgrgid(os.getegid()).gr_name
@@ -316,6 +347,27 @@ def run_page(page, blocks, number, on_url):
     return failures
 
 
+def run_c_page(blocks):
+    """Each program must be followed by the commands that compile and run it, and by their output."""
+    sandbox = Sandbox("c", URL, on_url=False)
+    sandbox.add_compilers()
+    os.unlink(sandbox.path("bin/sleep"))
+    failures = []
+    for program, commands in itertools.zip_longest(blocks[::2], blocks[1::2]):
+        try:
+            name = re.match(r"(?:/\*|//) (\w+\.(?:c|cpp))\b", program.text)
+            if not name or not commands or name[1] not in commands.text.split() or commands.output is None:
+                raise Failure(f"{program.where}: expected a program with its file name, its commands and their output")
+            with open(sandbox.path(name[1]), "w") as file:
+                file.write(program.text)
+            sandbox.count += 1  # an empty store
+            run_sh(sandbox, commands)
+            print(f"{program.where}: compiled and ran {name[1]}")
+        except Failure as failure:
+            failures.append(str(failure))
+    return failures if blocks else ["c.md has no program"]
+
+
 def on_own_servers(example):
     """Gives an example's URL the test's hosts and database. Its scheme, folder and options stay."""
     shown, own = urllib.parse.urlsplit(example), urllib.parse.urlsplit(URL)
@@ -377,6 +429,9 @@ def check_texts(pages):
 
 
 def main():
+    if LIBRARY:
+        failures = run_c_page(blocks_of("c.md"))
+        sys.exit("\n".join(f"FAILED: {failure}" for failure in failures) or 0)
     blocks = {page: blocks_of(page) for page in PAGES}
     failures = list(check_texts(PAGES + PROSE_PAGES))
     jobs = [(page, on_url) for page in PAGES for on_url in (False, True) if CASE in case_name(page, on_url)]
