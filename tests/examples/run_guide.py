@@ -136,6 +136,7 @@ class Sandbox:
             self.program(program, f'#!/bin/sh\necho {program} "$@" >>"$RAN"\n')
         self.program("sleep", SLEEP)
         self.count = 0
+        self.has_jobs = False  # whether the last block may have left a periodic job
 
     def path(self, name):
         return os.path.join(self.dir, name)
@@ -167,12 +168,15 @@ class Sandbox:
         if SCHEME == "redis":
             subprocess.run(["redis-cli", "-u", self.url, "FLUSHDB"], check=True, stdout=subprocess.DEVNULL)
             return
-        for marks in "--no-marks", "--marks":
-            for name in self.run(["holdfast", "ls", "--names", marks], "emptying the store").splitlines():
-                self.run(["holdfast", "break", "--yes", name], "emptying the store")
-        if "`once`" not in missing_features():  # a periodic job's history outlives its marks
-            for job in json.loads(self.run(["holdfast", "jobs", "--json"], "emptying the store"))["jobs"]:
-                self.run(["holdfast", "jobs", "--forget", job["name"]], "emptying the store")
+
+        def listed(subcommand, *lists):
+            answer = json.loads(self.run(["holdfast", subcommand, "--json"], "emptying the store"))
+            return dict.fromkeys(entry["name"] for key in lists for entry in answer.get(key, []))
+
+        for name in listed("ls", "locks", "marks"):
+            self.run(["holdfast", "break", "--yes", name], "emptying the store")
+        for name in listed("jobs", "jobs") if self.has_jobs else ():  # a job's history outlives its marks
+            self.run(["holdfast", "jobs", "--forget", name], "emptying the store")
 
     def substitute(self, text):
         group = grp.getgrgid(os.getegid()).gr_name
@@ -341,6 +345,7 @@ def run_page(page, blocks, number, on_url):
             sandbox.forget_programs()
             if page != "tutorial.md":
                 sandbox.empty_store()
+            sandbox.has_jobs = "--every" in block.text
             RUNNERS[block.language](sandbox, block)
         except Failure as failure:
             failures.append(f"{name}: {failure}")
