@@ -13,10 +13,13 @@
 //   - [Store.Once] does other work once, or once in each period.
 //   - [Store.Lead] makes one of several programs the leader, while the others stand by.
 //
-// A lock can be lost, for example if the store is out of reach for a whole lease. The work's context is then cancelled
+// The store grants a lock for a limited time, the lease. By default the lease lasts 30 s, and the agent renews it. A
+// lock can be lost, for example if the store is out of reach until the lease ends. The work's context is then cancelled
 // with the cause [ErrLost]. No lock can stop a program that pauses, loses its lock and then writes, but [Transact]
-// makes the database refuse that program.
+// makes the database refuse that program. That check in the database is called a guard. A mark is the record, in the
+// store or in the database, that some work is done.
 //
 // Stores and grants are safe for concurrent use. Like a [sync.Mutex], a lock is not re-entrant. Test errors with
-// [errors.Is]. Unit tests can open the store "memory:", which needs no server.
+// [errors.Is]. No error, store or grant prints a password. Unit tests can open the store "memory:", which needs no
+// server.
 package holdfast

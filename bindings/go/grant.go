@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// A Grant is a lock that is held. It is renewed until [Grant.Unlock], which must be called even after a loss. Any
-// goroutine may use and unlock it.
+// A Grant is a lock that is held. Unless it has a fixed [Lease], the agent renews it until [Grant.Unlock], which must
+// be called even after a loss. Any goroutine may use and unlock it.
 type Grant struct {
 	agent   *agent
 	id      int64
@@ -36,9 +36,10 @@ type Grant struct {
 
 // Unlock releases the lock, and waits for the store's answer. Further calls do nothing.
 //
-// Its only error is [ErrLost]: the work may have overlapped with another holder's. After a [Grant.Guard] it reports no
-// loss, because the commit stands. If the store cannot be reached, the agent goes on trying in the background, and at
-// worst the name is free when the lease ends.
+// Its only error is [ErrLost], which means that the work may have overlapped with another holder's. After [Grant.Guard]
+// has succeeded, Unlock reports no loss, because the guard has protected the transaction. If the store cannot be
+// reached, Unlock returns nil. The agent then goes on trying in the background, and at worst the name is free when the
+// lease ends.
 func (g *Grant) Unlock() error {
 	if err := <-g.release(request{}); errors.Is(err, ErrLost) && !g.guarded.Load() {
 		return err
@@ -46,14 +47,16 @@ func (g *Grant) Unlock() error {
 	return nil
 }
 
-// Context is cancelled by [Grant.Unlock], or at a loss with the cause [ErrLost]. A loss is signalled shortly before the
-// deadline, by default 3 s, so that the work can stop in time. The context has the values of the call that acquired
-// the lock, but does not end with that call's context.
+// Context returns a context that is cancelled by [Grant.Unlock], or at a loss with the cause [ErrLost]. If the lease is
+// running out, the context is cancelled shortly before its end, by default 3 s before, so that the work can stop in
+// time. The context has the values of the context that was passed to the call that took the lock, but does not end with
+// that context.
 func (g *Grant) Context() context.Context { return g.ctx }
 
-// Left returns how long the lock is sure to be held, or 0 after a loss or [Grant.Unlock]. It is at most the time of
-// [Watchdog], even for a longer [Lease], unless the grant is [Unattended]. Left sends no request. After a pause of the
-// program, it is right before the grant's context is.
+// Left returns how long the lock is sure to be held, or 0 after a loss or [Grant.Unlock]. The time is at most that of
+// [Watchdog], by default 30 s, even for a longer [Lease], unless the grant is [Unattended]. Left reads the clock, and
+// sends no request. So after a pause of the program, it can report a loss before a timer has cancelled the grant's
+// context.
 func (g *Grant) Left() time.Duration {
 	g.agent.mu.Lock()
 	defer g.agent.mu.Unlock()
@@ -79,7 +82,8 @@ func (g *Grant) Extend(ctx context.Context, d time.Duration) error {
 // that remembers the highest fence can refuse an earlier holder.
 func (g *Grant) Fence() int64 { return g.fence }
 
-// Stamps returns the stamp of each name, for guards in Redis, SQLite and files. Readers and semaphores have none.
+// Stamps returns the stamp of each name. A stamp is the text that a holder shows to a guard; you need it for guards in
+// Redis, SQLite and files. The grants of readers and semaphores have no stamps.
 func (g *Grant) Stamps() []string { return slices.Clone(g.stamps) }
 
 // Period returns the label of the period, such as "2026-03-29", for work with [Every]. For other grants it returns "".

@@ -12,13 +12,16 @@ import (
 
 const databaseWait = 10 * time.Second
 
-// Guard makes the database refuse earlier holders of this lock. Call it before the transaction reads what the lock
-// protects, and unlock after the commit. It waits at most 10 s for an earlier holder's transaction.
+// Guard makes the database refuse earlier holders of this lock, in a transaction that other code has begun. Call it
+// before the transaction reads what the lock protects, and unlock after the commit. The database needs the schema of
+// [InstallGuards].
 //
-// After an error, such as [ErrStale], it has rolled the transaction back.
+// Guard returns [ErrStale] if a later holder has used the database, and [ErrRetry] after a conflict with another
+// transaction. It waits at most 10 s for an earlier holder's transaction, and then returns [ErrBusy]. A grant without a
+// stamp, such as a reader's, gives [ErrUnsupported]. After any error, Guard has rolled the transaction back.
 //
-// Guard cannot notice if the transaction ends early and the work goes on without it. [Transact] does, so prefer that
-// unless other code begins the transaction.
+// Guard cannot notice if the transaction ends early and the work goes on without it. [Transact] notices that mistake,
+// so prefer Transact where you can begin the transaction yourself.
 func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
 	query, stamps := "SELECT holdfast_join('%s', %d)", g.Stamps()
 	if tx.mysql {

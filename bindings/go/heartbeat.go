@@ -4,7 +4,7 @@ package holdfast
 
 import "time"
 
-// leastPatience is how long an agent may leave a ping unanswered if the watchdog's time is shorter.
+// leastPatience is how long an agent may leave a ping unanswered if the default lease is shorter.
 const leastPatience = 10 * time.Second
 
 // A heartbeat is the state of an agent's timer, under agent.mu. The timer runs only while there are grants or calls.

@@ -19,8 +19,8 @@ var schemas embed.FS
 // InstallGuards creates or upgrades the tables and routines that [Transact], [Grant.Guard] and [OnceIn] need. It is
 // safe to call again, and older programs keep running. The account needs the right to create tables and routines.
 //
-// On MySQL an upgrade waits for open guarded transactions, so give ctx a deadline. Inside a transaction it returns
-// [ErrTransaction].
+// On MySQL an upgrade waits for open guarded transactions, so give ctx a deadline. Inside a transaction,
+// InstallGuards returns [ErrTransaction].
 func InstallGuards[T any](ctx context.Context, db Database[T]) error {
 	if err := db.checkExec(ctx); err != nil {
 		return err

@@ -19,7 +19,8 @@ const standbyPause = time.Second
 // The context of the work ends at a loss, with the cause [ErrLost]. The work must then return soon, and Lead stands by
 // again. The context also ends with ctx, and at [Store.Shutdown] with the cause [ErrClosed]. Lead then keeps the lock
 // until the work has returned, unlocks, and returns nil. If the work returns for a reason of its own, Lead unlocks and
-// returns the work's error, which may be nil. That includes an error during a shutdown, unless it is the context's.
+// returns the work's error, which may be nil. It returns such an error even during a shutdown, unless the error is
+// that of the work's context.
 //
 // Work that fails after [Grant.Guard] has refused its grant with [ErrStale] has lost the lock, so Lead stands by again.
 //

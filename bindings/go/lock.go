@@ -20,8 +20,9 @@ func (s *Store) Lock(ctx context.Context, name string, options ...Option) (*Gran
 	return s.LockAll(ctx, []string{name}, options...)
 }
 
-// TryLock is [Store.Lock] for a caller that has something else to do if the name is busy. It then returns false and no
-// error. It asks the store once, or waits for as long as the option [Wait] says. An outage is still an error.
+// TryLock is [Store.Lock] for a caller that has something else to do if the name is busy. For a busy name it returns
+// false and no error. It asks the store once, or waits for as long as the option [Wait] says. An outage of the store is
+// still an error.
 func (s *Store) TryLock(ctx context.Context, name string, options ...Option) (grant *Grant, ok bool, err error) {
 	grant, err = s.Lock(ctx, name, append([]Option{Wait(0)}, options...)...)
 	if errors.Is(err, ErrBusy) {
@@ -33,9 +34,10 @@ func (s *Store) TryLock(ctx context.Context, name string, options ...Option) (gr
 // WithLock runs work under the mutex of this name, and unlocks when the work returns or panics. It waits as
 // [Store.Lock] does, and has the same options and errors.
 //
-// The context of the work ends with ctx, or at a loss with the cause [ErrLost]. WithLock returns the work's error. If
-// the lock was lost, it returns ErrLost, even if the work has succeeded, unless the work has used [Grant.Guard]. That
-// error wraps the work's own, but not a [context.Canceled] that only the loss has caused.
+// The context of the work ends with ctx, or at a loss with the cause [ErrLost]. If the lock was not lost, WithLock
+// returns the work's error. If the lock was lost, WithLock returns ErrLost, which wraps the work's error unless that is
+// a [context.Canceled] that only the loss has caused. It returns ErrLost even for work that has returned nil, unless
+// that work has succeeded with [Grant.Guard].
 func (s *Store) WithLock(ctx context.Context, name string, work func(context.Context, *Grant) error,
 	options ...Option) error {
 	grant, err := s.Lock(ctx, name, options...)
@@ -49,29 +51,31 @@ func (s *Store) WithLock(ctx context.Context, name string, work func(context.Con
 	return grant.Unlock()
 }
 
-// LockAll takes the mutexes of all names, or none, and is otherwise like [Store.Lock]. It holds none of the names while
-// it waits, so two callers cannot deadlock. It takes 1 to 1,000 names. If one of them is lost, the whole grant is.
+// LockAll takes the mutexes of all names, or none of them. It takes 1 to 1,000 names, and has the options and errors of
+// [Store.Lock]. It holds none of the names while it waits, so two callers cannot deadlock. If one of the locks is lost,
+// the whole grant is lost.
 func (s *Store) LockAll(ctx context.Context, names []string, options ...Option) (*Grant, error) {
 	r := s.acquire(ctx, newRequest("mutex", names, options))
 	return r.grant, r.err
 }
 
-// ReadLock takes the read lock of a name, which has many readers or one writer. It is otherwise like [Store.Lock].
-// A name that is in use as a mutex or a semaphore gives [ErrConflict].
+// ReadLock takes the read lock of a name, which admits many readers or one writer. It has the options and errors of
+// [Store.Lock]. A name that is in use as a mutex or a semaphore gives [ErrConflict].
 func (s *Store) ReadLock(ctx context.Context, name string, options ...Option) (*Grant, error) {
 	r := s.acquire(ctx, newRequest("reader", []string{name}, options))
 	return r.grant, r.err
 }
 
-// WriteLock takes the write lock, which excludes other writers and the holders of [Store.ReadLock]. It is otherwise
-// like [Store.Lock]. A caller that still holds the read lock waits for itself.
+// WriteLock takes the write lock of a name, which excludes other writers and the holders of [Store.ReadLock]. It has
+// the options and errors of [Store.Lock]. Unlock your own read lock of the name first, because WriteLock would wait for
+// that one too.
 func (s *Store) WriteLock(ctx context.Context, name string, options ...Option) (*Grant, error) {
 	r := s.acquire(ctx, newRequest("writer", []string{name}, options))
 	return r.grant, r.err
 }
 
-// Semaphore takes one of limit permits, or as many as [Weight] says. It is otherwise like [Store.Lock]. All users of a
-// name must give the same limit; another limit gives [ErrConflict].
+// Semaphore takes one of limit permits, or as many as the option [Weight] says. It also has the options and errors of
+// [Store.Lock]. All users of a name must give the same limit; another limit gives [ErrConflict].
 func (s *Store) Semaphore(ctx context.Context, name string, limit int, options ...Option) (*Grant, error) {
 	req := newRequest("semaphore", []string{name}, options)
 	req.Limit = &limit

@@ -11,21 +11,23 @@ import (
 // markPatience is how long Once waits for a store that fails to take the mark. The command waits as long.
 const markPatience = 30 * time.Second
 
-// Once runs work under the mutex of this name, unless it has succeeded before, and returns the result of the run that
-// succeeded. It waits for a run in progress. A success leaves a mark in the store, by default for a day. A result has
-// at most 64 KiB; after a larger one, later callers get [ErrResultLost].
+// Once runs work under the mutex of this name, unless the work has succeeded before, and returns the result of the run
+// that succeeded. If another caller is running the work, Once waits for that run. A success leaves a mark in the store,
+// by default for a day. The store keeps a result of at most 64 KiB. If the result is larger, only the caller that ran
+// the work gets it, and later callers get [ErrResultLost].
 //
 // The context of the work ends with ctx, or at a loss. Work that stops early must return an error, such as ctx.Err(),
-// because nil means that it is complete; see [Interruptible]. Work that fails or panics is not marked as done, and the
-// next call runs it again. The same holds if the lock is lost, and the error is then [ErrLost], as for
-// [Store.WithLock]. The work must not unlock its grant.
+// because nil means that the work is complete; see [Interruptible]. Work that fails, panics or loses its lock gets no
+// mark, and the next call runs it again. After a loss, the error is [ErrLost], as for [Store.WithLock]. The work must
+// not unlock its grant.
 //
 // If the store is out of reach when the work has succeeded, Once tries to write the mark for up to 30 s, or until the
-// lease ends, even after ctx has ended. If that fails, it returns the result together with an error, and the work may
-// run again. The work also runs again if the program dies just before the mark is written. [Transact] has no such gap.
+// lease ends, even after ctx has ended. If no try succeeds, Once returns the result together with an error, and the
+// work may run again. The work also runs again if the program dies just before the mark is written. [Transact] with a
+// [Key] has no such gap.
 //
 // The options are those of [Store.Lock], and [Keep], [Request], [Tries], [Interruptible], [Every], [Zone], [Offset] and
-// [Period]. Beside the errors of Lock, it can return [ErrMismatch] and [ErrGaveUp].
+// [Period]. Beside the errors of Lock, Once can return [ErrMismatch] and [ErrGaveUp].
 func (s *Store) Once(ctx context.Context, name string, work func(context.Context, *Grant) ([]byte, error),
 	options ...Option) ([]byte, error) {
 	req := newRequest("once", []string{name}, options)

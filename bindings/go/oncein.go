@@ -16,7 +16,7 @@ const onceSavepoint = "holdfast_once"
 var inOnce sync.Map // of transactions
 
 // OnceIn runs work in the transaction, unless an earlier run of this key has committed, and returns the result of
-// that one run. It needs no store, since a row commits with the work. The work is done only once the caller commits.
+// that one run. It needs no store, since its mark is a row in tx. The work counts as done when the caller commits.
 // A key has 1 to 2,048 bytes. A result that another language has stored as JSON is returned as its JSON text.
 //
 // If work fails, its statements are rolled back, its error is returned, and the transaction can go on. But a deadlock
@@ -25,7 +25,8 @@ var inOnce sync.Map // of transactions
 //
 // If ctx has ended when the work returns, the work counts as failed even if it returns nil.
 //
-// The options are [Keep], [Request] and [Wait] (by default 10 s).
+// The options are [Keep], [Request] and [Wait]. If another transaction is running the same key, OnceIn waits for it, by
+// default for at most 10 s, and then returns [ErrBusy]. A key that was done for another request gives [ErrMismatch].
 func OnceIn(ctx context.Context, tx Tx, key string, work func() ([]byte, error), options ...Option) ([]byte, error) {
 	req := newRequest("", nil, append([]Option{Keep(defaultKeep), Wait(databaseWait)}, options...))
 	allowed := request{Keep: req.Keep, hasKeep: true, Request: req.Request, Wait: req.Wait}

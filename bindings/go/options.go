@@ -45,7 +45,8 @@ type request struct {
 	hasKeep bool // tells Keep(0) from no Keep
 }
 
-// An Option changes one call. A call refuses an option that does not apply to it with [ErrInvalid].
+// An Option changes one call. Each call lists its options, and refuses any other with [ErrInvalid]. An "option of
+// locks" applies to [Store.Lock] and the other calls that take a lock, including [Store.Once] and [Transact].
 type Option func(*request)
 
 func newRequest(op string, names []string, options []Option) request {
@@ -72,77 +73,95 @@ func duration(ms float64) time.Duration {
 
 func pointer[T any](value T) *T { return &value }
 
-// Watchdog sets, for [Open], the lease that is renewed while a grant is held. The default is 30 s. If a machine dies,
-// its locks stay taken for up to this time. A program that is paused for half of this time can lose its locks.
+// Watchdog is an option of [Open]. It sets the default lease, which the agent renews while a grant is held. The default
+// is 30 s, and the least is 100 ms. If a machine dies, its locks stay taken for up to this time. A program that is
+// paused for half of this time can lose its locks.
 func Watchdog(d time.Duration) Option { return func(r *request) { r.Watchdog = millis(d) } }
 
 // RequireShared makes [Open] fail with [ErrUnsupported] if the store excludes no other machine, as with SQLite and
-// "memory:". Use it in production, where a missing $HOLDFAST_STORE would otherwise give each machine its own locks.
+// "memory:". Use it in production, so that a missing $HOLDFAST_STORE does not give each machine its own locks.
 func RequireShared() Option { return func(r *request) { r.RequireShared = true } }
 
-// Wait ends the wait with [ErrBusy] after this time. Wait(0) tries once. By default only the context ends a wait.
+// Wait is an option of locks. If the lock is still busy after this time, the call returns [ErrBusy]. Wait(0) tries
+// once. By default a call waits for a lock until its context ends.
+//
+// For [Transact] and [OnceIn], it also limits the wait for another transaction in the database, which by default is 10
+// s.
 func Wait(d time.Duration) Option { return func(r *request) { r.Wait = pointer(millis(max(d, 0))) } }
 
-// Fair serves the waiters in the order of their arrival.
+// Fair is an option of locks. It serves the waiters in the order of their arrival.
 func Fair() Option { return func(r *request) { r.Fair = true } }
 
-// Lease asks for a fixed lease, which is not renewed. The grant is lost shortly before the lease ends, unless
-// [Grant.Extend] prolongs it. A pause of the program can end it earlier; see [Unattended].
+// Lease is an option of locks. It asks for a fixed lease of 100 ms to 366 days, which the agent does not renew. The
+// grant is lost shortly before the lease ends, unless [Grant.Extend] prolongs it. A pause of the program can end the
+// grant earlier; see [Unattended].
 func Lease(d time.Duration) Option { return func(r *request) { r.Lease = millis(d) } }
 
-// Unattended lets a fixed [Lease] survive a pause of the program, as in a debugger or after SIGSTOP. Without this
-// option, the agent releases the lock of a program that has been silent for the time of [Watchdog]. With it, a program
-// that hangs blocks the name until the lease ends. If the program dies, the agent still frees the lock at once.
+// Unattended is an option of locks, and needs a fixed [Lease]. It lets that lease survive a pause of the program, as in
+// a debugger or after SIGSTOP. Without this option, the agent releases the lock of a program that has been silent for
+// the time of [Watchdog], by default 30 s. With this option, a program that hangs blocks the name until the lease ends.
+// If the program dies, the agent still frees the lock at once.
 //
 // On etcd and ZooKeeper, a lock also depends on the agent's session. After a long pause, [Grant.Left] is 0 there for a
 // moment, until the agent has confirmed that it held the lock all the time.
 func Unattended() Option { return func(r *request) { r.Unattended = true } }
 
-// MaxHold ends the grant after this time at the latest, as a loss. It protects others from work that hangs.
+// MaxHold is an option of locks. The lock is lost after this time at the latest, even if its work is still running, so
+// work that hangs cannot block the name for ever. The time is 100 ms to 366 days. By default there is no limit.
 func MaxHold(d time.Duration) Option { return func(r *request) { r.MaxHold = millis(d) } }
 
-// MinHold keeps the name taken for this time after the grant, even if it is released. Use it for a short job that
-// several machines start by their own clocks.
+// MinHold is an option of locks. It keeps the name taken for this time after the grant, even if the lock is released
+// earlier. Use it for a short job that several machines start by their own clocks: with a minute, a machine that is 5 s
+// late still finds the name busy. For [Store.Once], it applies only to a run that fails, and so spaces out the tries.
 func MinHold(d time.Duration) Option { return func(r *request) { r.MinHold = millis(d) } }
 
-// Note is shown to callers that find the name busy, and by [Store.Holders]. The default names the program's pid.
+// Note is an option of locks. The text is shown to callers that find the name busy, and by [Store.Holders]. The store
+// keeps at most 95 bytes of it. The default names the program's process id.
 func Note(text string) Option { return func(r *request) { r.Note = text } }
 
 // Weight makes [Store.Semaphore] take this many permits at once. The default is 1.
 func Weight(permits int) Option { return func(r *request) { r.Weight = &permits } }
 
-// Keep sets how long work is remembered as done. The default is a day.
+// Keep sets how long work stays done, for [Store.Once], [OnceIn], and [Transact] with a [Key]. After this time, a call
+// runs the work again. The default is a day, and the least is 100 ms. With [Every], a mark always outlasts its period,
+// and Keep can only make it last longer.
 func Keep(d time.Duration) Option { return func(r *request) { r.Keep, r.hasKeep = millis(d), true } }
 
-// Interruptible tells [Store.Once] that the work may stop early and still return nil when its context ends. Once then
-// marks no work as done that returns after the end of the context, and returns the context's error. Work that was
-// complete just then runs again. Work that returns ctx.Err() when it stops early needs no option.
+// Interruptible tells [Store.Once] that the work may stop early and still return nil when its context ends. If the work
+// returns after the end of its context, Once then writes no mark, and returns the context's error. So work that was
+// complete at just that moment runs again. Work that returns ctx.Err() when it stops early does not need this option.
 func Interruptible() Option { return func(r *request) { r.Interruptible = true } }
 
-// Key makes [Transact] do its work only once for this key, which has 1 to 2,048 bytes. With [Every], the key is also
-// the job's name in the store.
+// Key makes [Transact] commit its work only once for this key, which has 1 to 2,048 bytes. The key stays done for the
+// time of [Keep]. With [Every], the key is also the job's name in the store.
 func Key(key string) Option { return func(r *request) { r.Key = &key } }
 
 // Retries lets [Transact] start over at most this many times after [ErrStale] or [ErrRetry], each time with a new lock
 // and after a short random pause. The work may then run more than once, but commits only once. The default is 0.
 func Retries(count int) Option { return func(r *request) { r.Retries = &count } }
 
-// Tries makes [Store.Once] return [ErrGaveUp] after this many failures. By default there is no limit.
+// Tries makes [Store.Once] return [ErrGaveUp], without running the work, after this many runs without a success. The
+// runs of all callers count, and so does a run whose program has died. By default there is no limit.
 func Tries(count int) Option { return func(r *request) { r.Tries = count } }
 
-// Request binds the name of the work to these bytes. A caller with other bytes gets [ErrMismatch].
+// Request binds the name of [Store.Once], or the key of [OnceIn] or [Transact], to these bytes, such as the body of an
+// HTTP request. A later caller with the same name or key but other bytes gets [ErrMismatch].
 func Request(body []byte) Option {
 	return func(r *request) { r.Request = pointer(hex.EncodeToString(body)) }
 }
 
-// Every makes [Store.Once] or [Transact] do the work once in each period, such as "day" or "15m".
+// Every makes [Store.Once], or [Transact] with a [Key], do the work once in each period. The period is "minute",
+// "hour", "day", "week", "month", "quarter", "year", or a length such as "15m".
 func Every(period string) Option { return func(r *request) { r.Every = &period } }
 
-// Zone sets the time zone of the periods, such as "Europe/Berlin". The default is the host's.
+// Zone sets the time zone of the periods of [Every], such as "Europe/Berlin". The default is $TZ, or else the host's
+// zone. For periods of an hour or less, the default is UTC.
 func Zone(name string) Option { return func(r *request) { r.Zone = name } }
 
-// Offset makes the periods begin this much later.
+// Offset makes the periods of [Every] begin this much later, or earlier if it is negative. With "day" and 3*time.Hour,
+// each period begins at 03:00. The offset must be less than one period.
 func Offset(d time.Duration) Option { return func(r *request) { r.Offset = millis(d) } }
 
-// Period selects a period by its label, such as "2026-03-29", instead of the current one.
+// Period makes a call with [Every] do the period that has this label, such as "2026-03-29", in place of the current
+// period.
 func Period(label string) Option { return func(r *request) { r.Period = &label } }

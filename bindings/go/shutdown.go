@@ -26,7 +26,8 @@ const closePatience = 2 * time.Second
 // their work may still be running. They are lost: their contexts are cancelled, their work is not marked as done, and
 // their names become free within one lease.
 //
-// Shutdown may be called more than once, and together with [Store.Close]. Work that holds a lock must not wait for it.
+// Shutdown may be called more than once, and together with [Store.Close]. Work that holds a lock must not wait for
+// Shutdown to return, because Shutdown waits for that work.
 func (s *Store) Shutdown(ctx context.Context) error {
 	a := s.refuseCalls()
 	isSettled := closesInTime(ctx, s.settled())

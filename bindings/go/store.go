@@ -24,7 +24,7 @@ type Store struct {
 
 // Open starts the agent, and connects to the store at url, such as "redis://localhost" or "postgresql://app@db/shop".
 // An empty url means $HOLDFAST_STORE, or else the URL in /etc/holdfast/store, or else a local file, which excludes no
-// other machine. The context bounds only this call. End the store with [Store.Shutdown] or [Store.Close].
+// other machine. The context limits only this call. End the store with [Store.Shutdown] or [Store.Close].
 //
 // The options are [RequireShared] and [Watchdog]. The usual errors are [ErrAgent] if the command holdfast is missing,
 // [ErrInvalid] for a wrong URL, [ErrUnreachable], and [ErrRefused] for a wrong password.

@@ -140,10 +140,10 @@ func (t *transaction[T]) end(ctx context.Context) {
 	_ = t.session.Rollback(ctx)
 }
 
-// outlast returns a context that ends a grace later than ctx.
-func outlast(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
+// outlast returns a context that ends this much later than ctx.
+func outlast(ctx context.Context, delay time.Duration) (context.Context, context.CancelFunc) {
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(delay, cancel) })
 	return longer, func() {
 		stop()
 		cancel()

@@ -16,13 +16,19 @@ export interface Connection {
   query(sql: string): unknown;
 }
 
-/** Times are in milliseconds. */
+/** The options of `onceIn()`. Times are in milliseconds. */
 export interface OnceInOptions {
-  /** How long the work is remembered as done; by default a day. */
+  /** How long the work stays done. After this time, a call runs the work again. The default is a day. */
   keep?: number;
-  /** Binds the key to this value. A caller with another one gets `HF_MISMATCH`. */
+  /**
+   * Binds the key to this content, such as the body of an HTTP request. A later caller with the same key but other
+   * content gets `HF_MISMATCH`.
+   */
   request?: string | Uint8Array;
-  /** The longest wait for another caller's transaction; by default 10,000. */
+  /**
+   * The longest wait for another transaction with the same key, after which the call rejects with `HF_BUSY`. The
+   * default is 10,000.
+   */
   wait?: number;
   /**
    * The signal at which the work stops early, such as `Grant.signal`. Work that returns after the abort may be
@@ -66,8 +72,8 @@ async function join(session: Session, stamps: string[]): Promise<void> {
 
 /**
  * Runs `work` in a transaction that is already open, unless an earlier run of this key has committed. It needs no
- * store, since a row commits with the work. The work is done only once the caller commits, so prefer `transaction()`
- * where you can begin the transaction yourself.
+ * store, since its mark is a row in that transaction. The work counts as done when the caller commits. Prefer
+ * `transaction()` where you can begin the transaction yourself.
  *
  * If the work fails, its statements are rolled back, its error is thrown, and the transaction can go on.
  *

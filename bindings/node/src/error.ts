@@ -1,46 +1,85 @@
 // SPDX-License-Identifier: MIT
 /** The values of `HoldfastError.code`. The first group holds ordinary outcomes, and the second failures. */
 export const ErrorCode = Object.freeze({
-  /** Another holder has the name, and the wait has ended. Try later. */
+  /**
+   * The time of the option `wait` is over, and the lock or a row in the database is still busy. For a lock, the message
+   * names the holder. Try later. From `shutdown()`, it means that locks were still held at the timeout.
+   */
   BUSY: 'HF_BUSY',
-  /** An operator has removed the waiter with `holdfast break`. */
+  /** An operator has removed the waiter with `holdfast break`. Call again if you still want the lock. */
   CANCELLED: 'HF_CANCELLED',
-  /** The lock was lost, so work without a guard may have overlapped with another holder's. */
+  /**
+   * The lock ended before its release. Check the work: without a guard, it may have overlapped with another holder's,
+   * and `once()` has not marked it as done.
+   */
   LOST: 'HF_LOST',
-  /** The reason of `Grant.signal` after a normal release. No call rejects with it. */
+  /** This is the reason of `Grant.signal` after a normal release. No call rejects with it. */
   RELEASED: 'HF_RELEASED',
-  /** The grant was released before this call. */
+  /** The grant was used after its release, which is a mistake in the program. */
   NOT_OWNER: 'HF_NOT_OWNER',
-  /** The work of a lock awaits the same lock, which it would never get. */
+  /**
+   * The work of a lock awaits the same lock, which it would never get. Take the lock only once, and pass the grant to
+   * the inner code.
+   */
   WOULD_DEADLOCK: 'HF_WOULD_DEADLOCK',
-  /** The name or key is bound to another request. Use a new one. */
+  /**
+   * The name or key is bound to another `request`. Use a new name or key for a new request. From `transaction()` with
+   * `every`, it can also mean that the store has the period as done, but the database does not.
+   */
   MISMATCH: 'HF_MISMATCH',
-  /** The work has failed as often as `tries` allows. */
+  /**
+   * The work has failed as often as `tries` allows. After you have repaired the work, use a new name, or run it with
+   * `holdfast once --force`.
+   */
   GAVE_UP: 'HF_GAVE_UP',
-  /** The work is done, but its result could not be stored or read. */
+  /**
+   * A result could not be stored or read. Make the work return a smaller or plainer result. The work counts as done,
+   * unless `onceIn()` has just run it: that call rolls back work whose result it cannot store.
+   */
   RESULT_LOST: 'HF_RESULT_LOST',
-  /** A guard has refused this holder, because a later one has been there. Start over with a new lock. */
+  /**
+   * A guard has refused this holder, because a later holder has used the database. Start over with a new lock, or pass
+   * `retries` to `transaction()`. After `Grant.guard()`, first roll back and release.
+   */
   STALE: 'HF_STALE',
-  /** The transaction has not committed, but it may succeed if you start over. */
+  /**
+   * The transaction has not committed, for example because of a deadlock. Start over, or pass `retries` to
+   * `transaction()`. After `Grant.guard()` or `onceIn()`, first roll back and release.
+   */
   RETRY: 'HF_RETRY',
 
-  /** An argument or an option is wrong. Nothing was done. */
+  /**
+   * An argument, an option or the result of a transaction is wrong, and the message says which. Nothing was locked or
+   * committed.
+   */
   INVALID: 'HF_EINVALID',
-  /** The store or the agent lacks a feature, or the store is not shared although `open()` demanded that. */
+  /**
+   * The store lacks a feature, the agent is too old for a feature, or the option `shared` of `open()` has refused a
+   * local store. The message says which.
+   */
   UNSUPPORTED: 'HF_EUNSUPPORTED',
-  /** The name is in use as another kind of lock, or with another limit. */
+  /**
+   * The name is in use as another kind of lock, or as a semaphore with another limit. Use each name for only one kind
+   * and one limit.
+   */
   CONFLICT: 'HF_ECONFLICT',
-  /** The store has not replied in time. */
+  /** The store has not replied in time. Try later; the agent reconnects by itself. */
   UNREACHABLE: 'HF_EUNREACHABLE',
-  /** Too few of the store's servers have replied. */
+  /** Too few of the store's servers have replied. Try later. */
   NO_QUORUM: 'HF_ENOQUORUM',
-  /** The store has refused the request, for example because of a wrong password. */
+  /**
+   * The store has refused the request, for example because of a wrong password. Read the message, and run
+   * `holdfast doctor`.
+   */
   REFUSED: 'HF_EREFUSED',
-  /** Memory, disk space or descriptors have run out. */
+  /** Memory, disk space or descriptors have run out. Read the message, and run `holdfast doctor`. */
   EXHAUSTED: 'HF_EEXHAUSTED',
-  /** The store was closed or shut down. */
+  /** The program has called `Store.shutdown()` or `Store.close()`. End the task that got this error. */
   CLOSED: 'HF_ECLOSED',
-  /** The agent cannot be started, has died, or hangs. */
+  /**
+   * The agent cannot be started, hangs or has died. If it cannot be started, the message says how to install it. In the
+   * other cases, the next call starts a new agent.
+   */
   AGENT: 'HF_EAGENT',
   /** A transaction was used wrongly, or the database lacks Holdfast's schema. The message says which. */
   TRANSACTION: 'HF_ETRANSACTION',
@@ -49,7 +88,10 @@ export const ErrorCode = Object.freeze({
 /** One of the constants in `ErrorCode`. */
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 
-/** An outcome or a failure that Holdfast reports. Its message never has the store's password. */
+/**
+ * An outcome or a failure that Holdfast reports. Test its `code` with `hasCode()`. Neither an error nor a store shows a
+ * password when it is printed or serialised.
+ */
 export class HoldfastError extends Error {
   override readonly name = 'HoldfastError';
 

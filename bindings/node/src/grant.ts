@@ -14,8 +14,9 @@ const LOST_BEFORE_EXTENSION = failure('HF_LOST', 'the lock was lost, so it canno
 export type Work<T> = (grant: Grant) => T | PromiseLike<T>;
 
 /**
- * A lock that is held. It is renewed until `release()`, which must be called even after a loss. `await using` does
- * that too. A grant does not keep the process alive, and its lock is freed at once when the process ends.
+ * A lock that is held. Unless it has a fixed `lease`, the agent renews it until `release()`, which must be called even
+ * after a loss. `await using` calls `release()` for you. A grant does not keep the process alive, and its lock is freed
+ * at once when the process ends.
  */
 export class Grant {
   /** @internal */
@@ -43,12 +44,13 @@ export class Grant {
   }
 
   /**
-   * The milliseconds for which the lock is surely still held, or 0 after a loss or the release. It reads the clock, so
-   * it is right even in synchronous code, where `signal` cannot fire. It is at most the watchdog, unless the grant is
-   * `unattended`.
+   * The milliseconds for which the lock is sure to be held, or 0 after a loss or the release. It reads the clock, so it
+   * is right even in synchronous code, where `signal` cannot fire. It is at most the default lease of 30,000, or the
+   * option `watchdog` of `open()`, unless the grant is `unattended`.
    *
-   * On etcd and ZooKeeper, the time of an unattended grant follows the store's session. After a long block it is 0
-   * there until the event loop has asked the agent. `once()` does not mark work that has seen a 0.
+   * On etcd and ZooKeeper, the time of an unattended grant is at most that of the store's session. After the event loop
+   * was blocked for longer than the session, the time is 0 until the event loop has asked the agent. If the work of
+   * `once()` reads a 0, it gets no mark.
    */
   get left(): number {
     const left = this.#lease.check();
@@ -64,17 +66,23 @@ export class Grant {
     return this.#lease.signal;
   }
 
-  /** Rises with each exclusive grant of the first name; 0 if there is none. */
+  /**
+   * The number that rises with each exclusive grant of the first name, or 0 if the grant has none. A resource that
+   * remembers the highest fence can refuse an earlier holder.
+   */
   get fence(): bigint {
     return BigInt(this.#reply.fence);
   }
 
-  /** The stamp of each name, for guards in Redis, SQLite and files. Readers and semaphores have none. */
+  /**
+   * The stamp of each name. A stamp is the text that a holder shows to a guard; you need it for guards in Redis, SQLite
+   * and files. The grants of readers and semaphores have no stamps.
+   */
   get stamps(): string[] {
     return [...this.#reply.stamps];
   }
 
-  /** The label of the period, for work with `every`. */
+  /** The label of the period, such as `2026-03-29`, for work with `every`. Other grants have none. */
   get period(): string | undefined {
     return this.#reply.period;
   }
@@ -90,16 +98,19 @@ export class Grant {
   }
 
   /**
-   * Makes the database refuse earlier holders of this lock. Call it before the transaction reads what the lock
-   * protects, and release after the commit. It waits at most 10 s for an earlier holder's transaction.
+   * Makes the database refuse earlier holders of this lock, in a transaction that other code has begun. Call it before
+   * the transaction reads what the lock protects, and release after the commit. It waits at most 10 s for an earlier
+   * holder's transaction. The database needs `installGuards()`.
    *
-   * The guard ends with its transaction. It cannot notice if the work ends that early, for example by beginning an
-   * ORM's transaction on the same connection. `Store.transaction()` does, so prefer it where you can.
+   * The guard ends with its transaction. This call cannot notice if the work ends that transaction early, for example
+   * by beginning an ORM's transaction on the same connection. `Store.transaction()` notices that mistake, so prefer it
+   * where you can.
    *
    * @param transaction a connection of pg, mysql2 or mariadb after BEGIN, the transaction of a library that Holdfast
    *   knows, or one from `adapt()`
-   * @throws HoldfastError `HF_STALE` if a later holder has been here, `HF_RETRY` after a conflict, `HF_BUSY` if the
-   *   wait ends, and `HF_ETRANSACTION` if no transaction is open. Roll back after each
+   * @throws HoldfastError `HF_STALE` if a later holder has used the database, `HF_RETRY` after a conflict, `HF_BUSY` if
+   *   the wait ends, `HF_ETRANSACTION` if no transaction is open, and `HF_EUNSUPPORTED` for a grant without a stamp,
+   *   such as a reader's. Roll back after each of these
    */
   async guard(transaction: object): Promise<void> {
     this.#guarded = false;
@@ -128,7 +139,7 @@ export class Grant {
    * agent goes on trying, and at the latest the lease frees the name. Further calls do nothing.
    *
    * @throws HoldfastError only `HF_LOST`: the work may have overlapped with another holder's. After `guard()` has
-   *   succeeded, a loss is not reported, because the commit stands
+   *   succeeded, a loss is not reported, because the guard has protected the transaction
    */
   async release(): Promise<void> {
     const reply = await this.end();

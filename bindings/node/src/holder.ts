@@ -1,21 +1,27 @@
 // SPDX-License-Identifier: MIT
 import type { HolderReply } from './protocol';
 
-/** One holder of a name. What the store does not know is `undefined`. Another program wrote the texts. */
+/**
+ * One holder of a name. What the store does not know is `undefined`. Another program has written the texts, so escape
+ * them before you display them.
+ */
 export interface Holder {
   /** `exclusive` for a mutex or a writer, `shared` for a reader, and `counted` for a semaphore. */
   mode: 'exclusive' | 'shared' | 'counted';
   /** The name of the holder's machine. */
   host?: string;
-  /** For a program in Node, Go or Java, this is the process id of its agent. The default `note` has its own. */
+  /**
+   * The holder's process id. For a program in Node, Go or Java, this is the id of its agent, and the default `note` has
+   * the id of the program itself.
+   */
   pid?: number;
   /** The holder's option `note`. */
   note?: string;
-  /** When the lock was granted. */
+  /** When the holder asked for the lock, by its own clock. */
   since?: Date;
   /** The milliseconds until the lease ends, unless it is renewed. */
   left?: number;
-  /** How many permits of a semaphore it has. */
+  /** The number of a semaphore's permits that the holder has. */
   weight?: number;
   /** The same as the holder's `Grant.fence`. */
   fence: bigint;

@@ -1,5 +1,11 @@
 // SPDX-License-Identifier: MIT
-/** Locks that hold across machines, and guards that keep a database right when a lock fails. */
+/**
+ * Locks that hold across machines, and guards that keep a database right when a lock fails.
+ *
+ * Begin with `open()`, which gives a `Store`. A child process, the agent, holds and renews the store's locks. A `Grant`
+ * is a lock that is held, and its lease is the time for which the store keeps it without a renewal. A guard makes a
+ * database refuse a holder that has lost its lock. A mark is the record that some work is done.
+ */
 export { onceIn, type Connection, type OnceInOptions } from './database';
 export { ErrorCode, hasCode, HoldfastError } from './error';
 export { Grant, type Work } from './grant';

@@ -4,18 +4,19 @@
 /** The options of `open()`. */
 export interface StoreOptions {
   /**
-   * The lease that is renewed while a grant is held; by default 30,000 ms. A program that stands still for half of
-   * this time can lose its locks. If its machine dies, the next holder waits for up to this time.
+   * The default lease, which the agent renews while a grant is held. It is 30,000 ms by default, and at least 100. A
+   * program that stands still for half of this time can lose its locks. If the program's machine dies, the next holder
+   * waits for up to this time.
    */
   watchdog?: number;
   /**
-   * Refuses a store that excludes no other machine, which is SQLite or `memory:`, with `HF_EUNSUPPORTED`. Set it in
-   * production, where a forgotten `HOLDFAST_STORE` would otherwise give each machine its own locks.
+   * Makes `open()` reject with `HF_EUNSUPPORTED` if the store excludes no other machine, as with SQLite and `memory:`.
+   * Set it in production, so that a missing `HOLDFAST_STORE` does not give each machine its own locks.
    */
   shared?: boolean;
 }
 
-/** The options of all locks. Times are in milliseconds. */
+/** The options of all locks, which `once()` and `transaction()` also take. Times are in milliseconds. */
 export interface LockOptions {
   /** The longest wait, after which the call rejects with `HF_BUSY`. 0 tries once. By default it has no limit. */
   wait?: number;
@@ -34,43 +35,75 @@ export interface LockOptions {
   interrupt?: AbortSignal;
   /** Serves the waiters in the order of their arrival. */
   fair?: boolean;
-  /** A fixed lease of at least 100 ms, which only `Grant.extend()` renews. By default the lease is the watchdog's. */
+  /**
+   * Asks for a fixed lease of 100 ms to 366 days. The grant is lost shortly before that lease ends, unless
+   * `Grant.extend()` prolongs it. Without this option, the lock has the default lease, which the agent renews.
+   */
   lease?: number;
   /**
-   * Keeps a fixed `lease` even while the event loop is blocked, as by `execSync()`. Without this option, a program
-   * that stands still for half of the watchdog can lose the lock, however long the lease is. With it, a program that
-   * hangs keeps the lock for the whole lease. A program that dies still frees it at once.
+   * Keeps a fixed `lease` even while the event loop is blocked, as by `execSync()`. Without this option, a program that
+   * stands still for half of the default lease, which is 15 s, can lose the lock, however long its fixed lease is. With
+   * this option, a program that hangs keeps the lock for the whole lease. If the program dies, the agent still frees
+   * the lock at once.
    */
   unattended?: boolean;
-  /** Ends the grant after this time at the latest, even if the work still runs. */
+  /**
+   * The lock is lost after this time at the latest, even if its work is still running, so work that hangs cannot block
+   * the name for ever. The time is 100 ms to 366 days. By default there is no limit.
+   */
   maxHold?: number;
-  /** Keeps the name taken for this time after the grant, even if it is released. */
+  /**
+   * Keeps the name taken for this time after the grant, even if the lock is released earlier. Use it for a short job
+   * that several machines start by their own clocks: with 60,000, a machine that is 5 s late still finds the name busy.
+   * For `once()`, it applies only to a run that fails, and so spaces out the tries.
+   */
   minHold?: number;
-  /** Shown to callers that find the name busy; by default "for pid N", with this program's process id. */
+  /**
+   * A text that is shown to callers that find the name busy, and by `Store.holders()`. The store keeps at most 95 bytes
+   * of it. The default is "for pid N", with this program's process id.
+   */
   note?: string;
 }
 
 /** The options of `Store.semaphore()`. */
 export interface SemaphoreOptions extends LockOptions {
-  /** How many permits to take; by default 1. */
+  /** The number of permits to take at once. The default is 1. */
   weight?: number;
 }
 
 /** The options of `Store.once()`. Times are in milliseconds. */
 export interface OnceOptions extends LockOptions {
-  /** How long the work is remembered as done; by default a day. */
+  /**
+   * How long the work stays done. After this time, a call runs the work again. The default is a day, and the least is
+   * 100. With `every`, a mark always outlasts its period, and this option can only make it last longer.
+   */
   keep?: number;
-  /** After this many runs without a success, the call rejects with `HF_GAVE_UP`. By default it has no limit. */
+  /**
+   * After this many runs without a success, the call rejects with `HF_GAVE_UP`, and does not run the work. The runs of
+   * all callers count, including those that were interrupted or have died. By default there is no limit.
+   */
   tries?: number;
-  /** Binds the name to this value. A caller with another one gets `HF_MISMATCH`. */
+  /**
+   * Binds the name to this content, such as the body of an HTTP request. A later caller with the same name but other
+   * content gets `HF_MISMATCH`.
+   */
   request?: string | Uint8Array;
-  /** Does the work once in each period, such as `day` or `15m`. */
+  /**
+   * Does the work once in each period. The period is `minute`, `hour`, `day`, `week`, `month`, `quarter`, `year`, or a
+   * length such as `15m`.
+   */
   every?: string;
-  /** The time zone of the periods, such as `Europe/Berlin`; by default the host's. */
+  /**
+   * The time zone of the periods, such as `Europe/Berlin`. The default is `$TZ`, or else the host's zone. For periods
+   * of an hour or less, the default is UTC.
+   */
   zone?: string;
-  /** The periods begin this much later. With `every: 'day'` and 7,200,000, each one begins at 02:00. */
+  /**
+   * Makes the periods begin this much later, or earlier if it is negative. With `every: 'day'` and 7,200,000, each
+   * period begins at 02:00. The offset must be less than one period.
+   */
   offset?: number;
-  /** The label of another period than the current one, such as `2024-02-29`. */
+  /** Does the period that has this label, such as `2024-02-29`, in place of the current period. */
   period?: string;
 }
 
@@ -84,11 +117,11 @@ export interface LeadOptions extends Pick<LockOptions, 'fair' | 'note'> {
 
 /** The options of `Store.shutdown()`. */
 export interface ShutdownOptions {
-  /** The longest time for the whole shutdown; by default 8,000 ms, since Docker kills a program after 10 s. */
+  /** The longest time for the whole shutdown. The default is 8,000 ms, since Docker kills a program after 10 s. */
   timeout?: number;
 }
 
-/** One name, or several that are taken all or none. Each has 1 to 1,024 bytes in UTF-8. */
+/** One name, or up to 1,000 of which a call takes all or none. Each name has 1 to 1,024 bytes in UTF-8. */
 export type Names = string | readonly string[];
 
 /** @internal */

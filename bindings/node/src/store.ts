@@ -73,31 +73,37 @@ export class Store {
     this.#hello = hello;
   }
 
-  /** The URL of the store in use, without its password. With an old agent, it throws `HF_EUNSUPPORTED`. */
+  /**
+   * The URL of the store in use, without its password. With the agent of 0.4.0, reading it throws `HF_EUNSUPPORTED`.
+   */
   get url(): string {
     if (this.#hello.url === undefined) throw errorOf(agentTooOld('Store.url'));
     return this.#hello.url;
   }
 
-  /** Whether the store excludes other machines. SQLite and `memory:` do not. It throws as `url` does. */
+  /**
+   * Whether the store excludes other machines, which SQLite and `memory:` do not. With the agent of 0.4.0, reading it
+   * throws `HF_EUNSUPPORTED`.
+   */
   get shared(): boolean {
     if (this.#hello.shared === undefined) throw errorOf(agentTooOld('Store.shared'));
     return this.#hello.shared === 1;
   }
 
   /**
-   * Takes the mutex of a name. Of several names it takes all or none, without a deadlock between such calls. By
-   * default it waits without a limit. The caller must release the grant; `withLock()` does that by itself.
+   * Takes the mutex of a name. By default it waits without a limit. Given several names, it takes all or none of them,
+   * and two such calls cannot deadlock. The caller must release the grant; `withLock()` releases by itself.
    *
-   * @throws HoldfastError `HF_BUSY` if `wait` ends first, and `HF_ECONFLICT` if the name is in use as another kind
+   * @throws HoldfastError `HF_BUSY` if `wait` ends first, and `HF_ECONFLICT` if the name is in use as another kind of
+   *   lock
    */
   lock(names: Names, options?: LockOptions): Promise<Grant> {
     return this.#acquire('mutex', names, options) as Promise<Grant>;
   }
 
   /**
-   * Like `lock()`, but it gives `undefined` if the mutex is busy, and `wait` is 0 by default. A failure of the store
-   * still rejects.
+   * Takes the mutex as `lock()` does, but gives `undefined` if the mutex is busy. The option `wait` is 0 by default, so
+   * the call asks the store once. If the store fails, the call still rejects.
    */
   async tryLock(names: Names, options: LockOptions = {}): Promise<Grant | undefined> {
     checkIsOptions(options);
@@ -176,13 +182,13 @@ export class Store {
    * commit, the call rejects with the library's error, and the work may have committed; with a key, just call again.
    *
    * Work that may have stopped early is rolled back. If the option `interrupt` has aborted, the call rejects with its
-   * reason. If work with a key has taken the `signal` of its context, and a loss has aborted that, it gets `HF_RETRY`.
+   * reason. If work with a key has read the `signal` of its context, and a lock is lost, it rejects with `HF_RETRY`.
    *
    * @param names the mutexes to hold, or `[]` for a key alone
    * @param begin runs the library's own transaction, which must not be inside another one
-   * @returns the work's result. With a key that is nothing, bytes, or a JSON value that may also hold dates, and
-   *   BigInts beyond the safe integers. Each caller gets an equal copy of it
-   * @throws HoldfastError `HF_BUSY` if a wait ends, `HF_STALE` if a later holder has been here, `HF_RETRY` after a
+   * @returns the work's result. With a key, the result must be nothing, bytes, or a JSON value, which may also hold
+   *   dates, and BigInts beyond the safe integers. Each caller then gets an equal copy of it
+   * @throws HoldfastError `HF_BUSY` if a wait ends, `HF_STALE` if a later holder has guarded, `HF_RETRY` after a
    *   deadlock or a serialization failure, `HF_MISMATCH` for another request or for a period that is done in the store
    *   but not in this database, `HF_RESULT_LOST` if an earlier result cannot be read, `HF_EINVALID` for a bad argument
    *   or result, and `HF_ETRANSACTION` if the transaction is nested, the work has ended it, the server has rolled it
@@ -214,14 +220,16 @@ export class Store {
   }
 
   /**
-   * Runs `work` under the mutex of a name, unless it has succeeded before. Work that rejects, loses its lock, or
-   * returns after the option `interrupt` has aborted is not marked as done, so the next caller runs it again.
+   * Runs `work` under the mutex of a name, unless the work has succeeded before. If another caller is running the work,
+   * the call waits for that run. A success leaves a mark in the store, by default for a day. Work that rejects, loses
+   * its lock, or returns after the option `interrupt` has aborted gets no mark, so the next caller runs it again.
    *
-   * If the store fails just after the work, the call tries for up to 30 s to write the mark. The work runs again if
-   * that fails, or if its process dies first. `transaction()` with a key has no such gap.
+   * If the store fails just after the work, the call tries for up to 30 s to write the mark. The work may run again if
+   * no try succeeds, or if the process dies first. `transaction()` with a key has no such gap.
    *
    * @returns the result of the run that succeeded: bytes or a JSON value, of at most 64 KiB. A `Date` comes back as
-   *   text. If JSON would change the result, as it would NaN, the first caller gets it, and later ones `HF_RESULT_LOST`
+   *   text. If JSON would change the result, as it changes NaN to null, the caller that ran the work gets the result,
+   *   and later callers get `HF_RESULT_LOST`
    * @throws the work's own error, the reason of `interrupt`, or a `HoldfastError`: `HF_BUSY` if `wait` ends first,
    *   `HF_MISMATCH` for another request, `HF_GAVE_UP` if no tries are left, `HF_RESULT_LOST` if the work is done but
    *   its result cannot be kept, and `HF_LOST` or the store's failure if the work has run but has no mark
@@ -260,7 +268,7 @@ export class Store {
    *
    * New calls and all waits reject with `HF_ECLOSED`, and `lead()` stops its work. Other work that is running keeps its
    * lock, and can finish and write its mark. Once all grants are released and the store knows it, the agent exits, and
-   * the call resolves. Further calls have the first one's outcome.
+   * the call resolves. Further calls of `shutdown()` have the first one's outcome.
    *
    * A `transaction()` with neither names nor `every` holds no lock, so the shutdown neither refuses nor awaits it.
    *

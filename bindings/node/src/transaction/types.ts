@@ -32,32 +32,46 @@ export type ConnectionOf<D> = D extends { totalCount: number; connect(done: (...
 /** What the work can learn about its locks. */
 export interface TransactionContext {
   /**
-   * Aborts at a loss, at the release, and when the option `interrupt` does, with the reasons of `Grant.signal`. The
-   * guard keeps the transaction right without it. Work with a key that has taken this signal may stop early at a loss.
-   * So it is rolled back after a loss, and the call rejects with `HF_RETRY`.
+   * Aborts at a loss, at the release, and when the option `interrupt` aborts. Its reasons are those of `Grant.signal`.
+   * The guard keeps the data right after a loss, so the work need not watch this signal.
+   *
+   * Work that has read this property may have stopped early at a loss. If such work has a key, it is rolled back after
+   * a loss, and the call rejects with `HF_RETRY`.
    */
   readonly signal: AbortSignal;
-  /** The label of the period, for work with `every`. */
+  /** The label of the period, such as `2026-03-29`, for work with `every`. */
   readonly period?: string;
 }
 
-/** It must send all statements through `transaction`, await each, and neither commit nor roll back. */
+/**
+ * The work of `transaction()`. It must send all statements through its argument `transaction`, await each of them, and
+ * neither commit nor roll back.
+ */
 export type TransactionWork<Tx, T> = (transaction: Tx, context: TransactionContext) => T | PromiseLike<T>;
 
-/** The options that need no store. Times are in milliseconds. */
+/** The options of `transaction()` that need no store. Times are in milliseconds. */
 export interface KeyOptions {
   /** The work is done once for this key, of 1 to 2,048 bytes in UTF-8. Later callers get the first result. */
   key: string;
-  /** Binds the key to this value. A caller with another one gets `HF_MISMATCH`. */
+  /**
+   * Binds the key to this content, such as the body of an HTTP request. A later caller with the same key but other
+   * content gets `HF_MISMATCH`.
+   */
   request?: string | Uint8Array;
-  /** How long the work is remembered as done; by default a day, and at least 100. */
+  /**
+   * How long the work stays done. After this time, a call runs the work again. The default is a day, and the least is
+   * 100.
+   */
   keep?: number;
   /**
    * The longest wait for the locks, by default without a limit. It is also the longest wait for another transaction in
    * the database, by default 10,000. After either, the call rejects with `HF_BUSY`.
    */
   wait?: number;
-  /** How often all is repeated after `HF_STALE` or `HF_RETRY`, with new locks; by default never. */
+  /**
+   * How often the call starts over after `HF_STALE` or `HF_RETRY`, each time with new locks and after a short random
+   * pause. The work may then run more than once, but commits only once. The default is 0.
+   */
   retries?: number;
   /** Ends the wait for the locks, and prevents further tries. It does not end a transaction that has begun. */
   signal?: AbortSignal;
@@ -68,14 +82,24 @@ export interface KeyOptions {
   interrupt?: AbortSignal;
 }
 
-/** Times are in milliseconds. */
+/** The options of `Store.transaction()`. Times are in milliseconds. */
 export interface TransactionOptions extends Partial<KeyOptions>, Omit<LockOptions, keyof KeyOptions> {
-  /** Does the key's work once in each period, such as `day` or `15m`. Its result can have at most 64 KiB. */
+  /**
+   * Does the key's work once in each period. The period is `minute`, `hour`, `day`, `week`, `month`, `quarter`, `year`,
+   * or a length such as `15m`. The key is then also the job's name in the store, and the result can have at most 64
+   * KiB.
+   */
   every?: string;
-  /** The time zone of the periods; by default the host's. */
+  /**
+   * The time zone of the periods, such as `Europe/Berlin`. The default is `$TZ`, or else the host's zone. For periods
+   * of an hour or less, the default is UTC.
+   */
   zone?: string;
-  /** The periods begin this much later. */
+  /**
+   * Makes the periods begin this much later, or earlier if it is negative. With `every: 'day'` and 7,200,000, each
+   * period begins at 02:00. The offset must be less than one period.
+   */
   offset?: number;
-  /** The label of another period than the current one. */
+  /** Does the period that has this label, such as `2024-02-29`, in place of the current period. */
   period?: string;
 }
