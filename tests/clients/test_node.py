@@ -38,7 +38,17 @@ def test_node_manual_shows_programs_that_are_run(page):
         assert any(block in program for program in programs), block
 
 
-@slow
+def test_node_example_of_a_test(run):
+    """Vitest is a large download, so the gate runs the manual's test with node:test, which lacks only `expect`."""
+    imports = """
+        import assert from 'node:assert/strict';
+        import { afterEach, beforeEach, test } from 'node:test';
+        const expect = (value) => ({ toBeUndefined: () => assert.equal(value, undefined) });
+    """
+    program = re.sub(r"import .* from 'vitest';", imports, (TOOLS / "orders.test.mjs").read_text())
+    run("node", "--input-type=module", "-e", program, cwd=PACKAGE)
+
+
 def test_node_transaction_example(run, database):
     db = database("postgresql")
     db.value("INSERT INTO account VALUES ('7', 100)")
