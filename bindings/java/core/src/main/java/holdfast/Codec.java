@@ -4,11 +4,12 @@ package holdfast;
 import java.util.Objects;
 
 /**
- * Says how work that is done once stores its result, and reads it for later callers in any language.
+ * Says how work that is done once stores its result, and how later callers in any language read it.
  *
- * <p>The codec stores a result and reads it back. If that fails or gives a value that is not equal,
- * {@link Transactions#once} rolls back with {@code HF_EINVALID}, and {@link Store#once} marks the result as lost. A
- * stored result that is lost, or that the codec cannot read, gives {@code HF_RESULT_LOST}; its work stays done.
+ * <p>Before it stores a result, the codec reads it back. If that fails, or gives a value that is not equal to the
+ * result, {@link Transactions#once} rolls back with {@code HF_EINVALID}. {@link Store#once} cannot undo its work, so it
+ * marks the work as done without a result, and later callers get {@code HF_RESULT_LOST}. A caller also gets that code
+ * if its codec cannot read the stored result. The work stays done then.
  *
  * @param <T> the type of the result
  */

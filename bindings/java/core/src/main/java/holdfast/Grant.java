@@ -11,11 +11,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * A lock that is held. It belongs to no thread, so any thread may use and close it. Close it even after a loss. Unless
- * it has a fixed lease, it is renewed until then.
+ * A lock that is held. The grant belongs to no thread, so any thread may use and close it. Unless it has a fixed lease,
+ * the agent renews it until you close it. Close it even after a loss.
  *
- * <p>A grant is <em>lost</em> when Holdfast can no longer promise that nobody else holds the name: its lease is nearly
- * over, the store has been unreachable for too long, or somebody has removed it by force. A loss is final.
+ * <p>A grant is <em>lost</em> when Holdfast can no longer promise that nobody else holds the name. That happens when a
+ * fixed lease is nearly over, when the store has been unreachable or the JVM has been paused for too long, or when
+ * somebody has removed the lock by force. A lost grant never becomes held again.
  */
 public final class Grant implements AutoCloseable {
     /** How long the mark of finished work waits for a store that has failed to take it. */
@@ -42,7 +43,8 @@ public final class Grant implements AutoCloseable {
 
     /**
      * Returns how much longer the lock is guaranteed, even if no renewal succeeds. It sends no request and never waits.
-     * Only a {@linkplain Option#firmLease firm lease} is guaranteed for longer than the store's watchdog.
+     * Only a {@linkplain Option#firmLease firm lease} is guaranteed for longer than the
+     * {@linkplain Option#watchdog default lease}.
      *
      * @return the time until the grant's deadline, or zero after a loss or a release
      */
@@ -61,8 +63,10 @@ public final class Grant implements AutoCloseable {
     }
 
     /**
-     * Returns the signal of a loss. It comes before the deadline by a tenth of the lease, and by 3 s at most with the
-     * default watchdog, so that the work has time to stop.
+     * Returns the signal of a loss. If the lease is running out, the signal comes early, so that the work has time to
+     * stop. It comes a tenth of the lease before the deadline, but at most a tenth of the {@linkplain Option#watchdog
+     * default lease}, which is 3 s unless you have changed it. So a lease of 10 s counts as lost after about 9 s, and a
+     * lease of an hour about 3 s before its end.
      *
      * @return a future that completes at a loss, on a thread of its own. After a release it never completes
      */

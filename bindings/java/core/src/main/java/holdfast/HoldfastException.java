@@ -1,7 +1,57 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
-/** An outcome or a failure that Holdfast reports. Those that callers usually handle have subclasses. */
+/**
+ * An outcome or a failure that Holdfast reports. {@link #code} tells which one it is. The four codes that most programs
+ * handle have subclasses: {@code HF_BUSY} is a {@link Busy}, {@code HF_LOST} is a {@link Lost}, {@code HF_STALE} is a
+ * {@link Stale}, and {@code HF_RETRY} is a {@link Retry}.
+ *
+ * <p><b>The call was stopped.</b> End the task.
+ *
+ * <ul>
+ *   <li>{@code HF_CANCELLED}: An interrupt has ended a wait, or work that is done once has returned on an interrupted
+ *       thread. The thread stays interrupted. A wait also ends with this code if an operator removes it from the store.
+ *   <li>{@code HF_ECLOSED}: The store is closed, or is closing.
+ * </ul>
+ *
+ * <p><b>Work that is done once</b> has three codes of its own.
+ *
+ * <ul>
+ *   <li>{@code HF_MISMATCH}: The name or key was first used with another {@link Option#request}. Use a new name for the
+ *       new request. {@link Transactions#once} has a further case for periodic work.
+ *   <li>{@code HF_GAVE_UP}: All runs that {@link Option#tries} allows have failed. Use a new name to try again.
+ *   <li>{@code HF_RESULT_LOST}: The work counts as done, but its result could not be stored, or this caller cannot read
+ *       it. Let the work return a smaller or plainer result.
+ * </ul>
+ *
+ * <p><b>The program has a mistake.</b> Correct the call, as the message says.
+ *
+ * <ul>
+ *   <li>{@code HF_EINVALID}: An argument is wrong, an option does not apply to the call, or a transaction's result
+ *       cannot be stored.
+ *   <li>{@code HF_WOULD_DEADLOCK}: The thread would wait without a limit for a name that it holds itself. Take the name
+ *       only once.
+ *   <li>{@code HF_ECONFLICT}: The name is in use as another kind of lock, or as a semaphore with another limit.
+ *   <li>{@code HF_NOT_OWNER}: The work of {@link Store#once} has closed its own grant.
+ *   <li>{@code HF_ETRANSACTION}: A call was made inside another transaction, the work has ended its transaction, or the
+ *       database lacks Holdfast's schema. See {@link Transactions}.
+ * </ul>
+ *
+ * <p><b>The store or the agent has failed.</b> A call that was to acquire a lock has acquired nothing.
+ *
+ * <ul>
+ *   <li>{@code HF_EUNREACHABLE}: The store has not answered in time. Try later.
+ *   <li>{@code HF_ENOQUORUM}: Too few of the store's servers have answered. Try later.
+ *   <li>{@code HF_EREFUSED}: The store or the database has refused the request, for example because the account lacks a
+ *       right. The message has the reason.
+ *   <li>{@code HF_EEXHAUSTED}: Memory, disk space or file descriptors have run out, or the program holds more locks
+ *       than the agent can renew.
+ *   <li>{@code HF_EUNSUPPORTED}: The store lacks the feature, or the agent is too old for it. The message says which.
+ *   <li>{@code HF_EAGENT}: The agent cannot be started, hangs or has died. If the message is "cannot start the agent",
+ *       install the agent where {@link Store#open(String, Option...)} looks for it. If the agent has died, the next
+ *       call starts a new one.
+ * </ul>
+ */
 @SuppressWarnings("serial")
 public class HoldfastException extends RuntimeException {
     /** The name of the outcome. */
@@ -50,28 +100,42 @@ public class HoldfastException extends RuntimeException {
         return code;
     }
 
-    /** The name is taken, and the wait has reached its limit or could never have succeeded. */
+    /**
+     * Another holder has the name, and the wait has reached its limit. The message names the holder. Try later. A
+     * thread gets this exception at once if it waits, with a limit, for a name that it holds itself.
+     */
     public static final class Busy extends HoldfastException {
         private Busy(String code, String message) {
             super(code, message);
         }
     }
 
-    /** The lock was lost, so the work may have overlapped with another holder's. */
+    /**
+     * The lock was {@linkplain Grant lost} before its release. Check the work, because it may have overlapped with
+     * another holder's. {@link Store#once} has not marked that work as done.
+     */
     public static final class Lost extends HoldfastException {
         private Lost(String code, String message) {
             super(code, message);
         }
     }
 
-    /** A later holder of the lock has used the database. Roll back, lock again and start over. */
+    /**
+     * The database has refused this holder, because a later holder of the lock has been there. Repeat the call, or give
+     * {@link Transactions} the option {@link Option#retries}. If you commit the transaction yourself, as after
+     * {@link Grant#guard}, first roll it back and release the lock.
+     */
     public static final class Stale extends HoldfastException {
         private Stale(String code, String message) {
             super(code, message);
         }
     }
 
-    /** The transaction conflicts with another. Roll back and repeat it. */
+    /**
+     * The transaction has conflicted with another one, for example in a deadlock. Repeat the call, or give
+     * {@link Transactions} the option {@link Option#retries}. If you commit the transaction yourself, as after
+     * {@link Grant#guard} or {@link Jdbc#onceIn}, first roll it back and release the lock.
+     */
     public static final class Retry extends HoldfastException {
         private Retry(String code, String message) {
             super(code, message);

@@ -8,8 +8,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The guard and once, in a transaction on PostgreSQL, MySQL or MariaDB that the application will commit. If no
- * transaction is open yet, {@link JdbcTransactions} is safer.
+ * Does work once inside a transaction on PostgreSQL, MySQL or MariaDB that the application commits itself.
+ * {@link Grant#guard} guards such a transaction. If no transaction is open yet, {@link JdbcTransactions} is safer,
+ * because it also checks the commit.
  */
 public final class Jdbc {
     private static final Map<Connection, Thread> USERS = new ConcurrentHashMap<>();

@@ -11,7 +11,11 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Changes one call. A call refuses an option that does not apply to it, or whose value is out of range, with the code
+ * Changes how one call behaves. Each static method returns one option, and says which calls take it. "A lock" there
+ * means each call that takes a lock, including a semaphore, {@link Store#once} and a transaction with names. "Work that
+ * is done once" means {@link Store#once}, {@link Transactions#once} and {@link Jdbc#onceIn}.
+ *
+ * <p>A call refuses an option that does not apply to it, or whose value is out of range, with the code
  * {@code HF_EINVALID}. If an option is given twice, the later one counts. Times are rounded up to a millisecond.
  */
 public final class Option {
@@ -45,10 +49,11 @@ public final class Option {
     }
 
     /**
-     * Sets the lease that a store renews while a grant is held. It bounds how long the locks of a dead machine stay
-     * taken. A JVM that stands still for half of this time can lose its locks.
+     * Sets the default lease, which the agent renews for each lock that has no fixed lease. If a machine dies, its
+     * locks stay taken for at most this time. A JVM that is paused for half of this time can lose its locks: with the
+     * default of 30 s, a pause of 15 s is enough.
      *
-     * @param time by default 30 s
+     * @param time from 100 ms to 366 days. The default is 30 s
      * @return an option for {@link Store#open(String, Option...)}
      */
     public static Option watchdog(Duration time) {
@@ -56,9 +61,10 @@ public final class Option {
     }
 
     /**
-     * Ends the wait with {@link HoldfastException.Busy} after this time. By default a lock waits without a limit.
+     * Ends the wait with {@link HoldfastException.Busy} after this time. By default a call waits for a lock without a
+     * limit, and for another transaction in the database, as in {@link Jdbc#onceIn}, for 10 s.
      *
-     * @param time zero or less tries once
+     * @param time the longest wait. With zero or less, the call tries once
      * @return an option for any call that waits
      */
     public static Option waitAtMost(Duration time) {
@@ -75,8 +81,9 @@ public final class Option {
     }
 
     /**
-     * Asks for a fixed lease, which is not renewed. The lock ends sooner if the JVM stands still for longer than the
-     * {@link #watchdog} allows; {@link #firmLease} prevents that.
+     * Asks for a fixed lease, which is not renewed. Only {@link Grant#extend} prolongs it. The lock can end sooner if
+     * the JVM is paused for half of the {@linkplain #watchdog default lease}, which means for 15 s unless you have
+     * changed it. {@link #firmLease} asks for a lease that outlasts such a pause.
      *
      * @param time from 100 ms to 366 days
      * @return an option for a lock
@@ -86,8 +93,8 @@ public final class Option {
     }
 
     /**
-     * Asks for a fixed lease that lasts to its end even if the JVM stands still, as a lease does in Redisson. A JVM
-     * that hangs therefore blocks the name for the whole lease. A JVM that dies still frees it at once.
+     * Asks for a fixed lease that lasts to its end even if the JVM is paused, as a lease does in Redisson. A JVM that
+     * hangs therefore blocks the name for the whole lease. If the JVM dies, the agent still frees the name at once.
      *
      * @param time from 100 ms to 366 days
      * @return an option for a lock
@@ -97,7 +104,8 @@ public final class Option {
     }
 
     /**
-     * Ends the grant after this time at the latest. Until then it is renewed.
+     * Ends the grant after this time at the latest, so that work which hangs cannot keep the name for ever. Until then
+     * the grant is renewed.
      *
      * @param time from 100 ms to 366 days
      * @return an option for a lock
@@ -107,8 +115,9 @@ public final class Option {
     }
 
     /**
-     * Keeps the name taken for this time after the grant, even if it is released. With {@link Store#once} it applies
-     * only to a run that fails, so it spaces out the tries.
+     * Keeps the name taken for at least this time, counted from the moment of the grant. With 5 s, a lock that is
+     * released after 1 s stays busy for another 4 s. With {@link Store#once}, the option applies only to a run that
+     * fails, so it spaces out the tries.
      *
      * @param time up to 366 days
      * @return an option for a lock
@@ -120,7 +129,7 @@ public final class Option {
     /**
      * Describes the holder to callers that find the name busy, and in {@link Store#holders}.
      *
-     * @param text of which the first 95 bytes are kept
+     * @param text any text. Only its first 95 bytes are kept
      * @return an option for a lock
      */
     public static Option note(String text) {
@@ -150,8 +159,8 @@ public final class Option {
     /**
      * Gives the work up after this many runs without a success. Later callers get the code {@code HF_GAVE_UP}.
      *
-     * @param count by default there is no limit
-     * @return an option for {@link Store#once}
+     * @param count the most runs. By default there is no limit
+     * @return an option for {@link Store#once}, and for {@link Transactions#once} with {@link #every}
      */
     public static Option tries(int count) {
         return new Option("tries", count);
@@ -180,10 +189,11 @@ public final class Option {
 
     /**
      * Does the work once in each period. A call belongs to the period in which it begins. Give {@link #jvmZone} or
-     * {@link #zone} too, because periods follow the host's time zone by default, which may not be the JVM's.
+     * {@link #zone} too, because periods follow the host's time zone by default. The client logs a warning if the call
+     * has neither option and the JVM's zone differs from the host's.
      *
      * @param period "minute", "hour", "day", "week", "month", "quarter", "year", or a length such as "15m"
-     * @return an option for work that is done once
+     * @return an option for {@link Store#once} and {@link Transactions#once}
      */
     public static Option every(String period) {
         return new Option("every", period);
@@ -212,7 +222,8 @@ public final class Option {
     }
 
     /**
-     * Makes the periods begin this much later. Give a daily job of 02:00 an offset of 2 hours.
+     * Makes each period begin this much later. Give a daily job that is scheduled for 02:00 an offset of 2 hours, so
+     * that its day lasts from 02:00 to 02:00.
      *
      * @param time less than one period. A negative time makes them begin earlier
      * @return an option for work with {@link #every}

@@ -15,8 +15,9 @@ import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronization;
 
 /**
- * The guard and once inside {@code @Transactional}. Where you can make the call before the transaction begins,
- * {@link SpringTransactions} is safer, and its waiters occupy no connection.
+ * Locks, guards and does work once inside a transaction that {@code @Transactional} has already begun. Where you can
+ * make the call before the transaction begins, use {@link SpringTransactions}. That class also checks the commit, and
+ * its callers occupy no connection while they wait for a lock.
  */
 public final class SpringGuards {
     private final DataSource dataSource;

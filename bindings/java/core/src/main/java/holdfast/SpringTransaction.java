@@ -10,7 +10,7 @@ import org.springframework.transaction.TransactionStatus;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** The transaction that {@link SpringTransactions} gives to a work. Templates, mappers and repositories all use it. */
+/** The transaction that {@link SpringTransactions} gives to your work. Templates, mappers and repositories use it. */
 public final class SpringTransaction extends Transaction {
     private final PlatformTransactionManager manager;
     private final DataSource dataSource;

@@ -14,9 +14,9 @@ import org.springframework.transaction.support.DefaultTransactionDefinition;
  *
  * <p>Under open-in-view, the entities that the request has loaded are read again after the guard, and stay managed. If
  * one has unsaved changes, the call is refused with {@code HF_ETRANSACTION}. A rollback detaches them all, as it always
- * does in Spring, so a work with {@link Option#retries} must load its entities itself.
+ * does in Spring, so work with {@link Option#retries} must load its entities itself.
  *
- * <p>If a mapper of MyBatis has a second-level cache, its factory needs {@link MyBatisCacheBypass}. Otherwise a work
+ * <p>If a mapper of MyBatis has a second-level cache, its factory needs {@link MyBatisCacheBypass}. Without it, work
  * that uses the factory is rolled back with {@code HF_ETRANSACTION}.
  *
  * <p>If the transaction is marked rollback-only, the call fails with {@code HF_ETRANSACTION}. Spring's own exceptions

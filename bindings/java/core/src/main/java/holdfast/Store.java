@@ -96,8 +96,15 @@ public final class Store implements AutoCloseable {
     }
 
     /**
-     * Opens the store at this URL. The agent is the command in {@code $HOLDFAST_AGENT}, or else the one in the jar with
-     * this platform's classifier. If there is no such jar, or its agent cannot run, it is {@code holdfast} on the PATH.
+     * Opens the store at this URL, and starts its agent. The agent is the command that {@code $HOLDFAST_AGENT} names.
+     * Without that variable, the client takes the agent from a jar on the class path, such as the jar with the
+     * classifier {@code linux-x86_64}. If there is no such jar, or if its agent cannot be unpacked or run, the client
+     * starts {@code holdfast} from the PATH.
+     *
+     * <p>The client unpacks one copy of a jar's agent into the folder {@code holdfast-USER-HASH} in
+     * {@code java.io.tmpdir}, which only your user can enter. Before each start it checks the copy's SHA-256, and
+     * replaces a copy that is damaged or missing. If another user has taken that folder's name, the client uses a new
+     * folder for that start.
      *
      * @param url such as {@code redis://host}, {@code postgresql://user@host/db}, or {@code memory:} for tests
      * @param options only {@link Option#watchdog}
@@ -133,12 +140,13 @@ public final class Store implements AutoCloseable {
     }
 
     /**
-     * Acquires the mutex of this name. By default it waits without a limit, and the lock is renewed until you close the
-     * grant. It is not re-entrant: a second call waits for the first grant, even on the same thread.
+     * Acquires the mutex of this name. By default the call waits without a limit, and the lock is renewed until you
+     * close the grant. The lock is not re-entrant: a second call waits for the first grant, even on the same thread. If
+     * that second wait has no limit, the client logs a warning, once for each store.
      *
-     * <p>If this thread holds the name through {@link #asLock}, {@link #once} or a transaction, it is told at once
-     * instead of waiting for itself. The code is {@code HF_BUSY} if its wait has a limit, and {@code HF_WOULD_DEADLOCK}
-     * if not.
+     * <p>If this thread holds the name through {@link #asLock}, {@link #once} or a transaction, the call fails at once
+     * instead of waiting for its own thread. The code is {@code HF_BUSY} if the wait has a limit, and
+     * {@code HF_WOULD_DEADLOCK} if it has none.
      *
      * @param name the name of the lock
      * @param options {@link Option#waitAtMost}, {@link Option#fair}, {@link Option#lease}, {@link Option#firmLease},
@@ -254,16 +262,19 @@ public final class Store implements AutoCloseable {
     }
 
     /**
-     * Runs the work under the mutex of this name, unless it has succeeded before. After a success the store keeps a
-     * <em>mark</em> with the result, by default for a day. If the store fails to take the mark, the call goes on trying
-     * for up to 30 s. The work runs again if its process dies just after it; {@link Transactions#once} and
-     * {@link Jdbc#onceIn} have no such gap.
+     * Runs the work under the mutex of this name, unless the work has succeeded before. After a success the store keeps
+     * a <em>mark</em> with the result, by default for a day. If the store fails to take the mark, the call goes on
+     * trying for up to 30 s. The work runs again if its process dies between the work and the mark;
+     * {@link Transactions#once} and {@link Jdbc#onceIn} have no such gap.
      *
-     * <p>Work that returns on an interrupted thread may have stopped early, so it is not marked done.
+     * <p>Work that returns on an interrupted thread may have stopped early, so it is not marked done. If the work
+     * catches an {@link InterruptedException}, it must throw or set the thread's interrupt flag again, or else it
+     * counts as done.
      *
      * <p>If the work writes in an open transaction of Spring or of {@link Transactions}, the lock is held until that
-     * transaction ends, and the work is marked done only if it commits. Until then, this thread waits at most 10 s for
-     * other locks by default. Holdfast cannot see a transaction that you commit yourself, so commit it in the work.
+     * transaction ends, and the work is marked done only if the transaction commits. Until then, this thread waits at
+     * most 10 s for other locks by default. Holdfast cannot see a transaction that you commit yourself, so commit such
+     * a transaction inside the work.
      *
      * @param <E> the checked exception of the work
      * @param name the name of the work
@@ -275,8 +286,9 @@ public final class Store implements AutoCloseable {
      * @throws InterruptedException if the thread is interrupted before the work begins
      * @throws HoldfastException.Lost if the lock was lost during the work, which is then not marked done
      * @throws HoldfastException with {@code HF_CANCELLED} if the work has returned on an interrupted thread, which
-     *     stays interrupted; with {@code HF_MISMATCH} or {@code HF_GAVE_UP} as the options say; and with
-     *     {@code HF_RESULT_LOST} if the work is done, but its result could not be stored
+     *     stays interrupted; with {@code HF_MISMATCH} or {@code HF_GAVE_UP} as {@link Option#request} and
+     *     {@link Option#tries} describe; and with {@code HF_RESULT_LOST} if the work is done, but its result could
+     *     not be stored
      */
     public <E extends Exception> String once(String name, Work<E> work, Option... options)
             throws E, InterruptedException {
@@ -317,7 +329,7 @@ public final class Store implements AutoCloseable {
 
     /**
      * Removes all holders of a name, whoever they are. A holder in another program learns of its loss only at its next
-     * renewal, and may work on until then. The waiters stay, and so does a mark of {@link #once}.
+     * renewal, and may work on until then. The call removes neither the waiters nor a mark of {@link #once}.
      *
      * @param name the name of a lock or a semaphore
      * @return the number of holders that were removed
@@ -356,12 +368,14 @@ public final class Store implements AutoCloseable {
     }
 
     /**
-     * Closes the store after its running work has finished. Call it before the JVM exits, above all as the first
-     * process of a container, whose exit kills the agent before it can clean up.
+     * Closes the store after its running work has finished. Call it before the JVM exits. That matters most if the JVM
+     * is the first process of a container, because its exit then kills the agent before the agent can clean up.
      *
      * <p>Waits and later acquisitions end with {@code HF_ECLOSED} at once. Grants stay held and renewed, so that their
-     * work can finish, write its mark and release. The call interrupts nobody, so tell long work to stop first. Then it
-     * waits until the agent has delivered everything and has exited. An interrupt does not end this call.
+     * work can finish, write its mark and release. A lock that you leave to run out, without an unlock, counts as
+     * running work until its lease ends. The call interrupts no thread, so tell long work to stop first. When all
+     * grants have ended, the call waits until the agent has delivered their releases and marks to the store, and has
+     * exited. An interrupt does not end this call.
      *
      * <p>Grants that are still held at the limit are lost, as after {@link #close()}. They are not released, because
      * their work may still be running.

@@ -11,21 +11,24 @@ import java.util.concurrent.locks.Lock;
 
 /**
  * A lock that a thread owns, with the methods of Redisson's {@code RLock}. The thread, which may be virtual, can take
- * it again through any object of the same name and store, and must unlock it as often. The object itself holds no
- * state, so you may share it or make a new one for each call.
+ * the lock again through any object of the same name and store, and must unlock it as often as it has taken it. The
+ * object itself holds no state, so you may share it or make a new one for each call.
  *
- * <p><b>Leases.</b> Without a lease, the lock is renewed until it is unlocked or its thread ends. The methods with a
- * {@code leaseTime} take a {@linkplain Option#firmLease firm lease} instead, which outlasts a pause of the JVM and the
- * end of the thread. A re-entry never shortens the lock. One with a lease extends it as needed, and one without a lease
- * has it renewed until the matching unlock.
+ * <p><b>Leases.</b> If you give no lease, the lock is renewed until it is unlocked or its thread ends. The methods with
+ * a {@code leaseTime} take a {@linkplain Option#firmLease firm lease} instead, which outlasts a pause of the JVM and
+ * the end of the thread. A re-entry never shortens the lock. A re-entry with a lease extends the lock as far as needed,
+ * and a re-entry without a lease makes Holdfast renew the lock until the matching unlock.
  *
  * <p><b>Losses.</b> After a {@linkplain Grant loss}, {@link #isHeldByCurrentThread} is false, and the last unlock
- * throws {@link HoldfastException.Lost}. The thread can always take the name anew. Only if the lost lock had no firm
- * lease, and the thread has not asked whether it holds it, does its next attempt throw {@code Lost} once.
+ * throws {@link HoldfastException.Lost}. The thread can take the name anew, whether it has unlocked or not. There is
+ * one exception, because a thread that does not know of the loss may mean its next {@code lock()} as a re-entry. If the
+ * lost lock had no firm lease, and the thread has neither unlocked it nor called {@link #isHeldByCurrentThread} or
+ * {@link #getHoldCount}, its next attempt throws {@code Lost}. The attempt after that takes the name anew.
  *
  * <p><b>Failures.</b> Each method that asks the store throws a {@link HoldfastException} if the store fails, and then
- * has acquired nothing. A thread that would wait for itself, such as a reader that asks for the write lock, is told at
- * once: {@code tryLock} returns false, and {@code lock} throws the code {@code HF_WOULD_DEADLOCK}.
+ * has acquired nothing. A thread never waits for a name that it holds through a {@code ThreadLock}, {@link Store#once}
+ * or a transaction. If its request is not a re-entry, as when a reader asks for the write lock, {@code tryLock} returns
+ * false at once, and {@code lock} throws the code {@code HF_WOULD_DEADLOCK}.
  */
 public final class ThreadLock implements Lock {
     private static final long LEAST_LEASE = 100;

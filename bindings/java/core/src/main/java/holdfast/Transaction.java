@@ -4,7 +4,7 @@ package holdfast;
 import java.sql.Connection;
 import java.util.concurrent.CompletableFuture;
 
-/** The open, guarded transaction that {@link Transactions} gives to a work. It is valid until that work returns. */
+/** The open, guarded transaction that {@link Transactions} gives to your work. It is valid until the work returns. */
 public abstract class Transaction {
     private final Locks locks;
 
@@ -21,8 +21,9 @@ public abstract class Transaction {
 
     /**
      * Returns a future that completes, on a thread of its own, when a lock of this call is lost. A loss does not end
-     * the transaction, which the guard protects. But the next holder waits for it, so a long work should give up.
-     * It must do that by throwing an exception, because a work that returns is committed.
+     * the transaction, because the guard keeps the holders apart. But the next holder must wait until this transaction
+     * ends, so long work should give up. To give up, the work must throw an exception, because work that returns is
+     * committed.
      *
      * @return a future that never completes if no lock is lost
      */

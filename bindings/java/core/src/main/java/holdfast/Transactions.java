@@ -10,22 +10,24 @@ import java.util.function.Function;
 import javax.sql.DataSource;
 
 /**
- * Runs work in a transaction under a lock, or once for a key, or both. A call locks, begins, guards, runs the work,
- * commits and releases. It returns only after the commit has succeeded, and then it succeeds even if the lock was lost.
- * Create a {@link JdbcTransactions} or a {@link SpringTransactions}, and share it among all threads.
+ * Runs work in a transaction under a lock, or once for a key, or both. A call takes the locks, begins the transaction,
+ * sends the guard, runs the work, commits, and releases the locks. The <em>guard</em> makes the database refuse a
+ * holder of a lock once a later holder has been there. A call returns only after its commit has succeeded, and it then
+ * reports success even if the lock was lost meanwhile. Create a {@link JdbcTransactions} or a
+ * {@link SpringTransactions}, and share it among all threads.
  *
  * <p>If the work throws, whether a checked exception or not, the transaction is rolled back, and the caller gets that
  * very exception. Only a conflict with another transaction, such as a deadlock, becomes
  * {@link HoldfastException.Retry}, with the work's exception as its cause. The other codes of a call are:
  *
  * <ul>
- *   <li>{@code HF_STALE}: a later holder of the lock has used the database. The work has not run.
- *   <li>{@code HF_BUSY}: the wait for the lock, or for another transaction, has ended.
- *   <li>{@code HF_CANCELLED}: an interrupt has ended a wait, or a work with a key. Nothing is held or committed, and
- *       the thread stays interrupted.
- *   <li>{@code HF_ETRANSACTION}: the call is inside another transaction, the work has ended its transaction or hidden
- *       its failure, or the database lacks the routines of {@link #installGuards}.
- *   <li>{@code HF_EINVALID}: an argument is wrong, an option does not apply, or the result cannot be stored.
+ *   <li>{@code HF_STALE}: A later holder of the lock has used the database. The work has not run.
+ *   <li>{@code HF_BUSY}: The wait for the lock, or for another transaction, has reached its limit.
+ *   <li>{@code HF_CANCELLED}: An interrupt has ended a wait, or work with a key has returned on an interrupted thread.
+ *       Nothing is held or committed, and the thread stays interrupted.
+ *   <li>{@code HF_ETRANSACTION}: The call is inside another transaction, the work has ended its transaction or has
+ *       hidden that transaction's failure, or the database lacks the routines of {@link #installGuards}.
+ *   <li>{@code HF_EINVALID}: An argument is wrong, an option does not apply, or the result cannot be stored.
  * </ul>
  *
  * <p>If the connection breaks during the commit, the work may have been committed. A call with a key is safe to repeat.
@@ -119,7 +121,7 @@ public abstract class Transactions<X extends Transaction> {
      * Like {@link #run(Collection, Work, Option...)}, but a mark commits with the work. While the mark is kept, a call
      * with the same key returns the stored result without running its work. A duplicate waits for the first call.
      *
-     * <p>A work that returns on an interrupted thread may have stopped early. So it is rolled back, and the call fails
+     * <p>Work that returns on an interrupted thread may have stopped early. So it is rolled back, and the call fails
      * with {@code HF_CANCELLED}.
      *
      * @param <T> the type of the result
@@ -128,10 +130,10 @@ public abstract class Transactions<X extends Transaction> {
      * @param key 1 to 2,048 bytes in UTF-8
      * @param codec how the result is stored, such as {@link Codec#TEXT}
      * @param work what to do in the transaction
-     * @param options also {@link Option#keep}, of at least 100 ms, and {@link Option#request}. With a store,
-     *     {@link Option#every} does the work once in each period, under the lock whose name is the key; it takes
-     *     {@link Option#zone}, {@link Option#offset}, {@link Option#period} and {@link Option#tries}, and limits the
-     *     result to 64 KiB
+     * @param options those of {@code run}, {@link Option#keep} and {@link Option#request}. {@link Option#every} does
+     *     the work once in each period, under the lock whose name is the key. It needs a store, and limits the result
+     *     to 64 KiB. Only a call with {@code every} takes {@link Option#zone}, {@link Option#offset},
+     *     {@link Option#period} and {@link Option#tries}
      * @return the result of the one run that has committed
      * @throws E if the work throws it; the transaction is rolled back then
      * @throws HoldfastException with {@code HF_MISMATCH} if the key was done for another request, or if the store has

@@ -12,5 +12,8 @@
  *
  * <p>Begin with {@link holdfast.Store}. {@link holdfast.ThreadLock} has the methods of Redisson's locks. To protect
  * data in PostgreSQL, MySQL or MariaDB, let {@link holdfast.Transactions} take the lock and run the transaction.
+ * {@link holdfast.Option} has all options, and {@link holdfast.HoldfastException} has all error codes.
+ *
+ * <p>The client logs its few warnings to the {@link System.Logger} named {@code holdfast}.
  */
 package holdfast;

@@ -48,8 +48,9 @@ public final class LockContext {
     }
 
     /**
-     * Returns a future for the loss of a lock. A long method should watch it, and throw an exception when it is done.
-     * Under {@code @Transactional}, a method that returns instead still commits.
+     * Returns a future for the loss of a lock. A long method should check the future between its steps, and throw an
+     * exception once the future has completed. Under {@code @Transactional}, a method that returns instead is still
+     * committed.
      *
      * @return a future that completes, on a thread of its own, when a lock of this call is lost
      */

@@ -17,13 +17,28 @@ import java.lang.annotation.Target;
  * public Receipt charge(long account, int cents) { ... }
  * </pre>
  *
- * <p><b>With {@code @Transactional},</b> a call locks, begins, guards, runs the method, commits and releases, as
- * {@link holdfast.SpringTransactions} does. The guard makes the database refuse a holder that has lost its lock, so no
- * update is lost. The transaction's manager, isolation level, timeout and rollback rules apply as usual. A conflict,
- * such as a deadlock, arrives as {@link holdfast.HoldfastException.Retry}.
+ * <p><b>With {@code @Transactional},</b> a call takes the lock, begins the transaction, sends the guard, runs the
+ * method, commits and releases, as {@link holdfast.SpringTransactions} does. The guard makes the database refuse a
+ * holder once a later holder has been there, so no update is lost. Such a refusal arrives as
+ * {@link holdfast.HoldfastException.Stale}, and a conflict, such as a deadlock, as
+ * {@link holdfast.HoldfastException.Retry}. The attributes of {@code @Transactional} have these effects:
  *
- * <p><b>Without it,</b> there is no guard. If the lock was lost while the method ran, the call ends with
- * {@link holdfast.HoldfastException.Lost}.
+ * <ul>
+ *   <li>The manager, the isolation level, the timeout and the rollback rules apply as usual. So a checked exception
+ *       commits by default, unless the method also has {@link Once}.
+ *   <li>With the propagation {@code SUPPORTS}, {@code NOT_SUPPORTED} or {@code NEVER}, the method has a lock, but no
+ *       transaction and no guard.
+ *   <li>With {@code readOnly}, or with a propagation other than those three and {@code REQUIRED}, the application does
+ *       not start.
+ * </ul>
+ *
+ * <p>A method that calls {@code setRollbackOnly()} and returns fails with {@code HF_ETRANSACTION}, because a call that
+ * returns must have committed. If a method throws in a transaction that is marked rollback-only, the caller gets the
+ * method's exception, and not Spring's {@code UnexpectedRollbackException}. So a checked exception does not prove that
+ * the transaction has committed.
+ *
+ * <p><b>Without {@code @Transactional},</b> there is no guard. If the lock was lost while the method ran, the call ends
+ * with {@link holdfast.HoldfastException.Lost}.
  *
  * <p>A call inside an open transaction fails with {@code HF_ETRANSACTION}, because the lock would be released before
  * that transaction commits. The exception is a call inside another annotated method that holds the same keys. An
@@ -53,19 +68,21 @@ public @interface Locked {
      * How long a call waits for the lock, before it fails with {@link holdfast.HoldfastException.Busy}. The same limit
      * then applies to the guard's wait for an earlier holder's transaction.
      *
-     * @return a duration; by default 10 seconds, or none with {@link #skipIfBusy}
+     * @return a duration. The default is 10 seconds, but with {@link #skipIfBusy} a call does not wait by default
      */
     String waitAtMost() default "";
 
     /**
-     * Whether a call that finds the lock busy returns without running the method, which must be {@code void}.
+     * Whether a call that finds the lock busy returns without running the method, which must be {@code void}. Such a
+     * call first waits for the lock only if you give {@link #waitAtMost}.
      *
      * @return false to throw {@link holdfast.HoldfastException.Busy}
      */
     boolean skipIfBusy() default false;
 
     /**
-     * A fixed lease as in Redisson, after which the lock is lost even if the method still runs.
+     * How long the lock lasts if it is not to be renewed. After this time the lock is lost, even if the method still
+     * runs. As in Redisson, the lease also lasts through a pause of the JVM.
      *
      * @return a duration; by default the lock is renewed
      */

@@ -18,8 +18,8 @@ import java.lang.annotation.Target;
  * </pre>
  *
  * <p><b>With {@code @Transactional},</b> a mark commits in the same transaction as the work. Every exception rolls both
- * back, even a checked one. <b>Without it,</b> the store keeps the mark, and the method runs again if its process dies
- * between the work and the mark.
+ * back, even a checked one. <b>Without {@code @Transactional},</b> the store keeps the mark, the result may have up to
+ * 64 KiB, and the method runs again if its process dies between the work and the mark.
  *
  * <p><b>With {@code @Scheduled},</b> a machine that finds the job running elsewhere stands by on a thread of its own,
  * so its scheduler stays free. It takes the job over if the other machine fails or dies. A call from your own code
@@ -54,7 +54,8 @@ public @interface Once {
     /**
      * How long the work stays done. It must cover the latest repeat that you expect.
      *
-     * @return a duration; by default a day, or with {@link #every} the period and a grace after it
+     * @return a duration. The default is a day. With {@link #every}, the default is the period and its retention, which
+     *     for a daily job is another 48 hours
      */
     String keep() default "";
 
@@ -89,7 +90,8 @@ public @interface Once {
     int tries() default 0;
 
     /**
-     * How long a run may keep its lock. After that, another machine can take over a job that hangs.
+     * How long a run may keep its lock. After this time, another machine can take over a job that hangs. With
+     * {@code @Transactional}, that machine must also wait until the hanging transaction has ended.
      *
      * @return a duration; by default there is no limit
      */
@@ -98,7 +100,8 @@ public @interface Once {
     /**
      * How long a call waits for a run elsewhere, before it fails with {@link holdfast.HoldfastException.Busy}.
      *
-     * @return a duration; by default 10 seconds, a day with {@code @Scheduled}, or none with {@link #skipIfBusy}
+     * @return a duration. The default is 10 seconds, or a day with {@code @Scheduled}. With {@link #skipIfBusy}, a call
+     *     does not wait by default
      */
     String waitAtMost() default "";
 
