@@ -35,9 +35,14 @@ def test_java(run, java):
     run(java, *junit("-p", "holdfast"), cwd=ROOT)
 
 
+def test_java_first_program_runs(run):
+    run(*JAVA, "-cp", CLASSES, "Order")
+
+
 def test_java_examples_are_compiled():
-    """Each example in the manual is a part of a program that the build compiles."""
-    sources = [ROOT / "tests/clients/java/Service.java",
+    """Each example in the manual is a part of a program that the tests compile and run."""
+    sources = [ROOT / "tests/clients/java/Order.java", ROOT / "tests/clients/java/Service.java",
+               ROOT / "tests/transactions/java/tests/ManualTest.java",
                ROOT / "bindings/java/core/src/test/java/holdfast/ManualTest.java"]
     compiled = "".join("".join(source.read_text().split()) for source in sources)
     for page in ["docs/java.md", "bindings/java/README.md"]:

@@ -30,6 +30,7 @@ LIBRARIES = {
 }
 ONLY_ON = {"pg": "postgresql", "postgres.js": "postgresql", "pgx": "postgresql", "mysql2": "mysql", "mariadb": "mysql"}
 QUICK_ROWS = ("java/mybatis/mariadb", "node/knex/postgresql", "python/sqlalchemy/mariadb", "go/gorm/postgresql")
+QUICK_MANUALS = ("java",)  # with HF_QUICK, their own tests run only the examples of the manual
 SLOW_CELLS = r"kill-after-(lock|open|write)|cut-in-work"  # each starts a process
 VERDICTS = {Wrong: "wrong", Remains: "remains", Refused: "refused"}
 PASSING = ("right", "limit")
@@ -132,7 +133,8 @@ def run_own_tests(options, urls, language):
     for database in databases:
         database.apply((HERE.parents[1] / "src/guards" / database.dialect / "schema.sql").read_text())
     argv = [HERE / language / "test", options.workers / language, *(database.url for database in databases)]
-    ended = subprocess.run(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=1500)
+    env = {**os.environ, "HF_QUICK": "1" if options.quick else ""}
+    ended = subprocess.run(argv, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=1500)
     cells = [Cell("own tests", language, "broken" if ended.returncode else "right", ended.stdout[-6000:])]
     report_row(f"{language}/test", cells)
     return cells
@@ -175,6 +177,10 @@ def main():
         if options.form == "transact" and not (options.quick or options.cells):
             languages = dict.fromkeys(language for language, _, _ in rows if (HERE / language / "test").exists())
             results += [pool.submit(run_own_tests, options, urls, language) for language in languages]
+        elif options.form == "transact" and not options.cells:
+            for language, _, server in rows:
+                if language in QUICK_MANUALS:
+                    results.append(pool.submit(run_own_tests, options, {server: urls[server]}, language))
         cells = [cell for result in results for cell in result.result()]
     report_totals(cells)
     failing = ("broken",) if options.form == "joined" else (*VERDICTS.values(), "broken")

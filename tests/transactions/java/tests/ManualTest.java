@@ -33,7 +33,7 @@ import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Transactional;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The examples of docs/transactions/java.md, word for word. */
+/** The examples of docs/transactions/java.md and the transaction of docs/java.md, word for word. */
 class ManualTest extends Bank {
     private static final SpringJpa JPA = new SpringJpa(POOL, false);
     private static final AnnotationConfigApplicationContext APPLICATION = startApplication();
@@ -90,6 +90,15 @@ class ManualTest extends Bank {
             writeBalance(tx.connection(), id, balance);
             return balance;
         }, Option.waitAtMost(Duration.ofSeconds(3)), Option.retries(2));
+    }
+
+    static String refund(Store store, DataSource pool, String order, String id, int cents) throws SQLException {
+        JdbcTransactions transactions = new JdbcTransactions(store, pool);
+        return transactions.once(List.of("account:" + id), "refund:" + order, Codec.TEXT, tx -> {
+            int balance = readBalance(tx.connection(), id) + cents;
+            writeBalance(tx.connection(), id, balance);
+            return "the new balance is " + balance;
+        });
     }
 
     String chargeDailyFee(String id) {
@@ -165,6 +174,12 @@ class ManualTest extends Bank {
         }
         assertCode("HF_MISMATCH", () -> charge(id, id, 31));
         assertEquals(48, balance(id));
+    }
+
+    @Test
+    void aRefundCommitsOnce() throws Exception {
+        for (int i = 0; i < 2; i++) assertEquals("the new balance is 30", refund(STORE, POOL, id, id, 30));
+        assertEquals(30, balance(id));
     }
 
     @Test

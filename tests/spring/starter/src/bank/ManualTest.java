@@ -3,54 +3,140 @@ package bank;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import holdfast.HoldfastException;
+import holdfast.Store;
+import holdfast.spring.LockContext;
 import holdfast.spring.Locked;
 import holdfast.spring.Once;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
-import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.context.annotation.Import;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.test.context.TestPropertySource;
 import org.springframework.transaction.annotation.Transactional;
 
-/** The examples of docs/spring.md that are not in examples/spring, word for word. */
-@SpringBootTest(properties = "holdfast.url=memory:")
+/** The examples of docs/spring.md, word for word. */
 @TestPropertySource(properties = "spring.datasource.url=jdbc:h2:mem:manual")
-@Import(ManualTest.Orders.class)
-@Tag("slow")
+@Import(ManualTest.Shop.class)
+@SpringBootTest(properties = "holdfast.url=memory:")
 class ManualTest {
-    record Receipt(String order, int number) {}
+    record Receipt(String order, int balance) {}
 
-    static class Orders {
-        private int charges;
+    static class Shop {
+        @Autowired private JdbcTemplate jdbc;
+        @Autowired private Store store;
+
+        @Locked(key = "'order:' + #order", waitAtMost = "3s")
+        public void ship(long order) {
+            System.out.println("one call at a time for order " + order);
+        }
 
         @Locked(key = "'account:' + #account")
-        @Once(key = "'order:' + #order", request = "#cents", keep = "7d")
+        @Transactional
+        public void deposit(String account, int cents) {
+            int balance = readBalance(account);
+            writeBalance(account, balance + cents);
+        }
+
+        @Locked(key = "'account:' + #account")
+        @Once(key = "'charge:' + #order", request = "#cents", keep = "7d")
         @Transactional
         public Receipt charge(String account, String order, int cents) {
-            return new Receipt(order, ++charges);
+            int balance = readBalance(account) - cents;
+            writeBalance(account, balance);
+            return new Receipt(order, balance);
+        }
+
+        @Scheduled(cron = "0 0 2 * * *")
+        @Once(key = "'statistics'", every = "day", offset = "2h")
+        @Transactional
+        public void statistics() {
+            summarize(LockContext.current().period());
+        }
+
+        @Locked(key = "'import'")
+        public void importRows(List<String> rows) {
+            CompletableFuture<Void> lost = LockContext.current().lost();
+            for (String row : rows) {
+                if (lost.isDone()) throw new IllegalStateException("the import has lost its lock");
+                importRow(row);
+            }
+        }
+
+        private int readBalance(String account) {
+            return jdbc.queryForObject("SELECT balance FROM account WHERE id = ?", Integer.class, account);
+        }
+
+        private void writeBalance(String account, int balance) {
+            jdbc.update("UPDATE account SET balance = ? WHERE id = ?", balance, account);
+        }
+
+        /** A second run for the same day would violate the primary key. */
+        private void summarize(String day) {
+            jdbc.update("INSERT INTO account (id, balance) VALUES (?, 0)", "statistics of " + day);
+        }
+
+        private void importRow(String row) {
+            store.forceUnlock("import");
+            LockSupport.parkNanos(10_000_000);
         }
     }
 
+    @Autowired private JdbcTemplate jdbc;
+
+    @BeforeEach
+    void createAnAccount() {
+        jdbc.execute("CREATE TABLE IF NOT EXISTS account (id VARCHAR(64) PRIMARY KEY, balance INT NOT NULL)");
+        jdbc.update("DELETE FROM account");
+        jdbc.update("INSERT INTO account (id, balance) VALUES ('7', 100)");
+    }
+
     @Test
-    void anOrderIsChargedOnce(@Autowired Orders orders) {
-        assertEquals(new Receipt("1001", 1), orders.charge("7", "1001", 30));
-        assertEquals(new Receipt("1001", 1), orders.charge("7", "1001", 30));
-        Support.assertCode("HF_MISMATCH", () -> orders.charge("7", "1001", 31));
+    void anOrderIsShippedAndADepositCommits(@Autowired Shop shop) {
+        shop.ship(1001);
+        shop.deposit("7", 20);
+        assertEquals(120, jdbc.queryForObject("SELECT balance FROM account", Integer.class));
+    }
+
+    @Test
+    void anOrderIsChargedOnce(@Autowired Shop shop) {
+        Receipt first = shop.charge("7", "1001", 30);
+        assertEquals(first, shop.charge("7", "1001", 30));
+        HoldfastException refusal = assertThrows(HoldfastException.class, () -> shop.charge("7", "1001", 31));
+        assertEquals("HF_MISMATCH", refusal.code());
+    }
+
+    @Test
+    void theJobRunsOnceADay(@Autowired Shop shop) {
+        shop.statistics();
+        shop.statistics();
+        assertThat(jdbc.queryForList("SELECT id FROM account WHERE id LIKE 'statistics of 2%'")).isNotEmpty();
+    }
+
+    @Test
+    void anImportStopsWhenItsLockIsLost(@Autowired Shop shop) {
+        assertThrows(IllegalStateException.class, () -> shop.importRows(Collections.nCopies(10_000, "row")));
     }
 
     @Test
     void theManualHasNoOtherExamples() throws IOException {
-        String sources = read("tests/spring/starter/src/bank/ManualTest.java")
-                + read("examples/spring/mybatis/src/main/java/cabinets/Settlement.java");
+        String source = read("tests/spring/starter/src/bank/ManualTest.java");
         assertThat(Pattern.compile("```java (.*?)```").matcher(read("docs/spring.md")).results())
                 .isNotEmpty()
-                .allMatch(example -> sources.contains(example.group(1)));
+                .allMatch(example -> source.contains(example.group(1)));
     }
 
     private static String read(String path) throws IOException {

@@ -4,19 +4,16 @@ package holdfast;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import java.sql.Connection;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Queue;
 import java.util.concurrent.TimeUnit;
-import javax.sql.DataSource;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The examples of docs/java.md, word for word. */
+/** The examples of docs/java.md that need no database and no process of their own, word for word. */
 @Timeout(120)
 class ManualTest {
     @AutoClose
@@ -25,12 +22,7 @@ class ManualTest {
     final List<String> done = new ArrayList<>();
 
     @Test
-    void theFirstLock() throws Exception {
-        try (Grant grant = store.lock("order:1001", Option.waitAtMost(Duration.ofSeconds(3)))) {
-            System.out.println("one at a time, with the fence " + grant.fence());
-        } catch (HoldfastException.Busy e) {
-            System.out.println("try later: " + e.getMessage());
-        }
+    void aThreadLock() throws Exception {
         ThreadLock lock = store.asLock("order:1001");
         if (lock.tryLock(3, 30, TimeUnit.SECONDS)) {
             try {
@@ -44,16 +36,6 @@ class ManualTest {
 
     void ship() {
         done.add("shipped");
-    }
-
-    /** This one is only compiled, because it needs a database. */
-    String aTransaction(DataSource dataSource) {
-        JdbcTransactions transactions = new JdbcTransactions(store, dataSource);
-        return transactions.once(List.of("account:7"), "order:1001", Codec.TEXT, tx -> charge(tx.connection()));
-    }
-
-    String charge(Connection connection) {
-        return "charged";
     }
 
     @Test
@@ -77,20 +59,27 @@ class ManualTest {
         return day;
     }
 
-    @Test
-    void aLostLock() throws Exception {
-        Queue<String> rows = new ArrayDeque<>(List.of("first", "second"));
+    static void importRows(Store store, List<String> rows, Consumer<String> importer) throws InterruptedException {
         try (Grant grant = store.lock("import")) {
-            while (grant.isHeld() && !rows.isEmpty()) importRow(rows.remove());
+            for (String row : rows) {
+                if (!grant.isHeld()) break;
+                importer.accept(row);
+            }
         } catch (HoldfastException.Lost e) {
-            System.err.println("the import has lost its lock, and another one may have begun");
+            System.err.println("the import has lost its lock, and another import may have begun");
         }
-        assertEquals(List.of("first"), done);
     }
 
-    void importRow(String row) {
-        done.add(row);
-        store.forceUnlock("import");
+    @Test
+    void anImportStopsWhenItsLockIsLost() throws InterruptedException {
+        try (Store store = Store.open("memory:")) {
+            List<String> imported = new ArrayList<>();
+            importRows(store, List.of("first", "second"), row -> {
+                imported.add(row);
+                store.forceUnlock("import");
+            });
+            assertEquals(List.of("first"), imported);
+        }
     }
 
     @Test
