@@ -47,9 +47,9 @@ static void reply_with_promise(struct claim *claim, int64_t id, int64_t asked_us
 }
 
 /* Reports the outcome of the claim's first change, and removes it. */
-static void end_change(struct change *change, int status, const hf_error *err)
+static void end_first_change(struct claim *claim, int status, const hf_error *err)
 {
-    struct claim *claim = change->claim;
+    struct change *change = claim->changes;
 
     if (status == HF_LOST && claim->state == HELD)
         claim_report_loss(claim);
@@ -67,9 +67,9 @@ static void on_done(struct call *call, int status, const hf_error *err)
 {
     struct claim *claim = ((struct change *)call)->claim;
 
-    end_change((struct change *)call, status, err);
+    end_first_change(claim, status, err);
     while (claim->changes != NULL && !call_start(&claim->changes->call))
-        end_change(claim->changes, agent_exhausted.status, &agent_exhausted);
+        end_first_change(claim, agent_exhausted.status, &agent_exhausted);
     if (claim->changes == NULL && claim->on_idle != NULL)
         claim->on_idle(claim);
 }

@@ -16,7 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SLOW_MS 5000 /* longer than the lease, so the watchdog has to renew it */
+#define SLOW_MS 5000 /* longer than the lease, so the library has to renew it */
 
 static const struct {
     enum fault_kind kind;
