@@ -30,7 +30,8 @@ LIBRARIES = {
 }
 ONLY_ON = {"pg": "postgresql", "postgres.js": "postgresql", "pgx": "postgresql", "mysql2": "mysql", "mariadb": "mysql"}
 QUICK_ROWS = ("java/mybatis/mariadb", "node/knex/postgresql", "python/sqlalchemy/mariadb", "go/gorm/postgresql")
-QUICK_MANUALS = ("java",)  # with HF_QUICK, their own tests run only the examples of the manual
+# The servers that each language's examples need. With HF_QUICK, its own tests run only the examples of the manual.
+QUICK_MANUALS = {"java": ["mariadb"], "go": ["postgresql", "mariadb"], "node": ["postgresql", "mariadb"]}
 SLOW_CELLS = r"kill-after-(lock|open|write)|cut-in-work"  # each starts a process
 VERDICTS = {Wrong: "wrong", Remains: "remains", Refused: "refused"}
 PASSING = ("right", "limit")
@@ -178,9 +179,9 @@ def main():
             languages = dict.fromkeys(language for language, _, _ in rows if (HERE / language / "test").exists())
             results += [pool.submit(run_own_tests, options, urls, language) for language in languages]
         elif options.form == "transact" and not options.cells:
-            for language, _, server in rows:
-                if language in QUICK_MANUALS:
-                    results.append(pool.submit(run_own_tests, options, {server: urls[server]}, language))
+            for language, _, _ in rows:
+                if needed := {server: urls[server] for server in QUICK_MANUALS.get(language, ()) if server in urls}:
+                    results.append(pool.submit(run_own_tests, options, needed, language))
         cells = [cell for result in results for cell in result.result()]
     report_totals(cells)
     failing = ("broken",) if options.form == "joined" else (*VERDICTS.values(), "broken")
