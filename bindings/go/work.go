@@ -14,7 +14,8 @@ import (
 // Lost returns a channel that is closed if a lock of [Transact] is lost. Pass the context of the work.
 //
 // The work may go on after a loss, because the guard makes later holders wait for its transaction. Use the channel to
-// stop effects outside the database. It is nil, and so never ready, for any other context.
+// stop effects outside the database. Work that gives up must return an error, because work that returns nil is
+// committed. The channel is nil, and so never ready, for any other context.
 func Lost(ctx context.Context) <-chan struct{} {
 	if run := runOf(ctx); run != nil {
 		return run.lost

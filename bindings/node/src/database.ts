@@ -53,7 +53,7 @@ export function checkStamps(stamps: string[]): void {
 }
 
 /**
- * Guards through holdfast_join, which the schema of every release has. Without the savepoint, PostgreSQL would answer
+ * Guards through holdfast_join, which the schema has had since 0.3.0. Without the savepoint, PostgreSQL would answer
  * a COMMIT after a refusal with a silent rollback.
  */
 async function join(session: Session, stamps: string[]): Promise<void> {

@@ -182,7 +182,7 @@ export class Store {
    * commit, the call rejects with the library's error, and the work may have committed; with a key, just call again.
    *
    * Work that may have stopped early is rolled back. If the option `interrupt` has aborted, the call rejects with its
-   * reason. If work with a key has read the `signal` of its context, and a lock is lost, it rejects with `HF_RETRY`.
+   * reason. If the work has read the `signal` of its context, and a lock is lost, it rejects with `HF_RETRY`.
    *
    * @param names the mutexes to hold, or `[]` for a key alone
    * @param begin runs the library's own transaction, which must not be inside another one

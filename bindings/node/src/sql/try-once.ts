@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 /**
  * A mark through holdfast_try_once and holdfast_complete. The drivers' `onceIn()` uses these, because it must work with
- * the schema and the rights of every release.
+ * the schema and the rights of 0.3.0 and 0.4.0.
  */
 import { createHash } from 'node:crypto';
 import { NO_RESULT } from '../result';

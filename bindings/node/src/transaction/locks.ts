@@ -65,7 +65,7 @@ export class Locks {
 
   /** Runs the work under the grants. It rejects if the work may have stopped early, so that nothing commits. */
   async perform(work: (context: TransactionContext) => unknown, options: TransactionOptions): Promise<unknown> {
-    const { key, interrupt } = options;
+    const { interrupt } = options;
     const grants = this.#grants;
     let signal: AbortSignal | undefined; // only work that has taken the signal can have stopped because of a loss
     const context = {
@@ -78,7 +78,7 @@ export class Locks {
     interrupt?.throwIfAborted();
     const value = await this.#inHoldings(grants, () => work(context));
     interrupt?.throwIfAborted();
-    if (key !== undefined && signal?.aborted) throw cutShort(key, signal.reason);
+    if (signal?.aborted) throw cutShort(signal.reason);
     return value;
   }
 
@@ -103,8 +103,8 @@ function signalOf(grants: Grant[], interrupt: AbortSignal | undefined): AbortSig
   return AbortSignal.any(grants.map((grant) => grant.signal));
 }
 
-function cutShort(key: string, cause: unknown): HoldfastError {
-  const finding = `a lock was lost during the work of ${key}, which may have stopped early`;
+function cutShort(cause: unknown): HoldfastError {
+  const finding = 'a lock was lost during the work of a transaction, which may have stopped early';
   return new HoldfastError('HF_RETRY', `${finding}; it was rolled back, so start over`, { cause });
 }
 

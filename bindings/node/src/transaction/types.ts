@@ -35,8 +35,8 @@ export interface TransactionContext {
    * Aborts at a loss, at the release, and when the option `interrupt` aborts. Its reasons are those of `Grant.signal`.
    * The guard keeps the data right after a loss, so the work need not watch this signal.
    *
-   * Work that has read this property may have stopped early at a loss. If such work has a key, it is rolled back after
-   * a loss, and the call rejects with `HF_RETRY`.
+   * Work that has read this property may have stopped early at a loss. Such work is therefore rolled back after a
+   * loss, and the call rejects with `HF_RETRY`.
    */
   readonly signal: AbortSignal;
   /** The label of the period, such as `2026-03-29`, for work with `every`. */

@@ -39,22 +39,24 @@ withLibraries((library, target) => {
     });
   }
 
-  test('after a loss, work with a key commits only if it has not taken the signal', async () => {
-    const { id, deposit, balance } = await newAccount(target);
-    const depositAndLose = async (takesSignal: boolean) => {
-      const own = await open('memory:');
-      const work = async (tx: object, context: TransactionContext) => {
-        await library.sql(tx, deposit);
-        own.close();
-        return takesSignal && context.signal.aborted ? 'stopped early' : 'complete';
+  for (const hasKey of [true, false]) {
+    test(`after a loss, work ${hasKey ? 'with' : 'without'} a key commits only if it has not taken the signal`, async () => {
+      const { id, deposit, balance } = await newAccount(target);
+      const depositAndLose = async (takesSignal: boolean) => {
+        const own = await open('memory:');
+        const work = async (tx: object, context: TransactionContext) => {
+          await library.sql(tx, deposit);
+          own.close();
+          return takesSignal && context.signal.aborted ? 'stopped early' : 'complete';
+        };
+        return own.transaction(newName(), begin, work, hasKey ? { key: id } : {});
       };
-      return own.transaction(newName(), begin, work, { key: id });
-    };
-    await refused(depositAndLose(true), 'HF_RETRY', /lost/);
-    assert.equal(await balance(), 0);
-    assert.equal(await depositAndLose(false), 'complete');
-    assert.equal(await balance(), 1);
-  });
+      await refused(depositAndLose(true), 'HF_RETRY', /lost/);
+      assert.equal(await balance(), 0);
+      assert.equal(await depositAndLose(false), 'complete');
+      assert.equal(await balance(), 1);
+    });
+  }
 
   test('work that awaits the lock of its transaction gets an error', async () => {
     const name = newName();

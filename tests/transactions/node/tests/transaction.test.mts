@@ -22,16 +22,17 @@ withLibraries((library, target) => {
     assert.equal(await store.transaction(newName(), begin, () => result), result);
   });
 
-  test('the work learns of a lost lock, and its commit stands', async () => {
+  test('the work learns of a lost lock, and is then rolled back', async () => {
     const { id, deposit, balance } = await newAccount(target);
     const own = await open('memory:');
-    await own.transaction(id, begin, async (tx, { signal }) => {
+    const call = own.transaction(id, begin, async (tx, { signal }) => {
       assert.equal(signal.aborted, false);
       own.close();
       await until(() => signal.aborted);
       await library.sql(tx, deposit);
     });
-    assert.equal(await balance(), 1);
+    await refused(call, 'HF_RETRY', /lost/);
+    assert.equal(await balance(), 0);
   });
 
   test('each period has one run, also for a store that has no mark of it', async () => {
