@@ -92,7 +92,7 @@ public final class Jdbc {
      * @return the result of the one run that has committed, or that commits with this transaction
      * @throws E if the work throws it
      * @throws HoldfastException with {@code HF_BUSY} if a duplicate is still running after the wait, with
-     *     {@code HF_MISMATCH} if the key was done for another request, and with {@code HF_CANCELLED} if the work has
+     *     {@code HF_MISMATCH} if the key was done for another payload, and with {@code HF_CANCELLED} if the work has
      *     returned on an interrupted thread. Such work may have stopped early, so it counts as failed
      */
     public static <E extends Exception> String onceIn(

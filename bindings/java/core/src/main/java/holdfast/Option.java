@@ -178,9 +178,10 @@ public final class Option {
     }
 
     /**
-     * Binds the name of the work to a request. A caller with other bytes, or with none, gets {@code HF_MISMATCH}.
+     * Gives the work's payload, which is its content, such as an order's amount. A later call with the same name or key
+     * gets {@code HF_MISMATCH} if it has another payload, or none. Error messages call the payload a "request".
      *
-     * @param body any bytes, of which only a digest is stored
+     * @param body the payload: any bytes, of which only a digest is stored
      * @return an option for work that is done once
      */
     public static Option request(byte[] body) {
