@@ -40,7 +40,7 @@ withLibraries((library, target) => {
   }
 
   for (const hasKey of [true, false]) {
-    test(`after a loss, work ${hasKey ? 'with' : 'without'} a key commits only if it has not taken the signal`, async () => {
+    test(`after a loss, work ${hasKey ? 'with' : 'without'} a key commits unless it took the signal`, async () => {
       const { id, deposit, balance } = await newAccount(target);
       const depositAndLose = async (takesSignal: boolean) => {
         const own = await open('memory:');
