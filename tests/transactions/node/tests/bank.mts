@@ -55,14 +55,16 @@ export function beginOf(library: Library): Begin<object> {
   return library.begin as Begin<object>;
 }
 
+type Declare = (library: Library, target: Target, name: string) => void;
+
 /** Declares the tests once for each database and each of the libraries that works with it; by default for all. */
-export function withLibraries(declare: (library: Library, target: Target) => void, ...names: string[]): void {
+export function withLibraries(declare: Declare, ...names: string[]): void {
   for (const target of targets) {
     for (const name of librariesFor(target).filter((each) => names.length === 0 || names.includes(each))) {
       describe(`${name} at ${target.url}`, { timeout: 10 * PATIENCE }, async () => {
         const library = await connect(name, target);
         after(() => library.close());
-        declare(library, target);
+        declare(library, target, name);
       });
     }
   }

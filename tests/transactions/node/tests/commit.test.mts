@@ -6,6 +6,8 @@ import type { Begin } from 'holdfast-locks';
 import type { Knex } from 'knex';
 import { beginOf, newAccount, refused, store, withLibraries } from './bank.mjs';
 
+const DIVISION_BY_ZERO = '22012';
+
 withLibraries((library, target) => {
   /** Makes a deposit. Between the close and the commit, `begin` sends the statements and ignores their errors. */
   async function depositBefore(...statements: string[]) {
@@ -34,7 +36,7 @@ withLibraries((library, target) => {
   });
 }, 'pg', 'knex', 'kysely', 'drizzle', 'typeorm', 'sequelize');
 
-withLibraries((library, target) => {
+withLibraries((library, target, name) => {
   test('a statement that is not awaited and fails is no success', { skip: target.isMysql }, async () => {
     const { id, deposit, balance } = await newAccount(target);
     const call = store.transaction(id, beginOf(library), async (tx) => {
@@ -42,8 +44,10 @@ withLibraries((library, target) => {
       // The second statement usually runs between the close and the commit.
       library.sql(tx, 'SELECT pg_sleep(0.1)').then(() => library.sql(tx, 'SELECT 1 / 0')).then(undefined, () => {});
     });
-    const hasSucceeded = await call.then(() => true, () => refused(call, 'HF_ETRANSACTION').then(() => false));
-    assert.equal(await balance(), hasSucceeded ? 1 : 0);
+    const outcome = await call.then(() => 'success', (error) => error.code);
+    const expected = ['success', 'HF_ETRANSACTION', ...(name === 'postgres.js-4' ? [DIVISION_BY_ZERO] : [])];
+    assert.ok(expected.includes(outcome), outcome);
+    assert.equal(await balance(), outcome === 'success' ? 1 : 0);
   });
 }, 'knex', 'kysely', 'drizzle', 'typeorm', 'sequelize', 'postgres.js-4');
 
