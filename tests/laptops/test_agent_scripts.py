@@ -90,6 +90,7 @@ def play(agent, script, prefix):
 def test_random_scripts_get_the_same_replies(server, store, name):
     url = "memory:" if store == "memory" else server(store)
     url += "" if store == "memory" else ("&" if "?" in url else "?") + "server-timeout=30s"
+    url += "&durable=yes" if store == "redlock" else ""  # without it, new servers do not vote for a minute
     statuses = collections.Counter()
     with Agent(WINDOWS) as windows, Agent(LINUX) as linux:
         for agent in windows, linux:
@@ -101,7 +102,7 @@ def test_random_scripts_get_the_same_replies(server, store, name):
             for request, got, expected in zip(script, replies, play(linux, script, f"l{name}{seed}/")):
                 assert got == expected, f"{request} in script {seed}: {script}"
             statuses.update(reply["status"] for reply in replies)
-    assert {"HF_OK", "HF_BUSY", "HF_DONE", "HF_EINVALID"} <= set(statuses)
+    assert {"HF_OK", "HF_BUSY", "HF_EINVALID", "HF_EUNSUPPORTED" if store == "redlock" else "HF_DONE"} <= set(statuses)
     print(f"\n{store}: {SCRIPTS} scripts, no difference in {statuses.total()} replies: {dict(statuses)}")
 
 
