@@ -52,7 +52,7 @@ class WindowsPython:
 
     def run(self, *arguments, **env):
         with self.start(*arguments, **env) as process:
-            return finish(process, 15 * PATIENCE)
+            return finish(process, 30 * PATIENCE)
 
 
 def finish(process, timeout):

@@ -61,7 +61,8 @@ SKIPS = {
         "test_trio_raises_where_it_would_hang",
     ],
     "Windows has no guard for files": ["test_a_file", "test_example_of_the_manual[docs/python.md#files-and-redis]"],
-    "it starts a server of Linux: gunicorn, Celery's prefork, PgBouncer or Redlock's nodes": [
+    "it starts a server of Linux: gunicorn, Celery's prefork, PgBouncer, a second database or Redlock's nodes": [
+        "test_a_writable_server_that_replicates_counts_as_a_replica",
         "test_behind_pgbouncer",
         "test_counter.py",
         "test_django",
