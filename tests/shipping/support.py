@@ -21,12 +21,17 @@ def static_command(processor: str = NATIVE) -> Path:
     return BUILD / ("holdfast-static" if processor == NATIVE else f"holdfast-static-{processor}")
 
 
-def output(*command: object) -> str:
-    return subprocess.check_output([str(word) for word in command], text=True, timeout=300).strip()
+def output(*command: object, timeout: int = 300) -> str:
+    return subprocess.check_output([str(word) for word in command], text=True, timeout=timeout).strip()
+
+
+def prepare(script: str, *arguments: str) -> Path:
+    """Returns the folder of a tool. The first call downloads or builds the tool, which is slow on a busy machine."""
+    return Path(output(ROOT / "scripts" / script, *arguments, timeout=3600))
 
 
 def conda(*packages: str) -> Path:
-    return Path(output(ROOT / "scripts/conda-packages", *packages))
+    return prepare("conda-packages", *packages)
 
 
 @contextmanager

@@ -2,11 +2,10 @@
 """The portable wheels as users install them. scripts/check-portable-wheels runs the package's own tests on them."""
 
 import shutil
-from pathlib import Path
 
 import pytest
 
-from support import BUILD, NATIVE, ROOT, conda, output
+from support import BUILD, NATIVE, conda, output, prepare
 
 WHEELS = BUILD / "portable/wheels"
 LOCK = """
@@ -18,7 +17,7 @@ with holdfast.Store(sys.argv[1], server_timeout=30) as store, store.lock("name",
 
 def make_environment(folder, python):
     """Returns the bin folder of a virtual environment with the wheel that suits this Python."""
-    base = Path(output(ROOT / "scripts/other-python", python)) / "python"
+    base = prepare("other-python", python) / "python"
     output(base, "-m", "venv", "--without-pip", folder)
     pip = [base, "-m", "pip", "--python", folder / "bin/python"]
     output(*pip, "install", "--quiet", "--no-index", "--find-links", WHEELS, "holdfast-locks")
@@ -46,7 +45,7 @@ def test_the_module_logs_in_to_mysql_8(environment, mysql8_url):
 def give_old_sqlite(python, folder):
     """Puts a copy of this Python's extension module into the folder, linked with SQLite 3.26."""
     module = shutil.copy(output(python, "-c", "import _sqlite3; print(_sqlite3.__file__)"), folder)
-    patchelf = Path(output(ROOT / "scripts/python-tools")) / "patchelf"
+    patchelf = prepare("python-tools") / "patchelf"
     output(patchelf, "--replace-needed", "libsqlite3.so", "libsqlite3.so.0", module)
     output(patchelf, "--set-rpath", conda("--no-deps", "sqlite=3.26") / "lib", module)
 
@@ -65,5 +64,5 @@ def test_the_module_works_with_the_glibc_and_the_sqlite_of_rhel_8(tmp_path):
 
 def test_auditwheel_confirms_the_tag():
     (wheel,) = WHEELS.glob("*manylinux*")
-    report = output(Path(output(ROOT / "scripts/python-tools")) / "auditwheel", "show", wheel)
+    report = output(prepare("python-tools") / "auditwheel", "show", wheel)
     assert f'consistent with the following platform tag: "manylinux_2_28_{NATIVE}"' in " ".join(report.split())
