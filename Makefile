@@ -102,7 +102,7 @@ test-build:
 
 test: test-build
 	$(step) "test"
-	@JOBS=$(TEST_JOBS) scripts/run-tests $(BUILD) -LE '^long$$'
+	@JOBS=$(TEST_JOBS) scripts/run-tests $(BUILD) -LE '^(long|repetition)$$'
 	@echo "The Kubernetes store is left out, because it needs a kube-apiserver: make test-kubernetes"
 
 test-all: test-build

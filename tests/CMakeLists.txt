@@ -15,8 +15,10 @@
 #
 # A test has these labels, by which `make check T=<label>` selects it: its folder ("redis/pubsub"), the folders in GUARDS,
 # and its tier. The tier is the first word of its name ("unit"). The target tests-<tier> builds the programs of a tier.
-# LONG adds the label "long": `make test` leaves such a test to `make test-all`. If a folder sets
-# HF_TEST_CONFIGURATION, only `ctest -C <that name>` sees its tests.
+# LONG adds the label "long": `make test` leaves such a test to `make test-all`. It does the same with the label
+# "repetition" among the GUARDS, which is for cases that other tests run on another store or with fewer callers. Unlike
+# the long tests, those also run under the sanitizers. If a folder sets HF_TEST_CONFIGURATION, only
+# `ctest -C <that name>` sees its tests.
 #
 # Each test runs in its own folder below the build folder (HF_TEST_DIR), and leaves files nowhere else. Its
 # $HOLDFAST_STORE and its state directory are there too, because root's default store cannot be moved. The default timeout

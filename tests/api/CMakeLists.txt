@@ -48,7 +48,8 @@ function(api_tests_on_database store guards)
 endfunction()
 
 if(MARIADB_FOUND)
-  api_tests_on_database(mysql mysql FIRST basic rw permits names once periods tokens SECOND loss waiting queues operator)
+  api_tests_on_database(mysql "mysql;repetition" FIRST basic rw permits names once periods tokens
+                        SECOND loss waiting queues operator)
 endif()
 if(POSTGRES_FOUND)
   api_tests_on_database(postgresql "postgres;postgresql" FIRST leases rw permits names once periods tokens
@@ -71,11 +72,12 @@ if(HF_TEST_REDIS)
 
   # Sets of servers are slow to start, so each set serves the groups that depend on it.
   api_test(redis-cluster COMMAND with_store redis-cluster ${api} @URL@
-           GROUPS basic queues permits event_loop operator once periods tokens servers GUARDS redis/routing TIMEOUT 300)
+           GROUPS basic queues permits event_loop operator once periods tokens servers
+           GUARDS redis/routing repetition TIMEOUT 300)
   api_test(redis-cluster-process COMMAND with_store redis-cluster ${api} @URL@ GROUPS process latches
            GUARDS redis/routing LONG)
   api_test(redis-sentinel COMMAND with_store redis-sentinel ${api} @URL@?replicas=1
-           GROUPS basic owners loss rw permits operator servers GUARDS redis/sentinel TIMEOUT 300)
+           GROUPS basic owners loss rw permits operator servers GUARDS redis/sentinel repetition TIMEOUT 300)
   # Redlock has neither fair locks nor semaphores, which all cases of "queues" and "permits" need.
   set(on_redlock COMMAND with_store redlock ${api} @URL@?durable=yes&fence=majority GUARDS redlock TIMEOUT 400)
   api_test(redlock ${on_redlock} GROUPS basic names rw loss operator once periods tokens servers)
@@ -88,7 +90,7 @@ endif()
 function(api_tests_of_all_groups store)
   set(on_store ${ARGN} GUARDS ${store} TIMEOUT 600)
   api_test(${store}-1 ${on_store} GROUPS basic names loss queues operator once periods tokens)
-  api_test(${store}-2 ${on_store} GROUPS leases rw permits event_loop servers)
+  api_test(${store}-2 ${on_store} GROUPS leases rw permits event_loop servers GUARDS repetition)
   api_test(${store}-3 ${on_store} GROUPS waiting latches LONG)
   api_test(${store}-core ${on_store} GROUPS ${core_groups} LONG)
   api_test(${store}-rounds ${on_store} GROUPS ${many_rounds} LONG)

@@ -4,4 +4,4 @@ hf_test(NAME conformance-redis-listener SOURCES listener.c listener_fixture.c IN
 hf_test(NAME faults-redis-waiting SOURCES waiting.c LIBS test_redis_fixture TIMEOUT 300)
 hf_test(NAME faults-redis-dropped SOURCES dropped.c LIBS test_redis_fixture TIMEOUT 120)
 hf_test(NAME faults-redis-no-publish SOURCES no_publish.c LIBS test_redis_fixture TIMEOUT 120)
-hf_test(NAME faults-redis-crowd SOURCES crowd.c LIBS test_redis_fixture TIMEOUT 400)
+hf_test(NAME faults-redis-crowd SOURCES crowd.c LIBS test_redis_fixture GUARDS repetition TIMEOUT 400)
