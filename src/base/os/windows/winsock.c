@@ -81,7 +81,7 @@ static void copy_events(struct pollfd *fds, nfds_t count, const WSAPOLLFD *next)
 /* WSAPoll() reports a failed connect since Windows 10 version 2004. Before, the attempt ends at its deadline. */
 int poll(struct pollfd *fds, nfds_t count, int wait_ms)
 {
-    WSAPOLLFD  few[ON_STACK];
+    WSAPOLLFD  few[ON_STACK] = {0};
     WSAPOLLFD *sockets = count <= ON_STACK ? few : calloc(count, sizeof *sockets);
     int        ready = 0;
 
