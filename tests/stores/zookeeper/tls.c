@@ -82,11 +82,12 @@ static bool any_finding(const hf_finding *finding, void *arg)
     return true;
 }
 
-/* Each call takes three round trips or more, and thus longer than the server timeout (contract 25). */
+/* Each call takes three round trips or more, and thus longer than the server timeout (contract 25). One round trip
+ * leaves the server 5 s for its own work, which its TLS handshake can need on a busy machine. */
 static void opening_and_administration_go_on_while_replies_arrive(void **state)
 {
     (void)state;
-    proxy      *far = start_far_proxy(secure_port, 550);
+    proxy      *far = start_far_proxy(secure_port, 1300);
     hf_client  *holder = open_directly(""), *client;
     hf_lock    *lock = must_semaphore(holder, "far", 2, NULL);
     const char *url = url_of("alice:s3cret@localhost", proxy_port(far), "ca", "client", "");
@@ -94,7 +95,7 @@ static void opening_and_administration_go_on_while_replies_arrive(void **state)
     int64_t     removed = 0;
 
     must_acquire(lock, 20000);
-    assert_status_err(HF_OK, hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 3200), &err), &err);
+    assert_status_err(HF_OK, hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 7600), &err), &err);
     must_hold(client, "far", 1, 0);
     assert_status_err(HF_OK, hf_check(client, any_finding, NULL, &err), &err);
     assert_status_err(HF_OK, hf_break(client, "far", NULL, &removed, &err), &err);
