@@ -49,12 +49,13 @@ foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND)
   endif()
 endforeach()
 
+set(sound_store ${CMAKE_CURRENT_SOURCE_DIR}/test_self_test.py::test_a_sound_store_passes_and_keeps_no_lock_or_job)
 foreach(store redis:HF_TEST_REDIS postgresql:POSTGRES_FOUND)
   string(REGEX MATCH "(.*):(.*)" store ${store})
   if(${CMAKE_MATCH_2} AND JANSSON_FOUND)
     hf_test_command(NAME cli-self-test-${CMAKE_MATCH_1}
-                    COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${pytest} -k sound
-                            ${CMAKE_CURRENT_SOURCE_DIR}/test_self_test.py TIMEOUT 240 ENV ${env} LONG)
+                    COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${pytest} ${sound_store}
+                    TIMEOUT 240 ENV ${env} LONG)
   endif()
 endforeach()
 
