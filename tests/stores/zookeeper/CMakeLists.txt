@@ -9,7 +9,7 @@ hf_test_program(test_conformance-zookeeper SOURCES contract.c INTERNAL LIBS test
 add_dependencies(tests-conformance test_conformance-zookeeper)
 hf_conformance_test(zookeeper test_conformance-zookeeper TIMEOUT 600)
 hf_test_command(NAME conformance-zookeeper-kazoo COMMAND test_conformance-zookeeper layout=kazoo ENV HF_CASE=semaphore
-                TIMEOUT 240)
+                GUARDS repetition TIMEOUT 240)
 if(TARGET test_out_of_memory)
   hf_test(NAME faults-zookeeper-out-of-memory SOURCES out_of_memory.c LIBS test_out_of_memory TIMEOUT 240 LONG ARGS 3)
 endif()
