@@ -5,7 +5,7 @@
 #                   (STORE=redis://localhost: with its locks there, instead of in a file of its own;
 #                   STORE=mysql://user@host/database or postgresql://...: locks and orders there)
 #   make test       installs what the tests need, builds, and runs the tests
-#   make test-all   the same, with the long sweeps
+#   make test-all   the same, with the tests that have the labels long and repetition
 #   make test-kubernetes   the tests of the Kubernetes store, on a kube-apiserver that it fetches with micromamba
 #   make check T=redis/pubsub   builds, and runs the tests that guard one source folder (CASE=text: only these cases)
 #   make coverage   runs most tests, and prints by folder which share of the lines they reach (COVERAGE='-L sqlite': these)
