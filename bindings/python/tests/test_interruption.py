@@ -9,7 +9,6 @@ import sys
 from contextlib import closing
 
 import pytest
-import sqlalchemy.orm
 
 import holdfast
 
@@ -72,8 +71,10 @@ def late_collection():
 @pytest.mark.usefixtures("late_collection")
 @pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
 def test_an_interrupted_join_holds_nothing_after_its_transaction(memory, name):
+    sqlalchemy, orm = map(pytest.importorskip, ["sqlalchemy", "sqlalchemy.orm"])  # the Python on musl has no frameworks
+
     def join():
-        with sqlalchemy.orm.Session(engine) as session, session.begin():
+        with orm.Session(engine) as session, session.begin():
             memory.lock(name).join(session, within=1)
 
     engine = sqlalchemy.create_engine("sqlite://")
