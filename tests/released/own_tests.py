@@ -20,6 +20,8 @@ ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(sys.argv[1]).resolve()
 ONLY = "".join(sys.argv[2:])
 RELEASES = ("96a061a", "34bf0e5", "a66eb3ff", "631dbfbf", "58983fb7")
+WITH_REDIS = [BUILD / "tests/lib/with_store", "redis"]
+NEED_A_SERVER = {"test_refusals.py"}
 PYTEST = ["-q", "-rfE", "-p", "no:cacheprovider", "--basetemp=tmp"]
 if os.geteuid() == 0:  # this test of a66eb3ff would use root's default store, which no variable moves
     PYTEST += ["-k", "not test_an_empty_variable_warns"]
@@ -58,10 +60,21 @@ def runs_of(release):
         argv = [ROOT / "scripts/with-wheel", BUILD, "pytest", *PYTEST, folder / "bindings/python"]
         yield Run(release, "Python", "python", argv, env)
     yield Run(release, "API", "api-sqlite", [api, "sqlite:"], library)
-    yield Run(release, "API", "api-redis", [BUILD / "tests/lib/with_store", "redis", api, "@URL@"], library)
+    yield Run(release, "API", "api-redis", [*WITH_REDIS, api, "@URL@"], library)
     for file in sorted(folder.glob("tests/cli/test_*.py")):
-        env = {"HOLDFAST": str(BUILD / "cli/holdfast"), "HF_TEST_PYTHON": sys.executable}
-        yield Run(release, "command", file.stem, [sys.executable, "-B", "-m", "pytest", *PYTEST, file], env)
+        yield command_run(release, file)
+
+
+def command_run(release, file):
+    argv = [sys.executable, "-B", "-m", "pytest", *PYTEST, file]
+    if file.name in NEED_A_SERVER:
+        argv = [*WITH_REDIS, "env", "HF_STORE=@URL@", *argv]
+    env = {
+        "HOLDFAST": str(BUILD / "cli/holdfast"),
+        "HF_TEST_PYTHON": sys.executable,
+        "HF_SKEW_LIBRARY": str(BUILD / "tests/lib/libtest_skew.so"),
+    }
+    return Run(release, "command", file.stem, argv, env)
 
 
 def execute(run):
