@@ -109,10 +109,11 @@ static void on_handed_over(hf_lock *lock, int status, const hf_grant *grant, con
     waiter.granted++;
 }
 
+/* The client still delivers a release that has timed out in its queue, and the hand-over includes that delay. */
 static void on_released(hf_lock *lock, int status, const hf_grant *grant, const hf_error *error, void *arg)
 {
     (void)lock, (void)grant, (void)arg;
-    if (status != HF_OK)
+    if (status != HF_OK && status != HF_EUNREACHABLE)
         errx(1, "%s", error->text);
 }
 
