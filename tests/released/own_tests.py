@@ -19,7 +19,7 @@ from typing import NamedTuple
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(sys.argv[1]).resolve()
 ONLY = "".join(sys.argv[2:])
-RELEASES = ("96a061a", "34bf0e5", "a66eb3ff", "631dbfbf", "58983fb7")
+RELEASES = ("96a061a", "34bf0e5", "a66eb3ff", "631dbfbf", "58983fb7", "0af40c44")
 WITH_REDIS = [BUILD / "tests/lib/with_store", "redis"]
 NEED_A_SERVER = {"test_refusals.py"}
 PYTEST = ["-q", "-rfE", "-p", "no:cacheprovider", "--basetemp=tmp"]
