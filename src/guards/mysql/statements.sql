@@ -21,3 +21,11 @@ CALL holdfast_close(?, ?, ?)
 CALL holdfast_undo(?, ?)
 ---- forget
 SET @holdfast_scopes = SUBSTR(@holdfast_scopes, 66)
+---- begin
+CALL holdfast_begin(?, ?, ?, ?, ?, ?, ?)
+---- end
+CALL holdfast_end(?, ?, ?)
+---- clear
+SET @holdfast_passed = NULL
+---- confirm
+CALL holdfast_confirm(?)

@@ -50,7 +50,8 @@ END LOOP;
 -- SET CONSTRAINTS fires the triggers early, and is no commit. After it, only holdfast_close notices an early commit.
 CREATE OR REPLACE FUNCTION holdfast_check_commit() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-    IF NEW.alone_at = statement_timestamp() THEN
+    -- On a coarse clock, a later COMMIT can have the same time. An automatic commit has the guard's own text, or none.
+    IF NEW.alone_at = statement_timestamp() AND (current_query() COLLATE "C" ~* 'holdfast_') IS NOT FALSE THEN
         PERFORM holdfast_refuse('LK004', 'no transaction: turn autocommit off, or send BEGIN first');
     ELSIF current_setting('holdfast.scopes', true) <> '' AND current_query() !~* E'set\\s+constraints' THEN
         PERFORM holdfast_refuse('LK011', 'the work tried to commit before holdfast_close, and is rolled back; remove that commit');
@@ -326,4 +327,197 @@ BEGIN
         COMMIT;
     END LOOP;
 END $$;
+
+-- Protected tables. The setting holdfast.passed lists the guards that this transaction has passed; a mark adds only a
+-- comma. The setting is local, so it ends with the lock on the guard's row. A trigger keeps the list, and not the
+-- routines, because an older client may put its own routines back.
+CREATE OR REPLACE FUNCTION holdfast_note_pass() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+    passed text := coalesce(current_setting('holdfast.passed', true), '');
+    entry  text := ',';
+BEGIN
+    IF TG_TABLE_NAME = 'holdfast_guards' THEN
+        -- The old rows of a dump would make the list so long that the restore stalls.
+        entry := CASE WHEN NEW.used_at > now() - interval '1 minute' THEN NEW.name || ',' END;
+    END IF;
+    IF strpos(passed, entry) = 0 THEN
+        passed := set_config('holdfast.passed', passed || entry, true);
+    END IF;
+    RETURN NULL;
+END $$;
+
+-- Lets this transaction write to protected tables.
+CREATE OR REPLACE FUNCTION holdfast_bypass(is_on boolean DEFAULT true) RETURNS boolean LANGUAGE sql AS $$
+    SELECT set_config('holdfast.bypass', is_on::text, true) = 'true'
+$$;
+
+-- Whether this transaction has passed a guard or opened a mark, and has passed the guards of all these locks. It reads
+-- no table, so it works with any search_path.
+CREATE OR REPLACE FUNCTION holdfast_may_write(locks text[]) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    passed  text := current_setting('holdfast.passed', true);
+    has_all boolean := passed <> '';
+    lock    text;
+    checked text;
+BEGIN
+    FOREACH lock IN ARRAY locks LOOP
+        CONTINUE WHEN lock = checked;
+        has_all := has_all AND strpos(passed, left(encode(sha256(convert_to(lock, 'UTF8')), 'hex'), 32)) > 0;
+        checked := lock;
+    END LOOP;
+    RETURN (has_all OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
+END $$;
+
+-- Runs only for a write that has failed the check. Its argument is the rule as JSON.
+CREATE OR REPLACE FUNCTION holdfast_unguarded() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+    rule    json := TG_ARGV[0];
+    warned  text := coalesce(current_setting('holdfast.warned', true), '');
+    place   text := format('<%s %s>', TG_OP, TG_RELID);
+    locks   text;
+    remedy  text := 'write inside a Holdfast transaction, through its connection';
+    message text;
+    hint    text := 'In a migration, a fixture or a repair, send SELECT holdfast_bypass() first, in the same transaction.';
+BEGIN
+    IF rule->>'mode' = 'warn' AND strpos(warned, place) > 0 THEN
+        RETURN NEW;
+    END IF;
+    IF rule->>'lock' IS NULL OR TG_OP = 'INSERT' THEN
+        locks := 'a lock or a key';
+    ELSIF TG_OP = 'TRUNCATE' THEN
+        locks := 'the locks of all rows';
+        remedy := 'use DELETE, or holdfast_bypass()';
+    ELSE
+        BEGIN
+            EXECUTE format($q$SELECT string_agg(DISTINCT 'the lock ' || quote_nullable(name), ' and ') FROM unnest(%s) name$q$,
+                           rule->>'names') INTO locks USING OLD, NEW;
+        EXCEPTION WHEN syntax_error_or_access_rule_violation THEN
+            locks := 'the lock ' || (rule->>'lock'); -- the check follows a renamed column, but this text does not
+        END;
+    END IF;
+    message := format('holdfast LK012: %s of %I.%I in the database %I needs %s; %s',
+                      TG_OP, TG_TABLE_SCHEMA, TG_TABLE_NAME, current_database(), locks, remedy);
+    IF rule->>'mode' = 'refuse' THEN
+        RAISE USING ERRCODE = 'LK012', MESSAGE = message, HINT = hint, SCHEMA = TG_TABLE_SCHEMA, TABLE = TG_TABLE_NAME;
+    END IF;
+    RAISE WARNING USING MESSAGE = message, HINT = hint, DETAIL = coalesce(left(current_query(), 200), '');
+    warned := set_config('holdfast.warned', warned || place, true);
+    RETURN NEW;
+END $$;
+
+-- Adds or removes the triggers that keep holdfast.passed. Either change waits for the guarded transactions that are open.
+CREATE OR REPLACE FUNCTION holdfast_note_passes(is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    own regclass;
+BEGIN
+    FOREACH own IN ARRAY '{holdfast_guards,holdfast_done}'::text[] LOOP
+        CONTINUE WHEN is_on = EXISTS (SELECT FROM pg_trigger WHERE tgrelid = own AND tgname = 'holdfast_note_pass');
+        IF is_on THEN
+            EXECUTE format('CREATE TRIGGER holdfast_note_pass AFTER INSERT OR UPDATE OF alone_at ON %s
+                            FOR EACH ROW EXECUTE FUNCTION holdfast_note_pass()', own);
+        ELSIF (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = own) THEN
+            EXECUTE format('DROP TRIGGER holdfast_note_pass ON %s', own);
+        END IF;
+    END LOOP;
+END $$;
+
+-- Puts row_name in place of each ROW in a lock's expression, but not within quotes.
+CREATE OR REPLACE FUNCTION holdfast_lock_of(lock text, row_name text) RETURNS text LANGUAGE sql STRICT AS $$
+    SELECT '(' || string_agg(CASE lower(token[1]) WHEN 'row.' THEN row_name || '.' ELSE token[1] END, '' ORDER BY place)
+           || ')::text COLLATE "C"'
+    FROM regexp_matches(lock, $r$'[^']*'|"[^"]*"|\w+\.?|.$r$, 'g') WITH ORDINALITY AS tokens (token, place)
+$$;
+
+-- SQL for the array of locks that an operation needs. No transaction can hold the lock NULL.
+CREATE OR REPLACE FUNCTION holdfast_locks_for(operation text, lock text, old_row text, new_row text) RETURNS text LANGUAGE sql AS $$
+    SELECT format('ARRAY[%s]::text[]', CASE WHEN lock IS NULL OR operation = 'insert' THEN ''
+                                            WHEN operation = 'truncate' THEN 'NULL'
+                                            WHEN operation = 'delete' THEN holdfast_lock_of(lock, old_row)
+                                            ELSE holdfast_lock_of(lock, old_row) || ', ' || holdfast_lock_of(lock, new_row) END)
+$$;
+
+-- The check is the trigger's WHEN, so a correct write queues no event. The trigger runs AFTER the write, and so sees what
+-- other triggers have changed.
+CREATE OR REPLACE FUNCTION holdfast_add_check(target regclass, operation text, lock text, columns text[], mode text)
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    rule    json := json_build_object('operation', operation, 'lock', lock, 'columns', columns, 'mode', mode,
+                                      'names', holdfast_locks_for(operation, lock, '($1)', '($2)'));
+    fails   text := format('NOT holdfast_may_write(%s)', holdfast_locks_for(operation, lock, 'OLD', 'NEW'));
+    changes text;
+    action  text;
+BEGIN
+    IF operation = 'update' AND columns IS NOT NULL THEN
+        -- Values are compared, because an ORM may name every column in its UPDATE. A change of the row's lock counts too.
+        SELECT string_agg(holdfast_lock_of(value, 'OLD') || ' IS DISTINCT FROM ' || holdfast_lock_of(value, 'NEW'), ' OR ')
+        INTO changes FROM (SELECT format('ROW.%I', name) FROM unnest(columns) name UNION ALL SELECT lock) AS watched (value);
+        fails := format('(%s) AND %s', changes, fails);
+    END IF;
+    action := format('%s ON %s FOR EACH %s WHEN (%s) EXECUTE FUNCTION holdfast_unguarded(%L)',
+                     operation, target, CASE operation WHEN 'truncate' THEN 'STATEMENT' ELSE 'ROW' END, fails, rule);
+    EXECUTE format('CREATE TRIGGER holdfast_protect_%s AFTER %s', operation, action);
+    -- An update that moves its row to another partition fires no AFTER UPDATE.
+    IF operation = 'update' AND (SELECT relkind = 'p' OR relispartition FROM pg_class WHERE oid = target) THEN
+        EXECUTE 'CREATE TRIGGER holdfast_protect_move BEFORE ' || action;
+    END IF;
+END $$;
+
+CREATE OR REPLACE FUNCTION holdfast_check_rule(target regclass, lock text, operations text[], columns text[], mode text)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    IF (mode IN ('refuse', 'warn', 'off')) IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', 'the mode is refuse, warn or off');
+    ELSIF (operations <@ '{insert,update,delete,truncate}' AND cardinality(operations) > 0) IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', 'the operations are one or more of insert, update, delete and truncate');
+    ELSIF cardinality(columns) = 0 OR columns IS NOT NULL AND 'update' <> ALL (operations) THEN
+        PERFORM holdfast_refuse('LK003', 'columns limits the check of updates; name a column, and protect the operation update');
+    ELSIF (SELECT relkind IN ('r', 'p') AND NOT starts_with(relname, 'holdfast_') FROM pg_class WHERE oid = target) IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', format('%s is not a table of your application; for a view, protect its tables', target));
+    ELSIF mode = 'off' THEN
+        RETURN;
+    ELSIF (SELECT relkind = 'r' FROM pg_class WHERE oid = target) AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = target) THEN
+        RAISE WARNING 'holdfast: the tables that inherit from % do not inherit its protection; protect each of them', target;
+    END IF;
+    IF lock IS NOT NULL THEN
+        EXECUTE format('SELECT (%s) FROM %s AS "ROW" WHERE false', holdfast_lock_of(lock, '"ROW"'), target);
+    END IF;
+EXCEPTION WHEN syntax_error_or_access_rule_violation THEN
+    PERFORM holdfast_refuse('LK003', format($m$the lock must be an SQL expression such as 'account:' || ROW.id, but %s gives: %s$m$,
+                                            lock, SQLERRM));
+END $$;
+
+-- The protected tables. A partition that has the rule of its parent is left out, and so is a trigger that is disabled.
+CREATE OR REPLACE FUNCTION holdfast_protected()
+RETURNS TABLE (target regclass, lock text, operations text[], columns text[], mode text) LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    RETURN QUERY
+    SELECT t.tgrelid::regclass, rule.lock, array_agg(DISTINCT rule.operation), rule.columns, rule.mode
+    FROM (SELECT tgrelid, substr(tgargs, 1, length(tgargs) - 1) AS argument FROM pg_trigger
+          WHERE tgfoid = to_regproc('holdfast_unguarded') AND tgparentid = 0 AND tgenabled <> 'D') t,
+         json_to_record(convert_from(t.argument, getdatabaseencoding())::json) AS rule (operation text, lock text, columns text[], mode text)
+    GROUP BY 1, 2, 4, 5 ORDER BY t.tgrelid::regclass::text;
+END $$;
+
+-- Replaces the table's rule. It locks Holdfast's tables before the user's, in the order of a guarded transaction.
+CREATE OR REPLACE FUNCTION holdfast_protect(target regclass, lock text DEFAULT NULL,
+    operations text[] DEFAULT '{insert,update,delete,truncate}', columns text[] DEFAULT NULL, mode text DEFAULT 'refuse')
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    name text;
+BEGIN
+    operations := ARRAY(SELECT DISTINCT lower(operation COLLATE "C") FROM unnest(operations) operation);
+    PERFORM holdfast_check_rule(target, lock, operations, columns, mode);
+    PERFORM pg_advisory_xact_lock(hashtext('holdfast_guards'));
+    PERFORM holdfast_note_passes(mode <> 'off' OR EXISTS (
+        SELECT FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_unguarded') AND tgparentid = 0 AND tgrelid <> target));
+    FOR name IN SELECT tgname FROM pg_trigger WHERE tgrelid = target AND starts_with(tgname, 'holdfast_protect_') LOOP
+        EXECUTE format('DROP TRIGGER %I ON %s', name, target);
+    END LOOP;
+    PERFORM holdfast_add_check(target, operation, lock, columns, mode) FROM unnest(operations) operation WHERE mode <> 'off';
+END $$;
+
+-- Holdfast's tables may have been dropped with their triggers, and created again above.
+IF EXISTS (SELECT FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_unguarded')) THEN
+    PERFORM holdfast_note_passes(true);
+END IF;
 END $schema$
