@@ -1,4 +1,6 @@
 -- Holdfast's guards for MySQL and MariaDB: see holdfast-guards(7).
+-- LEFT(X'00', 0) is an empty text. MariaDB has a mode in which the plain literal is NULL, and Debezium rejects the hexadecimal one.
+--
 -- The highest stamp of each name. `uses` counts the guards, and so reveals an old snapshot.
 CREATE TABLE IF NOT EXISTS holdfast_guards (
     name   VARBINARY(32) PRIMARY KEY,
@@ -227,15 +229,17 @@ CREATE PROCEDURE IF NOT EXISTS holdfast_open_mark(nonce CHAR(32) CHARACTER SET a
                                                   span_ms BIGINT, wait_ms BIGINT, OUT state LONGTEXT CHARACTER SET ascii)
 BEGIN
     DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+    -- In the UPDATE itself, this mix of character sets would stop a replica that replays statements.
+    DECLARE open_request VARBINARY(255) DEFAULT CONCAT(_ascii'#holdfast-open-', nonce, digest);
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
     DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(wait_ms / 1000), 1 /*M! - 1 */), 100000000);
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
 
     SET innodb_lock_wait_timeout = wait_s;
-    INSERT INTO holdfast_done VALUES (job, X'', NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
+    INSERT INTO holdfast_done VALUES (job, LEFT(X'00', 0), NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
     SET innodb_lock_wait_timeout = own_wait;
     UPDATE holdfast_done
-    SET request = CONCAT(_ascii'#holdfast-open-', nonce, digest), result = X'', keep_ms = span_ms,
+    SET request = open_request, result = LEFT(X'00', 0), keep_ms = span_ms,
         expires_at = UTC_TIMESTAMP(3) + INTERVAL span_ms * 1000 MICROSECOND
     WHERE name = job AND expires_at <= called_at;
     IF ROW_COUNT() = 1 THEN
@@ -348,9 +352,11 @@ BEGIN
         DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
             BEGIN
                 -- A deadlock has ended the transaction, or a timeout on a server that rolls back after one.
-                DECLARE CONTINUE HANDLER FOR 1305 IF @@innodb_rollback_on_timeout THEN
-                    CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
-                END IF;
+                DECLARE CONTINUE HANDLER FOR 1305 BEGIN
+                    IF @@innodb_rollback_on_timeout THEN
+                        CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
+                    END IF;
+                END;
                 CALL holdfast_savepoint('undo', slot);
             END;
             RESIGNAL;
@@ -362,12 +368,12 @@ BEGIN
         END WHILE;
         IF hex_key <> '-' THEN
             CALL holdfast_mark_name(hex_key, job);
-            CALL holdfast_open_mark(nonce, job, IF(digest = '-', X'', LOWER(digest)), span_ms, left_ms, state);
+            CALL holdfast_open_mark(nonce, job, IF(digest = '-', LEFT(X'00', 0), LOWER(digest)), span_ms, left_ms, state);
         END IF;
     END;
 
     IF state = 'run' THEN
-        SET @holdfast_scopes = LEFT(CONCAT_WS(X'', CHAR(48 + slot), CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii),
+        SET @holdfast_scopes = LEFT(CONCAT_WS(LEFT(X'00', 0), CHAR(48 + slot), CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii),
                                               @holdfast_scopes), 8 * 65);
     ELSE
         CALL holdfast_savepoint('release', slot);
@@ -421,7 +427,7 @@ BEGIN
         END IF;
     END IF;
     IF leaves_witness THEN
-        INSERT INTO holdfast_done VALUES (CONCAT(_binary'#holdfast-witness-', nonce), X'', X'', 0, UTC_TIMESTAMP(3) + INTERVAL 8 DAY);
+        INSERT INTO holdfast_done VALUES (CONCAT(_binary'#holdfast-witness-', nonce), '-', '-', 0, UTC_TIMESTAMP(3) + INTERVAL 8 DAY);
     END IF;
     SET @holdfast_answer = CONCAT(_ascii'hf1:', CONVERT(nonce USING ascii), _ascii':closed');
 END
@@ -459,13 +465,13 @@ BEGIN
     END IF;
     IF hex_key <> '-' THEN
         CALL holdfast_mark_name(hex_key, job);
-        CALL holdfast_open_mark(nonce, job, IF(digest = '-', X'', LOWER(CONVERT(digest USING ascii))), span_ms, left_ms, state);
+        CALL holdfast_open_mark(nonce, job, IF(digest = '-', LEFT(X'00', 0), LOWER(CONVERT(digest USING ascii))), span_ms, left_ms, state);
     END IF;
 
     SET @holdfast_answer = CONCAT(_ascii'hf1:', CONVERT(nonce USING ascii), _ascii':', state);
     IF state = 'run' THEN
         SAVEPOINT holdfast_begun;
-        SET @holdfast_passed = CONCAT(nonce, stamps), @holdfast_mark = job, @holdfast_scopes = X'';
+        SET @holdfast_passed = CONCAT(nonce, stamps), @holdfast_mark = job, @holdfast_scopes = LEFT(X'00', 0);
     ELSEIF raises THEN
         CALL holdfast_refuse('LK006', 'this key has a mark: read @holdfast_answer');
     END IF;
