@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/hash.h"
+
 #define STEM_MAX 960         /* a longer name is cut here, and its hash is appended */
 #define NUMBERS_SEARCHED 256 /* a higher number stays taken until its holder notices the break */
 #define HOST_NUMBERS 1000000
@@ -17,15 +19,6 @@ static const char *const suffixes[] = {
     [COMPANION_PERMIT] = "#holdfast-permit-", [COMPANION_QUEUE] = "#holdfast-queue-",
     [COMPANION_INSIDE] = "#holdfast-inside-", [COMPANION_WHOLE] = "#holdfast-whole-",
     [COMPANION_NEWEST] = "#holdfast-newest-", [COMPANION_LEFTOVERS] = "#leftovers#holdfast-permit-"};
-
-static uint64_t fnv1a(const char *text)
-{
-    uint64_t hash = UINT64_C(0xcbf29ce484222325);
-
-    for (; *text != '\0'; text++)
-        hash = (hash ^ (unsigned char)*text) * UINT64_C(0x100000001b3);
-    return hash;
-}
 
 const char *companion_name(const char *lock_name, enum companion_kind kind, int64_t number, char text[HF_NAME_MAX + 1])
 {

@@ -466,10 +466,19 @@ void help_schema(void)
 {
     put("Usage: holdfast schema mysql|postgresql|sqlite\n"
         "       holdfast schema --guards mysql|postgresql|sqlite|redis\n"
+        "       holdfast schema --protect TABLE [options] mysql\n"
         "\n"
         "Prints the SQL that creates a store's tables, so that an administrator can create them in advance.\n"
         "With create=no in the store URL, Holdfast does not create tables itself.\n"
         "\n"
         "With --guards, prints the SQL that creates the guards in your own database, or the guard's script for Redis.\n"
-        "See holdfast-guards(7).\n");
+        "See holdfast-guards(7).\n"
+        "\n"
+        "With --protect, prints triggers that make a table of MySQL or MariaDB refuse writes outside a Holdfast\n"
+        "transaction. On PostgreSQL, send SELECT holdfast_protect('TABLE') instead.\n"
+        "\n"
+        "  --lock EXPRESSION   the lock that a row needs, such as \"CONCAT('account:', ROW.id)\" (default: any)\n"
+        "  --column NAME       check an update only if it changes this column; may be repeated\n"
+        "  --operations LIST   the operations to check (default: insert,update,delete)\n"
+        "  --mode MODE         refuse (default); warn, in the table holdfast_warnings; or off\n");
 }

@@ -52,7 +52,7 @@ _holdfast_takes_value()
             --seconds | --queue | --keep | --tries | --request | --request-file | --request-text | --metrics-dir | \
             --sort | --interval | --output | --top | --depth | --separators | --label | --every | --zone | --offset | \
             --server-timeout | --period | --reload-signal | --reload-master | --probe-file | --sequence | --after | \
-            --count | --schedule) ;;
+            --count | --schedule | --protect | --lock | --column | --operations | --mode) ;;
         --stamp) [[ $subcommand == guard ]] ;;
         *) return 1 ;;
     esac
@@ -109,6 +109,8 @@ _holdfast()
         --on-loss) COMPREPLY=($(compgen -W 'term kill stop ignore' -- "$cur")) ;;
         --every) COMPREPLY=($(compgen -W 'minute hour day week month quarter year' -- "$cur")) ;;
         --reload-signal | --reload-master) COMPREPLY=($(compgen -W 'HUP INT QUIT TERM USR1 USR2' -- "$cur")) ;;
+        --mode) COMPREPLY=($(compgen -W 'refuse warn off' -- "$cur")) ;;
+        --operations) COMPREPLY=($(compgen -W 'insert update delete' -- "$cur")) ;;
         --sort) COMPREPLY=($(compgen -W 'age waiters left name holder' -- "$cur")) ;;
         --store) [[ $cur == *:* ]] || COMPREPLY=($(compgen -W 'sqlite:' -- "$cur")) ;;
         --request | --request-file | --output | --probe-file | --schedule) _filedir ;;
@@ -139,7 +141,7 @@ _holdfast()
         unlock) options+=' --wait --conflict-exit-code --timeout' ;;
         guard) options='--help --stamp' ;;
         serve | self-test) options='--help' ;;
-        schema) options='--help --guards' ;;
+        schema) options='--help --guards --protect --lock --column --operations --mode' ;;
         ls) options+=' --json --marks --no-marks --names --null --timeout' ;;
         top) options+=' --once --sort --reverse --interval --marks --timeout' ;;
         metrics) options+=' --output --top --depth --separators --label --marks --schedule --no-jobs --timeout' ;;

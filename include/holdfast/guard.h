@@ -52,6 +52,13 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  "undo"      nonce, key                                      MySQL: rolls back the work and its mark, and no more
  *  "forget"                                                    MySQL: instead, after a rollback to your own savepoint
  *
+ * On MySQL, a caller that owns its transaction has a cheaper pair. A protected table there accepts only this pair.
+ *
+ *  "begin"     those of "open", raises          like "open"; `raises` makes each answer but "run" an error, LK006
+ *  "end"       nonce, result, leaves_witness    like "close"
+ *  "clear"                                      instead of "end", before a rollback
+ *  "confirm"   nonce                            fails unless the transaction that left this witness has committed
+ *
  * The dialect "redis" has only "guard", a script: EVAL script 1 KEY STAMP COMMAND ARGUMENT...
  *
  * A refusal is an error whose message contains "holdfast " and a code:
@@ -60,6 +67,7 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  LK002  fences fell      LK005  the grant is too old LK008  read before the guard; retry
  *  LK003  bad argument     LK006  already done         LK009  Redis may evict the guard
  *  LK010  not the transaction that was opened          LK011  a commit before "close"
+ *  LK012  a write to a protected table lacks its lock  LK013  not committed
  *
  * SQLite cannot raise LK004. Check that sqlite3_get_autocommit() returns 0.
  */

@@ -6,7 +6,7 @@ if(NOT HF_CLI)
 endif()
 
 set(pytest ${HF_PYTHON} -B -m pytest -q -p no:cacheprovider --basetemp=tmp)
-set(env HOLDFAST=$<TARGET_FILE:holdfast_cli> PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR})
+set(env HOLDFAST=$<TARGET_FILE:holdfast_cli> HF_WITH_STORE=$<TARGET_FILE:with_store> PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR})
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 
 # name, server, test files...
@@ -25,11 +25,16 @@ if(HF_TEST_REDIS)
   hf_guard_test(redis-cluster redis-cluster test_redis_cluster)
 endif()
 if(MARIADB_FOUND)
-  hf_guard_test(mysql mysql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_mysql)
+  hf_guard_test(mysql mysql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_mysql
+                sql/test_begin_end sql/test_protect)
+  hf_guard_test(mysql-copies mysql sql/test_protected_copies)
 endif()
 if(TARGET example_deposit)
   list(APPEND env HF_DEPOSIT=$<TARGET_FILE:example_deposit>)
-  hf_guard_test(postgresql postgresql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_postgresql)
+  hf_guard_test(postgresql postgresql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_postgresql
+                sql/test_protect)
+  hf_guard_test(postgresql-copies postgresql sql/test_protected_copies)
   list(APPEND env HF_PGBOUNCER=yes)
-  hf_guard_test(pgbouncer postgresql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_postgresql)
+  hf_guard_test(pgbouncer postgresql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_postgresql
+                sql/test_protect)
 endif()

@@ -40,6 +40,7 @@ def blocked(call: Callable[[], Any]) -> Future[Any]:
 class Session:
     def __init__(self, url: str, **options: Any) -> None:
         at = urlsplit(url)
+        self.url = url
         self.connection: Any
         if DIALECT == "postgresql":
             self.connection = psycopg2.connect(url)

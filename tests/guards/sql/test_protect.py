@@ -1,0 +1,239 @@
+# SPDX-License-Identifier: MIT
+"""Protected tables, on PostgreSQL and MySQL."""
+
+import re
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+
+import pytest
+from database import Session, apply_schema, blocked
+from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, bypass, guarded, protect, quoted
+from support import HOLDFAST, refused, run, stamp
+
+INSERT, DELETE = "INSERT INTO account VALUES (2, 0)", "DELETE FROM account WHERE id = 2"
+
+
+@pytest.fixture(autouse=True)
+def remove_protection(new):
+    yield
+    new.rollback()
+    new("DROP TABLE IF EXISTS other")
+    protect(new, mode="off")
+
+
+def test_any_lock_or_key_admits_writes_until_the_transaction_ends(new):
+    protect(new)
+    for names, key in (["any"], "-"), ([], "6a6f62"):
+        for write in INSERT, DEPOSIT, DELETE:
+            with refused(rf"LK012: {write[:6]} of \S*account .*needs a lock or a key; write in.* Holdfast transaction"):
+                new(write)
+            with guarded(new, *names, key=key):
+                new(write)
+            new("DELETE FROM holdfast_done")
+    assert new("SELECT * FROM account") == [(1, 20)]
+
+
+def test_a_row_needs_its_own_lock_except_for_its_insert(new):
+    protect(new, lock=OWN_LOCK)
+    with guarded(new, "account:1"):
+        new(INSERT)
+        new(DEPOSIT)
+    conflict = "ON DUPLICATE KEY UPDATE" if IS_MYSQL else "ON CONFLICT (id) DO UPDATE SET"
+    for write in DELETE, "UPDATE account SET balance = 5", f"{INSERT} {conflict} balance = 5":
+        with refused("needs the lock 'account:2'"), guarded(new, "account:1"):
+            new(write)
+    with refused("LK012"), guarded(new, key="6a6f62"):
+        new(DEPOSIT)
+    for held, missing in ("account:2", "account:3"), ("account:3", "account:2"):
+        with refused(f"the lock '{missing}'"), guarded(new, held):
+            new("UPDATE account SET id = 3 WHERE id = 2")
+    with guarded(new, *(f"account:{number}" for number in range(200))):
+        new("UPDATE account SET id = 3 WHERE id = 2")
+    assert new("SELECT * FROM account ORDER BY id") == [(1, 10), (3, 0)]
+
+
+def test_a_row_whose_lock_is_null_needs_the_bypass(new):
+    protect(new, lock="NULLIF(ROW.id, 1)")
+    with refused("the lock NULL"), guarded(new, "1", "NULL"):
+        new(DEPOSIT)
+    with bypass(new):
+        new(DEPOSIT)
+    with refused("LK012"):
+        new(DEPOSIT)
+
+
+def test_only_the_chosen_operations_and_columns_are_checked(new):
+    new("CREATE TABLE other (id INT, status VARCHAR(9), note TEXT)")
+    protect(new, "other", lock="row.id", operations=["UPDATE"], columns=["status"])
+    new("INSERT INTO other VALUES (1, 'paid', '')")
+    new("UPDATE other SET id = 1, status = 'paid', note = 'as an ORM writes it'")
+    for change in "status = 'PAID'", "status = 'paid '", "status = NULL", "id = 2":
+        with refused("LK012"):
+            new(f"UPDATE other SET {change}")
+    new("DELETE FROM other")
+
+
+def test_a_warning_lets_the_write_pass(new):
+    protect(new, lock=OWN_LOCK, mode="warn")
+    with guarded(new, "account:1"):
+        new(DEPOSIT)
+    new(DEPOSIT)
+    warnings = new("SELECT needed FROM holdfast_warnings") if IS_MYSQL else new.connection.notices
+    assert new.balance() == 20 and len(warnings) == 1 and "the lock 'account:1'" in str(warnings[0])
+
+
+@pytest.mark.parametrize("table", ["Order", "a'b\"c`d\\ e; -- $$ //", "größe" * 9, "x" * 63])
+def test_odd_names_are_quoted(new, table):
+    column, text = "ROW. 'a\"`", "VARCHAR(200)" + " CHARACTER SET utf8mb4" * IS_MYSQL
+    value, deletion = "東京😀" * 60, f"DELETE FROM {quoted(table)}"
+    new(f"CREATE TABLE {quoted(table)} ({quoted(column)} {text})")
+    new(f"INSERT INTO {quoted(table)} VALUES (?)", value)
+    protect(new, table, lock=f"CONCAT('ROW.ä''', ROW.{quoted(column)})", columns=[column])
+    with refused("LK012.*東京.* Holdfast transaction"):
+        new(deletion)
+    with guarded(new, f"ROW.ä'{value}"):
+        new(deletion)
+    new(f"DROP TABLE {quoted(table)}")
+
+
+def test_a_wrong_rule_leaves_the_old_one(new):
+    protect(new)
+    wrong = [({"lock": "account:7"}, "SQL expression"), ({"lock": ""}, "SQL expression"), ({"lock": "id"}, "id"),
+             ({"lock": "ROW.nothing"}, "nothing"), ({"columns": ["nothing"]}, "nothing"), ({"mode": "of"}, "warn"),
+             ({"operations": ["select"]}, "insert"), ({"operations": ["insert"], "columns": ["id"]}, "update")]
+    for options, cause in wrong:
+        with refused(cause):
+            protect(new, **options)
+        with refused("a lock or a key"):
+            new(DEPOSIT)
+
+
+def test_wrong_writers_do_not_disturb_correct_ones(new, url):
+    def write(_):
+        session = Session(url)
+        with closing(session.connection):
+            for _ in range(20):
+                with guarded(session, "account:1"):
+                    session.deposit()
+                with refused("LK012"):
+                    session.deposit()
+
+    protect(new, lock=OWN_LOCK)
+    with ThreadPoolExecutor(6) as pool:
+        list(pool.map(write, range(6)))
+    assert new.balance() == 1200
+
+
+def test_the_documented_rights_are_enough(new, url):
+    protect(new, lock=OWN_LOCK)
+    new("CREATE USER teller")
+    rights = ["SELECT, INSERT, UPDATE ON holdfast_guards, holdfast_done"]
+    if IS_MYSQL:
+        rights = ["EXECUTE ON PROCEDURE holdfast_begin", "EXECUTE ON PROCEDURE holdfast_end"]
+    for right in "SELECT, UPDATE ON account", *rights:
+        new(f"GRANT {right} TO teller")
+    teller = Session(url.replace("app@", "teller@"))
+    with guarded(teller, "account:1", key="6a6f62"):
+        teller(DEPOSIT)
+    with refused("the lock 'account:1'"):
+        teller(DEPOSIT)
+
+
+if IS_MYSQL:
+
+    def test_the_bypass_ends_by_itself(new):
+        protect(new)
+        new("CALL holdfast_bypass(600)")
+        new(DEPOSIT)
+        new("SET timestamp = ?", int(time.time()) + 602)
+        with refused("LK012"):
+            new(DEPOSIT)
+
+    def test_ignore_and_replace_do_not_hide_a_refusal(new):
+        protect(new, lock=OWN_LOCK)
+        for write in "UPDATE IGNORE account SET balance = 5", "REPLACE INTO account VALUES (1, 5)":
+            with refused("LK012"), guarded(new, "another"):
+                new(write)
+        assert new.balance() == 0
+
+    @pytest.mark.parametrize("words, cause", [
+        ("--protect account postgres", "SELECT holdfast_protect"), ("--protect account sqlite", "mysql and mariadb"),
+        ("--protect a --protect b mysql", "only once"), ("--protect account --lock 'a'||ROW.id mysql", "CONCAT"),
+        ("--mode warn mysql", "need --protect"), ("--protect account", "its dialect")])
+    def test_the_command_names_a_mistake(words, cause):
+        result = run(HOLDFAST, "schema", *words.split())
+        assert (result.returncode, result.stdout) == (64, "") and re.search(cause, result.stderr)
+
+else:
+
+    def test_each_released_routine_admits_writes_until_its_rollback(new):
+        protect(new)
+        calls = ("guard", stamp(1)), ("join", stamp(1), 100), ("once", "a", "", 100), ("try_once", "b", "", 100, 100)
+        new.guard(stamp(1))
+        for call in calls:
+            new.begin()
+            new("SAVEPOINT before_guard")
+            new(*call)
+            new(DEPOSIT)
+            new("ROLLBACK TO before_guard")
+            with refused("LK012"):
+                new(DEPOSIT)
+            new.rollback()
+
+    def test_a_key_that_is_done_admits_nothing(new):
+        protect(new)
+        new.transact("try_once", "job", "", 60_000, 100, deposit=True)
+        with refused("LK012"):
+            new.transact("try_once", "job", "", 60_000, 100, deposit=True)
+
+    def test_the_list_and_the_removal(new):
+        new("CREATE TABLE other (id INT)")
+        protect(new, "other", mode="warn", operations=["update"], columns=["id"])
+        protect(new, lock=OWN_LOCK)
+        assert new("SELECT * FROM holdfast_protected()") == [
+            ("account", OWN_LOCK, ["delete", "insert", "truncate", "update"], None, "refuse"),
+            ("other", None, ["update"], ["id"], "warn")]
+        protect(new, "other", mode="off")
+        new.transact("guard", stamp(1), deposit=True)
+        protect(new, mode="off")
+        assert new("SELECT DISTINCT tgname FROM pg_trigger WHERE tgname ~ 'holdfast'") == [("holdfast_at_commit",)]
+
+    def test_a_transaction_that_is_open_during_the_migration_is_not_refused(old, new):
+        with guarded(old, "account:1"):
+            migration = blocked(lambda: protect(new, lock=OWN_LOCK))
+            old(DEPOSIT)
+        migration.result(60)
+
+    def test_later_partitions_and_moves_between_them_are_checked(new):
+        new("CREATE TABLE other (id INT, region INT) PARTITION BY LIST (region)")
+        protect(new, "other", lock="ROW.id", operations=["update"])
+        for region in 1, 2:
+            new(f"CREATE TABLE other_{region} PARTITION OF other FOR VALUES IN ({region})")
+        new("INSERT INTO other VALUES (7, 1)")
+        for write in "UPDATE other_1 SET region = 1", "UPDATE other SET region = 2":
+            with refused("the lock '7'"):
+                new(write)
+            with guarded(new, "7"):
+                new(write)
+        assert new("SELECT target FROM holdfast_protected()") == [("other",)]
+        protect(new, "other", mode="warn")
+        new("UPDATE other SET region = 1")
+        assert new.count("other_1") == 1
+
+    def test_cascades_truncation_and_a_renamed_column(new):
+        new("CREATE TABLE other (id INT REFERENCES account ON DELETE CASCADE); INSERT INTO other VALUES (1)")
+        protect(new, "other", lock="ROW.id")
+        new("ALTER TABLE other RENAME id TO account_id")
+        for write in "DELETE FROM account", "TRUNCATE other", "SET LOCAL search_path = ''; DELETE FROM public.other":
+            with refused("LK012"), guarded(new, "2"):
+                new(write)
+        with guarded(new, "1"):
+            new("DELETE FROM account")
+
+    def test_an_install_restores_the_triggers_of_holdfasts_tables(new, url):
+        protect(new)
+        new("DROP TRIGGER holdfast_note_pass ON holdfast_guards")
+        apply_schema(url)
+        new.transact("guard", stamp(1), deposit=True)
+        assert new.balance() == 10
