@@ -10,6 +10,7 @@ import contextlib
 from typing import Callable, NamedTuple, Optional
 
 import mistakes
+from database import Database
 from trial import Wrong
 from worker import Refused
 
@@ -73,13 +74,29 @@ def in_deadlock(trial, words):
     return mistakes.call_into_deadlock(trial, *words)
 
 
-def on_released_schema(trial, words):
-    return trial.bench.new_worker(trial.bench.released_database)(*words)
+def on_schema_of(release):
+    def call(trial, words):
+        database = Database(trial.database.url)
+        database.install(release)
+        return trial.bench.new_worker(database)(*words)
+
+    return call
+
+
+def after_half_a_work(trial, words):
+    """PostgreSQL refuses this commit. On MySQL it leaves a mark, which must not pass for done."""
+    trial.bench.worker(0)(trial.key, "sql=COMMIT", "fail")
+    return plainly(trial, words)
+
+
+def on_mysql(outcome):
+    languages = ("go", "java", "node", "python")
+    return {f"{form} {language} mysql": outcome for form in ("new", "released") for language in languages}
 
 
 def on_node_libraries(outcome):
     """No release took the transactions of these libraries, so guard and onceIn use the new routines with them."""
-    libraries = ("postgres.js", "knex", "kysely", "drizzle", "prisma", "typeorm", "sequelize", "send")
+    libraries = ("postgres.js", "knex", "kysely", "drizzle", "prisma", "typeorm", "sequelize", "mikroorm", "send")
     return {f"released node {library}": outcome for library in libraries}
 
 
@@ -116,12 +133,11 @@ CASES = {
     "a-missing-request": Case("KEY PAY", "HF_MISMATCH", "HF_MISMATCH", with_mark(b"paid", "00")),
     "a-lost-result": Case("KEY PAY", "HF_RESULT_LOST", "HF_RESULT_LOST", with_mark(TAG + b"lost\ntoo large")),
     "an-unknown-tag": Case("KEY PAY", "HF_RESULT_LOST", "HF_RESULT_LOST", with_mark(TAG + b"cbor\n1")),
-    # The older routines take an open mark for another request's.
-    "an-unfinished-mark": Case("KEY PAY", "HF_ETRANSACTION", "HF_MISMATCH", with_mark(b"", OPEN_REQUEST),
-                               unless={"released python": "HF_ETRANSACTION", **on_node_libraries("HF_ETRANSACTION")}),
-    # Released Python leaves such a row after work without a result, and the other clients after a commit in the work.
-    "a-bare-mark": Case("KEY PAY", "HF_ETRANSACTION", "HF_ETRANSACTION", with_mark(None), effects=0,
-                        unless={"new python": "ok", "released python": "ok"}),
+    "an-unfinished-mark": Case("KEY PAY", "HF_ETRANSACTION", "HF_ETRANSACTION", with_mark(b"", OPEN_REQUEST)),
+    # holdfast_once leaves such a row after work without a result.
+    "a-bare-mark": Case("KEY PAY", "ok", "ok", with_mark(None), effects=0),
+    "after-a-commit-in-the-work": Case("KEY result=again", "ok again", "ok again", after_half_a_work, effects=0,
+                                       unless=on_mysql("HF_ETRANSACTION")),
     # Other callers
     "a-busy-name": Case("LOCK wait=100 PAY", "HF_BUSY", None, while_locked),
     "a-busy-key": Case("KEY wait=100 PAY", "HF_BUSY", "HF_BUSY", while_running),
@@ -136,8 +152,9 @@ CASES = {
     "inside-its-own-work": Case("LOCK PAY nested", "HF_ETRANSACTION", None),
     "a-rollback-in-the-work": Case("LOCK KEY sql=ROLLBACK", "HF_ETRANSACTION", "HF_ETRANSACTION"),
     # Python's form is a released one, so it falls back to the older routines.
-    "the-released-schema": Case("LOCK KEY result=paid", "HF_ETRANSACTION", "ok paid", on_released_schema, effects=0,
-                                unless={"new python": "ok paid", **on_node_libraries("HF_ETRANSACTION")}),
+    "the-schema-of-0.4": Case("LOCK KEY result=paid", "HF_ETRANSACTION", "ok paid", on_schema_of("58983fb7"), effects=0,
+                              unless={"new python": "ok paid", **on_node_libraries("HF_ETRANSACTION")}),
+    "the-schema-of-0.5": Case("LOCK KEY result=paid", "ok paid", "ok paid", on_schema_of("0af40c44"), effects=0),
 }
 
 

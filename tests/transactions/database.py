@@ -4,12 +4,15 @@ import contextlib
 import os
 import subprocess
 import uuid
+from pathlib import Path
 from urllib.parse import urlsplit
 
 import psycopg
 import pymysql
 
 SERVERS = ("postgresql", "mariadb", "mysql")
+ROOT = Path(__file__).resolve().parents[2]
+LAST_RELEASE = "0af40c44"
 
 
 @contextlib.contextmanager
@@ -41,8 +44,9 @@ def execute(connection, statement):
 class Database:
     """A new database with the table of accounts. Each call uses a new connection, so it sees only what is committed."""
 
-    def __init__(self, server_url):
-        name = f"bank_{uuid.uuid4().hex}"
+    def __init__(self, server_url, name=None):
+        self.name = name = name or f"bank_{uuid.uuid4().hex}"
+        self.is_protected = False
         self.url, self.dialect = server_url, urlsplit(server_url).scheme
         self(f"CREATE DATABASE {name}")
         self.url = f"{server_url.rpartition('/')[0]}/{name}"
@@ -53,12 +57,31 @@ class Database:
         with connect(self.url) as connection:
             return [execute(connection, statement) for statement in statements][-1]
 
-    def apply(self, schema):
-        self(*schema.split("\n----\n"))
+    def install(self, release=None):
+        """Installs the schema of a release, or today's."""
+        path = f"src/guards/{self.dialect}/schema.sql"
+        argv = ["git", "show", f"{release}:{path}"] if release else ["cat", path]
+        self(*subprocess.check_output(argv, cwd=ROOT, text=True).split("\n----\n"))
 
-    def new_account(self):
-        account = uuid.uuid4().hex
-        self(f"INSERT INTO account VALUES ('{account}', 0)")
+    def protect(self, holdfast):
+        """Each account then needs the lock that is named by its id."""
+        self.install()
+        if self.dialect == "postgresql":
+            self("SELECT holdfast_protect('account', 'ROW.id')")
+        else:
+            script = subprocess.check_output([holdfast, "schema", "--protect", "account", "--lock", "ROW.id", "mysql"])
+            self(*script.decode().split(" //\n")[1:-1])  # without the two lines that set the delimiter
+        self.is_protected = True
+
+    @property
+    def begin(self):
+        """The statements that begin a transaction of the judge, which may write to any account."""
+        bypass = "CALL holdfast_bypass(600)" if self.dialect == "mysql" else "SELECT holdfast_bypass()"
+        return ["BEGIN", bypass] if self.is_protected else ["BEGIN"]
+
+    def new_account(self, account=None):
+        account = account or uuid.uuid4().hex
+        self(*self.begin, f"INSERT INTO account VALUES ('{account}', 0)", "COMMIT")
         return account
 
     def balance(self, account):

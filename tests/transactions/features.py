@@ -1,22 +1,26 @@
 # SPDX-License-Identifier: MIT
 """Cells for what only the new form has."""
+import itertools
 import json
+import re
 
-from mistakes import COMMIT, OPENING
+from mistakes import CLOSING, COMMIT, OPENING
 from trial import Wrong
 from worker import Refused
 
+OWN = b"|".join([OPENING, CLOSING, b"@holdfast_answer"])
 ROUND_TRIPS = {"postgresql": 2, "mysql": 3}
 
 
 def round_trips(trial):
-    """Counts from Holdfast's first statement to its last, with an empty work and a warm connection."""
+    """Counts from Holdfast's first routine to its close, with an empty work and a warm connection."""
     worker = trial.bench.worker(0)
     for number in range(3):
         worker.proxy.round_trips.clear()
         worker(trial.lock, f"{trial.key}:{number}", "result=paid").require_ok()
     requests = [bytes(request) for request in worker.proxy.round_trips]
-    own = [index for index, request in enumerate(requests) if b"holdfast" in request]
+    requests = list(itertools.takewhile(lambda request: b"holdfast_confirm" not in request, requests))
+    own = [index for index, request in enumerate(requests) if re.search(OWN, request)]
     # An unknown library might drop an error, so Node also reads the answer of its close.
     checks_close = (trial.bench.library, trial.database.dialect) == ("send", "mysql")
     if own[-1] - own[0] + 1 > ROUND_TRIPS[trial.database.dialect] + checks_close:

@@ -15,7 +15,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 import cases
-from database import SERVERS, Database, serve
+from database import LAST_RELEASE, SERVERS, Database, serve
+from escapes import ESCAPES
 from features import FEATURES
 from mistakes import LIMITS, MISTAKES
 from trial import Bench, Remains, Trial, Wrong
@@ -24,7 +25,7 @@ from worker import Refused
 HERE = Path(__file__).resolve().parent
 LIBRARIES = {
     "java": "datasource spring-jdbc mybatis jpa jpa-in-view druid",
-    "node": "pg mysql2 mariadb postgres.js knex kysely drizzle prisma typeorm sequelize send",
+    "node": "pg mysql2 mariadb postgres.js knex kysely drizzle prisma typeorm sequelize mikroorm send",
     "python": "dbapi sqlalchemy django",
     "go": "sql pgx sqlx gorm",
 }
@@ -48,16 +49,16 @@ def parse_options():
     parser = argparse.ArgumentParser(prog="tests/transactions/run BUILD", description=__doc__)
     parser.add_argument("build", type=Path, help=argparse.SUPPRESS)
     parser.add_argument("workers", type=Path, help=argparse.SUPPRESS)
-    parser.add_argument("released_source", type=Path, help=argparse.SUPPRESS)
     parser.add_argument("--quick", action="store_true", help="the slice of the gate: one library of each language")
-    parser.add_argument("--release", action="store_true", help="the mistakes, with the last release's nearest form")
-    parser.add_argument("--joined", action="store_true", help="the mistakes, with that form in today's clients")
+    parser.add_argument("--release", action="store_true", help="the mistakes, with the last release")
+    parser.add_argument("--joined", action="store_true", help="the mistakes, with the forms that join a transaction")
     parser.add_argument("--rows", default="", metavar="PATTERN", help="only these rows, such as node/prisma/mariadb")
     parser.add_argument("--cells", default="", metavar="PATTERN", help="only these cells, such as kill-")
     parser.add_argument("--jobs", type=int, default=2 * len(os.sched_getaffinity(0)), help="rows at once")
     options = parser.parse_args()
-    options.form = "joined" if options.release or options.joined else "transact"
-    options.holdfast = (options.released_source / "build" if options.release else options.build) / "cli/holdfast"
+    options.form = "joined" if options.joined else "transact"
+    options.only_counts = options.release or options.joined
+    options.holdfast = options.build / "cli/holdfast"
     return options
 
 
@@ -78,8 +79,18 @@ def cells_of(bench):
         yield "mistakes", name, form, function
     if form == "joined":
         return
+    if bench.options.release:
+        yield from (("unprotected", name, form, function) for name, function in ESCAPES.items())
+    else:
+        yield from cases_of(bench)
+    # These come last, because the table stays protected. On MySQL, that needs today's clients.
+    if not bench.options.release or bench.database.dialect == "postgresql":
+        yield from (("protected", name, form, function) for name, function in ESCAPES.items())
+
+
+def cases_of(bench):
     for name, function in FEATURES.items():
-        yield "features", name, form, function
+        yield "features", name, "transact", function
     for table, form in ("cases", "transact"), ("released cases", "joined"):
         for name, case in cases.CASES.items():
             if expected := cases.expectation(case, form, bench):
@@ -88,6 +99,8 @@ def cells_of(bench):
 
 def judge(bench, table, name, function):
     try:
+        if table == "protected":
+            bench.protect()
         function(Trial(bench))
         return Cell(table, name, "right", "")
     except tuple(VERDICTS) as error:
@@ -100,22 +113,17 @@ def judge(bench, table, name, function):
         bench.end_cell()
 
 
-def prepare(bench, server_url):
-    """Today's clients install the schema themselves, over that of the last release."""
-    options, dialect = bench.options, bench.database.dialect
-    released = (options.released_source / "src/guards" / dialect / "schema.sql").read_text()
-    bench.database.apply(released)
-    if not options.release:
-        bench.worker(0)(command="install").require_ok()
-        bench.released_database = Database(server_url)
-        bench.released_database.apply(released)
+def prepare(bench):
+    """The clients install their schema themselves, over that of the last release."""
+    bench.database.install(LAST_RELEASE)
+    bench.worker(0)(command="install").require_ok()
 
 
 def run_row(options, urls, row):
     language, library, server = row
     bench, cells = Bench(language, library, Database(urls[server]), options), []
     try:
-        prepare(bench, urls[server])
+        prepare(bench)
         for table, name, form, function in cells_of(bench):
             bench.form = form
             if re.search(options.cells, name) and not (options.quick and re.match(SLOW_CELLS, name)):
@@ -132,7 +140,7 @@ def run_own_tests(options, urls, language):
     """Runs the tests of what only one language can get wrong."""
     databases = [Database(url) for url in urls.values()]
     for database in databases:
-        database.apply((HERE.parents[1] / "src/guards" / database.dialect / "schema.sql").read_text())
+        database.install()
     argv = [HERE / language / "test", options.workers / language, *(database.url for database in databases)]
     env = {**os.environ, "HF_QUICK": "1" if options.quick else ""}
     ended = subprocess.run(argv, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=1500)
@@ -175,16 +183,16 @@ def main():
         urls = {server: stack.enter_context(serve(options.build, server, folder)) for server in servers}
         pool = stack.enter_context(ThreadPoolExecutor(options.jobs))
         results = [pool.submit(run_row, options, urls, row) for row in rows]
-        if options.form == "transact" and not (options.quick or options.cells):
+        if not (options.only_counts or options.quick or options.cells):
             languages = dict.fromkeys(language for language, _, _ in rows if (HERE / language / "test").exists())
             results += [pool.submit(run_own_tests, options, urls, language) for language in languages]
-        elif options.form == "transact" and not options.cells:
+        elif not (options.only_counts or options.cells):
             for language, _, _ in rows:
                 if needed := {server: urls[server] for server in QUICK_MANUALS.get(language, ()) if server in urls}:
                     results.append(pool.submit(run_own_tests, options, needed, language))
         cells = [cell for result in results for cell in result.result()]
     report_totals(cells)
-    failing = ("broken",) if options.form == "joined" else (*VERDICTS.values(), "broken")
+    failing = ("broken",) if options.only_counts else (*VERDICTS.values(), "broken")
     sys.exit(not cells or any(cell.verdict in failing for cell in cells))
 
 

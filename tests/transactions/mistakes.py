@@ -7,8 +7,8 @@ from database import connect, execute
 from trial import Remains, Wrong
 
 STAMP = rb"hs1-[0-9a-f]{32}"
-OPENING = rb"holdfast_(open|join|guard|try_once)"
-CLOSING = rb"holdfast_(close|complete)"
+OPENING = rb"holdfast_(open|begin|join|guard|try_once)"
+CLOSING = rb"holdfast_(close|end|complete)"
 COMMIT = rb"(?i)(?<![a-z_])commit(?![a-z_])"
 
 MISTAKES = {}
@@ -137,7 +137,8 @@ def call_into_deadlock(trial, *words):
     with ThreadPoolExecutor(1) as pool, connect(database.url) as rival:
         if database.dialect == "postgresql":  # its victim is the transaction that notices the deadlock
             execute(rival, "SET deadlock_timeout = '10min'")
-        execute(rival, "BEGIN")
+        for statement in database.begin:
+            execute(rival, statement)
         ballast = ", ".join(f"('{trial.name}-{number}', 0)" for number in range(100))  # MySQL's is the smaller one
         execute(rival, f"INSERT INTO account VALUES {ballast}")
         execute(rival, trial.increment(1))

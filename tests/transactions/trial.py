@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: MIT
 """What a cell works with: the workers of one library on one database, and new accounts and names."""
+import functools
 import subprocess
 import uuid
 
+from database import Database
 from worker import Worker
 
 
@@ -20,8 +22,16 @@ class Bench:
     def __init__(self, language, library, database, options):
         self.language, self.library, self.database, self.options = language, library, database, options
         self.form = options.form  # of the present cell
-        self.released_database = None  # with the schema of the last release
         self._workers, self._others = {}, []
+
+    @functools.cached_property
+    def second_database(self):
+        return Database(self.database.url, f"{self.database.name}_second")
+
+    def protect(self):
+        for database in self.database, self.second_database:
+            if not database.is_protected:
+                database.protect(self.options.holdfast)
 
     def worker(self, number):
         if number not in self._workers:
@@ -63,6 +73,7 @@ class Trial:
         self.accounts = [self.database.new_account() for _ in range(2)]
         self.name = uuid.uuid4().hex
         self.lock, self.key = f"name={self.name}", f"key=order:{self.name}"
+        self.own_locks = [f"name={account}" for account in self.accounts]  # that a protected table demands
         self.read, self.write = f"read={self.accounts[0]}", f"write={self.accounts[0]}"
         self.first_half = [self.read, self.write]
         self.second_half = [f"read={self.accounts[1]}", f"write={self.accounts[1]}"]
