@@ -124,6 +124,13 @@ endfunction()
 find_program(HF_PYTHON NAMES python3 PATHS /usr/bin NO_DEFAULT_PATH)
 find_program(HF_PYTHON NAMES python3 REQUIRED)
 
+# scripts/install-packages leaves MariaDB's server out on a machine that has MySQL's.
+find_program(HF_MARIADBD mariadbd PATHS /usr/sbin NO_CMAKE_FIND_ROOT_PATH)
+if(MARIADB_FOUND AND NOT HF_MARIADBD)
+  message(STATUS "The tests of the MySQL store are left out, because they need the package mariadb-server")
+  set(MARIADB_FOUND OFF)
+endif()
+
 foreach(folder lib conformance base core timeline stores api torture once guards interop cli monitor python examples install
                matrix sweep fuzz spring)
   add_subdirectory(${folder})

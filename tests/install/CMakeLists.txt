@@ -15,3 +15,8 @@ get_property(private_hiredis TARGET holdfast_objects PROPERTY INTERFACE_SOURCES)
 if(private_hiredis AND HF_TEST_REDIS AND SQLITE_FOUND)
   hf_test(NAME install-own-libraries SOURCES own_libraries.c DB redis)
 endif()
+
+find_program(HF_APT apt-get)
+if(HF_APT)
+  hf_test_command(NAME install-packages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages)
+endif()
