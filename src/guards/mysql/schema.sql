@@ -432,6 +432,14 @@ BEGIN
     SET @holdfast_answer = CONCAT(_ascii'hf1:', CONVERT(nonce USING ascii), _ascii':closed');
 END
 ----
+-- Ends and commits in one step, so that no statement can come between. Until the caller's own COMMIT, a late write fails.
+CREATE PROCEDURE IF NOT EXISTS holdfast_commit(nonce VARBINARY(255), hex_result LONGBLOB)
+BEGIN
+    CALL holdfast_end(nonce, hex_result, FALSE);
+    COMMIT;
+    START TRANSACTION READ ONLY;
+END
+----
 -- A cheaper holdfast_open, for a transaction that the caller has just begun, and rolls back after a refusal. If it
 -- `raises`, each answer but 'run' comes with the error LK006, so that only a repeated call needs to read the answer.
 --

@@ -82,3 +82,13 @@ def test_only_a_committed_witness_confirms(old, new):
         old("confirm", nonce)
     old("COMMIT")
     assert new.count("holdfast_done") == 0
+
+
+def test_nothing_comes_between_the_end_and_the_routines_own_commit(old, new):
+    nonce = begin(old)
+    old.deposit()
+    old("CALL holdfast_commit(?, ?)", nonce, b"paid".hex())
+    with refused("READ ONLY"):
+        old.deposit()
+    old.rollback()
+    assert (pay(new), new.balance()) == (done(), 10)
