@@ -27,13 +27,13 @@ endif()
 if(MARIADB_FOUND)
   hf_guard_test(mysql mysql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_mysql
                 sql/test_begin_end sql/test_protect)
-  hf_guard_test(mysql-copies mysql sql/test_protected_copies)
+  hf_guard_test(mysql-copies mysql sql/test_protected_copies sql/test_protect_manual)
 endif()
 if(TARGET example_deposit)
   list(APPEND env HF_DEPOSIT=$<TARGET_FILE:example_deposit>)
   hf_guard_test(postgresql postgresql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_postgresql
                 sql/test_protect)
-  hf_guard_test(postgresql-copies postgresql sql/test_protected_copies)
+  hf_guard_test(postgresql-copies postgresql sql/test_protected_copies sql/test_protect_manual)
   list(APPEND env HF_PGBOUNCER=yes)
   hf_guard_test(pgbouncer postgresql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_postgresql
                 sql/test_protect)
