@@ -36,6 +36,7 @@
 #   make bank-web   stops workers of FastAPI and Django in the middle of a deposit
 #   make bank-cancel cancels 1,000 async transactions, and checks their locks
 #   make bench-guards measures the cost of a guard
+#   make bench-protection measures what a protected table costs the server
 #   make bench-once measures once_in() beside a hand-written table
 #   make spring     tests examples/spring beside the C workers, and prints its figures (needs Maven's packages)
 #   make test-clients tests the clients for Go, Node and Java (CLIENTS=--quick: the part that the gate runs)
@@ -76,7 +77,7 @@ step      = @printf '\n==> %s\n'
 .PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
 .PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-sale bench-service bench-python spring
 .PHONY: bank-web bank-cancel bench-once coverage neighbours sweep test-clients test-transactions bench-clients month bench-jobs
-.PHONY: cron-times
+.PHONY: cron-times bench-protection
 .PHONY: install static self-contained deb wheel portable-wheels laptop-agents laptop-wheels dist clean
 
 all:
@@ -196,7 +197,8 @@ bank-web: script = web
 bank-cancel: script = cancel
 bench-guards: script = cost
 bench-once: script = once_cost
-bank bank-kills bank-web bank-cancel bench-guards bench-once: test-build wheel
+bench-protection: script = protection_cost
+bank bank-kills bank-web bank-cancel bench-guards bench-once bench-protection: test-build wheel
 	$(step) "$@"
 	@HF_BUILD=$(abspath $(BUILD)) scripts/with-wheel $(BUILD) python -B tests/bank/$(script).py $(BANK)
 

@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: MIT
+"""Measure the server's processor time for a guarded transaction, on a table with and without protection."""
+
+import argparse
+import statistics
+import subprocess
+from pathlib import Path
+
+import holdfast
+from servers import BUILD, connect, execute, server, unguarded
+
+FORMS = ("unprotected", "any lock", "own lock")
+MANY = 10_000
+
+
+def protect(db, kind, form):
+    if kind == "postgresql":
+        execute(db, "SELECT holdfast_protect('account', %s)", "'owner:' || ROW.owner" if form == "own lock" else None)
+        return
+    lock = ["--lock", "CONCAT('owner:', ROW.owner)"] if form == "own lock" else []
+    script = subprocess.check_output([BUILD / "cli/holdfast", "schema", "--protect", "account", *lock, kind], text=True)
+    for statement in script.split(" //\n")[1:-1]:
+        execute(db, statement)
+
+
+def prepare(url, kind, form):
+    """Return a connection to a new database. The unprotected one then has no trigger for protection at all."""
+    name = form.replace(" ", "_")
+    with connect(url) as admin:
+        if kind == "postgresql":
+            admin.autocommit = True
+        execute(admin, f"CREATE DATABASE {name}")
+    db = connect(f"{url.rpartition('/')[0]}/{name}")
+    holdfast.install_guards(db)
+    with unguarded(db):
+        execute(db, "CREATE TABLE account (id INT PRIMARY KEY, owner INT, balance BIGINT)")
+        execute(db, "INSERT INTO account VALUES " + ", ".join(f"({number}, 7, 0)" for number in range(MANY)))
+        if form != "unprotected":
+            protect(db, kind, form)
+    return db
+
+
+def server_ms(db, kind):
+    """Return the processor time so far of PostgreSQL's backend, or of all threads of MySQL."""
+    with unguarded(db):
+        (found,) = execute(db, "SELECT pg_backend_pid()" if kind == "postgresql" else "SELECT @@pid_file").fetchone()
+    pid = found if kind == "postgresql" else int(Path(found).read_text())
+    return sum(int(task.read_text().split()[0]) for task in Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e6
+
+
+def measure(db, kind, lock, rows):
+    calls, condition = (200, "WHERE id = 1") if rows == 1 else (2, "")
+    began = server_ms(db, kind)
+    for _ in range(calls):
+        with lock.transaction(db):
+            (balance,) = execute(db, "SELECT balance FROM account WHERE id = 1").fetchone()
+            execute(db, f"UPDATE account SET balance = %s {condition}", balance + 1)
+    return (server_ms(db, kind) - began) / calls
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--rounds", type=int, default=15)
+    parser.add_argument("--databases", nargs="+", default=["postgresql", "mysql"])
+    options = parser.parse_args()
+    print(f"{'':12}{'rows':>7}{'unprotected, ms':>17}{FORMS[1]:>10}{FORMS[2]:>10}")
+    for kind in options.databases:
+        with server(kind) as url, holdfast.Store("memory:") as store:
+            connections, lock = [prepare(url, kind, form) for form in FORMS], store.lock("owner:7")
+            for rows in 1, MANY:
+                rounds = [[measure(db, kind, lock, rows) for db in connections] for _ in range(options.rounds)]
+                plain = statistics.median(times[0] for times in rounds)
+                ratios = [statistics.median(times[form] / times[0] for times in rounds) for form in (1, 2)]
+                print(f"{kind:12}{rows:7}{plain:17.2f}{ratios[0]:10.2f}{ratios[1]:10.2f}", flush=True)
+
+
+if __name__ == "__main__":
+    main()
