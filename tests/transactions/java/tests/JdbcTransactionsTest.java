@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import com.zaxxer.hikari.HikariDataSource;
 import holdfast.Codec;
@@ -22,11 +23,13 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.time.ZoneOffset;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 
 /** The form in which Holdfast runs the transaction, on a data source. */
@@ -88,6 +91,32 @@ class JdbcTransactionsTest extends Bank {
     }
 
     @Test
+    void everyCallerGetsTheDecodedCopy() throws Exception {
+        Codec<Double> rounded = Codec.jsonCopy(number -> Long.toString(Math.round(number)), Double::valueOf);
+        for (double result : new double[] {1.25, 7}) {
+            assertEquals(1.0, transactions.once(id, rounded, transaction -> result));
+            assertEquals(1.0, STORE.once(id, rounded, grant -> result));
+        }
+    }
+
+    @Test
+    void anOlderSchemaServesUntilItsUpgrade() throws Exception {
+        assumeFalse(SERVER.isPostgresql());
+        Callable<Boolean> hasPermission = () -> transactions.run(id, transaction -> {
+            var jdbc = new JdbcTemplate(new SingleConnectionDataSource(transaction.connection(), true));
+            return jdbc.queryForObject("SELECT @holdfast_passed IS NOT NULL", Boolean.class);
+        });
+        outside("DROP PROCEDURE holdfast_begin");
+        try {
+            assertFalse(hasPermission.call());
+            assertFalse(hasPermission.call());
+        } finally {
+            transactions.installGuards();
+        }
+        assertTrue(hasPermission.call());
+    }
+
+    @Test
     void aPeriodHasItsLabelAndSurvivesARetry() throws Exception {
         AtomicInteger runs = new AtomicInteger();
         Option[] options = {Option.every("360d"), Option.retries(1)};
@@ -127,11 +156,15 @@ class JdbcTransactionsTest extends Bank {
     }
 
     @Test
-    void aLostLockDoesNotFailTheCall() throws Exception {
-        transactions.run(id, transaction -> {
+    void workThatHasSeenALossIsRolledBack() throws Exception {
+        AtomicInteger runs = new AtomicInteger();
+        assertEquals("paid", transactions.once(List.of(id), id, Codec.TEXT, transaction -> {
+            if (runs.incrementAndGet() > 1) return pay(transaction);
+            pay(transaction);
+            STORE.forceUnlock(id);
             transaction.lost().get(2, TimeUnit.MINUTES);
-            return pay(transaction);
-        }, Option.lease(Duration.ofSeconds(2)));
+            return "stopped early";
+        }, Option.retries(1)));
         assertEquals(1, balance(id));
     }
 
@@ -273,5 +306,19 @@ class JdbcTransactionsTest extends Bank {
         });
         assertEquals("paid", transactions.once(key, Codec.TEXT, this::pay));
         assertEquals(1, balance(id));
+    }
+
+    @Test
+    void onceInNestsDeeplyAndOutlastsAnInnerFailure() throws Exception {
+        assertEquals("paid", transactions.run(id, transaction -> nest(transaction, 12)));
+        assertEquals(1, balance(id));
+    }
+
+    private String nest(Transaction transaction, int depth) throws SQLException {
+        if (depth == 0) return pay(transaction);
+        assertThrows(IOException.class, () -> Jdbc.onceIn(transaction.connection(), id + depth, () -> {
+            throw new IOException(pay(transaction));
+        }));
+        return Jdbc.onceIn(transaction.connection(), id + depth, () -> nest(transaction, depth - 1));
     }
 }

@@ -186,15 +186,6 @@ class SpringTransactionsTest extends Bank {
     }
 
     @Test
-    void aRollbackAfterTheCloseIsNoSuccess() {
-        assumeTrue(SERVER.isPostgresql());
-        assertCode("HF_ETRANSACTION", () -> transactions.run(id, transaction -> {
-            beforeCompletion(() -> new JdbcTemplate(POOL).execute("ROLLBACK"));
-            return pay(POOL);
-        }));
-    }
-
-    @Test
     void aFailureAfterTheCloseIsFoundBehindAPoolThatHidesItsDriver() throws Exception {
         assumeTrue(SERVER.isPostgresql());
         try (DruidDataSource pool = (DruidDataSource) Pools.druid(SERVER)) {

@@ -2,12 +2,15 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import holdfast.Option;
+import java.sql.Connection;
+import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import javax.sql.DataSource;
 
 /** The words of one command, and the work that they describe. */
 final class Call {
@@ -16,8 +19,12 @@ final class Call {
     /** The application's own error, for the step "fail". */
     final RuntimeException failure = new IllegalStateException("the work has failed");
     private final List<Word> words = new ArrayList<>();
+    private final DataSource pool;
+    private final Server server;
 
-    Call(List<String> texts) {
+    Call(List<String> texts, DataSource pool, Server server) {
+        this.pool = pool;
+        this.server = server;
         for (String text : texts) {
             String[] parts = text.split("=", 2);
             words.add(new Word(parts[0], parts.length > 1 ? parts[1] : ""));
@@ -75,6 +82,8 @@ final class Call {
                 case "write" -> accounts.write(word.value(), balances.get(word.value()) + 1);
                 case "sql" -> accounts.send(word.value());
                 case "try" -> sendAndIgnoreError(accounts, word.value());
+                case "outside" -> sendAndClose(pool.getConnection(), word.value());
+                case "second" -> sendAndClose(DriverManager.getConnection(server.secondUrl()), word.value());
                 case "pause" -> pause();
                 case "nested" -> nested.run();
                 case "fail" -> throw failure;
@@ -91,7 +100,13 @@ final class Call {
         });
     }
 
-    private static void sendAndIgnoreError(Accounts accounts, String sql) {
+    private static void sendAndClose(Connection connection, String sql) throws SQLException {
+        try (connection) {
+            new PlainJdbc.Table(connection).send(sql);
+        }
+    }
+
+    static void sendAndIgnoreError(Accounts accounts, String sql) {
         try {
             accounts.send(sql);
         } catch (SQLException | RuntimeException e) {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MIT
 import holdfast.Store;
+import holdfast.Transactions;
 import java.sql.SQLException;
 import java.util.concurrent.Callable;
+import javax.sql.DataSource;
 
 /** One way to use a database from Java. */
 interface Library {
@@ -17,6 +19,11 @@ interface Library {
         };
     }
 
+    DataSource pool();
+
+    /** Unless the statement is null, these transactions send it between Holdfast's close and the commit. */
+    Transactions<?> transactions(Store store, String lateStatement);
+
     /** Runs one command as a web request would. */
     default <T> T inRequest(Callable<T> request) throws Exception {
         return request.call();
@@ -30,4 +37,7 @@ interface Library {
 
     /** Makes the call in the library's own transaction, with guard or join, and onceIn. */
     String joined(Store store, Call call) throws Exception;
+
+    /** Runs the work in the library's own transaction, without Holdfast. */
+    String unguarded(Call call) throws Exception;
 }

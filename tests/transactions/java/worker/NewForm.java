@@ -1,25 +1,18 @@
 // SPDX-License-Identifier: MIT
 import holdfast.Codec;
-import holdfast.JdbcTransactions;
 import holdfast.Option;
-import holdfast.SpringTransactions;
-import holdfast.Store;
 import holdfast.Transaction;
 import holdfast.Transactions;
 import java.util.List;
 
-/** The commands in which Holdfast runs the transaction. A release without that form gets ../released/NewForm.java. */
+/** The commands in which Holdfast runs the transaction. */
 final class NewForm {
     private final Library library;
     private final Transactions<?> transactions;
 
-    NewForm(Library library, Store store) {
+    NewForm(Library library, Transactions<?> transactions) {
         this.library = library;
-        if (library instanceof SpringLibrary spring) {
-            transactions = new SpringTransactions(store, spring.manager(), spring.pool);
-        } else {
-            transactions = new JdbcTransactions(store, ((PlainJdbc) library).pool());
-        }
+        this.transactions = transactions;
     }
 
     String transact(Call call) throws Exception {

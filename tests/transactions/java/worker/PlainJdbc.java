@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MIT
 import holdfast.Grant;
 import holdfast.Jdbc;
+import holdfast.JdbcTransactions;
 import holdfast.Store;
+import holdfast.Transactions;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
@@ -43,6 +45,15 @@ record PlainJdbc(DataSource pool) implements Library {
         }
     }
 
+    @Override
+    public Transactions<?> transactions(Store store, String lateStatement) {
+        if (lateStatement == null) return new JdbcTransactions(store, pool);
+        return new JdbcTransactions(store, CommitHook.wrap(pool, connection -> {
+            Call.sendAndIgnoreError(new Table(connection), lateStatement);
+            connection.commit();
+        }));
+    }
+
     /** JDBC binds no transaction to a thread, so a call in the body gets another connection. */
     @Override
     public <T> T inTransaction(Callable<T> body) throws Exception {
@@ -73,6 +84,16 @@ record PlainJdbc(DataSource pool) implements Library {
             if (grant != null) grant.guard(connection);
             Jdbc.Work<Exception> work = () -> call.work(new Table(connection));
             String result = key == null ? work.run() : Jdbc.onceIn(connection, key, work, call.markOptions());
+            connection.commit();
+            return result;
+        }
+    }
+
+    @Override
+    public String unguarded(Call call) throws Exception {
+        try (Connection connection = pool.getConnection()) {
+            connection.setAutoCommit(false);
+            String result = call.work(new Table(connection));
             connection.commit();
             return result;
         }

@@ -34,4 +34,8 @@ record Server(String jdbcUrl, String driver, String initSql) {
     boolean isPostgresql() {
         return jdbcUrl.startsWith("jdbc:postgresql");
     }
+
+    String secondUrl() {
+        return jdbcUrl.replace("?", "_second?");
+    }
 }

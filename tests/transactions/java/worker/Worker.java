@@ -16,18 +16,18 @@ final class Worker {
 
     private final Library library;
     private final Store store;
-    private final NewForm newForm;
+    private final Server server;
 
-    private Worker(Library library, Store store) {
+    private Worker(Library library, Store store, Server server) {
         this.library = library;
         this.store = store;
-        newForm = new NewForm(library, store);
+        this.server = server;
     }
 
     public static void main(String[] arguments) throws Exception {
         System.setOut(System.err); // libraries must not write into the protocol
         Server server = Server.of(arguments[1], arguments.length > 3 ? arguments[3] : null);
-        Worker worker = new Worker(Library.open(arguments[0], server), Store.open(arguments[2]));
+        Worker worker = new Worker(Library.open(arguments[0], server), Store.open(arguments[2]), server);
         print("ready");
         for (String line = readLine(); line != null; line = readLine()) {
             print(worker.outcome(List.of(line.split("\t"))).replaceAll("\\R", " "));
@@ -44,20 +44,26 @@ final class Worker {
     }
 
     private String outcome(List<String> words) {
-        Call call = new Call(words.subList(1, words.size()));
+        Call call = new Call(words.subList(1, words.size()), library.pool(), server);
         try {
             return "ok " + library.inRequest(() -> execute(words.get(0), call));
         } catch (HoldfastException e) {
             return e.code() + " " + e.getMessage();
         } catch (Exception e) {
-            return e == call.failure ? "failed" : "other " + e;
+            return e == call.failure ? "failed" : "other " + withCauses(e);
         }
     }
 
+    private static String withCauses(Throwable error) {
+        return error + (error.getCause() == null ? "" : "; " + withCauses(error.getCause()));
+    }
+
     private String execute(String command, Call call) throws Exception {
+        NewForm newForm = new NewForm(library, library.transactions(store, call.get("late")));
         return switch (command) {
             case "transact" -> newForm.transact(call);
             case "joined" -> library.joined(store, call);
+            case "unguarded" -> library.unguarded(call);
             case "install" -> newForm.install();
             case "prune" -> newForm.prune();
             default -> throw new IllegalArgumentException("unknown command: " + command);

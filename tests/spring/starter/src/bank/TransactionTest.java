@@ -179,12 +179,25 @@ class TransactionTest {
         Future<String> successor = teller.locked(id, () -> {
             deposit();
             store.forceUnlock(id);
-            LockContext.current().lost().get();
             Future<String> next = inBackground(() -> teller.locked(id, this::deposit));
             await(() -> store.asLock(id).isLocked());
             return next;
         });
         assertEquals("balance 2", successor.get());
+    }
+
+    @Test
+    void aMethodThatHasSeenALossIsRolledBack() {
+        Callable<String> stopEarly = () -> {
+            store.forceUnlock(id);
+            LockContext.current().lost().get();
+            return deposit();
+        };
+        assertCode("HF_RETRY", () -> teller.locked(id, stopEarly));
+        assertThrows(IOException.class, () -> teller.locked(id, () -> {
+            throw new IOException(stopEarly.call());
+        }));
+        assertEquals(0, balance());
     }
 
     @Test

@@ -3,20 +3,23 @@ package holdfast;
 
 import java.sql.SQLException;
 import java.util.function.Function;
+import javax.sql.DataSource;
 
 /** One try of a call of {@link Transactions}: lock, begin, open, work, close, commit, release. */
 final class Attempt<X extends Transaction, T> {
     /** How often a conflict before the work begins the transaction again. */
     private static final int REOPENINGS = 10;
 
+    private final DataSource dataSource;
     private final Terms terms;
     private final Codec<T> codec;
     private final Locks locks;
     private X transaction;
-    private Scope scope;
+    private OwnedScope scope;
 
     /** The codec is null for a call without a key. */
-    Attempt(Terms terms, Codec<T> codec) {
+    Attempt(DataSource dataSource, Terms terms, Codec<T> codec) {
+        this.dataSource = dataSource;
         this.terms = terms;
         this.codec = codec;
         locks = new Locks(terms);
@@ -41,7 +44,7 @@ final class Attempt<X extends Transaction, T> {
     private byte[] confirm(Function<Locks, X> begin) {
         byte[] done = open(begin);
         if (done != null) return done;
-        transaction.cancel();
+        cancel();
         String key = terms.mark.key();
         throw HoldfastException.of(
                 "HF_MISMATCH",
@@ -69,13 +72,18 @@ final class Attempt<X extends Transaction, T> {
     private byte[] openScope() {
         boolean mustRun = false;
         try {
-            scope = new Scope(new Database(transaction.connection()), locks.mark());
+            scope = new OwnedScope(dataSource, transaction.connection(), locks.mark());
             byte[] done = scope.open(locks.stamps(), terms.databaseWait());
             mustRun = done == null;
             return done;
         } finally {
-            if (!mustRun) transaction.cancel();
+            if (!mustRun) cancel();
         }
+    }
+
+    private void cancel() {
+        if (scope != null) scope.abandon();
+        transaction.cancel();
     }
 
     private <E extends Exception> T workAndCommit(Transactions.Work<X, T, E> work) throws E {
@@ -83,27 +91,36 @@ final class Attempt<X extends Transaction, T> {
             transaction.prepare();
             T result = work.run(transaction);
             if (terms.mark != null) Interrupts.requireNone(terms.mark.key());
-            byte[] stored = encode(result);
-            transaction.commit(() -> scope.close(stored));
-            locks.complete(stored);
-            return result;
+            if (locks.hasShownLoss()) throw mayHaveStopped();
+            Codec.Encoded<T> encoded = encode(result);
+            transaction.commit(scope, encoded.stored());
+            locks.complete(encoded.stored());
+            return encoded.result();
         } catch (Throwable error) {
+            scope.abandon();
             transaction.rollBack(error);
+            if (SqlErrors.isRefusal(error, "LK012")) Routine.forgetMissing(); // a protected table shows an upgrade
             if (!isCommitted()) reportConflict(error);
             throw error;
         }
     }
 
-    private byte[] encode(T result) {
-        if (codec == null) return null;
-        byte[] stored = codec.encode(terms.mark.key(), result);
-        if (terms.isPeriodic() && stored.length > Results.STORE_MAX) {
+    private static HoldfastException mayHaveStopped() {
+        String text = "rolled back, because the work has seen the loss of its lock, and may have stopped early; "
+                + "repeat the call or give it the option retries";
+        return HoldfastException.of("HF_RETRY", text);
+    }
+
+    private Codec.Encoded<T> encode(T result) {
+        if (codec == null) return new Codec.Encoded<>(null, result);
+        Codec.Encoded<T> encoded = codec.encode(terms.mark.key(), result);
+        if (terms.isPeriodic() && encoded.stored().length > Results.STORE_MAX) {
             throw HoldfastException.of(
                     "HF_EINVALID",
                     "the result of " + terms.mark.key()
                             + " is larger than the 64 KiB that a store keeps for a period; return a smaller one");
         }
-        return stored;
+        return encoded;
     }
 
     private static void reportConflict(Throwable error) {

@@ -9,7 +9,8 @@ import java.util.Objects;
  * <p>Before it stores a result, the codec reads it back. If that fails, or gives a value that is not equal to the
  * result, {@link Transactions#once} rolls back with {@code HF_EINVALID}. {@link Store#once} cannot undo its work, so it
  * marks the work as done without a result, and later callers get {@code HF_RESULT_LOST}. A caller also gets that code
- * if its codec cannot read the stored result. The work stays done then.
+ * if its codec cannot read the stored result. The work stays done then. Only {@link #jsonCopy} accepts a copy that
+ * differs from the result.
  *
  * @param <T> the type of the result
  */
@@ -44,12 +45,21 @@ public final class Codec<T> {
         B apply(A value) throws Exception;
     }
 
+    /** A result as it is stored, and as the first caller gets it. */
+    record Encoded<T>(byte[] stored, T result) {}
+
     private final Conversion<T, byte[]> encoder;
     private final Conversion<byte[], T> decoder;
+    private final boolean returnsCopy;
 
     private Codec(Conversion<T, byte[]> encoder, Conversion<byte[], T> decoder) {
+        this(encoder, decoder, false);
+    }
+
+    private Codec(Conversion<T, byte[]> encoder, Conversion<byte[], T> decoder, boolean returnsCopy) {
         this.encoder = encoder;
         this.decoder = decoder;
+        this.returnsCopy = returnsCopy;
     }
 
     /**
@@ -67,11 +77,28 @@ public final class Codec<T> {
         return new Codec<>(value -> Results.ofJson(write.apply(value)), stored -> read.apply(Results.json(stored)));
     }
 
-    byte[] encode(String key, T value) {
+    /**
+     * Like {@link #json}, for a type that does not come back equal, such as one with an ignored field or without
+     * {@code equals}. Every caller gets what {@code read} makes of the JSON, even the caller whose work has run.
+     *
+     * @param <T> the type of the result
+     * @param write turns a value into the text of one JSON value
+     * @param read turns that text into the value that callers get
+     * @return the codec, which any thread may use
+     */
+    public static <T> Codec<T> jsonCopy(Conversion<T, String> write, Conversion<String, T> read) {
+        Codec<T> exact = json(write, read);
+        return new Codec<>(exact.encoder, exact.decoder, true);
+    }
+
+    Encoded<T> encode(String key, T value) {
         try {
             byte[] stored = encoder.apply(value);
-            if (Objects.deepEquals(value, decoder.apply(stored))) return stored;
-            throw new IllegalArgumentException("it would not come back equal; use a record, or define equals()");
+            T copy = decoder.apply(stored);
+            if (returnsCopy) return new Encoded<>(stored, copy);
+            if (Objects.deepEquals(value, copy)) return new Encoded<>(stored, value);
+            throw new IllegalArgumentException(Difference.between(value, copy) + " would not come back equal; "
+                    + "define equals(), or use Codec.jsonCopy, which gives every caller the decoded copy");
         } catch (Exception e) {
             throw HoldfastException.of("HF_EINVALID", "cannot store the result of " + key + ": " + e.getMessage(), e);
         }

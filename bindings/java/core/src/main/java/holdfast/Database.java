@@ -6,6 +6,7 @@ import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.Objects;
 
 /** Sends Holdfast's own statements on a connection of the application, and translates their errors. */
 final class Database {
@@ -71,6 +72,32 @@ final class Database {
 
     boolean isAutoCommit() {
         return call(connection::getAutoCommit);
+    }
+
+    /** Returns MySQL's current database, which the drivers know without a round trip. */
+    String catalog() {
+        return call(connection::getCatalog);
+    }
+
+    /** Runs the action in this database of MySQL, and then goes back to the current one. */
+    void inCatalog(String catalog, Runnable action) {
+        String current = catalog();
+        boolean isElsewhere = !Objects.equals(current, catalog);
+        if (isElsewhere) perform(() -> connection.setCatalog(catalog));
+        try {
+            action.run();
+        } finally {
+            if (isElsewhere) perform(() -> connection.setCatalog(current));
+        }
+    }
+
+    /** Makes sure that a later commit finds nothing to commit. */
+    void rollBackOrAbort() throws SQLException {
+        try {
+            if (!connection.getAutoCommit()) connection.rollback();
+        } catch (SQLException e) {
+            connection.abort(Runnable::run);
+        }
     }
 
     /** Sends a statement as it is, without preparing it. Returns its first value, or null if it has none. */

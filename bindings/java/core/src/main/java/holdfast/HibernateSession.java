@@ -6,7 +6,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import org.hibernate.ConnectionReleaseMode;
 import org.hibernate.FlushMode;
+import org.hibernate.HibernateException;
 import org.hibernate.LockMode;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -14,7 +16,9 @@ import org.hibernate.engine.spi.Status;
 import org.hibernate.event.spi.EventSource;
 import org.hibernate.event.spi.RefreshContext;
 import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.resource.transaction.spi.TransactionCoordinator;
 import org.hibernate.resource.transaction.spi.TransactionObserver;
+import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -98,10 +102,19 @@ final class HibernateSession {
         }
     }
 
+    boolean commits() {
+        return session.isTransactionInProgress() && session.doReturningWork(SpringThread::commits);
+    }
+
+    /** Tells whether the connection stays with the session after the transaction, as it does by default in Spring. */
+    boolean keepsConnection() {
+        var mode = session.getJdbcCoordinator().getLogicalConnection().getConnectionHandlingMode();
+        return mode.getReleaseMode() == ConnectionReleaseMode.ON_CLOSE;
+    }
+
     /** Hibernate tells its observers of a commit last, after its flush, callbacks, interceptor and synchronizations. */
-    void afterCallbacks(Runnable action) {
-        if (!session.isTransactionInProgress() || !session.doReturningWork(SpringThread::commits)) return;
-        TransactionObserver observer = new BeforeCommit(action);
+    void afterCallbacks(SpringCommit.LastStep step) {
+        TransactionObserver observer = new BeforeCommit(session.getTransactionCoordinator(), step);
         session.getTransactionCoordinator().addObserver(observer);
         TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
             @Override
@@ -111,13 +124,28 @@ final class HibernateSession {
         });
     }
 
-    private record BeforeCommit(Runnable action) implements TransactionObserver {
+    private record BeforeCommit(TransactionCoordinator coordinator, SpringCommit.LastStep step)
+            implements TransactionObserver {
         @Override
         public void afterBegin() {}
 
         @Override
         public void beforeCompletion() {
-            action.run();
+            try {
+                step.run(isLast());
+            } catch (RuntimeException e) {
+                throw new HibernateException(e); // after any other type, Spring calls the outcome unknown
+            }
+        }
+
+        /** A callback may have added another observer. If the list cannot be read, the server confirms the commit. */
+        private boolean isLast() {
+            try {
+                List<?> observers = (List<?>) new DirectFieldAccessor(coordinator).getPropertyValue("observers");
+                return observers.get(observers.size() - 1) == this;
+            } catch (RuntimeException e) {
+                return false;
+            }
         }
 
         @Override

@@ -44,8 +44,8 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
     }
 
     @Override
-    void commit(Runnable close) {
-        close.run();
+    void commit(OwnedScope scope, byte[] stored) {
+        scope.close(stored, true);
         try {
             connection.commit();
         } catch (SQLException e) {
@@ -56,8 +56,9 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
                             + "; if the connection has broken, the work may have been committed",
                     e);
         }
-        isCommitted = true;
         beginRelease();
+        scope.confirm();
+        isCommitted = true;
         end();
     }
 

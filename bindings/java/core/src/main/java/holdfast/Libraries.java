@@ -13,6 +13,9 @@ final class Libraries {
     /** Hibernate 6 or later. */
     static final boolean HAS_RECENT_HIBERNATE = HAS_HIBERNATE && has("org.hibernate.query.SelectionQuery");
 
+    /** Spring 6.1 or later. */
+    static final boolean HAS_SPRING_LISTENERS = has("org.springframework.transaction.ConfigurableTransactionManager");
+
     static final boolean HAS_MYBATIS =
             HAS_SPRING && has("org.mybatis.spring.SqlSessionHolder") && has("org.apache.ibatis.session.SqlSession");
 

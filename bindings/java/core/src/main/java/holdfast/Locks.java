@@ -19,6 +19,7 @@ final class Locks implements AutoCloseable {
     private Mark mark;
     private boolean needsConfirmation;
     private String hexResult;
+    private volatile boolean hasShownLoss;
 
     Locks(Terms terms) {
         this.terms = terms;
@@ -107,7 +108,12 @@ final class Locks implements AutoCloseable {
     CompletableFuture<Void> lost() {
         CompletableFuture<Void> lost = new CompletableFuture<>();
         for (Grant grant : grants) grant.lost().thenAccept(lost::complete);
-        return lost;
+        return lost.thenRun(() -> hasShownLoss = true);
+    }
+
+    /** Tells whether a future of {@link #lost} has completed, so that the work may have stopped at it. */
+    boolean hasShownLoss() {
+        return hasShownLoss;
     }
 
     /** Notes the committed result, with which a periodic job is released. */

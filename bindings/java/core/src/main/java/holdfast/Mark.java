@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import java.lang.System.Logger.Level;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * What a database needs to know to do a work once.
@@ -15,6 +17,7 @@ import java.util.Map;
 record Mark(String key, String request, long keep) {
     private static final int KEY_MAX = 2048;
     private static final long DAY = 86_400_000;
+    private static final AtomicBoolean HAS_WARNED = new AtomicBoolean();
 
     /** Checks the key, and takes the options request and keep. */
     static Mark of(String key, Map<String, Object> options) {
@@ -42,6 +45,16 @@ record Mark(String key, String request, long keep) {
                 "HF_ETRANSACTION",
                 key + " has a mark but no result; this call is inside its work, "
                         + "or that has committed halfway; then repair its data, and delete its row in holdfast_done");
+    }
+
+    /** Returns the empty result that a mark without any result stands for. */
+    byte[] takeBareForDone() {
+        if (!HAS_WARNED.getAndSet(true)) {
+            String text = key + " has a mark without a result, and counts as done; if its work has committed halfway "
+                    + "in the onceIn of an older client, repair its data, and delete its row in holdfast_done";
+            System.getLogger("holdfast").log(Level.WARNING, text);
+        }
+        return Results.ofBytes(new byte[0]);
     }
 
     private static String digest(String hexRequest) {

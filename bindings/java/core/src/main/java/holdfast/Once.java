@@ -26,22 +26,23 @@ record Once<T>(Store store, String name, Codec<T> codec, Map<String, Object> opt
         WriteWatch watch = new WriteWatch();
         T result = work.run(grant);
         Interrupts.requireNone(name);
-        String stored = HexFormat.of().formatHex(Results.forStore(encode(result)));
+        Codec.Encoded<T> encoded = encode(result);
+        String stored = HexFormat.of().formatHex(Results.forStore(encoded.stored()));
         if (watch.hasWritten() && grant.isHeld()) {
-            new PendingMark(this, result, stored).await(watch.transaction, grant);
+            new PendingMark(this, encoded.result(), stored).await(watch.transaction, grant);
         } else {
             grant.complete(stored).requireOk("; the work of " + name + " has run, but may run again");
         }
-        return result;
+        return encoded.result();
     }
 
     /** The work is done even if its result cannot be stored. Later callers then get HF_RESULT_LOST. */
-    private byte[] encode(T result) {
-        if (codec == Codec.TEXT_OR_JSON) return encodeText((String) result);
+    private Codec.Encoded<T> encode(T result) {
+        if (codec == Codec.TEXT_OR_JSON) return new Codec.Encoded<>(encodeText((String) result), result);
         try {
             return codec.encode(name, result);
         } catch (HoldfastException e) {
-            return Results.lost(e.getMessage());
+            return new Codec.Encoded<>(Results.lost(e.getMessage()), result);
         }
     }
 

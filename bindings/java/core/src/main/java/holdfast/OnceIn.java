@@ -5,10 +5,15 @@ import java.sql.SQLException;
 import java.util.HexFormat;
 import java.util.List;
 
-/** One call of {@link Jdbc#onceIn}. It uses only routines that every version of the guards' schema has. */
+/** One call of {@link Jdbc#onceIn}. Where it cannot open a {@link Scope}, it uses the older routines. */
 final class OnceIn {
     private static final String MYSQL_KEY = "CONVERT(UNHEX(?) USING utf8mb4)";
     private static final String POSTGRESQL_KEY = "convert_from(decode(?, 'hex'), 'UTF8')";
+
+    /** MySQL nests eight scopes, of which a call of {@link Transactions} may have one. */
+    private static final int MYSQL_DEPTH_MAX = 7;
+
+    private static final ThreadLocal<Integer> DEPTH = ThreadLocal.withInitial(() -> 0);
 
     private record Answer(String state, byte[] result) {}
 
@@ -18,6 +23,8 @@ final class OnceIn {
     private final boolean isOfSpring;
     private boolean hasBegun;
     private List<Object> unsentBefore;
+    /** Null with the older routines. */
+    private Scope scope;
 
     OnceIn(Database database, Mark mark, long wait) {
         this.database = database;
@@ -30,7 +37,7 @@ final class OnceIn {
         Savepoint savepoint = new Savepoint(database);
         try {
             byte[] done = findOlderMark(savepoint);
-            if (done == null) done = tryOnce(mark.hexKey());
+            if (done == null) done = open(savepoint);
             String result = done == null ? runAndComplete(work) : Codec.TEXT_OR_JSON.decode(mark.key(), done);
             savepoint.release();
             return result;
@@ -41,6 +48,28 @@ final class OnceIn {
     }
 
     /** Returns the stored result if the work is done, or else writes the mark and returns null. */
+    private byte[] open(Savepoint savepoint) {
+        Routine open = new Routine("holdfast_open", null, database.connection);
+        if (!fitsScope() || open.wasMissing()) return tryOnce(mark.hexKey());
+        try {
+            scope = new Scope(database, mark);
+            return scope.open(List.of(), wait);
+        } catch (HoldfastException e) {
+            if (!open.isMissingIn(e)) throw e;
+            scope = null;
+        }
+        if (!database.isMysql) savepoint.rollBack();
+        byte[] done = tryOnce(mark.hexKey());
+        open.noteMissing();
+        return done;
+    }
+
+    /** A scope stores a key with a NUL under its digest, where the onceIn of an older client would not find it. */
+    private boolean fitsScope() {
+        return !database.isMysql || (DEPTH.get() < MYSQL_DEPTH_MAX && mark.key().indexOf(0) < 0);
+    }
+
+    /** Like {@link #open}, with the older routine. It cannot tell unfinished work from work without a result. */
     private byte[] tryOnce(String hexKey) {
         Answer answer = database.query(
                 call("holdfast_try_once", "?, ?, ?"),
@@ -78,16 +107,35 @@ final class OnceIn {
     }
 
     private <E extends Exception> String runAndComplete(Jdbc.Work<E> work) throws E {
-        if (isOfSpring) {
-            Sessions.requireWritable();
-            SpringConnections.checkBeforeCommit(database.connection);
-            unsentBefore = Sessions.unsentWrites();
+        Codec.Encoded<String> encoded = runWork(work);
+        if (scope != null) {
+            scope.close(encoded.stored());
+        } else {
+            database.execute(call("holdfast_complete", "?"), mark.hexKey(), encoded.stored());
         }
-        hasBegun = true;
-        String result = work.run();
-        Interrupts.requireNone(mark.key());
-        database.execute(call("holdfast_complete", "?"), mark.hexKey(), Codec.TEXT_OR_JSON.encode(mark.key(), result));
-        return result;
+        return encoded.result();
+    }
+
+    private <E extends Exception> Codec.Encoded<String> runWork(Jdbc.Work<E> work) throws E {
+        DEPTH.set(DEPTH.get() + 1);
+        try {
+            if (isOfSpring) prepareSpring();
+            hasBegun = true;
+            String result = work.run();
+            Interrupts.requireNone(mark.key());
+            return Codec.TEXT_OR_JSON.encode(mark.key(), result);
+        } catch (Throwable error) {
+            if (scope != null) scope.forget(error);
+            throw error;
+        } finally {
+            DEPTH.set(DEPTH.get() - 1);
+        }
+    }
+
+    private void prepareSpring() {
+        Sessions.requireWritable();
+        SpringConnections.checkBeforeCommit(database.connection);
+        unsentBefore = Sessions.unsentWrites();
     }
 
     private String call(String routine, String parameters) {

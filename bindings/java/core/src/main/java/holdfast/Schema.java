@@ -19,6 +19,7 @@ final class Schema {
             Database direct = withoutFilters(database);
             statements(database.isMysql ? "mysql" : "postgresql").forEach(direct::send);
         });
+        Routine.forgetMissing();
     }
 
     static void prune(DataSource dataSource) {

@@ -13,6 +13,7 @@ final class Scope {
     private static final SecureRandom RANDOM = new SecureRandom();
     private static final HexFormat HEX = HexFormat.of();
     private static final String DONE = "done:";
+    private static final String CLOSED = "closed";
 
     private final Database database;
     private final Mark mark;
@@ -32,31 +33,67 @@ final class Scope {
 
     /** Guards the stamps and opens the mark. Returns the stored result if the work is done, or null if it must run. */
     byte[] open(List<String> stamps, long wait) {
-        String request = mark == null ? "" : mark.request();
-        long keep = mark == null ? 1 : mark.keep();
-        String answer = call(
-                "holdfast_open",
-                literal(String.join(",", stamps)),
-                hexKey(),
-                literal(request),
-                Long.toString(keep),
-                Long.toString(wait));
-        if (database.isMysql && mark == null) return null; // without a key, every refusal is an error
-        if (database.isMysql) answer = database.send("SELECT @holdfast_answer AS v");
-        return resultOf(stateOf(answer));
+        String answer = call("holdfast_open", opening(stamps, wait));
+        if (!database.isMysql) return resultOf(stateOf(answer));
+        return mark == null ? null : readResult(); // without a key, every refusal is an error
+    }
+
+    /** MySQL's {@link #open} for a new transaction. If it raises, only a repeated call has to read the answer. */
+    byte[] begin(List<String> stamps, long wait, boolean raises) {
+        try {
+            call("holdfast_begin", opening(stamps, wait), Boolean.toString(raises));
+            if (raises || mark == null) return null;
+        } catch (HoldfastException e) {
+            if (!SqlErrors.isRefusal(e, "LK006")) throw e;
+        }
+        return readResult();
     }
 
     /** Proves that this is still the transaction that was opened, and stores the result, which may be null. */
     void close(byte[] stored) {
-        String answer = call("holdfast_close", hexKey(), literal(stored == null ? "" : HEX.formatHex(stored)));
-        if (!database.isMysql && !stateOf(answer).equals("closed")) throw unknown(answer);
+        String answer = call("holdfast_close", hexKey(), hex(stored));
+        if (!database.isMysql && !stateOf(answer).equals(CLOSED)) throw unknown(answer);
+    }
+
+    /** Like {@link #close}, but only for PostgreSQL. */
+    Witness closeWithWitness(byte[] stored) {
+        String close = invocation("holdfast_close", hexKey(), hex(stored));
+        String state = stateOf(database.send("SELECT concat(" + close + ", txid_current()) AS v"));
+        if (!state.matches(CLOSED + "\\d+")) throw unknown(state);
+        return new Witness(state.substring(CLOSED.length()), null);
+    }
+
+    /** The close after {@link #begin}. Returns null unless it leaves a witness. */
+    Witness end(byte[] stored, boolean leavesWitness) {
+        call("holdfast_end", hex(stored), Boolean.toString(leavesWitness));
+        return leavesWitness ? new Witness(nonce, database.catalog()) : null;
+    }
+
+    /** Replaces the close after a failed work. MySQL lists its scopes in a variable that no rollback resets. */
+    void forget(Throwable reason) {
+        try {
+            if (database.isMysql) database.send("SET @holdfast_scopes = SUBSTR(@holdfast_scopes, 66)");
+        } catch (HoldfastException e) {
+            reason.addSuppressed(e); // an outer scope then fails to close
+        }
+    }
+
+    private String opening(List<String> stamps, long wait) {
+        String request = literal(mark == null ? "" : mark.request());
+        String keep = Long.toString(mark == null ? 1 : mark.keep());
+        return String.join(", ", literal(String.join(",", stamps)), hexKey(), request, keep, Long.toString(wait));
+    }
+
+    private byte[] readResult() {
+        return resultOf(stateOf(database.send("SELECT @holdfast_answer AS v")));
     }
 
     private byte[] resultOf(String state) {
         if (state.equals("run")) return null;
         if (mark == null) throw unknown(state);
         if (state.equals("mismatch")) throw mark.mismatch();
-        if (state.equals("unfinished") || state.equals("bare")) throw mark.unfinished();
+        if (state.equals("unfinished")) throw mark.unfinished();
+        if (state.equals("bare")) return mark.takeBareForDone();
         if (!state.startsWith(DONE)) throw unknown(state);
         try {
             return HEX.parseHex(state, DONE.length(), state.length());
@@ -72,8 +109,16 @@ final class Scope {
     }
 
     private String call(String routine, String... arguments) {
-        String call = routine + "(" + literal(nonce) + ", " + String.join(", ", arguments) + ")";
+        String call = invocation(routine, arguments);
         return database.send(database.isMysql ? "CALL " + call : "SELECT " + call + " AS v");
+    }
+
+    private String invocation(String routine, String... arguments) {
+        return routine + "(" + literal(nonce) + ", " + String.join(", ", arguments) + ")";
+    }
+
+    private static String hex(byte[] stored) {
+        return literal(stored == null ? "" : HEX.formatHex(stored));
     }
 
     private String hexKey() {

@@ -51,9 +51,13 @@ final class Sessions {
         if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::requireInTransaction);
     }
 
-    /** Runs the action between the callbacks of a session and its commit, if a session commits the transaction. */
-    static void afterCallbacks(Runnable action) {
-        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(each -> each.afterCallbacks(action));
+    /** Returns the session through which Spring commits the transaction, or null. */
+    static HibernateSession committing() {
+        if (!Libraries.HAS_RECENT_HIBERNATE) return null;
+        return HibernateSession.bound().stream()
+                .filter(HibernateSession::commits)
+                .findFirst()
+                .orElse(null);
     }
 
     /** Refuses a read-only transaction, whose commit would leave the changes of entities out. */

@@ -6,6 +6,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -49,6 +50,11 @@ final class SpringThread implements OpenTransaction {
                 .filter(type::isInstance)
                 .map(type::cast)
                 .toList();
+    }
+
+    /** MySQL's deadlock also fails the rollback of a NESTED transaction, whose exception then hides the deadlock. */
+    static Throwable causeOf(Throwable error) {
+        return error instanceof TransactionSystemException failed ? failed.getOriginalException() : error.getCause();
     }
 
     /** Makes the commit fail. Spring would commit after a checked exception, or after one that the caller catches. */

@@ -7,8 +7,6 @@ import javax.sql.DataSource;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionStatus;
-import org.springframework.transaction.support.TransactionSynchronization;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** The transaction that {@link SpringTransactions} gives to your work. Templates, mappers and repositories use it. */
 public final class SpringTransaction extends Transaction {
@@ -71,54 +69,24 @@ public final class SpringTransaction extends Transaction {
         entities.beginAttempt(Sessions.entityStates());
     }
 
-    /** The close is the last beforeCommit(), so it covers the work of the others. A watch covers later callbacks. */
     @Override
-    void commit(Runnable close) {
+    void commit(OwnedScope scope, byte[] stored) {
         requireNotRollbackOnly();
-        Database database = new Database(connection);
-        CommitWatch watch = new CommitWatch(database);
-        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-            @Override
-            public void beforeCommit(boolean readOnly) {
-                requireNotRollbackOnly();
-                SpringConnections.requireNoSecondConnection(dataSource);
-                Sessions.requireInTransaction();
-                Sessions.requireCacheBypass();
-                entities.requireNoLostChange();
-                flush();
-                close.run();
-                if (!database.isMysql) afterAllCallbacks(watch::check);
-            }
-
-            @Override
-            public void afterCompletion(int outcome) {
-                isCommitted = outcome == STATUS_COMMITTED && !watch.hasFailed();
-                if (isCommitted) beginRelease();
-            }
-        });
-        try {
-            manager.commit(status);
-        } catch (RuntimeException e) {
-            if (!watch.hasFailed()) throw e;
-        }
-        watch.report();
+        new SpringCommit(manager, status, scope, stored).run(this::finishWork, this::noteCommit);
     }
 
-    /** Runs the action after the last beforeCompletion() of Spring, and again after Hibernate's own callbacks. */
-    private static void afterAllCallbacks(Runnable action) {
-        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-            @Override
-            public void beforeCompletion() {
-                action.run();
-            }
-        });
-        Sessions.afterCallbacks(action);
-    }
-
-    /** The manager's flush gives Spring's own exceptions, but does not reach MyBatis. */
-    private void flush() {
-        status.flush();
+    private void finishWork() {
+        requireNotRollbackOnly();
+        SpringConnections.requireNoSecondConnection(dataSource);
+        Sessions.requireInTransaction();
+        Sessions.requireCacheBypass();
+        entities.requireNoLostChange();
         if (Libraries.HAS_MYBATIS) MyBatisSessions.flush();
+    }
+
+    private void noteCommit() {
+        isCommitted = true;
+        beginRelease();
     }
 
     /** Spring would roll back in place of the commit, and not always say so. */

@@ -23,9 +23,8 @@ import org.springframework.transaction.support.DefaultTransactionDefinition;
  * come unchanged, unless they stem from a conflict. An exception of an {@code afterCommit()} callback reaches the
  * caller although the work has committed, and is never retried.
  *
- * <p>On PostgreSQL, a statement that fails in {@code beforeCompletion()}, or whose error a callback of Hibernate hides,
- * makes the call fail with {@code HF_ETRANSACTION}. On MySQL such a failure goes unnoticed, even a deadlock that has
- * rolled the work back. So send statements in the work or in {@code beforeCommit()}.
+ * <p>If a callback such as {@code beforeCompletion()} ends the transaction, or hides an error that has rolled it back,
+ * the call fails with {@code HF_ETRANSACTION}, and no {@code afterCommit()} runs.
  */
 public final class SpringTransactions extends Transactions<SpringTransaction> {
     private final PlatformTransactionManager manager;

@@ -6,6 +6,7 @@ import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
 /** Gives Holdfast's codes to the errors of a database. */
@@ -46,8 +47,7 @@ final class SqlErrors {
     /** Translates the error of one of Holdfast's own statements. */
     static HoldfastException translate(SQLException error) {
         if (isConflict(error)) return HoldfastException.of("HF_RETRY", firstLine(error) + REPEAT, error);
-        Object number = error.getErrorCode() != 0 ? error.getErrorCode() : error.getSQLState();
-        String text = number + " " + error.getMessage();
+        String text = numberOf(error) + " " + error.getMessage();
         for (Refusal refusal : REFUSALS) {
             if (refusal.pattern().matcher(text).find()) {
                 return HoldfastException.of(refusal.code(), firstLine(error) + refusal.advice(), error);
@@ -58,11 +58,29 @@ final class SqlErrors {
 
     /** Returns the conflict with another transaction that has caused this error, or null if there is none. */
     static SQLException conflictOf(Throwable error) {
+        return find(error, SqlErrors::isConflict);
+    }
+
+    /** Tells whether this error stems from a refusal of Holdfast's schema, such as LK012. */
+    static boolean isRefusal(Throwable error, String code) {
+        return find(error, cause -> String.valueOf(cause.getMessage()).contains("holdfast " + code)) != null;
+    }
+
+    /** Returns MySQL's number of the error, or else its SQLSTATE. */
+    static String numberOf(SQLException error) {
+        return error.getErrorCode() != 0 ? Integer.toString(error.getErrorCode()) : String.valueOf(error.getSQLState());
+    }
+
+    private static SQLException find(Throwable error, Predicate<SQLException> test) {
         Set<Throwable> seen = Collections.newSetFromMap(new IdentityHashMap<>());
-        for (Throwable cause = error; cause != null && seen.add(cause); cause = cause.getCause()) {
-            if (cause instanceof SQLException found && isConflict(found)) return found;
+        for (Throwable cause = error; cause != null && seen.add(cause); cause = causeOf(cause)) {
+            if (cause instanceof SQLException found && test.test(found)) return found;
         }
         return null;
+    }
+
+    private static Throwable causeOf(Throwable error) {
+        return Libraries.HAS_SPRING ? SpringThread.causeOf(error) : error.getCause();
     }
 
     static String firstLine(Throwable error) {

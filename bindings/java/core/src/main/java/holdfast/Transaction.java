@@ -22,8 +22,10 @@ public abstract class Transaction {
     /**
      * Returns a future that completes, on a thread of its own, when a lock of this call is lost. A loss does not end
      * the transaction, because the guard keeps the holders apart. But the next holder must wait until this transaction
-     * ends, so long work should give up. To give up, the work must throw an exception, because work that returns is
-     * committed.
+     * ends, so long work should give up.
+     *
+     * <p>Work that returns after this future has completed may have stopped early. So it is rolled back, and the call
+     * fails with {@link HoldfastException.Retry}. Work that never calls this method can commit after a loss.
      *
      * @return a future that never completes if no lock is lost
      */
@@ -48,8 +50,8 @@ public abstract class Transaction {
     /** Runs between the guard and the work. */
     abstract void prepare();
 
-    /** Sends what is left of the work, runs the close, and commits. If this returns, the commit has succeeded. */
-    abstract void commit(Runnable close);
+    /** Sends what is left of the work, closes the scope, and commits. If this returns, the commit has succeeded. */
+    abstract void commit(OwnedScope scope, byte[] stored);
 
     /** Tells whether the commit has succeeded, although something after it may have failed. */
     abstract boolean isCommitted();

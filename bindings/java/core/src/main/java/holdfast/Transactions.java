@@ -13,8 +13,8 @@ import javax.sql.DataSource;
  * Runs work in a transaction under a lock, or once for a key, or both. A call takes the locks, begins the transaction,
  * sends the guard, runs the work, commits, and releases the locks. The <em>guard</em> makes the database refuse a
  * holder of a lock once a later holder has been there. A call returns only after its commit has succeeded, and it then
- * reports success even if the lock was lost meanwhile. Create a {@link JdbcTransactions} or a
- * {@link SpringTransactions}, and share it among all threads.
+ * reports success even if the lock was lost meanwhile, unless the work has watched {@link Transaction#lost}. Create a
+ * {@link JdbcTransactions} or a {@link SpringTransactions}, and share it among all threads.
  *
  * <p>If the work throws, whether a checked exception or not, the transaction is rolled back, and the caller gets that
  * very exception. Only a conflict with another transaction, such as a deadlock, becomes
@@ -184,7 +184,7 @@ public abstract class Transactions<X extends Transaction> {
     private <T, E extends Exception> T retry(Terms terms, Codec<T> codec, Function<Locks, X> begin, Work<X, T, E> work)
             throws E {
         for (int retries = 0; ; retries++) {
-            Attempt<X, T> attempt = new Attempt<>(terms, codec);
+            Attempt<X, T> attempt = new Attempt<>(dataSource, terms, codec);
             try {
                 return attempt.run(store, begin, work);
             } catch (HoldfastException.Stale | HoldfastException.Retry e) {

@@ -5,6 +5,7 @@ import static holdfast.Support.assertCode;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -58,7 +59,7 @@ class ResultsTest {
         boolean isWriter = vector.get("writers")
                 .valueStream()
                 .anyMatch(writer -> writer.asString().equals(form));
-        if (isWriter) assertArrayEquals(stored, codec.encode("key", value));
+        if (isWriter) assertArrayEquals(stored, codec.encode("key", value).stored());
     }
 
     @ParameterizedTest
@@ -122,8 +123,16 @@ class ResultsTest {
     void aLongIdIsStoredSoThatNoReaderRoundsIt() {
         Codec<Receipt> codec = Codec.json(MAPPER::writeValueAsString, json -> MAPPER.readValue(json, Receipt.class));
         Receipt receipt = new Receipt(1234567890123456789L, "Größe");
-        byte[] stored = codec.encode("key", receipt);
+        byte[] stored = codec.encode("key", receipt).stored();
         assertTrue(new String(stored, UTF_8).startsWith("\u001eholdfast:lost\na later version"));
         assertEquals(receipt, codec.decode("key", stored));
+    }
+
+    @Test
+    void aRefusalNamesTheFieldAndTheRemedy() {
+        Codec<List<Receipt>> lossy = Codec.json(MAPPER::writeValueAsString, json -> List.of(new Receipt(1, null)));
+        var error = assertThrows(HoldfastException.class, () -> lossy.encode("key", List.of(new Receipt(1, "Ann"))));
+        assertTrue(error.getMessage().contains("result[0].name would not"), error.getMessage());
+        assertTrue(error.getMessage().contains("Codec.jsonCopy"));
     }
 }

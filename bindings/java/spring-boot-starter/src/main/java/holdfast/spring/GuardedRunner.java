@@ -55,14 +55,20 @@ final class GuardedRunner implements Runner {
     private <T> Object runOnce(Call call, ResultForm<T> form) throws Exception {
         List<String> names = call.names.isEmpty() && !isPeriodic ? List.of(call.key) : call.names;
         T result = transactions.once(
-                names, call.key, form.codec(), tx -> form.wrap().apply(runMethod(call, tx)), optionsOf(call));
+                names,
+                call.key,
+                form.codec(),
+                tx -> form.wrap().apply(call.runMethod(contextOf(call, tx))),
+                optionsOf(call));
         return form.unwrap().apply(result);
     }
 
     private Outcome outcomeOf(Call call, SpringTransaction transaction) throws Exception {
+        LockContext context = contextOf(call, transaction);
         try {
-            return new Outcome(runMethod(call, transaction), null);
+            return new Outcome(call.runMethod(context), null);
         } catch (Exception e) {
+            if (context.hasShownLoss()) throw e;
             if (attribute.rollbackOn(e) || transaction.status().isRollbackOnly() || isRolledBack(e)) throw e;
             return new Outcome(null, e);
         }
@@ -74,8 +80,8 @@ final class GuardedRunner implements Runner {
                 && String.valueOf(cause.getSQLState()).startsWith("40");
     }
 
-    private Object runMethod(Call call, SpringTransaction transaction) throws Exception {
-        return call.runMethod(new LockContext(call.names, manager, transaction.period(), transaction::lost));
+    private LockContext contextOf(Call call, SpringTransaction transaction) {
+        return new LockContext(call.names, manager, transaction.period(), transaction::lost);
     }
 
     private Option[] optionsOf(Call call) {

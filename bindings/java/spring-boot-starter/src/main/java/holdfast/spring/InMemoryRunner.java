@@ -39,11 +39,12 @@ final class InMemoryRunner extends PlainRunner {
         try {
             result = call.runMethod(context);
         } catch (Exception | Error e) {
-            if (call.key != null || attribute.rollbackOn(e) || status.isRollbackOnly()) manager.rollback(status);
+            boolean isUnfinished = call.key != null || context.hasShownLoss();
+            if (isUnfinished || attribute.rollbackOn(e) || status.isRollbackOnly()) manager.rollback(status);
             else manager.commit(status);
             throw e;
         }
-        HoldfastException refusal = refusalOf(call, result, status);
+        HoldfastException refusal = refusalOf(call, context, result, status);
         if (refusal != null) {
             manager.rollback(status);
             throw refusal;
@@ -53,9 +54,12 @@ final class InMemoryRunner extends PlainRunner {
     }
 
     /** Returns the reason why a method that has returned must not commit, or null. */
-    private HoldfastException refusalOf(Call call, Object result, TransactionStatus status) {
+    private HoldfastException refusalOf(Call call, LockContext context, Object result, TransactionStatus status) {
         if (status.isRollbackOnly()) {
             return HoldfastException.of("HF_ETRANSACTION", "rolled back, because it was marked rollback-only", null);
+        }
+        if (context.hasShownLoss()) {
+            return HoldfastException.of("HF_RETRY", "rolled back, because it has seen the loss of its lock", null);
         }
         if (call.key == null) return null;
         if (Thread.currentThread().isInterrupted()) {

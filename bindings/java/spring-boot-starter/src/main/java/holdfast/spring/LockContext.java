@@ -15,6 +15,7 @@ public final class LockContext {
     private final Object manager;
     private final String period;
     private final Supplier<CompletableFuture<Void>> lost;
+    private volatile boolean hasShownLoss;
 
     /** The manager is that of the guarded transaction, or null if there is none. */
     LockContext(List<String> names, Object manager, String period, Supplier<CompletableFuture<Void>> lost) {
@@ -49,13 +50,18 @@ public final class LockContext {
 
     /**
      * Returns a future for the loss of a lock. A long method should check the future between its steps, and throw an
-     * exception once the future has completed. Under {@code @Transactional}, a method that returns instead is still
-     * committed.
+     * exception once the future has completed. Under {@code @Transactional}, a method that returns instead is rolled
+     * back too, and the call fails with {@link holdfast.HoldfastException.Retry}.
      *
      * @return a future that completes, on a thread of its own, when a lock of this call is lost
      */
     public CompletableFuture<Void> lost() {
-        return lost.get();
+        return lost.get().thenRun(() -> hasShownLoss = true);
+    }
+
+    /** Tells whether the method may have stopped at a loss. It must not commit then, whatever its rollback rules. */
+    boolean hasShownLoss() {
+        return hasShownLoss;
     }
 
     /** Tells whether running methods hold all these names. With a manager, they must have guarded them under it. */

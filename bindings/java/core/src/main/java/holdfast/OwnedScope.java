@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.List;
+import javax.sql.DataSource;
+
+/**
+ * The {@link Scope} of a transaction that Holdfast itself begins and commits. On MySQL it may write to protected
+ * tables. If unknown code can run between its close and its commit, it asks the server for the outcome.
+ */
+final class OwnedScope {
+    final Database database;
+
+    private final DataSource dataSource;
+    private final Scope scope;
+    /** Null behind an unknown wrapper. */
+    private final Connection driver;
+
+    /** The connection that may have MySQL's permission to write to protected tables, or null. */
+    private Connection permitted;
+
+    /** Null if a commit that returns has succeeded, or if the schema is too old to tell. */
+    private Witness witness;
+
+    /** The mark may be null. */
+    OwnedScope(DataSource dataSource, Connection connection, Mark mark) {
+        this.dataSource = dataSource;
+        database = new Database(connection);
+        scope = new Scope(database, mark);
+        driver = Wrappers.plainDriver(connection);
+    }
+
+    /** Returns the stored result if the work is done, or null if it must run. */
+    byte[] open(List<String> stamps, long wait) {
+        Routine begin = new Routine("holdfast_begin", dataSource, database.connection);
+        if (!database.isMysql || begin.wasMissing()) return scope.open(stamps, wait);
+        try {
+            return begin(stamps, wait);
+        } catch (HoldfastException e) {
+            if (!begin.isMissingIn(e)) throw e;
+            permitted = null;
+        }
+        byte[] done = scope.open(stamps, wait);
+        begin.noteMissing();
+        return done;
+    }
+
+    /** MariaDB's driver logs each error, and Druid counts it, so there a repeated call must not raise one. */
+    private byte[] begin(List<String> stamps, long wait) {
+        boolean raises = driver != null && Wrappers.isConnectorJ(driver) && !database.isBehindDruid();
+        permitted = driver != null ? driver : Wrappers.unwrap(database.connection);
+        byte[] done = scope.begin(stamps, wait, raises);
+        if (done != null) permitted = null;
+        return done;
+    }
+
+    /**
+     * Stores the result, which may be null.
+     *
+     * @param isLast whether the caller knows that nothing but the connection's commit() follows
+     */
+    void close(byte[] stored, boolean isLast) {
+        boolean needsWitness = !isLast || driver == null;
+        if (permitted != null) {
+            witness = scope.end(stored, needsWitness);
+            permitted = null;
+        } else if (needsWitness && !database.isMysql) {
+            witness = scope.closeWithWitness(stored);
+        } else {
+            scope.close(stored);
+        }
+    }
+
+    /** On PostgreSQL, after a close that was not the last step, it fails unless that transaction can still commit. */
+    void recheck(boolean isLast) {
+        witness.requireCurrent(database);
+        if (isLast && driver != null) witness = null;
+    }
+
+    /** Call it after the commit. It fails unless the server has committed. */
+    void confirm() {
+        if (witness != null) witness.requireCommitted(database.connection, dataSource);
+    }
+
+    /** Takes the permission back after a failure, because no rollback does that. It may be repeated. */
+    void abandon() {
+        if (permitted == null) return;
+        try {
+            database.send("SET @holdfast_passed = NULL");
+        } catch (RuntimeException e) {
+            discard(permitted);
+        }
+        permitted = null;
+    }
+
+    private static void discard(Connection connection) {
+        try (connection) {
+            connection.abort(Runnable::run);
+        } catch (SQLException | RuntimeException e) {
+            // The caller is about to report the failure that has led here.
+        }
+    }
+}

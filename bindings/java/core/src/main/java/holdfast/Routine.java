@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import javax.sql.DataSource;
+
+/**
+ * A routine that a database may lack, because its schema or the account's rights are those of an earlier release. The
+ * lack is remembered for a minute, so that neither the server nor the driver logs an error for each call.
+ *
+ * @param source stands for the account, and is null if only the connection is known
+ */
+record Routine(String name, DataSource source, Connection connection) {
+    private static final long RECHECK = 60_000;
+    private static final Map<Place, Deadline> MISSING = new ConcurrentHashMap<>();
+
+    /** One data source may route to several databases. */
+    private record Place(String routine, DataSource source, String url, String catalog) {}
+
+    /** Call it when a schema has been upgraded. */
+    static void forgetMissing() {
+        MISSING.clear();
+    }
+
+    boolean wasMissing() {
+        MISSING.values().removeIf(deadline -> deadline.left() <= 0);
+        return !MISSING.isEmpty() && MISSING.containsKey(place());
+    }
+
+    void noteMissing() {
+        MISSING.put(place(), Deadline.in(RECHECK));
+    }
+
+    /** Tells whether a call has failed because this routine does not exist, or is not granted. */
+    boolean isMissingIn(HoldfastException error) {
+        return error.getCause() instanceof SQLException cause
+                && SqlErrors.numberOf(cause).matches("1305|1370|42883|42501")
+                && String.valueOf(cause.getMessage()).contains(name);
+    }
+
+    private Place place() {
+        return Database.call(
+                () -> new Place(name, source, connection.getMetaData().getURL(), connection.getCatalog()));
+    }
+}

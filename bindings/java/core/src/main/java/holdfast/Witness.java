@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import javax.sql.DataSource;
+
+/**
+ * Lets the server tell what has become of a transaction after its close.
+ *
+ * @param id the transaction's number on PostgreSQL, or the nonce of the row that holdfast_end has left on MySQL
+ * @param catalog the database of that row, or null on PostgreSQL
+ */
+record Witness(String id, String catalog) {
+    /** Fails unless this transaction of PostgreSQL is still open on the connection, and has not failed. */
+    void requireCurrent(Database database) {
+        if (!id.equals(database.send("SELECT txid_current() AS v"))) throw notCommitted();
+    }
+
+    /** Fails with HF_ETRANSACTION if the transaction has not committed, and with HF_EREFUSED if that is unknown. */
+    void requireCommitted(Connection own, DataSource dataSource) {
+        boolean isCommitted;
+        // Hibernate may have given the connection back to its pool.
+        try (Connection other = own.isClosed() ? dataSource.getConnection() : null) {
+            isCommitted = askInTransaction(other == null ? own : other);
+        } catch (SQLException | RuntimeException e) {
+            String text = "the work may have been committed, but the database has not confirmed that; "
+                    + "repeat a call that has a key, or else look at the data: ";
+            throw HoldfastException.of("HF_EREFUSED", text + SqlErrors.firstLine(e), e);
+        }
+        if (!isCommitted) throw notCommitted();
+    }
+
+    /** Outside a transaction, a proxy might send the question to a replica. */
+    private boolean askInTransaction(Connection connection) throws SQLException {
+        boolean wasAutoCommit = connection.getAutoCommit();
+        if (wasAutoCommit) connection.setAutoCommit(false);
+        try {
+            Database database = new Database(connection);
+            return database.isMysql ? askMysql(database) : askPostgresql(database);
+        } finally {
+            connection.rollback();
+            if (wasAutoCommit) connection.setAutoCommit(true);
+        }
+    }
+
+    private boolean askMysql(Database database) {
+        try {
+            database.inCatalog(catalog, () -> database.send("CALL holdfast_confirm('" + id + "')"));
+            return true;
+        } catch (HoldfastException e) {
+            if (SqlErrors.isRefusal(e, "LK013")) return false;
+            throw e;
+        }
+    }
+
+    private boolean askPostgresql(Database database) {
+        String status = database.send("SELECT txid_status(" + id + ") AS v");
+        return switch (String.valueOf(status)) {
+            case "committed" -> true;
+            case "aborted", "in progress" -> false;
+            default -> throw Scope.unknown(status);
+        };
+    }
+
+    private static HoldfastException notCommitted() {
+        String text = "a callback or a wrapper of the connection has ended the transaction, or hidden its failure, "
+                + "just before the commit; send each statement in the work, and do not catch its error";
+        return HoldfastException.of("HF_ETRANSACTION", text);
+    }
+}

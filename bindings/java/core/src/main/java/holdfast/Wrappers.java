@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.lang.reflect.Proxy;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.List;
+
+/**
+ * Looks through the wrappers of a connection. The commit() of an unknown wrapper or driver may send statements of its
+ * own, or hide a failure. Whatever cannot be inspected counts as unknown.
+ */
+final class Wrappers {
+    private static final String CONNECTOR_J = "com.mysql.cj.jdbc.ConnectionImpl";
+
+    private Wrappers() {}
+
+    /** Returns the driver's own connection if commit() is known to do nothing but commit it, or else null. */
+    static Connection plainDriver(Connection connection) {
+        try {
+            return lookThrough(connection);
+        } catch (SQLException | ReflectiveOperationException | RuntimeException e) {
+            return null;
+        }
+    }
+
+    /** Returns the connection behind a pool's wrapper, or the wrapper itself if the pool does not tell. */
+    static Connection unwrap(Connection connection) {
+        try {
+            Connection inner = connection.unwrap(Connection.class);
+            return inner == null ? connection : inner;
+        } catch (SQLException | RuntimeException e) {
+            return connection;
+        }
+    }
+
+    static boolean isConnectorJ(Connection driver) {
+        return nameOf(driver).equals(CONNECTOR_J);
+    }
+
+    private static Connection lookThrough(Object layer) throws SQLException, ReflectiveOperationException {
+        Connection connection = (Connection) layer;
+        return switch (nameOf(connection)) {
+            case "org.postgresql.jdbc.PgConnection", "org.mariadb.jdbc.Connection" -> connection;
+            case CONNECTOR_J -> hasInterceptors(connection) ? null : connection;
+            case "com.zaxxer.hikari.pool.HikariProxyConnection" -> lookThrough(connection.unwrap(Connection.class));
+            case "com.alibaba.druid.pool.DruidPooledConnection" -> lookThrough(get(connection, "getConnection"));
+            case "com.alibaba.druid.proxy.jdbc.ConnectionProxyImpl" ->
+                hasForeignFilters(connection) ? null : lookThrough(get(connection, "getRawObject"));
+            case "org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy$LazyConnectionInvocationHandler" ->
+                lookThrough(get(connection, "getTargetConnection"));
+            default -> null;
+        };
+    }
+
+    private static boolean hasInterceptors(Connection ofConnectorJ) throws ReflectiveOperationException {
+        Object properties = get(ofConnectorJ, "getPropertySet");
+        for (String name : List.of("connectionLifecycleInterceptors", "queryInterceptors")) {
+            Object property = properties
+                    .getClass()
+                    .getMethod("getStringProperty", String.class)
+                    .invoke(properties, name);
+            if (get(property, "getValue") != null) return true;
+        }
+        return false;
+    }
+
+    private static boolean hasForeignFilters(Connection ofDruid) throws ReflectiveOperationException {
+        List<?> filters = (List<?>) get(get(ofDruid, "getDirectDataSource"), "getProxyFilters");
+        return filters.stream().anyMatch(filter -> !nameOf(filter).startsWith("com.alibaba.druid."));
+    }
+
+    private static String nameOf(Object object) {
+        Object code = Proxy.isProxyClass(object.getClass()) ? Proxy.getInvocationHandler(object) : object;
+        return code.getClass().getName();
+    }
+
+    private static Object get(Object object, String publicGetter) throws ReflectiveOperationException {
+        return object.getClass().getMethod(publicGetter).invoke(object);
+    }
+}
