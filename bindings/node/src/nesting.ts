@@ -26,7 +26,7 @@ export class Holding {
     return frame();
   }
 
-  /** Whether this work cannot end before the calling async function does. */
+  /** Whether this work awaits the calling async function, though perhaps only in `Promise.race()`. */
   awaitsCaller(): boolean {
     if (this.#grant.hasEnded) return false;
     const callers = awaitingFunctions();

@@ -6,10 +6,13 @@ import type { LockOptions } from './options';
 import { errorOf, failure, type Reply } from './protocol';
 import { onAbort } from './signals';
 import { within } from './timers';
+import { warnOnce } from './warning';
 
 /** The agent knows the cause without asking the store, so it answers at once unless it hangs. */
 const CAUSE_PATIENCE = 250;
 const FIRST_NESTING_CHECK = 100;
+/** `Promise.race()` leaves no sign in a stack trace. Work that races the call with a timer has this long to go on. */
+const NESTING_PATIENCE = 10_000;
 const ABORTED = failure('HF_CANCELLED', 'the wait was aborted');
 
 /**
@@ -45,7 +48,10 @@ export async function waitForLock(
 async function refuseNesting(agent: Agent, id: number, answer: Promise<Answer>, holdings: Holding[]): Promise<void> {
   for (let pause = FIRST_NESTING_CHECK; !(await within(pause, answer)); pause *= 2) {
     const holding = holdings.find((each) => each.awaitsCaller());
-    if (holding) agent.withdraw(id, holding.refusal());
+    if (!holding) continue;
+    warnOnce('nesting', holding.refusal().text);
+    if (await within(NESTING_PATIENCE, answer)) return;
+    if (holding.awaitsCaller()) agent.withdraw(id, holding.refusal());
   }
 }
 

@@ -61,14 +61,16 @@ describe('a call that will end by itself is left alone', options, () => {
     });
   }
 
-  test('Promise.any() has another way', async () => {
-    let task;
-    await store.withLock('any', () => {
-      task = store.withLock('any', () => 'ran');
-      return Promise.any([task, sleep(LONGER_THAN_A_CHECK)]);
+  for (const first of ['any', 'race']) {
+    test(`Promise.${first}() has another way`, async () => {
+      let task;
+      await store.withLock(first, () => {
+        task = store.withLock(first, () => 'ran');
+        return Promise[first]([task, sleep(LONGER_THAN_A_CHECK)]);
+      });
+      assert.equal(await task, 'ran');
     });
-    assert.equal(await task, 'ran');
-  });
+  }
 
   test('it has a limit', async () => {
     const inner = () => store.lock('limit', { wait: LONGER_THAN_A_CHECK });
