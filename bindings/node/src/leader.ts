@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: MIT
 /** The loop of `Store.lead()`: stand by, lead, and after a loss stand by again. */
+import { withCauses } from './causes';
 import { hasCode, HoldfastError } from './error';
 import type { Grant, Work } from './grant';
 import type { LeadOptions, LockOptions } from './options';
 import { checkSignal, onAbort } from './signals';
+import { findServerError } from './sql/refusals';
 import { startTimer, stopTimer, TIMER_MAX } from './timers';
 
 const FIRST_PAUSE = 100;
@@ -74,15 +76,14 @@ export class Leader {
   }
 
   #judgeWork(error: unknown, { signal: { reason } }: Grant): { error: unknown } | undefined {
-    const isAbort = error === reason || (error as Error | null)?.name === 'AbortError';
-    // A guard or the release can learn of the loss before the signal does.
-    const reportsLoss = hasCode(error, 'HF_LOST', 'HF_STALE');
+    const errors = withCauses(error);
+    const isAbort = error === reason || errors.includes(reason) || errors.some(isCancellation);
     if (this.#stop.signal.aborted) {
-      if (isAbort || reportsLoss || hasCode(error, 'HF_ECLOSED')) return undefined;
+      if (isAbort || errors.some((each) => hasCode(each, 'HF_ECLOSED', 'HF_LOST', 'HF_STALE'))) return undefined;
     } else if (hasCode(reason, 'HF_LOST')) {
       return { error: isAbort ? reason : error };
-    } else if (reportsLoss) {
-      return { error };
+    } else if (hasCode(error, 'HF_LOST', 'HF_STALE')) {
+      return { error }; // a guard or the release can learn of the loss before the signal does
     }
     throw error;
   }
@@ -103,6 +104,12 @@ export class Leader {
     unsubscribe();
     this.#pause = Math.min(2 * this.#pause, PAUSE_MAX);
   }
+}
+
+/** Axios and the databases have errors of their own for a request that was cancelled. */
+function isCancellation(error: Record<string, unknown>): boolean {
+  if (error.name === 'AbortError' || error.code === 'ERR_CANCELED') return true;
+  return /^(57014|1317)$/.test(findServerError(error)?.code ?? '');
 }
 
 function checkOptions(work: unknown, options: LeadOptions): void {

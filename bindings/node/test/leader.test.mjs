@@ -66,6 +66,24 @@ test('an error of the clean-up is not swallowed', async () => {
   await assert.rejects(store.lead('leader', work, { signal: stopping.signal }), RangeError);
 });
 
+test('a shutdown is no failure, whatever a library makes of the abort', async () => {
+  const errors = [
+    (reason) => new Error('cannot send', { cause: reason }),
+    () => Object.assign(new Error('canceled'), { code: 'ERR_CANCELED' }),
+    () => new Error('failed query', { cause: { code: '57014', severity: 'ERROR' } }),
+  ];
+  for (const errorOf of errors) {
+    const store = await open('memory:');
+    let shutdown;
+    await store.lead('leader', async ({ signal }) => {
+      shutdown = store.shutdown({ timeout: PATIENCE });
+      await untilAborted(signal);
+      throw errorOf(signal.reason);
+    });
+    await shutdown;
+  }
+});
+
 test('a mistake is not repeated', async () => {
   const store = await open('memory:');
   await assert.rejects(store.lead('', assert.fail), { code: 'HF_EINVALID' });

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** Translates the errors of a database, however a library has wrapped them. */
+import { withCauses } from '../causes';
 import { HoldfastError } from '../error';
 import { isObject } from './session';
 
@@ -9,10 +10,9 @@ interface ServerError {
   message: string;
 }
 
-const WRAPPERS_MAX = 8;
 const CONFLICT = /^(40001|40P01|1213|1020|LK008)$/;
 const NO_TRANSACTION = 'no transaction is open, or the work has ended it';
-const UPGRADE = "call installGuards(), or apply the output of 'holdfast schema --guards' to this database";
+export const UPGRADE = "call installGuards(), or apply the output of 'holdfast schema --guards' to this database";
 
 const REFUSALS: [codes: RegExp, code: string, remedy?: string][] = [
   [/^LK00[125]$/, 'HF_STALE'],
@@ -20,7 +20,7 @@ const REFUSALS: [codes: RegExp, code: string, remedy?: string][] = [
   [/^(55P03|1205)$/, 'HF_BUSY', 'another transaction uses this name, and is slow or frozen'],
   [/^LK003$/, 'HF_EINVALID'],
   [/^22P05$/, 'HF_EINVALID', 'use a key that the encoding of this database can hold'],
-  [/^(LK004|LK010|LK011)$/, 'HF_ETRANSACTION'],
+  [/^(LK004|LK010|LK011|LK013)$/, 'HF_ETRANSACTION'],
   [/^(25P01|3B001)$/, 'HF_ETRANSACTION', NO_TRANSACTION],
   [/^25P02$/, 'HF_ETRANSACTION', 'a statement has failed and its error was ignored, so roll back'],
   [/^(25006|1792)$/, 'HF_ETRANSACTION', 'Holdfast needs a transaction that can write, on the primary'],
@@ -53,15 +53,20 @@ function explain(code: string, { message }: ServerError, remedy: string | undefi
 }
 
 /** Takes the innermost one, since a wrapper may copy its members, and put the whole statement into the message. */
-export function findServerError(error: unknown, depth = 0): ServerError | undefined {
-  if (!isObject(error) || depth > WRAPPERS_MAX) return undefined;
-  return findServerError(wrappedBy(error), depth + 1) ?? asServerError(error);
+export function findServerError(error: unknown): ServerError | undefined {
+  return withCauses(error).map(asServerError).findLast(Boolean);
 }
 
-/** Prisma has `meta`, TypeORM `driverError`, and Sequelize `original`. */
-function wrappedBy(error: Record<string, unknown>): unknown {
-  const ofPrisma = isObject(error.meta) ? error.meta.driverAdapterError : undefined;
-  return ofPrisma ?? error.driverError ?? error.original ?? error.cause;
+/** The server's code for the failure of one of Holdfast's own statements. */
+export function codeOf(error: unknown): string | undefined {
+  return (findServerError(error) ?? findOwnCode(error))?.code;
+}
+
+/** Whether a routine does not exist, or is not granted. An unknown library may keep only the text of that error. */
+export function lacksRoutine(error: unknown): boolean {
+  const code = codeOf(error);
+  if (code) return /^(42883|42501|1305|1370)$/.test(code);
+  return /PROCEDURE .* does not exist|execute command denied/.test(messageOf(error));
 }
 
 /** A code alone is not enough, since an error of the application may have the same one. */
