@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MIT
 /** The guard and once, in a transaction that the application has begun and will commit. */
+import { checkJsonOption, type JsonOption, type Result } from './as-json';
 import { HoldfastError } from './error';
 import { decodeResult, encodeLoosely } from './result';
 import { checkSignal } from './signals';
 import { checkKey, DEFAULT_KEEP, DEFAULT_WAIT, digestOf, KEEP_MAX, wholeWait, type Mark } from './sql/mark';
-import { runPart, undo } from './sql/part';
+import { runMarkedPart, runPart, undo, type Part } from './sql/part';
 import { transactionOf } from './sql/recognise';
 import { Scope } from './sql/scope';
 import type { Session } from './sql/session';
 import { run } from './sql/statements';
-import { TryOnce } from './sql/try-once';
 
 /** A client of `pg`, or a connection of `mysql2` or `mariadb`. */
 export interface Connection {
@@ -37,6 +37,8 @@ export interface OnceInOptions {
   interrupt?: AbortSignal;
 }
 
+type Options = OnceInOptions & JsonOption;
+
 const inOnce = new WeakSet<object>();
 
 export async function guard(transaction: object, stamps: string[]): Promise<void> {
@@ -45,6 +47,8 @@ export async function guard(transaction: object, stamps: string[]): Promise<void
   if (session.kind === 'driver') return join(session, stamps);
   const scope = new Scope(session, { stamps, wait: DEFAULT_WAIT });
   await runPart(session, scope, () => scope.close());
+  await session.flush?.(); // the clear would drop pending writes
+  await session.clear?.();
 }
 
 export function checkStamps(stamps: string[]): void {
@@ -85,42 +89,58 @@ async function join(session: Session, stamps: string[]): Promise<void> {
  *   result that cannot be stored or read. After `HF_RETRY` or `HF_ETRANSACTION`, roll the whole transaction back: it
  *   may be lost, as after a deadlock on MySQL. The work's error is the `cause` then
  */
-export async function onceIn<T>(
+export function onceIn<T, IsJson extends boolean = false>(
   transaction: object,
   key: string,
   work: () => T | PromiseLike<T>,
-  options: OnceInOptions = {},
-): Promise<T> {
+  options?: OnceInOptions & JsonOption<IsJson>,
+): Promise<Result<T, IsJson>>;
+export async function onceIn(
+  transaction: object,
+  key: string,
+  work: () => unknown,
+  options: Options = {},
+): Promise<unknown> {
   const session = transactionOf(transaction);
   const { mark, wait } = termsOf(key, options);
-  const part =
-    session.kind === 'driver' ? new TryOnce(session, mark, wait) : new Scope(session, { stamps: [], mark, wait });
   if (inOnce.has(session.identity)) {
     throw new HoldfastError('HF_ETRANSACTION', 'a connection can run only one onceIn() at a time');
   }
   inOnce.add(session.identity);
   try {
-    return await runPart(session, part, async (earlier) => {
-      if (earlier) return decodeResult(earlier) as T;
-      options.interrupt?.throwIfAborted();
-      const stored = encodeLoosely(await work());
-      options.interrupt?.throwIfAborted();
-      const result = decodeResult(stored) as T;
-      await part.close(stored);
-      return result;
-    });
+    await session.flush?.(); // earlier writes must not be rolled back with the work
+    return await runMarkedPart(session, mark, wait, async (earlier, part) =>
+      earlier ? decodeResult(earlier, options.json) : workAndClose(session, part, work, options),
+    );
   } finally {
     inOnce.delete(session.identity);
   }
 }
 
-function termsOf(key: string, options: OnceInOptions): { mark: Mark; wait: number } {
-  const { request, keep = DEFAULT_KEEP, wait = DEFAULT_WAIT, interrupt, ...others } = options;
+async function workAndClose(session: Session, part: Part, work: () => unknown, options: Options): Promise<unknown> {
+  options.interrupt?.throwIfAborted();
+  try {
+    const value = await work();
+    await session.flush?.();
+    options.interrupt?.throwIfAborted();
+    const stored = encodeLoosely(value, options.json);
+    const result = decodeResult(stored);
+    await part.close(stored);
+    return result;
+  } catch (error) {
+    await session.clear?.(); // or a later flush would write the work without its mark
+    throw error;
+  }
+}
+
+function termsOf(key: string, options: Options): { mark: Mark; wait: number } {
+  const { request, keep = DEFAULT_KEEP, wait = DEFAULT_WAIT, interrupt, json, ...others } = options;
+  checkJsonOption(json);
   checkSignal('interrupt', interrupt);
   if (Object.keys(others).length > 0 || !Number.isFinite(keep + wait)) {
     throw new HoldfastError(
       'HF_EINVALID',
-      'onceIn() has only the options request, interrupt, and a finite keep and wait',
+      'onceIn() has only the options request, interrupt, json, and a finite keep and wait',
     );
   }
   if (keep <= 0 || keep > KEEP_MAX) throw new HoldfastError('HF_EINVALID', 'keep must be from 1 to 10^14 ms');

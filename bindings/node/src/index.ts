@@ -6,6 +6,7 @@
  * is a lock that is held, and its lease is the time for which the store keeps it without a renewal. A guard makes a
  * database refuse a holder that has lost its lock. A mark is the record that some work is done.
  */
+export type { AsJson, JsonOption, Result } from './as-json';
 export { onceIn, type Connection, type OnceInOptions } from './database';
 export { ErrorCode, hasCode, HoldfastError } from './error';
 export { Grant, type Work } from './grant';
@@ -21,7 +22,7 @@ export type {
 } from './options';
 export { installGuards, pruneGuards } from './schema';
 export { adapt } from './sql/recognise';
-export type { Dialect } from './sql/session';
+export type { Dialect, Hooks } from './sql/session';
 export { open, Store } from './store';
 export { transaction } from './transaction';
 export type {

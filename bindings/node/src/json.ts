@@ -75,6 +75,20 @@ class Writer {
   }
 }
 
+/** `JSON.stringify()`, with a replacer that also gets each member's path, and its value before `toJSON()`. */
+export function stringify(
+  value: unknown,
+  replace: (member: unknown, path: string, original: unknown) => unknown,
+): string | undefined {
+  const paths = new Map<unknown, string>();
+  return JSON.stringify(value, function (this: Record<string, unknown>, name, member) {
+    const step = Array.isArray(this) ? `[${name}]` : `.${name}`;
+    const path = paths.has(this) ? paths.get(this) + step : 'result';
+    if (typeof member === 'object') paths.set(member, path);
+    return replace(member, path, this[name]);
+  });
+}
+
 /** It also accepts the objects of another realm, such as those of a test in Jest. */
 function isPlain(value: object): boolean {
   const prototype = Object.getPrototypeOf(value);

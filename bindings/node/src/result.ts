@@ -2,7 +2,8 @@
 /** The stored form of a result, which all languages share; see docs/formats.md. */
 import { types } from 'node:util';
 import { HoldfastError } from './error';
-import { readJson, readTypedJson, Unfaithful, writeJson } from './json';
+import { readJson, readTypedJson, stringify, Unfaithful, writeJson } from './json';
+import { warnOnce } from './warning';
 
 const TAG = '\x1eholdfast:';
 const BYTES = `${TAG}bytes\n`;
@@ -10,7 +11,7 @@ const PLAIN = `${TAG}json\n`;
 const LOST = `${TAG}lost\n`;
 /** A release that does not know typed JSON takes it for a lost result, and so cannot misread it. */
 const TYPED = `${LOST}a later version wrote a UUID, a decimal or a time\n`;
-const UNFAITHFUL = 'JSON would change it, because ';
+const USE_JSON = 'pass the option json: true to give every caller the result as JSON';
 
 /** The most bytes that a store keeps of a result. */
 export const RESULT_MAX = 65536;
@@ -26,23 +27,38 @@ export function encodeExactly(value: unknown): Buffer {
     return Buffer.from((isTyped ? TYPED : PLAIN) + text);
   } catch (cause) {
     if (!(cause instanceof Unfaithful)) throw cause;
-    throw new HoldfastError(
-      'HF_EINVALID',
-      `the work's result cannot be stored, because ${cause.message}; return bytes, or plain JSON values and dates`,
-    );
+    throw unstorable(`${cause.message}; ${USE_JSON}`);
   }
+}
+
+/** The form for the option `json`. It throws `HF_EINVALID` for a value that has no JSON. */
+export function encodeAsJson(value: unknown): Buffer {
+  try {
+    const text = stringify(value, (member, path) => {
+      if (/^(Map|Set|Promise)$/.test(kindOf(member))) throw new Unfaithful(`${path} is a ${kindOf(member)}`);
+      return typeof member === 'bigint' ? String(member) : member;
+    });
+    return text === undefined ? NO_RESULT : Buffer.from(PLAIN + text);
+  } catch (cause) {
+    throw unstorable(cause instanceof Unfaithful ? cause.message : `JSON fails with ${cause}`, { cause });
+  }
+}
+
+function unstorable(reason: string, options?: { cause: unknown }): HoldfastError {
+  return new HoldfastError('HF_EINVALID', `the work's result cannot be stored, because ${reason}`, options);
 }
 
 /**
  * The form for `once()` and `onceIn()`, which follow `JSON.stringify()` and the value's own `toJSON()`. It never fails,
  * because work that has succeeded must be marked. `decodeResult()` throws instead.
  */
-export function encodeLoosely(value: unknown): Buffer {
+export function encodeLoosely(value: unknown, isJson = false): Buffer {
   try {
+    if (isJson) return encodeAsJson(value);
     return types.isUint8Array(value) ? encodeBytes(value) : encodeLooseJson(value);
   } catch (error) {
-    const reason = error instanceof Unfaithful ? UNFAITHFUL + error.message : String(error);
-    return encodeLoss(reason.slice(0, 180));
+    const reason = error instanceof HoldfastError ? error.cause : error;
+    return encodeLoss(String(reason instanceof Unfaithful ? reason.message : reason).slice(0, 180));
   }
 }
 
@@ -61,30 +77,49 @@ function encodeBytes(value: Uint8Array): Buffer {
 }
 
 function encodeLooseJson(value: unknown): Buffer {
-  const text = JSON.stringify(value, function (this: Record<string, unknown>, name, member) {
-    const kind = Object.prototype.toString.call(member).slice('[object '.length, -1);
-    if (typeof member === 'object' && !/^(Object|Array|Null)$/.test(kind)) throw new TypeError(`JSON has no ${kind}`);
-    const flaw = flawOf(this[name]);
-    if (flaw) throw new Unfaithful(`${name ? `the member ${name}` : 'it'} is ${flaw}`);
+  const text = stringify(value, (member, path, original) => {
+    const isExotic = typeof member === 'object' && !/^(Object|Array|Null)$/.test(kindOf(member));
+    if (isExotic) throw new Unfaithful(`JSON has no ${kindOf(member)}, such as ${path}`);
+    if (typeof member === 'bigint') throw new Unfaithful(`${path} is a BigInt; ${USE_JSON}`);
+    const flaw = flawOf(original);
+    if (flaw) warnOnce('changed result', `JSON changes the work's result, because ${path} is ${flaw}; ${USE_JSON}`);
     return member;
   });
   return Buffer.from(text === undefined ? '' : PLAIN + text);
+}
+
+function kindOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }
 
 /** Describes a value that `JSON.stringify()` would replace by another one, without an error. */
 function flawOf(value: unknown): string | undefined {
   if (typeof value === 'number' && !Number.isFinite(value)) return String(value);
   if (types.isDate(value) && Number.isNaN(value.getTime())) return 'an invalid Date';
-  return types.isUint8Array(value) ? 'bytes, which only the whole result can be' : undefined;
+  return types.isUint8Array(value) ? 'bytes' : undefined;
 }
 
-/** Whether a result is lost only because JSON would have changed it. */
-export function isUnfaithful(stored: Buffer): boolean {
-  return begins(stored, LOST + UNFAITHFUL);
+/** Whether a result has a member that `flawOf()` describes. */
+export function isChangedByJson(value: unknown): boolean {
+  if (types.isUint8Array(value)) return false;
+  try {
+    stringify(value, (member, path, original) => {
+      if (flawOf(original)) throw new Unfaithful(path);
+      return member;
+    });
+    return false;
+  } catch (error) {
+    return error instanceof Unfaithful;
+  }
 }
 
-/** Throws `HF_RESULT_LOST` for a result that is lost, or that this client cannot read unchanged. */
-export function decodeResult(stored: Buffer): unknown {
+/**
+ * Throws `HF_RESULT_LOST` for a result that is lost, or that this client cannot read unchanged.
+ *
+ * @param isJson the caller expects JSON, even if a call without that option has stored the result
+ */
+export function decodeResult(stored: Buffer, isJson = false): unknown {
+  if (isJson && !begins(stored, PLAIN)) return decodeResult(encodeAsJson(decodeResult(stored)));
   if (begins(stored, PLAIN)) return decodeJson(stored.subarray(PLAIN.length), readJson);
   if (begins(stored, TYPED)) return decodeJson(stored.subarray(TYPED.length), readTypedJson);
   if (begins(stored, LOST)) throw resultLost(`cannot be kept: ${stored.subarray(LOST.length, LOST.length + 200)}`);

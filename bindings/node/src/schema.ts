@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** Installs and prunes the guards' tables and routines. */
 import { HoldfastError } from './error';
+import { forgetMissing } from './sql/missing';
 import { sessionOf } from './sql/recognise';
 import { findServerError } from './sql/refusals';
 import { SCHEMA } from './sql/schema.generated';
@@ -18,6 +19,7 @@ import { isInTransaction, run } from './sql/statements';
 export async function installGuards(database: object): Promise<void> {
   const session = await outsideTransaction('installGuards', database);
   for (const statement of SCHEMA[session.dialect]) await run(session, statement);
+  forgetMissing();
 }
 
 /**

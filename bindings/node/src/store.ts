@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 import { Agent, CLOSED } from './agent';
+import { checkJsonOption, type JsonOption, type Result } from './as-json';
 import { hasCode, HoldfastError } from './error';
 import { Grant, type Work } from './grant';
 import { holderOf, type Holder } from './holder';
@@ -18,7 +19,7 @@ import {
   type StoreOptions,
 } from './options';
 import { agentTooOld, errorOf, periodMarkOf, type Reply } from './protocol';
-import { decodeResult, encodeLoosely, fitIntoStore, isUnfaithful } from './result';
+import { decodeResult, encodeLoosely, fitIntoStore, isChangedByJson } from './result';
 import { checkSignal } from './signals';
 import { requestBytes } from './sql/mark';
 import { runTransaction } from './transaction';
@@ -53,7 +54,7 @@ export async function open(url?: string, options: StoreOptions = {}): Promise<St
  *
  * Locks are not re-entrant: a second call for a name waits for the first. If the work of `withLock()`, `once()`,
  * `lead()` or `transaction()` awaits its own lock with neither `wait` nor `signal`, that inner call rejects with
- * `HF_WOULD_DEADLOCK`. A call that the work starts but does not await gets the lock after the work.
+ * `HF_WOULD_DEADLOCK` after 10 s. A call that the work starts but does not await gets the lock after the work.
  *
  * Each call that asks the store can also reject with `HF_EINVALID` for a bad argument, with `HF_ECLOSED`, and with a
  * failure such as `HF_EUNREACHABLE`.
@@ -180,6 +181,7 @@ export class Store {
    * The call succeeds only after the commit, and then even if a lock was lost meanwhile. If the work fails, the
    * transaction is rolled back, and the call rejects with the work's own error. If the connection fails during the
    * commit, the call rejects with the library's error, and the work may have committed; with a key, just call again.
+   * Where the library does not show the commit's outcome, Holdfast asks the server, and may call `begin` again for it.
    *
    * Work that may have stopped early is rolled back. If the option `interrupt` has aborted, the call rejects with its
    * reason. If the work has read the `signal` of its context, and a lock is lost, it rejects with `HF_RETRY`.
@@ -187,29 +189,30 @@ export class Store {
    * @param names the mutexes to hold, or `[]` for a key alone
    * @param begin runs the library's own transaction, which must not be inside another one
    * @returns the work's result. With a key, the result must be nothing, bytes, or a JSON value, which may also hold
-   *   dates, and BigInts beyond the safe integers. Each caller then gets an equal copy of it
+   *   dates, and BigInts beyond the safe integers. Each caller then gets an equal copy of it. For other results, such
+   *   as the rows of an ORM, pass the option `json`
    * @throws HoldfastError `HF_BUSY` if a wait ends, `HF_STALE` if a later holder has guarded, `HF_RETRY` after a
    *   deadlock or a serialization failure, `HF_MISMATCH` for another request or for a period that is done in the store
    *   but not in this database, `HF_RESULT_LOST` if an earlier result cannot be read, `HF_EINVALID` for a bad argument
    *   or result, and `HF_ETRANSACTION` if the transaction is nested, the work has ended it, the server has rolled it
-   *   back at the commit, or the routines are missing
+   *   back at the commit or cannot be asked about that, or the routines are missing
    */
-  transaction<Tx, T>(
+  transaction<Tx, T, IsJson extends boolean = false>(
     names: Names,
     begin: Begin<Tx>,
     work: TransactionWork<Tx, T>,
-    options?: TransactionOptions,
-  ): Promise<T>;
+    options?: TransactionOptions & JsonOption<IsJson>,
+  ): Promise<Result<T, IsJson>>;
   /**
    * With a pool or a connection of pg, mysql2 or mariadb in place of `begin`, Holdfast begins and commits the
    * transaction itself. It takes a pool's connection only once it has the locks, and gives it back.
    */
-  transaction<D extends Driver, T>(
+  transaction<D extends Driver, T, IsJson extends boolean = false>(
     names: Names,
     driver: D,
     work: TransactionWork<ConnectionOf<D>, T>,
-    options?: TransactionOptions,
-  ): Promise<T>;
+    options?: TransactionOptions & JsonOption<IsJson>,
+  ): Promise<Result<T, IsJson>>;
   transaction(names: Names, begin: unknown, work: unknown, options?: TransactionOptions): Promise<unknown> {
     const locker: Locker = {
       lock: this.lock.bind(this),
@@ -229,25 +232,32 @@ export class Store {
    *
    * @returns the result of the run that succeeded: bytes or a JSON value, of at most 64 KiB. A `Date` comes back as
    *   text. If JSON would change the result, as it changes NaN to null, the caller that ran the work gets the result,
-   *   and later callers get `HF_RESULT_LOST`
+   *   and later callers get the changed copy. With the option `json`, all callers get that copy
    * @throws the work's own error, the reason of `interrupt`, or a `HoldfastError`: `HF_BUSY` if `wait` ends first,
    *   `HF_MISMATCH` for another request, `HF_GAVE_UP` if no tries are left, `HF_RESULT_LOST` if the work is done but
    *   its result cannot be kept, and `HF_LOST` or the store's failure if the work has run but has no mark
    */
-  async once<T>(name: string, work: Work<T>, options: OnceOptions = {}): Promise<T> {
-    if (options) checkIsOptions(options);
+  once<T, IsJson extends boolean = false>(
+    name: string,
+    work: Work<T>,
+    options?: OnceOptions & JsonOption<IsJson>,
+  ): Promise<Result<T, IsJson>>;
+  async once(name: string, work: Work<unknown>, given: OnceOptions & JsonOption = {}): Promise<unknown> {
+    if (given) checkIsOptions(given);
+    const { json, ...options } = given;
+    checkJsonOption(json);
     const grant = await this.#lockOnce(name, options);
-    if (!(grant instanceof Grant)) return decodeResult(grant.stored) as T;
+    if (!(grant instanceof Grant)) return decodeResult(grant.stored, json);
     const completeWork = async () => {
       const result = await work(grant);
       options.interrupt?.throwIfAborted(); // the work may have returned early
       return result;
     };
     const value = await this.#perform(completeWork, grant, options);
-    const stored = fitIntoStore(encodeLoosely(value));
+    const stored = fitIntoStore(encodeLoosely(value, json));
     const { status, text } = await grant.end(stored.toString('hex'));
     if (status !== 'HF_OK') throw new HoldfastError(status, `${text}; the work of ${name} has run, but may run again`);
-    return isUnfaithful(stored) ? value : (decodeResult(stored) as T);
+    return !json && isChangedByJson(value) ? value : decodeResult(stored);
   }
 
   /**

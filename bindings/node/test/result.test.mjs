@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 import { open } from 'holdfast-locks';
-import { decodeResult, encodeExactly, encodeLoosely } from '../dist/result.js';
+import { decodeResult, encodeAsJson, encodeExactly, encodeLoosely } from '../dist/result.js';
 
 const read = (path) => readFileSync(new URL(path, import.meta.url), 'utf8');
 // results.json is a symbolic link. Git on Windows writes a file with the link's target in its place.
@@ -70,11 +70,30 @@ test('once and onceIn keep the conventions of JSON.stringify', () => {
   assert.deepEqual(decodeResult(encodeLoosely(value)), ['1970-01-01T00:00:00.000Z', { rows: 1 }, null, 2 ** 60]);
 });
 
-test('once gives only the first caller a result that JSON would change', async () => {
+test('once gives the first caller a result that JSON would change, and later callers the copy', async () => {
   const store = await open('memory:');
   for (const [i, value] of [NaN, { mean: Infinity }, [new Date(NaN)], { pdf: Buffer.from('a') }].entries()) {
     assert.equal(await store.once(`changed-${i}`, () => value), value);
-    await assert.rejects(store.once(`changed-${i}`, assert.fail), { code: 'HF_RESULT_LOST' });
+    assert.deepEqual(await store.once(`changed-${i}`, assert.fail), JSON.parse(JSON.stringify(value)));
   }
   store.close();
+});
+
+test('with the option json, every caller gets the same copy', async () => {
+  const store = await open('memory:');
+  const value = { id: 5n, mean: NaN, total: { toJSON: () => '19.90' } };
+  for (const work of [() => value, assert.fail]) {
+    assert.deepEqual(await store.once('json', work, { json: true }), { id: '5', mean: null, total: '19.90' });
+  }
+  await assert.rejects(store.once('json', assert.fail, { json: 'yes' }), { code: 'HF_EINVALID' });
+  store.close();
+});
+
+test('the option json also applies to a result that was stored without it', () => {
+  assert.deepEqual(decodeResult(encodeExactly([new Date(0)]), true), ['1970-01-01T00:00:00.000Z']);
+  assert.equal(decodeResult(encodeExactly(undefined), true), undefined);
+});
+
+test('the option json refuses to drop content', () => {
+  assert.throws(() => encodeAsJson({ rows: [{}, { tags: new Set() }] }), /result\.rows\[1\]\.tags is a Set/);
 });

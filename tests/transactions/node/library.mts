@@ -27,6 +27,10 @@ export interface Library<Tx extends object = object> extends Accounts<Tx> {
   transact<T>(body: (tx: Tx) => Promise<T>): Promise<T>;
   /** Reads an account outside any transaction. */
   peek(id: string): Promise<number>;
+  /** Sends a statement outside any transaction, if `sql()` does not do that with `database`. */
+  outside?(text: string): PromiseLike<unknown>;
+  /** Runs a command as a web framework runs a request. */
+  inRequest?<T>(command: () => Promise<T>): Promise<T>;
   close(): PromiseLike<unknown>;
 }
 
@@ -42,8 +46,11 @@ const LIBRARIES: Record<string, [file: string, servers: 'postgresql' | 'mysql' |
   'prisma': ['prisma', 'both'],
   'typeorm': ['typeorm', 'both'],
   'sequelize': ['sequelize', 'both'],
+  'mikroorm': ['mikroorm', 'both'],
   'send': ['send', 'both'],
   'mysql2-callback': ['mysql2-callback', 'mysql'],
+  'knex-2': ['knex-2', 'both'],
+  'kysely-0.27': ['kysely-27', 'postgresql'],
   'postgres.js-4': ['postgres-4', 'postgresql'],
   'drizzle-postgres.js': ['drizzle-postgres', 'postgresql'],
 };

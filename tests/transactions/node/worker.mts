@@ -9,10 +9,12 @@ interface Call {
   options: holdfast.TransactionOptions;
   result?: string;
   peek?: string;
+  late?: string;
   isInside: boolean;
   steps: [verb: string, text: string][];
 }
 
+type Begin = holdfast.Begin<object>;
 type Form = (call: Call, begin: Library['begin']) => Promise<unknown>;
 
 class ApplicationError extends Error {}
@@ -30,11 +32,33 @@ function parse(words: string[]): Call {
     if (name === 'name') call.names.push(text);
     else if (name === 'key' || name === 'request' || name === 'every') call.options[name] = text;
     else if (name === 'wait' || name === 'keep' || name === 'lease' || name === 'retries') call.options[name] = +text;
-    else if (name === 'result' || name === 'peek') call[name] = text;
+    else if (name === 'result' || name === 'peek' || name === 'late') call[name] = text;
     else if (name === 'inside') call.isInside = true;
     else call.steps.push([name, text]);
   }
   return call;
+}
+
+function tryToSend(tx: object, text: string): PromiseLike<unknown> {
+  return library.sql(tx, text).then(undefined, () => {});
+}
+
+async function sendOutside(through: Library, text: string): Promise<unknown> {
+  return through.outside?.(text) ?? through.sql(through.database, text);
+}
+
+async function sendToSecond(text: string): Promise<unknown> {
+  const second = await connect(libraryName, targetOf(`${databaseUrl}_second`, charset));
+  return sendOutside(second, text).finally(() => second.close());
+}
+
+/** Sends the statement when Holdfast's function has returned, and so after the close. */
+function withLateStatement(begin: Begin, text: string): Begin {
+  return (fn) => begin(async (tx) => {
+    const receipt = await fn(tx);
+    await tryToSend(tx as object, text);
+    return receipt;
+  });
 }
 
 async function work(form: Form, call: Call, tx: object): Promise<Buffer | undefined> {
@@ -43,7 +67,9 @@ async function work(form: Form, call: Call, tx: object): Promise<Buffer | undefi
     read: async (id) => balances.set(id, await library.read(tx, id)),
     write: (id) => library.write(tx, id, (balances.get(id) as number) + 1),
     sql: (text) => library.sql(tx, text),
-    try: (text) => library.sql(tx, text).then(undefined, () => {}),
+    try: (text) => tryToSend(tx, text),
+    outside: (text) => sendOutside(library, text),
+    second: sendToSecond,
     pause() {
       console.log('paused');
       return input.next();
@@ -53,13 +79,17 @@ async function work(form: Form, call: Call, tx: object): Promise<Buffer | undefi
   };
   console.log('began');
   for (const [verb, text] of call.steps) await steps[verb](text);
+  // The close enters the driver's queue behind the first of these two statements, and before the second.
+  const { late } = call;
+  if (late) void tryToSend(tx, 'SELECT 1').then(() => tryToSend(tx, late));
   return call.result === undefined ? undefined : Buffer.from(call.result);
 }
 
 const transact: Form = async (call, given) => {
-  const { names, options } = call;
-  const begin = given as holdfast.Begin<object>; // or a driver's pool
-  const body = (tx: object) => work(transact, call, tx);
+  const { names, options, late } = call;
+  const isLateInBegin = late !== undefined && typeof given === 'function';
+  const begin = isLateInBegin ? withLateStatement(given, late) : (given as Begin); // or a driver's pool
+  const body = (tx: object) => work(transact, isLateInBegin ? { ...call, late: undefined } : call, tx);
   if (call.peek) await library.peek(call.peek);
   const needsStore = names.length > 0 || options.every !== undefined;
   if (needsStore) return store.transaction(names, begin, body, options);
@@ -96,13 +126,19 @@ const commands: Record<string, (call: Call) => Promise<unknown>> = {
     return library.transact((tx) => transact(call, library.beginInside(tx)));
   },
   joined: (call) => (call.isInside ? library.transact((tx) => joined(call, tx)) : joined(call)),
+  unguarded: (call) => library.transact((tx) => work(transact, call, tx)),
   install: () => holdfast.installGuards(library.database),
   prune: () => holdfast.pruneGuards(library.database),
 };
 
+function withCauses(error: unknown): string {
+  return error instanceof Error && error.cause ? `${error}: ${withCauses(error.cause)}` : `${error}`;
+}
+
 function describe(error: unknown): string {
   if (error instanceof ApplicationError) return 'failed';
-  const line = error instanceof holdfast.HoldfastError ? `${error.code} ${error.message}` : `other ${error}`;
+  const isOwn = error instanceof holdfast.HoldfastError;
+  const line = isOwn ? `${error.code} ${error.message}` : `other ${withCauses(error)}`;
   return line.replace(/\s+/g, ' ');
 }
 
@@ -110,7 +146,8 @@ console.log('ready');
 for await (const line of input) {
   const [command, ...words] = line.split('\t');
   try {
-    console.log(`ok ${(await commands[command](parse(words))) ?? ''}`);
+    const run = () => commands[command](parse(words));
+    console.log(`ok ${(await (library.inRequest?.(run) ?? run())) ?? ''}`);
   } catch (error) {
     console.log(describe(error));
   }

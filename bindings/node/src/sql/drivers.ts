@@ -42,6 +42,7 @@ function pgSession(client: Pg, role: 'pool' | 'connection'): Session {
     dialect: 'postgresql',
     role,
     identity: client,
+    origin: client,
     send: (sql) => client.query(sql),
     isIdle: () => client.getTransactionStatus && client.getTransactionStatus() === 'I',
     client: () => client,
@@ -55,6 +56,7 @@ function mysqlSession(given: Mysql, role: 'pool' | 'connection'): Session {
     dialect: 'mysql',
     role,
     identity: driver.connection ?? given,
+    origin: driver.connection ?? driver.info ?? given,
     send: (sql) => driver.query({ sql, ...MYSQL_OPTIONS }),
     isIdle() {
       const status = driver.connection?.serverStatus ?? driver.info?.status;

@@ -4,13 +4,14 @@
  * them, and so that a minifier may rename their classes.
  */
 import { HoldfastError } from '../error';
-import { hasMethod, type Dialect, type Role, type Session } from './session';
+import { hasMethod, type Dialect, type Role, type Session, type Transact } from './session';
 
 const DRIZZLE_KIND = Symbol.for('drizzle:entityKind');
 const PRISMA_SCOPE = Symbol.for('prisma.client.transaction.scope_context');
 
 interface Prisma {
   _activeProvider?: string;
+  _engineConfig?: object;
   [PRISMA_SCOPE]?: { scopeState?: { stack?: unknown[] } };
   $queryRawUnsafe(sql: string): unknown;
   $executeRawUnsafe(sql: string): unknown;
@@ -21,9 +22,10 @@ interface PostgresJs {
 }
 
 interface Knex {
-  client: { dialect?: string; acquireConnection(): unknown };
+  client: { dialect?: string; config?: object; acquireConnection(): unknown };
   isTransaction?: boolean;
   parentTransaction?: object;
+  commit?(): unknown;
   isCompleted?(): boolean;
   raw(sql: string): unknown;
 }
@@ -33,6 +35,7 @@ interface Kysely {
   /** Only a transaction from `startTransaction()` has these two. */
   isCommitted?: boolean;
   isRolledBack?: boolean;
+  getExecutor?(): { adapter?: object };
   withoutPlugins(): Kysely;
   selectNoFrom(select: (builder: { val(value: number): { as(name: string): object } }) => object): {
     compile(): { sql: string };
@@ -51,14 +54,20 @@ interface Drizzle {
 interface TypeOrm {
   '@instanceof'?: symbol;
   manager?: TypeOrm;
-  dataSource?: { options: { type: string } };
+  dataSource?: TypeOrmSource;
   /** The name of `dataSource` before TypeORM 1. */
-  connection?: { options: { type: string } };
+  connection?: TypeOrmSource;
   queryRunner?: { isTransactionActive: boolean; transactionDepth?: number; databaseConnection?: unknown };
   query(sql: string): unknown;
 }
 
+interface TypeOrmSource {
+  options: { type: string };
+  createQueryRunner(): TypeOrm & { release(): unknown };
+}
+
 interface Sequelize {
+  transaction(options: object, body: (transaction: unknown) => Promise<unknown>): unknown;
   getDialect(): string;
   query(sql: string, options: object): unknown;
 }
@@ -106,6 +115,7 @@ function prismaSession(prisma: Prisma): Session {
     dialect: dialectOf('Prisma client', prisma._activeProvider),
     role: roleOf(!hasMethod(prisma, '$connect'), depth > 1),
     identity: prisma,
+    origin: prisma._engineConfig,
     send: (sql) => (sql.startsWith('SELECT') ? prisma.$queryRawUnsafe(sql) : prisma.$executeRawUnsafe(sql)),
   };
 }
@@ -127,13 +137,19 @@ function knexSession(knex: Knex): Session {
   return {
     kind: 'library',
     dialect,
-    role: roleOf(knex.isTransaction === true, knex.parentTransaction !== undefined),
+    role: roleOf(knex.isTransaction === true, isKnexSavepoint(knex)),
     identity: knex,
+    origin: knex.client.config,
     // On PostgreSQL, Knex takes each plain question mark for a parameter, even inside a string.
     send: (sql) => knex.raw(dialect === 'postgresql' ? sql.replaceAll('?', '\\?') : sql),
     isIdle: () => knex.isCompleted?.(),
     client: () => knex.client.acquireConnection(), // a transaction gives its own, which needs no release
   };
+}
+
+/** Knex 2 has no `parentTransaction`. Its savepoints differ only in their `commit`, which releases. */
+function isKnexSavepoint(knex: Knex): boolean {
+  return knex.parentTransaction !== undefined || /^\(?\w+\)? ?=> ?\w+\.release\(/.test(String(knex.commit));
 }
 
 function kyselySession(given: Kysely): Session {
@@ -143,6 +159,7 @@ function kyselySession(given: Kysely): Session {
     dialect: dialectOf('Kysely', kyselyDialect(kysely)),
     role: roleOf(given.isTransaction, false),
     identity: given,
+    origin: given.getExecutor?.().adapter,
     send: (sql) =>
       kysely.executeQuery({
         sql,
@@ -167,6 +184,7 @@ function drizzleSession(drizzle: Drizzle): Session {
     dialect: dialectOf('Drizzle', drizzle.dialect.constructor[DRIZZLE_KIND]),
     role: roleOf(hasMethod(drizzle, 'rollback'), (drizzle.nestedIndex ?? 0) > 0),
     identity: drizzle,
+    origin: drizzle.dialect,
     usesPostgresJs: hasMethod(drizzle.session.client, 'savepoint'),
     send: (sql) => drizzle.execute(sql),
     client: () => drizzle.session.client,
@@ -180,14 +198,30 @@ function managerOf(typeOrm: TypeOrm): TypeOrm {
 function typeOrmSession(given: TypeOrm): Session {
   const manager = managerOf(given);
   const runner = manager.queryRunner;
+  const source = manager.dataSource ?? manager.connection;
   return {
     kind: 'library',
-    dialect: dialectOf('TypeORM', (manager.dataSource ?? manager.connection)?.options.type),
+    dialect: dialectOf('TypeORM', source?.options.type),
     role: roleOf(runner?.isTransactionActive === true, (runner?.transactionDepth ?? 0) > 1),
     identity: runner ?? manager,
+    origin: source,
+    transactAnew: source && withoutSubscribers(source),
     send: (sql) => manager.query(sql),
     isIdle: () => runner && !runner.isTransactionActive,
     client: () => runner?.databaseConnection,
+  };
+}
+
+/** TypeORM's own transaction function would report to the application's subscribers. */
+function withoutSubscribers(source: TypeOrmSource): Transact {
+  return async (body) => {
+    const runner = source.createQueryRunner();
+    try {
+      await runner.query('START TRANSACTION');
+      await body(runner).finally(() => runner.query('ROLLBACK'));
+    } finally {
+      await runner.release();
+    }
   };
 }
 
@@ -200,6 +234,8 @@ function sequelizeSession(sequelize: Sequelize, transaction: SequelizeTransactio
     dialect: dialectOf('Sequelize', sequelize.getDialect()),
     role: roleOf(transaction !== null, Boolean(transaction?.parent)),
     identity: transaction ?? sequelize,
+    origin: sequelize,
+    transactAnew: (body) => sequelize.transaction({ logging: false }, body),
     // With version 3 of mariadb, Sequelize 6 fails on the rows of a RAW query.
     send: (sql) => sequelize.query(sql, { ...options, type: sql.startsWith('SELECT') ? 'SELECT' : 'RAW' }),
     isIdle: () => transaction?.finished !== undefined,

@@ -3,6 +3,8 @@
 import { createHash } from 'node:crypto';
 import { types } from 'node:util';
 import { HoldfastError } from '../error';
+import { NO_RESULT } from '../result';
+import { warnOnce } from '../warning';
 import { unknownAnswer } from './statements';
 
 export const DEFAULT_KEEP = 86_400_000;
@@ -59,12 +61,21 @@ export function resultIn(answer: string | undefined, routine: string, key: strin
   if (answer === undefined || key === undefined) throw unknownAnswer(routine, answer);
   if (/^done:[0-9a-f]*$/.test(answer) && answer.length % 2 === 1) return Buffer.from(answer.slice(5), 'hex');
   if (answer === 'mismatch') throw new HoldfastError('HF_MISMATCH', `${key} was done for another request`);
-  if (answer === 'bare') throw halfway(`${key} has a mark but no result`);
+  if (answer === 'bare') return resultOfBareMark(key);
   if (answer === 'unfinished') throw halfway(`${key} has an unfinished mark, with no result`);
   throw unknownAnswer(routine, answer);
 }
 
-function halfway(finding: string): HoldfastError {
+function resultOfBareMark(key: string): Buffer {
+  warnOnce(
+    'bare mark',
+    `${key} has a mark but no result, and counts as done. If onceIn() of Holdfast 0.5.0 or earlier has written that ` +
+      'mark, its work has committed halfway, so check its effects',
+  );
+  return NO_RESULT;
+}
+
+export function halfway(finding: string): HoldfastError {
   return new HoldfastError(
     'HF_ETRANSACTION',
     `${finding}; its work may have committed halfway, so check its effects. To run it again, delete its row in ` +

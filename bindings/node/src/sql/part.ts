@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: MIT
 /** Runs a part of a transaction, so that its failure leaves the rest as it was, or else says that the rest is lost. */
 import { hasCode, HoldfastError } from '../error';
-import { messageOf, translateConflict } from './refusals';
+import type { Mark } from './mark';
+import { isMissing, noteMissing } from './missing';
+import { lacksRoutine, messageOf, translateConflict } from './refusals';
 import { Scope } from './scope';
 import type { Session } from './session';
 import { run, tryToRun } from './statements';
-import type { TryOnce } from './try-once';
+import { TryOnce } from './try-once';
 
 const SAVEPOINT = 'SAVEPOINT holdfast_once';
 
@@ -22,22 +24,39 @@ const SEAL = {
   mysql: ['ROLLBACK', 'START TRANSACTION READ ONLY'],
 };
 
+export type Part = Scope | TryOnce;
+type Finish<T> = (earlier: Buffer | undefined, part: Part) => Promise<T>;
+
+/** Runs the part of a mark. A driver's connection falls back to the older routines if it cannot call the newer ones. */
+export async function runMarkedPart<T>(session: Session, mark: Mark, wait: number, finish: Finish<T>): Promise<T> {
+  const origin = session.origin ?? session.identity;
+  if (!isMissing(origin, 'holdfast_open')) {
+    let hasOpened = false;
+    try {
+      return await runPart(session, new Scope(session, { stamps: [], mark, wait }), (earlier, part) => {
+        hasOpened = true;
+        return finish(earlier, part);
+      });
+    } catch (error) {
+      if (hasOpened || session.kind !== 'driver' || !lacksRoutine(error)) throw error;
+      noteMissing(origin, 'holdfast_open');
+    }
+  }
+  return runPart(session, new TryOnce(session, mark, wait), finish);
+}
+
 /**
  * Opens the part, and calls `finish` with the stored result, if there is one. If there is none, `finish` must do the
  * work and close the part.
  */
-export async function runPart<T>(
-  session: Session,
-  part: Scope | TryOnce,
-  finish: (earlier: Buffer | undefined) => Promise<T>,
-): Promise<T> {
+export async function runPart<T>(session: Session, part: Part, finish: Finish<T>): Promise<T> {
   const hasOwnSavepoint = part instanceof Scope && session.dialect === 'mysql';
   let hasBegun = false;
   if (!hasOwnSavepoint) await run(session, SAVEPOINT);
   try {
     const earlier = await part.open();
     hasBegun = earlier === undefined;
-    const result = await finish(earlier);
+    const result = await finish(earlier, part);
     if (!hasOwnSavepoint) await run(session, `RELEASE ${SAVEPOINT}`);
     return result;
   } catch (error) {

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: MIT
 /** Finds out which library an object belongs to. */
 import { HoldfastError } from '../error';
+import { warnOnce } from '../warning';
 import { driverSession } from './drivers';
 import { librarySession } from './libraries';
-import { isObject, type Dialect, type Session } from './session';
+import { isEntityManager, mikroOrmSession } from './mikro-orm';
+import { isObject, type Dialect, type Hooks, type Session } from './session';
 
 const adapted = new WeakMap<object, Session>();
 
@@ -19,6 +21,7 @@ const adapted = new WeakMap<object, Session>();
  * @param dialect `postgresql`, or `mysql` for MySQL and MariaDB
  * @param send sends one statement without parameters, unchanged and in that transaction. It must return a promise,
  *   which gives the rows in any form, or rejects with the server's error
+ * @param hooks `clear` and `flush`, for an ORM that caches objects or delays its writes
  * @returns `transaction`
  * @throws HoldfastError `HF_EINVALID` for a bad argument
  */
@@ -26,6 +29,7 @@ export function adapt<T extends object>(
   transaction: T,
   dialect: Dialect,
   send: (sql: string) => PromiseLike<unknown>,
+  hooks: Hooks = {},
 ): T {
   const isDialect = dialect === 'postgresql' || dialect === 'mysql';
   if (!isObject(transaction) || !isDialect || typeof send !== 'function') {
@@ -34,13 +38,26 @@ export function adapt<T extends object>(
       "adapt() takes a transaction, 'postgresql' or 'mysql', and a function that sends SQL",
     );
   }
-  adapted.set(transaction, { kind: 'sender', dialect, role: 'connection', identity: transaction, send });
+  checkHooks(hooks);
+  if (isEntityManager(transaction) && !hooks.clear) {
+    warnOnce('adapted MikroORM', "MikroORM's identity map can lose updates; pass its entity manager without adapt()");
+  }
+  const clear = () => hooks.clear?.();
+  const flush = () => hooks.flush?.();
+  adapted.set(transaction, { kind: 'sender', dialect, role: 'connection', identity: transaction, send, clear, flush });
   return transaction;
+}
+
+function checkHooks(hooks: unknown): void {
+  const isHook = ([name, hook]: [string, unknown]) =>
+    /^(clear|flush)$/.test(name) && (hook === undefined || typeof hook === 'function');
+  if (hooks && typeof hooks === 'object' && Object.entries(hooks).every(isHook)) return;
+  throw new HoldfastError('HF_EINVALID', 'the hooks of adapt() are an object with the functions clear and flush');
 }
 
 export function findSession(value: unknown): Session | undefined {
   if (!isObject(value)) return undefined;
-  return adapted.get(value) ?? librarySession(value) ?? driverSession(value);
+  return adapted.get(value) ?? mikroOrmSession(value) ?? librarySession(value) ?? driverSession(value);
 }
 
 export function sessionOf(value: unknown): Session {

@@ -10,13 +10,28 @@ export type Dialect = 'postgresql' | 'mysql';
  */
 export type Role = 'pool' | 'connection' | 'transaction' | 'savepoint';
 
-export interface Session {
+/** What Holdfast needs of an ORM that caches objects or delays its writes. Each may return a promise. */
+export interface Hooks {
+  /** Forgets all cached objects. Holdfast calls it after the guard, so that the work reads current rows. */
+  clear?(): unknown;
+  /** Sends all pending writes. Holdfast calls it after the work, before it stores the result. */
+  flush?(): unknown;
+}
+
+/** Runs `body` in a new transaction. It rolls back if `body` rejects. */
+export type Transact = (body: (transaction: unknown) => Promise<unknown>) => unknown;
+
+export interface Session extends Hooks {
   /** A `driver` is pg, mysql2 or mariadb. A `sender` comes from `adapt()`. Any other that we know is a `library`. */
   readonly kind: 'driver' | 'library' | 'sender';
   readonly dialect: Dialect;
   readonly role: Role;
   /** It is the same for all sessions of one connection or transaction. */
   readonly identity: object;
+  /** It is the same for all sessions of one pool, and is missing if the library has no such object. */
+  readonly origin?: object;
+  /** Runs another transaction on the same pool, for a body that rejects. It is missing if the pool is hidden. */
+  readonly transactAnew?: Transact;
   /** The driver is postgres.js, whose savepoints look like its transactions. Only the server can tell them apart. */
   readonly usesPostgresJs?: boolean;
   /** Sends SQL without parameters, and returns a promise of the library's own form of the response. */

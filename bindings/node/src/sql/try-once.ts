@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MIT
 /**
- * A mark through holdfast_try_once and holdfast_complete. The drivers' `onceIn()` uses these, because it must work with
- * the schema and the rights of 0.3.0 and 0.4.0.
+ * A mark through holdfast_try_once and holdfast_complete. The drivers' `onceIn()` falls back to these, because it must
+ * work with the schema and the rights of 0.3.0 and 0.4.0. Here, work that commits halfway leaves a mark without a
+ * result, so such a mark cannot count as done.
  */
 import { createHash } from 'node:crypto';
 import { NO_RESULT } from '../result';
 import { firstRow } from './drivers';
-import { hexOf, resultIn, type Mark } from './mark';
+import { halfway, hexOf, resultIn, type Mark } from './mark';
 import type { Session } from './session';
 import { findAnswer, newNonce, run } from './statements';
 
@@ -28,7 +29,8 @@ export class TryOnce {
   async open(): Promise<Buffer | undefined> {
     const answer = await (this.#session.dialect === 'mysql' ? this.#askMysql() : this.#askPostgresql());
     const isBare = answer === 'done:' && !(await this.#hasResult());
-    return resultIn(isBare ? 'bare' : answer, 'holdfast_try_once', this.#key);
+    if (isBare) throw halfway(`${this.#key} has a mark but no result`);
+    return resultIn(answer, 'holdfast_try_once', this.#key);
   }
 
   async close(stored: Buffer): Promise<void> {

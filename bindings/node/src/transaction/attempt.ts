@@ -3,12 +3,23 @@
 import { HoldfastError } from '../error';
 import { transactionOf } from '../sql/recognise';
 import { findServerError, translateConflict, translateRefusal } from '../sql/refusals';
-import { nested, Scope, type Terms } from '../sql/scope';
-import { isObject, type Session } from '../sql/session';
-import type { Transact } from './begin';
-import { reportsRollback, rolledBack, watchCommit, type CommitWatch } from './commit';
+import { nested, type Terms } from '../sql/scope';
+import type { Hooks, Session } from '../sql/session';
+import type { Transactor } from './begin';
+import {
+  askServer,
+  isClosedConnection,
+  reportsRollback,
+  rolledBack,
+  stayPending,
+  type Ending,
+  type OuterScope,
+} from './commit';
+import { MysqlScope } from './mysql';
+import { PostgresqlScope } from './postgresql';
 
 const EXAMPLE = 'write it like (fn) => db.transaction(fn)';
+const LEFT_OPEN = 'begin has left its transaction open, and the work is still part of it';
 const NO_RECEIPT = 'has not returned the result of its function, so it is unknown how much of the work has committed';
 
 /** What a transaction has given. It has `stored` if it has a key, and `value` if its work has run. */
@@ -17,52 +28,59 @@ export interface Outcome {
   value?: unknown;
 }
 
+export type Work = (transaction: unknown, hooks: Hooks) => Promise<Outcome>;
+
 export class Attempt {
   /** Until the work begins, a transaction that has failed can begin again. */
   hasWorkBegun = false;
 
+  readonly #transactor: Transactor;
   readonly #terms: Terms;
-  readonly #work: (transaction: unknown) => Promise<Outcome>;
+  readonly #work: Work;
   /** `begin` must return this very object, which proves that it has not swallowed the failure of the commit. */
   readonly #receipt = Object.freeze({});
   /** `calling` lasts until `begin` returns its promise, and `waiting` until that has settled. */
   #stage: 'calling' | 'waiting' | 'over' = 'calling';
   #body?: Promise<Outcome>;
   #session?: Session;
-  #commit?: CommitWatch;
+  #scope?: OuterScope;
   #hasLostConnection = false;
   /** An error of the body that says more than whatever `begin` has made of it. */
   #failure?: { error: unknown };
 
-  constructor(terms: Terms, work: (transaction: unknown) => Promise<Outcome>) {
+  constructor(transactor: Transactor, terms: Terms, work: Work) {
+    this.#transactor = transactor;
     this.#terms = terms;
     this.#work = work;
   }
 
   /** Returns only after a commit. It does not end while the work runs, so that the locks outlast the work. */
-  async run(transact: Transact): Promise<Outcome> {
-    const [ending] = await Promise.allSettled([this.#begin(transact)]);
+  async run(): Promise<Outcome> {
+    const [ending] = await Promise.allSettled([this.#begin()]);
     this.#stage = 'over';
     this.#hasLostConnection = ending.status === 'rejected' && isClosedConnection(ending.reason);
     const [body] = await Promise.allSettled([this.#body]);
-    this.#commit?.stop();
+    const seen = this.#scope?.leave();
 
     if (this.#failure) throw this.#failure.error;
     if (ending.status === 'rejected') throw translateEnding(ending.reason);
     if (!this.#body) throw misuse('has ended without calling its function');
     if (body.status === 'rejected') throw misuse(NO_RECEIPT, { cause: body.reason });
     if (ending.value !== this.#receipt) throw misuse(NO_RECEIPT);
-    if (this.#commit?.state === 'rolled back') throw rolledBack();
-    if (this.#isStillOpen()) throw nested('begin has left its transaction open, and the work is still part of it');
+    await this.#checkCommit(this.#scope as OuterScope, this.#session as Session, seen);
     return body.value as Outcome;
   }
 
-  #isStillOpen(): boolean {
-    if (this.#commit?.state === 'open') return true;
-    return this.#session?.role === 'transaction' && this.#session.isIdle?.() === false;
+  async #checkCommit(scope: OuterScope, session: Session, seen: Ending | undefined): Promise<void> {
+    if (session.role === 'transaction' && session.isIdle?.() === false) throw nested(LEFT_OPEN);
+    if (!this.hasWorkBegun) return;
+    const ending = seen ?? (await askServer(scope, session, this.#transactor.transact));
+    if (ending === 'rolled back') throw rolledBack();
+    if (ending === 'open') throw nested(LEFT_OPEN);
   }
 
-  async #begin(transact: Transact): Promise<unknown> {
+  async #begin(): Promise<unknown> {
+    const { transact } = this.#transactor;
     const ending = transact((transaction) => {
       const receipt = this.#enter(transaction);
       receipt.catch(() => {}); // `begin` might ignore it, and that must not end the process
@@ -77,8 +95,7 @@ export class Attempt {
     if (this.#body) throw misuse('has called its function twice, and the first call may have committed');
     this.#body = this.#runBody(transaction);
     await Promise.allSettled([this.#body]);
-    // Once its function ends, postgres.js 3 writes ROLLBACK to the closed socket, and that ends the process.
-    if (this.#hasLostConnection && this.#session?.usesPostgresJs) return new Promise(() => {});
+    if (this.#hasLostConnection && this.#session?.usesPostgresJs) return stayPending();
     await this.#body;
     return this.#receipt;
   }
@@ -86,11 +103,12 @@ export class Attempt {
   async #runBody(transaction: unknown): Promise<Outcome> {
     try {
       const session = this.#accept(transaction);
-      const scope = new Scope(session, this.#terms);
-      const stored = await scope.openOutermost();
-      return stored ? { stored } : await this.#workAndClose(transaction, session, scope);
+      this.#scope = this.#newScope(session);
+      const stored = await this.#scope.open();
+      return stored ? { stored } : await this.#workAndClose(transaction, session, this.#scope);
     } catch (error) {
       if (error instanceof HoldfastError && this.#stage !== 'over') this.#failure ??= { error };
+      await this.#scope?.abandon(this.hasWorkBegun && this.#stage !== 'over');
       throw error;
     }
   }
@@ -103,20 +121,22 @@ export class Attempt {
     return this.#session;
   }
 
-  async #workAndClose(transaction: unknown, session: Session, scope: Scope): Promise<Outcome> {
+  #newScope(session: Session): OuterScope {
+    if (session.dialect === 'mysql') return new MysqlScope(session, this.#terms, this.#transactor);
+    return new PostgresqlScope(session, this.#terms);
+  }
+
+  async #workAndClose(transaction: unknown, session: Session, scope: OuterScope): Promise<Outcome> {
     this.#checkNotOver();
     this.hasWorkBegun = true;
     let outcome: Outcome;
     try {
-      outcome = await this.#work(transaction);
+      outcome = await this.#work(transaction, session);
     } catch (error) {
       this.#checkNotOver();
       this.#failure = { error: translateConflict(error) };
-      // If `begin` swallows the error and commits, PostgreSQL refuses that commit, but MySQL cannot.
-      if (session.dialect === 'mysql') await scope.undo();
       throw error;
     }
-    this.#commit = await watchCommit(session);
     this.#checkNotOver();
     await scope.close(outcome.stored);
     return outcome;
@@ -133,10 +153,6 @@ function translateEnding(error: unknown): unknown {
   const isOwn = !(error instanceof HoldfastError) && findServerError(error)?.code.startsWith('LK');
   const translated = isOwn ? translateRefusal(error) : translateConflict(error);
   return reportsRollback(translated) ? rolledBack({ cause: error }) : translated;
-}
-
-function isClosedConnection(error: unknown): boolean {
-  return isObject(error) && error.code === 'CONNECTION_CLOSED';
 }
 
 function misuse(finding: string, options?: { cause: unknown }): HoldfastError {

@@ -3,17 +3,22 @@
 import { HoldfastError } from '../error';
 import { findSession } from '../sql/recognise';
 import { nested } from '../sql/scope';
+import type { Transact } from '../sql/session';
 import { checkNoTransaction, isBusy, transactOnConnection, transactOnPool } from './driver';
 
-export type Transact = (body: (transaction: unknown) => Promise<unknown>) => unknown;
+export interface Transactor {
+  transact: Transact;
+  /** Holdfast itself begins and commits, on a driver's connection. */
+  isOwn: boolean;
+}
 
 /**
  * It refuses an open transaction before any lock is awaited, since its owner may hold that lock. The objects of Knex
  * and postgres.js are functions too, so it first looks for a library.
  */
-export async function transactWith(begin: unknown): Promise<Transact> {
+export async function transactorOf(begin: unknown): Promise<Transactor> {
   const session = findSession(begin);
-  if (!session && typeof begin === 'function') return begin as Transact;
+  if (!session && typeof begin === 'function') return { transact: begin as Transact, isOwn: false };
   if (session?.role === 'transaction' || session?.role === 'savepoint') throw nested('begin is an open transaction');
   if (session?.kind !== 'driver') {
     throw new HoldfastError(
@@ -21,7 +26,7 @@ export async function transactWith(begin: unknown): Promise<Transact> {
       'begin must be a function such as (fn) => db.transaction(fn), or a pool or connection of pg, mysql2 or mariadb',
     );
   }
-  if (session.role === 'pool') return (body) => transactOnPool(begin as object, body);
+  if (session.role === 'pool') return { transact: (body) => transactOnPool(begin as object, body), isOwn: true };
   if (!isBusy(session)) await checkNoTransaction(session);
-  return (body) => transactOnConnection(begin as object, body);
+  return { transact: (body) => transactOnConnection(begin as object, body), isOwn: true };
 }

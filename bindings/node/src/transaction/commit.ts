@@ -1,51 +1,97 @@
 // SPDX-License-Identifier: MIT
 /**
- * PostgreSQL answers the COMMIT of a failed transaction with ROLLBACK and no error, which most libraries take for a
- * success. The connection of pg emits each of the server's messages, so the truth costs no round trip.
+ * Finds out whether a transaction has committed. A library's word is not enough: if a statement after the close fails
+ * and its error is ignored, the server may roll back, and still answer COMMIT without an error.
  */
-import type { EventEmitter } from 'node:events';
+import { withCauses } from '../causes';
 import { HoldfastError } from '../error';
-import { hasMethod, isObject, type Session } from '../sql/session';
+import { sessionOf } from '../sql/recognise';
+import { codeOf, lacksRoutine, messageOf } from '../sql/refusals';
+import type { Scope } from '../sql/scope';
+import { isObject, type Session, type Transact } from '../sql/session';
+import { within } from '../timers';
 
-const IDLE = 'I';
+/** The question queues for a connection behind all other callers, so it needs far more time than a statement. */
+const PATIENCE = 600_000;
+const BEGINS_MAX = 3;
+const NO_DATABASE = '1046';
 
-export class CommitWatch {
-  /** It is `open` until the server has ended the transaction. */
-  state: 'open' | 'committed' | 'rolled back' = 'open';
-  readonly #connection: EventEmitter;
+export type Ending = 'committed' | 'rolled back' | 'open';
 
-  /** The tag ROLLBACK proves nothing: a rollback to a savepoint has it too, and a commit with an error has no tag. */
-  readonly #onCommand = ({ text }: { text: string }) => {
-    if (text === 'COMMIT') this.#end('committed');
-  };
+/** The scope of a transaction that has begun for this call. */
+export interface OuterScope extends Scope {
+  /** Follows any failure, before the library's rollback. It never fails. */
+  abandon(hasWorkToUndo: boolean): Promise<void>;
+  /** Follows the end of `begin`. If that has succeeded, it gives the ending, or nothing if the server must be asked. */
+  leave(): Ending | undefined;
+  /** Asks the server in another transaction. MySQL says `committed` only once. */
+  ask(session: Session): Promise<Ending>;
+}
 
-  readonly #onReady = ({ status }: { status: string }) => {
-    if (status === IDLE) this.#end('rolled back');
-  };
+/** Makes the library roll the question's transaction back, with all that `begin` has written in it. */
+class Rollback extends Error {
+  override readonly name = 'HoldfastRollback';
+  override readonly message =
+    'this is no failure: Holdfast rolls back the transaction in which it has checked a commit';
+}
 
-  constructor(connection: EventEmitter) {
-    this.#connection = connection;
-    connection.on('commandComplete', this.#onCommand);
-    connection.on('readyForQuery', this.#onReady);
-  }
-
-  stop(): void {
-    this.#connection.off('commandComplete', this.#onCommand);
-    this.#connection.off('readyForQuery', this.#onReady);
-  }
-
-  #end(state: 'committed' | 'rolled back'): void {
-    this.state = state;
-    this.stop();
+/** If the question fails, the error is one after which no retry follows. */
+export async function askServer(scope: OuterScope, session: Session, begin: Transact): Promise<Ending> {
+  try {
+    const ending = await within(PATIENCE, askPoolOrBegin(scope, session, begin));
+    if (!ending) throw new Error('no answer has come in time');
+    return ending;
+  } catch (cause) {
+    throw new HoldfastError(
+      'HF_ETRANSACTION',
+      'it is unknown whether the work has committed, because the server could not be asked; with a key, call again, ' +
+        `and without one, check the data. The cause: ${messageOf(cause)}`,
+      { cause },
+    );
   }
 }
 
-/** Returns nothing if the driver is not pg, or is hidden by its library. Otherwise `stop()` must follow. */
-export async function watchCommit(session: Session): Promise<CommitWatch | undefined> {
-  if (session.dialect !== 'postgresql') return undefined;
-  const client = await session.client?.();
-  const connection = isObject(client) && 'escapeLiteral' in client ? client.connection : undefined;
-  return hasMethod(connection, 'off') ? new CommitWatch(connection as EventEmitter) : undefined;
+/** The pool spares the application a call of `begin`. But only its yes counts: `begin` may choose another database. */
+async function askPoolOrBegin(scope: OuterScope, { transactAnew }: Session, begin: Transact): Promise<Ending> {
+  try {
+    if (transactAnew && (await askThrough(scope, transactAnew)) === 'committed') return 'committed';
+  } catch (error) {
+    if (!lacksRoutine(error) && codeOf(error) !== NO_DATABASE) throw error;
+  }
+  return askThrough(scope, begin);
+}
+
+/** It tries again only if the question was not sent, as when a crowded pool has timed out. */
+async function askThrough(scope: OuterScope, transact: Transact): Promise<Ending> {
+  let answer: Promise<Ending> | undefined;
+  let failure: unknown = new Error('begin has ended without calling its function');
+  const askAndRollBack = async (transaction: unknown) => {
+    const session = sessionOf(transaction);
+    answer ??= scope.ask(session);
+    await answer.catch(async (error) => {
+      if (session.usesPostgresJs && withCauses(error).some(isClosedConnection)) await stayPending();
+    });
+    throw new Rollback();
+  };
+  for (let begins = 0; begins < BEGINS_MAX; begins++) {
+    try {
+      await transact(askAndRollBack);
+    } catch (error) {
+      failure = error;
+    }
+    if (answer) return answer;
+  }
+  throw failure;
+}
+
+/** postgres.js fails a transaction with this error at once, without waiting for the transaction's function. */
+export function isClosedConnection(error: unknown): boolean {
+  return isObject(error) && error.code === 'CONNECTION_CLOSED';
+}
+
+/** Once that function ends, postgres.js 3 writes ROLLBACK to the closed socket, and that ends the process. */
+export function stayPending(): Promise<never> {
+  return new Promise(() => {});
 }
 
 /** postgres.js 4 and Kysely hide their connection, but notice the rollback themselves. */
@@ -56,8 +102,8 @@ export function reportsRollback(error: unknown): boolean {
 export function rolledBack(options?: { cause: unknown }): HoldfastError {
   return new HoldfastError(
     'HF_ETRANSACTION',
-    'the server has answered COMMIT with a rollback, because a statement has failed; await each one in the work, and ' +
-      'ignore no error in begin or in a hook',
+    'the server has answered COMMIT with a rollback, or the transaction has ended just before it; await each ' +
+      'statement in the work, and ignore no error in begin or in a hook',
     options,
   );
 }

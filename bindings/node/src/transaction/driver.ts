@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: MIT
 /** The transaction function that pg, mysql2 and mariadb lack. */
-import { HoldfastError } from '../error';
+import { hasCode, HoldfastError } from '../error';
 import { isRollback } from '../sql/drivers';
 import { sessionOf } from '../sql/recognise';
 import { nested } from '../sql/scope';
 import { hasMethod, type Session } from '../sql/session';
 import { isInTransaction, run, tryToRun } from '../sql/statements';
 import { rolledBack } from './commit';
+
+/** On MySQL, it lasts exactly as long as the transaction. */
+const SAVEPOINT = 'SAVEPOINT holdfast_commit';
 
 type Body = (connection: object) => Promise<unknown>;
 
@@ -95,6 +98,7 @@ class DriverTransaction {
     this.#connection.on('error', this.#onError);
     try {
       await run(this.#session, 'START TRANSACTION');
+      if (this.#session.dialect === 'mysql') await run(this.#session, SAVEPOINT);
       const receipt = await body(this.#connection);
       await this.#commit();
       return receipt;
@@ -108,6 +112,16 @@ class DriverTransaction {
   }
 
   async #commit(): Promise<void> {
+    if (this.#session.dialect === 'mysql') return this.#commitOnMysql();
     if (isRollback(await this.#session.send('COMMIT'))) throw rolledBack();
+  }
+
+  /** Both statements enter the driver's queue at once, so no other can come between them. */
+  async #commitOnMysql(): Promise<void> {
+    try {
+      await Promise.all([run(this.#session, `RELEASE ${SAVEPOINT}`), this.#session.send('COMMIT')]);
+    } catch (cause) {
+      throw hasCode(cause, 'HF_ETRANSACTION') ? rolledBack({ cause }) : cause;
+    }
   }
 }

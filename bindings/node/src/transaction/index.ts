@@ -1,17 +1,27 @@
 // SPDX-License-Identifier: MIT
 /** The order of a transaction: lock, begin, open, work, close, commit, release. */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import type { JsonOption, Result } from '../as-json';
 import { hasCode, HoldfastError } from '../error';
 import type { PeriodMark } from '../protocol';
-import { decodeResult, encodeExactly, RESULT_MAX } from '../result';
+import { decodeResult, encodeAsJson, encodeExactly, RESULT_MAX } from '../result';
 import { DEFAULT_KEEP, DEFAULT_WAIT, digestOf, wholeWait } from '../sql/mark';
 import { nested, type Terms } from '../sql/scope';
+import type { Hooks } from '../sql/session';
 import { sleep } from '../timers';
-import { Attempt, type Outcome } from './attempt';
-import { transactWith, type Transact } from './begin';
+import { Attempt, type Outcome, type Work } from './attempt';
+import { transactorOf, type Transactor } from './begin';
 import { Locks, type Done, type Locker } from './locks';
-import { checkNames, checkOptions, invalid } from './options';
-import type { Begin, ConnectionOf, Driver, KeyOptions, TransactionOptions, TransactionWork } from './types';
+import { checkNames, checkOptions, invalid, type Options } from './options';
+import type {
+  Begin,
+  ConnectionOf,
+  Driver,
+  KeyOptions,
+  TransactionContext,
+  TransactionOptions,
+  TransactionWork,
+} from './types';
 
 const REOPENINGS_MAX = 10;
 const FIRST_PAUSE = 10;
@@ -20,9 +30,9 @@ const PAUSE_MAX = 1000;
 interface Call {
   locker?: Locker;
   names: string[];
-  transact: Transact;
+  transactor: Transactor;
   work: TransactionWork<unknown, unknown>;
-  options: TransactionOptions;
+  options: Options;
 }
 
 /** The work from which the running code descends. A timer or a task that the work has started may outlive it. */
@@ -36,13 +46,17 @@ const enclosingWork = new AsyncLocalStorage<{ isRunning: boolean }>();
  * const receipt = await transaction((fn) => db.transaction(fn), (tx) => charge(tx), { key: 'order:1001' });
  * ```
  */
-export function transaction<Tx, T>(begin: Begin<Tx>, work: TransactionWork<Tx, T>, options: KeyOptions): Promise<T>;
+export function transaction<Tx, T, IsJson extends boolean = false>(
+  begin: Begin<Tx>,
+  work: TransactionWork<Tx, T>,
+  options: KeyOptions & JsonOption<IsJson>,
+): Promise<Result<T, IsJson>>;
 /** With a pool or a connection of pg, mysql2 or mariadb, Holdfast begins and commits the transaction itself. */
-export function transaction<D extends Driver, T>(
+export function transaction<D extends Driver, T, IsJson extends boolean = false>(
   driver: D,
   work: TransactionWork<ConnectionOf<D>, T>,
-  options: KeyOptions,
-): Promise<T>;
+  options: KeyOptions & JsonOption<IsJson>,
+): Promise<Result<T, IsJson>>;
 export function transaction(begin: unknown, work: unknown, options: KeyOptions): Promise<unknown> {
   return runTransaction(undefined, [], begin, work, options);
 }
@@ -53,15 +67,15 @@ export async function runTransaction(
   givenNames: unknown,
   begin: unknown,
   work: unknown,
-  options: TransactionOptions = {},
+  options: Options = {},
 ): Promise<unknown> {
   const names = checkNames(givenNames);
   if (typeof work !== 'function') throw invalid('the work must be a function, which follows begin');
   checkOptions(options, names, locker !== undefined);
   if (enclosingWork.getStore()?.isRunning) throw nested('this call comes from the work of another transaction()');
   const call = { locker, names, work: work as Call['work'], options: { ...options } };
-  const { stored, value } = await withRetries({ ...call, transact: await transactWith(begin) });
-  return stored ? decodeResult(stored) : value;
+  const { stored, value } = await withRetries({ ...call, transactor: await transactorOf(begin) });
+  return stored ? decodeResult(stored, call.options.json) : value;
 }
 
 async function withRetries(call: Call): Promise<Outcome> {
@@ -86,7 +100,7 @@ async function withLocks(call: Call): Promise<Outcome> {
     const done = await (call.locker && locks.acquire(call.locker, call.names, call.options));
     if (done) return await confirm(call, done);
     const terms = termsOf(call.options, locks.stamps, locks.periodMark);
-    outcome = await withReopenings(call, terms, (tx) => perform(call, locks, tx));
+    outcome = await withReopenings(call, terms, (tx, hooks) => perform(call, locks, tx, hooks));
     return outcome;
   } finally {
     await locks.release(outcome?.stored);
@@ -112,11 +126,11 @@ function doneElsewhere({ key }: TransactionOptions): HoldfastError {
  * Begins again after a conflict that precedes the work. Such conflicts are normal: if the first caller of a key rolls
  * back, MySQL finds a deadlock among those that have waited for it.
  */
-async function withReopenings(call: Call, terms: Terms, work: (tx: unknown) => Promise<Outcome>): Promise<Outcome> {
+async function withReopenings(call: Call, terms: Terms, work: Work): Promise<Outcome> {
   for (let reopenings = 0; ; reopenings++) {
-    const attempt = new Attempt(terms, work);
+    const attempt = new Attempt(call.transactor, terms, work);
     try {
-      return await attempt.run(call.transact);
+      return await attempt.run();
     } catch (error) {
       const isCurable = hasCode(error, 'HF_RETRY') && !attempt.hasWorkBegun;
       if (!isCurable || reopenings === REOPENINGS_MAX) throw error;
@@ -131,19 +145,25 @@ function termsOf(options: TransactionOptions, stamps: string[], periodMark: Peri
   return { ...terms, mark: { key, keep: Math.ceil(keep), digest: digestOf(request), ...periodMark } };
 }
 
-async function perform({ work, options }: Call, locks: Locks, tx: unknown): Promise<Outcome> {
+async function perform({ work, options }: Call, locks: Locks, tx: unknown, hooks: Hooks): Promise<Outcome> {
   const state = { isRunning: true };
+  const workWithHooks = async (context: TransactionContext) => {
+    await hooks.clear?.();
+    const value = await work(tx, context);
+    await hooks.flush?.(); // it may give the result its generated ids
+    return value;
+  };
   try {
-    // A query builder that the work returns runs only when it is awaited, which happens inside the enclosing work.
-    const value = await enclosingWork.run(state, () => locks.perform((context) => work(tx, context), options));
-    return options.key === undefined ? { value } : { stored: encode(value, options) };
+    const value = await enclosingWork.run(state, () => locks.perform(workWithHooks, options));
+    if (options.key !== undefined) return { stored: encode(value, options) };
+    return { value: options.json ? decodeResult(encodeAsJson(value)) : value };
   } finally {
     state.isRunning = false;
   }
 }
 
-function encode(value: unknown, { every }: TransactionOptions): Buffer {
-  const stored = encodeExactly(value);
+function encode(value: unknown, { every, json }: Options): Buffer {
+  const stored = json ? encodeAsJson(value) : encodeExactly(value);
   if (every === undefined || stored.length <= RESULT_MAX) return stored;
   throw invalid(`the work's result has ${stored.length} bytes; with every, return at most ${RESULT_MAX}`);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** Checks the names and options of `transaction()`, before anything is sent. */
 import { types } from 'node:util';
+import { checkJsonOption, type JsonOption } from '../as-json';
 import { HoldfastError } from '../error';
 import { checkSignal } from '../signals';
 import { checkKey, checkText, KEEP_MAX } from '../sql/mark';
@@ -8,9 +9,12 @@ import type { TransactionOptions } from './types';
 
 const KEEP_MIN = 100;
 
+export type Options = TransactionOptions & JsonOption;
+
 /** What each option needs in order to apply. */
-const NEEDS: Record<keyof TransactionOptions, 'nothing' | 'a key' | 'a lock' | 'a store and a key' | 'every'> = {
+const NEEDS: Record<keyof Options, 'nothing' | 'a key' | 'a lock' | 'a store and a key' | 'every'> = {
   key: 'nothing',
+  json: 'nothing',
   wait: 'nothing',
   retries: 'nothing',
   signal: 'nothing',
@@ -39,13 +43,14 @@ export function checkNames(names: unknown): string[] {
 }
 
 /** The agent checks the values of the options for locks and periods. */
-export function checkOptions(options: TransactionOptions, names: string[], hasStore: boolean): void {
+export function checkOptions(options: Options, names: string[], hasStore: boolean): void {
   if (Object.prototype.toString.call(options) !== '[object Object]') {
     throw invalid('the options must be an object, such as { key, wait }');
   }
   if (names.length === 0 && options.key === undefined) throw invalid('transaction() needs a name to lock, or a key');
   checkThatAllApply(options, names, hasStore);
   checkMark(options);
+  checkJsonOption(options.json);
   const { wait = 0, retries = 0, signal, interrupt } = options;
   if (typeof wait !== 'number' || !(wait >= 0)) throw invalid('wait must be a number of milliseconds, from 0');
   if (!Number.isSafeInteger(retries) || retries < 0) throw invalid('retries must be a whole number, from 0');
@@ -53,7 +58,7 @@ export function checkOptions(options: TransactionOptions, names: string[], hasSt
   checkSignal('interrupt', interrupt);
 }
 
-function checkThatAllApply(options: TransactionOptions, names: string[], hasStore: boolean): void {
+function checkThatAllApply(options: Options, names: string[], hasStore: boolean): void {
   const has = {
     nothing: true,
     'a key': options.key !== undefined,
@@ -63,12 +68,12 @@ function checkThatAllApply(options: TransactionOptions, names: string[], hasStor
   };
   for (const [name, value] of Object.entries(options)) {
     if (!Object.hasOwn(NEEDS, name)) throw invalid(`transaction() has no option ${name}`);
-    const need = NEEDS[name as keyof TransactionOptions];
+    const need = NEEDS[name as keyof Options];
     if (value !== undefined && !has[need]) throw invalid(`the option ${name} needs ${need}`);
   }
 }
 
-function checkMark(options: TransactionOptions): void {
+function checkMark(options: Options): void {
   const { key, request = '', keep = KEEP_MIN } = options;
   if (key === undefined) return;
   if (typeof key !== 'string') throw invalid('the key must be a string');

@@ -13,6 +13,9 @@ export interface Receipt<Tx> {
 /**
  * Runs `fn` once in a new transaction of your library, commits, and returns what `fn` has returned. If `fn` rejects, it
  * must roll back. An example is `(fn) => db.transaction(fn)`. This is also the place for the isolation level.
+ *
+ * Holdfast may call it again after the commit, to ask the server for the outcome. That time, `fn` rejects with an error
+ * named `HoldfastRollback`.
  */
 export type Begin<Tx> = (fn: <T>(transaction: T) => Promise<Receipt<T>>) => PromiseLike<Receipt<Tx>>;
 

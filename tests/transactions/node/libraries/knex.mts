@@ -4,7 +4,7 @@ import type { ClientBase } from 'pg';
 import { POOL_SIZE, type Library, type Target } from '../library.mjs';
 import { mysqlAddress, setEncoding } from '../settings.mjs';
 
-function configOf(target: Target): Knex.Config {
+export function configOf(target: Target): Knex.Config {
   const pool = { min: 0, max: POOL_SIZE };
   if (target.isMysql) return { client: 'mysql2', connection: mysqlAddress(target), pool };
   const afterCreate = (client: ClientBase, done: (error?: unknown) => void) => {
@@ -18,8 +18,8 @@ async function read(db: Knex, id: string): Promise<number> {
   return account.balance;
 }
 
-export function connect(target: Target): Library<Knex.Transaction> {
-  const db = knex({ ...configOf(target), log: { warn: console.error, error: console.error } });
+export function connect(target: Target, create = knex): Library<Knex.Transaction> {
+  const db = create({ ...configOf(target), log: { warn: console.error, error: console.error } });
   return {
     database: db,
     begin: (fn) => db.transaction(fn),

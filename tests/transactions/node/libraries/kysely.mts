@@ -19,7 +19,10 @@ async function read(db: Kysely<Tables>, id: string): Promise<number> {
 }
 
 export async function connect(target: Target): Promise<Library<Transaction<Tables>>> {
-  const db = new Kysely<Tables>({ dialect: await dialectOf(target), plugins: [new CamelCasePlugin()] });
+  return libraryOf(new Kysely<Tables>({ dialect: await dialectOf(target), plugins: [new CamelCasePlugin()] }));
+}
+
+export function libraryOf(db: Kysely<Tables>): Library<Transaction<Tables>> {
   return {
     database: db,
     begin: (fn) => db.transaction().execute(fn),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** A library that Holdfast does not know. It hides a driver's connection behind its own class. */
-import * as holdfast from 'holdfast-locks';
+import { adapt } from 'holdfast-locks';
 import type { Library, Target } from '../library.mjs';
 
 class Unit {
@@ -30,10 +30,9 @@ export async function connect(target: Target): Promise<Library<Unit>> {
   const driver: Library = await module.connect(target);
   const dialect = target.isMysql ? 'mysql' : 'postgresql';
 
-  /** A release without `adapt()` gets the unit as it is. */
   function unitOf(connection: object): Unit {
     const unit = new Unit(driver, connection);
-    return holdfast.adapt ? holdfast.adapt(unit, dialect, (sql) => unit.execute(sql)) : unit;
+    return adapt(unit, dialect, (sql) => unit.execute(sql));
   }
 
   function transact<T>(body: (unit: Unit) => Promise<T>): Promise<T> {

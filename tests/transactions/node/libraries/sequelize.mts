@@ -31,6 +31,7 @@ export function connect({ url, isMysql, charset }: Target): Library<Transaction>
     read,
     write: (transaction, id, balance) => Account.update({ balance }, { where: { id }, transaction }),
     sql: (transaction, text) => sequelize.query(text, { transaction }),
+    outside: (text) => sequelize.query(text),
     close: () => sequelize.close(),
   };
 }

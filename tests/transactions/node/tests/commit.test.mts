@@ -1,27 +1,39 @@
 // SPDX-License-Identifier: MIT
-/** PostgreSQL answers the COMMIT of a failed transaction with a rollback, and with no error. */
+/** A server may answer the COMMIT of a failed transaction with no error. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { Begin } from 'holdfast-locks';
+import { transaction, type Begin } from 'holdfast-locks';
 import type { Knex } from 'knex';
-import { beginOf, newAccount, refused, store, withLibraries } from './bank.mjs';
+import { Kysely, MysqlDialect, PostgresDialect, sql } from 'kysely';
+import { createPool } from 'mysql2';
+import { Pool } from 'pg';
+import { beginOf, newAccount, newName, query, refused, store, targets, withLibraries } from './bank.mjs';
 
 const DIVISION_BY_ZERO = '22012';
 
-withLibraries((library, target) => {
+withLibraries((library, target, name) => {
   /** Makes a deposit. Between the close and the commit, `begin` sends the statements and ignores their errors. */
   async function depositBefore(...statements: string[]) {
     const { id, deposit, balance } = await newAccount(target);
     const begin: Begin<object> = (fn) => library.transact(async (tx) => {
       const receipt = await fn(tx);
-      for (const sql of statements) await library.sql(tx, sql).then(undefined, () => {});
+      for (const text of statements) await library.sql(tx, text).then(undefined, () => {});
       return receipt;
     });
     const work = (tx: object) => library.sql(tx, deposit).then(() => {});
     return { call: store.transaction(id, begin, work, { key: id }), balance };
   }
 
-  describe('after the close', { skip: target.isMysql }, () => {
+  for (const statement of ['ROLLBACK', 'ROLLBACK AND CHAIN']) {
+    test(`${statement} after the close is no success`, async () => {
+      const { call, balance } = await depositBefore(statement);
+      await refused(call, 'HF_ETRANSACTION', /has ended just before it/);
+      assert.equal(await balance(), 0);
+    });
+  }
+
+  // postgres.js itself fails a transaction in which an awaited statement has failed.
+  describe('after the close', { skip: target.isMysql || name.includes('postgres.js') }, () => {
     test('a statement that fails is no success', async () => {
       const { call, balance } = await depositBefore('SELECT 1 / 0');
       await refused(call, 'HF_ETRANSACTION', /answered COMMIT with a rollback/);
@@ -34,7 +46,7 @@ withLibraries((library, target) => {
       assert.equal(await balance(), 1);
     });
   });
-}, 'pg', 'knex', 'kysely', 'drizzle', 'typeorm', 'sequelize');
+});
 
 withLibraries((library, target, name) => {
   test('a statement that is not awaited and fails is no success', { skip: target.isMysql }, async () => {
@@ -45,11 +57,11 @@ withLibraries((library, target, name) => {
       library.sql(tx, 'SELECT pg_sleep(0.1)').then(() => library.sql(tx, 'SELECT 1 / 0')).then(undefined, () => {});
     });
     const outcome = await call.then(() => 'success', (error) => error.code);
-    const expected = ['success', 'HF_ETRANSACTION', ...(name === 'postgres.js-4' ? [DIVISION_BY_ZERO] : [])];
+    const expected = ['success', 'HF_ETRANSACTION', ...(name.includes('postgres.js') ? [DIVISION_BY_ZERO] : [])];
     assert.ok(expected.includes(outcome), outcome);
     assert.equal(await balance(), outcome === 'success' ? 1 : 0);
   });
-}, 'knex', 'kysely', 'drizzle', 'typeorm', 'sequelize', 'postgres.js-4');
+});
 
 withLibraries((library, target) => {
   const db = library.database as Knex;
@@ -67,3 +79,62 @@ withLibraries((library, target) => {
     assert.equal(after, before);
   });
 }, 'knex');
+
+withLibraries((library, target) => {
+  /** Makes a deposit, with a `begin` that fails this often after its first call. */
+  async function depositWithFailingQuestions(failures: number) {
+    const { id, deposit, balance } = await newAccount(target);
+    const conflict = Object.assign(new Error('try again'), { code: '40001', severity: 'ERROR' });
+    let calls = 0;
+    const begin: Begin<object> = (fn) => {
+      calls++;
+      return calls > 1 && calls <= 1 + failures ? Promise.reject(conflict) : library.transact(fn);
+    };
+    return { call: store.transaction(id, begin, (tx) => library.sql(tx, deposit), { retries: 3 }), balance };
+  }
+
+  test('a question that cannot be asked leaves the outcome unknown, and repeats no work', async () => {
+    const { call, balance } = await depositWithFailingQuestions(Infinity);
+    await refused(call, 'HF_ETRANSACTION', /unknown whether/);
+    assert.equal(await balance(), 1);
+  });
+
+  test('a question outlasts a timeout of the pool', async () => {
+    const { call, balance } = await depositWithFailingQuestions(1);
+    await call;
+    assert.equal(await balance(), 1);
+  });
+
+  test('what begin writes is committed only once', async () => {
+    const { id, deposit, balance } = await newAccount(target);
+    const begin: Begin<object> = (fn) => library.transact(async (tx) => library.sql(tx, deposit).then(() => fn(tx)));
+    await store.transaction(id, begin, () => {});
+    assert.equal(await balance(), 1);
+  });
+}, 'kysely', 'prisma', 'postgres.js', 'send');
+
+withLibraries((library) => {
+  test('begin is called only once', async (t) => {
+    const begin = t.mock.fn(beginOf(library));
+    await store.transaction(newName(), begin, () => {});
+    assert.equal(begin.mock.callCount(), 1);
+  });
+}, 'typeorm', 'sequelize', 'mikroorm');
+
+for (const target of targets) {
+  test(`a crowd shares one connection, and leaves no witness, at ${target.url}`, async (t) => {
+    const dialect = target.isMysql
+      ? new MysqlDialect({ pool: createPool({ uri: target.url, connectionLimit: 1 }) })
+      : new PostgresDialect({ pool: new Pool({ connectionString: target.url, max: 1 }) });
+    const db = new Kysely({ dialect });
+    t.after(() => db.destroy());
+    const { deposit, balance } = await newAccount(target);
+    const witnesses = () => query(target, "SELECT count(*) FROM holdfast_done WHERE name LIKE '#holdfast-witness-%'");
+    const before = await witnesses();
+    await Promise.all(Array.from({ length: 50 }, () => transaction((fn) => db.transaction().execute(fn), async (tx) => {
+      await sql.raw(deposit).execute(tx);
+    }, { key: newName() })));
+    assert.equal(await balance(), 50);
+    assert.deepEqual(await witnesses(), before);
+  });
+}

@@ -69,17 +69,19 @@ withLibraries((library, target) => {
     }), { code: 'LK010' });
   });
 
-  test('onceIn tells an empty result from none, and refuses one that JSON would change', async () => {
+  test('onceIn tells an empty result from none, and refuses one that JSON cannot hold', async () => {
     const key = newName();
     await library.transact(async (tx) => {
-      await refused(onceIn(tx, key, () => ({ mean: NaN })), 'HF_RESULT_LOST', /mean is NaN/);
+      await refused(onceIn(tx, key, () => ({ id: 5n })), 'HF_RESULT_LOST', /result\.id is a BigInt.*json: true/);
+      assert.deepEqual(await onceIn(tx, newName(), () => ({ id: 5n }), { json: true }), { id: '5' });
+      assert.deepEqual(await onceIn(tx, newName(), () => ({ mean: NaN })), { mean: null });
       await refused(onceIn(tx, '\ud800', never), 'HF_EINVALID');
       await onceIn(tx, key, () => 'ran');
     });
     await query(target, `UPDATE holdfast_done SET result = '' WHERE name = '${key}'`);
     assert.equal(await library.transact((tx) => onceIn(tx, key, never)), undefined);
     await query(target, `UPDATE holdfast_done SET result = NULL WHERE name = '${key}'`);
-    await refused(library.transact((tx) => onceIn(tx, key, never)), 'HF_ETRANSACTION', /no result/);
+    assert.equal(await library.transact((tx) => onceIn(tx, key, never)), undefined);
   });
 }, 'pg', 'mysql2', 'mysql2-callback', 'mariadb');
 

@@ -3,7 +3,7 @@
 import type { MySql2Database } from 'drizzle-orm/mysql2';
 import type { NodePgDatabase } from 'drizzle-orm/node-postgres';
 import type { PostgresJsDatabase } from 'drizzle-orm/postgres-js';
-import { adapt, transaction, type Store } from 'holdfast-locks';
+import { adapt, onceIn, transaction, type Store, type TransactionOptions } from 'holdfast-locks';
 import type { Knex } from 'knex';
 import type { Kysely, Transaction as KyselyTransaction } from 'kysely';
 import type * as mariadb from 'mariadb';
@@ -11,7 +11,7 @@ import type * as mysql2 from 'mysql2';
 import type * as mysql2Promise from 'mysql2/promise';
 import type * as pg from 'pg';
 import type { Sql, TransactionSql } from 'postgres';
-import type { PrismaClient } from 'prisma-postgresql';
+import type { Prisma, PrismaClient } from 'prisma-postgresql';
 import type { Sequelize, Transaction as SequelizeTransaction } from 'sequelize';
 import type { DataSource, EntityManager } from 'typeorm';
 import type { Tables } from '../libraries/kysely.mjs';
@@ -61,3 +61,24 @@ export const calls: Promise<number>[] = [
 void store.transaction('a', async (fn) => void knex.transaction(fn), () => {});
 // @ts-expect-error without a store, there must be a key
 void transaction(pools.pg, () => {}, {});
+
+declare const row: {
+  id: bigint; total: Prisma.Decimal; paid: Date | null; data: Prisma.JsonValue; lines?: [bigint, undefined][];
+  save(): void;
+};
+type JsonRow = { id: string; total: string; paid: string | null; data: Prisma.JsonValue; lines?: [string, null][] };
+declare const options: TransactionOptions, flag: boolean;
+
+is<JsonRow>()(await store.transaction('a', (fn) => prisma.$transaction(fn), () => row, { key: 'k', json: true }));
+is<JsonRow[]>()(await transaction(pools.pg, async () => [row], { key: 'k', json: true }));
+is<JsonRow>()(await onceIn(pools.client, 'k', () => row, { json: true }));
+// @ts-expect-error JSON has no methods
+(await store.once('a', () => row, { json: true })).save();
+// @ts-expect-error the result may be either
+is<Date>()(await store.once('a', () => new Date(), { json: flag }));
+
+// Without the option, a result keeps its type.
+is<Date>()(await store.once('a', () => new Date(), JSON.parse('{}')));
+export const wrapper = <T,>(work: () => Promise<T>): Promise<T> => store.transaction('a', pools.pg, work, options);
+export const literal: Promise<{ state: 'paid' }> = store.once('a', async () => ({ state: 'paid' }));
+export const explicit: Promise<Date> = store.once<Date>('a', () => new Date(), { keep: 1000 });

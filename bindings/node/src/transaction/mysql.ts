@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: MIT
+/**
+ * The scope of a whole transaction on MySQL. From holdfast_begin to holdfast_end, the connection may write to protected
+ * tables. A database without those routines gets holdfast_open and holdfast_close.
+ */
+import { isMissing, noteMissing } from '../sql/missing';
+import { findSession } from '../sql/recognise';
+import { codeOf, lacksRoutine, UPGRADE } from '../sql/refusals';
+import { Scope, type Answer, type Terms } from '../sql/scope';
+import type { Session } from '../sql/session';
+import { tryToRun, unknownAnswer } from '../sql/statements';
+import { warnOnce } from '../warning';
+import type { Transactor } from './begin';
+import type { Ending, OuterScope } from './commit';
+
+const OLD_SCHEMA =
+  'this database lacks holdfast_begin, or does not grant it, so a rollback just before the commit would pass for a ' +
+  `success; ${UPGRADE}, and grant the rights that holdfast-guards(7) lists`;
+
+export class MysqlScope extends Scope implements OuterScope {
+  readonly #origin: object;
+  readonly #needsWitness: boolean;
+  #isFallback = false;
+  /** The driver's connection, which still takes statements after the library has ended its transaction. */
+  #connection?: Session;
+
+  constructor(session: Session, terms: Terms, { transact, isOwn }: Transactor) {
+    super(session, terms);
+    this.#origin = session.origin ?? transact;
+    this.#needsWitness = !isOwn;
+  }
+
+  /** MySQL cannot refuse a commit, so the work is undone here, in case `begin` swallows the error and commits. */
+  async abandon(hasWorkToUndo: boolean): Promise<void> {
+    if (!this.#isFallback) await this.#endPermission();
+    if (!hasWorkToUndo || this.hasLibraryEnded) return;
+    // Without the chain, a statement that the work still sends would commit by itself.
+    await (this.#isFallback ? this.undo() : tryToRun(this.session, 'ROLLBACK AND CHAIN'));
+  }
+
+  leave(): Ending | undefined {
+    return this.#needsWitness && !this.#isFallback ? undefined : 'committed';
+  }
+
+  async ask(session: Session): Promise<Ending> {
+    try {
+      const answer = await this.call(`holdfast_confirm('${this.nonce}')`, 'committed', session);
+      if (answer !== 'committed') throw unknownAnswer('holdfast_confirm', answer);
+      return answer;
+    } catch (error) {
+      if (codeOf(error) === 'LK013') return 'rolled back';
+      throw error;
+    }
+  }
+
+  protected override async sendOpen(literals: string): Promise<Answer> {
+    if (!isMissing(this.#origin, 'holdfast_begin')) {
+      try {
+        return await this.#begin(literals);
+      } catch (error) {
+        if (!lacksRoutine(error)) throw error;
+        noteMissing(this.#origin, 'holdfast_begin');
+      }
+    }
+    if (this.#needsWitness) warnOnce('old schema', OLD_SCHEMA);
+    this.#isFallback = true;
+    return super.sendOpen(literals);
+  }
+
+  protected override sendClose(result: string): Promise<Answer> {
+    if (this.#isFallback) return super.sendClose(result);
+    return this.call(`holdfast_end('${this.nonce}', '${result}', ${this.#needsWitness})`, 'closed');
+  }
+
+  /** A driver learns of a done key by an error, which saves a round trip. A library would log that error. */
+  async #begin(literals: string): Promise<Answer> {
+    const raises = this.session.kind === 'driver';
+    this.#connection = findSession(await this.session.client?.());
+    try {
+      return await this.call(`holdfast_begin(${literals}, ${raises})`, raises || !this.terms.mark ? 'run' : undefined);
+    } catch (error) {
+      if (codeOf(error) === 'LK006') return this.select('@holdfast_answer');
+      throw error;
+    }
+  }
+
+  /** The connection may already serve another call, whose permission must stay. */
+  async #endPermission(): Promise<void> {
+    const sql = `SET @holdfast_passed = IF(LEFT(@holdfast_passed, 32) = '${this.nonce}', NULL, @holdfast_passed)`;
+    const isSent = await tryToRun(this.session, sql);
+    // The statement may queue behind a slow one of that other call, so it is not awaited.
+    if (!isSent && this.#connection) void tryToRun(this.#connection, sql);
+  }
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: MIT
+/** The scope of a whole transaction on PostgreSQL, which can tell the outcome of a transaction by its id. */
+import { nested, Scope, type Answer } from '../sql/scope';
+import type { Session } from '../sql/session';
+import { unknownAnswer } from '../sql/statements';
+import type { Ending, OuterScope } from './commit';
+import { watchCommit, type CommitWatch } from './watch';
+
+/** A transaction holds a lock on its own id, and one more for each savepoint under which it has written. */
+const OWN_IDS = "SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'transactionid'";
+const ENDINGS = new Map<Answer, Ending>([
+  ['committed', 'committed'],
+  ['aborted', 'rolled back'],
+  ['in progress', 'open'],
+]);
+
+export class PostgresqlScope extends Scope implements OuterScope {
+  #watch?: CommitWatch;
+  #id?: string;
+
+  /** The server itself refuses to commit a scope that is still open. */
+  async abandon(): Promise<void> {}
+
+  leave(): Ending | undefined {
+    this.#watch?.stop();
+    return this.#watch?.ending;
+  }
+
+  async ask(session: Session): Promise<Ending> {
+    const status = await this.select(`'hf1:${this.nonce}:' || txid_status(${this.#id})`, session);
+    const ending = ENDINGS.get(status);
+    if (!ending) throw unknownAnswer('txid_status', status);
+    return ending;
+  }
+
+  /** Where only the server can see a savepoint, it refuses one in the same statement. */
+  protected override async sendOpen(literals: string): Promise<Answer> {
+    if (!this.session.usesPostgresJs) return super.sendOpen(literals);
+    const unlessNested = `CASE WHEN (${OWN_IDS}) > 1 THEN 'hf1:${this.nonce}:nested' ELSE state END`;
+    const answer = await this.select(`(SELECT ${unlessNested} FROM holdfast_open(${literals}) AS state)`);
+    if (answer === 'nested') throw nested('begin has set a savepoint in a transaction that is already open');
+    return answer;
+  }
+
+  protected override async sendClose(result: string): Promise<Answer> {
+    this.#watch = watchCommit(await this.session.client?.());
+    const answer = await this.select(`${this.closing(result)} || ':' || txid_current()`);
+    this.#id = answer?.match(/^closed:(\d+)$/)?.[1];
+    return this.#id ? 'closed' : answer;
+  }
+}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: MIT
+/** The permission to write protected tables, and databases that lack the newer routines. */
+import assert from 'node:assert/strict';
+import { describe, test, type TestContext } from 'node:test';
+import { installGuards, onceIn, type Begin } from 'holdfast-locks';
+import knex, { type Knex } from 'knex';
+import { createConnection } from 'mysql2/promise';
+import { DataSource } from 'typeorm';
+import { never, newName, query, refused, store, targets } from './bank.mjs';
+
+function withOneConnection(t: TestContext, url: string): Knex {
+  const db = knex({ client: 'mysql2', connection: url, pool: { min: 1, max: 1 } });
+  t.after(() => db.destroy());
+  return db;
+}
+
+async function isPermitted(db: Knex): Promise<boolean> {
+  const [[{ passed }]] = await db.raw('SELECT @holdfast_passed AS passed');
+  return passed !== null;
+}
+
+function guarded<T>(db: Knex, work: (trx: Knex.Transaction) => T | PromiseLike<T>): Promise<T> {
+  return store.transaction(newName(), (fn) => db.transaction(fn), work);
+}
+
+for (const target of targets.filter(({ isMysql }) => isMysql)) {
+  async function newDatabase(t: TestContext) {
+    const name = `other_${newName().slice(0, 8)}`;
+    await query(target, `CREATE DATABASE ${name}`);
+    const url = new URL(name, target.url).href;
+    const db = withOneConnection(t, url);
+    await installGuards(db);
+    return { name, url, db };
+  }
+
+  describe(`at ${target.url}`, () => {
+    test('work that gives its connection back leaves no permission on it', async (t) => {
+      const db = withOneConnection(t, target.url);
+      for (const end of ['commit', 'rollback'] as const) {
+        await refused(guarded(db, (trx) => trx[end]()), 'HF_ETRANSACTION');
+        assert.equal(await isPermitted(db), false);
+      }
+    });
+
+    test('a missing routine is remembered for its database alone, until the upgrade', async (t) => {
+      const { db } = await newDatabase(t);
+      await db.raw('DROP PROCEDURE holdfast_begin');
+      let errors = 0;
+      db.on('query-error', () => errors++);
+      for (let call = 0; call < 3; call++) assert.equal(await guarded(db, isPermitted), false);
+      assert.equal(errors, 1);
+      assert.equal(await guarded(withOneConnection(t, target.url), isPermitted), true);
+      await installGuards(db);
+      assert.equal(await guarded(db, isPermitted), true);
+    });
+
+    test('the rights of 0.5.0 are enough', async (t) => {
+      const { name, url, db } = await newDatabase(t);
+      const account = `${name}@'127.0.0.1'`;
+      const asUser = Object.assign(new URL(url), { username: name }).href;
+      const grant = (routine: string) => db.raw(`GRANT EXECUTE ON PROCEDURE holdfast_${routine} TO ${account}`);
+      await db.raw(`CREATE USER ${account}`);
+      for (const routine of ['try_once', 'complete']) await grant(routine);
+      const connection = await createConnection(asUser);
+      t.after(() => connection.end());
+      await connection.beginTransaction();
+      for (const work of [() => 'paid', never]) assert.equal(await onceIn(connection, 'order', work), 'paid');
+      await connection.commit();
+      for (const routine of ['open', 'close', 'undo']) await grant(routine);
+      assert.equal(await guarded(withOneConnection(t, asUser), isPermitted), false);
+    });
+
+    test("begin may choose a tenant's database", async (t) => {
+      const { name } = await newDatabase(t);
+      const source = await new DataSource({ type: 'mysql', url: target.url }).initialize();
+      t.after(() => source.destroy());
+      const begin: Begin<object> = (fn) => source.transaction(async (manager) => {
+        await manager.query(`USE ${name}`);
+        return fn(manager).finally(() => manager.query(`USE ${new URL(target.url).pathname.slice(1)}`));
+      });
+      assert.equal(await store.transaction(newName(), begin, () => 'paid'), 'paid');
+    });
+  });
+}
