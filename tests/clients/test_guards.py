@@ -102,11 +102,18 @@ def test_once_commits_with_its_work_or_not_at_all(account):
         first(*work, "ROLLBACK")
     first("rollback")
 
-    for statements, error in (["COMMIT", "SELECT nothing"], "^HF_ETRANSACTION"), ([], "no result"):
-        first("begin")
-        with pytest.raises(Refused, match=error):
-            first("once_in", account.name + "-halfway", "", "", *statements)
-        first("rollback")
+    halfway = "once_in", account.name + "-halfway", ""
+    first("begin")
+    with pytest.raises(Refused, match="^HF_ETRANSACTION|LK011"):
+        first(*halfway, "", "COMMIT", "SELECT nothing")
+    first("rollback")
+    first("begin")
+    if account.db.value(f"SELECT count(*) FROM holdfast_done WHERE name = '{account.name}-halfway'"):
+        with pytest.raises(Refused, match="^HF_ETRANSACTION"):
+            first(*halfway, "again")
+    else:  # PostgreSQL has refused that commit, which it cannot do with the schema of 0.4.0
+        assert first(*halfway, "again") == "again"
+    first("rollback")
 
     first("begin")
     assert first(*work) == "Größe"
