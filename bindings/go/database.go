@@ -22,6 +22,9 @@ type Database[T any] struct {
 
 	// Begin begins a transaction that is not part of another one. The work gets tx, and Holdfast uses the session.
 	// Once Begin has returned, its context lasts until the transaction has ended, whatever the caller's context does.
+	//
+	// After a commit, Holdfast begins a second transaction, asks the server in it whether the first has committed, and
+	// rolls it back. Both contexts have the caller's values, and both transactions must be in the same database.
 	Begin func(ctx context.Context) (tx T, session Session, err error)
 
 	// Exec sends a statement outside any transaction. Only [InstallGuards] and [PruneGuards] need it.
@@ -43,7 +46,7 @@ type Session interface {
 	Exec(ctx context.Context, statement string) error
 	// Query sends a statement that returns one row with one column, and returns that value.
 	Query(ctx context.Context, statement string) (string, error)
-	// Commit returns nil only if the transaction has committed.
+	// Commit sends the commit, and waits for the answer.
 	Commit(ctx context.Context) error
 	// Rollback ends the transaction. It is not called after Commit.
 	Rollback(ctx context.Context) error

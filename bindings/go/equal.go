@@ -5,34 +5,37 @@ package holdfast
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"reflect"
 )
 
-// isEqual is reflect.DeepEqual for a result and its replay, with three differences. A type with a method Equal, such
-// as time.Time, compares itself. A json.RawMessage may differ in white space. An empty slice or map equals a nil one.
-func isEqual(a, b reflect.Value) bool {
+// difference returns the path, such as ".Items[2].price", of the first place where a result and its replay differ.
+//
+// It compares like reflect.DeepEqual, with three exceptions. A type with a method Equal, such as time.Time, compares
+// itself. A json.RawMessage may differ in white space. An empty slice or map equals a nil one.
+func difference(a, b reflect.Value) (path string, differs bool) {
 	if !a.IsValid() || !b.IsValid() {
-		return a.IsValid() == b.IsValid()
+		return "", a.IsValid() != b.IsValid()
 	}
 	if a.Type() != b.Type() {
-		return false
+		return "", true
 	}
 	if isSame, ok := compareByOwnRule(a, b); ok {
-		return isSame
+		return "", !isSame
 	}
 	switch a.Kind() {
 	case reflect.Pointer, reflect.Interface:
-		return isEqual(a.Elem(), b.Elem())
+		return difference(a.Elem(), b.Elem())
 	case reflect.Struct:
-		return allEqual(a.NumField(), a.Field, b.Field)
+		return differentField(a, b)
 	case reflect.Slice, reflect.Array:
-		return a.Len() == b.Len() && allEqual(a.Len(), a.Index, b.Index)
+		return differentElement(a, b)
 	case reflect.Map:
-		return isEqualMap(a, b)
+		return differentEntry(a, b)
 	case reflect.Func:
-		return a.IsNil() && b.IsNil()
+		return "", !a.IsNil() || !b.IsNil()
 	}
-	return a.Equal(b)
+	return "", !a.Equal(b)
 }
 
 // compareByOwnRule compares two values of one type, if that type has a rule of its own.
@@ -59,22 +62,37 @@ func isComparison(method, operand reflect.Type) bool {
 	return takesOperand && method.NumOut() == 1 && method.Out(0).Kind() == reflect.Bool
 }
 
-func allEqual(count int, a, b func(int) reflect.Value) bool {
-	for i := 0; i < count; i++ {
-		if !isEqual(a(i), b(i)) {
-			return false
+func differentField(a, b reflect.Value) (string, bool) {
+	for i := 0; i < a.NumField(); i++ {
+		if path, differs := difference(a.Field(i), b.Field(i)); differs {
+			return "." + a.Type().Field(i).Name + path, true
 		}
 	}
-	return true
+	return "", false
 }
 
-func isEqualMap(a, b reflect.Value) bool {
-	for entries := a.MapRange(); entries.Next(); {
-		if !isEqual(entries.Value(), b.MapIndex(entries.Key())) {
-			return false
+func differentElement(a, b reflect.Value) (string, bool) {
+	if a.Len() != b.Len() {
+		return "", true
+	}
+	for i := 0; i < a.Len(); i++ {
+		if path, differs := difference(a.Index(i), b.Index(i)); differs {
+			return fmt.Sprintf("[%d]%s", i, path), true
 		}
 	}
-	return a.Len() == b.Len()
+	return "", false
+}
+
+func differentEntry(a, b reflect.Value) (string, bool) {
+	if a.Len() != b.Len() {
+		return "", true
+	}
+	for entries := a.MapRange(); entries.Next(); {
+		if path, differs := difference(entries.Value(), b.MapIndex(entries.Key())); differs {
+			return fmt.Sprintf("[%#v]%s", entries.Key(), path), true
+		}
+	}
+	return "", false
 }
 
 func typeOf[T any]() reflect.Type { return reflect.TypeOf((*T)(nil)).Elem() }

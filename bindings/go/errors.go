@@ -32,8 +32,8 @@ var (
 	// ErrStale means that a guard has refused the transaction, because a later holder of the lock has used the
 	// database. Start over with a new lock, or pass [Retries].
 	ErrStale = fail("HF_STALE", "a later holder of the lock has used the database")
-	// ErrRetry means that the database has found a deadlock or a serialization failure. Start the transaction over, or
-	// pass [Retries].
+	// ErrRetry means that the database has found a deadlock or a serialization failure, or that a lock was lost during
+	// work that watches [Lost]. Start the transaction over, or pass [Retries].
 	ErrRetry = fail("HF_RETRY", "the transaction conflicts with another; roll back and repeat it")
 	// ErrMismatch means that the name or key is bound to another [Request]. Use a new name or key for a new request.
 	// From [Transact] with [Every], it can also mean that the store has the period as done, but the database does not.

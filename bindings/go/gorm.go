@@ -5,6 +5,7 @@ package holdfast
 import (
 	"context"
 	"database/sql"
+	"reflect"
 )
 
 // FromGorm adapts a *gorm.DB on PostgreSQL, MySQL or MariaDB. The work gets a *gorm.DB that is inside the transaction
@@ -58,19 +59,67 @@ type gormDB[T any] interface {
 	WithContext(context.Context) T
 }
 
-func beginGorm[T gormDB[T]](ctx context.Context, db T, options []*sql.TxOptions) (tx T, _ Session, err error) {
-	var queryArgs []any
-	if pool, err := db.DB(); err == nil { // a plugin's own pool need not have a *sql.DB
-		if queryArgs, err = queryArgsOfPool(ctx, pool); err != nil {
-			return tx, nil, err
+func beginGorm[T gormDB[T]](ctx context.Context, db T, options []*sql.TxOptions) (tx T, session Session, err error) {
+	begin := func(handle T) (sqlTx, error) {
+		tx = handle.Begin(options...)
+		if err := gormError(tx); err != nil {
+			return nil, err
 		}
+		return gormTransaction(tx)
 	}
-	tx = db.WithContext(ctx).Begin(options...)
-	if err := gormError(tx); err != nil {
-		return tx, nil, err
+	pool, isPlain := plainPool(gormConnPool(db))
+	if !isPlain {
+		session, err = beginUnreserved(ctx, pluginPool(db), func() (sqlTx, error) { return begin(db.WithContext(ctx)) })
+		return tx, session, err
 	}
-	inner, err := gormTransaction(tx)
-	return tx, sqlSession{inner, queryArgs}, err
+	session, err = beginReserved(ctx, pool, gormDialect(db), func() (*sql.Conn, sqlTx, error) {
+		conn, err := pool.Conn(ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+		handle := db.WithContext(ctx) // it has a Statement of its own
+		replacePool(field(reflect.ValueOf(handle), "Statement"), gormConn{conn, pool})
+		inner, err := begin(handle)
+		return conn, inner, err
+	})
+	return tx, session, err
+}
+
+// plainPool returns the *sql.DB of a handle, unless a plugin has wrapped it.
+func plainPool(pool any) (*sql.DB, bool) {
+	for typeName(pool) == "*gorm.PreparedStmtDB" {
+		pool, _ = fieldAs[any](pool, "ConnPool")
+	}
+	plain, ok := pool.(*sql.DB)
+	return plain, ok
+}
+
+// pluginPool returns the *sql.DB behind a plugin's own pool, or nil if there is none.
+func pluginPool[T gormDB[T]](db T) sqlPool {
+	if pool, err := db.DB(); err == nil {
+		return pool
+	}
+	return nil
+}
+
+// A gormConn is a connection through which a handle's method DB still finds the pool.
+type gormConn struct {
+	*sql.Conn
+	pool *sql.DB
+}
+
+func (c gormConn) GetDBConn() (*sql.DB, error) { return c.pool, nil }
+
+// replacePool puts conn in the place of the *sql.DB in owner.ConnPool, as GORM's Connection does. It keeps the wrappers
+// of the PrepareStmt mode, but copies them, since all handles share them.
+func replacePool(owner reflect.Value, conn gormConn) {
+	slot := field(owner, "ConnPool")
+	if _, isPool := slot.Interface().(*sql.DB); isPool {
+		slot.Set(reflect.ValueOf(conn))
+		return
+	}
+	slot.Set(shallowCopy(slot.Elem()))
+	replacePool(slot, conn)
 }
 
 func gormDialect(db interface{ Name() string }) Dialect {

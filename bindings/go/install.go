@@ -29,6 +29,7 @@ func InstallGuards[T any](ctx context.Context, db Database[T]) error {
 	if err != nil {
 		return err
 	}
+	defer forgetOutdated()
 	text := strings.ReplaceAll(string(schema), "\r\n", "\n") // git may have changed the line ends
 	for _, statement := range strings.Split(text, "\n----\n") {
 		if err := db.Exec(ctx, statement); err != nil {

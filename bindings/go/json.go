@@ -23,19 +23,14 @@ var (
 	typedObject = regexp.MustCompile(`\{"holdfast:(uuid|decimal|datetime|date|time)":`)
 )
 
-// encodeJSON returns the tag and the JSON of a value, after it has checked that they give an equal value back.
-func encodeJSON[R any](value R) ([]byte, error) {
+// encodeJSON returns the tag and the JSON of a value, if that JSON passes the check.
+func encodeJSON[R any](value R, check func(R, []byte) error) ([]byte, error) {
 	text, err := marshal(&value)
 	if err != nil {
 		return nil, err
 	}
-	replay, err := decodeJSON[R](text)
-	if err != nil {
+	if err := check(value, text); err != nil {
 		return nil, err
-	}
-	if !isEqual(reflect.ValueOf(&value), reflect.ValueOf(&replay)) {
-		return nil, errors.New("JSON would change it; export all fields, keep strings in UTF-8, " +
-			"and give numbers and structs their own types instead of any")
 	}
 	if len(bigIntegers(text)) == 0 {
 		return append([]byte(jsonTag), text...), nil
@@ -45,6 +40,37 @@ func encodeJSON[R any](value R) ([]byte, error) {
 			"which other languages would then misread; rename that member")
 	}
 	return append([]byte(typedTag), text...), nil
+}
+
+// checkReplay fails unless the JSON of a value gives an equal value back. It names AsJSON only where that would help.
+func checkReplay[R any](value R, text []byte) error {
+	replay, err := decodeJSON[R](text)
+	if err == nil {
+		path, differs := difference(reflect.ValueOf(&value), reflect.ValueOf(&replay))
+		if !differs {
+			return nil
+		}
+		err = fmt.Errorf("JSON would change result%s", path)
+	}
+	if _, copyErr := unmarshal[R](text); copyErr != nil {
+		return err
+	}
+	return fmt.Errorf("%w; pass AsJSON to give every caller the copy that JSON makes", err)
+}
+
+// unmarshal is json.Unmarshal, but it fails where that would round an integer or replace a character.
+func unmarshal[R any](text []byte) (value R, err error) {
+	if err := checkUTF8(text); err != nil {
+		return value, err
+	}
+	if err := json.Unmarshal(text, &value); err != nil {
+		return value, err
+	}
+	kept, err := marshal(&value)
+	if err != nil {
+		return value, err
+	}
+	return value, checkKept(text, kept)
 }
 
 // decodeJSON is json.Unmarshal, but it fails where that would drop or merge members, resize an array, round a number,

@@ -78,93 +78,48 @@ func (tx Tx) runOnce(ctx context.Context, key string, work func() ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	out, err := tx.openMarks(ctx, key, names, req)
+	var result []byte
+	out, err := tx.underMarks(ctx, names, req, false, func() ([]byte, error) {
+		err := callWork(func() (err error) {
+			result, err = work()
+			return err
+		})
+		return encodeForDatabase(result), err
+	})
+	if out.wasDone && len(names) > 1 { // the first mark may be open
+		err = tx.exec(ctx, "ROLLBACK TO SAVEPOINT "+onceSavepoint)
+	}
 	if err != nil {
 		return nil, err
 	}
 	if out.wasDone {
 		return decodeResult(out.stored)
 	}
-	var result []byte
-	err = callWork(func() (err error) {
-		result, err = work()
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	for _, name := range names {
-		if err := tx.completeMark(ctx, name, encodeForDatabase(result)); err != nil {
-			return result, err
-		}
-	}
 	return result, nil
 }
 
-// openMarks opens the mark of each name. If one is done, the key is done, and none stays open.
-func (tx Tx) openMarks(ctx context.Context, key string, names []string, req request) (outcome, error) {
-	for opened, name := range names {
-		out, err := tx.openMark(ctx, key, name, req)
-		if out.wasDone && opened > 0 {
-			err = tx.exec(ctx, "ROLLBACK TO SAVEPOINT "+onceSavepoint)
-		}
-		if err != nil || out.wasDone {
-			return out, err
-		}
+// underMarks opens the mark of each name, runs the work, and closes the marks from the inside out. If one is done, the
+// key is done. Once a mark isOld, so are the inner ones: on PostgreSQL, their own fallback would roll that mark back.
+func (tx Tx) underMarks(ctx context.Context, names []string, req request, isOld bool,
+	work func() ([]byte, error)) (outcome, error) {
+	if len(names) == 0 {
+		stored, err := work()
+		return outcome{stored: stored}, err
 	}
-	return outcome{}, nil
-}
-
-// openMark sends the name in hexadecimal, so that the connection's charset cannot change it.
-func (tx Tx) openMark(ctx context.Context, key, name string, req request) (outcome, error) {
-	query := "SELECT state, result FROM holdfast_try_once(" + postgresName + ", $2, $3, $4)"
-	args := []any{hex.EncodeToString([]byte(name)), digest(req.Request), int64(req.Keep), int64(*req.Wait)}
-	if tx.mysql {
-		query = fmt.Sprintf("CALL holdfast_try_once(CONVERT(X'%s' USING utf8mb4), '%s', %d, %d)", args...)
-		args = nil
+	s, err := newScope(names[0])
+	if err != nil {
+		return outcome{}, err
 	}
-	var state, stored []byte
-	if err := tx.queryRow(ctx, query, args...).Scan(&state, &stored); err != nil {
-		return outcome{}, translate(err)
+	m := &mark{scope: s, tx: tx, req: req, isOld: isOld}
+	defer m.abandon(ctx)
+	if out, err := m.open(ctx); err != nil || out.wasDone {
+		return out, err
 	}
-	switch string(state) {
-	case "run":
-		return outcome{}, nil
-	case "mismatch":
-		return outcome{}, errMismatch(key)
-	case "done":
-		if len(stored) == 0 {
-			return outcome{}, errNoResult(key)
-		}
-		return outcome{stored: stored, wasDone: true}, nil
+	out, err := tx.underMarks(ctx, names[1:], req, m.isOld, work)
+	if err != nil || out.wasDone {
+		return out, err
 	}
-	return outcome{}, errUnknownAnswer(string(state))
-}
-
-func (tx Tx) completeMark(ctx context.Context, name string, stored []byte) error {
-	if !tx.mysql {
-		return tx.exec(ctx, "SELECT holdfast_complete("+postgresName+", $2)", hex.EncodeToString([]byte(name)), stored)
-	}
-	return tx.completeMySQLMark(ctx, name, stored)
-}
-
-// completeMySQLMark sends the result in hexadecimal, because the server may convert a parameter as if it were text.
-// A large result might then exceed max_allowed_packet, so it is a parameter after all, and its digest is checked first.
-func (tx Tx) completeMySQLMark(ctx context.Context, name string, stored []byte) error {
-	const largestInHex = 256 << 10
-	call := fmt.Sprintf("CALL holdfast_complete(CONVERT(X'%x' USING utf8mb4), ", name)
-	if len(stored) <= largestInHex {
-		return tx.exec(ctx, fmt.Sprintf("%sX'%x')", call, stored))
-	}
-	var arrived string
-	if err := tx.queryRow(ctx, "SELECT SHA2(?, 256)", stored).Scan(&arrived); err != nil {
-		return translate(err)
-	}
-	if arrived != fmt.Sprintf("%x", sha256.Sum256(stored)) {
-		return fail("HF_EINVALID", "the connection would change this large result; "+
-			"give character_set_client and character_set_connection the same value")
-	}
-	return tx.exec(ctx, call+"?)", stored)
+	return out, m.close(ctx, out.stored)
 }
 
 func digest(request *string) string {

@@ -40,6 +40,7 @@ type request struct {
 	Retries       *int    `json:"retries,omitempty"`
 	Unattended    bool    `json:"unattended,omitempty"`
 	Interruptible bool    `json:"interruptible,omitempty"`
+	AsJSON        bool    `json:"asJSON,omitempty"`
 	RequireShared bool    `json:"requireShared,omitempty"`
 
 	hasKeep bool // tells Keep(0) from no Keep
@@ -135,6 +136,11 @@ func Interruptible() Option { return func(r *request) { r.Interruptible = true }
 // Key makes [Transact] commit its work only once for this key, which has 1 to 2,048 bytes. The key stays done for the
 // time of [Keep]. With [Every], the key is also the job's name in the store.
 func Key(key string) Option { return func(r *request) { r.Key = &key } }
+
+// AsJSON makes [TransactResult], with a [Key], accept a result that JSON changes. The call stores what json.Marshal
+// writes, and every caller, the first too, gets what json.Unmarshal reads from that. So a field that is unexported or
+// has the tag `json:"-"` is zero for all of them. Results of the types []byte and string are stored as usual.
+func AsJSON() Option { return func(r *request) { r.AsJSON = true } }
 
 // Retries lets [Transact] start over at most this many times after [ErrStale] or [ErrRetry], each time with a new lock
 // and after a short random pause. The work may then run more than once, but commits only once. The default is 0.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"strings"
 )
 
 // FromPgx adapts a *pgxpool.Pool, a *pgxpool.Conn or a *pgx.Conn, so that the work gets a pgx.Tx. The pgx.TxOptions,
@@ -15,7 +16,10 @@ func FromPgx[T pgxTx[Tag, Row], Options, Tag any, Row row](db pgxDB[T, Options, 
 		Dialect: PostgresDialect,
 		Begin: func(ctx context.Context) (T, Session, error) {
 			tx, err := db.BeginTx(ctx, firstOrZero(options))
-			return tx, pgxSession[Tag, Row]{tx}, err
+			if err != nil {
+				return tx, nil, err
+			}
+			return tx, newPgxSession[Tag, Row](db, tx), nil
 		},
 		Exec: func(ctx context.Context, statement string) error {
 			_, err := db.Exec(ctx, statement)
@@ -36,28 +40,74 @@ type pgxDB[T, Options, Tag any] interface {
 	Exec(context.Context, string, ...any) (Tag, error)
 }
 
-type pgxTx[Tag any, Row row] interface {
+type pgxQuerier[Tag any, Row row] interface {
 	Exec(context.Context, string, ...any) (Tag, error)
 	QueryRow(context.Context, string, ...any) Row
+}
+
+type pgxTx[Tag any, Row row] interface {
+	pgxQuerier[Tag, Row]
 	Commit(context.Context) error
 	Rollback(context.Context) error
 }
 
-type pgxSession[Tag any, Row row] struct{ tx pgxTx[Tag, Row] }
+type pgxSender[Tag any, Row row] struct {
+	target    pgxQuerier[Tag, Row]
+	queryArgs []any
+}
 
-func (s pgxSession[Tag, Row]) Exec(ctx context.Context, statement string) error {
-	_, err := s.tx.Exec(ctx, statement)
+func (s pgxSender[Tag, Row]) Exec(ctx context.Context, statement string) error {
+	_, err := s.target.Exec(ctx, statement)
 	return err
 }
 
-func (s pgxSession[Tag, Row]) Query(ctx context.Context, statement string) (value string, err error) {
-	err = s.tx.QueryRow(ctx, statement, pgxQueryArgs(s.tx)...).Scan(&value)
+func (s pgxSender[Tag, Row]) Query(ctx context.Context, statement string) (value string, err error) {
+	err = s.target.QueryRow(ctx, statement, s.queryArgs...).Scan(&value)
 	return value, err
+}
+
+type pgxSession[Tag any, Row row] struct {
+	pgxSender[Tag, Row]
+	tx pgxTx[Tag, Row]
+	db any
+}
+
+func newPgxSession[Tag any, Row row](db any, tx pgxTx[Tag, Row]) Session {
+	return pgxSession[Tag, Row]{pgxSender[Tag, Row]{tx, pgxQueryArgs(tx)}, tx, db}
 }
 
 func (s pgxSession[Tag, Row]) Commit(ctx context.Context) error { return s.tx.Commit(ctx) }
 
 func (s pgxSession[Tag, Row]) Rollback(ctx context.Context) error { return s.tx.Rollback(ctx) }
+
+func (s pgxSession[Tag, Row]) prepareToAsk(usual asker) asker {
+	if hasNoPgxHooks(s.tx) && isInPgxTransaction(s.tx) { // pgx reports a COMMIT that rolls back
+		return func(context.Context, question) error { return nil }
+	}
+	if db, ok := s.db.(pgxQuerier[Tag, Row]); ok && isFromPgx(db) {
+		return func(ctx context.Context, q question) error { return q(ctx, pgxSender[Tag, Row]{db, s.queryArgs}) }
+	}
+	return usual
+}
+
+// hasNoPgxHooks reports that tx has neither a wrapper nor a tracer, so that no other code runs in its Commit. Nor can
+// another goroutine send a statement then, because pgx allows only one at a time to use a transaction.
+func hasNoPgxHooks(tx any) bool {
+	if !isFromPgx(tx) {
+		return false
+	}
+	conn := callGetter(reflect.ValueOf(tx).MethodByName("Conn"))
+	if !conn.IsValid() {
+		return false
+	}
+	tracer := field(callGetter(conn.MethodByName("Config")), "Tracer")
+	return tracer.IsValid() && tracer.IsZero()
+}
+
+func isFromPgx(value any) bool {
+	t := reflect.TypeOf(value)
+	return t.Kind() == reflect.Pointer && strings.HasPrefix(t.Elem().PkgPath(), "github.com/jackc/pgx/")
+}
 
 // isInPgxTransaction reads db.Conn().PgConn().TxStatus(), the state that the server has reported last. A *pgx.Conn
 // needs no Conn, and a pool has neither method.

@@ -24,6 +24,7 @@ type plan struct {
 	keep    float64
 	wait    float64 // for another transaction in the database
 	retries int
+	asJSON  bool
 	grants  []*Grant // those that the attempt holds
 }
 
@@ -40,6 +41,7 @@ func newPlan(store *Store, names []string, options []Option) (plan, error) {
 		keep:    millis(defaultKeep),
 		wait:    valueOr(given.Wait, millis(databaseWait)),
 		retries: valueOr(given.Retries, 0),
+		asJSON:  given.AsJSON,
 	}
 	p.mutex.Op, p.mutex.Names = "mutex", slices.Clone(names)
 	if given.hasKeep {
@@ -47,7 +49,7 @@ func newPlan(store *Store, names []string, options []Option) (plan, error) {
 	}
 	if given.Every != nil {
 		once := given
-		once.Op, once.Names, once.Key, once.Retries = "once", []string{p.key}, nil, nil
+		once.Op, once.Names, once.Key, once.Retries, once.AsJSON = "once", []string{p.key}, nil, nil, false
 		p.once = &once
 		// The job's lock is the mutex of its name, so a second request for that name would wait for the first.
 		p.mutex.Names = slices.DeleteFunc(p.mutex.Names, func(name string) bool { return name == p.key })
@@ -71,8 +73,8 @@ func checkPlan(store *Store, r request) error {
 		return fail("HF_EINVALID", "Transact needs names to lock, a Key, or both")
 	case r.Tries != 0 || r.Weight != nil || r.Interruptible || r.Watchdog != 0 || r.RequireShared:
 		return fail("HF_EINVALID", "Tries, Weight, Interruptible, Watchdog and RequireShared do not apply to Transact")
-	case r.Key == nil && (r.Request != nil || r.hasKeep || r.Every != nil):
-		return fail("HF_EINVALID", "Request, Keep and Every need a Key")
+	case r.Key == nil && (r.Request != nil || r.hasKeep || r.Every != nil || r.AsJSON):
+		return fail("HF_EINVALID", "Request, Keep, Every and AsJSON need a Key")
 	case r.Every == nil && (r.Zone != "" || r.Offset != 0 || r.Period != nil):
 		return fail("HF_EINVALID", "Zone, Offset and Period need Every")
 	case takesLock && store == nil:

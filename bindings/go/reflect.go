@@ -2,7 +2,11 @@
 
 package holdfast
 
-import "reflect"
+import (
+	"context"
+	"fmt"
+	"reflect"
+)
 
 // This package imports no database library. Where an interface cannot describe a library's exported field or method,
 // because that would need the name of one of its types, these functions reach it.
@@ -50,3 +54,19 @@ func getterType(method reflect.Method, exists bool) (reflect.Type, bool) {
 	}
 	return method.Type.Out(0), true
 }
+
+// callWithContext calls a method that takes a context, and returns a value and an error.
+func callWithContext(ctx context.Context, method reflect.Value) (any, error) {
+	results := method.Call([]reflect.Value{reflect.ValueOf(ctx)})
+	err, _ := results[1].Interface().(error)
+	return results[0].Interface(), err
+}
+
+// shallowCopy returns a pointer to a copy of the struct that original points to.
+func shallowCopy(original reflect.Value) reflect.Value {
+	copied := reflect.New(original.Type().Elem())
+	copied.Elem().Set(original.Elem())
+	return copied
+}
+
+func typeName(value any) string { return fmt.Sprintf("%T", value) }

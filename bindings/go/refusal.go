@@ -5,12 +5,15 @@ package holdfast
 import (
 	"errors"
 	"fmt"
-	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 )
 
 var conflict = regexp.MustCompile(`^(40001|40P01|Error (1213|1020|31008)\b)`)
+
+// rolledBack matches what pgx and lib/pq say of the commit of a transaction that has failed.
+var rolledBack = regexp.MustCompile(`commit unexpectedly resulted in rollback|operation in a failed transaction`)
 
 // refusals gives the code for an error of one of Holdfast's own statements. The first pattern that matches counts.
 // It is matched against the server's code, if the driver has one, followed by the error's text.
@@ -28,7 +31,7 @@ var refusals = []struct {
 	{regexp.MustCompile(`holdfast LK003`), "HF_EINVALID", ""},
 	{regexp.MustCompile(`^(25006|Error 1792)`), "HF_ETRANSACTION",
 		"; guards and marks write, so they need a read-write transaction on the primary"},
-	{regexp.MustCompile(`^(42601|42809|Error 1064|Error 1305.*FUNCTION)`), "HF_EINVALID",
+	{regexp.MustCompile(`^(42601|42809|42883.*holdfast_begin|Error 1064|Error 1305.*FUNCTION)`), "HF_EINVALID",
 		"; the adapter or dialect, Postgres or MySQL, must be that of the database"},
 	{regexp.MustCompile(`^(42883|42P01|Error (1305|1146))`), "HF_ETRANSACTION",
 		"; call InstallGuards, or apply the output of 'holdfast schema --guards' to this database"},
@@ -41,7 +44,7 @@ func translate(err error) error {
 	if err == nil {
 		return nil
 	}
-	text := strings.TrimSpace(serverCode(err) + " " + err.Error())
+	text := codeAndText(err)
 	for _, refusal := range refusals {
 		if refusal.pattern.MatchString(text) {
 			return fail(refusal.code, "%w%s", err, refusal.remedy)
@@ -49,6 +52,8 @@ func translate(err error) error {
 	}
 	return err
 }
+
+func codeAndText(err error) string { return strings.TrimSpace(serverCode(err) + " " + err.Error()) }
 
 // translateConflict wraps an error of the work if it is a deadlock or a serialization failure, and no other.
 func translateConflict(err error) error {
@@ -63,36 +68,42 @@ func translateCommit(err error) error {
 	const constraintClass, raisedClass = "23", "P0" // from deferred constraints and triggers on PostgreSQL
 	code := serverCode(err)
 	switch {
+	case err == nil:
+		return nil
 	case isConflict(err):
 		return translateConflict(err)
 	case strings.HasPrefix(code, "LK"):
 		return translate(err)
 	case strings.HasPrefix(code, constraintClass) || strings.HasPrefix(code, raisedClass):
 		return err
+	case rolledBack.MatchString(err.Error()):
+		return fail("HF_ETRANSACTION", "%w: %w", err, errNotCommitted)
 	}
 	return fmt.Errorf("%w: %w", ErrCommitUnknown, err)
 }
 
-func isConflict(err error) bool { return conflict.MatchString(serverCode(err)) }
+func isConflict(err error) bool { return slices.ContainsFunc(serverCodes(err), conflict.MatchString) }
 
-// serverCode finds a driver's error in the tree of err. It returns PostgreSQL's SQLSTATE, or "Error " and MySQL's
-// number, or "". It goes by types, because the text of an application's error may look like anything.
-func serverCode(err error) string {
+func serverCode(err error) string { return firstOrZero(serverCodes(err)) }
+
+// serverCodes finds the drivers' errors in the tree of err. For each it returns PostgreSQL's SQLSTATE, or "Error " and
+// MySQL's number. It goes by types, because the text of an application's error may look like anything.
+func serverCodes(err error) (codes []string) {
 	number, hasNumber := fieldAs[uint16](err, "Number")
-	if hasNumber && strings.HasSuffix(reflect.TypeOf(err).String(), "MySQLError") {
-		return fmt.Sprint("Error ", number)
+	if hasNumber && strings.HasSuffix(typeName(err), "MySQLError") {
+		return []string{fmt.Sprint("Error ", number)}
 	}
 	switch err := err.(type) {
 	case interface{ SQLState() string }:
-		return err.SQLState()
+		return []string{err.SQLState()}
+	case interface{ Field(byte) string }: // bun's pgdriver, and go-pg
+		return []string{err.Field('C')}
 	case interface{ Unwrap() error }:
-		return serverCode(err.Unwrap())
+		return serverCodes(err.Unwrap())
 	case interface{ Unwrap() []error }:
 		for _, cause := range err.Unwrap() {
-			if code := serverCode(cause); code != "" {
-				return code
-			}
+			codes = append(codes, serverCodes(cause)...)
 		}
 	}
-	return ""
+	return codes
 }

@@ -45,7 +45,17 @@ func fitIntoStore(stored []byte) []byte {
 }
 
 // encodeAs returns the stored form of a result in a database, or an error if decodeAs would not return an equal one.
-func encodeAs[R any](result R) ([]byte, error) {
+func encodeAs[R any](result R) ([]byte, error) { return encodeWith(result, checkReplay[R]) }
+
+// encodeCopy is encodeAs for the option AsJSON. It only demands that decodeCopy can read the result.
+func encodeCopy[R any](result R) ([]byte, error) {
+	return encodeWith(result, func(_ R, text []byte) error {
+		_, err := unmarshal[R](text)
+		return err
+	})
+}
+
+func encodeWith[R any](result R, checkJSON func(R, []byte) error) ([]byte, error) {
 	switch value := any(&result).(type) {
 	case *[]byte:
 		return encodeForDatabase(*value), nil
@@ -55,7 +65,7 @@ func encodeAs[R any](result R) ([]byte, error) {
 		}
 		return encodeForDatabase([]byte(*value)), nil
 	}
-	stored, err := encodeJSON(result)
+	stored, err := encodeJSON(result, checkJSON)
 	if err != nil {
 		return nil, fail("HF_EINVALID",
 			"the result, a %T, cannot be stored, so the work was rolled back: %w", result, err)
@@ -86,7 +96,12 @@ func decodeResult(stored []byte) ([]byte, error) {
 	return content, err
 }
 
-func decodeAs[R any](stored []byte) (R, error) {
+func decodeAs[R any](stored []byte) (R, error) { return decodeWith(stored, decodeJSON[R]) }
+
+// decodeCopy is decodeAs for the option AsJSON.
+func decodeCopy[R any](stored []byte) (R, error) { return decodeWith(stored, unmarshal[R]) }
+
+func decodeWith[R any](stored []byte, readJSON func([]byte) (R, error)) (R, error) {
 	var none, result R
 	content, isJSON, err := untag(stored)
 	if err != nil {
@@ -98,7 +113,7 @@ func decodeAs[R any](stored []byte) (R, error) {
 	case *string:
 		*target, err = decodeText(content, isJSON)
 	default:
-		result, err = decodeJSON[R](content)
+		result, err = readJSON(content)
 	}
 	if err != nil {
 		return none, fail("HF_RESULT_LOST", "the work is done, but its result cannot be read as %v: %w; "+

@@ -11,6 +11,7 @@ import (
 	"math/big"
 	"net/netip"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -256,4 +257,39 @@ func TestStoredJSONThatFitsIsRead(t *testing.T) {
 func TestLargeIntegersAreStoredUnderTheTypedTag(t *testing.T) {
 	expectWritten(t, []int64{1<<53 - 1}, []byte(jsonTag+"[9007199254740991]"))
 	expectWritten(t, []int64{-1 << 53}, []byte(typedTag+"[-9007199254740992]"))
+}
+
+type customer struct {
+	Name     string
+	Password string `json:"-"`
+	visits   int
+}
+
+// A price writes a member that it does not read.
+type price struct{ Cents int }
+
+func (p price) MarshalJSON() ([]byte, error) {
+	return json.Marshal(map[string]any{"Cents": p.Cents, "isFree": p.Cents == 0})
+}
+
+func TestARefusedResultNamesItsFieldAndTheOption(t *testing.T) {
+	for path, err := range map[string]error{
+		`result.Password;`:       replay(&customer{Password: "secret"}),
+		`result["a"][1].visits;`: replay(map[string][]customer{"a": {{}, {visits: 1}}}),
+		`result["id"];`:          replay(map[string]any{"id": 1}),
+		`"isFree";`:              replay(price{}),
+	} {
+		if err == nil || !strings.Contains(err.Error(), path+" pass AsJSON") {
+			t.Errorf("%s got %v", path, err)
+		}
+	}
+}
+
+func TestAsJSONAcceptsWhatItCanReadBack(t *testing.T) {
+	if got := must(decodeCopy[price](must(encodeCopy(price{5})))); got.Cents != 5 {
+		t.Errorf("got %v", got)
+	}
+	expect(t, errOf(encodeCopy(struct{ Err error }{errors.New("declined")})), ErrInvalid)
+	expect(t, errOf(encodeCopy[any](int64(1<<53+1))), ErrInvalid)
+	expect(t, errOf(encodeCopy(math.NaN())), ErrInvalid)
 }

@@ -15,21 +15,29 @@ import (
 //
 // There is no adapter for a *sql.Conn, because it does not tell whether it is inside a transaction.
 func FromSQL(db *sql.DB, dialect Dialect, options ...*sql.TxOptions) Database[*sql.Tx] {
-	return fromPool(db, dialect, db.BeginTx, options)
-}
-
-// FromSqlx adapts a *sqlx.DB, so that the work gets a *sqlx.Tx. The options, if given, apply to each transaction.
-func FromSqlx[T sqlTx](db sqlxDB[T], dialect Dialect, options ...*sql.TxOptions) Database[T] {
-	return fromPool(db, dialect, db.BeginTxx, options)
+	return fromPool(db, dialect, options, func(ctx context.Context) (tx *sql.Tx, session Session, err error) {
+		session, err = beginReserved(ctx, db, dialect, func() (*sql.Conn, sqlTx, error) {
+			conn, err := db.Conn(ctx)
+			if err == nil {
+				tx, err = conn.BeginTx(ctx, firstOrZero(options))
+			}
+			return conn, tx, err
+		})
+		return tx, session, err
+	})
 }
 
 type sqlExecer interface {
 	ExecContext(context.Context, string, ...any) (sql.Result, error)
 }
 
-type sqlTx interface {
+type sqlQuerier interface {
 	sqlExecer
 	QueryRowContext(context.Context, string, ...any) *sql.Row
+}
+
+type sqlTx interface {
+	sqlQuerier
 	Commit() error
 	Rollback() error
 }
@@ -40,29 +48,29 @@ type sqlPool interface {
 	Driver() driver.Driver
 }
 
-type sqlxDB[T any] interface {
-	sqlPool
-	BeginTxx(context.Context, *sql.TxOptions) (T, error)
-}
-
-func fromPool[T sqlTx](pool sqlPool, dialect Dialect, begin func(context.Context, *sql.TxOptions) (T, error),
-	options []*sql.TxOptions) Database[T] {
+func fromPool[T any](pool sqlExecer, dialect Dialect, options []*sql.TxOptions,
+	begin func(context.Context) (T, Session, error)) Database[T] {
 	return Database[T]{
 		Dialect: dialect,
-		Begin: func(ctx context.Context) (tx T, _ Session, err error) {
-			queryArgs, err := queryArgsOfPool(ctx, pool)
-			if err != nil {
-				return tx, nil, err
-			}
-			tx, err = begin(ctx, firstOrZero(options))
-			return tx, sqlSession{tx, queryArgs}, err
-		},
+		Begin:   begin,
 		Exec: func(ctx context.Context, statement string) error {
 			_, err := pool.ExecContext(ctx, statement)
 			return err
 		},
 		checkHandle: func() error { return checkTxOptions(len(options)) },
 	}
+}
+
+// beginUnreserved is for a wrapper or a plugin that chooses the connection by itself. The pool may be nil.
+func beginUnreserved(ctx context.Context, pool sqlPool, begin func() (sqlTx, error)) (_ Session, err error) {
+	var queryArgs []any
+	if pool != nil {
+		if queryArgs, err = queryArgsOfPool(ctx, pool); err != nil {
+			return nil, err
+		}
+	}
+	tx, err := begin()
+	return newSQLSession(tx, queryArgs), err
 }
 
 var queryArgsByDriver sync.Map // from reflect.Type to []any
@@ -88,20 +96,29 @@ func queryArgsOfPool(ctx context.Context, pool sqlPool) ([]any, error) {
 	return args, err
 }
 
-type sqlSession struct {
-	tx        sqlTx
+type sqlSender struct {
+	target    sqlQuerier
 	queryArgs []any
 }
 
-func (s sqlSession) Exec(ctx context.Context, statement string) error {
-	_, err := s.tx.ExecContext(ctx, statement)
+func (s sqlSender) Exec(ctx context.Context, statement string) error {
+	_, err := s.target.ExecContext(ctx, statement)
 	return err
 }
 
-func (s sqlSession) Query(ctx context.Context, statement string) (string, error) {
+func (s sqlSender) Query(ctx context.Context, statement string) (string, error) {
 	var value sql.NullString
-	err := s.tx.QueryRowContext(ctx, statement, s.queryArgs...).Scan(&value)
+	err := s.target.QueryRowContext(ctx, statement, s.queryArgs...).Scan(&value)
 	return value.String, err
+}
+
+type sqlSession struct {
+	sqlSender
+	tx sqlTx
+}
+
+func newSQLSession(tx sqlTx, queryArgs []any) sqlSession {
+	return sqlSession{sqlSender{tx, queryArgs}, tx}
 }
 
 func (s sqlSession) Commit(ctx context.Context) error { return await(ctx, s.tx.Commit) }

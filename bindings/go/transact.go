@@ -21,7 +21,7 @@ import (
 // The work must send all its statements through tx, and must neither commit nor roll back. If it returns an error,
 // the transaction is rolled back and Transact returns that same error, except that a deadlock or a serialization
 // failure is wrapped in [ErrRetry]. A panic or [runtime.Goexit] also rolls back and releases. A lost lock does not
-// cancel the work's context; see [Lost].
+// cancel the work's context, and rolls back only work that has called [Lost].
 //
 // If ctx ends before the commit is sent, the transaction is rolled back, even if the work returns nil. A commit that is
 // under way gets 10 s more.
@@ -44,6 +44,9 @@ func Transact[T any](ctx context.Context, store *Store, db Database[T], names []
 	if err != nil {
 		return err
 	}
+	if p.asJSON {
+		return fail("HF_EINVALID", "AsJSON applies only to TransactResult")
+	}
 	_, err = transact(ctx, p, db, func(ctx context.Context, tx T) ([]byte, error) {
 		return emptyResult(), work(ctx, tx)
 	})
@@ -55,8 +58,8 @@ func Transact[T any](ctx context.Context, store *Store, db Database[T], names []
 // other type as JSON, through encoding/json.
 //
 // If a result would not come back equal, the transaction is rolled back with [ErrInvalid]. Examples are a value in
-// an unexported field, a string that is not UTF-8, and an int inside an any, which JSON turns into a float64. With
-// [Every], the same happens to a result above 64 KiB.
+// an unexported field, a string that is not UTF-8, and an int inside an any, which JSON turns into a float64. The
+// error names the field, and the option [AsJSON] accepts such a result. With [Every], a result above 64 KiB is refused.
 //
 // [ErrResultLost] means that the work was done before, but its stored result is lost or does not fit into R.
 func TransactResult[T, R any](ctx context.Context, store *Store, db Database[T], names []string,
@@ -66,18 +69,22 @@ func TransactResult[T, R any](ctx context.Context, store *Store, db Database[T],
 	if err != nil {
 		return none, err
 	}
+	encode, decode := encodeAs[R], decodeAs[R]
+	if p.asJSON {
+		encode, decode = encodeCopy[R], decodeCopy[R]
+	}
 	out, err := transact(ctx, p, db, func(ctx context.Context, tx T) (_ []byte, err error) {
 		result, err = work(ctx, tx)
 		if err != nil || p.key == "" {
 			return nil, err
 		}
-		return encodeAs(result)
+		return encode(result)
 	})
 	if err != nil {
 		return none, err
 	}
-	if out.wasDone {
-		return decodeAs[R](out.stored)
+	if out.wasDone || p.asJSON {
+		return decode(out.stored)
 	}
 	return result, nil
 }

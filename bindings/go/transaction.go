@@ -5,7 +5,6 @@ package holdfast
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 )
 
@@ -15,6 +14,8 @@ const reopenings = 10
 // A transaction is one transaction of Transact, from its beginning to its commit or rollback.
 type transaction[T any] struct {
 	routines
+	plan       plan
+	session    Session
 	db         Database[T]
 	tx         T
 	cancel     context.CancelFunc // of the context that the library has kept
@@ -42,34 +43,37 @@ func tryTransaction[T any](ctx context.Context, p plan, db Database[T], work sto
 		return outcome{}, err
 	}
 	defer t.end(ctx)
-	out, err := t.open(ctx)
+	out, err := t.open(ctx, p)
 	if err != nil {
 		return outcome{}, err
 	}
-	if !out.wasDone {
-		if out.stored, err = t.runWork(ctx, work); err != nil {
-			return outcome{}, err
-		}
-		if err := t.close(ctx, out.stored); err != nil {
-			return outcome{}, err
-		}
+	if out.wasDone {
+		return out, t.commit(ctx, usualEnding(t.session, nil))
 	}
-	return out, t.commit(ctx)
+	if out.stored, err = t.runWork(ctx, work); err != nil {
+		return outcome{}, err
+	}
+	ending, err := t.close(ctx, out.stored)
+	if err != nil {
+		return outcome{}, err
+	}
+	return out, t.commit(ctx, ending)
 }
 
 // begin lets ctx end only the wait for a connection and for BEGIN. If database/sql kept ctx, it would roll back in the
 // background when ctx ends, and we could not wait for that before we release the locks.
 func begin[T any](ctx context.Context, p plan, db Database[T]) (*transaction[T], error) {
-	calls, err := newRoutines(db.Dialect, p)
+	s, err := newScope(p.key)
 	if err != nil {
 		return nil, err
 	}
 	kept, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stopForwarding := context.AfterFunc(ctx, cancel)
 	defer stopForwarding()
-	t := &transaction[T]{routines: calls, db: db, cancel: cancel}
+	t := &transaction[T]{plan: p, db: db, cancel: cancel}
 	t.tx, t.session, err = db.Begin(showingDeadline{kept, ctx})
 	if err == nil {
+		t.routines = newRoutines(db.Dialect, s, t.session)
 		return t, nil
 	}
 	cancel()
@@ -107,26 +111,11 @@ func (t *transaction[T]) runWork(ctx context.Context, work storedWork[T]) (store
 		return nil, fail("HF_EINVALID", "with Every a result has at most 64 KiB, but this one has %d bytes; "+
 			"the work was rolled back", len(stored))
 	}
+	if ctx.Err() == nil && mayHaveGivenUp(ctx) {
+		return nil, fail("HF_RETRY", "a lock was lost, and the work may have stopped early, since it watches Lost; "+
+			"the transaction was rolled back, so repeat it, or pass Retries")
+	}
 	return stored, ctx.Err()
-}
-
-// commit is not cut short by the end of ctx, because nobody would know its outcome. It gets databaseWait more.
-func (t *transaction[T]) commit(ctx context.Context) error {
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	patient, cancel := outlast(ctx, databaseWait)
-	defer cancel()
-	t.commitSent = true
-	err := t.session.Commit(patient)
-	if err == nil {
-		return nil
-	}
-	if patient.Err() != nil {
-		return fmt.Errorf("%w: no answer came within %v after the context ended: %w",
-			ErrCommitUnknown, databaseWait, ctx.Err())
-	}
-	return translateCommit(err)
 }
 
 // end rolls back unless the commit was sent. A transaction whose rollback fails can never commit either.
@@ -137,15 +126,6 @@ func (t *transaction[T]) end(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), databaseWait)
 	defer cancel()
+	t.abandon(ctx)
 	_ = t.session.Rollback(ctx)
-}
-
-// outlast returns a context that ends this much later than ctx.
-func outlast(ctx context.Context, delay time.Duration) (context.Context, context.CancelFunc) {
-	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() { time.AfterFunc(delay, cancel) })
-	return longer, func() {
-		stop()
-		cancel()
-	}
 }

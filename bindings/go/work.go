@@ -13,11 +13,14 @@ import (
 
 // Lost returns a channel that is closed if a lock of [Transact] is lost. Pass the context of the work.
 //
-// The work may go on after a loss, because the guard makes later holders wait for its transaction. Use the channel to
-// stop effects outside the database. Work that gives up must return an error, because work that returns nil is
-// committed. The channel is nil, and so never ready, for any other context.
+// Use the channel to stop early, or to stop effects outside the database. Holdfast cannot see whether the work has
+// stopped. So after a loss, work that has called Lost is always rolled back, and if it returns nil, Transact reports
+// [ErrRetry]. Work that has never called Lost can still commit, because the guard makes later holders wait for it.
+//
+// The channel is nil, and so never ready, for any other context.
 func Lost(ctx context.Context) <-chan struct{} {
 	if run := runOf(ctx); run != nil {
+		run.isWatched.Store(true)
 		return run.lost
 	}
 	return nil
@@ -34,9 +37,10 @@ func PeriodOf(ctx context.Context) string {
 
 // A workRun is what the context of the work knows about its call of Transact.
 type workRun struct {
-	lost     chan struct{}
-	period   string
-	hasEnded atomic.Bool
+	lost      chan struct{}
+	period    string
+	isWatched atomic.Bool // the work has called Lost
+	hasEnded  atomic.Bool
 }
 
 type workRunKey struct{}
@@ -66,6 +70,20 @@ func watchLoss(grant *Grant, signalLoss func()) {
 			signalLoss()
 		}
 	})
+}
+
+// mayHaveGivenUp reports whether the work of this context can have seen a loss.
+func mayHaveGivenUp(ctx context.Context) bool {
+	run := runOf(ctx)
+	if run == nil {
+		return false
+	}
+	select {
+	case <-run.lost:
+		return run.isWatched.Load()
+	default:
+		return false
+	}
 }
 
 // callWork calls the application's work. Its frame on the stack shows that the goroutine is inside a transaction.

@@ -27,6 +27,7 @@ type call struct {
 	peeks       []string
 	isInside    bool
 	steps       []string
+	late        []string
 }
 
 func parseCall(words []string) (call, error) {
@@ -65,7 +66,9 @@ func (c *call) add(word string) error {
 		c.peeks = append(c.peeks, value)
 	case "inside":
 		c.isInside = true
-	case "read", "write", "sql", "try", "pause", "nested", "fail":
+	case "late":
+		c.late = append(c.late, value)
+	case "read", "write", "sql", "try", "outside", "second", "pause", "nested", "fail":
 		c.steps = append(c.steps, word)
 	default:
 		return fmt.Errorf("unknown word %q", word)
@@ -90,6 +93,10 @@ func (w worker[T]) work(ctx context.Context, tx T, c call, nested func() error) 
 			err = w.library.exec(ctx, tx, value)
 		case "try":
 			_ = w.library.exec(ctx, tx, value)
+		case "outside":
+			err = w.library.execOutside(ctx, value)
+		case "second":
+			err = w.second().execOutside(ctx, value)
 		case "pause":
 			fmt.Println("paused")
 			input.Scan()

@@ -57,3 +57,7 @@ func (l gormLibrary) write(_ context.Context, tx *gorm.DB, changed account) erro
 func (l gormLibrary) exec(_ context.Context, tx *gorm.DB, statement string) error {
 	return tx.Exec(statement).Error
 }
+
+func (l gormLibrary) execOutside(ctx context.Context, statement string) error {
+	return l.db.WithContext(ctx).Exec(statement).Error
+}

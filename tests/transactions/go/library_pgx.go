@@ -15,13 +15,16 @@ const selectBalance = "SELECT balance FROM account WHERE id = $1"
 // pgxLibrary is pgx with its own pool.
 type pgxLibrary struct{ pool *pgxpool.Pool }
 
-func openPgx(ctx context.Context, s server) (library[pgx.Tx], error) {
+func openPgx(s server) (library[pgx.Tx], error) {
 	config, err := pgxpool.ParseConfig(s.dataSource("pgx"))
 	if err != nil {
 		return nil, err
 	}
 	config.MaxConns = poolSize
-	pool, err := pgxpool.NewWithConfig(ctx, config)
+	if s.hasHooks {
+		config.ConnConfig.Tracer = lateTracer{}
+	}
+	pool, err := pgxpool.NewWithConfig(context.Background(), config)
 	return pgxLibrary{pool}, err
 }
 
@@ -48,5 +51,10 @@ func (l pgxLibrary) write(ctx context.Context, tx pgx.Tx, changed account) error
 
 func (l pgxLibrary) exec(ctx context.Context, tx pgx.Tx, statement string) error {
 	_, err := tx.Exec(ctx, statement)
+	return err
+}
+
+func (l pgxLibrary) execOutside(ctx context.Context, statement string) error {
+	_, err := l.pool.Exec(ctx, statement)
 	return err
 }

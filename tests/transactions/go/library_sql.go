@@ -60,3 +60,8 @@ func (l sqlLibrary) exec(ctx context.Context, tx *sql.Tx, statement string) erro
 	_, err := tx.ExecContext(ctx, statement)
 	return err
 }
+
+func (l sqlLibrary) execOutside(ctx context.Context, statement string) error {
+	_, err := l.db.ExecContext(ctx, statement)
+	return err
+}

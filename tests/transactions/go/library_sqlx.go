@@ -54,3 +54,8 @@ func (l sqlxLibrary) exec(ctx context.Context, tx *sqlx.Tx, statement string) er
 	_, err := tx.ExecContext(ctx, statement)
 	return err
 }
+
+func (l sqlxLibrary) execOutside(ctx context.Context, statement string) error {
+	_, err := l.db.ExecContext(ctx, statement)
+	return err
+}

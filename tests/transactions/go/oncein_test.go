@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: MIT
 
-//go:build !released
-
 package main
 
 import (
@@ -134,9 +132,15 @@ func TestNoCharsetChangesAResult(t *testing.T) {
 		t.expectText(t.onceIn(conn, t.name, "東京\xff"), "東京\xff")
 		t.expectText(t.onceIn(conn, t.name, "again"), "東京\xff")
 
-		large := string(bytes.Repeat([]byte("\xff東"), 3<<20)) // in hexadecimal, it would exceed MariaDB's packet
+		var packet int
+		t.expect(t.judge.QueryRow("SELECT @@max_allowed_packet").Scan(&packet), nil)
+		large := string(bytes.Repeat([]byte("\xff東"), packet/7)) // in hexadecimal, it would exceed the packet
 		t.expectText(t.onceIn(t.openPoolIn("latin1"), t.name+"-large", large), large)
 		t.expectText(t.onceIn(t.judge, t.name+"-large", "again"), large)
+		var hours string
+		const left = "SELECT TIMESTAMPDIFF(HOUR, UTC_TIMESTAMP(3), expires_at) FROM holdfast_done WHERE name = ?"
+		t.expect(t.judge.QueryRow(left, t.name+"-large").Scan(&hours), nil)
+		t.expectText(hours, "23")
 	})
 }
 
@@ -218,5 +222,47 @@ func TestInterruptedWorkOfOnceInIsNotMarked(t *testing.T) {
 		t.expect(tx.Commit(), nil)
 		t.expectBalance(0)
 		t.expectText(t.onceIn(db, t.name, "second"), "second")
+	})
+}
+
+func TestOnceInInsideTransact(t *testing.T) {
+	forEachServer(t, func(t trial) {
+		db := holdfast.FromSQL(t.openPoolIn("latin1"), t.server.dialect())
+		t.transactOnce(t.judge, t.name+"ö", "done under only one of its two names")
+		t.expect(holdfast.Transact(ctx, t.store, db, t.names, func(ctx context.Context, tx *sql.Tx) error {
+			call := func(key string, outcome error) error {
+				return errOf(holdfast.OnceIn(ctx, t.server.adaptTx(tx), t.name+key, func() ([]byte, error) {
+					t.expect(errOf(tx.Exec(t.deposit())), nil)
+					return nil, outcome
+				}))
+			}
+			for _, outcome := range []error{errApplication, nil, nil} {
+				t.expect(call("e", outcome), outcome)
+				t.expect(call("é", outcome), outcome)
+			}
+			return call("ö", errApplication)
+		}, holdfast.Key(t.name)), nil)
+		t.expectBalance(2)
+	})
+}
+
+func TestOnceInWithoutHoldfastOpen(t *testing.T) {
+	forEachServer(t, func(current trial) {
+		t := current.inNewDatabase("")
+		t.expect(holdfast.InstallGuards(ctx, t.database()), nil)
+		if t.server.isMySQL {
+			t.run("DROP PROCEDURE holdfast_open")
+		} else {
+			t.run("DROP FUNCTION holdfast_open")
+		}
+		for _, pool := range []*sql.DB{t.openPoolIn("latin1"), t.openPoolOf(bunDriver)} {
+			t.expectText(t.onceIn(pool, "é", "first"), "first")
+			t.expectText(t.onceIn(pool, "é", "again"), "first")
+		}
+
+		pool := current.openPoolOf(bunDriver)
+		current.onceIn(pool, t.name, "first")
+		current.run("UPDATE holdfast_done SET result = NULL WHERE name = '%s'", t.name)
+		t.expectText(current.onceIn(pool, t.name, "again"), "") // only holdfast_open takes this mark for done
 	})
 }

@@ -17,9 +17,10 @@ const poolSize = 4
 
 // A server is a database and the settings of the connections to it.
 type server struct {
-	url     *url.URL
-	isMySQL bool
-	charset string // empty for the driver's default
+	url      *url.URL
+	isMySQL  bool
+	charset  string // empty for the driver's default
+	hasHooks bool   // those of late.go
 }
 
 func parseServer(address, charset string) (server, error) {
@@ -27,7 +28,19 @@ func parseServer(address, charset string) (server, error) {
 	if err != nil {
 		return server{}, err
 	}
-	return server{parsed, parsed.Scheme == "mysql", charset}, nil
+	return server{url: parsed, isMySQL: parsed.Scheme == "mysql", charset: charset}, nil
+}
+
+func (s server) withHooks() server {
+	s.hasHooks = true
+	return s
+}
+
+func (s server) withPath(path string) server {
+	address := *s.url
+	address.Path = path
+	s.url = &address
+	return s
 }
 
 // open returns a pool of database/sql and the name of its driver, which on PostgreSQL is postgresDriver.
@@ -37,10 +50,14 @@ func (s server) open(postgresDriver string) (*sql.DB, string, error) {
 		driver = "mysql"
 	}
 	db, err := sql.Open(driver, s.dataSource(driver))
-	if err == nil {
-		db.SetMaxOpenConns(poolSize)
+	if err != nil {
+		return nil, "", err
 	}
-	return db, driver, err
+	if s.hasHooks {
+		db = withLateDriver(db, s.dataSource(driver))
+	}
+	db.SetMaxOpenConns(poolSize)
+	return db, driver, nil
 }
 
 func (s server) dataSource(driver string) string {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: MIT
 
-//go:build !released
-
 package main
 
 import (
@@ -76,8 +74,10 @@ func newTrial(inner *testing.T, s server) trial {
 	return t
 }
 
-func (t trial) openPool() *sql.DB {
-	db, _, err := t.server.open("pgx")
+func (t trial) openPool() *sql.DB { return t.openPoolOf("pgx") }
+
+func (t trial) openPoolOf(postgresDriver string) *sql.DB {
+	db, _, err := t.server.open(postgresDriver)
 	t.expect(err, nil)
 	t.Cleanup(func() { db.Close() })
 	return db
@@ -105,9 +105,7 @@ func (t trial) inNewDatabase(settings string) trial {
 	t.run("CREATE DATABASE %s %s", t.name, settings)
 	outer := t
 	t.Cleanup(func() { outer.run("DROP DATABASE %s", t.name) })
-	address := *t.server.url
-	address.Path = "/" + t.name
-	t.server.url = &address
+	t.server = t.server.withPath("/" + t.name)
 	t.judge = t.openPool()
 	return t
 }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: MIT
 
-//go:build !released
-
 package main
 
 import (
@@ -15,7 +13,7 @@ import (
 	"holdfast"
 )
 
-// adapters hand a library to Holdfast. released.go has those of a release without Transact.
+// adapters hand a library to Holdfast.
 type adapters[T any] interface {
 	adaptTx(tx T) holdfast.Tx
 	database() holdfast.Database[T]

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: MIT
 
-//go:build !released
-
 package main
 
 import (
@@ -9,6 +7,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -46,7 +45,7 @@ func TestAPanicOrGoexitRollsBackAndReleases(t *testing.T) {
 }
 
 func TestAContextEndsAtEachStep(t *testing.T) {
-	for _, last := range []string{"begin", "holdfast_open", "work", "holdfast_close", "commit"} {
+	for _, last := range []string{"^begin", "holdfast_(open|begin)", "work", "holdfast_(close|end)", "commit"} {
 		t.Run(last, func(t *testing.T) {
 			forEachLibrary(t, func(t trial, db holdfast.Database[send]) { cancelAtStep(t, db, last) })
 		})
@@ -57,7 +56,7 @@ func cancelAtStep(t trial, db holdfast.Database[send], last string) {
 	brief, cancel := context.WithCancel(ctx)
 	defer cancel()
 	at := func(step string) {
-		if strings.Contains(step, last) {
+		if regexp.MustCompile(last).MatchString(step) {
 			cancel()
 			time.Sleep(10 * time.Millisecond) // lets a rollback in the background begin, if there is one
 		}
@@ -105,13 +104,28 @@ func TestALostLockLeavesTheTransactionAlone(t *testing.T) {
 	forEachLibrary(t, func(t trial, db holdfast.Database[send]) {
 		t.expect(holdfast.Transact(ctx, t.store, db, t.names, func(ctx context.Context, tx send) error {
 			t.store.Close()
+			return tx(ctx, t.deposit())
+		}), nil)
+		t.expectBalance(1)
+	})
+}
+
+func TestWorkThatHasSeenALossIsRolledBack(t *testing.T) {
+	forEachLibrary(t, func(t trial, db holdfast.Database[send]) {
+		t.expect(holdfast.Transact(ctx, t.store, db, t.names, func(ctx context.Context, tx send) error {
+			t.store.Close()
 			select {
 			case <-holdfast.Lost(ctx):
 				return tx(ctx, t.deposit())
 			case <-time.After(patience):
 				return errors.New("the work has not learned of the loss")
 			}
-		}), nil)
+		}, holdfast.Key(t.name)), holdfast.ErrRetry)
+		t.expectBalance(0)
+		t.expect(holdfast.Transact(ctx, nil, db, nil, func(ctx context.Context, tx send) error {
+			holdfast.Lost(ctx)
+			return tx(ctx, t.deposit())
+		}, holdfast.Key(t.name)), nil)
 		t.expectBalance(1)
 	})
 }
@@ -246,6 +260,31 @@ func TestAResultIsReplayedOrRolledBack(t *testing.T) {
 			t.Fatal("the result has changed")
 		}
 		t.expectBalance(1)
+	})
+}
+
+func TestAsJSONGivesEveryCallerTheCopy(t *testing.T) {
+	type user struct {
+		ID       int64
+		Password string `json:"-"`
+		visits   int
+	}
+	forEachServer(t, func(t trial) {
+		db := t.database()
+		work := func(_ context.Context, tx *sql.Tx) (*user, error) {
+			return &user{1<<62 + 1, "secret", 3}, errOf(tx.Exec(t.deposit()))
+		}
+		plain := []holdfast.Option{holdfast.Key(t.name), holdfast.AsJSON()}
+		periodic := append(plain, holdfast.Every("day"), holdfast.Period("2020-02-29"))
+		for _, options := range [][]holdfast.Option{plain, plain, periodic, periodic} {
+			got, err := holdfast.TransactResult(ctx, t.store, db, nil, work, options...)
+			if err != nil || *got != (user{ID: 1<<62 + 1}) {
+				t.Fatalf("got %v, %v", got, err)
+			}
+		}
+		t.expect(holdfast.Transact(ctx, nil, db, nil, nothing, plain...), holdfast.ErrInvalid)
+		t.expect(errOf(holdfast.TransactResult(ctx, t.store, db, t.names, work, plain[1])), holdfast.ErrInvalid)
+		t.expectBalance(2)
 	})
 }
 

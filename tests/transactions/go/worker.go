@@ -13,6 +13,7 @@ import (
 	"log"
 	"os"
 	"strings"
+	"sync"
 
 	"holdfast"
 )
@@ -30,6 +31,7 @@ type library[T any] interface {
 	read(ctx context.Context, tx T, id string) (account, error)
 	write(ctx context.Context, tx T, changed account) error
 	exec(ctx context.Context, tx T, statement string) error
+	execOutside(ctx context.Context, statement string) error
 }
 
 type account struct {
@@ -40,6 +42,8 @@ type account struct {
 // A worker performs calls through one library.
 type worker[T any] struct {
 	library library[T]
+	hooked  func() library[T] // the same with the hooks for late statements
+	second  func() library[T] // the same in the second database
 	store   *holdfast.Store
 }
 
@@ -53,13 +57,13 @@ func main() {
 	defer store.Close()
 	switch os.Args[1] {
 	case "sql":
-		serve(ctx, must(openSQL(server)), store)
+		serve(ctx, openSQL, server, store)
 	case "pgx":
-		serve(ctx, must(openPgx(ctx, server)), store)
+		serve(ctx, openPgx, server, store)
 	case "sqlx":
-		serve(ctx, must(openSqlx(server)), store)
+		serve(ctx, openSqlx, server, store)
 	case "gorm":
-		serve(ctx, must(openGorm(server)), store)
+		serve(ctx, openGorm, server, store)
 	default:
 		log.Fatalf("unknown library %q", os.Args[1])
 	}
@@ -72,8 +76,9 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func serve[T any](ctx context.Context, lib library[T], store *holdfast.Store) {
-	w := worker[T]{lib, store}
+func serve[T any](ctx context.Context, open func(server) (library[T], error), s server, store *holdfast.Store) {
+	lazily := func(s server) func() library[T] { return sync.OnceValue(func() library[T] { return must(open(s)) }) }
+	w := worker[T]{must(open(s)), lazily(s.withHooks()), lazily(s.withPath(s.url.Path + "_second")), store}
 	input.Buffer(nil, 64<<20)
 	fmt.Println("ready")
 	for input.Scan() {
@@ -84,7 +89,12 @@ func serve[T any](ctx context.Context, lib library[T], store *holdfast.Store) {
 }
 
 func (w worker[T]) perform(ctx context.Context, command string, c call) (string, error) {
+	if len(c.late) > 0 {
+		ctx, w.library = withLate(ctx, c.late...), w.hooked()
+	}
 	switch {
+	case command == "unguarded":
+		return w.inside(ctx, func(tx T) (string, error) { return w.work(ctx, tx, c, nil) })
 	case command != "joined":
 		return w.performNew(ctx, command, c)
 	case c.isInside:

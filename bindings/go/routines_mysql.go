@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// revokeWrites ends the permission to write to protected tables, which holdfast_begin gives and no rollback ends.
+const revokeWrites = "SET @holdfast_passed = NULL"
+
+// mysqlRoutines calls holdfast_begin and one of its two ends, or else the older holdfast_open and holdfast_close.
+type mysqlRoutines struct {
+	scope
+	session    Session
+	pool       *sql.DB // nil unless the session is a reservedSession
+	isPlain    bool    // no tracer, hook or adapter is between us and go-sql-driver/mysql
+	isOutdated bool    // the schema lacks holdfast_begin, or the account may not call it
+}
+
+func newMySQLRoutines(s scope, session Session) *mysqlRoutines {
+	r := &mysqlRoutines{scope: s, session: session}
+	if reserved, ok := session.(*reservedSession); ok {
+		r.pool, r.isOutdated = reserved.pool, isOutdated(reserved.pool)
+		r.isPlain = typeName(reserved.pool.Driver()) == "*mysql.MySQLDriver"
+	}
+	return r
+}
+
+func (r *mysqlRoutines) open(ctx context.Context, p plan) (outcome, error) {
+	if r.isOutdated {
+		return r.openOutdated(ctx, p)
+	}
+	// If a repeat raises an error, a first call need not read its answer. But a tracer or an adapter may log errors.
+	raises := r.isPlain
+	err := r.session.Exec(ctx, fmt.Sprintf("CALL holdfast_begin(%s, %t)", r.openingArguments(p), raises))
+	switch {
+	case err == nil && raises:
+		return outcome{}, nil
+	case err == nil || serverCode(err) == "Error 31006":
+		return r.readAnswer(ctx)
+	case isMissingRoutine(err):
+		return r.fallBack(ctx, p)
+	}
+	return outcome{}, translateRoutine(ctx, err)
+}
+
+func (r *mysqlRoutines) fallBack(ctx context.Context, p plan) (outcome, error) {
+	r.isOutdated = true
+	out, err := r.openOutdated(ctx, p)
+	if err == nil && r.pool != nil {
+		noteOutdated(r.pool)
+	}
+	return out, err
+}
+
+func (r *mysqlRoutines) openOutdated(ctx context.Context, p plan) (outcome, error) {
+	if err := r.call(ctx, "holdfast_open("+r.openingArguments(p)+")"); err != nil {
+		return outcome{}, err
+	}
+	return r.readAnswer(ctx)
+}
+
+func (r *mysqlRoutines) readAnswer(ctx context.Context) (outcome, error) {
+	if r.key == "" { // the only answer without a key is "run"
+		return outcome{}, nil
+	}
+	answer, err := r.session.Query(ctx, "SELECT @holdfast_answer AS v")
+	if err != nil {
+		return outcome{}, translateRoutine(ctx, err)
+	}
+	return r.readOpening(ctx, answer)
+}
+
+func (r *mysqlRoutines) close(ctx context.Context, stored []byte) (ending, error) {
+	switch {
+	case r.isOutdated:
+		return usualEnding(r.session, nil), r.call(ctx, "holdfast_close("+r.closingArguments(stored)+")")
+	case r.isPlain:
+		return ending{commit: func(ctx context.Context) error { return r.closeAndCommit(ctx, stored) }}, nil
+	}
+	end := fmt.Sprintf("holdfast_end('%s', '%s', true)", r.nonce, hexOrNone(stored))
+	return usualEnding(r.session, r.confirm), r.call(ctx, end)
+}
+
+// closeAndCommit needs no confirmation, because no statement can come between its two steps.
+func (r *mysqlRoutines) closeAndCommit(ctx context.Context, stored []byte) error {
+	routine := fmt.Sprintf("holdfast_commit('%s', '%s')", r.nonce, hexOrNone(stored))
+	err := await(ctx, func() error { return r.call(ctx, routine) })
+	if err == nil {
+		_ = r.session.Commit(ctx) // of the empty transaction that the routine has begun
+		return nil
+	}
+	_ = r.session.Rollback(ctx)
+	wasRefused, wasNotSent := errors.As(err, new(*Error)), errors.Is(err, driver.ErrBadConn)
+	if wasRefused || wasNotSent {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrCommitUnknown, err)
+}
+
+// confirm deletes the witness that holdfast_end has left, so it must not be repeated.
+func (r *mysqlRoutines) confirm(ctx context.Context, server sender) error {
+	err := server.Exec(ctx, fmt.Sprintf("CALL holdfast_confirm('%s')", r.nonce))
+	if err != nil && strings.Contains(err.Error(), "holdfast LK013") {
+		return errNotCommitted
+	}
+	return err
+}
+
+func (r *mysqlRoutines) abandon(ctx context.Context) {
+	if r.pool == nil && !r.isOutdated { // a reservedSession does this in its rollback
+		_ = r.session.Exec(ctx, revokeWrites)
+	}
+}
+
+func (r *mysqlRoutines) call(ctx context.Context, routine string) error {
+	return translateRoutine(ctx, r.session.Exec(ctx, "CALL "+routine))
+}
