@@ -442,3 +442,10 @@ def test_a_read_only_session_gets_no_mark(bank, name):
     bank.value("SELECT 1")
     with pytest.raises(Exception, match=r"(?i)read.only"), holdfast.once_in(bank.db, name):
         pytest.fail("entered")
+
+
+@only("sqlite3-plain")
+def test_the_refusal_of_a_result_names_its_field(bank, name):
+    result = {"order": {"id": [1]}, "lines": [1, {"tags": {"new"}}]}
+    with pytest.raises(holdfast.InvalidArgument, match=r"set .* at result\['lines'\]\[1\]\['tags'\].*asdict"):
+        holdfast.once_in(bank.db, name, commit=True)(lambda: result)()

@@ -9,7 +9,7 @@ from __future__ import annotations
 import functools
 import os
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from datetime import date, datetime, time
 from typing import Any
 
@@ -61,6 +61,7 @@ class _Writer:
     def __init__(self) -> None:
         self.is_typed = False
         self.has_lookalike = False  # a dict that a reader of typed JSON would turn into another value
+        self.path: list[object] = []  # the keys and indexes that lead to the value which is being written
         self._plain = _plain_encoder()
 
     def write(self, value: object) -> str:
@@ -70,13 +71,19 @@ class _Writer:
             return self._write_dict(value)
         if isinstance(value, (list, tuple)):
             opening = "[ " if isinstance(value, tuple) else "["
-            return opening + ",".join(map(self.write, value)) + "]"
+            return opening + ",".join(map(self.write, self._visit(enumerate(value)))) + "]"
         if isinstance(value, int):
             self.is_typed |= abs(value) > _SAFE_INTEGER_MAX
         elif value is not None and not isinstance(value, float):
             self.is_typed = True
             value = to_object(value)
         return self._plain(value)
+
+    def _visit(self, members: Iterable[tuple[object, object]]) -> Iterator[object]:
+        for place, value in members:
+            self.path.append(place)
+            yield value
+            self.path.pop()
 
     def _write_text(self, text: str) -> str:
         if not text.isascii() and re.search(r"[\ud800-\udbff][\udc00-\udfff]", text):
@@ -96,13 +103,19 @@ class _Writer:
         if len({key.rstrip("\t") for key in keys}) < len(keys):
             raise ValueError("two keys, such as 1 and '1', would become one in other languages")
         self.has_lookalike |= _type_of(members) is not None
-        return "{" + ",".join(f"{key}:{self.write(value)}" for key, value in zip(keys, members.values())) + "}"
+        values = list(map(self.write, self._visit(members.items())))
+        return "{" + ",".join(f"{key}:{value}" for key, value in zip(keys, values)) + "}"
 
 
 def write(value: object) -> tuple[str, bool]:
     """Return the text, and whether it is typed. Raise if read() would return another value."""
     writer = _Writer()
-    text = writer.write(value)
+    try:
+        text = writer.write(value)
+    except (TypeError, ValueError) as error:
+        if not writer.path:
+            raise
+        raise ValueError(f"{error}, at result" + "".join(f"[{place!r:.40}]" for place in writer.path)) from error
     if writer.is_typed and writer.has_lookalike:
         raise ValueError("a dict whose only key begins with 'holdfast:' would come back as another type")
     return text, writer.is_typed

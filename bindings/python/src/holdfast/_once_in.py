@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, closing
 from datetime import tzinfo
 from functools import partial
-from typing import Any, overload
+from typing import TYPE_CHECKING, Any, TypedDict, overload
 
 from . import _result
 from ._decorator import Check, PerCall, deferred, is_function, refuse_template
@@ -32,6 +32,9 @@ from ._options import (
 )
 from ._request import Request, Requester, encode_request
 from ._transaction import Refresh, Transaction
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
 
 
 class DatabaseJob(_result.Outcome):
@@ -62,7 +65,10 @@ class DatabaseJob(_result.Outcome):
         if self._stored is None:
             stored = _result.encode(self._value)
             if (reason := _result.why_lost(stored)) is not None:
-                raise InvalidArgument(f"{self.name!r} is rolled back, because its result cannot be stored: {reason}")
+                raise InvalidArgument(
+                    f"{self.name!r} is rolled back, because its result cannot be stored: {reason}. Give at most 64 KiB "
+                    'of plain data, such as that of dataclasses.asdict() or model_dump(mode="json")'
+                )
             self._stored, self._value = stored, _result.decode(stored, self._name)
         return self._stored
 
@@ -127,13 +133,33 @@ def _calendar(every: str | Seconds | None, zone: str | tzinfo | None, offset: Se
     return spec if spec.every or spec.zone or spec.offset_ms or spec.period else None
 
 
+class _Options(TypedDict, total=False):
+    keep: Seconds | None
+    every: str | Seconds | None
+    zone: str | tzinfo | None
+    offset: Seconds
+    period: str | None
+    refresh: Refresh
+    timeout: Seconds | None
+    within: Seconds | None
+    commit: bool
+    retries: int | None
+
+
 @overload
-def once_in(db: Any, key: Name, *, request: Request | None = None, **options: Any) -> Transaction[DatabaseJob]: ...
+def once_in(
+    db: Any, key: Name, *, request: Request | None = None, lock: Lock | None = None, **options: Unpack[_Options]
+) -> Transaction[DatabaseJob]: ...
 @overload
-def once_in(db: Any, key: Callable[..., Name], *, request: Any = None, **options: Any) -> PerCall: ...
-@overload
-def once_in(db: Any, key: Name, *, request: Requester, **options: Any) -> PerCall: ...
-def once_in(  # type: ignore[misc]
+def once_in(
+    db: Any,
+    key: Name | Callable[..., Name],
+    *,
+    request: Request | Requester | None = None,
+    lock: Lock | Callable[..., Lock] | None = None,
+    **options: Unpack[_Options],
+) -> PerCall: ...
+def once_in(
     db: Any,
     key: Name | Callable[..., Name],
     *,
@@ -159,8 +185,8 @@ def once_in(  # type: ignore[misc]
     The key's mark is a row in the table holdfast_done, which commits together with the work. So the call needs the
     schema of `install_guards()`, but no store. An effect outside that database still needs an idempotency key.
 
-    If no transaction is open, the call begins one and commits it. If one is open, the block runs under a savepoint, and
-    you must commit. With a Session and with most drivers, even a read opens a transaction.
+    Pass `commit=True` or a lock, so that a success is always a commit. Without them, the call joins a transaction that
+    is open, and you must commit that. With a Session and with most drivers, even the read of a login opens one.
 
     The with statement gives a `DatabaseJob`. The block always runs, so it must check `job.done`. If that is true,
     whatever the block writes is rolled back. A decorated function is not called if the work is done; see `PerCall`.

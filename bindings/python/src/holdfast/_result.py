@@ -95,8 +95,9 @@ class Outcome:
         time zone becomes its offset from UTC. The clients of other languages read the same stored format, which
         docs/formats.md describes.
 
-        Any other result, such as a set, cannot be stored. `once_in()` then rolls the work back, and raises
-        InvalidArgument. `once()` still marks the work as done, and the caller that did the work keeps its value.
+        Any other result, such as a set or a dataclass, cannot be stored, so convert it first. Otherwise `once_in()`
+        rolls the work back, and raises InvalidArgument, which names the field. `once()` still marks the work as done,
+        and the caller that did the work keeps its value.
 
         Raises:
             ResultLost: You read the result of an earlier caller, and it could not be stored or cannot be decoded. That
