@@ -56,7 +56,7 @@ def by_hand(kind: str, db: Any, key: str) -> Any:
 
 
 def once_in(kind: str, db: Any, key: str) -> Any:
-    with holdfast.once_in(db, key) as job:
+    with holdfast.once_in(db, key, commit=True) as job:
         if not job.done:
             job.result = work(db, key)
     return job.result

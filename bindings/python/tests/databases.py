@@ -24,6 +24,7 @@ from django.conf import settings
 from django.db import connections
 from django.db.transaction import atomic
 
+import holdfast
 from support import until
 
 DIALECTS = {
@@ -104,6 +105,26 @@ def deadlock(bank):
         bank.run("INSERT INTO ballast VALUES(1)")
 
 
+@contextmanager
+def scratch(bank):
+    """Yield a bank in a new database that has the guards."""
+    database = f"db_{uuid.uuid4().hex}"
+    bank.outside(f"CREATE DATABASE {database}")
+    with closing(Bank(f"{bank.driver}-{bank.layer}", f"{bank.url.rpartition('/')[0]}/{database}")) as new:
+        new.outside("CREATE TABLE account(id INT PRIMARY KEY, balance INT)", "INSERT INTO account VALUES(1, 0)")
+        holdfast.install_guards(new.db)
+        yield new
+
+
+def protect(bank):
+    """Each change of the account then needs the lock account:1."""
+    if bank.dialect == "postgresql":
+        bank.outside("SELECT holdfast_protect('account', $$'account:' || ROW.id$$)")
+        return
+    command = ["holdfast", "schema", "--protect", "account", "--lock", "CONCAT('account:', ROW.id)", "mysql"]
+    bank.outside(*subprocess.check_output(command, text=True).split(" //\n")[1:-1])
+
+
 def django_connection(dialect, url):
     if not settings.configured:
         settings.configure(INSTALLED_APPS=["holdfast.django"])
@@ -118,14 +139,14 @@ def django_connection(dialect, url):
 class Bank:
     """One account. `db` is what the application would pass to Holdfast."""
 
-    def __init__(self, way, url):
+    def __init__(self, way, url, pool=sqlalchemy.NullPool):
         self.driver, self.layer = way.split("-")
         self.dialect, self.url = DIALECTS[self.driver], url
         if self.layer in ("session", "core"):
             self.engine = sqlalchemy.create_engine(
                 f"{self.dialect}+{self.driver.replace('sqlite3', 'pysqlite')}://",
                 creator=lambda: connect(self.driver, url),
-                poolclass=sqlalchemy.NullPool,
+                poolclass=pool,
             )
             self.db = (
                 self.engine.connect()
@@ -139,6 +160,8 @@ class Bank:
 
     def close(self):
         self.db.close()
+        if self.layer in ("session", "core"):
+            self.engine.dispose()
 
     def run(self, sql):
         if self.layer in ("session", "core"):

@@ -2,7 +2,7 @@
 """The statements around a block: with the routines that open and close it, and with the older ones."""
 
 import uuid
-from contextlib import ExitStack, closing, contextmanager, nullcontext, suppress
+from contextlib import ExitStack, closing, nullcontext, suppress
 
 import psycopg
 import pytest
@@ -10,10 +10,14 @@ import sqlalchemy.orm
 
 import holdfast
 from async_databases import DEPOSIT, opened, run, through
-from databases import Bank, connect, deadlock, only
+from databases import Bank, connect, deadlock, only, scratch
 from support import PATIENCE, in_loop
 
-ROUTINE = {"postgresql": "FUNCTION", "mysql": "PROCEDURE"}
+# Each statement takes the schema one release back.
+DROPS = {
+    "postgresql": ["DROP FUNCTION holdfast_open"],
+    "mysql": ["DROP PROCEDURE holdfast_begin", "DROP PROCEDURE holdfast_open"],
+}
 
 
 def commit_unseen(bank):
@@ -53,17 +57,6 @@ def test_a_block_that_commits_is_no_success_and_its_mark_is_not_done(bank, local
                     pytest.fail("entered")
 
 
-@contextmanager
-def scratch(bank):
-    """Yield a bank in a new database that has the guards."""
-    database = f"db_{uuid.uuid4().hex}"
-    bank.outside(f"CREATE DATABASE {database}")
-    with closing(Bank(f"{bank.driver}-{bank.layer}", f"{bank.url.rpartition('/')[0]}/{database}")) as new:
-        new.outside("CREATE TABLE account(id INT PRIMARY KEY, balance INT)", "INSERT INTO account VALUES(1, 0)")
-        holdfast.install_guards(new.db)
-        yield new
-
-
 def use_every_form(bank, local, name):
     """Make five deposits."""
     local.lock(name).transaction(bank.db)(bank.deposit)()
@@ -80,15 +73,17 @@ def use_every_form(bank, local, name):
 def test_a_schema_without_the_new_routines(bank, local, name):
     with scratch(bank) as old:
         use_every_form(old, local, name + "before")  # so the package expects the routines
-        old.outside(f"DROP {ROUTINE[bank.dialect]} holdfast_open")
-        use_every_form(old, local, name)
+        for drop in DROPS[bank.dialect]:
+            old.outside(drop)
+            use_every_form(old, local, name + drop)
         with closing(Bank(f"{bank.driver}-{bank.layer}", old.url)) as fresh:
-            use_every_form(fresh, local, name + "fresh")
-        assert old.balance == 15
+            use_every_form(fresh, local, name)
+        balance = 5 * (len(DROPS[bank.dialect]) + 2)
+        assert old.balance == balance
         assert not old.outside("SELECT count(*) FROM holdfast_done WHERE result IS NULL OR length(result) = 0")
         holdfast.install_guards(old.db)
         use_every_form(old, local, name)
-        assert old.balance == 16
+        assert old.balance == balance + 1
 
 
 @only("psycopg-plain", "pymysql-plain")
@@ -119,7 +114,7 @@ def test_no_charset_merges_two_keys(bank, name, has_routines):
     keys = ["東京", "大阪", "Köln", "Kóln", "😀", "😁", "\\'", "\0", "\udcff"]
     with scratch(bank) as usual, usual.rival() as odd:
         if not has_routines:
-            usual.outside(f"DROP {ROUTINE[bank.dialect]} holdfast_open")
+            usual.outside(*DROPS[bank.dialect])
         with odd.begun():
             odd.run("SET NAMES 'latin1'" if bank.dialect == "postgresql" else "SET NAMES utf8mb3, sql_mode = ''")
         assert [holdfast.once_in(odd.db, key)(lambda key: key)(key) for key in keys] == keys

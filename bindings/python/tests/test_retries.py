@@ -97,3 +97,51 @@ def test_a_lock_and_a_key_together(bank, local, name):
     with holdfast.once_in(bank.db, name + "b", lock=local.lock(name)) as job:
         assert not job.done and not is_free(local, name)
     assert bank.balance == 1 and is_free(local, name)
+
+
+@only("psycopg-session", "psycopg-django")
+def test_a_conflict_is_found_in_the_causes_of_an_error(bank, local, name):
+    @local.lock(name).transaction(bank.db, retries=5)
+    def work():
+        try:
+            bank.run(CONFLICT)
+        except Exception as error:
+            raise KeyError from error if names_cause.pop() else None
+
+    names_cause = [False, True, True]
+    with pytest.raises(KeyError):
+        work()
+    assert not names_cause
+
+
+@only("sqlite3-plain")
+def test_work_that_has_seen_a_loss_leaves_its_key_undone(bank, local, name):
+    def work():
+        bank.deposit()
+        if loses.pop():
+            local.break_lock(name)
+            with pytest.raises(holdfast.LockLost):
+                lock.renew()
+        if not lock.lost:
+            bank.deposit()
+
+    lock = local.lock(name)
+    for form in (
+        holdfast.once_in(bank.db, name, lock=lock, retries=1),
+        holdfast.once_in(bank.db, name + "all", lock=local.all(lock, name + "b"), retries=1),
+        local.once(name + "stored").transaction(bank.db, lock, retries=1),
+    ):
+        loses = [False, True]
+        form(work)()
+    assert bank.balance == 6
+
+
+@through("aiosqlite-plain")
+@in_loop
+async def test_a_job_that_has_seen_its_own_loss_is_rolled_back(bank, way, local, name):
+    async with opened(bank, way) as db:
+        with pytest.raises(holdfast.SerializationFailure, match="stopped early"):
+            async with local.once(name, lease=1).transaction(db) as job:
+                await run(db, DEPOSIT)
+                await job.lost.wait_async()
+    assert bank.balance == 0

@@ -9,7 +9,7 @@ from typing import Any
 import holdfast
 from library import Library
 
-STEPS = ("read", "write", "sql", "try", "pause", "nested", "fail")
+STEPS = ("read", "write", "sql", "try", "outside", "second", "late", "pause", "nested", "fail")
 DEFAULT_WAIT = 10  # seconds, for the database
 
 
@@ -51,6 +51,10 @@ class Call:
             if lock:
                 lock.join(library.db, within=within)
             return work()
+
+    def unguarded(self) -> object:
+        with self._library.transaction():
+            return self._work()
 
     def _form(self) -> Callable[[Callable[[], object]], Callable[[], object]]:
         db, key, lock = self._library.db, self._options.get("key"), self._lock()
@@ -99,6 +103,10 @@ class Call:
         elif step == "try":
             with suppress(Exception):
                 library.execute(value)
+        elif step in ("outside", "second"):
+            library.execute_elsewhere(value, "_second" if step == "second" else "")
+        elif step == "late":
+            library.execute_late(value)
         elif step == "pause":
             print("paused", flush=True)
             sys.stdin.buffer.readline()

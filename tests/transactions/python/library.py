@@ -20,3 +20,9 @@ class Library(Protocol):
     def save(self, account: Any) -> None: ...
 
     def execute(self, sql: str) -> None: ...
+
+    def execute_elsewhere(self, sql: str, suffix: str) -> None:
+        """Commit a statement on another connection. `suffix` is added to the name of the database."""
+
+    def execute_late(self, sql: str) -> None:
+        """Send a statement as shortly before the commit as a program can, and swallow its error."""

@@ -2,7 +2,7 @@
 """psycopg or PyMySQL, with one connection."""
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlsplit
@@ -21,8 +21,8 @@ class Library:
         self._url, self._charset = urlsplit(url), charset
         self.db = self._connect()
 
-    def _connect(self) -> Any:
-        url = self._url
+    def _connect(self, suffix: str = "") -> Any:
+        url = self._url._replace(path=self._url.path + suffix)
         if url.scheme == "postgresql":
             import psycopg
 
@@ -72,3 +72,13 @@ class Library:
     def execute(self, sql: str) -> None:
         with self.db.cursor() as cursor:
             cursor.execute(sql)
+
+    def execute_elsewhere(self, sql: str, suffix: str) -> None:
+        with closing(self._connect(suffix)) as other, other.cursor() as cursor:
+            cursor.execute(sql)
+            other.commit()
+
+    def execute_late(self, sql: str) -> None:
+        """A driver has no hook."""
+        with suppress(Exception):
+            self.execute(sql)

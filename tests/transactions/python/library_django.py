@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: MIT
 """Django's ORM on psycopg or mysqlclient, with a persistent connection."""
 
-from collections.abc import Iterator
-from contextlib import AbstractContextManager, contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, closing, contextmanager, suppress
 from typing import Any
 from urllib.parse import urlsplit
 
 import django
 from django.conf import settings
-from django.db import close_old_connections, connection, models, transaction
+from django.db import close_old_connections, connection, connections, models, transaction
 from django.db.backends.signals import connection_created
 
 
@@ -23,7 +23,8 @@ def configure(database_url: str) -> None:
         "CONN_MAX_AGE": None,
         "OPTIONS": {"sslmode": "disable"} if url.scheme == "postgresql" else {"ssl_mode": "DISABLED"},
     }
-    settings.configure(DATABASES={"default": database})
+    others = {f"other{suffix}": {**database, "NAME": url.path[1:] + suffix} for suffix in ("", "_second")}
+    settings.configure(DATABASES={"default": database, **others})
     django.setup()
 
 
@@ -48,14 +49,17 @@ class Library:
     def __init__(self, url: str, charset: str | None) -> None:
         configure(url)
         self._accounts = define_account().objects
+        self._late: list[str] = []
         if charset:
             connection_created.connect(lambda **_: self.execute(f"SET NAMES '{charset}'"), weak=False)
 
     @contextmanager
     def request(self) -> Iterator[None]:
         try:
-            yield
+            with connection.execute_wrapper(self._follow_close):
+                yield
         finally:
+            self._late.clear()
             close_old_connections()
 
     def transaction(self) -> AbstractContextManager[object]:
@@ -70,3 +74,18 @@ class Library:
     def execute(self, sql: str) -> None:
         with connection.cursor() as cursor:
             cursor.execute(sql)
+
+    def execute_elsewhere(self, sql: str, suffix: str) -> None:
+        with closing(connections[f"other{suffix}"]) as other, other.cursor() as cursor:
+            cursor.execute(sql)
+
+    def execute_late(self, sql: str) -> None:
+        self._late.append(sql)
+
+    def _follow_close(self, execute: Callable[..., object], sql: str, *arguments: object) -> object:
+        """Django has no hook before the commit, but a wrapper of statements also gets Holdfast's close."""
+        result = execute(sql, *arguments)
+        while self._late and ("holdfast_close" in sql or "holdfast_end" in sql):
+            with suppress(Exception):
+                self.execute(self._late.pop(0))
+        return result

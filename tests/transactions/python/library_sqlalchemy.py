@@ -2,9 +2,9 @@
 """SQLAlchemy's ORM on psycopg or PyMySQL, with a session for each request."""
 
 from collections.abc import Iterator
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, contextmanager, suppress
 
-from sqlalchemy import String, create_engine, make_url
+from sqlalchemy import Connection, String, create_engine, event, make_url
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
 
@@ -30,6 +30,7 @@ class Library:
         else:
             driver, options = "mysql+pymysql", {"ssl_disabled": True, "charset": charset or "utf8mb4"}
         self._engine = create_engine(address.set(drivername=driver), connect_args=options, pool_size=4, max_overflow=0)
+        self._second = create_engine(self._engine.url.set(database=f"{address.database}_second"), connect_args=options)
 
     @contextmanager
     def request(self) -> Iterator[None]:
@@ -47,3 +48,14 @@ class Library:
 
     def execute(self, sql: str) -> None:
         self.db.connection().exec_driver_sql(sql)
+
+    def execute_elsewhere(self, sql: str, suffix: str) -> None:
+        with (self._second if suffix else self._engine).begin() as other:
+            other.exec_driver_sql(sql)
+
+    def execute_late(self, sql: str) -> None:
+        def send(connection: Connection) -> None:
+            with suppress(Exception):
+                connection.exec_driver_sql(sql)
+
+        event.listen(self.db.connection(), "commit", send)

@@ -31,8 +31,14 @@ def perform(library: Library, command: str, words: list[str]) -> object:
         return Call(library, words).transact()
     if command == "joined":
         return Call(library, words).joined()
+    if command == "unguarded":
+        return Call(library, words).unguarded()
     {"install": holdfast.install_guards, "prune": holdfast.prune_guards}[command](library.db)
     return None
+
+
+def describe(error: BaseException) -> str:
+    return f"{error}: {describe(error.__cause__)}" if error.__cause__ else str(error)
 
 
 def answer(library: Library, line: str) -> str:
@@ -44,7 +50,7 @@ def answer(library: Library, line: str) -> str:
         return "failed"
     except Exception as error:
         code = next((code for kind, code in CODES.items() if isinstance(error, kind)), "other")
-        return " ".join([code, *str(error).split()])
+        return " ".join([code, *describe(error).split()])
     return f"ok {result.decode() if isinstance(result, bytes) else result or ''}"
 
 

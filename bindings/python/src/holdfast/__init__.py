@@ -119,6 +119,7 @@ from ._errors import (
 )
 from ._factory import Factory, Options
 from ._follow import LockState
+from ._guards.escapes import allow_second_database
 from ._guards.saves import check_saves
 from ._guards.schema import install_guards, install_guards_async, prune_guards, prune_guards_async
 from ._job import Job
@@ -204,6 +205,7 @@ __all__ = [
     "Unreachable",
     "Unsupported",
     "WaitBroken",
+    "allow_second_database",
     "attach",
     "check_saves",
     "configure",

@@ -78,7 +78,10 @@ class TransactionError(Error, RuntimeError):
 
 
 class SerializationFailure(TransactionError):
-    """The transaction conflicts with another one. Roll it back, and repeat it from its beginning."""
+    """The transaction conflicts with another one. Roll it back, and repeat it from its beginning.
+
+    Work with a key also ends in this exception if it has seen the loss of its lock, because it may have stopped early.
+    """
 
 
 class OutdatedObject(TransactionError):

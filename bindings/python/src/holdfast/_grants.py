@@ -58,6 +58,10 @@ class Grant:
     def is_lost(self) -> bool:
         return any(claim.lost for claim in self.claims)
 
+    def sightings(self) -> int:
+        """Return a number that rises each time the application learns of a loss from `lost`."""
+        return sum(watch.event._sightings for grant in (self, *self.parts) for watch in grant.watches)
+
 
 class Grants(SharedList[Grant]):
     """The grants of a lock, oldest first."""

@@ -194,7 +194,8 @@ class Lock(Stamped):
     def lost(self) -> LostEvent:
         """A `threading.Event` that is set when the lock is lost. The next acquire clears it.
 
-        Holdfast does not interrupt your work at a loss, so long work should check this event between its steps.
+        Holdfast does not interrupt your work at a loss, so long work should check this event between its steps. A
+        transaction with this lock and a key is rolled back if its work has found the event set.
         """
         if grant := self._any(runner()):
             if not grant.watches:
@@ -499,6 +500,7 @@ class Lock(Stamped):
         held, committed = self._held_by(flow.caller.runner), False
         try:
             with nullcontext((self, held)) if held else _Entry(self, flow) as (lock, grant):
+                flow.grants.append(grant)
                 with inner(flow, lock, stamps + [claim.stamp for claim in grant.claims]) as value:
                     yield value
                 committed = True
@@ -519,6 +521,7 @@ class Lock(Stamped):
             hold = _join.Hold(self)
             try:
                 hold.extend(held)
+                flow.grants.append(held)
                 yield self, [claim.stamp for claim in held.claims]
             finally:
                 await hold.release(awaited=True)
@@ -526,6 +529,7 @@ class Lock(Stamped):
         committed = False
         try:
             async with _Entry(self, flow) as grant:
+                flow.grants.append(grant)
                 yield self, [claim.stamp for claim in grant.claims]
                 committed = True
         except Error as error:

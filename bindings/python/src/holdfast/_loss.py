@@ -35,11 +35,18 @@ class LostEvent(threading.Event):
         super().__init__()
         self._claims: Sequence[Claim] = ()
         self._wakers: list[Callable[[], None]] = []
+        self._sightings = 0  # how often the application has found it set
 
     def is_set(self) -> bool:
         """Return whether the lock is lost. This sends no request."""
         # After a pause of the whole process, the caller may run before the thread that sets the event.
-        return super().is_set() or any(claim.lost for claim in self._claims)
+        is_lost = super().is_set() or any(claim.lost for claim in self._claims)
+        return self._sighted(is_lost)
+
+    def _sighted(self, is_lost: bool) -> bool:
+        if is_lost:
+            self._sightings += 1
+        return is_lost
 
     def __bool__(self) -> bool:
         return self.is_set()
@@ -53,7 +60,7 @@ class LostEvent(threading.Event):
     def wait(self, timeout: float | None = None) -> bool:
         """Wait until the lock is lost, and return True. If `timeout` seconds pass first, return False."""
         if not _green.library():
-            return self.is_set() or super().wait(timeout) or self.is_set()
+            return self.is_set() or self._sighted(super().wait(timeout)) or self.is_set()
         deadline = Deadline(FOREVER if timeout is None else to_ms("timeout", max(timeout, 0)))
         while not self.is_set() and (left_ms := deadline.left_ms()):
             _green.sleep(min(left_ms / 1000, _green.POLL_SECONDS))
@@ -71,7 +78,7 @@ class LostEvent(threading.Event):
         self._wakers.append(wake)
         try:
             if not self.is_set():
-                await woken.wait()
+                self._sighted(await woken.wait())
         finally:
             self._wakers.remove(wake)
 
@@ -87,7 +94,7 @@ class Watch:
     def start(self) -> None:
         _start_thread()
         _watches.add(self)
-        if self.event:
+        if any(claim.lost for claim in self.claims):
             signal_loss()
 
     def stop(self) -> None:

@@ -186,6 +186,11 @@ class _Form:
             yield job
 
 
+def _scope(job: Job, flow: Flow, stamps: Sequence[str]) -> OnceInStore[Job]:
+    flow.grants += job._lock._grants.snapshot()
+    return OnceInStore(flow, job, job._mark(), [*stamps, *job._stamps()])
+
+
 @contextmanager
 def _attempt(job: Job, flow: Flow, _lock: object, stamps: Sequence[str]) -> Iterator[Job]:
     job._lock._wait_ms = flow.limit(job._lock._wait_ms)
@@ -196,7 +201,7 @@ def _attempt(job: Job, flow: Flow, _lock: object, stamps: Sequence[str]) -> Iter
         except (GaveUp, Mismatch):  # the store does not know of a try that died after its commit
             if not complete(find_row(flow, job, job._mark())):
                 raise
-        with OnceInStore(flow, job, job._mark(), [*stamps, *job._stamps()]):
+        with _scope(job, flow, stamps):
             yield job
         committed = True
         job._exit(None)
@@ -218,7 +223,7 @@ async def _attempt_async(job: Job, flow: Flow, stamps: Sequence[str]) -> AsyncIt
         except (GaveUp, Mismatch):
             if not await find_row(flow, job, job._mark()):
                 raise
-        async with Shielded(OnceInStore(flow, job, job._mark(), [*stamps, *job._stamps()])):
+        async with Shielded(_scope(job, flow, stamps)):
             yield
         committed = True
         await job._exit_async(None)

@@ -12,6 +12,7 @@ from typing import Any
 
 from .._errors import TransactionError
 from .drivers import (
+    LATE_STATEMENTS_MAX,
     Database,
     DriverState,
     MySQLState,
@@ -23,7 +24,7 @@ from .drivers import (
     savepoint_statements,
     undoing,
 )
-from .refusals import is_missing_savepoint, refuse_early_end
+from .refusals import is_missing_savepoint, refuse_early_end, refuse_other_task
 from .uncommitted import Ends
 
 
@@ -141,9 +142,26 @@ class AsyncPsycopg(PsycopgState, AsyncDriver):
         finished = False
         async with self._autocommit(), self.connection.transaction():
             yield
+            await self._outwait_other_tasks()
             finished = True
         if not finished:
             refuse_early_end()
+
+    async def _outwait_other_tasks(self) -> None:
+        """A statement that waits for the connection would run before the commit, and could turn it into a rollback.
+
+        None is waiting if this task gets the connection before the loop's next turn.
+        """
+        import asyncio
+
+        for _ in range(LATE_STATEMENTS_MAX):
+            next_turn = asyncio.Event()
+            asyncio.get_running_loop().call_soon(next_turn.set)
+            async with self.connection.lock:
+                self.end_block()
+            if not next_turn.is_set():
+                return
+        refuse_other_task()
 
     @asynccontextmanager
     async def _autocommit(self) -> AsyncIterator[None]:
@@ -222,6 +240,20 @@ class _AsyncMySQL(MySQLState, AsyncDriver):
     async def execute_alone(self, sql: str) -> None:
         await self.connection.query(sql)  # a cursor would warn of each table that exists
         await self.connection.commit()
+
+    async def revoke_permission(self) -> None:
+        if not self.has_permission:
+            return
+        try:
+            with self._revoking() as sql:
+                await self.execute(sql)
+        except BaseException:  # a cancellation
+            self.connection.close()
+            raise
+
+    async def _rollback(self) -> None:
+        await self.revoke_permission()
+        await super()._rollback()
 
     async def _query(self, send: Callable[..., Any], sql: str | bytes, *args: object, **kwargs: object) -> object:
         if self._has_ended or self._is_end(sql):

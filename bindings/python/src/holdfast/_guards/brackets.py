@@ -2,7 +2,8 @@
 """The statements around a block: those that open its guards and its mark, and those that close them.
 
 A mark reads as done only after the close, which also proves that the block has not ended its transaction. On a server
-that needs holdfast_open and holdfast_close. Where they are missing or not granted, the older routines run instead.
+that needs holdfast_open and holdfast_close, or MySQL's holdfast_begin and holdfast_end. Where a pair is missing or not
+granted, the next older routines run instead.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from typing import NoReturn
 from .._errors import Done, Mismatch, TransactionError
 from .._result import Outcome
 from . import upgrades
-from .drivers import Row
+from .drivers import Database, Row
 from .flow import Discard, Flow, StartOver
 from .mark import Mark
 from .refusals import is_missing_routine, is_missing_savepoint, refuse_early_end
@@ -96,6 +97,7 @@ class _SQLiteBracket(Bracket):
 class _ServerBracket(Bracket):
     """holdfast_open and holdfast_close hold the rules."""
 
+    opening = "open"
     _is_open = False
 
     @property
@@ -103,17 +105,11 @@ class _ServerBracket(Bracket):
         return self._mark.key.encode().hex() if self._mark else "-"
 
     async def open(self, stamps: Sequence[str]) -> None:
-        flow, mark = self._flow, self._mark
-        request, keep_ms = (mark.request, mark.keep_ms) if mark else ("", 1)
-        flow.note_own_joins(stamps)
-        row = await flow.run(
-            "open", self._nonce, ",".join(sorted(stamps)) or "-", self._hex_key, request or "-", keep_ms
-        )
-        if flow.database.dialect != "mysql":
-            self._take(self._state_in(row), row)
-        elif mark:
-            row = await flow.run("answer")
-            self._take(self._state_in(row), row)
+        row = await self._send_opening(stamps)
+        if self._flow.database.dialect != "mysql":
+            self._take(row)
+        elif self._mark:
+            self._take(await self._flow.run("answer"))
         self._is_open = self.found is None
 
     async def close(self, stored: bytes = b"") -> None:
@@ -132,6 +128,14 @@ class _ServerBracket(Bracket):
             with suppress(Exception):  # the transaction or the connection is lost, and an outer block fails anyway
                 await self._flow.run("forget")
 
+    async def _send_opening(self, stamps: Sequence[str], *more: object) -> Row | None:
+        request, keep_ms = (self._mark.request, self._mark.keep_ms) if self._mark else ("", 1)
+        self._flow.note_own_joins(stamps)
+        row: Row | None = await self._flow.run(
+            self.opening, self._nonce, ",".join(sorted(stamps)) or "-", self._hex_key, request or "-", keep_ms, *more
+        )
+        return row
+
     def _state_in(self, row: Row | None) -> str:
         answer = to_bytes(row[0]).decode(errors="replace") if row else ""
         prefix = f"hf1:{self._nonce}:"
@@ -139,7 +143,8 @@ class _ServerBracket(Bracket):
             _refuse_answer(row)
         return answer.removeprefix(prefix)
 
-    def _take(self, state: str, row: Row | None) -> None:
+    def _take(self, row: Row | None) -> None:
+        state = self._state_in(row)
         if state == "bare":
             self.found = b""
         elif state.startswith("done:"):
@@ -152,17 +157,58 @@ class _ServerBracket(Bracket):
             _refuse_answer(row)
 
 
-async def open_bracket(flow: Flow, stamps: Sequence[str], mark: Mark | None, depth: int) -> Bracket:
-    """Guard the stamps and write the mark. `depth` counts the open blocks of the connection, with this one."""
-    dialect = flow.database.dialect
-    is_too_deep = dialect == "mysql" and depth > _MYSQL_DEPTH_MAX
-    if dialect != "sqlite" and not is_too_deep and await upgrades.may_have_routines(flow):
+class _OwnMySQLBracket(_ServerBracket):
+    """From holdfast_begin to holdfast_end, the connection may write to protected tables.
+
+    A block that does not reach the close leaves that permission to its driver, which revokes it before the rollback.
+    """
+
+    opening = "begin"
+
+    async def open(self, stamps: Sequence[str]) -> None:
+        driver = self._flow.database.block_driver
+        raises = driver.identity == self._flow.database.identity  # a framework's error hooks would report each repeat
+        must_ask = self._mark is not None and not raises
+        driver.has_permission = True  # the reply may be lost
         try:
-            return await _opened(_ServerBracket(flow, mark), stamps)
+            await self._send_opening(stamps, raises)
+        except Done:
+            must_ask = True
+        except Exception as error:
+            driver.has_permission = not is_missing_routine(error)
+            raise
+        if must_ask:
+            self._take(await self._flow.run("answer"))
+        driver.has_permission = self.found is None
+
+    async def close(self, stored: bytes = b"") -> None:
+        leaves_witness = False  # the driver's statements and SQLAlchemy's hooks are watched up to the commit
+        await self._flow.run("end", self._nonce, stored.hex() or "-", leaves_witness)
+        self._flow.database.block_driver.has_permission = False
+
+
+def _server_brackets(database: Database, is_own: bool) -> list[type[_ServerBracket]]:
+    """Return those that suit the block, the best one first."""
+    if database.dialect != "mysql":
+        return [_ServerBracket] if database.dialect == "postgresql" else []
+    depth = database.block_driver.depth
+    if is_own and depth == 1:
+        return [_OwnMySQLBracket, _ServerBracket]
+    return [_ServerBracket] if depth <= _MYSQL_DEPTH_MAX else []
+
+
+async def open_bracket(flow: Flow, stamps: Sequence[str], mark: Mark | None, is_own: bool) -> Bracket:
+    """Guard the stamps and write the mark. `is_own` says that the block joins no transaction of the application."""
+    dialect = flow.database.dialect
+    for kind in _server_brackets(flow.database, is_own):
+        if not await upgrades.may_have_routines(flow, kind.opening):
+            continue
+        try:
+            return await _opened(kind(flow, mark), stamps)
         except Exception as error:
             if not is_missing_routine(error):
                 raise
-            upgrades.note(flow.database, has_routines=False)
+            upgrades.note(flow.database, kind.opening, has_routines=False)
             if dialect == "postgresql":  # the error has aborted the transaction or savepoint
                 raise StartOver from error
     return await _opened(_SQLiteBracket(flow, mark) if dialect == "sqlite" else Bracket(flow, mark), stamps)

@@ -9,7 +9,7 @@ from typing import Any
 
 from .._errors import TransactionError
 from .._guarded import guarded
-from . import saves, testcase
+from . import escapes, saves, testcase
 from .attempt import attempt
 from .blocking import complete
 from .drivers import Database, Driver, Row, driver_class, first_row, undoing
@@ -91,7 +91,7 @@ class Django(Database):
     def _atomic(self, durable: bool) -> Iterator[None]:
         from django.db.transaction import atomic
 
-        driver = self._driver()
+        driver = self._block_driver = self._driver()
 
         def admit(execute: Callable[..., object], sql: object, *arguments: object) -> object:
             driver.admit(sql)
@@ -99,6 +99,7 @@ class Django(Database):
 
         with ExitStack() as block:
             block.enter_context(atomic(self._connection.alias, durable=durable))
+            block.callback(self.watch_escapes())
             try:
                 with driver.watch(), self._connection.execute_wrapper(admit):
                     yield
@@ -143,6 +144,9 @@ class Django(Database):
                 raise TypeError(f"refresh= takes instances of models, not {type(instance).__name__}")
             check_origin(instance, self._connection, strict)
             instance.refresh_from_db(using=self._connection.alias)  # a router might choose a replica
+
+    def watch_escapes(self) -> Callable[[], None]:
+        return escapes.watch_aliases(self._connection.alias)
 
     def check_saves(self) -> Callable[[], None]:
         return saves.watch(self._connection)

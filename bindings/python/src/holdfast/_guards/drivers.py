@@ -17,12 +17,15 @@ from .lost import refuse_mysql_commit
 from .prepared import keeping_prepared
 from .refusals import ROLLED_BACK, is_conflict, is_missing_savepoint, refuse_early_end
 from .replacing import Around, replacing
+from .statements import statement
 from .uncommitted import Ends, Work, expect_commit
 
 if TYPE_CHECKING:
     from .joins import Joins
 
 Row = Sequence[Any]
+
+LATE_STATEMENTS_MAX = 100  # how often a commit lets the statements of other tasks go first
 
 # The lookahead rejects most statements at their first letters.
 _BLANKS = r"(?!SE|UP|IN|DE|CA)(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
@@ -92,6 +95,12 @@ class Database(ABC):
     origin: object  # stands for the database and the account in a cache
     pool: object = None  # connections with the same pool lead to the same database
     hides_failure = False  # whether a failed transaction would seem to commit
+    _block_driver: DriverState  # of a framework
+
+    @property
+    def block_driver(self) -> DriverState:
+        """The driver that watches the open block."""
+        return self if isinstance(self, DriverState) else self._block_driver
 
     def in_transaction(self) -> Any:
         return not self.is_idle(may_ask=True)
@@ -112,9 +121,13 @@ class Database(ABC):
         """The application's transaction has ended without its knowledge, so its commit must not succeed."""
         return
 
-    def refuse_other_binds(self) -> None:
-        """Raise if the transaction spans several connections."""
-        return
+    def prepare_close(self, must_commit_alone: bool) -> None:
+        """Send the block's last writes. With `must_commit_alone`, raise if it has used several connections."""
+        self.end_block()
+
+    def watch_escapes(self) -> Callable[[], None]:
+        """Warn of writes through the framework's other connections, until the returned function is called."""
+        return lambda: None
 
     def commit_last(self, name: str) -> None:
         """If the transaction spans several connections, let that of this job's mark commit after the others."""
@@ -196,7 +209,7 @@ class Database(ABC):
 
     @abstractmethod
     def end_block(self) -> None:
-        """Prepare for the closing statement. Raise if the transaction is known to have failed or ended."""
+        """Raise if the transaction is known to have failed or ended."""
 
     @abstractmethod
     def savepoint(self) -> Any:
@@ -223,12 +236,17 @@ class DriverState(ABC):
 
     _ENDS_TRANSACTION = re.compile(rf"{_BLANKS}({_ENDS})\b", re.I)
 
+    admitted = 0  # counts the calls of admit()
+    depth = 0  # on MySQL: the open blocks of the connection, down to the one that this object watches
+    has_permission = False  # whether MySQL's session may still be allowed to write to protected tables
+
     def __init__(self, connection: Any) -> None:
         self.connection = self.origin = connection
         self.identity = id(connection)
 
     def admit(self, sql: object) -> None:
         """Refuse a statement that would end the transaction, or run after its end."""
+        self.admitted += 1
         if isinstance(sql, str) and self._ENDS_TRANSACTION.match(sql):
             refuse_early_end()
 
@@ -241,6 +259,10 @@ class DriverState(ABC):
     def end_block(self) -> None:
         if not self.can_commit():
             refuse_early_end()
+
+    def revoke_permission(self) -> Any:
+        """Call this after the watch, which may refuse all statements. If it fails, it closes the connection."""
+        return None
 
     def takes_scripts(self) -> bool:
         """Return whether one request may have several statements."""
@@ -591,13 +613,25 @@ class MySQLState(DriverState):
         self._has_ended, end = False, self._end
         query = functools.partial(self._query, self.connection.query)
         methods = {"query": query, "ping": self._ping, "connect": end, "begin": end, "commit": end, "rollback": end}
-        yield from replacing(self.connection, methods)
+        self.depth = vars(self.connection).get("_holdfast_depth", 0) + 1
+        yield from replacing(self.connection, {**methods, "_holdfast_depth": self.depth})
         if self._has_ended:
             refuse_early_end()
 
     def _end(self, *_: object) -> NoReturn:
         self._has_ended = True
         refuse_early_end()
+
+    @contextmanager
+    def _revoking(self) -> Iterator[str]:
+        """Yield the statement. A lost connection is left alone, because the application's close() would then raise."""
+        try:
+            yield statement("mysql", "clear", None)
+        except Exception as error:
+            if getattr(self.connection, "open", True) and error.args[:1] not in self._DISCONNECTED:
+                with suppress(Exception):
+                    self.connection.close()
+        self.has_permission = False
 
     def _note_error(self, error: Exception) -> None:
         self._has_ended = error.args[:1] in (*ROLLED_BACK, *self._DISCONNECTED)
@@ -611,6 +645,20 @@ class MySQLState(DriverState):
 
 
 class _MySQL(MySQLState, Driver):
+    def watching(self) -> Around:
+        try:
+            yield from super().watching()
+        finally:
+            try:
+                self.revoke_permission()
+            finally:  # a signal handler may have interrupted that call
+                self.revoke_permission()
+
+    def revoke_permission(self) -> None:
+        if self.has_permission:
+            with self._revoking() as sql:
+                self.execute(sql)
+
     def _query(self, send: Callable[..., Any], sql: str | bytes, *args: object, **kwargs: object) -> object:
         if self._has_ended or self._is_end(sql):
             self._end()

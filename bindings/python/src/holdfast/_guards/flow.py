@@ -11,6 +11,7 @@ from weakref import WeakValueDictionary
 
 from .._caller import Caller
 from .._errors import Busy, BusyDeadlock, Error, SerializationFailure, TransactionError
+from .._grants import Grant
 from .._options import FOREVER, Deadline
 from . import saves
 from .databases import database_of, for_async_with
@@ -27,6 +28,7 @@ from .refusals import (
     raise_if_early_commit,
     raise_if_refusal,
     refuse_early_end,
+    wraps_conflict,
 )
 from .scripts import with_scripts
 from .statements import parameters_of, statement
@@ -36,12 +38,12 @@ _TRIES = 10
 _WAIT_MAX_MS = 2**31 - 1
 _ADVICE = (
     "What it has read may be out of date. Inside a transaction of Django or SQLAlchemy, use lock.join(db); "
-    "holdfast.once_in(db, key) works inside any. Threads must not share a connection. In a test's outer "
-    'transaction, give the Session join_transaction_mode="create_savepoint"'
+    "holdfast.once_in(db, key) works inside any, and leaves the commit to you. Threads must not share a connection. "
+    'In the outer transaction of a test, give the Session join_transaction_mode="create_savepoint"'
 )
 _QUERIES = ("result", "try_once", "open", "answer")  # the statements that answer
-_CLOSINGS = ("complete", "close")  # those that only the commit follows
-_BOUNDED = ("join", "try_once", "open")  # those that take a time limit
+_CLOSINGS = ("complete", "close", "end")  # those that only the commit follows
+_BOUNDED = {"join": 1, "try_once": 3, "open": 5, "begin": 5}  # those that take a time limit, and its position
 _NO_WAIT = Deadline(0)
 
 Opening = Callable[..., Awaitable[object]]
@@ -85,6 +87,7 @@ class Flow:
         self.caller, self.awaited = caller, awaited
         self.database, self.call = database_of(db, awaited)
         self.objects = tuple(refresh)
+        self.grants: list[Grant] = []  # of the call's locks
         self.is_enclosed = self.database.is_enclosed()
         self.is_retrying = retrying  # whether `retries` is given, even as 0
         self.is_strict = retrying or total_ms is not None  # these select the refusals that older programs do not expect
@@ -144,6 +147,7 @@ class Flow:
         if new:
             if saves.is_enabled:
                 joins.at_end.append(database.check_saves())
+            joins.at_end.append(database.watch_escapes())
             joins.holds.append(new)
             for stamp in new.stamps.values() if database.pool else ():
                 _joined[self._place_of(stamp)] = joins
@@ -218,8 +222,8 @@ class Flow:
         if isinstance(error, Error):
             return
         raise_if_early_commit(error)
-        if self.is_retrying and not self.may_have_committed:
-            self._raise_if_conflict(error)
+        if self.is_retrying and not self.may_have_committed and wraps_conflict(error):
+            raise self._conflict() from error
 
     async def _may_start_over(self, error: Exception, tries: int) -> bool:
         if self.is_enclosed:  # a new start would have the same snapshot
@@ -254,9 +258,12 @@ class Flow:
     def _raise_if_conflict(self, error: BaseException) -> None:
         """Programs that pass neither `within` nor `retries` catch the driver's exception."""
         if self.is_strict and is_conflict(error):
-            raise SerializationFailure(
-                f"the server has aborted this transaction in a conflict over {self._name!r}; roll back and retry it"
-            ) from error
+            raise self._conflict() from error
+
+    def _conflict(self) -> SerializationFailure:
+        return SerializationFailure(
+            f"the server has aborted this transaction in a conflict over {self._name!r}; roll back and retry it"
+        )
 
     async def _timeouts_roll_back(self) -> bool:
         row = await self.execute(TIMEOUTS_ROLL_BACK)
@@ -298,7 +305,8 @@ class Flow:
             left_ms = min(self._deadline.left_ms(), _WAIT_MAX_MS) if self.is_bounded else None
             if dialect == "sqlite":
                 return self.call(database.send_within, left_ms, self._send, sql, values)
-            values = (*values, left_ms)
+            position = _BOUNDED[name]
+            values = (*values[:position], left_ms, *values[position:])
         send = database.execute if name in _QUERIES else database.execute_last if name in _CLOSINGS else self._send
         return self.call(send, sql, parameters_of(dialect, name, values))
 

@@ -11,6 +11,7 @@ from .._errors import Done, Error, InvalidArgument, Mismatch, SerializationFailu
 
 ROLLED_BACK = ((1213,), (1020,))  # MySQL's errors for a deadlock, and for an outdated snapshot
 TIMEOUTS_ROLL_BACK = "SELECT @@innodb_rollback_on_timeout"
+_WRAPPERS_MAX = 16  # the causes of an exception may form a circle
 _EVENTS_MODULE = "sqlalchemy.event.attr"
 
 _CLASSES: dict[str, type[Error]] = {
@@ -37,8 +38,15 @@ def _text_of(error: BaseException) -> str:
 
 def refuse_early_end() -> NoReturn:
     raise TransactionError(
-        "the guarded transaction failed or was ended inside its block; "
+        "the guarded transaction failed or was ended inside its block, or in a hook before its commit; "
         "leave commit and rollback to the with statement, and let database errors propagate"
+    )
+
+
+def refuse_other_task() -> NoReturn:
+    raise TransactionError(
+        "the transaction is rolled back, because another task goes on using its connection; await each statement "
+        "inside the block, and give each task its own connection"
     )
 
 
@@ -53,6 +61,8 @@ def raise_if_early_commit(error: BaseException) -> None:
 
 def raise_if_refusal(error: Exception, name: str) -> None:
     text = _text_of(error)
+    if "holdfast LK012" in text:  # a protected table has refused the work's own write, in a deferred trigger
+        return
     if "holdfast LK003: this key has no open mark" in text:
         raise TransactionError(f"the transaction of {name!r} was rolled back inside its block") from error
     if "holdfast LK010" in text:
@@ -112,6 +122,26 @@ def is_conflict(error: BaseException) -> bool:
     """Return whether the server has rolled the transaction back because of another one."""
     conflict = _state(error) in ("40001", "40P01") or _of_driver(error).args[:1] in ROLLED_BACK
     return conflict and not isinstance(error, Error)
+
+
+def wraps_conflict(error: BaseException) -> bool:
+    """Like is_conflict(), but also look inside the exceptions of an ORM, a task group or the application."""
+    for _ in range(_WRAPPERS_MAX):
+        if is_conflict(error):
+            return True
+        inner = _wrapped_by(error)
+        if inner is None or isinstance(inner, Error):
+            break
+        error = inner
+    return False
+
+
+def _wrapped_by(error: BaseException) -> BaseException | None:
+    """peewee has the driver's exception in `orig`, and Tortoise in `args`. A mere __context__ is another failure."""
+    group = getattr(error, "exceptions", None)
+    only_member = group[0] if isinstance(group, tuple) and len(group) == 1 else None
+    places = error.__cause__, getattr(error, "orig", None), only_member, *error.args[:1]
+    return next((inner for inner in places if isinstance(inner, BaseException)), None)
 
 
 def is_outdated(error: Exception) -> bool:

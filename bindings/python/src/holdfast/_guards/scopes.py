@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, nullcontext
 from typing import Any, Generic, TypeVar
 from weakref import ref
 
-from .._errors import Done, TransactionError
+from .._errors import Done, SerializationFailure, TransactionError
 from .._result import Outcome, for_database, why_lost
 from . import saves
 from .blocking import complete
@@ -37,6 +37,8 @@ class _Scope(Generic[T]):
     _flow: Flow
     _bracket: Bracket
     _is_entered = False
+    _is_nested = False  # whether the block is a savepoint in a transaction that was already open
+    _must_commit_alone: bool  # whether a second bind of a session is refused
 
     async def _open(self) -> T:
         raise NotImplementedError
@@ -67,10 +69,11 @@ class _Scope(Generic[T]):
             raise
 
     async def _open_bracket(self, stamps: Sequence[str], mark: Mark | None = None) -> None:
-        self._bracket = await open_bracket(self._flow, stamps, mark, depth=len(self._users))
+        is_own = not self._is_nested or self._flow.is_enclosed  # a test's transaction does not exist in production
+        self._bracket = await open_bracket(self._flow, stamps, mark, is_own)
 
     async def _close_bracket(self, stored: bytes = b"") -> None:
-        await self._flow.call(self._flow.database.end_block)
+        await self._flow.call(self._flow.database.prepare_close, self._must_commit_alone)
         await self._bracket.close(stored)
 
     async def _roll_back(self, error: BaseException) -> None:
@@ -98,6 +101,7 @@ class _Scope(Generic[T]):
 class Guarded(_Scope[Any]):
     def __init__(self, flow: Flow, lock: Any, stamps: Sequence[str]) -> None:
         self._flow, self._lock, self._stamps = flow, lock, stamps
+        self._must_commit_alone = flow.is_retrying
 
     async def _open(self) -> Any:
         flow = self._flow
@@ -107,17 +111,13 @@ class Guarded(_Scope[Any]):
         return self._lock
 
     async def _close(self) -> None:
-        flow = self._flow
-        if flow.is_retrying:
-            await flow.call(flow.database.refuse_other_binds)
         await self._close_bracket()
-        await flow.commit()
+        await self._flow.commit()
 
 
 class _OfJob(_Scope[Job]):
     _job: Job
     _mark: Mark
-    _must_commit_alone: bool  # whether a second bind of a session is refused
     _around_rollback: AbstractContextManager[None] = nullcontext()
 
     async def _open_mark(self, stamps: Sequence[str]) -> None:
@@ -125,7 +125,11 @@ class _OfJob(_Scope[Job]):
         if self._bracket.found is not None:
             self._job._found_done(self._bracket.found)
 
+    def _sightings(self) -> int:
+        return sum(grant.sightings() for grant in self._flow.grants)
+
     def _note_start(self) -> None:
+        self._sightings_before = self._sightings()
         if self._job.done:
             self._around_rollback = self._flow.database.begin_replay()
 
@@ -134,11 +138,14 @@ class _OfJob(_Scope[Job]):
         if job.done:
             await self._discard()
             return
+        if self._sightings() > self._sightings_before:
+            raise SerializationFailure(
+                f"{job.name!r} is rolled back, because its work has seen the loss of its lock, and may have stopped "
+                "early; call it again"
+            )
         await self._close_bracket(for_database(job._seal()))
         if flow.database.pool:
             await flow.call(flow.database.commit_last, job.name)
-        if self._must_commit_alone:
-            await flow.call(flow.database.refuse_other_binds)
         await flow.commit()
 
     async def _discard(self) -> None:
@@ -201,7 +208,7 @@ class OnceInDatabase(_OfJob[Job]):
         self._flow, self._job, self._mark, self._any_run, self._stamps = flow, job, mark, any_run, stamps
         self._must_commit_alone = commit
         self._handled = handled_exception()  # the statements may run in another task
-        self._is_nested = self._has_opened = False
+        self._has_opened = False
 
     async def _open(self) -> Job:
         flow = self._flow

@@ -11,16 +11,16 @@ from typing import Any
 
 from .._errors import TransactionError
 from .._guarded import guarded
-from . import saves
+from . import escapes, saves
 from .async_drivers import AsyncDriver, async_driver_class
 from .attempt import attempt
 from .binds import commit_last
 from .blocking import complete
-from .drivers import Database, Driver, DriverState, Row, driver_class, undoing
-from .hooks import refusing_failed_hooks
+from .drivers import LATE_STATEMENTS_MAX, Database, Driver, DriverState, Row, driver_class, undoing
+from .hooks import checking_connection_hooks, run_session_hooks, skipping_session_hooks
 from .joins import Joins, replacing_ends
 from .lost import refuse_sqlalchemy_commit
-from .refusals import is_conflict, refuse_early_end
+from .refusals import is_aborted, is_conflict, refuse_early_end, refuse_other_task
 from .replacing import Around, replacing
 from .uncommitted import Ends, Work, expect_commit
 from .unflushed import covering_sessions, sessions_of
@@ -126,19 +126,25 @@ def _watching_statements(connection: Any, driver: DriverState) -> Around:
 def _watching_mysql(connection: Any, driver: DriverState) -> Around:
     """The block may return the driver's connection to the pool, so the watch ends when the transaction does."""
 
+    def watch() -> Around:
+        try:
+            yield from driver.watching()
+        finally:
+            if driver.has_permission and not connection.invalidated:  # an async driver's watch cannot send anything
+                _wait_for(driver.revoke_permission())
+
     def stop(end: Callable[[], None]) -> None:
         watching.close()
         end()
 
     methods = {name: partial(stop, getattr(connection, name)) for name in _ENDS}
-    watching = replacing_ends(connection, methods, driver.watching())
+    watching = replacing_ends(connection, methods, watch())
     return watching
 
 
 class SQLAlchemyConnection(Database):
     _block: Any  # the transaction or savepoint of the block
     _block_connection: Any
-    _block_driver: DriverState
 
     def __init__(self, source: Any) -> None:
         self._source = source
@@ -200,7 +206,12 @@ class SQLAlchemyConnection(Database):
     def transaction(self) -> Iterator[None]:
         with ExitStack() as around_commit, self._source.begin() as transaction:
             yield from self._watching(transaction, self._begin_on_server())
-            around_commit.enter_context(refusing_failed_hooks(self._block_connection))
+            around_commit.enter_context(self._skipping_hooks())
+            around_commit.enter_context(checking_connection_hooks(self._block_connection))
+
+    def _skipping_hooks(self) -> AbstractContextManager[None]:
+        """Surround the commit, which must not repeat the hooks that prepare_close() has run."""
+        return nullcontext()
 
     @contextmanager
     def savepoint(self) -> Iterator[None]:
@@ -215,7 +226,8 @@ class SQLAlchemyConnection(Database):
         savepoint = self._source.begin_nested()
         try:
             yield from self._watching(savepoint, driver)
-            savepoint.commit()
+            with self._skipping_hooks():
+                savepoint.commit()
         except BaseException as error:
             with undoing(self, error):
                 savepoint.rollback()
@@ -224,7 +236,11 @@ class SQLAlchemyConnection(Database):
     def _watching(self, transaction: Any, driver: DriverState) -> Around:
         watching = _watching_mysql if self.dialect == "mysql" else _watching_statements
         self._block, self._block_connection, self._block_driver = transaction, self._connection(), driver
-        yield from replacing(self._source, {"commit": refuse_early_end}, watching(self._block_connection, driver))
+        stop = self.watch_escapes()
+        try:
+            yield from replacing(self._source, {"commit": refuse_early_end}, watching(self._block_connection, driver))
+        finally:
+            stop()
         self.end_block()
 
     def end_block(self) -> None:
@@ -241,6 +257,19 @@ class SQLAlchemyConnection(Database):
     def execute(self, sql: str, parameters: Row = ()) -> Row | None:
         result = self._connection().exec_driver_sql(sql, tuple(parameters))
         return result.first() if result.returns_rows else None
+
+    def execute_last(self, sql: str, parameters: Row) -> Row | None:
+        """A listener or another task may send a statement meanwhile, whose error would make the commit a rollback."""
+        driver = self._block_driver
+        checked = driver.admitted + 1
+        row = self.execute(sql, parameters)
+        for _ in range(LATE_STATEMENTS_MAX):
+            if driver.admitted <= checked:
+                return row
+            checked = driver.admitted
+            with closing(self._cursor()) as cursor:
+                cursor.execute("SELECT 1")
+        refuse_other_task()
 
     def send(self, sql: str, parameters: Row) -> None:
         self._connection().exec_driver_sql(sql, tuple(parameters)).close()
@@ -275,7 +304,7 @@ class SQLAlchemyConnection(Database):
 
 
 class SQLAlchemySession(SQLAlchemyConnection):
-    _has_begun = False
+    _has_begun = _has_run_hooks = False
     _connected: Any = None  # the Connection
     _connected_in: Any = None  # the transaction or savepoint that has provided it
 
@@ -307,13 +336,34 @@ class SQLAlchemySession(SQLAlchemyConnection):
         while (inner := self._source.get_nested_transaction()) and inner not in self._block._iterate_self_and_parents():
             inner.commit()
 
-    def refuse_other_binds(self) -> None:
+    def prepare_close(self, must_commit_alone: bool) -> None:
+        self.end_block()
+        try:
+            if must_commit_alone:
+                self._refuse_other_binds()
+            run_session_hooks(self._source)
+        except Exception as error:
+            if is_aborted(error):
+                refuse_early_end()
+            raise
+        self._has_run_hooks = True
+        self.end_block()
+
+    def _skipping_hooks(self) -> AbstractContextManager[None]:
+        return skipping_session_hooks(self._source) if self._has_run_hooks else nullcontext()
+
+    def _refuse_other_binds(self) -> None:
         self._source.flush()
-        if len({entry[0] for entry in self._source.get_transaction()._connections.values()}) > 1:
-            raise TransactionError(
-                "this block has used a second bind of the session, which cannot commit together with the first; with "
-                "commit=True, lock= or retries=, pass a session of the work's database alone"
-            )
+        for connection, *_ in self._source.get_transaction()._connections.values():
+            if connection is not self._block_connection and not escapes.is_allowed(connection.engine):
+                raise TransactionError(
+                    "this block has used a second bind of the session, which cannot commit together with the first; "
+                    "with commit=True, lock= or retries=, pass a session of the work's database alone. If a retry may "
+                    "repeat the writes to that bind, as for a log, call holdfast.allow_second_database(engine)"
+                )
+
+    def watch_escapes(self) -> Callable[[], None]:
+        return escapes.watch_binds(self._source, self._connected.engine)
 
     def commit_last(self, name: str) -> None:
         if (transaction := self._source.get_transaction()) and self._source.is_active:  # or the block's end raises

@@ -29,6 +29,7 @@ _EXPRESSIONS = {
     "result": {0: _TEXT},
     "complete": {0: _TEXT, 1: _BYTES},
     "open": {5: _WAIT},
+    "begin": {5: _WAIT},
 }
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Remembers which databases have holdfast_open and holdfast_close, and let the application call them."""
+"""Remembers which databases have the routines that open and close a block, and let the application call them."""
 
 from __future__ import annotations
 
@@ -16,28 +16,30 @@ _POSTGRESQL_PROBE = (
     "AND has_function_privilege(to_regproc('holdfast_close'), 'EXECUTE')"
 )
 
-_known: WeakKeyDictionary[object, tuple[bool, int]] = WeakKeyDictionary()  # by origin: the answer, and its expiry
+# By origin, and then by the statement that opens a block: the answer, and its expiry.
+_known: WeakKeyDictionary[object, dict[str, tuple[bool, int]]] = WeakKeyDictionary()
 
 
-async def may_have_routines(flow: Flow) -> bool:
+async def may_have_routines(flow: Flow, opening: str) -> bool:
     """A failed call would abort PostgreSQL's transaction, so that server is asked first. On MySQL it does no harm."""
     database = flow.database
     if flow.has_started_over:
         return False
     with suppress(KeyError, TypeError):  # an application's proxy may allow no weak reference
-        has_routines, until_ms = _known[database.origin]
+        has_routines, until_ms = _known[database.origin][opening]
         if now_ms() < until_ms:
             return has_routines
     if database.dialect != "postgresql":
         return True
     has_routines = await flow.execute(_POSTGRESQL_PROBE) is not None
-    note(database, has_routines)
+    note(database, opening, has_routines)
     return has_routines
 
 
-def note(database: Database, has_routines: bool) -> None:
+def note(database: Database, opening: str, has_routines: bool) -> None:
+    until_ms = FOREVER if has_routines else now_ms() + _RECHECK_MS
     with suppress(TypeError):
-        _known[database.origin] = has_routines, FOREVER if has_routines else now_ms() + _RECHECK_MS
+        _known.setdefault(database.origin, {})[opening] = has_routines, until_ms
 
 
 def forget_all() -> None:
