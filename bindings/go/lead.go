@@ -4,9 +4,13 @@ package holdfast
 
 import (
 	"context"
+	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"log/slog"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -19,8 +23,9 @@ const standbyPause = time.Second
 // The context of the work ends at a loss, with the cause [ErrLost]. The work must then return soon, and Lead stands by
 // again. The context also ends with ctx, and at [Store.Shutdown] with the cause [ErrClosed]. Lead then keeps the lock
 // until the work has returned, unlocks, and returns nil. If the work returns for a reason of its own, Lead unlocks and
-// returns the work's error, which may be nil. It returns such an error even during a shutdown, unless the error is
-// that of the work's context.
+// returns the work's error, which may be nil. It returns such an error even during a shutdown, unless the shutdown
+// has caused it: the context's error or cause, ErrClosed, or a database driver's error for a cancelled statement. Lead
+// logs the last kind, because a driver may use the same error for a connection that has broken.
 //
 // Work that fails after [Grant.Guard] has refused its grant with [ErrStale] has lost the lock, so Lead stands by again.
 //
@@ -43,7 +48,7 @@ func (s *Store) Lead(ctx context.Context, name string, work func(context.Context
 		}
 		wasLost, err := grant.lead(ctx, work)
 		if !wasLost {
-			return err
+			return s.unlessStopped(ctx, name, err)
 		}
 		slog.WarnContext(ctx, "holdfast: the leader has lost its lock", "name", name, "error", err)
 		_ = sleep(ctx, standbyPause)
@@ -76,15 +81,38 @@ func isPermanent(err error) bool {
 	})
 }
 
-// lead runs the work for one term, and unlocks. Work that stops because ctx has ended has not failed.
+// lead runs the work for one term, and unlocks.
 func (g *Grant) lead(ctx context.Context, work func(context.Context, *Grant) error) (wasLost bool, err error) {
 	defer g.Unlock()
 	err = g.run(ctx, work)
-	if g.isLost() || (err != nil && g.stale.Load()) {
-		return true, err
+	return g.isLost() || (err != nil && g.stale.Load()), err
+}
+
+// unlessStopped returns the error of a leader's work, or nil if that work has only stopped as it was told to.
+func (s *Store) unlessStopped(ctx context.Context, name string, err error) error {
+	switch {
+	case s.closing.Err() != nil && errors.Is(err, ErrClosed): // ctx may end a moment later, or have another cause
+		return nil
+	case err == nil || ctx.Err() == nil:
+		return err
+	case errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx)):
+		return nil
+	case isCancelledStatement(err):
+		slog.WarnContext(ctx, "holdfast: the leader was stopped while it used its database", "name", name, "error", err)
+		return nil
 	}
-	if ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))) {
-		return false, nil
+	return err
+}
+
+// cancelledStatement matches the servers' codes for a cancelled statement, and what go-sql-driver/mysql and pgx say of
+// a connection that they have closed in order to cancel one.
+var cancelledStatement = regexp.MustCompile(`^(57014|Error 1317)|(^|: )(invalid connection|conn closed)$`)
+
+// isCancelledStatement recognises the errors that drivers and database/sql return in place of the context's.
+func isCancelledStatement(err error) bool {
+	if errors.Is(err, ErrCommitUnknown) || strings.Contains(err.Error(), "statement timeout") {
+		return false
 	}
-	return false, err
+	return errors.Is(err, sql.ErrTxDone) || errors.Is(err, driver.ErrBadConn) ||
+		cancelledStatement.MatchString(codeAndText(err))
 }

@@ -4,6 +4,7 @@ package holdfast
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"testing"
 )
@@ -83,4 +84,27 @@ func TestLeadReturnsWhatCannotPass(t *testing.T) {
 	expect(s.Lead(ctx, "a", fails, Wait(0)), ErrInvalid)
 	must(s.ReadLock(ctx, "a", Wait(0)))
 	expect(s.Lead(ctx, "a", fails), ErrConflict)
+}
+
+func TestALeaderMayPassErrClosedUpAfterASignal(t *testing.T) {
+	s, expect := open(t)
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	expect(s.Lead(running, "leader", func(context.Context, *Grant) error {
+		stop()
+		s.refuseCalls()
+		return errOf(s.Lock(ctx, "item"))
+	}), nil)
+}
+
+func TestLeadReturnsErrorsThatNoShutdownHasCaused(t *testing.T) {
+	s, expect := open(t)
+	expect(s.Lead(ctx, "leader", func(context.Context, *Grant) error { return sql.ErrTxDone }), sql.ErrTxDone)
+	for _, own := range []error{errors.New("the last flush has failed"), errors.Join(ErrCommitUnknown, sql.ErrTxDone)} {
+		running, stop := context.WithCancel(ctx)
+		expect(s.Lead(running, "leader", func(context.Context, *Grant) error {
+			stop()
+			return own
+		}), own)
+	}
 }
