@@ -90,7 +90,7 @@ def after_half_a_work(trial, words):
 
 
 def on_mysql(outcome):
-    languages = ("go", "java", "node", "python")
+    languages = ("go", "java", "node")  # Python refuses the COMMIT before it is sent
     return {f"{form} {language} mysql": outcome for form in ("new", "released") for language in languages}
 
 
