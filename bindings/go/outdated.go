@@ -4,6 +4,7 @@ package holdfast
 
 import (
 	"database/sql"
+	"log/slog"
 	"regexp"
 	"sync"
 	"time"
@@ -16,6 +17,11 @@ var missingRoutine = regexp.MustCompile(`(?i:error) (1305|1370)\b|holdfast_\w+ d
 func isMissingRoutine(err error) bool {
 	return err != nil && missingRoutine.MatchString(codeAndText(err))
 }
+
+var warnOfOutdated = sync.OnceFunc(func() {
+	slog.Warn("holdfast: holdfast_begin is missing or not granted, so Transact can neither confirm its commits nor " +
+		"write to protected tables; call InstallGuards, and grant the rights that docs/guards.md lists")
+})
 
 // outdatedPools has each *sql.DB that could not call holdfast_begin within the last minute.
 var outdatedPools sync.Map

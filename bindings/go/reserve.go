@@ -14,11 +14,12 @@ import (
 // the question after the commit need not wait for the pool.
 type reservedSession struct {
 	sqlSession
-	pool        *sql.DB
-	conn        *sql.Conn
-	dialect     Dialect
-	stopCleanup func() bool
-	willAsk     bool
+	pool         *sql.DB
+	conn         *sql.Conn
+	dialect      Dialect
+	isPlainMySQL bool
+	stopCleanup  func() bool
+	willAsk      bool
 }
 
 // A connBeginner takes a connection out of a pool, and begins a library's transaction on it. If only the second step
@@ -35,9 +36,19 @@ func beginReserved(ctx context.Context, pool *sql.DB, dialect Dialect, begin con
 		return nil, err
 	}
 	s := &reservedSession{sqlSession: newSQLSession(tx, queryArgs), pool: pool, conn: conn, dialect: dialect}
+	s.isPlainMySQL = dialect == MySQLDialect && driverConnType(conn) == "*mysql.mysqlConn"
 	// An adapter that wraps ours may end the transaction without this session.
 	s.stopCleanup = context.AfterFunc(ctx, func() { conn.Close() })
 	return s, nil
+}
+
+// driverConnType reveals a wrapper even if its connector reports the inner driver.
+func driverConnType(conn *sql.Conn) (name string) {
+	_ = conn.Raw(func(driverConn any) error {
+		name = typeName(driverConn)
+		return nil
+	})
+	return name
 }
 
 // skipDeadConnections does what a pool's BeginTx would: after a restart of the server, all idle connections are dead.

@@ -27,7 +27,7 @@ func newMySQLRoutines(s scope, session Session) *mysqlRoutines {
 	r := &mysqlRoutines{scope: s, session: session}
 	if reserved, ok := session.(*reservedSession); ok {
 		r.pool, r.isOutdated = reserved.pool, isOutdated(reserved.pool)
-		r.isPlain = typeName(reserved.pool.Driver()) == "*mysql.MySQLDriver"
+		r.isPlain = reserved.isPlainMySQL
 	}
 	return r
 }
@@ -53,10 +53,14 @@ func (r *mysqlRoutines) open(ctx context.Context, p plan) (outcome, error) {
 func (r *mysqlRoutines) fallBack(ctx context.Context, p plan) (outcome, error) {
 	r.isOutdated = true
 	out, err := r.openOutdated(ctx, p)
-	if err == nil && r.pool != nil {
+	if err != nil {
+		return outcome{}, err
+	}
+	warnOfOutdated()
+	if r.pool != nil {
 		noteOutdated(r.pool)
 	}
-	return out, err
+	return out, nil
 }
 
 func (r *mysqlRoutines) openOutdated(ctx context.Context, p plan) (outcome, error) {
