@@ -34,6 +34,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.DefaultTransactionStatus;
@@ -242,6 +243,19 @@ class CommitTest extends Bank {
             else connection.setCatalog("information_schema");
         } catch (SQLException e) {
             throw new AssertionError(e);
+        }
+    }
+
+    @Test
+    void knownLibrariesNeedNoConfirmation() throws Exception {
+        assumeFalse(SERVER.isPostgresql());
+        try (DruidDataSource druid = (DruidDataSource) Pools.druid(SERVER)) {
+            druid.setMaxActive(1);
+            SpringJdbc lazy = new SpringJdbc(new LazyConnectionDataSourceProxy(SINGLE));
+            for (SpringLibrary library : List.of(JDBC, JPA, lazy, new SpringJdbc(druid))) {
+                of(library).run(id, this::pay);
+                assertTrue(library.jdbc.queryForObject("SELECT @holdfast_answer", String.class).endsWith(":closed"));
+            }
         }
     }
 

@@ -44,7 +44,8 @@ final class Wrappers {
             case "org.postgresql.jdbc.PgConnection", "org.mariadb.jdbc.Connection" -> connection;
             case CONNECTOR_J -> hasInterceptors(connection) ? null : connection;
             case "com.zaxxer.hikari.pool.HikariProxyConnection" -> lookThrough(connection.unwrap(Connection.class));
-            case "com.alibaba.druid.pool.DruidPooledConnection" -> lookThrough(get(connection, "getConnection"));
+            case "com.alibaba.druid.pool.DruidPooledConnection", "com.alibaba.druid.pool.DruidStatementConnection" ->
+                lookThrough(get(connection, "getConnection"));
             case "com.alibaba.druid.proxy.jdbc.ConnectionProxyImpl" ->
                 hasForeignFilters(connection) ? null : lookThrough(get(connection, "getRawObject"));
             case "org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy$LazyConnectionInvocationHandler" ->
