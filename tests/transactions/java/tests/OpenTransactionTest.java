@@ -2,6 +2,7 @@
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -155,6 +156,25 @@ class OpenTransactionTest extends Bank {
                 }
             }
             assertEquals("older", Jdbc.onceIn(connection, key, () -> "again"));
+        }
+    }
+
+    @Test
+    void onceInKeepsResultsThatFitAPacketOnlyAsBytes() throws Exception {
+        assumeFalse(SERVER.isPostgresql());
+        long packet = OUTSIDE.queryForObject("SELECT @@max_allowed_packet", Long.class);
+        outside("SET GLOBAL max_allowed_packet = 4194304");
+        String url = SERVER.jdbcUrl().replace("jdbc:mysql", "jdbc:mariadb").replace("&sslMode=DISABLED", "");
+        Server binary = new Server(url, "org.mariadb.jdbc.Driver", null); // Connector/J sends bytes in hexadecimal
+        try (HikariDataSource pool = Pools.hikari(binary); Connection connection = begin(pool)) {
+            for (int letters : new int[] {500_000, 1_500_000}) {
+                String large = "ö".repeat(letters);
+                Jdbc.onceIn(connection, id + letters, () -> large);
+                connection.commit();
+                assertTrue(large.equals(Jdbc.onceIn(connection, id + letters, () -> "again")));
+            }
+        } finally {
+            outside("SET GLOBAL max_allowed_packet = " + packet);
         }
     }
 

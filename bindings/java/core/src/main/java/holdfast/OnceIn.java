@@ -13,6 +13,9 @@ final class OnceIn {
     /** MySQL nests eight scopes, of which a call of {@link Transactions} may have one. */
     private static final int MYSQL_DEPTH_MAX = 7;
 
+    /** The largest result that goes to MySQL in hexadecimal, which doubles its size. */
+    private static final int LITERAL_MAX = 256 * 1024;
+
     private static final ThreadLocal<Integer> DEPTH = ThreadLocal.withInitial(() -> 0);
 
     private record Answer(String state, byte[] result) {}
@@ -51,12 +54,14 @@ final class OnceIn {
     private byte[] open(Savepoint savepoint) {
         Routine open = new Routine("holdfast_open", null, database.connection);
         if (!fitsScope() || open.wasMissing()) return tryOnce(mark.hexKey());
+        Scope opening = new Scope(database, mark);
         try {
-            scope = new Scope(database, mark);
-            return scope.open(List.of(), wait);
+            byte[] done = opening.open(List.of(), wait);
+            scope = opening;
+            return done;
         } catch (HoldfastException e) {
+            if (opening.hasOverflowed(e)) return tryOnce(mark.hexKey());
             if (!open.isMissingIn(e)) throw e;
-            scope = null;
         }
         if (!database.isMysql) savepoint.rollBack();
         byte[] done = tryOnce(mark.hexKey());
@@ -108,12 +113,35 @@ final class OnceIn {
 
     private <E extends Exception> String runAndComplete(Jdbc.Work<E> work) throws E {
         Codec.Encoded<String> encoded = runWork(work);
-        if (scope != null) {
-            scope.close(encoded.stored());
-        } else {
-            database.execute(call("holdfast_complete", "?"), mark.hexKey(), encoded.stored());
-        }
+        store(encoded.stored());
         return encoded.result();
+    }
+
+    private void store(byte[] stored) {
+        if (scope == null) complete(stored);
+        else if (!database.isMysql || stored.length <= LITERAL_MAX) scope.close(stored);
+        else if (fitsInHex(stored)) scope.closeWithBytes(stored);
+        else storeWithoutHex(stored);
+    }
+
+    private void complete(byte[] stored) {
+        database.execute(call("holdfast_complete", "?"), mark.hexKey(), stored);
+    }
+
+    /** MariaDB's HEX() gives NULL beyond max_allowed_packet. */
+    private boolean fitsInHex(byte[] stored) {
+        return database.send("SELECT LENGTH(HEX(REPEAT('x', " + stored.length + ")))") != null;
+    }
+
+    /**
+     * holdfast_complete needs a mark of holdfast_try_once, which replaces only an expired one. So that routine runs at
+     * the last second of MariaDB's clock. The completion sets the expiry by the true time.
+     */
+    private void storeWithoutHex(byte[] stored) {
+        scope.close(null);
+        String reopen = "SET STATEMENT timestamp = 2147483647 FOR " + call("holdfast_try_once", "?, ?, ?");
+        database.execute(reopen, mark.hexKey(), mark.request(), mark.keep(), wait);
+        complete(stored);
     }
 
     private <E extends Exception> Codec.Encoded<String> runWork(Jdbc.Work<E> work) throws E {

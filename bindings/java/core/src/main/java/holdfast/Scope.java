@@ -2,6 +2,7 @@
 package holdfast;
 
 import java.security.SecureRandom;
+import java.sql.SQLException;
 import java.util.HexFormat;
 import java.util.List;
 
@@ -18,6 +19,7 @@ final class Scope {
     private final Database database;
     private final Mark mark;
     private final String nonce = newNonce();
+    private boolean hasNullAnswer;
 
     /** The mark may be null. */
     Scope(Database database, Mark mark) {
@@ -49,10 +51,20 @@ final class Scope {
         return readResult();
     }
 
+    /** Tells whether the open has failed as MySQL does if a stored result, in hexadecimal, exceeds a packet. */
+    boolean hasOverflowed(HoldfastException error) {
+        return hasNullAnswer || (error.getCause() instanceof SQLException cause && cause.getErrorCode() == 1301);
+    }
+
     /** Proves that this is still the transaction that was opened, and stores the result, which may be null. */
     void close(byte[] stored) {
         String answer = call("holdfast_close", hexKey(), hex(stored));
         if (!database.isMysql && !stateOf(answer).equals(CLOSED)) throw unknown(answer);
+    }
+
+    /** Like {@link #close}, but MySQL gets the result as bytes, which take half as much of a packet. */
+    void closeWithBytes(byte[] stored) {
+        database.execute("CALL " + invocation("holdfast_close", hexKey(), "HEX(?)"), (Object) stored);
     }
 
     /** Like {@link #close}, but only for PostgreSQL. */
@@ -85,7 +97,9 @@ final class Scope {
     }
 
     private byte[] readResult() {
-        return resultOf(stateOf(database.send("SELECT @holdfast_answer AS v")));
+        String answer = database.send("SELECT @holdfast_answer AS v");
+        hasNullAnswer = answer == null;
+        return resultOf(stateOf(answer));
     }
 
     private byte[] resultOf(String state) {
