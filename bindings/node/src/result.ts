@@ -79,8 +79,9 @@ function encodeBytes(value: Uint8Array): Buffer {
 function encodeLooseJson(value: unknown): Buffer {
   const text = stringify(value, (member, path, original) => {
     const isExotic = typeof member === 'object' && !/^(Object|Array|Null)$/.test(kindOf(member));
+    const needsOption = typeof member === 'bigint' || types.isUint8Array(member);
+    if (needsOption) throw new Unfaithful(`${path} is a ${kindOf(member)}; ${USE_JSON}`);
     if (isExotic) throw new Unfaithful(`JSON has no ${kindOf(member)}, such as ${path}`);
-    if (typeof member === 'bigint') throw new Unfaithful(`${path} is a BigInt; ${USE_JSON}`);
     const flaw = flawOf(original);
     if (flaw) warnOnce('changed result', `JSON changes the work's result, because ${path} is ${flaw}; ${USE_JSON}`);
     return member;

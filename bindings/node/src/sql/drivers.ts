@@ -31,7 +31,7 @@ export function driverSession(object: object): Session | undefined {
   if (!hasMethod(object, 'query')) return undefined;
   if ('beginTransaction' in object) return mysqlSession(object as unknown as Mysql, 'connection');
   if ('getConnection' in object) return mysqlSession(object as unknown as Mysql, 'pool');
-  if ('escapeLiteral' in object) return pgSession(object as unknown as Pg, 'connection');
+  if ('escapeLiteral' in object || 'native' in object) return pgSession(object as unknown as Pg, 'connection');
   if ('totalCount' in object && 'connect' in object) return pgSession(object as unknown as Pg, 'pool');
   return undefined;
 }

@@ -3,7 +3,7 @@
 import { hasCode, HoldfastError } from '../error';
 import type { Mark } from './mark';
 import { isMissing, noteMissing } from './missing';
-import { lacksRoutine, messageOf, translateConflict } from './refusals';
+import { codeOf, lacksRoutine, messageOf, translateConflict } from './refusals';
 import { Scope } from './scope';
 import type { Session } from './session';
 import { run, tryToRun } from './statements';
@@ -38,11 +38,17 @@ export async function runMarkedPart<T>(session: Session, mark: Mark, wait: numbe
         return finish(earlier, part);
       });
     } catch (error) {
-      if (hasOpened || session.kind !== 'driver' || !lacksRoutine(error)) throw error;
-      noteMissing(origin, 'holdfast_open');
+      if (hasOpened || session.kind !== 'driver') throw error;
+      if (lacksRoutine(error)) noteMissing(origin, 'holdfast_open');
+      else if (!isAnswerTooLarge(error)) throw error;
     }
   }
   return runPart(session, new TryOnce(session, mark, wait), finish);
+}
+
+/** Another language can store a result that exceeds MySQL's packet in hexadecimal. That gives an error, or NULL. */
+function isAnswerTooLarge(error: unknown): boolean {
+  return codeOf(error) === '1301' || messageOf(error).startsWith('holdfast_open gave no answer');
 }
 
 /**

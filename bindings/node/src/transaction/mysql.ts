@@ -32,10 +32,13 @@ export class MysqlScope extends Scope implements OuterScope {
 
   /** MySQL cannot refuse a commit, so the work is undone here, in case `begin` swallows the error and commits. */
   async abandon(hasWorkToUndo: boolean): Promise<void> {
+    if (hasWorkToUndo && !this.hasLibraryEnded) await this.undo();
     if (!this.#isFallback) await this.#endPermission();
-    if (!hasWorkToUndo || this.hasLibraryEnded) return;
-    // Without the chain, a statement that the work still sends would commit by itself.
-    await (this.#isFallback ? this.undo() : tryToRun(this.session, 'ROLLBACK AND CHAIN'));
+  }
+
+  /** Without the chain, a statement that the work still sends would commit by itself. */
+  override undo(): Promise<boolean> {
+    return this.#isFallback ? super.undo() : tryToRun(this.session, 'ROLLBACK AND CHAIN');
   }
 
   leave(): Ending | undefined {

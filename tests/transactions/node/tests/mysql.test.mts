@@ -70,6 +70,16 @@ for (const target of targets.filter(({ isMysql }) => isMysql)) {
       assert.equal(await guarded(withOneConnection(t, asUser), isPermitted), false);
     });
 
+    test('onceIn reads a result of more than half a packet', async (t) => {
+      const connection = await createConnection(target.url);
+      t.after(() => connection.end());
+      const [[size]] = await query(target, 'SELECT @@max_allowed_packet DIV 2 + 1');
+      const key = newName();
+      await connection.beginTransaction();
+      await connection.query(`INSERT INTO holdfast_done VALUES ('${key}', '', REPEAT('x', ${size}), 1, '9999-01-01')`);
+      assert.equal((await onceIn<Buffer>(connection, key, never)).length, size);
+    });
+
     test("begin may choose a tenant's database", async (t) => {
       const { name } = await newDatabase(t);
       const source = await new DataSource({ type: 'mysql', url: target.url }).initialize();

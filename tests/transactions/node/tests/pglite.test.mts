@@ -18,7 +18,11 @@ const begins: Record<string, Begin<object>> = {
 };
 
 for (const [name, begin] of Object.entries(begins)) {
-  test(`${name}: no quick transaction is taken for autocommit`, async () => {
+  test(`${name}: no quick transaction is taken for autocommit`, async (t) => {
+    // With a coarser clock still, the transactions of a slow machine fit into one tick too.
+    const { now } = Date;
+    Date.now = () => Math.floor(now() / 20) * 20;
+    t.after(() => (Date.now = now));
     for (let round = 0; round < 500; round++) {
       const key = newName();
       assert.equal(await transaction(begin, () => round, { key }), round);
