@@ -215,7 +215,7 @@ def test_help_manual_and_completion_agree(sandbox):
     with open(os.path.join(ROOT, "cli", "completion", "holdfast.bash")) as file:
         completion = file.read()
     documented = {"--" + name for name in re.findall(r"Fl -([a-z-]+)", manual)} | {"--help", "--version"}
-    for subcommand in "run once lock renew unlock ls show break doctor top metrics bench".split():
+    for subcommand in "run once lock renew unlock ls show break doctor top metrics bench schema".split():
         offered = words(sandbox.run(subcommand, "--help").out.decode())
         assert len(offered) >= 3
         for option in offered:
