@@ -73,19 +73,19 @@ const char *protection_fault(const struct protection *protection)
     return NULL;
 }
 
-static void print_name_part(const char *name, size_t length)
+static void print_name_part(const char *name)
 {
-    for (size_t i = 0; i < length; i++) {
-        if (name[i] == '`')
+    for (; *name != '\0'; name++) {
+        if (*name == '`')
             putchar('`');
-        putchar(name[i]);
+        putchar(*name);
     }
 }
 
 static void print_name(const char *before, const char *name, const char *after)
 {
     printf("%s`", before);
-    print_name_part(name, strlen(name));
+    print_name_part(name);
     printf("`%s", after);
 }
 
@@ -101,17 +101,24 @@ static void print_text(const char *text)
         printf("%02x", (unsigned char)*text);
 }
 
-static void print_trigger_name(const char *table, enum operation operation)
+static const char *trigger_suffix(const char *table, char shortened[WHOLE_NAME_MAX + 1])
 {
-    bool   is_whole = strlen(table) <= WHOLE_NAME_MAX;
-    size_t length = is_whole ? strlen(table) : SHORT_NAME_MAX;
+    int length = SHORT_NAME_MAX;
 
+    if (strlen(table) <= WHOLE_NAME_MAX)
+        return table;
     while (length > 0 && ((unsigned char)table[length] & 0xC0) == 0x80) /* within a character of UTF-8 */
         length--;
+    snprintf(shortened, WHOLE_NAME_MAX + 1, "%.*s_%016" PRIx64, length, table, fnv1a(table));
+    return shortened;
+}
+
+static void print_trigger_name(const char *table, enum operation operation)
+{
+    char shortened[WHOLE_NAME_MAX + 1];
+
     printf("`%s", trigger_prefixes[operation]);
-    print_name_part(table, length);
-    if (!is_whole)
-        printf("_%016" PRIx64, fnv1a(table));
+    print_name_part(trigger_suffix(table, shortened));
     putchar('`');
 }
 
@@ -234,10 +241,16 @@ static void print_trigger(const struct protection *protection, enum operation op
     puts("END; END IF;\nEND //");
 }
 
-/* An unknown table or column, or a wrong expression, fails here, before the old triggers are dropped. */
+/* An unsuitable table, an unknown column or a wrong expression fails here, before the old triggers are dropped. */
 static void print_trial(const struct protection *protection)
 {
-    fputs("DO (SELECT 1", stdout);
+    char shortened[WHOLE_NAME_MAX + 1];
+
+    fputs("CALL holdfast_check_table(", stdout);
+    print_text(protection->table);
+    fputs(", ", stdout);
+    print_text(trigger_suffix(protection->table, shortened));
+    fputs(") //\nDO (SELECT 1", stdout);
     for (size_t i = 0; i < protection->column_count; i++)
         print_name(" + LENGTH(`ROW`.", protection->columns[i], ")");
     print_name(" FROM ", protection->table, " AS `ROW` WHERE FALSE) //\n");
@@ -257,6 +270,7 @@ void protection_print(const struct protection *protection)
     print_trial(protection);
     if (protection->mode == PROTECTION_WARN)
         fputs(warnings_table, stdout);
+    print_name("LOCK TABLES ", protection->table, " WRITE //\n"); /* or a write would pass between DROP and CREATE */
     for (enum operation operation = 0; operation < OPERATION_COUNT; operation++) {
         fputs("\nDROP TRIGGER IF EXISTS ", stdout);
         print_trigger_name(protection->table, operation);
@@ -264,6 +278,7 @@ void protection_print(const struct protection *protection)
         if (protection->mode != PROTECTION_OFF && checks(protection, operation))
             print_trigger(protection, operation);
     }
-    puts("\nSET character_set_client = @holdfast_client, collation_connection = @holdfast_collation //\n"
+    puts("\nUNLOCK TABLES //\n"
+         "SET character_set_client = @holdfast_client, collation_connection = @holdfast_collation //\n"
          "DELIMITER ;");
 }

@@ -395,6 +395,9 @@ BEGIN
             locks := 'the lock ' || (rule->>'lock'); -- the check follows a renamed column, but this text does not
         END;
     END IF;
+    IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgname = 'holdfast_note_pass') THEN -- as after a restore of this table alone
+        remedy := 'install the schema of the guards again, because its own triggers are missing';
+    END IF;
     message := format('holdfast LK012: %s of %I.%I in the database %I needs %s; %s',
                       TG_OP, TG_TABLE_SCHEMA, TG_TABLE_NAME, current_database(), locks, remedy);
     IF rule->>'mode' = 'refuse' THEN
@@ -415,7 +418,8 @@ BEGIN
         IF is_on THEN
             EXECUTE format('CREATE TRIGGER holdfast_note_pass AFTER INSERT OR UPDATE OF alone_at ON %s
                             FOR EACH ROW EXECUTE FUNCTION holdfast_note_pass()', own);
-        ELSIF (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = own) THEN
+        ELSIF current_setting('transaction_isolation') = 'read committed' -- an older snapshot may miss a protected table
+              AND (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = own) THEN
             EXECUTE format('DROP TRIGGER holdfast_note_pass ON %s', own);
         END IF;
     END LOOP;
@@ -437,29 +441,36 @@ CREATE OR REPLACE FUNCTION holdfast_locks_for(operation text, lock text, old_row
 $$;
 
 -- The check is the trigger's WHEN, so a correct write queues no event. The trigger runs AFTER the write, and so sees what
--- other triggers have changed.
-CREATE OR REPLACE FUNCTION holdfast_add_check(target regclass, operation text, lock text, columns text[], mode text)
-RETURNS void LANGUAGE plpgsql AS $$
+-- other triggers have changed. With `watched`, it checks only an update that changes the value of that expression.
+CREATE OR REPLACE FUNCTION holdfast_add_check(target regclass, name text, rule jsonb, watched text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    rule    json := json_build_object('operation', operation, 'lock', lock, 'columns', columns, 'mode', mode,
-                                      'names', holdfast_locks_for(operation, lock, '($1)', '($2)'));
-    fails   text := format('NOT holdfast_may_write(%s)', holdfast_locks_for(operation, lock, 'OLD', 'NEW'));
-    changes text;
-    action  text;
+    operation text := rule->>'operation';
+    changes   text := holdfast_lock_of(watched, 'OLD') || ' IS DISTINCT FROM ' || holdfast_lock_of(watched, 'NEW') || ' AND ';
+    action    text := format('%s ON %s FOR EACH %s WHEN (%sNOT holdfast_may_write(%s)) EXECUTE FUNCTION holdfast_unguarded(%L)',
+                             operation, target, CASE operation WHEN 'truncate' THEN 'STATEMENT' ELSE 'ROW' END,
+                             changes, holdfast_locks_for(operation, rule->>'lock', 'OLD', 'NEW'), rule);
 BEGIN
-    IF operation = 'update' AND columns IS NOT NULL THEN
-        -- Values are compared, because an ORM may name every column in its UPDATE. A change of the row's lock counts too.
-        SELECT string_agg(holdfast_lock_of(value, 'OLD') || ' IS DISTINCT FROM ' || holdfast_lock_of(value, 'NEW'), ' OR ')
-        INTO changes FROM (SELECT format('ROW.%I', name) FROM unnest(columns) name UNION ALL SELECT lock) AS watched (value);
-        fails := format('(%s) AND %s', changes, fails);
-    END IF;
-    action := format('%s ON %s FOR EACH %s WHEN (%s) EXECUTE FUNCTION holdfast_unguarded(%L)',
-                     operation, target, CASE operation WHEN 'truncate' THEN 'STATEMENT' ELSE 'ROW' END, fails, rule);
-    EXECUTE format('CREATE TRIGGER holdfast_protect_%s AFTER %s', operation, action);
+    EXECUTE format('CREATE TRIGGER holdfast_protect_%s AFTER %s', name, action);
     -- An update that moves its row to another partition fires no AFTER UPDATE.
     IF operation = 'update' AND (SELECT relkind = 'p' OR relispartition FROM pg_class WHERE oid = target) THEN
-        EXECUTE 'CREATE TRIGGER holdfast_protect_move BEFORE ' || action;
+        EXECUTE format('CREATE TRIGGER holdfast_protect_%s_move BEFORE %s', name, action);
     END IF;
+END $$;
+
+-- Each column has a trigger of its own, because DROP COLUMN ... CASCADE drops the triggers that name the column.
+CREATE OR REPLACE FUNCTION holdfast_add_checks(target regclass, operation text, lock text, columns text[], mode text)
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    rule jsonb := jsonb_build_object('operation', operation, 'lock', lock, 'mode', mode,
+                                     'names', holdfast_locks_for(operation, lock, '($1)', '($2)'));
+BEGIN
+    IF operation <> 'update' OR columns IS NULL THEN
+        PERFORM holdfast_add_check(target, operation, rule, NULL);
+        RETURN;
+    END IF;
+    PERFORM holdfast_add_check(target, 'update_' || place, rule || jsonb_build_object('column_name', name), format('ROW.%I', name))
+    FROM unnest(columns) WITH ORDINALITY AS listed (name, place);
+    PERFORM holdfast_add_check(target, 'update_lock', rule, lock) WHERE lock IS NOT NULL;
 END $$;
 
 CREATE OR REPLACE FUNCTION holdfast_check_rule(target regclass, lock text, operations text[], columns text[], mode text)
@@ -478,8 +489,8 @@ BEGIN
     ELSIF (SELECT relkind = 'r' FROM pg_class WHERE oid = target) AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = target) THEN
         RAISE WARNING 'holdfast: the tables that inherit from % do not inherit its protection; protect each of them', target;
     END IF;
-    IF lock IS NOT NULL THEN
-        EXECUTE format('SELECT (%s) FROM %s AS "ROW" WHERE false', holdfast_lock_of(lock, '"ROW"'), target);
+    IF lock IS NOT NULL THEN -- the copy makes a column without ROW ambiguous, as it is in a trigger
+        EXECUTE format('SELECT (%s) FROM %s AS "ROW", %2$s AS holdfast_copy WHERE false', holdfast_lock_of(lock, '"ROW"'), target);
     END IF;
 EXCEPTION WHEN syntax_error_or_access_rule_violation THEN
     PERFORM holdfast_refuse('LK003', format($m$the lock must be an SQL expression such as 'account:' || ROW.id, but %s gives: %s$m$,
@@ -491,11 +502,13 @@ CREATE OR REPLACE FUNCTION holdfast_protected()
 RETURNS TABLE (target regclass, lock text, operations text[], columns text[], mode text) LANGUAGE plpgsql STABLE AS $$
 BEGIN
     RETURN QUERY
-    SELECT t.tgrelid::regclass, rule.lock, array_agg(DISTINCT rule.operation), rule.columns, rule.mode
+    SELECT t.tgrelid::regclass, rule.lock, array_agg(DISTINCT rule.operation),
+           array_agg(DISTINCT rule.column_name) FILTER (WHERE rule.column_name IS NOT NULL), rule.mode
     FROM (SELECT tgrelid, substr(tgargs, 1, length(tgargs) - 1) AS argument FROM pg_trigger
           WHERE tgfoid = to_regproc('holdfast_unguarded') AND tgparentid = 0 AND tgenabled <> 'D') t,
-         json_to_record(convert_from(t.argument, getdatabaseencoding())::json) AS rule (operation text, lock text, columns text[], mode text)
-    GROUP BY 1, 2, 4, 5 ORDER BY t.tgrelid::regclass::text;
+         json_to_record(convert_from(t.argument, getdatabaseencoding())::json)
+             AS rule (operation text, lock text, column_name text, mode text)
+    GROUP BY 1, 2, 5 ORDER BY t.tgrelid::regclass::text;
 END $$;
 
 -- Replaces the table's rule. It locks Holdfast's tables before the user's, in the order of a guarded transaction.
@@ -513,7 +526,7 @@ BEGIN
     FOR name IN SELECT tgname FROM pg_trigger WHERE tgrelid = target AND starts_with(tgname, 'holdfast_protect_') LOOP
         EXECUTE format('DROP TRIGGER %I ON %s', name, target);
     END LOOP;
-    PERFORM holdfast_add_check(target, operation, lock, columns, mode) FROM unnest(operations) operation WHERE mode <> 'off';
+    PERFORM holdfast_add_checks(target, operation, lock, columns, mode) FROM unnest(operations) operation WHERE mode <> 'off';
 END $$;
 
 -- Holdfast's tables may have been dropped with their triggers, and created again above.

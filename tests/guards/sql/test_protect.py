@@ -125,6 +125,16 @@ def test_wrong_writers_do_not_disturb_correct_ones(new, url):
     assert new.balance() == 1200
 
 
+def test_no_write_passes_while_a_rule_is_replaced(old, new):
+    protect(new)
+    with ThreadPoolExecutor(1) as pool:
+        migrations = pool.submit(lambda: [protect(new) for _ in range(5)])
+        while not migrations.done():
+            with refused("LK012"):
+                old(DEPOSIT)
+        migrations.result()
+
+
 def test_the_documented_rights_are_enough(new, url):
     protect(new, lock=OWN_LOCK)
     new("CREATE USER teller")
@@ -149,6 +159,17 @@ if IS_MYSQL:
         new("SET timestamp = ?", int(time.time()) + 602)
         with refused("LK012"):
             new(DEPOSIT)
+
+    def test_a_table_without_transactions_or_with_a_new_name_is_refused(new):
+        new("CREATE TABLE earlier (id INT) ENGINE = MyISAM")
+        with refused("InnoDB"):
+            protect(new, "earlier")
+        new("ALTER TABLE earlier ENGINE = InnoDB")
+        protect(new, "earlier")
+        new("RENAME TABLE earlier TO other")
+        for table in "earlier", "other":
+            with refused("renamed; drop its trigger holdfast_delete_earlier"):
+                protect(new, table, mode="off")
 
     def test_ignore_and_replace_do_not_hide_a_refusal(new):
         protect(new, lock=OWN_LOCK)
@@ -231,9 +252,30 @@ else:
         with guarded(new, "1"):
             new("DELETE FROM account")
 
+    def test_a_dropped_column_leaves_the_others_protected(new):
+        new("CREATE TABLE other AS SELECT 1 AS total, 1 AS status")
+        protect(new, "other", columns=["total", "status"])
+        new("ALTER TABLE other DROP status CASCADE")
+        with refused("LK012"):
+            new("UPDATE other SET total = 2")
+        assert new("SELECT columns FROM holdfast_protected()") == [(["total"],)]
+
+    def test_a_removal_with_an_old_snapshot_spares_a_newer_rule(old, new):
+        new("CREATE TABLE other (id INT)")
+        protect(new, "other")
+        old.begin("REPEATABLE READ")
+        old("SELECT 1")
+        protect(new)
+        protect(old, "other", mode="off")
+        old("COMMIT")
+        new.transact("guard", stamp(1), deposit=True)
+        assert new.balance() == 10
+
     def test_an_install_restores_the_triggers_of_holdfasts_tables(new, url):
         protect(new)
-        new("DROP TRIGGER holdfast_note_pass ON holdfast_guards")
+        new("DROP TRIGGER holdfast_note_pass ON holdfast_guards; DROP TRIGGER holdfast_note_pass ON holdfast_done")
+        with refused("LK012.*install the schema"):
+            new.transact("guard", stamp(1), deposit=True)
         apply_schema(url)
         new.transact("guard", stamp(1), deposit=True)
         assert new.balance() == 10
