@@ -135,7 +135,7 @@ else:
             open_account(source)
             source("CREATE PUBLICATION shop FOR ALL TABLES")
             protected(replica)("CREATE SUBSCRIPTION shop CONNECTION ? PUBLICATION shop", source.url)
-            eventually(lambda: replica("SELECT DISTINCT srsubstate IN ('s', 'r') FROM pg_subscription_rel") == [(True,)])
+            eventually(lambda: replica("SELECT bool_and(srsubstate IN ('s', 'r')) FROM pg_subscription_rel")[0][0])
             check_protection(source)
             eventually(lambda: replica.balance() == 20)
             replica("DROP SUBSCRIPTION shop")
