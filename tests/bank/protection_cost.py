@@ -2,8 +2,10 @@
 """Measure the server's processor time for a guarded transaction, on a table with and without protection."""
 
 import argparse
+import ctypes
 import statistics
 import subprocess
+import time
 from pathlib import Path
 
 import holdfast
@@ -43,9 +45,13 @@ def prepare(url, kind, form):
 def server_ms(db, kind):
     """Return the processor time so far of PostgreSQL's backend, or of all threads of MySQL."""
     with unguarded(db):
-        (found,) = execute(db, "SELECT pg_backend_pid()" if kind == "postgresql" else "SELECT @@pid_file").fetchone()
-    pid = found if kind == "postgresql" else int(Path(found).read_text())
-    return sum(int(task.read_text().split()[0]) for task in Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e6
+        if kind == "postgresql":
+            (pid,) = execute(db, "SELECT pg_backend_pid()").fetchone()
+        else:
+            pid = int(Path(*execute(db, "SELECT @@datadir, @@pid_file").fetchone()).read_text())
+    clock = ctypes.c_int()
+    assert ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)) == 0
+    return 1000 * time.clock_gettime(clock.value)
 
 
 def measure(db, kind, lock, rows):
