@@ -70,6 +70,7 @@ endfunction()
 
 if(EXISTS ${PROJECT_SOURCE_DIR}/docs/man)
   hf_install_man(holdfast.3 holdfast.h)
+  hf_install_man(holdfast.3 holdfast/admin.h)
   hf_install_man(hf_guard.3 holdfast/guard.h)
   install(FILES ${PROJECT_SOURCE_DIR}/docs/man/holdfast-guards.7 DESTINATION ${CMAKE_INSTALL_MANDIR}/man7)
 endif()

@@ -25,6 +25,7 @@ really sleeps, because the example terminates it. Zones and offsets keep each bl
 """
 import concurrent.futures
 import ctypes
+import glob
 import grp
 import itertools
 import json
@@ -415,7 +416,7 @@ def check_text(page, text, manual, header):
 def check_texts(pages):
     with open(os.path.join(ROOT, "docs", "man", "holdfast.1")) as file:
         manual = file.read()
-    header = "".join(open(os.path.join(ROOT, "include", name)).read() for name in ("holdfast.h", "holdfast/guard.h"))
+    header = "".join(open(path).read() for path in glob.glob(os.path.join(ROOT, "include/**/*.h"), recursive=True))
     texts = {page: open(os.path.join(DOCS, page)).read() for page in pages}
     with open(os.path.join(ROOT, "bindings", "go", "errors.go")) as file:
         client_codes = " ".join(re.findall(r'"(HF_\w+)"', file.read()))  # some, such as HF_EAGENT, do not exist in C
@@ -430,7 +431,7 @@ def check_texts(pages):
             yield f"troubleshooting.md: {status} is not documented"
     for field in re.findall(r"(?m)^\| `(\w+)`", texts["operation.md"]):
         if not field.startswith("HF_") and not re.search(rf" {field};", header):
-            yield f"operation.md: holdfast.h has no field {field}"
+            yield f"operation.md: admin.h has no field {field}"
 
 
 def main():

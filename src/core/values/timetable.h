@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A timetable: the times at which a scheduler starts a job. <holdfast.h> has its public functions. */
+/* A timetable: the times at which a scheduler starts a job. <holdfast/admin.h> has its public functions. */
 #ifndef HF_CORE_TIMETABLE_H
 #define HF_CORE_TIMETABLE_H
 
