@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * A claim has one call of the library at a time. It uses the non-blocking forms, in which a waiter costs no thread.
- * hf_all has no such form, nor has a result that needs a companion's mark, so those calls run on the pool's threads.
+ * But the calls on an hf_all run on the pool's threads, and so does a result that needs a companion's mark.
  */
 #include "serve/claims.h"
 

@@ -369,33 +369,6 @@ static void the_loss_of_a_member_is_reported(void **state)
     must_close(other);
 }
 
-static void done_never(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
-{
-    (void)lock;
-    (void)status;
-    (void)grant;
-    (void)err;
-    *(int *)arg += 1;
-}
-
-static void all_has_no_non_blocking_form(void **state)
-{
-    (void)state;
-    int        calls = 0;
-    hf_client *client = open_client();
-    hf_lock   *member = must_mutex(client, "block", NULL), *all = must_all(&member, 1);
-
-    assert_status(HF_EUNSUPPORTED, hf_acquire_start(all, HF_NOWAIT, done_never, &calls));
-    assert_int_equal(hf_dispatch(client), 0);
-    assert_int_equal(calls, 0);
-    must_acquire(all, HF_NOWAIT); /* a set may have a single member */
-    must_release(all);
-    assert_claims(client, NULL, 0, 0);
-    hf_free(all);
-    hf_free(member);
-    must_close(client);
-}
-
 static void a_cancel_ends_every_wait(void **state)
 {
     (void)state;
@@ -598,7 +571,6 @@ static const struct CMUnitTest tests[] = {
     QUEUE_CASE(a_set_is_granted_after_many_failed_rounds),
     cmocka_unit_test(a_renewal_reaches_every_member),
     cmocka_unit_test(the_loss_of_a_member_is_reported),
-    cmocka_unit_test(all_has_no_non_blocking_form),
     cmocka_unit_test(a_cancel_ends_every_wait),
     cmocka_unit_test(rounds_that_were_refused_leave_no_error),
     cmocka_unit_test(a_held_member_is_reentered),

@@ -266,7 +266,8 @@ static void do_all(hf_lock *lock, fuzz_input *in)
     acquire(all, in, 0);
     do_inspect(all, in);
     do_release(all, in);
-    NEED(hf_acquire_start(all, HF_NOWAIT, on_done, NULL) < 0);
+    do_start(all, in);
+    finish_started();
     hf_free(all);
 }
 

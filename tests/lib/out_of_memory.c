@@ -53,6 +53,13 @@ static void done_count(hf_lock *lock, int status, const hf_grant *grant, const h
     __atomic_add_fetch((int *)arg, 1, __ATOMIC_RELEASE);
 }
 
+static bool dispatch_one(hf_client *client, int *done)
+{
+    for (int i = 0; i < 500 && hf_dispatch(client) == 0; i++)
+        sleep_ms(1);
+    return __atomic_exchange_n(done, 0, __ATOMIC_ACQUIRE) > 0;
+}
+
 static void use(hf_client *client, hf_client *other)
 {
     hf_lock *lock = NULL, *again = NULL, *second = NULL, *reader = NULL, *writer = NULL, *permit = NULL, *all = NULL;
@@ -81,12 +88,11 @@ static void use(hf_client *client, hf_client *other)
         allow(hf_all(&all, (hf_lock *[]){lock, permit}, 2, NULL, NULL)) == HF_OK &&
         allow(hf_acquire(all, 20, NULL, NULL)) == HF_OK)
         allow(hf_release(all, NULL));
-    if (permit && hf_fd(client) >= 0 && allow(hf_acquire_start(permit, 20, done_count, &done)) == HF_OK) {
-        for (int i = 0; i < 500 && __atomic_load_n(&done, __ATOMIC_ACQUIRE) == 0; i++) {
-            hf_dispatch(client);
-            sleep_ms(1);
-        }
-    }
+    if (all && allow(hf_acquire_start(all, 20, done_count, &done)) == HF_OK && dispatch_one(client, &done) &&
+        hf_left(all) > 0 && allow(hf_release_start(all, done_count, &done)) == HF_OK)
+        dispatch_one(client, &done);
+    if (permit && hf_fd(client) >= 0 && allow(hf_acquire_start(permit, 20, done_count, &done)) == HF_OK)
+        dispatch_one(client, &done);
     hf_free(all);
     hf_free(permit);
     hf_free(reader);

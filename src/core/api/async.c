@@ -3,17 +3,14 @@
 #include "core/api/handle.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
+#include "core/drivers/all.h"
 #include "core/drivers/worker.h"
 
 static int check_start(const hf_lock *lock, hf_done_fn *done)
 {
     int status = hf__lock_check(lock, NULL);
 
-    if (status != HF_OK)
-        return status;
-    if (done == NULL)
-        return HF_EINVALID;
-    return lock->all != NULL ? HF_EUNSUPPORTED : HF_OK;
+    return status == HF_OK && done == NULL ? HF_EINVALID : status;
 }
 
 static int check_client(const hf_client *client)
@@ -25,7 +22,11 @@ int hf_acquire_stoppable_start(hf_lock *lock, int64_t wait_ms, const hf_stop *st
 {
     int status = wait_ms < 0 ? HF_EINVALID : check_start(lock, done);
 
-    return status == HF_OK ? hf__worker_acquire(lock, wait_ms, stop, done, arg) : status;
+    if (status != HF_OK)
+        return status;
+    if (lock->all != NULL)
+        return hf__all_acquire_start(lock, wait_ms, stop, done, arg);
+    return hf__worker_acquire(lock, wait_ms, stop, done, arg);
 }
 
 int hf_acquire_start(hf_lock *lock, int64_t wait_ms, hf_done_fn *done, void *arg)
@@ -37,14 +38,18 @@ int hf_release_start(hf_lock *lock, hf_done_fn *done, void *arg)
 {
     int status = check_start(lock, done);
 
-    return status == HF_OK ? hf__worker_release(lock, NULL, done, arg) : status;
+    if (status != HF_OK)
+        return status;
+    return lock->all != NULL ? hf__all_release_start(lock, done, arg) : hf__worker_release(lock, NULL, done, arg);
 }
 
 int hf_downgrade_start(hf_lock *lock, hf_done_fn *done, void *arg)
 {
     int status = check_start(lock, done);
 
-    return status == HF_OK ? hf__worker_downgrade(lock, done, arg) : status;
+    if (status != HF_OK)
+        return status;
+    return lock->all != NULL ? HF_EUNSUPPORTED : hf__worker_downgrade(lock, done, arg);
 }
 
 int hf_fd(hf_client *client)

@@ -253,6 +253,7 @@ int hf_all(hf_lock **lock, hf_lock *const members[], size_t count, const hf_opti
         *lock = NULL;
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a handle");
     }
+    (*lock)->client = members[0]->client;
     (*lock)->has_lost = HF__WAKEUP_CLOSED;
     return HF_OK;
 }

@@ -417,6 +417,7 @@ int hf_close(hf_client *client, int64_t drain_ms)
     client->closed = true;
     client->close_by_us = hf__after_ms(hf__now_us(), client->server_timeout_ms);
     wake_acquires(client);
+    hf_stop_request(&client->worker.closing);
     wait_for_calls(client);
     client->close_by_us = held_bound_us;
     hf__schedule_step(&client->renewer, 0); /* it may have stopped its retries at the earlier bound */

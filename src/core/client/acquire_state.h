@@ -39,7 +39,8 @@ typedef struct hf__bounds {
     const atomic_uint *cancels;  /* the acquire is cancelled when this differs from cancels_seen */
     unsigned           cancels_seen;
     const hf_stop     *stop;       /* may be NULL */
-    bool              *has_waited; /* a blocking acquire sets it when it has a reason to wait; may be NULL */
+    const hf_stop     *closing;    /* of the client that reports a non-blocking hf_all; may be NULL */
+    bool              *has_waited; /* the acquire sets it when it has a reason to wait; may be NULL */
 } hf__bounds;
 
 /* What a job adds to an acquire; see machines/job_acquire.h. */

@@ -19,7 +19,7 @@ struct hf__result;
 struct hf__unconfirmed;
 
 struct hf_lock {
-    hf_client  *client; /* NULL: hf_all */
+    hf_client  *client; /* of an hf_all: its first member's, which reports its non-blocking operations */
     hf_lost_fn *lost;
     void       *lost_arg;
     int64_t     lease_ms; /* fixed; 0: the watchdog's */

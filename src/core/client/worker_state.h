@@ -3,6 +3,8 @@
 #ifndef HF_CORE_WORKER_STATE_H
 #define HF_CORE_WORKER_STATE_H
 
+#include <holdfast.h>
+
 #include "base/heap.h"
 #include "base/os/wakeup.h"
 #include "base/threads/bell.h"
@@ -12,6 +14,7 @@ struct hf__op;
 
 typedef struct hf__worker {
     hf__loop loop;
+    hf_stop  closing; /* hf_close() requests it, to end the waits of this client's hf_all at other clients */
 
     /* Under the client's mutex. */
     struct hf__op *ready;    /* to be stepped */

@@ -8,20 +8,17 @@
 #include <time.h>
 
 #include "base/error.h"
-#include "base/id.h"
 #include "base/time/clock.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
 #include "core/drivers/acquire_blocking.h"
+#include "core/drivers/worker.h"
 #include "core/grants/accessors.h"
 #include "core/grants/held_grant.h"
 #include "core/grants/unconfirmed.h"
 #include "core/machines/acquire.h"
 #include "core/machines/release.h"
-
-#define BACKOFF_DOUBLINGS 6
-#define BACKOFF_MAX_US 2000000
-#define BACKOFF_SLICE_US 50000 /* a backoff notices a cancel after this time */
+#include "core/machines/rounds.h"
 
 typedef struct hf__all {
     pthread_mutex_t mutex;             /* guards the next three fields; not held in calls on members */
@@ -70,165 +67,256 @@ int hf__all_check_fork(const hf_lock *lock, hf_error *err)
     return status;
 }
 
-/* Releases members in reverse order, like nested locks. Returns HF_LOST if any was lost, else the first failure. */
-static int release_range(hf__all *all, size_t first, size_t taken, int64_t bound_us, hf_error *err)
-{
-    int worst = HF_OK;
+/* ------------------------------------------------------------------ acquiring --------------------------------- */
 
-    for (size_t n = taken; n > 0; n--) {
-        hf_error member_err;
-        int      status = hf__release_until(all->members[(first + n - 1) % all->count], bound_us, &member_err);
-        if (status == HF_OK || worst == HF_LOST || (worst != HF_OK && status != HF_LOST))
-            continue;
-        worst = status;
-        if (err != NULL)
-            *err = member_err;
-    }
-    return worst;
-}
-
-static int64_t remaining_wait_ms(int64_t until_us, int64_t now_us)
-{
-    return until_us == HF_NEVER_US ? HF_FOREVER : hf__ms_until(until_us, now_us);
-}
-
-/* Rivals make each other's rounds fail until their pauses are longer than a round. The pause therefore grows in
- * units of the time for which the last round held members. */
-static void back_off(unsigned rounds, int64_t held_us, int64_t until_us, const hf__bounds *bounds)
-{
-    int64_t unit_us = held_us > HF_US_PER_MS ? held_us : HF_US_PER_MS;
-    int64_t max_us = unit_us << (rounds < BACKOFF_DOUBLINGS ? rounds : BACKOFF_DOUBLINGS);
-    int64_t end_us = hf__now_us() + hf__random_below(max_us < BACKOFF_MAX_US ? max_us : BACKOFF_MAX_US);
-    int64_t left_us;
-
-    if (until_us < end_us)
-        end_us = until_us;
-    while ((left_us = end_us - hf__now_us()) > 0 && !hf__bounds_cancel(bounds))
-        nanosleep(&(struct timespec){.tv_nsec = (left_us < BACKOFF_SLICE_US ? left_us : BACKOFF_SLICE_US) * 1000},
-                  NULL);
-}
-
-/* Tries the other members while *blocking_member is held. Sets *blocking_member to the member that failed. */
-static int try_others(hf__all *all, size_t *blocking_member, const hf__bounds *bounds, hf_error *err)
-{
-    size_t first = *blocking_member;
-
-    for (size_t taken = 1; taken < all->count; taken++) {
-        size_t next = (first + taken) % all->count;
-        int    status = hf__acquire_blocking(all->members[next], HF_NOWAIT, bounds, NULL, err);
-        if (status != HF_OK) {
-            *blocking_member = next;
-            release_range(all, first, taken, bounds->until_us, NULL);
-            return status;
-        }
-    }
-    return HF_OK;
-}
-
-/* As for a single lock, a full store fails only a caller that has not begun to wait (contract 31). */
-static bool is_worth_another_round(int status, bool has_waited, const hf_error *err)
-{
-    if (status == HF_BUSY || status == HF_EUNREACHABLE || status == HF_ENOQUORUM)
-        return true;
-    return status < 0 && has_waited && hf_error_is_temporary(err);
-}
-
-/* Repeats rounds until all members are held or the wait ends. A round also fails if a lease expired during it. */
-static int try_rounds(hf_lock *lock, int64_t until_us, const hf__bounds *bounds, hf_error *err)
-{
-    hf__all *all = lock->all;
-    size_t   blocking_member = 0;
-    int64_t  granted_us = 0;
-    unsigned rounds = 0;
-    int      status;
-
-    do {
-        if (rounds++ > 1)
-            back_off(rounds, hf__now_us() - granted_us, until_us, bounds);
-        status = hf__acquire_blocking(all->members[blocking_member], remaining_wait_ms(until_us, hf__now_us()), bounds,
-                                      NULL, err);
-        granted_us = hf__now_us();
-        if (status == HF_OK)
-            status = try_others(all, &blocking_member, bounds, err);
-        if (status == HF_OK && hf__all_left(lock, hf__held_grant_left_ms) == 0) {
-            release_range(all, 0, all->count, bounds->until_us, NULL);
-            status = hf__fail(err, HF_BUSY, "a member's lease ended while the other members were being acquired");
-        }
-    } while (is_worth_another_round(status, rounds > 1 || *bounds->has_waited, err) && hf__now_us() < until_us);
-    return status;
-}
-
-/* Returns false if an earlier hf_cancel() applies to this acquire. */
-static bool enter(hf__all *all, hf__bounds *bounds)
+/* An earlier hf_cancel() ends the rounds at once. */
+static void begin_rounds(hf__all *all, hf__rounds *rounds, int64_t wait_ms, const hf_stop *stop)
 {
     bool cancelled;
 
+    *rounds = (hf__rounds){.members = all->members, .count = all->count, .begun_us = hf__now_us()};
+    rounds->until_us = hf__after_ms(rounds->begun_us, wait_ms);
+    rounds->bounds = (hf__bounds){
+        .until_us = hf__after_ms(rounds->until_us, all->server_timeout_ms), .cancels = &all->cancels, .stop = stop};
     pthread_mutex_lock(&all->mutex);
     cancelled = all->cancel_next;
     all->cancel_next = false;
-    if (!cancelled)
-        all->waiting++;
-    bounds->cancels = &all->cancels;
-    bounds->cancels_seen = atomic_load(&all->cancels);
+    all->waiting++;
+    rounds->bounds.cancels_seen = atomic_load(&all->cancels);
     pthread_mutex_unlock(&all->mutex);
-    return !cancelled;
+    hf__rounds_begin(rounds);
+    if (cancelled) {
+        rounds->status = hf__fail(&rounds->err, HF_CANCELLED, "the wait was cancelled");
+        rounds->step = HF__ROUNDS_DONE;
+    }
 }
 
-static void leave(hf__all *all, int status)
+/* Fills the grant, which may be NULL, if the rounds have succeeded. */
+static void end_rounds(hf_lock *lock, const hf__rounds *rounds, hf_grant *grant)
 {
+    hf__all *all = lock->all;
+
     pthread_mutex_lock(&all->mutex);
     all->waiting--;
-    if (status == HF_OK)
+    if (rounds->status == HF_OK)
         all->levels++;
     pthread_mutex_unlock(&all->mutex);
+    if (rounds->status != HF_OK || grant == NULL)
+        return;
+    *grant = (hf_grant){.waited_us = hf__now_us() - rounds->begun_us, .level = 1};
+    grant->left_ms = grant->lease_ms = hf__all_left(lock, hf__held_grant_left_ms);
 }
 
-static void fill_grant(hf_lock *lock, int64_t begun_us, hf_grant *grant)
+static int run_step(const hf__rounds *rounds, hf_error *err)
 {
-    memset(grant, 0, sizeof *grant);
-    grant->left_ms = grant->lease_ms = hf__all_left(lock, hf__held_grant_left_ms);
-    grant->waited_us = hf__now_us() - begun_us;
-    grant->level = 1;
+    if (rounds->step == HF__ROUNDS_ACQUIRE)
+        return hf__acquire_blocking(rounds->member, rounds->wait_ms, &rounds->bounds, NULL, err);
+    if (rounds->step == HF__ROUNDS_RELEASE)
+        return hf__release_until(rounds->member, rounds->bounds.until_us, err);
+    int64_t left_us = rounds->wake_us - hf__now_us();
+    if (left_us > 0)
+        nanosleep(&(struct timespec){.tv_nsec = left_us * 1000}, NULL);
+    return HF_OK;
 }
 
 int hf__all_acquire(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_grant *grant, hf_error *err)
 {
-    hf__all   *all = lock->all;
-    int64_t    begun_us = hf__now_us();
-    int64_t    until_us = hf__after_ms(begun_us, wait_ms);
-    bool       has_waited = false;
-    hf__bounds bounds = {
-        .until_us = hf__after_ms(until_us, all->server_timeout_ms), .stop = stop, .has_waited = &has_waited};
-    hf_error failure;
-    int      status;
+    hf__rounds rounds;
+    hf_error   step_err;
 
-    if (!enter(all, &bounds))
-        return hf__fail(err, HF_CANCELLED, "the wait was cancelled");
-    status = try_rounds(lock, until_us, &bounds, &failure);
-    leave(all, status);
-    if (status == HF_OK && grant != NULL)
-        fill_grant(lock, begun_us, grant);
-    if (status != HF_OK && err != NULL)
-        *err = failure;
-    return status;
+    begin_rounds(lock->all, &rounds, wait_ms, stop);
+    while (rounds.step != HF__ROUNDS_DONE)
+        hf__rounds_advance(&rounds, run_step(&rounds, &step_err), &step_err);
+    end_rounds(lock, &rounds, grant);
+    if (rounds.status != HF_OK && err != NULL)
+        *err = rounds.err;
+    return rounds.status;
 }
+
+/* ------------------------------------------------------------------ acquiring without blocking ---------------- */
+
+/* It has one step in progress at a time, and belongs to the thread on which that step ends. */
+typedef struct started_acquire {
+    hf_lock       *lock;
+    struct hf__op *outcome;
+    hf__rounds     rounds;
+} started_acquire;
+
+static hf_done_fn on_step;
+
+static int start_step(started_acquire *acquire)
+{
+    const hf__rounds *rounds = &acquire->rounds;
+    hf__bounds        bounds = rounds->bounds;
+
+    if (rounds->step == HF__ROUNDS_RELEASE)
+        return hf__worker_part_release(rounds->member, on_step, acquire);
+    if (rounds->step == HF__ROUNDS_PAUSE)
+        return hf__worker_part_pause(acquire->lock, rounds->wake_us, on_step, acquire);
+    if (rounds->member->client != acquire->lock->client)
+        bounds.closing = &acquire->lock->client->worker.closing;
+    return hf__worker_part_acquire(rounds->member, rounds->wait_ms, &bounds, on_step, acquire);
+}
+
+/* A member must not stay held, so a release that cannot be started blocks instead. */
+static void fail_step(hf__rounds *rounds, int status)
+{
+    hf_error err;
+
+    if (rounds->step == HF__ROUNDS_RELEASE)
+        status = run_step(rounds, &err);
+    else
+        hf__fail(&err, status,
+                 status == HF_ECLOSED ? "the client was closed" : "out of memory, threads or descriptors");
+    hf__rounds_advance(rounds, status, &err);
+}
+
+static void report_acquire(started_acquire *acquire)
+{
+    hf__rounds *rounds = &acquire->rounds;
+    hf_grant    grant;
+
+    if (rounds->status == HF_CANCELLED && hf_stop_requested(&acquire->lock->client->worker.closing))
+        rounds->status = hf__fail(&rounds->err, HF_ECLOSED, "the client was closed");
+    end_rounds(acquire->lock, rounds, &grant);
+    if (rounds->status == HF_OK)
+        hf__worker_post_grant(acquire->outcome, &grant);
+    else
+        hf__worker_post(acquire->outcome, rounds->status, &rounds->err);
+    free(acquire);
+}
+
+static void continue_acquire(started_acquire *acquire)
+{
+    while (acquire->rounds.step != HF__ROUNDS_DONE) {
+        int status = start_step(acquire);
+        if (status == HF_OK)
+            return;
+        fail_step(&acquire->rounds, status);
+    }
+    report_acquire(acquire);
+}
+
+static void on_step(hf_lock *member, int status, const hf_grant *grant, const hf_error *err, void *arg)
+{
+    started_acquire *acquire = arg;
+
+    (void)member, (void)grant;
+    hf__rounds_advance(&acquire->rounds, status, err);
+    continue_acquire(acquire);
+}
+
+static bool lists_a_member_twice(const hf__all *all)
+{
+    for (size_t i = 0; i < all->count; i++)
+        for (size_t j = 0; j < i; j++)
+            if (all->members[i] == all->members[j])
+                return true;
+    return false;
+}
+
+int hf__all_acquire_start(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_done_fn *done, void *arg)
+{
+    if (lists_a_member_twice(lock->all))
+        return HF_EINVALID;
+    started_acquire *acquire = malloc(sizeof *acquire);
+    int              status = acquire != NULL ? hf__worker_reserve(&acquire->outcome, lock, done, arg) : HF_EEXHAUSTED;
+    if (status != HF_OK) {
+        free(acquire);
+        return status;
+    }
+    acquire->lock = lock;
+    begin_rounds(lock->all, &acquire->rounds, wait_ms, stop);
+    continue_acquire(acquire);
+    return HF_OK;
+}
+
+/* ------------------------------------------------------------------ releasing --------------------------------- */
 
 static int64_t one_timeout_from_now(const hf__all *all)
 {
     return hf__after_ms(hf__now_us(), all->server_timeout_ms);
 }
 
-int hf__all_release(hf_lock *lock, hf_error *err)
+/* The outcome of a release is HF_LOST if any member was lost, and otherwise the first failure. */
+static void keep_worst(hf_error *worst, int status, const hf_error *err)
 {
-    hf__all *all = lock->all;
-    int      status = release_range(all, 0, all->count, one_timeout_from_now(all), err);
+    if (status == HF_OK || worst->status == HF_LOST || (worst->status != HF_OK && status != HF_LOST))
+        return;
+    *worst = *err;
+    worst->status = status;
+}
 
+static void count_release(hf__all *all, int status)
+{
     pthread_mutex_lock(&all->mutex);
     if (status != HF_NOT_OWNER && all->levels > 0)
         all->levels--;
     pthread_mutex_unlock(&all->mutex);
-    return status;
 }
+
+/* Releases the members in reverse order, like nested locks. */
+int hf__all_release(hf_lock *lock, hf_error *err)
+{
+    hf__all *all = lock->all;
+    int64_t  bound_us = one_timeout_from_now(all);
+    hf_error worst = {0}, member_err;
+
+    for (size_t i = all->count; i-- > 0;)
+        keep_worst(&worst, hf__release_until(all->members[i], bound_us, &member_err), &member_err);
+    count_release(all, worst.status);
+    if (worst.status != HF_OK && err != NULL)
+        *err = worst;
+    return worst.status;
+}
+
+/* The releases of all members run side by side, and the last one to end reports. */
+typedef struct started_release {
+    hf__all       *all;
+    struct hf__op *outcome;
+    size_t         pending; /* this and `worst` are under all->mutex */
+    hf_error       worst;
+} started_release;
+
+static void on_release(hf_lock *member, int status, const hf_grant *grant, const hf_error *err, void *arg)
+{
+    started_release *release = arg;
+    bool             is_last;
+
+    (void)member, (void)grant;
+    pthread_mutex_lock(&release->all->mutex);
+    keep_worst(&release->worst, status, err);
+    is_last = --release->pending == 0;
+    pthread_mutex_unlock(&release->all->mutex);
+    if (!is_last)
+        return;
+    count_release(release->all, release->worst.status);
+    hf__worker_post(release->outcome, release->worst.status, &release->worst);
+    free(release);
+}
+
+/* The calling thread may own the grants, so it begins each release itself. One that cannot be started blocks. */
+int hf__all_release_start(hf_lock *lock, hf_done_fn *done, void *arg)
+{
+    hf__all         *all = lock->all;
+    started_release *release = calloc(1, sizeof *release);
+    int              status = release != NULL ? hf__worker_reserve(&release->outcome, lock, done, arg) : HF_EEXHAUSTED;
+    int64_t          bound_us = one_timeout_from_now(all);
+    hf_error         err;
+
+    if (status != HF_OK) {
+        free(release);
+        return status;
+    }
+    release->all = all;
+    release->pending = all->count;
+    for (size_t i = all->count; i-- > 0;)
+        if (hf__worker_part_release(all->members[i], on_release, release) != HF_OK)
+            on_release(all->members[i], hf__release_until(all->members[i], bound_us, &err), NULL, &err, release);
+    return HF_OK;
+}
+
+/* ------------------------------------------------------------------ the other calls --------------------------- */
 
 /* Members whose release has not failed answer HF_EINVALID. */
 int hf__all_await_release(hf_lock *lock, int64_t until_us, hf_error *err)
@@ -305,6 +393,8 @@ int hf__all_cancel(hf_lock *lock)
 
 void hf__all_free(hf_lock *lock)
 {
+    hf__all_cancel(lock);
+    hf__worker_cancel(lock);
     for (unsigned levels = lock->all->levels; levels > 0; levels--)
         hf__all_release(lock, NULL);
     pthread_mutex_destroy(&lock->all->mutex);

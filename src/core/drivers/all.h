@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * hf_all: acquires several locks, all or none. It blocks only while it holds no member: it waits for the member that
- * was refused last, then tries the others without waiting. So two callers with opposite orders cannot deadlock.
- */
+/* hf_all: several locks, all or none. machines/rounds.h has the order in which they are acquired. */
 #ifndef HF_CORE_ALL_H
 #define HF_CORE_ALL_H
 
@@ -19,6 +16,8 @@ int hf__all_check_fork(const hf_lock *lock, hf_error *err);
 /* These implement the public functions of the same names for a handle made by hf_all(). */
 int     hf__all_acquire(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_grant *grant, hf_error *err);
 int     hf__all_release(hf_lock *lock, hf_error *err);
+int     hf__all_acquire_start(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_done_fn *done, void *arg);
+int     hf__all_release_start(hf_lock *lock, hf_done_fn *done, void *arg);
 int     hf__all_await_release(hf_lock *lock, int64_t until_us, hf_error *err);
 int     hf__all_wait_status(hf_lock *lock, hf_error *err);
 int64_t hf__all_left(hf_lock *lock, hf__left_fn *left);

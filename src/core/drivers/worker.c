@@ -26,14 +26,20 @@
 #include "core/machines/release.h"
 
 enum op_state { OP_UNLISTED, OP_READY, OP_IN_FLIGHT, OP_ASLEEP };
-enum op_kind { OP_ACQUIRE, OP_RELEASE, OP_POSTED };
+enum op_kind { OP_ACQUIRE, OP_RELEASE, OP_PAUSE, OP_POSTED };
+
+/* Who gets an op's outcome. */
+typedef struct recipient {
+    hf_done_fn *done;
+    void       *arg;
+    bool        is_core; /* the op is a part of a larger one, so the worker's thread calls `done` */
+} recipient;
 
 typedef struct hf__op {
     struct hf__op *prev, *next;
     hf_lock       *lock;
     hf_client     *client;
-    hf_done_fn    *done;
-    void          *arg;
+    recipient      to;
     hf__timer      timer;
     unsigned char  kind, state; /* under the mutex */
     unsigned char  step;        /* enum hf__acquire_next */
@@ -44,6 +50,7 @@ typedef struct hf__op {
         struct {
             hf__release release;
             hf_error    err;
+            hf_grant    grant; /* that was posted; its level is 0 if there is none */
         };
     };
 } hf__op;
@@ -99,6 +106,9 @@ static void make_done(hf__op *op)
     op->state = OP_UNLISTED;
     op->lock->ops--;
     worker->pending--;
+    pthread_cond_broadcast(&op->client->idle); /* hf_free() may wait for it */
+    if (op->to.is_core)
+        return;
     if (op->lock->dropped) {
         free(op);
         return;
@@ -108,7 +118,6 @@ static void make_done(hf__op *op)
     if (!worker->told)
         hf__wakeup_set(&worker->has_done);
     worker->told = true;
-    pthread_cond_broadcast(&op->client->idle); /* hf_free() may wait for it */
 }
 
 /* Under the mutex. An op that became due meanwhile is made ready instead. */
@@ -117,6 +126,8 @@ static void put_to_sleep(hf__op *op)
     int64_t now_us = hf__now_us(), wake_us;
 
     if (op->kind == OP_ACQUIRE) {
+        if (op->acquire.bounds.has_waited != NULL && op->acquire.status != HF_OK)
+            *op->acquire.bounds.has_waited = true;
         op->acquire.parked = true;
         wake_us = hf__acquire_is_due(&op->acquire, now_us) ? 0 : op->acquire.wake_us;
     } else {
@@ -184,7 +195,7 @@ static void op_on_reply(hf_request *request)
     op->replied = true;
     if (is_plain_success(op) && hf__client_enter(client, NULL) == HF_OK)
         step_at_once(op, advance);
-    if (op->step == HF__NEXT_DONE && !op->lock->dropped)
+    if (op->step == HF__NEXT_DONE && !op->lock->dropped && !op->to.is_core)
         make_done(op);
     else
         make_ready(op);
@@ -205,6 +216,27 @@ static void send(hf__op *op)
         hf__call_begin(store, &next->request);
 }
 
+static void op_dispatch(hf__op *op)
+{
+    const hf_error *err = op->kind == OP_ACQUIRE ? &op->acquire.err : &op->err;
+    const hf_grant *grant = op->kind == OP_ACQUIRE ? &op->acquire.grant : op->grant.level > 0 ? &op->grant : NULL;
+    bool            ok = op->status == HF_OK;
+
+    HF_ASSERT_UNLOCKED("the core holds no lock when it runs a callback");
+    op->to.done(op->lock, op->status, ok ? grant : NULL, ok ? NULL : err, op->to.arg);
+    free(op);
+}
+
+static void end_part(hf__op *op)
+{
+    hf_client *client = op->client;
+
+    op_dispatch(op);
+    hf__client_lock(client);
+    hf__client_leave(client);
+    hf__client_unlock(client);
+}
+
 static void wind_up(hf_lock *lock);
 
 /* Runs on the worker's thread, while the op is in no list. */
@@ -213,7 +245,7 @@ static void op_step(hf__op *op)
     hf_client    *client = op->client;
     hf_lock      *lock = op->lock;
     unsigned char step;
-    bool          winds_up;
+    bool          is_part = op->to.is_core, winds_up;
 
     if (op->replied || op->step == HF__NEXT_SLEEP)
         advance(op);
@@ -233,7 +265,9 @@ static void op_step(hf__op *op)
     /* A done op may be freed by now. An op to be sent is still valid, because only its reply can move it on. */
     if (step == HF__NEXT_SEND)
         send(op);
-    else if (winds_up)
+    else if (step == HF__NEXT_DONE && is_part)
+        end_part(op);
+    if (winds_up)
         wind_up(lock);
 }
 
@@ -326,7 +360,7 @@ int hf__worker_listen_for_stops(hf_client *client, hf_error *err)
     return status;
 }
 
-static int op_new(hf__op **op, hf_lock *lock, unsigned char kind, hf_done_fn *done, void *arg)
+static int op_new(hf__op **op, hf_lock *lock, unsigned char kind, recipient to)
 {
     hf_client *client = lock->client;
     int        status;
@@ -337,13 +371,12 @@ static int op_new(hf__op **op, hf_lock *lock, unsigned char kind, hf_done_fn *do
     (*op)->lock = lock;
     (*op)->client = client;
     (*op)->kind = kind;
-    (*op)->done = done;
-    (*op)->arg = arg;
+    (*op)->to = to;
     hf__client_lock(client);
     status = client->closed ? HF_ECLOSED : worker_start(client, NULL);
     if (status == HF_OK && !hf__heap_reserve(&client->worker.timers, client->worker.pending + 1))
         status = HF_EEXHAUSTED;
-    if (status == HF_OK && kind == OP_POSTED)
+    if (status == HF_OK && (kind == OP_POSTED || to.is_core))
         status = hf__client_enter(client, NULL);
     if (status == HF_OK) {
         client->worker.pending++;
@@ -441,7 +474,7 @@ static void op_launch(hf__op *op)
 
     hf__client_lock(client);
     if (op->step == HF__NEXT_DONE)
-        make_done(op);
+        (op->to.is_core ? make_ready : make_done)(op);
     else if (may_send_at_once(op) && hf__client_enter(client, NULL) == HF_OK)
         send_at_once(op);
     else if (op->kind == OP_RELEASE)
@@ -453,25 +486,30 @@ static void op_launch(hf__op *op)
     hf__client_unlock(client);
 }
 
-int hf__worker_acquire(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_done_fn *done, void *arg)
+static int start_acquire(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, recipient to)
 {
-    const hf__bounds bounds = {.until_us = HF_NEVER_US, .stop = stop};
-    hf__op          *op;
-    int              status = stop != NULL ? hf__worker_listen_for_stops(lock->client, NULL) : HF_OK;
+    bool    is_stoppable = bounds->stop != NULL || bounds->closing != NULL;
+    hf__op *op;
+    int     status = is_stoppable ? hf__worker_listen_for_stops(lock->client, NULL) : HF_OK;
 
-    if (status != HF_OK || (status = op_new(&op, lock, OP_ACQUIRE, done, arg)) != HF_OK)
+    if (status != HF_OK || (status = op_new(&op, lock, OP_ACQUIRE, to)) != HF_OK)
         return status;
     op->acquire.wake = op_wake;
     op->acquire.serial = hf__client_can(lock->client, HF_CAP_IN_CALL);
-    op->step = (unsigned char)hf__acquire_begin(&op->acquire, lock, wait_ms, true, &bounds);
+    op->step = (unsigned char)hf__acquire_begin(&op->acquire, lock, wait_ms, true, bounds);
     op->status = op->acquire.status;
     op_launch(op);
     return HF_OK;
 }
 
-static int release_op_new(hf__op **op, hf_lock *lock, hf_done_fn *done, void *arg)
+int hf__worker_acquire(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_done_fn *done, void *arg)
 {
-    int status = op_new(op, lock, OP_RELEASE, done, arg);
+    return start_acquire(lock, wait_ms, &(hf__bounds){.until_us = HF_NEVER_US, .stop = stop}, (recipient){done, arg});
+}
+
+static int release_op_new(hf__op **op, hf_lock *lock, recipient to)
+{
+    int status = op_new(op, lock, OP_RELEASE, to);
 
     if (status == HF_OK && !hf__client_can(lock->client, HF_CAP_IN_CALL))
         (*op)->release.entry.wake = release_wake;
@@ -484,10 +522,10 @@ static void launch_release(hf__op *op)
     op_launch(op);
 }
 
-int hf__worker_release(hf_lock *lock, struct hf__result *result, hf_done_fn *done, void *arg)
+static int start_release(hf_lock *lock, struct hf__result *result, recipient to)
 {
     hf__op *op;
-    int     status = release_op_new(&op, lock, done, arg);
+    int     status = release_op_new(&op, lock, to);
 
     if (status != HF_OK) {
         free(result);
@@ -498,10 +536,15 @@ int hf__worker_release(hf_lock *lock, struct hf__result *result, hf_done_fn *don
     return HF_OK;
 }
 
+int hf__worker_release(hf_lock *lock, struct hf__result *result, hf_done_fn *done, void *arg)
+{
+    return start_release(lock, result, (recipient){done, arg});
+}
+
 int hf__worker_downgrade(hf_lock *lock, hf_done_fn *done, void *arg)
 {
     hf__op *op;
-    int     status = release_op_new(&op, lock, done, arg);
+    int     status = release_op_new(&op, lock, (recipient){done, arg});
 
     if (status != HF_OK)
         return status;
@@ -512,7 +555,7 @@ int hf__worker_downgrade(hf_lock *lock, hf_done_fn *done, void *arg)
 
 int hf__worker_reserve(hf__op **op, hf_lock *lock, hf_done_fn *done, void *arg)
 {
-    return op_new(op, lock, OP_POSTED, done, arg);
+    return op_new(op, lock, OP_POSTED, (recipient){done, arg});
 }
 
 void hf__worker_post(hf__op *op, int status, const hf_error *err)
@@ -525,6 +568,39 @@ void hf__worker_post(hf__op *op, int status, const hf_error *err)
     make_done(op);
     hf__client_leave(client);
     hf__client_unlock(client);
+}
+
+void hf__worker_post_grant(hf__op *op, const hf_grant *grant)
+{
+    op->grant = *grant;
+    hf__worker_post(op, HF_OK, &(hf_error){0});
+}
+
+int hf__worker_part_acquire(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_done_fn *next, void *arg)
+{
+    return start_acquire(lock, wait_ms, bounds, (recipient){next, arg, .is_core = true});
+}
+
+int hf__worker_part_release(hf_lock *lock, hf_done_fn *next, void *arg)
+{
+    return start_release(lock, NULL, (recipient){next, arg, .is_core = true});
+}
+
+int hf__worker_part_pause(hf_lock *lock, int64_t until_us, hf_done_fn *next, void *arg)
+{
+    hf_client *client = lock->client;
+    hf__op    *op;
+    int        status = op_new(&op, lock, OP_PAUSE, (recipient){next, arg, .is_core = true});
+
+    if (status != HF_OK)
+        return status;
+    hf__client_lock(client);
+    op->step = HF__NEXT_DONE;
+    op->state = OP_ASLEEP;
+    hf__heap_set(&client->worker.timers, &op->timer, until_us);
+    hf__loop_wake(&client->worker.loop);
+    hf__client_unlock(client);
+    return HF_OK;
 }
 
 static bool has_levels(hf_lock *lock)
@@ -545,7 +621,7 @@ static void wind_up(hf_lock *lock)
     hf__op    *op;
     bool       last;
 
-    while (has_levels(lock) && release_op_new(&op, lock, NULL, NULL) == HF_OK) {
+    while (has_levels(lock) && release_op_new(&op, lock, (recipient){NULL}) == HF_OK) {
         hf__release_begin_drop(&op->release, lock);
         launch_release(op);
     }
@@ -593,16 +669,6 @@ int hf__worker_fd(hf_client *client)
     fd = worker->has_done.fd >= 0 ? worker->has_done.fd : HF_EEXHAUSTED;
     hf__client_unlock(client);
     return fd;
-}
-
-static void op_dispatch(hf__op *op)
-{
-    const hf_error *err = op->kind == OP_ACQUIRE ? &op->acquire.err : &op->err;
-    const hf_grant *grant = op->kind == OP_ACQUIRE && op->status == HF_OK ? &op->acquire.grant : NULL;
-
-    HF_ASSERT_UNLOCKED("the core holds no lock when it runs a callback");
-    op->done(op->lock, op->status, grant, op->status == HF_OK ? NULL : err, op->arg);
-    free(op);
 }
 
 /* Takes one op at a time, because a callback may free the handle of another op. */

@@ -13,6 +13,7 @@
 
 #include "core/client/worker_state.h"
 
+struct hf__bounds;
 struct hf__op;
 struct hf__result;
 
@@ -32,6 +33,14 @@ bool hf__worker_drop(struct hf_lock *lock);
 /* For an operation that another thread drives. hf_close() waits until its outcome is posted. */
 int  hf__worker_reserve(struct hf__op **op, hf_lock *lock, hf_done_fn *done, void *arg);
 void hf__worker_post(struct hf__op *op, int status, const hf_error *err);
+void hf__worker_post_grant(struct hf__op *op, const hf_grant *grant);
+
+/* These begin a part of such an operation. Its `next` runs on the worker's thread with no mutex held, and not in
+ * hf_dispatch(). They return HF_OK, or HF_ECLOSED or HF_EEXHAUSTED: then `next` is not called. */
+int hf__worker_part_acquire(hf_lock *lock, int64_t wait_ms, const struct hf__bounds *bounds, hf_done_fn *next,
+                            void *arg);
+int hf__worker_part_release(hf_lock *lock, hf_done_fn *next, void *arg);
+int hf__worker_part_pause(hf_lock *lock, int64_t until_us, hf_done_fn *next, void *arg);
 
 /* These implement the non-blocking functions for valid arguments. A release with a result, which it takes over, is
  * hf_complete_start(). */

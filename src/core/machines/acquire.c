@@ -93,7 +93,7 @@ static int64_t place_renewal_us(hf__acquire *a)
 
 bool hf__bounds_cancel(const hf__bounds *bounds)
 {
-    return hf_stop_requested(bounds->stop) ||
+    return hf_stop_requested(bounds->stop) || hf_stop_requested(bounds->closing) ||
            (bounds->cancels != NULL && atomic_load(bounds->cancels) != bounds->cancels_seen);
 }
 
@@ -911,7 +911,7 @@ void hf__acquires_notice_stops(hf_client *client)
     hf__acquire *a;
 
     DL_FOREACH2 (client->acquires, a, client_next) {
-        if (a->stopped || !hf_stop_requested(a->bounds.stop))
+        if (a->stopped || !hf__bounds_cancel(&a->bounds))
             continue;
         a->stopped = true;
         cut_short(a);

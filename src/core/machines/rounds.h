@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Acquiring the members of an hf_all, as a state machine that never blocks. A round waits for the member that was
+ * refused last, and then tries the others without waiting. If one is refused, it releases the rest. So it waits only
+ * while it holds no member, and two callers with opposite orders cannot deadlock.
+ */
+#ifndef HF_CORE_ROUNDS_H
+#define HF_CORE_ROUNDS_H
+
+#include "core/client/acquire_state.h"
+
+enum hf__rounds_step {
+    HF__ROUNDS_ACQUIRE, /* acquire `member` within wait_ms and `bounds` */
+    HF__ROUNDS_RELEASE, /* release `member` */
+    HF__ROUNDS_PAUSE,   /* sleep until wake_us */
+    HF__ROUNDS_DONE,    /* `status` and `err` are final */
+};
+
+typedef struct hf__rounds {
+    /* The driver sets these, and zeroes the rest. */
+    hf_lock *const *members;
+    size_t          count;
+    int64_t         begun_us, until_us;
+    hf__bounds      bounds;
+
+    /* What the driver is to do next. */
+    enum hf__rounds_step step;
+    hf_lock             *member;
+    int64_t              wait_ms, wake_us;
+    int                  status;
+    hf_error             err;
+
+    unsigned round;        /* from 1 */
+    size_t   first, taken; /* the round holds `taken` members, from the index `first` on */
+    size_t   refused;      /* the index with which the next round begins */
+    int64_t  granted_us;   /* when the round's wait ended */
+    int64_t  pause_end_us;
+    bool     has_waited;
+} hf__rounds;
+
+void hf__rounds_begin(hf__rounds *rounds);
+
+/* Takes the outcome of the step, and chooses the next one. `err` is read only if the status is not HF_OK. */
+void hf__rounds_advance(hf__rounds *rounds, int status, const hf_error *err);
+
+#endif
