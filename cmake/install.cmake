@@ -34,7 +34,7 @@ install(EXPORT HoldfastStatic NAMESPACE Holdfast:: DESTINATION ${HF_CMAKE_DIR})
 install(FILES ${PROJECT_SOURCE_DIR}/include/holdfast.h ${PROJECT_SOURCE_DIR}/include/holdfast.hpp
         DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/holdfast DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}
-        FILES_MATCHING PATTERN *.h)
+        FILES_MATCHING PATTERN *.h PATTERN *.hpp)
 
 file(RELATIVE_PATH HF_PC_TO_PREFIX /p/${HF_PC_DIR} /p)
 string(REGEX REPLACE "/$" "" HF_PC_TO_PREFIX ${HF_PC_TO_PREFIX})
@@ -72,5 +72,7 @@ if(EXISTS ${PROJECT_SOURCE_DIR}/docs/man)
   hf_install_man(holdfast.3 holdfast.h)
   hf_install_man(holdfast.3 holdfast/admin.h)
   hf_install_man(hf_guard.3 holdfast/guard.h)
+  hf_install_man(hf_transaction.3 holdfast/transaction.h)
+  hf_install_man(hf_transaction.3 holdfast/adapter.h)
   install(FILES ${PROJECT_SOURCE_DIR}/docs/man/holdfast-guards.7 DESTINATION ${CMAKE_INSTALL_MANDIR}/man7)
 endif()

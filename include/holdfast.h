@@ -8,6 +8,9 @@
  * A client connects to one store, named by a URL. A lock is a handle on a name in that store. Acquiring it gives a
  * grant: the right to the name until the grant's lease ends, and a number (the fence) that rises with each grant.
  *
+ * <holdfast/transaction.h> runs a database transaction under locks, and exactly once. <holdfast/admin.h> has the
+ * listings and statistics.
+ *
  *
  * GUARANTEES
  *
@@ -27,9 +30,9 @@
  *
  * CAVEATS, AND WHAT TO DO ABOUT THEM
  *
- *  - No lease can stop a program that sleeps past its deadline and then writes. Begin each transaction with a guard,
- *    before its first read: see hf_stamp() and <holdfast/guard.h>. A fence that is checked only on writes loses
- *    updates, and a check of hf_left() only makes that rarer.
+ *  - No lease can stop a program that sleeps past its deadline and then writes. Use hf_transact(), or begin each
+ *    transaction with a guard, before its first read: see hf_stamp() and <holdfast/guard.h>. A fence that is checked
+ *    only on writes loses updates, and a check of hf_left() only makes that rarer.
  *  - After fork() every call on an inherited handle returns HF_EFORKED. In the child, call hf_close() on the inherited
  *    client and open a new one. Until that call, an exec or its exit, the child keeps a dead parent's claims on SQLite
  *    alive for the rest of their lease. daemon() forks, so call it before hf_open(). See examples/prefork.c.
@@ -150,6 +153,8 @@ enum hf_status {
     HF_MISMATCH = 7,       /* hf_once: the name is bound to another request */
     HF_GAVE_UP = 8,        /* hf_once: all permitted tries have failed */
     HF_STALE = 9,          /* a guard has refused the stamp: see <holdfast/guard.h> */
+    HF_RETRY = 10,         /* hf_transact: rolled back after a conflict with another transaction */
+    HF_RESULT_LOST = 11,   /* hf_transact: the work is done, but its result cannot be read */
 
     /* Failures. */
     HF_EINVALID = -1,     /* an argument or an option is wrong; nothing was done */
@@ -160,7 +165,13 @@ enum hf_status {
     HF_EREFUSED = -6,     /* the store refused the request: permissions, configuration, a replaced file */
     HF_EEXHAUSTED = -7,   /* out of memory, disk or descriptors, or more locks than the client can renew */
     HF_EFORKED = -8,      /* this handle belongs to the parent process */
-    HF_ECLOSED = -9       /* the client was closed */
+    HF_ECLOSED = -9,      /* the client was closed */
+
+    /* Failures of hf_transact(). */
+    HF_ETRANSACTION = -10, /* a transaction was already open, the work has ended its own, or the schema is missing */
+    HF_EDATABASE = -11,    /* a statement or the connection has failed */
+    HF_EWORK = -12,        /* the work has reported a failure of its own */
+    HF_EINDOUBT = -13      /* the commit may or may not have succeeded */
 };
 
 /* Returns the name of a status, such as "HF_BUSY". The string is static and never NULL. */
@@ -463,7 +474,10 @@ HF_API int hf_lost_fd(hf_lock *lock);
  * its outcome, exactly once. The grant belongs to the handle, whatever its options say. Watch hf_fd() for reading and
  * call hf_dispatch() when it is readable. `grant` and `err` are valid during the call only; `err` is NULL on HF_OK.
  *
- * They return HF_OK, or a failure: then `done` is not called. hf_all has no non-blocking form (HF_EUNSUPPORTED).
+ * They return HF_OK, or a failure: then `done` is not called.
+ *
+ * The `done` of an hf_all is called from hf_dispatch() of its first member's client. Each member then owns its grant,
+ * so none may be listed twice (HF_EINVALID). An hf_all cannot be downgraded (HF_EUNSUPPORTED).
  */
 typedef void hf_done_fn(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg);
 
@@ -474,8 +488,8 @@ HF_API int hf_downgrade_start(hf_lock *lock, hf_done_fn *done, void *arg);
 /*
  * Like hf_free(), but does not wait for the store: the client withdraws the waiters and releases the grants in the
  * background, and hf_close() waits for that. No callback of the handle runs after it has returned, so their arguments
- * may be freed. It waits only for a lost callback that is running; and as hf_free() does for an hf_all, or if the
- * process is out of memory or threads.
+ * may be freed. It waits only for a lost callback that is running; and as hf_free() does for an hf_all that is still
+ * held or has an operation in progress, or if the process is out of memory or threads.
  */
 HF_API void hf_free_start(hf_lock *lock);
 
@@ -557,7 +571,7 @@ typedef struct hf_once_options {
  * HF_GAVE_UP   `tries` grants have ended without hf_complete().
  *
  * A holder that dies between its work and hf_complete() leaves the name undone, and no fence stops the repeat. Commit
- * a mark with the work (<holdfast/guard.h>), or make the work safe to repeat.
+ * a mark with the work (<holdfast/transaction.h>), or make the work safe to repeat.
  *
  * A failed try is remembered for keep_ms from its release. A holder that dies has used its try, which is remembered for
  * one lease plus keep_ms from its grant. min_hold_ms applies only to a try that fails, so it spaces out the tries. An
@@ -572,7 +586,7 @@ HF_API int hf_once(hf_lock **lock, hf_client *client, const char *name, const hf
  *
  * Returns HF_OK; HF_LOST (the grant had ended, and nothing was marked); HF_NOT_OWNER; HF_EINVALID or HF_EEXHAUSTED (the
  * grant is still held); HF_EUNREACHABLE or another failure (the outcome is unknown; the client retries in the
- * background).
+ * background). Those retries end with the client, so call hf_await_release() before you exit, or the work may repeat.
  */
 HF_API int hf_complete(hf_lock *lock, const void *result, size_t result_len, hf_error *err);
 HF_API int hf_complete_start(hf_lock *lock, const void *result, size_t result_len, hf_done_fn *done, void *arg);

@@ -9,6 +9,8 @@
  * compares stamps (hf_stamp) and never asks the lock's store, so the two may be on different servers. If fences repeat
  * or fall, the guard may refuse the later holder instead. No update is lost either way.
  *
+ * For a database, hf_transact() of <holdfast/transaction.h> takes all the steps for you.
+ *
  * The order is: acquire, begin, guard, read and write, commit, release. Guard before the first read, and commit even
  * if the transaction only reads. Roll back after any error. holdfast-guards(7) has the details.
  *

@@ -22,6 +22,8 @@
     X(HF_MISMATCH)                                                                                                     \
     X(HF_GAVE_UP)                                                                                                      \
     X(HF_STALE)                                                                                                        \
+    X(HF_RETRY)                                                                                                        \
+    X(HF_RESULT_LOST)                                                                                                  \
     X(HF_EINVALID)                                                                                                     \
     X(HF_EUNSUPPORTED)                                                                                                 \
     X(HF_ECONFLICT)                                                                                                    \
@@ -30,7 +32,11 @@
     X(HF_EREFUSED)                                                                                                     \
     X(HF_EEXHAUSTED)                                                                                                   \
     X(HF_EFORKED)                                                                                                      \
-    X(HF_ECLOSED)
+    X(HF_ECLOSED)                                                                                                      \
+    X(HF_ETRANSACTION)                                                                                                 \
+    X(HF_EDATABASE)                                                                                                    \
+    X(HF_EWORK)                                                                                                        \
+    X(HF_EINDOUBT)
 
 const char *hf_status_name(int status)
 {

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef HOLDFAST_ADAPTER_H
+#define HOLDFAST_ADAPTER_H
+
+/*
+ * The interface between hf_transact() and a database driver. Only the author of an adapter needs it;
+ * <holdfast/sqlite3.h> is a short example.
+ *
+ * The library never touches a connection itself. An adapter is compiled into the program, against the program's own
+ * driver. So it works with any version of that driver, and with every build of the library.
+ */
+
+#include <holdfast/transaction.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Collects the outcome of a statement. It counts as a success unless it gets an error. Opaque. */
+typedef struct hf_reply hf_reply;
+
+/* The functions block, and run on the caller's thread without any mutex. None may repeat a statement. */
+typedef struct hf_db_adapter {
+    uint32_t    size;    /* sizeof(hf_db_adapter) */
+    const char *dialect; /* "postgresql", "mysql" or "sqlite" */
+
+    /* Runs SQL, and reports to `reply`. The library's own statements have parameters only on SQLite. On a server, it
+     * sends exactly "BEGIN", "COMMIT" and "ROLLBACK", unless the adapter takes scripts. */
+    void (*execute)(void *connection, const char *sql, const hf_param params[], size_t count, hf_reply *reply);
+
+    /* Whether a transaction is open, even a failed one. Sends no request. */
+    bool (*in_transaction)(void *connection);
+
+    /* Whether execute() takes "A; B" without parameters, and skips B if A fails. BEGIN and COMMIT then share their
+     * round trips with another statement. NULL: it does not. */
+    bool (*takes_scripts)(void *connection);
+
+    /* Names the server, the database and the account, as snprintf() would. For up to a minute, the library remembers
+     * under this name that a database on MySQL has an older schema. NULL: each call finds that out anew. */
+    void (*identify)(void *connection, char *name, size_t size);
+
+    /* Cuts a connection that has refused to roll back, so that nobody can commit its transaction. May be NULL. */
+    void (*disconnect)(void *connection);
+} hf_db_adapter;
+
+/* Adds a copy of the next value, as text. Column 0 begins a row, and NULL stands for SQL's NULL. */
+HF_API void hf_reply_value(hf_reply *reply, size_t column, const void *text, size_t len);
+
+/* Reports how many rows the statement has changed. */
+HF_API void hf_reply_changed(hf_reply *reply, size_t rows);
+
+/* Reports an error, with the arguments of hf_tx_fail(). Only the first error counts. */
+HF_API void hf_reply_error(hf_reply *reply, const char *sqlstate, int number, const char *message);
+
+/* The standard's codes for errors that an adapter finds itself. */
+#define HF_SQLSTATE_NO_MEMORY "HY001"
+#define HF_SQLSTATE_PARAMETERS "07001"
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

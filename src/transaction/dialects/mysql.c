@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The steps of a transaction on MySQL and MariaDB. It uses holdfast_begin and holdfast_end, which a protected table
+ * demands. Where those are missing or not granted, it uses the older pair, holdfast_open and holdfast_close.
+ */
+#include <stdatomic.h>
+#include <string.h>
+
+#include <holdfast/guard.h>
+
+#include "base/time/clock.h"
+#include "transaction/dialects/scope.h"
+
+#define KEY_HAS_MARK 31006 /* LK006 */
+#define MINUTE_US (60000 * HF_US_PER_MS)
+#define SLOTS 256
+
+/* The fingerprints of the databases that have only the older pair. */
+static atomic_size_t older_databases[SLOTS];
+
+/* A hash of the database's name and the current minute, so that an entry expires by itself. 0 stands for none. */
+static size_t fingerprint_of(const hf__session *session)
+{
+    struct {
+        int64_t minute;
+        char    name[1024];
+    } subject = {hf__now_us() / MINUTE_US, ""};
+    unsigned char digest[HF_SHA256_SIZE];
+    size_t        fingerprint;
+
+    if (session->adapter.identify == NULL)
+        return 0;
+    session->adapter.identify(session->connection, subject.name, sizeof subject.name);
+    hf__sha256(&subject, sizeof subject.minute + strlen(subject.name), digest);
+    memcpy(&fingerprint, digest, sizeof fingerprint);
+    return fingerprint;
+}
+
+static int read_answer(hf__scope *scope)
+{
+    int status = hf__session_run(scope->session, hf_guard_statement("mysql", "answer"));
+
+    return status == HF_OK ? hf__scope_take_answer(scope) : status;
+}
+
+/* Without a key, the only answer is "run". */
+static int call_open(hf__scope *scope, hf__send_fn *send)
+{
+    scope->uses_older_pair = true;
+    hf__routine_begin(scope, "CALL holdfast_open");
+    hf__routine_add_opening(scope);
+    int status = hf__routine_send(scope, send);
+    return status == HF_OK && scope->mark.key != NULL ? read_answer(scope) : status;
+}
+
+static int call_begin(hf__scope *scope)
+{
+    scope->uses_older_pair = false;
+    hf__routine_begin(scope, "CALL holdfast_begin");
+    hf__routine_add_opening(scope);
+    hf__routine_add_flag(scope, true); /* each answer but "run" raises an error */
+    int status = hf__routine_send(scope, hf__session_begin_and_run);
+    return status != HF_OK && scope->session->err.sys == KEY_HAS_MARK ? read_answer(scope) : status;
+}
+
+static int open_scope(hf__scope *scope)
+{
+    size_t         fingerprint = fingerprint_of(scope->session);
+    atomic_size_t *slot = &older_databases[fingerprint % SLOTS];
+
+    if (fingerprint != 0 && atomic_load(slot) == fingerprint)
+        return call_open(scope, hf__session_begin_and_run);
+    int status = call_begin(scope);
+    if (status != HF_ETRANSACTION || !hf__sql_error_is_missing_schema(&scope->session->reply.error))
+        return status;
+    if ((status = call_open(scope, hf__session_run)) == HF_OK)
+        atomic_store(slot, fingerprint);
+    return status;
+}
+
+static int commit(hf__scope *scope)
+{
+    if (scope->uses_older_pair) {
+        hf__routine_begin(scope, "CALL holdfast_close");
+        hf__routine_add_key(scope);
+        hf__routine_add_result(scope);
+    } else {
+        hf__routine_begin(scope, "CALL holdfast_end");
+        hf__routine_add_result(scope);
+        hf__routine_add_flag(scope, false); /* no witness, since no statement can come before the commit */
+    }
+    return hf__routine_send(scope, hf__session_run_and_commit);
+}
+
+/* No rollback resets the variable that lets this connection write to protected tables. */
+static void roll_back(hf__session *session)
+{
+    hf__session_clean_up(session, hf_guard_statement("mysql", "clear"));
+    hf__session_clean_up(session, "ROLLBACK");
+}
+
+static int install(hf__session *session)
+{
+    int status = hf__session_run_schema(session);
+
+    for (size_t i = 0; i < SLOTS; i++)
+        atomic_store(&older_databases[i], 0);
+    return status;
+}
+
+const hf__scope_dialect hf__scope_mysql = {
+    .name = "mysql",
+    .open = open_scope,
+    .commit = commit,
+    .roll_back = roll_back,
+    .install = install,
+    .prune = "CALL holdfast_prune()",
+};

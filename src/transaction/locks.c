@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: MIT */
+#include "transaction/locks.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* A second lock of one name would wait for the first. A job's lock is also the mutex of its name. */
+static bool is_repeated(const hf__plan *plan, size_t index, const hf_lock *job)
+{
+    for (size_t i = 0; i < index; i++)
+        if (strcmp(plan->names[i], plan->names[index]) == 0)
+            return true;
+    return job != NULL && strcmp(hf_name(job), plan->names[index]) == 0;
+}
+
+static int create_handles(hf__tx_locks *locks, const hf__plan *plan, const hf_lock *job, hf_error *err)
+{
+    int status = HF_OK;
+
+    for (size_t i = 0; i < plan->count && status == HF_OK; i++)
+        if (!is_repeated(plan, i, job))
+            status = hf_mutex(&locks->members[locks->count++], plan->client, plan->names[i], plan->options.lock, err);
+    return status == HF_OK && locks->count > 1 ? hf_all(&locks->all, locks->members, locks->count, NULL, err) : status;
+}
+
+static int acquire(hf__tx_locks *locks, hf__wait wait, hf_error *err)
+{
+    hf_lock *lock = locks->all != NULL ? locks->all : locks->members[0];
+    int      status = hf_acquire_stoppable(lock, hf__wait_left_ms(wait), wait.stop, NULL, err);
+
+    if (status == HF_OK)
+        locks->held = lock;
+    return status;
+}
+
+static int compare_stamps(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+static int collect_stamps(hf__tx_locks *locks, hf_lock *job, hf_error *err)
+{
+    hf__stamps *stamps = &locks->stamps;
+    int         status = job != NULL ? hf_stamp(job, stamps->each[stamps->count++], err) : HF_OK;
+
+    for (size_t i = 0; i < locks->count && status == HF_OK; i++)
+        status = hf_stamp(locks->members[i], stamps->each[stamps->count++], err);
+    qsort(stamps->each, stamps->count, HF_STAMP_SIZE, compare_stamps);
+    return status;
+}
+
+int hf__tx_locks_acquire(hf__tx_locks *locks, const hf__plan *plan, hf_lock *job, hf__wait wait)
+{
+    hf_error *err = &plan->session->err;
+    size_t    most = plan->count + 1;
+
+    *locks = (hf__tx_locks){.members = calloc(most, sizeof(hf_lock *)), .stamps.each = calloc(most, HF_STAMP_SIZE)};
+    if (locks->members == NULL || locks->stamps.each == NULL)
+        return hf__session_out_of_memory(plan->session);
+    int status = create_handles(locks, plan, job, err);
+    if (status == HF_OK && locks->count > 0)
+        status = acquire(locks, wait, err);
+    return status == HF_OK ? collect_stamps(locks, job, err) : status;
+}
+
+void hf__tx_locks_release(hf__tx_locks *locks)
+{
+    if (locks->held != NULL)
+        hf_release(locks->held, NULL);
+    hf_free(locks->all);
+    for (size_t i = 0; i < locks->count; i++)
+        hf_free(locks->members[i]);
+    free(locks->members);
+    free(locks->stamps.each);
+}

@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: MIT */
+#include "transaction/session/errors.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include <holdfast/adapter.h>
+
+#include "base/error.h"
+
+enum { MYSQL_ROW_CHANGED = 1020, MYSQL_LOCK_TIMEOUT = 1205, MYSQL_NO_ROUTINE = 1305, MYSQL_ROUTINE_DENIED = 1370 };
+enum { SQLITE_BUSY = 5, SQLITE_NOMEM = 7, SQLITE_CONSTRAINT = 19 };
+
+/* Keeps the message's first line. The others quote the statement. */
+void hf__sql_error_set(hf__sql_error *error, const char *sqlstate, int number, const char *message)
+{
+    if (message == NULL || *message == '\0')
+        message = "the driver gave no reason";
+    error->number = number;
+    snprintf(error->sqlstate, sizeof error->sqlstate, "%s", sqlstate != NULL ? sqlstate : "");
+    snprintf(error->message, sizeof error->message, "%.*s", (int)strcspn(message, "\n"), message);
+}
+
+/* `prefix` is a whole SQLSTATE, or its class. */
+static bool has_state(const hf__sql_error *error, const char *prefix)
+{
+    return strncmp(error->sqlstate, prefix, strlen(prefix)) == 0;
+}
+
+static bool is_mysql(const hf__sql_error *error, int number)
+{
+    return error->sqlstate[0] != '\0' && error->number == number;
+}
+
+static bool is_sqlite(const hf__sql_error *error, int primary_code)
+{
+    return error->sqlstate[0] == '\0' && (error->number & 0xff) == primary_code;
+}
+
+static bool says(const hf__sql_error *error, const char *words)
+{
+    return strstr(error->message, words) != NULL;
+}
+
+static bool is_conflict(const hf__sql_error *error)
+{
+    return has_state(error, "40001") || has_state(error, "40P01") || is_mysql(error, MYSQL_ROW_CHANGED);
+}
+
+static bool is_timeout(const hf__sql_error *error)
+{
+    return has_state(error, "55P03") || is_mysql(error, MYSQL_LOCK_TIMEOUT) || is_sqlite(error, SQLITE_BUSY);
+}
+
+bool hf__sql_error_is_missing_schema(const hf__sql_error *error)
+{
+    return says(error, "holdfast_") && (has_state(error, "42883") || is_mysql(error, MYSQL_NO_ROUTINE) ||
+                                        is_mysql(error, MYSQL_ROUTINE_DENIED) || says(error, "no such table"));
+}
+
+/* Any other error may come from a pooler or from a server that is going down, after the commit has succeeded. */
+static bool is_certain_refusal(const hf__sql_error *error)
+{
+    /* Bad data, a constraint, a failed transaction, a missing object or right, and the errors that routines raise. */
+    static const char *const classes[] = {"22", "23", "25", "42", "45", "LK", "P0"};
+
+    for (size_t i = 0; i < sizeof classes / sizeof classes[0]; i++)
+        if (has_state(error, classes[i]))
+            return true;
+    return is_conflict(error) || is_timeout(error) || is_sqlite(error, SQLITE_CONSTRAINT);
+}
+
+static int report(const hf__sql_error *error, int status, const char *summary, hf_error *err)
+{
+    if (error->sqlstate[0] != '\0')
+        hf__fail(err, status, "%s: %s (SQLSTATE %s)", summary, error->message, error->sqlstate);
+    else
+        hf__fail(err, status, "%s: %s", summary, error->message);
+    err->sys = error->number;
+    return status;
+}
+
+int hf__sql_error_of_work(const hf__sql_error *error, hf_error *err)
+{
+    if (is_conflict(error))
+        return report(error, HF_RETRY, "rolled back after a conflict; call again, or allow retries", err);
+    if (has_state(error, "LK011"))
+        return report(error, HF_ETRANSACTION, "the database has refused a commit", err);
+    if (has_state(error, HF_SQLSTATE_NO_MEMORY) || is_sqlite(error, SQLITE_NOMEM))
+        return report(error, HF_EEXHAUSTED, "a statement has failed", err);
+    return report(error, HF_EDATABASE, "a statement has failed", err);
+}
+
+int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
+{
+    if (says(error, "holdfast LK001") || says(error, "holdfast LK002") || says(error, "holdfast LK005"))
+        return report(error, HF_STALE, "the guard has refused this holder", err);
+    if (is_timeout(error))
+        return report(error, HF_BUSY, "the wait for another transaction has timed out", err);
+    if (hf__sql_error_is_missing_schema(error))
+        return report(error, HF_ETRANSACTION, "the schema is missing, old or not granted; see hf_install_guards()",
+                      err);
+    if (has_state(error, "25P02"))
+        return report(error, HF_ETRANSACTION, "the work has ignored the error of a statement", err);
+    if (says(error, "holdfast LK004") || says(error, "holdfast LK010") || says(error, "no such savepoint") ||
+        has_state(error, "25000"))
+        return report(error, HF_ETRANSACTION, "the transaction has ended too early", err);
+    return hf__sql_error_of_work(error, err);
+}
+
+int hf__sql_error_of_commit(const hf__sql_error *error, hf_error *err)
+{
+    if (is_certain_refusal(error))
+        return hf__sql_error_of_own(error, err);
+    return report(error, HF_EINDOUBT, "the commit may or may not have succeeded", err);
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT */
+/* What the error of a statement means. MySQL's and SQLite's numbers overlap, but only MySQL has an SQLSTATE too. */
+#ifndef HF_TRANSACTION_ERRORS_H
+#define HF_TRANSACTION_ERRORS_H
+
+#include <holdfast.h>
+
+typedef struct hf__sql_error {
+    char sqlstate[6]; /* may be empty */
+    int  number;
+    char message[300];
+} hf__sql_error;
+
+void hf__sql_error_set(hf__sql_error *error, const char *sqlstate, int number, const char *message);
+
+/* Whether a routine or a table of Holdfast is missing, or not granted. */
+bool hf__sql_error_is_missing_schema(const hf__sql_error *error);
+
+/* These fill `err` and return its status: for a statement of the work, for one of Holdfast's own, and for a request
+ * that contains the COMMIT. */
+int hf__sql_error_of_work(const hf__sql_error *error, hf_error *err);
+int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err);
+int hf__sql_error_of_commit(const hf__sql_error *error, hf_error *err);
+
+#endif

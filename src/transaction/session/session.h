@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: MIT */
+/* The program's connection during one call. A function that returns a failure has described it in `err`. */
+#ifndef HF_TRANSACTION_SESSION_H
+#define HF_TRANSACTION_SESSION_H
+
+#include "transaction/session/reply.h"
+
+typedef struct hf__session {
+    hf_db_adapter adapter;
+    void         *connection;
+    hf_reply      reply; /* of the last statement */
+    hf_error      err;
+} hf__session;
+
+/* Refuses a connection that is inside a transaction. Call hf__session_end() in any case. */
+int hf__session_init(hf__session *session, hf_db db);
+
+/* Returns `status`, after it has copied a failure to the caller's `err`. */
+int hf__session_end(hf__session *session, int status, hf_error *err);
+
+/* Returns whether the statement has succeeded, and leaves `err` alone. */
+bool hf__session_try(hf__session *session, const char *sql, const hf_param params[], size_t count);
+
+/* These send statements of Holdfast's own. Where the adapter can, the last two take only one round trip. */
+typedef int hf__send_fn(hf__session *session, const char *sql);
+
+int hf__session_run(hf__session *session, const char *sql);
+int hf__session_run_with(hf__session *session, const char *sql, const hf_param params[], size_t count);
+int hf__session_run_commit(hf__session *session, const char *sql); /* one that commits, and may so end in doubt */
+int hf__session_begin_and_run(hf__session *session, const char *sql);
+int hf__session_run_and_commit(hf__session *session, const char *sql);
+
+/* Sends the statements of hf_guard_schema(). */
+int hf__session_run_schema(hf__session *session);
+
+/* Rolls back if a transaction is open. */
+void hf__session_roll_back(hf__session *session);
+
+/* Sends a statement such as ROLLBACK, and cuts the connection if that fails. It needs no memory. */
+void hf__session_clean_up(hf__session *session, const char *sql);
+
+int hf__session_out_of_memory(hf__session *session);
+
+#endif

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: MIT */
+/* hf_transact(), from the inside out: the locks around a transaction, a job's period around those, and the retries. */
+#include <stddef.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "transaction/attempt.h"
+#include "transaction/locks.h"
+#include "transaction/values/result.h"
+#include "transaction/work.h"
+
+#define PAUSE_FIRST_MS INT64_C(10)
+#define PAUSE_DOUBLINGS 5
+#define OUTCOME_SIZE_MIN (offsetof(hf_outcome, result_len) + sizeof(size_t))
+
+static int run_locked(const hf__plan *plan, hf_lock *job, hf__wait wait, hf__buffer *result)
+{
+    hf__tx_locks locks;
+    int          status = hf__tx_locks_acquire(&locks, plan, job, wait);
+
+    if (status == HF_OK)
+        status = hf__tx_attempt(plan, locks.stamps, result);
+    hf__tx_locks_release(&locks);
+    return status;
+}
+
+/* The database's mark decides whether a period is done, and the store gets a copy. If that copy fails, the next caller
+ * finds the database's mark, and makes the copy then. */
+static int run_period(const hf__plan *plan, hf_lock *job, hf__wait wait, hf__buffer *result)
+{
+    hf_period period;
+
+    hf_once_period(job, &period);
+    hf__plan in_period = hf__plan_for_period(plan, &period);
+    int      status = run_locked(&in_period, job, wait, result);
+    if (status == HF_OK || status == HF_RESULT_LOST)
+        hf_complete(job, result->bytes, result->len, NULL);
+    else
+        hf_release(job, NULL);
+    return status;
+}
+
+static int take_result_of_store(const hf__plan *plan, hf_lock *job, hf__buffer *result)
+{
+    size_t len = (size_t)hf_result(job, NULL, 0);
+
+    if (len >= HF_RESULT_MAX)
+        return hf__fail(&plan->session->err, HF_RESULT_LOST, "the work is done, but its result may be cut at 64 KiB");
+    if (!hf__buffer_reserve(result, len))
+        return hf__session_out_of_memory(plan->session);
+    hf_result(job, result->bytes, len);
+    result->bytes[result->len = len] = '\0';
+    return hf__tx_result_decode(result, plan->outcome, &plan->session->err);
+}
+
+/* The store's mark may stem from another database, so this one is asked too. It may have forgotten a past period. */
+static int confirm_period(const hf__plan *plan, hf_lock *job, hf__buffer *result)
+{
+    hf_period period;
+
+    hf_once_period(job, &period);
+    if (period.end_ms <= plan->begun_ms)
+        return plan->outcome != NULL ? take_result_of_store(plan, job, result) : HF_OK;
+    hf__plan only_look = hf__plan_for_period(plan, &period);
+    only_look.work = NULL;
+    return hf__tx_attempt(&only_look, (hf__stamps){0}, result);
+}
+
+static int run_job(const hf__plan *plan, hf__wait wait, hf__buffer *result)
+{
+    const hf_tx_options   *given = &plan->options;
+    const hf_once_options *once =
+        HF_ONCE_OPTIONS(.keep_ms = given->keep_ms, .request = given->request, .request_len = given->request_len,
+                        .every = given->every, .zone = given->zone, .offset_ms = given->offset_ms,
+                        .begun_ms = plan->begun_ms, .period = given->period);
+    hf_lock *job;
+    int      status = hf_once(&job, plan->client, given->key, once, given->lock, &plan->session->err);
+
+    if (status == HF_OK)
+        status = hf_acquire_stoppable(job, plan->wait_ms, wait.stop, NULL, &plan->session->err);
+    if (status == HF_OK)
+        status = run_period(plan, job, wait, result);
+    else if (status == HF_DONE)
+        status = confirm_period(plan, job, result);
+    hf_free(job);
+    return status;
+}
+
+static int run_once(const hf__plan *plan)
+{
+    hf__wait   wait = hf__wait_begin(plan->wait_ms, plan->options.stop);
+    hf__buffer result = {0};
+    int status = plan->options.every != NULL ? run_job(plan, wait, &result) : run_locked(plan, NULL, wait, &result);
+
+    hf__buffer_finish(&result);
+    if (status != HF_OK)
+        hf_outcome_free(plan->outcome);
+    return status;
+}
+
+static int run_with_retries(const hf__plan *plan)
+{
+    for (int retries = 0;; retries++) {
+        int     status = run_once(plan);
+        int64_t pause_ms = PAUSE_FIRST_MS << (retries < PAUSE_DOUBLINGS ? retries : PAUSE_DOUBLINGS);
+
+        if ((status != HF_STALE && status != HF_RETRY) || retries == plan->options.retries)
+            return status;
+        if (hf__wait_pause(pause_ms, plan->options.stop, &plan->session->err) != HF_OK)
+            return HF_CANCELLED;
+    }
+}
+
+static int check_and_run(hf__plan plan, hf_db db, const hf_tx_options *options, hf_error *err)
+{
+    hf__session session;
+    int         status = hf__tx_work_refuse_nesting(err);
+
+    if (status != HF_OK)
+        return status;
+    plan.session = &session;
+    if ((status = hf__session_init(&session, db)) == HF_OK && (status = hf__plan_complete(&plan, options)) == HF_OK)
+        status = run_with_retries(&plan);
+    return hf__session_end(&session, status, err);
+}
+
+int hf_transact(hf_client *client, const char *const names[], size_t count, int64_t wait_ms, hf_db db, hf_work_fn *work,
+                void *arg, const hf_tx_options *options, hf_outcome *outcome, hf_error *err)
+{
+    hf__plan plan = {.client = client, .names = names, .count = count, .wait_ms = wait_ms, .work = work, .arg = arg};
+
+    if (outcome == NULL)
+        return check_and_run(plan, db, options, err);
+    if (outcome->size < OUTCOME_SIZE_MIN)
+        return hf__fail(err, HF_EINVALID, "the outcome was not initialised: use HF_OUTCOME_INIT");
+    hf_outcome whole = {.size = outcome->size};
+    plan.outcome = &whole;
+    int status = check_and_run(plan, db, options, err);
+    memcpy(outcome, &whole, whole.size < sizeof whole ? whole.size : sizeof whole);
+    return status;
+}
