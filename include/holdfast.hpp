@@ -3,6 +3,7 @@
 #define HOLDFAST_HPP
 
 // Holdfast for C++17 and later. <holdfast.h> has the guarantees, and the meaning of each option.
+// <holdfast/transaction.hpp> adds database transactions.
 //
 //      holdfast::client client("redis://localhost");
 //      holdfast::mutex  order(client, "order:1001");
@@ -118,6 +119,19 @@ inline const char *or_null(const std::string &text)
     return text.empty() ? nullptr : text.c_str();
 }
 
+inline void call_on_lost(hf_lock * /*lock*/, void *settings)
+{
+    static_cast<const options *>(settings)->on_lost();
+}
+
+// The result refers to `o`.
+inline hf_options native_options(const options &o)
+{
+    return *HF_OPTIONS(.fair = o.fair, .lease_ms = o.lease.count(), .max_hold_ms = o.max_hold.count(),
+                       .min_hold_ms = o.min_hold.count(), .weight = o.weight, .note = or_null(o.note),
+                       .lost = o.on_lost ? call_on_lost : nullptr, .lost_arg = const_cast<options *>(&o));
+}
+
 struct connection {
     client_options             settings;
     std::shared_ptr<hf_client> native;
@@ -139,16 +153,14 @@ class handle
   public:
     handle(recipe from, hf_owner owner) : state_(new state{std::move(from)})
     {
-        const recipe     &how = state_->how;
-        const options    &o = how.settings;
-        hf_lock          *lock = nullptr;
-        hf_error          err;
-        const hf_options *native =
-            HF_OPTIONS(.fair = o.fair, .owner = owner, .lease_ms = o.lease.count(), .max_hold_ms = o.max_hold.count(),
-                       .min_hold_ms = o.min_hold.count(), .weight = o.weight, .name_len = how.name.size(),
-                       .note = or_null(o.note), .lost = o.on_lost ? on_lost : nullptr, .lost_arg = state_.get());
+        const recipe &how = state_->how;
+        hf_options    native = native_options(how.settings);
+        hf_lock      *lock = nullptr;
+        hf_error      err;
 
-        check(how.create(&lock, how.client->native.get(), how.name.c_str(), native, &err), err);
+        native.owner = owner;
+        native.name_len = how.name.size();
+        check(how.create(&lock, how.client->native.get(), how.name.c_str(), &native, &err), err);
         state_->lock.reset(lock);
     }
 
@@ -221,11 +233,6 @@ class handle
         recipe                                        how;
         std::unique_ptr<hf_lock, void (*)(hf_lock *)> lock{nullptr, hf_free};
     };
-
-    static void on_lost(hf_lock * /*lock*/, void *arg)
-    {
-        static_cast<state *>(arg)->how.settings.on_lost();
-    }
 
     std::unique_ptr<state> state_;
 };

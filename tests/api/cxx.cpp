@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MIT
-// Tests <holdfast.hpp> on one store: test_api-cxx URL
+// Tests <holdfast.hpp> and <holdfast/transaction.hpp> on one store: test_api-cxx URL
 #include <holdfast.hpp>
+#include <holdfast/sqlite3.h>
+#include <holdfast/transaction.hpp>
 
 #include <atomic>
 #include <cstdlib>
@@ -125,6 +127,35 @@ static void work_is_done_once_and_guarded(const holdfast::client &a)
     EXPECT_THROW(HF_EINVALID, holdfast::guard_schema("oracle"));
 }
 
+static void transactions_carry_results_and_exceptions(const holdfast::client &a, hf_db db)
+{
+    using holdfast::transaction;
+    holdfast::transaction_options options;
+    int                           runs = 0;
+
+    const auto run = [&](auto work) { return holdfast::transact(a, {"one", "two"}, db, work, options); };
+    const auto pay = [&](transaction &tx) {
+        tx.sql("CREATE TABLE paid AS SELECT ?, ?, ?, ?", 7U, "text", std::string("[1]"), nullptr);
+        if (++runs == 1)
+            throw holdfast::error(HF_EREFUSED, "the work has failed");
+        if (runs == 2)
+            hf_tx_fail(tx.native_handle(), "40001", 0, "a conflict");
+        EXPECT(tx.sql("SELECT * FROM paid") == 1 && tx.integer(0, 0) == 7 && tx.is_null(0, 3));
+        return holdfast::json{tx.text(0, 2)};
+    };
+    holdfast::install_guards(db);
+    options.key = "order";
+    options.retries = 1;
+    EXPECT_THROW(HF_EDATABASE, run([](transaction &tx) { status_of([&] { tx.sql("SELECT 1; SELECT 2"); }); }));
+    EXPECT_THROW(HF_EINVALID, run([](transaction &tx) { tx.sql("SELECT ?", UINT64_MAX); }));
+    EXPECT_THROW(HF_EINVALID, run([](transaction &tx) { tx.sql("SELECT ?", std::string("a\0b", 3)); }));
+    EXPECT_THROW(HF_EREFUSED, run(pay));
+    EXPECT(run(pay).ran && runs == 3);
+    const holdfast::transaction_outcome again = holdfast::transact(db, pay, options);
+    EXPECT(!again.ran && again.is_json && again.result == "[1]");
+    holdfast::prune_guards(db);
+}
+
 static void permits_and_c_options(const holdfast::client &a)
 {
     const holdfast::semaphore pool(a, "pool", 2);
@@ -140,6 +171,7 @@ int main(int argc, char *argv[])
 try {
     EXPECT(argc == 2);
     const holdfast::client a(argv[1]), b(argv[1]);
+    sqlite3               *db = nullptr;
 
     standard_locks_work(a, b);
     grants_cross_threads(a);
@@ -147,7 +179,9 @@ try {
     stops_end_waits(a);
     work_is_done_once_and_guarded(a);
     permits_and_c_options(a);
-    return EXIT_SUCCESS;
+    EXPECT(sqlite3_open(":memory:", &db) == SQLITE_OK);
+    transactions_carry_results_and_exceptions(a, hf_sqlite3(db));
+    return sqlite3_close(db);
 } catch (const std::exception &failure) {
     std::fprintf(stderr, "%s\n", failure.what());
     return EXIT_FAILURE;
