@@ -23,6 +23,10 @@ else()
   hf_part("examples/uv" "left out: it needs libuv1-dev")
 endif()
 
+if(TARGET PkgConfig::SQLITE)
+  hf_example(order PkgConfig::SQLITE)
+endif()
+
 if(TARGET PkgConfig::POSTGRES)
   add_executable(example_deposit guards/deposit.c)
   set_target_properties(example_deposit PROPERTIES OUTPUT_NAME deposit)

@@ -4,6 +4,7 @@ project(consumer LANGUAGES C CXX)
 
 set(WANTED_VERSION 0.1 CACHE STRING "")
 find_package(Holdfast ${WANTED_VERSION} REQUIRED COMPONENTS static)
+find_package(SQLite3 REQUIRED)
 
 set(CMAKE_C_STANDARD 99)
 set(CMAKE_CXX_STANDARD 11)
@@ -17,3 +18,6 @@ foreach(kind shared static)
   target_link_libraries(cmake-c-${kind} PRIVATE ${library})
   target_link_libraries(cmake-cxx-${kind} PRIVATE ${library})
 endforeach()
+
+add_executable(order ../../../examples/order.c)
+target_link_libraries(order PRIVATE Holdfast::holdfast_static SQLite::SQLite3)
