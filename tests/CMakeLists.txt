@@ -132,6 +132,6 @@ if(MARIADB_FOUND AND NOT HF_MARIADBD)
 endif()
 
 foreach(folder lib conformance base core timeline stores api torture once guards interop cli monitor python examples install
-               matrix sweep fuzz spring)
+               matrix sweep fuzz spring transactions/c)
   add_subdirectory(${folder})
 endforeach()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The one table of cases and their outcomes, for the clients of all four languages.
+"""The one table of cases and their outcomes, for the clients of all languages.
 
 `new` is the outcome of the form in which Holdfast runs the transaction, and `released` that of guard, join and onceIn.
 None means that the form has no such case. Where a client must keep its own behaviour, `unless` has its outcome, under
@@ -10,7 +10,6 @@ import contextlib
 from typing import Callable, NamedTuple, Optional
 
 import mistakes
-from database import Database
 from trial import Wrong
 from worker import Refused
 
@@ -29,11 +28,12 @@ def with_mark(result, request=""):
         key = trial.key.removeprefix("key=")
         if trial.database.dialect == "postgresql":
             value = "NULL" if result is None else f"decode('{result.hex()}', 'hex')"
-            rest = "interval '1 day', now() + interval '1 day'"
+            rest, columns = "interval '1 day', now() + interval '1 day'", ""
         else:
             value = "NULL" if result is None else f"X'{result.hex()}'"
-            rest = "86400000, UTC_TIMESTAMP() + INTERVAL 1 DAY"
-        trial.database(f"INSERT INTO holdfast_done VALUES ('{key}', '{request}', {value}, {rest})")
+            tomorrow = "julianday() + 1" if trial.database.dialect == "sqlite" else "UTC_TIMESTAMP() + INTERVAL 1 DAY"
+            rest, columns = f"86400000, {tomorrow}", "(name, request, result, keep_ms, expires_at)"
+        trial.database(f"INSERT INTO holdfast_done {columns} VALUES ('{key}', '{request}', {value}, {rest})")
         return plainly(trial, words)
 
     return call
@@ -76,7 +76,7 @@ def in_deadlock(trial, words):
 
 def on_schema_of(release):
     def call(trial, words):
-        database = Database(trial.database.url)
+        database = type(trial.database)(trial.database.url)
         database.install(release)
         return trial.bench.new_worker(database)(*words)
 
@@ -90,7 +90,7 @@ def after_half_a_work(trial, words):
 
 
 def on_mysql(outcome):
-    languages = ("go", "java", "node")  # Python refuses the COMMIT before it is sent
+    languages = ("c", "go", "java", "node")  # Python refuses the COMMIT before it is sent
     return {f"{form} {language} mysql": outcome for form in ("new", "released") for language in languages}
 
 
@@ -137,7 +137,7 @@ CASES = {
     # holdfast_once leaves such a row after work without a result.
     "a-bare-mark": Case("KEY PAY", "ok", "ok", with_mark(None), effects=0),
     "after-a-commit-in-the-work": Case("KEY result=again", "ok again", "ok again", after_half_a_work, effects=0,
-                                       unless=on_mysql("HF_ETRANSACTION")),
+                                       unless={**on_mysql("HF_ETRANSACTION"), "new c sqlite": "HF_ETRANSACTION"}),
     # Other callers
     "a-busy-name": Case("LOCK wait=100 PAY", "HF_BUSY", None, while_locked),
     "a-busy-key": Case("KEY wait=100 PAY", "HF_BUSY", "HF_BUSY", while_running),
@@ -168,6 +168,8 @@ def expand(trial, text):
 
 def expectation(case, form, bench):
     """Returns the outcome that is due, or None."""
+    if (bench.language, form) == ("c", "joined"):
+        return None
     column = "new" if form == "transact" else "released"
     prefix = f"{column} {bench.language}"
     keys = [f"{prefix} {bench.library}", f"{prefix} {bench.database.dialect}", prefix]

@@ -18,6 +18,9 @@ LAST_RELEASE = "0af40c44"
 @contextlib.contextmanager
 def serve(build, server, folder):
     """Starts one of SERVERS, and yields its URL. $HF_REAL_MYSQLD names MySQL's program."""
+    if server == "sqlite":
+        yield f"sqlite://{folder}/bank"
+        return
     env = {**os.environ, "HF_MYSQLD": os.environ["HF_REAL_MYSQLD"]} if server == "mysql" else None
     kind = "postgresql" if server == "postgresql" else "mysql"
     argv = [build / "tests/lib/with_store", kind, "sh", "-c", 'echo "$0"; cat', "@URL@"]

@@ -22,7 +22,7 @@ def correct_calls(trial):
     trial.judge_once([worker(*trial.own_locks, trial.key, "result=paid", *trial.payment).require_ok() for _ in "12"])
     worker(f"{trial.key}:new", f"sql=INSERT INTO account VALUES ('{trial.name}', 0)").require_ok()
     worker(trial.lock, f"sql=DELETE FROM account WHERE id = '{trial.name}'").require_ok()
-    if trial.database.dialect == "postgresql":
+    if trial.database.dialect == "postgresql" and trial.bench.language != "c":  # C has no form that joins
         worker(*trial.own_locks, *trial.payment, command="joined").require_ok()
 
 

@@ -9,6 +9,7 @@ from trial import Wrong
 from worker import Refused
 
 OWN = b"|".join([OPENING, CLOSING, b"@holdfast_answer"])
+SHARE_BEGIN_AND_COMMIT = ("libpq", "libmariadb-scripts")
 ROUND_TRIPS = {"postgresql": 2, "mysql": 3}
 
 
@@ -20,6 +21,8 @@ def round_trips(trial):
         worker(trial.lock, f"{trial.key}:{number}", "result=paid").require_ok()
     requests = [bytes(request) for request in worker.proxy.round_trips]
     requests = list(itertools.takewhile(lambda request: b"holdfast_confirm" not in request, requests))
+    if trial.bench.library in SHARE_BEGIN_AND_COMMIT and len(requests) != 2:
+        raise Refused(f"the guard and the mark have cost a round trip: {[request[:60] for request in requests]}")
     own = [index for index, request in enumerate(requests) if re.search(OWN, request)]
     # An unknown library might drop an error, so Node also reads the answer of its close.
     checks_close = (trial.bench.library, trial.database.dialect) == ("send", "mysql")

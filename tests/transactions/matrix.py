@@ -19,6 +19,8 @@ from database import LAST_RELEASE, SERVERS, Database, serve
 from escapes import ESCAPES
 from features import FEATURES
 from mistakes import LIMITS, MISTAKES
+from sqlite_file import IMPOSSIBLE_CELLS, SqliteFile
+from together import settle_together
 from trial import Bench, Remains, Trial, Wrong
 from worker import Refused
 
@@ -28,9 +30,13 @@ LIBRARIES = {
     "node": "pg mysql2 mariadb postgres.js knex kysely drizzle prisma typeorm sequelize mikroorm send",
     "python": "dbapi sqlalchemy django",
     "go": "sql pgx sqlx gorm",
+    "c": "libpq libpqxx libmariadb libmariadb-scripts libmysqlclient sqlite3",
 }
-ONLY_ON = {"pg": "postgresql", "postgres.js": "postgresql", "pgx": "postgresql", "mysql2": "mysql", "mariadb": "mysql"}
-QUICK_ROWS = ("java/mybatis/mariadb", "node/knex/postgresql", "python/sqlalchemy/mariadb", "go/gorm/postgresql")
+ONLY_ON = {"pg": "postgresql", "postgres.js": "postgresql", "pgx": "postgresql", "mysql2": "mysql", "mariadb": "mysql",
+           "libpq": "postgresql", "libpqxx": "postgresql", "libmariadb": "mysql", "libmariadb-scripts": "mysql"}
+OWN_SERVERS = {"sqlite3": ["sqlite"], "libmysqlclient": ["mysql"]}  # version 9 cannot log in to MariaDB
+QUICK_ROWS = ("java/mybatis/mariadb", "node/knex/postgresql", "python/sqlalchemy/mariadb", "go/gorm/postgresql",
+              "c/libpq/postgresql")
 # The servers that each language's examples need. With HF_QUICK, its own tests run only the examples of the manual.
 QUICK_MANUALS = {"java": ["mariadb"], "go": ["postgresql", "mariadb"], "node": ["postgresql", "mariadb"]}
 SLOW_CELLS = r"kill-after-(lock|open|write)|cut-in-work"  # each starts a process
@@ -64,10 +70,12 @@ def parse_options():
 
 def rows_of(options):
     for language, libraries in LIBRARIES.items():
+        if language == "c" and options.only_counts:  # it has neither a released form nor one that joins
+            continue
         for library in libraries.split():
-            for server in SERVERS:
+            for server in OWN_SERVERS.get(library, SERVERS):
                 dialect, row = server.replace("mariadb", "mysql"), f"{language}/{library}/{server}"
-                is_chosen = re.search(options.rows, row) and (row in QUICK_ROWS or not options.quick)
+                is_chosen = re.search(rf"\b(?:{options.rows})", row) and (row in QUICK_ROWS or not options.quick)
                 if is_chosen and ONLY_ON.get(library, dialect) == dialect:
                     yield language, library, server
 
@@ -86,6 +94,12 @@ def cells_of(bench):
     # These come last, because the table stays protected. On MySQL, that needs today's clients.
     if not bench.options.release or bench.database.dialect == "postgresql":
         yield from (("protected", name, form, function) for name, function in ESCAPES.items())
+
+
+def is_chosen_cell(bench, table, name):
+    if bench.database.dialect == "sqlite" and (table == "protected" or re.search(IMPOSSIBLE_CELLS, name)):
+        return False
+    return re.search(bench.options.cells, name) and not (bench.options.quick and re.match(SLOW_CELLS, name))
 
 
 def cases_of(bench):
@@ -121,12 +135,13 @@ def prepare(bench):
 
 def run_row(options, urls, row):
     language, library, server = row
-    bench, cells = Bench(language, library, Database(urls[server]), options), []
+    database = (SqliteFile if server == "sqlite" else Database)(urls[server])
+    bench, cells = Bench(language, library, database, options), []
     try:
         prepare(bench)
         for table, name, form, function in cells_of(bench):
             bench.form = form
-            if re.search(options.cells, name) and not (options.quick and re.match(SLOW_CELLS, name)):
+            if is_chosen_cell(bench, table, name):
                 cells.append(judge(bench, table, name, function))
     except Exception:
         cells.append(Cell("features", "install", "broken", traceback.format_exc()))
@@ -136,9 +151,24 @@ def run_row(options, urls, row):
     return cells
 
 
+def run_together(options, urls, rows, server):
+    """Takes the first library of each language that has a row on this server."""
+    libraries = {language: library for language, library, at in reversed(rows) if at == server}
+    if len(libraries) < 2:
+        return []
+    database = Database(urls[server])
+    database.install()
+    benches = [Bench(language, library, database, options) for language, library in libraries.items()]
+    cells = [judge(benches[0], "together", server, lambda _: print(f"{server}: {settle_together(benches)}"))]
+    for bench in benches:
+        bench.end_cell(keeps_workers=False)
+    report_row(f"together/{server}", cells)
+    return cells
+
+
 def run_own_tests(options, urls, language):
     """Runs the tests of what only one language can get wrong."""
-    databases = [Database(url) for url in urls.values()]
+    databases = [Database(url) for server, url in urls.items() if server in SERVERS]
     for database in databases:
         database.install()
     argv = [HERE / language / "test", options.workers / language, *(database.url for database in databases)]
@@ -183,6 +213,8 @@ def main():
         urls = {server: stack.enter_context(serve(options.build, server, folder)) for server in servers}
         pool = stack.enter_context(ThreadPoolExecutor(options.jobs))
         results = [pool.submit(run_row, options, urls, row) for row in rows]
+        if re.search(options.cells, "together") and not (options.only_counts or options.quick):
+            results += [pool.submit(run_together, options, urls, rows, server) for server in servers]
         if not (options.only_counts or options.quick or options.cells):
             languages = dict.fromkeys(language for language, _, _ in rows if (HERE / language / "test").exists())
             results += [pool.submit(run_own_tests, options, urls, language) for language in languages]

@@ -16,8 +16,8 @@ MISTAKES = {}
 # The mistakes after which a failed call may leave writes, with their dialects. The manual names them, under "What
 # cannot be enforced".
 LIMITS = {
-    "inner-commit": ["mysql"],
-    "inner-commit-key": ["mysql"],
+    "inner-commit": ["mysql", "sqlite"],
+    "inner-commit-key": ["mysql", "sqlite"],
     "inner-transaction": ["mysql"],
     "inner-commit-and-loss": ["mysql"],
     "inner-rollback": ["mysql", "postgresql"],

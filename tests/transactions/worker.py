@@ -81,6 +81,10 @@ class Worker:
             self.resume()
         return outcome
 
+    def signal(self, number):
+        """Reaches the worker's agent too, if that is in its process group."""
+        os.killpg(self._process.pid, number)
+
     def kill(self):
         """The worker's agent notices the death, and frees its locks."""
         self._process.kill()

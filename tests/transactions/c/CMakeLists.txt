@@ -1,0 +1,21 @@
+# What only C can get wrong in a transaction. The script `build` makes the workers for the matrix.
+
+# name, driver, its library, options of hf_test...
+function(hf_transact_test name driver library)
+  # In a static program, the driver's own allocations would fail too.
+  if(TARGET ${library} AND NOT HF_STATIC AND NOT HF_SELF_CONTAINED)
+    hf_test(NAME ${name} SOURCES calls.c failing_calls.c driver_${driver}.c INTERNAL LIBS ${library} GUARDS transaction
+            TIMEOUT 240 ${ARGN})
+    target_link_options(test_${name} PRIVATE LINKER:--wrap=malloc,--wrap=calloc,--wrap=realloc)
+  endif()
+endfunction()
+
+hf_transact_test(unit-transact-sqlite sqlite3 PkgConfig::SQLITE)
+hf_transact_test(api-transact-postgresql libpq PkgConfig::POSTGRES DB postgresql GUARDS repetition)
+hf_transact_test(api-transact-mysql mysql PkgConfig::MARIADB DB mysql)
+
+pkg_check_modules(VECTORS_JSON IMPORTED_TARGET jansson)
+if(VECTORS_JSON_FOUND)
+  hf_test(NAME unit-transact-results SOURCES results.c INTERNAL LIBS PkgConfig::VECTORS_JSON GUARDS transaction
+          ARGS ${PROJECT_SOURCE_DIR}/tests/vectors/results.json)
+endif()
