@@ -6,6 +6,14 @@
 
 #include <string.h>
 
+/* After a short outage of the store, the client writes the mark late. The program must not exit before that. */
+static int complete(hf_lock *lock, const char *receipt, hf_error *err)
+{
+    int status = hf_complete(lock, receipt, strlen(receipt), err);
+
+    return status != HF_OK && hf_error_is_temporary(err) ? hf_await_release(lock, 30000, err) : status;
+}
+
 static int handle(hf_client *client, const char *request, bool gateway_is_up)
 {
     hf_lock *lock;
@@ -22,7 +30,7 @@ static int handle(hf_client *client, const char *request, bool gateway_is_up)
         printf("refused: %s\n", err.text);
     } else if (gateway_is_up) {
         snprintf(receipt, sizeof receipt, "receipt %" PRId64, grant.fence);
-        CHECK(hf_complete(lock, receipt, strlen(receipt), &err));
+        CHECK(complete(lock, receipt, &err));
         printf("paid: %s\n", receipt);
     } else {
         CHECK(hf_release(lock, &err));

@@ -20,13 +20,17 @@
 #include <holdfast.h>
 #include <holdfast/guard.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cmath>
 #include <cstdint>
 #include <cstdio>
 #include <functional>
+#include <limits>
+#include <locale>
 #include <memory>
 #include <optional>
+#include <sstream>
 #include <stdexcept>
 #include <string>
 #include <type_traits>
@@ -497,6 +501,7 @@ class once : private detail::source
 
     // Calls work(const grant &), which returns a string or nothing, unless it is done. If it throws, the next caller
     // tries. Throws HF_BUSY, HF_CANCELLED, HF_MISMATCH or HF_GAVE_UP before the work, and as hf_complete() after it.
+    // If the store is out of reach then, it waits for the rest of the lease, but 30 s at most, to write the mark.
     template <class Work, class Stop = const hf_stop *>
     outcome run(Work &&work, timeout wait = forever, const Stop &stop = {}) const
     {
@@ -512,7 +517,7 @@ class once : private detail::source
         if constexpr (std::is_void_v<std::invoke_result_t<Work, const grant &>>)
             std::forward<Work>(work)(std::as_const(held));
         else
-            result = std::forward<Work>(work)(std::as_const(held));
+            result = to_result(std::forward<Work>(work)(std::as_const(held)));
         complete(held, result);
         return {true, std::move(result)};
     }
@@ -527,6 +532,24 @@ class once : private detail::source
                                .period = detail::or_null(t.period));
     }
 
+    // A std::string would take a number for one character. So a number of more than one byte is stored as its digits.
+    template <class Value> static std::string to_result(Value &&value)
+    {
+        using plain = std::decay_t<Value>;
+        std::string result;
+
+        if constexpr (std::is_scalar_v<plain> && std::is_convertible_v<plain, char> && sizeof(plain) > 1) {
+            std::ostringstream digits;
+            digits.imbue(std::locale::classic());
+            digits.precision(std::numeric_limits<plain>::max_digits10);
+            digits << +value;
+            result = digits.str();
+        } else {
+            result = std::forward<Value>(value);
+        }
+        return result;
+    }
+
     static std::string stored_result(hf_lock *lock)
     {
         std::string result(static_cast<std::size_t>(hf_result(lock, nullptr, 0)), '\0');
@@ -537,10 +560,14 @@ class once : private detail::source
 
     static void complete(grant &held, const std::string &result)
     {
-        hf_error  err;
-        const int status = hf_complete(held.native_handle(), result.data(), result.size(), &err);
+        const milliseconds patience = std::min(held.left(), milliseconds(30000));
+        hf_error           err;
+        int                status = hf_complete(held.native_handle(), result.data(), result.size(), &err);
+        const bool         is_retried = status != HF_OK && hf_error_is_temporary(&err);
 
-        if (status != HF_EINVALID && status != HF_EEXHAUSTED) // these leave the grant held
+        if (is_retried)
+            status = hf_await_release(held.native_handle(), patience.count(), &err);
+        if (is_retried || (status != HF_EINVALID && status != HF_EEXHAUSTED)) // those two leave the grant held
             held.handle_.reset();
         detail::check(status, err);
     }

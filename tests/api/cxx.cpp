@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <cstdlib>
+#include <future>
 #include <mutex>
 #include <shared_mutex>
 #include <thread>
@@ -127,6 +128,39 @@ static void work_is_done_once_and_guarded(const holdfast::client &a)
     EXPECT_THROW(HF_EINVALID, holdfast::guard_schema("oracle"));
 }
 
+static void a_number_is_replayed_as_its_digits()
+{
+    const holdfast::once job(holdfast::client("memory:"), "number");
+
+    EXPECT(job.run([](const holdfast::grant &) { return 1001; }).result == "1001");
+    EXPECT(job.run([](const holdfast::grant &) { return 0.5; }).result == "1001");
+}
+
+// Another connection keeps the store's file locked until the client has seen its completion fail.
+static void a_mark_outlasts_a_short_outage()
+{
+    holdfast::client_options impatient;
+    impatient.server_timeout = 1s;
+    const holdfast::client store("sqlite:outage.db", impatient);
+    const holdfast::once   job(store, std::to_string(std::chrono::system_clock::now().time_since_epoch().count()));
+    std::future<void>      outage;
+
+    const auto end_outage = [&](sqlite3 *blocker) {
+        hf_snapshot seen{};
+        seen.size = sizeof seen;
+        while (hf_stats(store.native_handle(), &seen) == HF_OK && seen.undelivered == 0)
+            std::this_thread::sleep_for(10ms);
+        sqlite3_close(blocker);
+    };
+    const auto work = [&](const holdfast::grant &) {
+        sqlite3 *blocker = nullptr;
+        sqlite3_open("outage.db", &blocker);
+        EXPECT(sqlite3_exec(blocker, "PRAGMA busy_timeout = 9000; BEGIN IMMEDIATE", nullptr, nullptr, nullptr) == 0);
+        outage = std::async(std::launch::async, end_outage, blocker);
+    };
+    EXPECT(job.run(work).ran && !job.run(work).ran);
+}
+
 static void transactions_carry_results_and_exceptions(const holdfast::client &a, hf_db db)
 {
     using holdfast::transaction;
@@ -178,6 +212,8 @@ try {
     a_loss_is_never_silent(argv[1]);
     stops_end_waits(a);
     work_is_done_once_and_guarded(a);
+    a_number_is_replayed_as_its_digits();
+    a_mark_outlasts_a_short_outage();
     permits_and_c_options(a);
     EXPECT(sqlite3_open(":memory:", &db) == SQLITE_OK);
     transactions_carry_results_and_exceptions(a, hf_sqlite3(db));
