@@ -15,6 +15,7 @@
 #   make bench-service, make bench-sale  only its two parts on distant servers: a new name for each order, and
 #                   200 threads on a few names (BENCH=--help)
 #   make bench-clients  only its part on the clients for Go, Node and Java (BENCH=--help)
+#   make bench-settle  hf_transact() beside an unguarded settlement by hand, on distant servers
 #   make bench-marks  the views of each store with a million marks against a thousand (BENCH='--marks 100000 --on redis')
 #   make bench-python the Python package beside redis-py
 #   make torture    injects faults into the processes and servers of every store, for a minute each
@@ -77,7 +78,7 @@ step      = @printf '\n==> %s\n'
 .PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
 .PHONY: bench bench-guards bench-marks bench-redis bench-peers bench-sale bench-service bench-python spring
 .PHONY: bank-web bank-cancel bench-once coverage neighbours sweep test-clients test-transactions bench-clients month bench-jobs
-.PHONY: cron-times bench-protection
+.PHONY: cron-times bench-protection bench-settle
 .PHONY: install static self-contained deb wheel portable-wheels laptop-agents laptop-wheels dist clean
 
 all:
@@ -224,11 +225,12 @@ run_bench-redis   = bench/run $(BUILD) redis
 run_bench-peers   = bench/peers/run $(BUILD) --json $(BUILD)/peers.json
 run_bench-service = bench/peers/service.py $(BUILD) --json $(BUILD)/service.json
 run_bench-sale    = bench/peers/sale.py $(BUILD)
+run_bench-settle  = python3 -B bench/peers/settle.py $(BUILD)
 run_bench-clients = bench/peers/clients/run $(BUILD)
 run_bench-marks   = python3 -B tests/cli/measure_marks.py $(BUILD)
 run_bench-python  = scripts/with-wheel $(BUILD) $(BUILD)/tests/lib/with_store redis python bindings/python/bench/bench.py @URL@
 bench-python: test-build wheel
-bench-redis bench-peers bench-service bench-sale bench-clients bench-marks bench-python: test-build
+bench-redis bench-peers bench-service bench-sale bench-settle bench-clients bench-marks bench-python: test-build
 	$(step) "$@"
 	@$(run_$@) $(BENCH)
 	@$(if $(filter bench-peers,$@),$(if $(BENCH),,$(run_bench-service) && $(run_bench-sale) && $(run_bench-clients)))
