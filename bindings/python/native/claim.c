@@ -2,10 +2,12 @@
 #include "claim.h"
 
 #include <stdatomic.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "call.h"
 #include "client.h"
+#include "lock_set.h"
 #include "loss.h"
 #include "object.h"
 #include "status.h"
@@ -17,6 +19,9 @@ typedef struct Claim {
     hf_lock    *lock;   /* NULL if an interrupted wait or a Call has taken it over */
     atomic_bool held;   /* granted and not yet released, even if lost */
     operation   op;     /* the latest; there is one at a time */
+
+    lock_set      *set;     /* owns the handle of an hf_all or of its member; otherwise NULL */
+    struct Claim **members; /* of an hf_all: references, and then NULL. It is they that are held */
 } Claim;
 
 /* The tuple that _options.py calls Spec. */
@@ -103,13 +108,77 @@ static PyObject *claim_attach(PyTypeObject *type, PyObject *args)
     return status == HF_OK ? wrap_handle(type, client, lock, true) : status_result(status, &err);
 }
 
+/* Returns false with an exception set. */
+static bool add_members(Claim *self, PyObject *claims, lock_set *set)
+{
+    if (set == NULL || (self->members = calloc(set->count + 1, sizeof(Claim *))) == NULL) {
+        PyErr_NoMemory();
+        return false;
+    }
+    for (size_t i = 0; i < set->count; i++) {
+        Claim *member = (Claim *)PyTuple_GetItem(claims, (Py_ssize_t)i);
+
+        if (Py_TYPE(&member->base) != Py_TYPE(&self->base) || member->set != NULL) {
+            PyErr_SetString(PyExc_TypeError, "each member must be a Claim that is in no other set");
+            return false;
+        }
+        Py_INCREF(&member->base);
+        self->members[i] = member;
+        set->members[i] = member->lock;
+    }
+    return true;
+}
+
+/* Returns false with an exception set. */
+static bool create_all(Claim *self, lock_set *set)
+{
+    hf_error err;
+    int      status = hf_all(&set->all, set->members, set->count, NULL, &err);
+
+    if (status != HF_OK) {
+        status_result(status, &err);
+        return false;
+    }
+    self->lock = set->all;
+    self->set = set;
+    for (Claim **member = self->members; *member != NULL; member++)
+        (*member)->set = set;
+    return true;
+}
+
+static PyObject *claim_all(PyTypeObject *type, PyObject *claims)
+{
+    PyObject *first = PyTuple_GetItem(claims, 0);
+
+    if (first == NULL || Py_TYPE(first) != type)
+        return PyErr_Format(PyExc_TypeError, "all() takes one or more claims");
+    Claim    *self = (Claim *)wrap_handle(type, ((Claim *)first)->client, NULL, false);
+    lock_set *set = lock_set_new((size_t)PyTuple_Size(claims));
+    if (self != NULL && add_members(self, claims, set) && create_all(self, set))
+        return &self->base;
+    free(set);
+    Py_XDECREF((PyObject *)self);
+    return NULL;
+}
+
+/* Needs no GIL. */
+static void set_held(Claim *self, bool held)
+{
+    self->held = held && self->members == NULL;
+    for (Claim **member = self->members; member != NULL && *member != NULL; member++)
+        (*member)->held = held;
+}
+
 /* At exit, a grant is left to hf_close(). It needs one server timeout for all grants, and hf_free() one for each. */
 static void claim_dealloc(Claim *self)
 {
-    if (!self->held)
-        hf_free(self->lock);
-    else if (Py_IsInitialized())
-        WITHOUT_GIL(hf_free(self->lock));
+    if (!self->held && self->lock != NULL)
+        lock_set_free_handle(self->set, self->lock, false);
+    else if (self->held && Py_IsInitialized())
+        WITHOUT_GIL(lock_set_free_handle(self->set, self->lock, true));
+    for (Claim **member = self->members; member != NULL && *member != NULL; member++)
+        Py_DECREF(&(*member)->base);
+    free(self->members);
     Py_DECREF(&self->client->base);
     object_free(&self->base);
 }
@@ -125,10 +194,10 @@ static PyObject *claim_acquire(Claim *self, PyObject *args)
     if (!PyArg_ParseTuple(args, "Lp", &wait_ms, &on_main_thread))
         return NULL;
     if (on_main_thread)
-        status = wait_for_lock(&self->lock, wait_ms, &self->client->granted_ms, &err);
+        status = wait_for_lock(&self->lock, self->set, wait_ms, &self->client->granted_ms, &err);
     else
         WITHOUT_GIL(status = hf_acquire(self->lock, wait_ms, NULL, &err));
-    self->held = status == HF_OK;
+    set_held(self, status == HF_OK);
     return PyErr_Occurred() ? NULL : status_result(status, &err);
 }
 
@@ -192,7 +261,7 @@ static void on_done(hf_lock *Py_UNUSED(lock), int status, const hf_grant *grant,
 {
     Claim *self = arg;
 
-    self->held = status == HF_OK && grant != NULL;
+    set_held(self, status == HF_OK && grant != NULL);
     self->op.status = status;
     if (err != NULL)
         self->op.err = *err;
@@ -358,6 +427,7 @@ static PyObject *claim_result(Claim *self, void *Py_UNUSED(closure))
 
 static PyMethodDef methods[] = {
     {"attach", (PyCFunction)claim_attach, METH_VARARGS | METH_CLASS},
+    {"all", (PyCFunction)claim_all, METH_VARARGS | METH_CLASS},
     {"acquire", (PyCFunction)claim_acquire, METH_VARARGS},
     {"release", (PyCFunction)claim_release, METH_VARARGS},
     {"renew", (PyCFunction)claim_renew, METH_VARARGS},

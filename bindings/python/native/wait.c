@@ -18,6 +18,7 @@
 
 typedef struct helper {
     hf_lock    *lock;
+    lock_set   *set;
     int64_t     wait_ms;
     hf_error    err;
     int         status;
@@ -40,7 +41,7 @@ static void *helper_run(void *arg)
     name_this_thread("hf-wait");
     h->status = hf_acquire(h->lock, h->wait_ms, NULL, &h->err);
     if (atomic_exchange(&h->parted, true)) {
-        hf_free(h->lock);
+        lock_set_free_handle(h->set, h->lock, h->status == HF_OK);
         free(h);
     } else {
         event_set(&h->done);
@@ -48,13 +49,13 @@ static void *helper_run(void *arg)
     return NULL;
 }
 
-static helper *helper_start(hf_lock *lock, int64_t wait_ms)
+static helper *helper_start(hf_lock *lock, lock_set *set, int64_t wait_ms)
 {
     helper *h = malloc(sizeof *h);
 
     if (h == NULL)
         return NULL;
-    *h = (helper){.lock = lock, .wait_ms = wait_ms};
+    *h = (helper){.lock = lock, .set = set, .wait_ms = wait_ms};
     event_init(&h->done);
     if (start_thread(helper_run, h))
         return h;
@@ -83,10 +84,10 @@ static int helper_cancel(helper *h, hf_lock **lock, hf_error *err)
     return helper_finish(h, err);
 }
 
-static int acquire_in_helper(hf_lock **lock, int64_t wait_ms, hf_error *err)
+static int acquire_in_helper(hf_lock **lock, lock_set *set, int64_t wait_ms, hf_error *err)
 {
     pid_t   pid = getpid();
-    helper *h = helper_start(*lock, wait_ms);
+    helper *h = helper_start(*lock, set, wait_ms);
 
     if (h == NULL) {
         *err = (hf_error){.text = "cannot start the thread that waits for the lock"};
@@ -105,7 +106,7 @@ static int acquire_in_helper(hf_lock **lock, int64_t wait_ms, hf_error *err)
     return helper_finish(h, err);
 }
 
-static int attempt_then_wait(hf_lock **lock, int64_t wait_ms, hf_error *err)
+static int attempt_then_wait(hf_lock **lock, lock_set *set, int64_t wait_ms, hf_error *err)
 {
     int64_t begun_ms = steady_ms();
     int     status;
@@ -117,13 +118,13 @@ static int attempt_then_wait(hf_lock **lock, int64_t wait_ms, hf_error *err)
         wait_ms -= steady_ms() - begun_ms - 1; /* rounded so that the wait is never too short */
     if (wait_ms <= 0 || PyErr_CheckSignals() != 0)
         return status;
-    return acquire_in_helper(lock, wait_ms, err);
+    return acquire_in_helper(lock, set, wait_ms, err);
 }
 
-int wait_for_lock(hf_lock **lock, int64_t wait_ms, int64_t *granted_ms, hf_error *err)
+int wait_for_lock(hf_lock **lock, lock_set *set, int64_t wait_ms, int64_t *granted_ms, hf_error *err)
 {
     bool direct = wait_ms == HF_NOWAIT || steady_ms() - *granted_ms < RESPONSIVE_MS;
-    int  status = direct ? attempt_then_wait(lock, wait_ms, err) : acquire_in_helper(lock, wait_ms, err);
+    int  status = direct ? attempt_then_wait(lock, set, wait_ms, err) : acquire_in_helper(lock, set, wait_ms, err);
 
     if (status == HF_OK)
         *granted_ms = steady_ms();

@@ -1,70 +1,26 @@
 # SPDX-License-Identifier: MIT
-"""Acquires and releases the claims of one grant: one claim, or several for `all`.
-
-hf_all() has no non-blocking form, so its algorithm is here: wait for one claim, and try the others. If one is busy,
-release the rest and wait for that one. A caller that holds nothing while it waits cannot deadlock.
-"""
+"""Acquires and releases the claims of one grant: one claim, or several for `all`."""
 
 from __future__ import annotations
 
 import logging
-import os
 import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 
 from . import _aio, _green, _share
-from ._errors import Busy, Closed, Error, LockLost, Unreachable
+from ._errors import Closed, Error, LockLost, Unreachable
 from ._native import Claim
-from ._options import Deadline, decode_name, now_ms
+from ._options import decode_name
 
 log = logging.getLogger("holdfast")
-
-_PAUSE_DOUBLINGS = 6
-_PAUSE_MAX_MS = 2000
 
 _Failures = list[tuple[Claim, BaseException]]
 
 
-class _Rounds(Deadline):
-    """The order, the waits and the pauses of the attempts on several claims."""
-
-    def __init__(self, claims: Sequence[Claim], wait_ms: int) -> None:
-        super().__init__(wait_ms)
-        self._claims = claims
-        self._blocker = claims[0]
-        self._pauses = 0
-        self._granted_ms = now_ms()
-
-    def attempts(self) -> Iterator[tuple[Claim, int]]:
-        yield self._blocker, self.left_ms()
-        self._granted_ms = now_ms()
-        for claim in self._claims:
-            if not claim.held:
-                self._blocker = claim
-                yield claim, 0
-        if any(claim.lost for claim in self._claims):
-            raise Busy("a member's lease ended while the other members were being acquired")
-
-    def pause(self) -> float:
-        """Return a random pause in seconds. The application's random generator is left alone.
-
-        Rivals make each other's rounds fail until their pauses are longer than a round. The pause therefore grows in
-        units of the time for which the last round held claims.
-        """
-        unit_ms = max(now_ms() - self._granted_ms, 1)
-        units = 2 ** min(self._pauses, _PAUSE_DOUBLINGS) - 1
-        pause_ms = min(units * unit_ms, _PAUSE_MAX_MS, self.left_ms())
-        self._pauses += 1
-        return pause_ms / 1000 * os.urandom(1)[0] / 255
-
-
-def _acquire_one(claim: Claim, wait_ms: int) -> None:
-    if _green.library():
-        _green.run(claim, partial(claim.start_acquire, wait_ms))
-    else:
-        claim.acquire(wait_ms, threading.get_ident() == threading.main_thread().ident)
+def _as_one(claims: Sequence[Claim]) -> Claim:
+    return claims[0] if len(claims) == 1 else Claim.all(*claims)
 
 
 def _release_one(claim: Claim, result: bytes | None) -> None:
@@ -76,37 +32,16 @@ def _release_one(claim: Claim, result: bytes | None) -> None:
 
 def acquire(claims: Sequence[Claim], wait_ms: int) -> None:
     """After an exception some claims may be held, so the caller must undo() them."""
-    if len(claims) == 1:
-        _acquire_one(claims[0], wait_ms)
-        return
-    rounds = _Rounds(claims, wait_ms)
-    while True:
-        try:
-            for claim, claim_wait_ms in rounds.attempts():
-                _acquire_one(claim, claim_wait_ms)
-            return
-        except Busy:
-            if not rounds.left_ms():
-                raise
-        undo(claims)
-        _green.sleep(rounds.pause())
+    claim = _as_one(claims)
+    if _green.library():
+        _green.run(claim, partial(claim.start_acquire, wait_ms))
+    else:
+        claim.acquire(wait_ms, threading.get_ident() == threading.main_thread().ident)
 
 
 async def acquire_async(claims: Sequence[Claim], wait_ms: int) -> None:
-    if len(claims) == 1:
-        await _aio.run(claims[0], partial(claims[0].start_acquire, wait_ms))
-        return
-    rounds = _Rounds(claims, wait_ms)
-    while True:
-        try:
-            for claim, claim_wait_ms in rounds.attempts():
-                await _aio.run(claim, partial(claim.start_acquire, claim_wait_ms))
-            return
-        except Busy:
-            if not rounds.left_ms():
-                raise
-        await undo_async(claims)
-        await _aio.sleep(rounds.pause())
+    claim = _as_one(claims)
+    await _aio.run(claim, partial(claim.start_acquire, wait_ms))
 
 
 def release(claims: Sequence[Claim], result: bytes | None = None) -> None:

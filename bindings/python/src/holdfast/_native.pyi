@@ -58,6 +58,9 @@ class Claim:
     def __init__(self, client: Client, spec: Spec, /) -> None: ...
     @classmethod
     def attach(cls, client: Client, token: str, /) -> Claim: ...
+    @classmethod
+    def all(cls, *members: Claim) -> Claim:
+        """Acquiring it acquires all members or none. It is never held itself, so release the members."""
     def acquire(self, wait_ms: int, on_main_thread: bool, /) -> None:
         """If a signal handler raises, the claim may be held all the same. It cannot be acquired again."""
     def release(self, result: bytes | None, /) -> None:
