@@ -344,6 +344,13 @@ static PyObject *claim_check_outcome(Claim *self, PyObject *Py_UNUSED(args))
     return status_result(self->op.status, &self->op.err);
 }
 
+static PyObject *claim_check_retried_release(Claim *self, PyObject *Py_UNUSED(args))
+{
+    hf_error err;
+
+    return status_result(hf_await_release(self->lock, HF_NOWAIT, &err), &err);
+}
+
 static PyObject *claim_cancel(Claim *self, PyObject *Py_UNUSED(args))
 {
     hf_cancel(self->lock);
@@ -371,6 +378,18 @@ static PyObject *claim_lost(Claim *self, void *Py_UNUSED(closure))
 static PyObject *claim_running(Claim *self, void *Py_UNUSED(closure))
 {
     return PyBool_FromLong(self->op.running);
+}
+
+static PyObject *claim_retries_release(Claim *self, void *Py_UNUSED(closure))
+{
+    hf_error err;
+    bool     retries = connection_enter(&self->client->conn) == HF_OK;
+
+    if (retries) {
+        retries = hf_await_release(self->lock, HF_NOWAIT, &err) != HF_OK && hf_error_is_temporary(&err);
+        connection_leave(&self->client->conn);
+    }
+    return PyBool_FromLong(retries);
 }
 
 static PyObject *claim_left_ms(Claim *self, void *Py_UNUSED(closure))
@@ -438,22 +457,18 @@ static PyMethodDef methods[] = {
     {"start_force", (PyCFunction)claim_start_force, METH_VARARGS},
     {"end_force", (PyCFunction)claim_end_force, METH_VARARGS},
     {"check_outcome", (PyCFunction)claim_check_outcome, METH_NOARGS},
+    {"check_retried_release", (PyCFunction)claim_check_retried_release, METH_NOARGS},
     {"cancel", (PyCFunction)claim_cancel, METH_NOARGS},
     {NULL},
 };
 
 static PyGetSetDef properties[] = {
-    {"held", (getter)claim_held},
-    {"lost", (getter)claim_lost},
-    {"running", (getter)claim_running},
-    {"left_ms", (getter)claim_left_ms},
-    {"fence", (getter)claim_fence},
-    {"name", (getter)claim_name},
-    {"client", (getter)claim_client},
-    {"result", (getter)claim_result},
-    {"stamp", (getter)claim_stamp},
-    {"period", (getter)claim_period},
-    {NULL},
+    {"held", (getter)claim_held},       {"lost", (getter)claim_lost},
+    {"running", (getter)claim_running}, {"retries_release", (getter)claim_retries_release},
+    {"left_ms", (getter)claim_left_ms}, {"fence", (getter)claim_fence},
+    {"name", (getter)claim_name},       {"client", (getter)claim_client},
+    {"result", (getter)claim_result},   {"stamp", (getter)claim_stamp},
+    {"period", (getter)claim_period},   {NULL},
 };
 
 static PyType_Slot slots[] = {

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
-from . import _call, _records, _result, _whole
+from . import _call, _late_mark, _records, _result, _whole
 from ._caller import Caller
 from ._claims import log, undo_async
 from ._connection import Connection
@@ -187,15 +187,16 @@ class Job(_result.Outcome, Stamped):
         claim.end_force(call)
         self._lock._wait_ms, self._lock.forced = deadline.left_ms(), claim
 
-    def _exit(self, error: BaseException | None) -> None:
+    def _exit(self, error: BaseException | None, patience_ms: int = _late_mark.PATIENCE_MS) -> None:
         if not self._lock._grants:
             return
         stored = _result.for_store(self._seal()) if error is None else None
         if stored and len(stored) == RESULT_MAX:
             self._mark_whole()
-        self._lock._exit(self._lock._bound, error, stored)
+        with _late_mark.awaiting(self._lock.claim, patience_ms):
+            self._lock._exit(self._lock._bound, error, stored)
 
-    async def _exit_async(self, error: BaseException | None) -> None:
+    async def _exit_async(self, error: BaseException | None, patience_ms: int = _late_mark.PATIENCE_MS) -> None:
         if not self._lock._grants:
             return
         stored = _result.for_store(self._seal()) if error is None else None
@@ -203,7 +204,8 @@ class Job(_result.Outcome, Stamped):
             if stored and len(stored) == RESULT_MAX:
                 await self._mark_whole_async()
         finally:  # the work is done, even if this task is cancelled
-            await self._lock._exit_async(self._lock._bound, error, stored)
+            async with _late_mark.awaiting_async(self._lock.claim, patience_ms):
+                await self._lock._exit_async(self._lock._bound, error, stored)
 
     def _abandon(self) -> None:
         self._lock._force_leave(self._lock._bound, 1, None)

@@ -48,6 +48,7 @@ class Claim:
     held: bool
     lost: bool
     running: bool
+    retries_release: bool  # its release has failed for a reason that may pass
     left_ms: int
     fence: int
     stamp: str
@@ -75,6 +76,7 @@ class Claim:
     def end_force(self, call: Call, /) -> None:
         """After the call has succeeded, the claim has the name for its next acquire."""
     def check_outcome(self) -> None: ...
+    def check_retried_release(self) -> None: ...
     def cancel(self) -> None: ...
 
 class Call:

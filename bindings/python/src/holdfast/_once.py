@@ -51,9 +51,9 @@ class Once:
     The name is then released without a success, and the next caller tries.
 
     Entering the block raises Busy after the `timeout`, Mismatch for another `request`, and GaveUp if no `tries` are
-    left. The end of the block raises LockLost if the lock was lost, and then the name is not marked as done. It raises
-    Unreachable if the store does not answer. Holdfast then goes on trying to write the mark in the background, and the
-    work may run again if that fails.
+    left. The end of the block raises LockLost if the lock was lost, and then the name is not marked as done. If the
+    store is out of reach, it waits to write the mark for the rest of the lease, but at most 30 seconds. After that it
+    raises Unreachable, and the work may run again.
     """
 
     _stores_result = True
@@ -204,7 +204,7 @@ def _attempt(job: Job, flow: Flow, _lock: object, stamps: Sequence[str]) -> Iter
         with _scope(job, flow, stamps):
             yield job
         committed = True
-        job._exit(None)
+        job._exit(None, patience_ms=0)  # the mark in the database prevents a repeat
     except Error as error:
         raise_unless_committed(error, committed)
     finally:
@@ -226,7 +226,7 @@ async def _attempt_async(job: Job, flow: Flow, stamps: Sequence[str]) -> AsyncIt
         async with Shielded(_scope(job, flow, stamps)):
             yield
         committed = True
-        await job._exit_async(None)
+        await job._exit_async(None, patience_ms=0)
     except Error as error:
         raise_unless_committed(error, committed)
     finally:
