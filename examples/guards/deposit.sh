@@ -7,7 +7,8 @@
 exec psql -Xq -o /dev/null -v ON_ERROR_STOP=1 -v stamp="${HOLDFAST_STAMP:?$HOLDFAST_NO_STAMP}" -v key="${2:?}" "$1" <<'SQL'
 BEGIN;
 SELECT holdfast_guard(:'stamp');
-SELECT count(*) = 0 AS undone FROM holdfast_done WHERE name = :'key' AND expires_at > now() \gset
+SELECT count(*) = 0 AS undone FROM holdfast_done
+WHERE name = :'key' AND expires_at > now() AND request NOT LIKE '#holdfast-open-%' \gset
 \if :undone
     SELECT holdfast_once(:'key', '', 86400000);
     SELECT balance FROM account WHERE id = 1 \gset

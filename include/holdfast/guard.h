@@ -37,6 +37,7 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  "once"      key, request, keep_ms   writes a mark that commits with the work; fails if the work is done
  *  "complete"  key, result             optional: adds a result to that mark, and restarts keep_ms
  *  "result"    key                     a query: one row (request, result) if the work is done
+ *  "mark"      key                     the same, but also for unfinished work, whose request begins "#holdfast-open-"
  *
  * Two more wait at most wait_ms, and suit a transaction that is already open. On MySQL and SQLite their refusals leave
  * it open; on PostgreSQL, set a savepoint first. SQLite takes no wait_ms, and fails where the others answer "done" or

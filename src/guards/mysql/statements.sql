@@ -7,6 +7,10 @@ CALL holdfast_complete(?, ?)
 ---- result
 SELECT CONVERT(request USING utf8mb4), COALESCE(result, '') FROM holdfast_done
 WHERE name = CAST(CONVERT(? USING utf8mb4) AS BINARY) AND expires_at > UTC_TIMESTAMP(3)
+  AND LEFT(request, 15) <> '#holdfast-open-'
+---- mark
+SELECT CONVERT(request USING utf8mb4), COALESCE(result, '') FROM holdfast_done
+WHERE name = CAST(CONVERT(? USING utf8mb4) AS BINARY) AND expires_at > UTC_TIMESTAMP(3)
 ---- join
 CALL holdfast_join(?, ?)
 ---- try_once

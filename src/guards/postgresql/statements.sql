@@ -6,6 +6,9 @@ SELECT holdfast_once($1, $2, $3)
 SELECT holdfast_complete($1, $2)
 ---- result
 SELECT request, coalesce(result, '') FROM holdfast_done WHERE name = $1 AND expires_at > clock_timestamp()
+  AND left(request, 15) <> '#holdfast-open-'
+---- mark
+SELECT request, coalesce(result, '') FROM holdfast_done WHERE name = $1 AND expires_at > clock_timestamp()
 ---- join
 SELECT holdfast_join($1, $2)
 ---- try_once

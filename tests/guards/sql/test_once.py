@@ -81,3 +81,9 @@ def test_bad_arguments(new: Session) -> None:
         new.transact("complete", "unknown", b"")
     with refused("LK003|bigint|span_ms"):
         new.transact("once", "k", "", "1d")
+
+
+def test_unfinished_work_has_no_result(new: Session) -> None:
+    new.transact("once", "job", "#holdfast-open-" + "0" * 32, 3_600_000)
+    assert new("result", "job") == []
+    assert len(new("mark", "job")) == 1

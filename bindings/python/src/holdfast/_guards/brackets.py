@@ -238,7 +238,7 @@ async def try_once(flow: Flow, mark: Mark) -> bytes | None:
 
 async def read_result(flow: Flow, mark: Mark) -> bytes | None:
     """Return the result of the earlier work, or None if there is no mark."""
-    row = await flow.run("result", mark.key)
+    row = await flow.run("mark", mark.key)
     if row is None:
         return None
     request = to_bytes(row[0]).decode(errors="replace")

@@ -41,7 +41,7 @@ _ADVICE = (
     "holdfast.once_in(db, key) works inside any, and leaves the commit to you. Threads must not share a connection. "
     'In the outer transaction of a test, give the Session join_transaction_mode="create_savepoint"'
 )
-_QUERIES = ("result", "try_once", "open", "answer")  # the statements that answer
+_QUERIES = ("mark", "try_once", "open", "answer")  # the statements that answer
 _CLOSINGS = ("complete", "close", "end")  # those that only the commit follows
 _BOUNDED = {"join": 1, "try_once": 3, "open": 5, "begin": 5}  # those that take a time limit, and its position
 _NO_WAIT = Deadline(0)

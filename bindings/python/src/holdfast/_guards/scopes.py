@@ -186,7 +186,7 @@ class OnceInStore(_OfJob[Job]):
         if not job.done:
             await self._open_mark(self._stamps)
         elif job.done_by:
-            self._compare_with(await flow.run("result", self._mark.key))
+            self._compare_with(await flow.run("mark", self._mark.key))
 
     def _compare_with(self, row: Row | None) -> None:
         """The store has found the job done. The row may hold a result that was too large for the store."""

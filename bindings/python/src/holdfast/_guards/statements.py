@@ -26,7 +26,7 @@ _WAIT = {
 _EXPRESSIONS = {
     "once": {0: _TEXT},
     "try_once": {0: _TEXT},
-    "result": {0: _TEXT},
+    "mark": {0: _TEXT},
     "complete": {0: _TEXT, 1: _BYTES},
     "open": {5: _WAIT},
     "begin": {5: _WAIT},
