@@ -126,7 +126,11 @@ template <class Work, class Argument> void run_and_set_result(hf_tx *tx, Work &w
     } else {
         static_assert(std::is_convertible_v<result, std::string_view> && !std::is_null_pointer_v<result>,
                       "the work returns a string, a holdfast::json, or nothing; for a number, use std::to_string()");
-        const result           value = work(argument);
+        const result value = work(argument);
+        if constexpr (std::is_pointer_v<result>) {
+            if (value == nullptr)
+                throw error(HF_EINVALID, "the work has returned a null pointer; for no result, return \"\"");
+        }
         const std::string_view bytes = value;
         hf_tx_result(tx, bytes.data(), bytes.size());
     }

@@ -183,6 +183,7 @@ static void transactions_carry_results_and_exceptions(const holdfast::client &a,
     EXPECT_THROW(HF_EDATABASE, run([](transaction &tx) { status_of([&] { tx.sql("SELECT 1; SELECT 2"); }); }));
     EXPECT_THROW(HF_EINVALID, run([](transaction &tx) { tx.sql("SELECT ?", UINT64_MAX); }));
     EXPECT_THROW(HF_EINVALID, run([](transaction &tx) { tx.sql("SELECT ?", std::string("a\0b", 3)); }));
+    EXPECT_THROW(HF_EINVALID, run([](transaction &) -> const char * { return nullptr; }));
     EXPECT_THROW(HF_EREFUSED, run(pay));
     EXPECT(run(pay).ran && runs == 3);
     const holdfast::transaction_outcome again = holdfast::transact(db, pay, options);
