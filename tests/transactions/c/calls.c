@@ -100,6 +100,21 @@ static void values_come_back_unchanged(void **state)
     }
 }
 
+static int read_floats(hf_tx *tx, void *arg)
+{
+    (void)arg;
+    hf_tx_sql(tx, "SELECT 19.9e0, 1234567890123456.5e0", NULL, 0);
+    hf_tx_resultf(tx, "%s", hf_tx_text(tx, 0, 0));
+    return strtod(hf_tx_text(tx, 0, 1), NULL) != 1234567890123456.5;
+}
+
+static void a_float_keeps_its_digits(void **state)
+{
+    (void)state;
+    expect(HF_OK, run(read_floats, NULL, NULL));
+    assert_string_equal(outcome.result, "19.9");
+}
+
 static int return_much(hf_tx *tx, void *arg)
 {
     (void)arg;
@@ -380,6 +395,7 @@ int main(int argc, char *argv[])
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(values_come_back_unchanged, clear),
+        cmocka_unit_test_setup(a_float_keeps_its_digits, clear),
         cmocka_unit_test_setup(a_large_result_is_replayed_whole, clear),
         cmocka_unit_test_setup(nothing_commits_after_an_ignored_failure, clear),
         cmocka_unit_test_setup(an_unread_result_leaves_no_transaction, clear),
