@@ -24,7 +24,7 @@ typedef struct hf_db_adapter {
     uint32_t    size;    /* sizeof(hf_db_adapter) */
     const char *dialect; /* "postgresql", "mysql" or "sqlite" */
 
-    /* Runs SQL, and reports to `reply`. The library's own statements have parameters only on SQLite. On a server, it
+    /* Runs SQL, and reports to `reply`. The library's own statements have parameters only on SQLite. On PostgreSQL, it
      * sends exactly "BEGIN", "COMMIT" and "ROLLBACK", unless the adapter takes scripts. */
     void (*execute)(void *connection, const char *sql, const hf_param params[], size_t count, hf_reply *reply);
 

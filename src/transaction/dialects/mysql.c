@@ -15,6 +15,9 @@
 #define MINUTE_US (60000 * HF_US_PER_MS)
 #define SLOTS 256
 
+/* Otherwise the setting completion_type could begin another transaction, or close the connection. */
+#define AND_NOTHING_ELSE " AND NO CHAIN NO RELEASE"
+
 /* The fingerprints of the databases that have only the older pair. */
 static atomic_size_t older_databases[SLOTS];
 
@@ -34,6 +37,17 @@ static size_t fingerprint_of(const hf__session *session)
     hf__sha256(&subject, sizeof subject.minute + strlen(subject.name), digest);
     memcpy(&fingerprint, digest, sizeof fingerprint);
     return fingerprint;
+}
+
+/* In MariaDB's sql_mode ORACLE, BEGIN would open a block. */
+static int begin_and_run(hf__session *session, const char *sql)
+{
+    return hf__session_run_both(session, "START TRANSACTION", sql, hf__session_run);
+}
+
+static int run_and_commit(hf__session *session, const char *sql)
+{
+    return hf__session_run_both(session, sql, "COMMIT" AND_NOTHING_ELSE, hf__session_run_commit);
 }
 
 static int read_answer(hf__scope *scope)
@@ -59,7 +73,7 @@ static int call_begin(hf__scope *scope)
     hf__routine_begin(scope, "CALL holdfast_begin");
     hf__routine_add_opening(scope);
     hf__routine_add_flag(scope, true); /* each answer but "run" raises an error */
-    int status = hf__routine_send(scope, hf__session_begin_and_run);
+    int status = hf__routine_send(scope, begin_and_run);
     return status != HF_OK && scope->session->err.sys == KEY_HAS_MARK ? read_answer(scope) : status;
 }
 
@@ -69,7 +83,7 @@ static int open_scope(hf__scope *scope)
     atomic_size_t *slot = &older_databases[fingerprint % SLOTS];
 
     if (fingerprint != 0 && atomic_load(slot) == fingerprint)
-        return call_open(scope, hf__session_begin_and_run);
+        return call_open(scope, begin_and_run);
     int status = call_begin(scope);
     if (status != HF_ETRANSACTION || !hf__sql_error_is_missing_schema(&scope->session->reply.error))
         return status;
@@ -89,14 +103,14 @@ static int commit(hf__scope *scope)
         hf__routine_add_result(scope);
         hf__routine_add_flag(scope, false); /* no witness, since no statement can come before the commit */
     }
-    return hf__routine_send(scope, hf__session_run_and_commit);
+    return hf__routine_send(scope, run_and_commit);
 }
 
 /* No rollback resets the variable that lets this connection write to protected tables. */
 static void roll_back(hf__session *session)
 {
     hf__session_clean_up(session, hf_guard_statement("mysql", "clear"));
-    hf__session_clean_up(session, "ROLLBACK");
+    hf__session_clean_up(session, "ROLLBACK" AND_NOTHING_ELSE);
 }
 
 static int install(hf__session *session)

@@ -2,11 +2,21 @@
 /* The steps of a transaction on PostgreSQL. */
 #include "transaction/dialects/scope.h"
 
+static int begin_and_run(hf__session *session, const char *sql)
+{
+    return hf__session_run_both(session, "BEGIN", sql, hf__session_run);
+}
+
+static int run_and_commit(hf__session *session, const char *sql)
+{
+    return hf__session_run_both(session, sql, "COMMIT", hf__session_run_commit);
+}
+
 static int open_scope(hf__scope *scope)
 {
     hf__routine_begin(scope, "SELECT holdfast_open");
     hf__routine_add_opening(scope);
-    int status = hf__routine_send(scope, hf__session_begin_and_run);
+    int status = hf__routine_send(scope, begin_and_run);
     return status == HF_OK ? hf__scope_take_answer(scope) : status;
 }
 
@@ -17,7 +27,7 @@ static int commit(hf__scope *scope)
     hf__routine_begin(scope, "SELECT holdfast_close");
     hf__routine_add_key(scope);
     hf__routine_add_result(scope);
-    return hf__routine_send(scope, hf__session_run_and_commit);
+    return hf__routine_send(scope, run_and_commit);
 }
 
 const hf__scope_dialect hf__scope_postgresql = {

@@ -56,8 +56,7 @@ int hf__session_run_commit(hf__session *session, const char *sql)
     return hf__sql_error_of_commit(&session->reply.error, &session->err);
 }
 
-/* `send_last` sends the request that contains the second statement. */
-static int send_both(hf__session *session, const char *first, const char *second, hf__send_fn *send_last)
+int hf__session_run_both(hf__session *session, const char *first, const char *second, hf__send_fn *send_last)
 {
     hf__buffer script = {0};
     int        status;
@@ -71,16 +70,6 @@ static int send_both(hf__session *session, const char *first, const char *second
     status = send_last(session, script.bytes);
     hf__buffer_finish(&script);
     return status;
-}
-
-int hf__session_begin_and_run(hf__session *session, const char *sql)
-{
-    return send_both(session, "BEGIN", sql, hf__session_run);
-}
-
-int hf__session_run_and_commit(hf__session *session, const char *sql)
-{
-    return send_both(session, sql, "COMMIT", hf__session_run_commit);
 }
 
 int hf__session_run_schema(hf__session *session)

@@ -21,14 +21,15 @@ int hf__session_end(hf__session *session, int status, hf_error *err);
 /* Returns whether the statement has succeeded, and leaves `err` alone. */
 bool hf__session_try(hf__session *session, const char *sql, const hf_param params[], size_t count);
 
-/* These send statements of Holdfast's own. Where the adapter can, the last two take only one round trip. */
+/* These send statements of Holdfast's own. */
 typedef int hf__send_fn(hf__session *session, const char *sql);
 
 int hf__session_run(hf__session *session, const char *sql);
 int hf__session_run_with(hf__session *session, const char *sql, const hf_param params[], size_t count);
 int hf__session_run_commit(hf__session *session, const char *sql); /* one that commits, and may so end in doubt */
-int hf__session_begin_and_run(hf__session *session, const char *sql);
-int hf__session_run_and_commit(hf__session *session, const char *sql);
+
+/* Takes only one round trip where the adapter can. `send_last` sends the request that contains the second statement. */
+int hf__session_run_both(hf__session *session, const char *first, const char *second, hf__send_fn *send_last);
 
 /* Sends the statements of hf_guard_schema(). */
 int hf__session_run_schema(hf__session *session);

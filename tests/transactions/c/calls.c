@@ -300,6 +300,23 @@ static void bad_arguments_are_refused(void **state)
     expect(HF_EINVALID, hf_tx_sql(NULL, "SELECT 1", NULL, 0));
 }
 
+static void no_setting_changes_how_a_transaction_begins_or_ends(void **state)
+{
+    static const char *const settings[] = {"SET completion_type = 'CHAIN'", "SET completion_type = 'RELEASE'",
+                                           "SET completion_type = DEFAULT /*M! , sql_mode = 'ORACLE' */"};
+
+    if (!dialect_is("mysql"))
+        return;
+    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
+        clear(state);
+        assert_null(driver_send(db, settings[i]));
+        expect(HF_OK, run(add_item, NULL, HF_TX_OPTIONS(.key = "setting")));
+        expect(HF_OK, run(add_item, NULL, HF_TX_OPTIONS(.key = "setting"))); /* a repeat rolls back */
+        assert_int_equal(items(), 1);
+    }
+    assert_null(driver_send(db, "SET sql_mode = DEFAULT"));
+}
+
 static int new_pair_calls;
 
 static void count_new_pair(void *connection, const char *sql, const hf_param params[], size_t count, hf_reply *reply)
@@ -405,6 +422,7 @@ int main(int argc, char *argv[])
         cmocka_unit_test_setup(a_period_is_checked_in_the_database_unless_it_is_over, clear),
         cmocka_unit_test_setup(a_stop_ends_the_wait_for_a_key_or_a_lock, clear),
         cmocka_unit_test_setup(bad_arguments_are_refused, clear),
+        cmocka_unit_test_setup(no_setting_changes_how_a_transaction_begins_or_ends, clear),
         cmocka_unit_test_setup(an_older_schema_is_remembered_until_the_install, clear),
         cmocka_unit_test_setup(each_allocation_may_fail, clear),
     };
