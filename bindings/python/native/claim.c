@@ -19,6 +19,7 @@ typedef struct Claim {
     hf_lock    *lock;   /* NULL if an interrupted wait or a Call has taken it over */
     atomic_bool held;   /* granted and not yet released, even if lost */
     operation   op;     /* the latest; there is one at a time */
+    bool        has_min_hold;
 
     lock_set      *set;     /* owns the handle of an hf_all or of its member; otherwise NULL */
     struct Claim **members; /* of an hf_all: references, and then NULL. It is they that are held */
@@ -86,7 +87,12 @@ static PyObject *claim_new(PyTypeObject *type, PyObject *args, PyObject *Py_UNUS
         return status_result(status, NULL);
     status = create_handle(&lock, client->conn.client, &s, &err);
     connection_leave(&client->conn);
-    return status == HF_OK ? wrap_handle(type, client, lock, false) : status_result(status, &err);
+    if (status != HF_OK)
+        return status_result(status, &err);
+    Claim *self = (Claim *)wrap_handle(type, client, lock, false);
+    if (self != NULL)
+        self->has_min_hold = s.min_hold_ms > 0;
+    return (PyObject *)self;
 }
 
 static PyObject *claim_attach(PyTypeObject *type, PyObject *args)
@@ -125,6 +131,7 @@ static bool add_members(Claim *self, PyObject *claims, lock_set *set)
         Py_INCREF(&member->base);
         self->members[i] = member;
         set->members[i] = member->lock;
+        set->has_min_hold |= member->has_min_hold;
     }
     return true;
 }

@@ -12,6 +12,7 @@
 typedef struct lock_set {
     atomic_size_t users; /* one for each member, and one for `all` */
     hf_lock      *all;
+    bool          has_min_hold; /* of any member */
     size_t        count;
     hf_lock      *members[];
 } lock_set;

@@ -123,7 +123,9 @@ static int attempt_then_wait(hf_lock **lock, lock_set *set, int64_t wait_ms, hf_
 
 int wait_for_lock(hf_lock **lock, lock_set *set, int64_t wait_ms, int64_t *granted_ms, hf_error *err)
 {
-    bool direct = wait_ms == HF_NOWAIT || steady_ms() - *granted_ms < RESPONSIVE_MS;
+    /* A failed attempt would leave a member taken for its min_hold, and the wait would begin behind that. */
+    bool may_attempt = set == NULL || !set->has_min_hold;
+    bool direct = wait_ms == HF_NOWAIT || (may_attempt && steady_ms() - *granted_ms < RESPONSIVE_MS);
     int  status = direct ? attempt_then_wait(lock, set, wait_ms, err) : acquire_in_helper(lock, set, wait_ms, err);
 
     if (status == HF_OK)

@@ -111,6 +111,13 @@ def test_all_holds_nothing_while_it_waits(store, other, name):
     assert not both.locked()
 
 
+def test_all_waits_for_the_busy_member_and_not_for_its_own_min_hold(local):
+    with holdfast.Store(server_timeout=10) as rival, rival.lock("second"), local.lock("a recent grant"):
+        both = local.all(local.lock("first", min_hold=60), "second", timeout=1)
+        with pytest.raises(holdfast.Busy, match="second"), both:
+            pass
+
+
 def test_all_in_opposite_orders(local):
     def work(names):
         with local.all(list(names), timeout=PATIENCE) as both:
