@@ -29,7 +29,7 @@ import org.springframework.test.context.TestPropertySource;
 import org.springframework.transaction.annotation.Transactional;
 
 /** The examples of docs/spring.md, word for word. */
-@TestPropertySource(properties = "spring.datasource.url=jdbc:h2:mem:manual")
+@TestPropertySource(properties = {"spring.datasource.url=jdbc:h2:mem:manual", "holdfast.strict=true"})
 @Import(ManualTest.Shop.class)
 @SpringBootTest(properties = "holdfast.url=memory:")
 class ManualTest {

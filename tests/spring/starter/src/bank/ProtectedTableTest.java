@@ -4,6 +4,7 @@ package bank;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import com.zaxxer.hikari.HikariDataSource;
 import holdfast.Store;
@@ -85,6 +86,17 @@ class ProtectedTableTest {
             teller.once(id, this::deposit);
         }
         assertEquals(3, balance());
+    }
+
+    @Test
+    void anInnerCallMayWriteAndLeavesNoPermission() throws Exception {
+        assertThrows(IllegalStateException.class, () -> teller.locked("order" + id, () -> {
+            throw new IllegalStateException(teller.locked(id, this::deposit));
+        }));
+        assertRefused(() -> teller.withoutLock(this::deposit));
+        teller.locked("order" + id, () -> teller.locked(id, this::deposit));
+        assertThatThrownBy(() -> teller.withoutLock(this::deposit)).hasMessageContaining("holdfast LK012");
+        assertEquals(1, balance());
     }
 
     @Test

@@ -7,6 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import holdfast.HoldfastException;
 import holdfast.spring.HoldfastAutoConfiguration;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
@@ -51,6 +53,14 @@ final class Support {
         FutureTask<T> task = new FutureTask<>(work);
         new Thread(task).start();
         return task;
+    }
+
+    static <T> List<T> inCrowd(int size, Callable<T> call) throws Exception {
+        List<Future<T>> calls = new ArrayList<>();
+        for (int i = 0; i < size; i++) calls.add(inBackground(call));
+        List<T> results = new ArrayList<>();
+        for (Future<T> each : calls) results.add(each.get());
+        return results;
     }
 
     static void await(Callable<Boolean> condition) {

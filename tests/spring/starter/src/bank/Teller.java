@@ -11,6 +11,7 @@ import java.util.concurrent.Callable;
 import org.springframework.retry.annotation.Backoff;
 import org.springframework.retry.annotation.Retryable;
 import org.springframework.transaction.annotation.Isolation;
+import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
 
 /** One method for each combination of annotations. The test gives the work. */
@@ -51,7 +52,7 @@ class Teller {
         return work.call();
     }
 
-    @Locked(key = "#id", retries = 1)
+    @Locked(key = "#id", retries = 1, waitAtMost = "2m")
     @Transactional
     <T> T withRetries(String id, Callable<T> work) throws Exception {
         return work.call();
@@ -59,6 +60,23 @@ class Teller {
 
     @Locked(key = "#id")
     <T> T withoutTransaction(String id, Callable<T> work) throws Exception {
+        return work.call();
+    }
+
+    @Locked(key = "#id", waitAtMost = "300ms")
+    @Transactional
+    <T> T impatient(String id, Callable<T> work) throws Exception {
+        return work.call();
+    }
+
+    @Locked(key = "#id", waitAtMost = "10ms", skipIfBusy = true)
+    @Transactional
+    void skipping(String id, Runnable work) {
+        work.run();
+    }
+
+    @Transactional(propagation = Propagation.REQUIRES_NEW)
+    <T> T inNewTransaction(Callable<T> work) throws Exception {
         return work.call();
     }
 

@@ -4,6 +4,7 @@ package bank;
 import static bank.Support.assertCode;
 import static bank.Support.await;
 import static bank.Support.inBackground;
+import static bank.Support.inCrowd;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -26,7 +27,6 @@ import java.math.BigDecimal;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.OffsetDateTime;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -99,14 +99,6 @@ class TransactionTest {
             deposit();
             throw failure;
         };
-    }
-
-    private static <T> List<T> inCrowd(int size, Callable<T> call) throws Exception {
-        List<Future<T>> calls = new ArrayList<>();
-        for (int i = 0; i < size; i++) calls.add(inBackground(call));
-        List<T> results = new ArrayList<>();
-        for (Future<T> each : calls) results.add(each.get());
-        return results;
     }
 
     @Test
@@ -329,9 +321,70 @@ class TransactionTest {
                 .getMessage();
         assertThat(text).contains("Teller.locked()", "Teller.withoutLock");
         assertCode("HF_ETRANSACTION", () -> teller.withoutLock(() -> teller.withoutTransaction(id, this::deposit)));
-        assertCode("HF_ETRANSACTION", () -> teller.locked(id, () -> teller.locked(id + "2", this::deposit)));
         assertCode("HF_ETRANSACTION", () -> teller.locked(id, () -> teller.once(id, this::deposit)));
         assertEquals(0, runs.get());
+    }
+
+    @Test
+    void anInnerCallKeepsItsLockUntilTheOuterCommit() throws Exception {
+        teller.locked("order" + id, () -> {
+            teller.locked(id, this::deposit);
+            teller.withoutTransaction(id, this::deposit);
+            return assertThat(store.asLock(id).isLocked()).isTrue();
+        });
+        assertThrows(IllegalStateException.class, () -> teller.once("order" + id, () -> {
+            throw new IllegalStateException(teller.locked(id, this::deposit));
+        }));
+        assertEquals(2, balance());
+        assertFalse(store.asLock(id).isLocked());
+    }
+
+    @Test
+    void ordersThatShareAStockNeedAtMostOneRetry() throws Exception {
+        assumeGuards();
+        inCrowd(12, () -> teller.withRetries(Support.newName(), () -> {
+            entities.find(Account.class, id);
+            return teller.locked(id, this::deposit);
+        }));
+        assertEquals(12, balance());
+    }
+
+    @Test
+    void oppositeOrdersAreRetried() throws Exception {
+        assumeGuards();
+        CountDownLatch bothHold = new CountDownLatch(2);
+        AtomicInteger callers = new AtomicInteger();
+        inCrowd(2, () -> {
+            int own = callers.getAndIncrement();
+            return teller.withRetries(id + own, () -> {
+                bothHold.countDown();
+                await(bothHold);
+                return teller.impatient(id + (1 - own), this::deposit);
+            });
+        });
+        assertEquals(2, balance());
+    }
+
+    @Test
+    void aBusyInnerLockEndsItsWait() throws Exception {
+        Grant held = inBackground(() -> store.lock(id)).get();
+        assertCode("HF_RETRY", () -> teller.locked("order" + id, () -> teller.impatient(id, this::deposit)));
+        assertEquals("skipped", teller.withRetries("order" + id, () -> {
+            teller.skipping(id, this::deposit);
+            return "skipped";
+        }));
+        assertEquals(0, runs.get());
+        held.close();
+    }
+
+    @Test
+    void anInnerCallThatHasSeenALossRollsAllBack() {
+        assertCode("HF_RETRY", () -> teller.locked("order" + id, () -> teller.locked(id, () -> {
+            store.forceUnlock(id);
+            LockContext.current().lost().get();
+            return deposit();
+        })));
+        assertEquals(0, balance());
     }
 
     @Test

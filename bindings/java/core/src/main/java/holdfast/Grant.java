@@ -28,6 +28,9 @@ public final class Grant implements AutoCloseable {
     final Lease lease;
     final List<String> names;
     final Reply reply;
+    /** Whether an open transaction of Spring has guarded it. A second guard would wait for that transaction. */
+    volatile boolean hasOpenGuard;
+
     private final Agent agent;
     private final AtomicBoolean isClosed = new AtomicBoolean();
     private volatile boolean isGuarded;
@@ -128,7 +131,7 @@ public final class Grant implements AutoCloseable {
         requireHeld();
     }
 
-    private void requireHeld() {
+    void requireHeld() {
         if (!isHeld()) throw HoldfastException.of("HF_LOST", String.join(", ", names) + " is no longer held");
     }
 

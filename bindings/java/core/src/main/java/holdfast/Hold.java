@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /** One thread's grant of one name, with a level for each lock() that it has not yet unlocked. */
 final class Hold {
@@ -27,6 +28,9 @@ final class Hold {
     final Grant grant;
     private final Level first;
     private final List<Level> levels = new ArrayList<>();
+    /** The level that an open transaction keeps, or null. The thread can neither count it nor unlock it. */
+    private Level kept;
+
     private CompletableFuture<Reply> abandoned;
 
     /** Whether a re-entry may pass over a loss. A firm lease is often left to run out on purpose. */
@@ -49,13 +53,25 @@ final class Hold {
     }
 
     boolean isEmpty() {
-        return levels.isEmpty();
+        return levels.isEmpty() && kept == null;
+    }
+
+    boolean isKept() {
+        return kept != null;
+    }
+
+    private Stream<Level> allLevels() {
+        return Stream.concat(levels.stream(), Stream.ofNullable(kept));
+    }
+
+    private boolean isWriter() {
+        return allLevels().anyMatch(level -> level.mode() == Mode.WRITE);
     }
 
     /** Adds a level if the grant is held and covers its mode. Returns false if the caller needs a new grant. */
     boolean reenter(Level level) {
         if (!grant.isHeld()) return passOverLoss();
-        boolean isUpgrade = level.mode() == Mode.WRITE && count(Mode.WRITE) == 0;
+        boolean isUpgrade = level.mode() == Mode.WRITE && !isWriter();
         if (isUpgrade) return false;
         try {
             coverLease(level);
@@ -89,19 +105,33 @@ final class Hold {
         int latest = levels.size() - 1;
         while (levels.get(latest).mode() != mode) latest--;
         levels.remove(latest);
-        if (levels.isEmpty()) {
+        settle(mode);
+    }
+
+    /** Keeps an exclusive grant beyond the thread's last unlock, until {@link #stopKeeping}. */
+    void keep() {
+        kept = first;
+    }
+
+    void stopKeeping() {
+        kept = null;
+        settle(first.mode());
+    }
+
+    private void settle(Mode left) {
+        if (isEmpty()) {
             grant.close();
             return;
         }
         applyLevels();
-        if (mode == Mode.WRITE && count(Mode.WRITE) == 0) grant.downgrade();
+        if (left == Mode.WRITE && !isWriter()) grant.downgrade();
     }
 
     /** A firm lease outlasts its thread. A fixed lease is renewed while a level needs a lock that is renewed. */
     private void applyLevels() {
-        boolean outlastsThread = grant.lease.isFirm() && levels.stream().allMatch(Level::isFirm);
+        boolean outlastsThread = grant.lease.isFirm() && allLevels().allMatch(Level::isFirm);
         grant.lease.owner = outlastsThread ? null : Thread.currentThread();
-        if (!first.isRenewed()) grant.setRenewal(levels.stream().anyMatch(Level::isRenewed));
+        if (!first.isRenewed()) grant.setRenewal(allLevels().anyMatch(Level::isRenewed));
     }
 
     /** Frees the name, because the thread knows of the loss and may never unlock. */

@@ -114,8 +114,23 @@ final class Holds {
         }
     }
 
+    /** Tells whether a transaction of this thread keeps a lock, even a transaction that is suspended. */
+    boolean hasKept() {
+        return holds.values().stream().anyMatch(ofName -> ofName.getFirst().isKept());
+    }
+
+    /** Ends what {@link Hold#keep} has begun. */
+    void stopKeeping(String name, Mode mode, Hold hold) {
+        try {
+            hold.stopKeeping();
+        } finally {
+            if (hold.isEmpty()) remove(new Key(name, mode), hold);
+        }
+    }
+
     private void remove(Key key, Hold hold) {
         Deque<Hold> ofName = holds.get(key);
+        if (ofName == null) return; // a sweep has forgotten a kept hold that was lost
         ofName.remove(hold);
         if (ofName.isEmpty()) holds.remove(key);
     }

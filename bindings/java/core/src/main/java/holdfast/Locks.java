@@ -9,9 +9,9 @@ import java.util.concurrent.CompletableFuture;
 
 /** The grants of one attempt of {@link Transactions}: that of a periodic job, that of its names, both, or none. */
 final class Locks implements AutoCloseable {
-    private final Terms terms;
+    final Terms terms;
     /** These also include the grants that the thread has through {@link Store#asLock}, which stay its own. */
-    private final List<Grant> grants = new ArrayList<>();
+    final List<Grant> grants = new ArrayList<>();
 
     private Grant job;
     private Grant ofNames;
@@ -60,7 +60,7 @@ final class Locks implements AutoCloseable {
 
     /** A job's grant is the lock of its name already. */
     private void acquireNames(Store store, Lease.Moment began) throws InterruptedException {
-        List<String> names = new ArrayList<>(terms.names);
+        List<String> names = terms.namesToTake();
         Map<String, Object> request = terms.ofMutex();
         if (job != null) {
             names.removeIf(terms.mark.key()::equals);

@@ -84,6 +84,13 @@ final class OwnedScope {
         if (witness != null) witness.requireCommitted(database.connection, dataSource);
     }
 
+    /** Extends the connection's permission to these stamps. A connection without a permission gets none. */
+    static void permit(Database database, List<String> stamps) {
+        if (!database.isMysql) return;
+        String extended = "CONCAT(@holdfast_passed, '," + String.join(",", stamps) + "')";
+        database.send("SET @holdfast_passed = IF(@holdfast_passed IS NULL, NULL, " + extended + ")");
+    }
+
     /** Takes the permission back after a failure, because no rollback does that. It may be repeated. */
     void abandon() {
         if (permitted == null) return;

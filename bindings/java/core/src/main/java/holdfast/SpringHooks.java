@@ -25,8 +25,9 @@ final class SpringHooks {
         if (!MANAGERS.contains(manager.getClass().getName())) return false;
         return !Libraries.HAS_SPRING_LISTENERS
                 || ((ConfigurableTransactionManager) manager)
-                        .getTransactionExecutionListeners()
-                        .isEmpty();
+                        .getTransactionExecutionListeners().stream()
+                                .allMatch(listener ->
+                                        listener.getClass().getName().startsWith("holdfast.spring."));
     }
 
     /** Tells whether the application has registered a beforeCompletion() of its own. */

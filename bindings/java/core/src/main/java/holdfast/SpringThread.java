@@ -25,6 +25,10 @@ final class SpringThread implements OpenTransaction {
         return hasTransaction() && TransactionSynchronizationManager.isSynchronizationActive();
     }
 
+    static boolean canWrite() {
+        return canObserveEnd() && !TransactionSynchronizationManager.isCurrentTransactionReadOnly();
+    }
+
     /** Notes that the transaction has a guard. Spring forgets that at its end, and while it is suspended. */
     static void markGuarded() {
         if (canObserveEnd()) TransactionSynchronizationManager.registerSynchronization(GUARDED);
@@ -59,11 +63,21 @@ final class SpringThread implements OpenTransaction {
 
     /** Makes the commit fail. Spring would commit after a checked exception, or after one that the caller catches. */
     static void forbidCommit(String key, Throwable reason) {
+        String message = "rolled back, because " + key + " failed: " + reason;
+        forbidCommit(HoldfastException.of("HF_ETRANSACTION", message, reason));
+    }
+
+    static void forbidCommit(RuntimeException refusal) {
+        beforeCommit(() -> {
+            throw refusal;
+        });
+    }
+
+    static void beforeCommit(Runnable action) {
         TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
             @Override
             public void beforeCommit(boolean readOnly) {
-                String message = "rolled back, because " + key + " failed: " + reason;
-                throw HoldfastException.of("HF_ETRANSACTION", message, reason);
+                action.run();
             }
         });
     }

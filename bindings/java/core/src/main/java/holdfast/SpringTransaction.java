@@ -65,6 +65,7 @@ public final class SpringTransaction extends Transaction {
 
     @Override
     void prepare() {
+        TransactionLocks.current().ownBy(locks);
         Sessions.refresh();
         entities.beginAttempt(Sessions.entityStates());
     }

@@ -28,6 +28,9 @@ public final class Store implements AutoCloseable {
     private final AtomicBoolean hasWarnedOfOwnGrant = new AtomicBoolean();
     private final Map<String, Object> hello;
     private final Reply greeting;
+    /** Null unless the thread's locks follow Spring's transactions. */
+    volatile SpringLocks springLocks;
+
     private volatile Agent agent;
     private boolean isClosed;
 

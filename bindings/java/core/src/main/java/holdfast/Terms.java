@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 
 /** The checked arguments of one call of {@link Transactions}. */
@@ -12,12 +15,17 @@ final class Terms {
     private static final Set<String> OF_LOCKS =
             Set.of("wait", "fair", "lease", Option.FIRM, "maxHold", "minHold", "note");
     private static final long KEEP_MIN = 100;
+    private static final int NAMES_MAX = 1000;
 
     final List<String> names;
     /** Null for a call without a key. */
     final Mark mark;
 
+    /** Whether the running attempt will be repeated after HF_RETRY. */
+    boolean mayRetry;
+
     private final Map<String, Object> options;
+    private final Set<String> joinedNames = new HashSet<>();
 
     Terms(Collection<String> names, Mark mark, Map<String, Object> options) {
         this.names = List.copyOf(names);
@@ -61,6 +69,26 @@ final class Terms {
 
     long databaseWait() {
         return (Long) options.getOrDefault("wait", Database.WAIT);
+    }
+
+    /** Returns the names that the next attempt takes before it begins. */
+    List<String> namesToTake() {
+        List<String> all = new ArrayList<>(names);
+        joinedNames.stream().filter(name -> !names.contains(name)).forEach(all::add);
+        return all;
+    }
+
+    /**
+     * Lets a retry take these names together with its own, so that it meets neither a deadlock nor an old snapshot
+     * again. One grant has all of them, so they must agree in their options. Returns whether a retry will take them.
+     */
+    boolean noteJoin(Collection<String> joined, Map<String, Object> request) {
+        boolean agrees = OF_LOCKS.stream()
+                .allMatch(name -> name.equals("wait") || Objects.equals(options.get(name), request.get(name)));
+        if (!mayRetry || !agrees || names.size() + joinedNames.size() + joined.size() > NAMES_MAX) return false;
+        joinedNames.addAll(joined);
+        options.computeIfPresent("wait", (name, wait) -> Math.max((Long) wait, (Long) request.get(name)));
+        return true;
     }
 
     /** Returns the options of the agent's "mutex". */

@@ -25,6 +25,9 @@ import java.util.concurrent.locks.Lock;
  * lost lock had no firm lease, and the thread has neither unlocked it nor called {@link #isHeldByCurrentThread} or
  * {@link #getHoldCount}, its next attempt throws {@code Lost}. The attempt after that takes the name anew.
  *
+ * <p><b>Transactions.</b> With the Spring Boot starter's {@code holdfast.strict}, a mutex or a write lock that is taken
+ * inside a transaction guards that transaction, and its name stays taken until the transaction ends.
+ *
  * <p><b>Failures.</b> Each method that asks the store throws a {@link HoldfastException} if the store fails, and then
  * has acquired nothing. A thread never waits for a name that it holds through a {@code ThreadLock}, {@link Store#once}
  * or a transaction. If its request is not a re-entry, as when a reader asks for the write lock, {@code tryLock} returns
@@ -159,6 +162,12 @@ public final class ThreadLock implements Lock {
     }
 
     private void enter(Map<String, Object> request) throws InterruptedException {
+        SpringLocks spring = store.springLocks;
+        if (spring == null || mode == Mode.READ) take(request);
+        else spring.lock(this, request);
+    }
+
+    void take(Map<String, Object> request) throws InterruptedException {
         if (Thread.interrupted()) throw new InterruptedException();
         Holds holds = store.holds();
         Hold.Level level = Hold.Level.of(mode, request);
@@ -176,7 +185,23 @@ public final class ThreadLock implements Lock {
      */
     @Override
     public void unlock() {
+        SpringLocks spring = store.springLocks;
+        if (spring != null && mode != Mode.READ && isLastLevel()) spring.beforeRelease(this);
         store.holds().leave(name, mode);
+    }
+
+    private boolean isLastLevel() {
+        Hold hold = store.holds().require(name, mode);
+        return hold.count(mode) == 1 && !hold.isKept();
+    }
+
+    /** Keeps the name taken beyond the last unlock. Returns the action that ends this, or null if it was kept. */
+    Runnable keep() {
+        Holds holds = store.holds();
+        Hold hold = holds.require(name, mode);
+        if (hold.isKept()) return null;
+        hold.keep();
+        return () -> holds.stopKeeping(name, mode, hold);
     }
 
     /**

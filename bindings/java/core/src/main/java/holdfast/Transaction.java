@@ -6,7 +6,7 @@ import java.util.concurrent.CompletableFuture;
 
 /** The open, guarded transaction that {@link Transactions} gives to your work. It is valid until the work returns. */
 public abstract class Transaction {
-    private final Locks locks;
+    final Locks locks;
 
     Transaction(Locks locks) {
         this.locks = locks;

@@ -184,11 +184,12 @@ public abstract class Transactions<X extends Transaction> {
     private <T, E extends Exception> T retry(Terms terms, Codec<T> codec, Function<Locks, X> begin, Work<X, T, E> work)
             throws E {
         for (int retries = 0; ; retries++) {
+            terms.mayRetry = retries < terms.retries();
             Attempt<X, T> attempt = new Attempt<>(dataSource, terms, codec);
             try {
                 return attempt.run(store, begin, work);
             } catch (HoldfastException.Stale | HoldfastException.Retry e) {
-                if (retries == terms.retries() || attempt.isCommitted()) throw e;
+                if (!terms.mayRetry || attempt.isCommitted()) throw e;
             }
             pause(retries);
         }

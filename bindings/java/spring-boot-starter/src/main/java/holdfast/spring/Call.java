@@ -49,7 +49,9 @@ final class Call {
         hasBegun = true;
         context.enter();
         try {
-            return invocation.invocableClone().proceed();
+            Object result = invocation.invocableClone().proceed();
+            if (RollbackWatch.isRequestedIn(invocation)) throw new RollbackWatch.Requested(result);
+            return result;
         } catch (Exception | Error e) {
             throw e;
         } catch (Throwable e) {

@@ -43,6 +43,15 @@ final class Databases implements DisposableBean {
         return byManager.computeIfAbsent(manager, this::prepare);
     }
 
+    /** The application may never lock in this manager's transactions, so a failure does not stop it. */
+    void prepareIfPossible(PlatformTransactionManager manager) {
+        try {
+            transactionsOf(manager);
+        } catch (RuntimeException e) {
+            LOG.warn("Cannot prepare the guards of a transaction manager: " + e.getMessage());
+        }
+    }
+
     /** Tells whether the store and the manager's database are both in this process's memory, as in a test. */
     boolean isInMemory(PlatformTransactionManager manager) {
         if (!store.url().startsWith("memory:")) return false;

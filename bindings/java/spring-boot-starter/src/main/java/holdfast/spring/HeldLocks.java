@@ -13,7 +13,7 @@ import java.util.concurrent.CompletableFuture;
 /** The locks of one call without a guard. */
 final class HeldLocks implements AutoCloseable {
     private final Deque<ThreadLock> locks = new ArrayDeque<>();
-    private final List<Grant> grants = new ArrayList<>();
+    final List<Grant> grants = new ArrayList<>();
 
     /** Takes the grant of the call's job, or null. It is watched for a loss, but its owner releases it. */
     HeldLocks(Grant job) {
@@ -26,6 +26,10 @@ final class HeldLocks implements AutoCloseable {
     }
 
     CompletableFuture<Void> lost() {
+        return lossOf(grants);
+    }
+
+    static CompletableFuture<Void> lossOf(List<Grant> grants) {
         CompletableFuture<Void> lost = new CompletableFuture<>();
         for (Grant grant : grants) grant.lost().thenAccept(lost::complete);
         return lost;

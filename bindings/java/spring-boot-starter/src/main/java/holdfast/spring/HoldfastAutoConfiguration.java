@@ -9,6 +9,7 @@ import holdfast.shedlock.HoldfastLockProvider;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.apache.ibatis.session.SqlSessionFactory;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -22,6 +23,7 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.context.annotation.Role;
+import org.springframework.core.env.Environment;
 import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.transaction.PlatformTransactionManager;
 
@@ -59,13 +61,31 @@ public class HoldfastAutoConfiguration {
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    static LockPostProcessor holdfastPostProcessor(ConfigurableListableBeanFactory beans) {
-        return new LockPostProcessor(beans);
+    static LockPostProcessor holdfastPostProcessor(ConfigurableListableBeanFactory beans, Environment environment) {
+        return new LockPostProcessor(beans, new Mistakes(environment));
+    }
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static TransactionWatch holdfastTransactionWatch(Environment environment) {
+        return new TransactionWatch(new Mistakes(environment).isStrict);
+    }
+
+    /** In strict mode, any transaction may get a guard, even if no annotation names its manager. */
+    @Bean
+    SmartInitializingSingleton holdfastStrictDatabases(
+            HoldfastProperties properties,
+            ObjectProvider<Databases> databases,
+            ObjectProvider<PlatformTransactionManager> managers) {
+        return () -> {
+            if (properties.isStrict()) managers.forEach(databases.getObject()::prepareIfPossible);
+        };
     }
 
     @Bean(RUNNERS)
-    Runners holdfastRunners(Store store, Databases databases, ObjectProvider<ResultJson> json) {
-        return new Runners(store, databases, json);
+    Runners holdfastRunners(
+            Store store, Databases databases, Environment environment, ObjectProvider<ResultJson> json) {
+        return new Runners(store, databases, new Mistakes(environment), json);
     }
 
     @Bean

@@ -13,6 +13,12 @@ public class HoldfastProperties {
      */
     private String url;
 
+    /**
+     * Whether to refuse a call from the same bean, to guard each transaction under a lock, and to keep a lock until its
+     * transaction ends. Without it, each such place gets one warning.
+     */
+    private boolean strict;
+
     /** Lease that is renewed while a lock is held. The locks of a machine that dies are free after this time. */
     private Duration watchdog = Duration.ofSeconds(30);
 
@@ -36,6 +42,20 @@ public class HoldfastProperties {
      */
     public void setUrl(String url) {
         this.url = url;
+    }
+
+    /** {@return whether the usual mistakes with locks are made safe or refused} */
+    public boolean isStrict() {
+        return strict;
+    }
+
+    /**
+     * Sets {@code holdfast.strict}.
+     *
+     * @param strict whether the usual mistakes with locks are made safe or refused
+     */
+    public void setStrict(boolean strict) {
+        this.strict = strict;
     }
 
     /** {@return the lease that is renewed while a lock is held} */

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
+import holdfast.Grant;
 import holdfast.HoldfastException;
+import holdfast.SpringLocks;
 import holdfast.Store;
+import java.util.List;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionStatus;
 import org.springframework.transaction.interceptor.TransactionAttribute;
@@ -17,11 +20,12 @@ final class InMemoryRunner extends PlainRunner {
 
     InMemoryRunner(
             Store store,
+            SpringLocks locks,
             Settings settings,
             ResultForm<?> form,
             PlatformTransactionManager manager,
             TransactionAttribute attribute) {
-        super(store, settings, form);
+        super(store, locks, settings, form);
         this.manager = manager;
         this.attribute = attribute;
     }
@@ -33,10 +37,11 @@ final class InMemoryRunner extends PlainRunner {
 
     /** It commits in the same cases as {@link GuardedRunner}, so that a test sees what production does. */
     @Override
-    Object runMethod(Call call, LockContext context) throws Exception {
+    Object runMethod(Call call, LockContext context, List<Grant> grants) throws Exception {
         TransactionStatus status = manager.getTransaction(attribute);
         Object result;
         try {
+            locks.guard(grants);
             result = call.runMethod(context);
         } catch (Exception | Error e) {
             boolean isUnfinished = call.key != null || context.hasShownLoss();

@@ -13,7 +13,6 @@ import org.apache.commons.logging.LogFactory;
 import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.scheduling.support.ScheduledMethodRunnable;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** The advice of one annotated method of one bean. */
 final class LockAdvice implements MethodInterceptor {
@@ -79,14 +78,11 @@ final class LockAdvice implements MethodInterceptor {
     }
 
     private Object run(Call call) throws Exception {
-        if (TransactionSynchronizationManager.isActualTransactionActive()) {
-            String outer = TransactionSynchronizationManager.getCurrentTransactionName();
-            String message = name() + " was called inside the transaction " + (outer == null ? "of its caller" : outer)
-                    + ", which would commit only after the release; call it outside that transaction, or move the "
-                    + "annotation to the method that begins it";
-            throw HoldfastException.of("HF_ETRANSACTION", message, null);
+        try {
+            return runner.get().run(call);
+        } catch (RollbackWatch.Requested e) {
+            return e.result;
         }
-        return runner.get().run(call);
     }
 
     private String name() {

@@ -15,6 +15,7 @@ public final class LockContext {
     private final Object manager;
     private final String period;
     private final Supplier<CompletableFuture<Void>> lost;
+    private Runnable afterBegin = () -> {};
     private volatile boolean hasShownLoss;
 
     /** The manager is that of the guarded transaction, or null if there is none. */
@@ -71,6 +72,15 @@ public final class LockContext {
             if (manager == null || manager == context.manager) missing.removeAll(context.names);
         }
         return missing.isEmpty();
+    }
+
+    /** Sets what happens when a transaction has begun inside the method. */
+    void onBegin(Runnable action) {
+        afterBegin = action;
+    }
+
+    static void afterBegin() {
+        for (LockContext context = CURRENT.get(); context != null; context = context.outer) context.afterBegin.run();
     }
 
     void enter() {

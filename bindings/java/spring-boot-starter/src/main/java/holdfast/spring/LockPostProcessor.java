@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -26,13 +27,15 @@ import org.springframework.util.function.SingletonSupplier;
  */
 final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcessor, SmartInitializingSingleton, Ordered {
     private final ConfigurableListableBeanFactory beans;
+    private final Mistakes mistakes;
     /** The beans of a circular reference. Their proxies are made early, and do not come by again. */
     private final Set<String> earlyBeans = ConcurrentHashMap.newKeySet();
     /** The runners to make at the end of the start, so that their errors show then. It is null afterwards. */
     private List<Supplier<Runner>> unchecked = new ArrayList<>();
 
-    LockPostProcessor(ConfigurableListableBeanFactory beans) {
+    LockPostProcessor(ConfigurableListableBeanFactory beans, Mistakes mistakes) {
         this.beans = beans;
+        this.mistakes = mistakes;
     }
 
     /** It follows the processor that makes the proxies. */
@@ -63,6 +66,7 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         List<Method> methods = Methods.annotatedIn(type);
         if (methods.isEmpty()) return bean;
         for (Method method : methods) explained(method, () -> advise(bean, method, type));
+        for (String call : SelfCalls.in(type)) mistakes.report(call, IllegalStateException::new);
         Advised proxy = (Advised) bean;
         proxy.removeAdvisor(placeholderOf(proxy));
         beans.registerDependentBean(HoldfastAutoConfiguration.RUNNERS, name); // the store outlives the bean
@@ -83,6 +87,9 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         Supplier<Standbys> standbys = SingletonSupplier.of(() -> beans.getBean(Standbys.class));
         Advisor advisor = new MethodAdvisor(method, type, new LockAdvice(settings, runner, standbys));
         proxy.addAdvisor(proxy.indexOf(found != null ? found.advisor() : placeholderOf(proxy)), advisor);
+        if (transaction != null && mistakes.isStrict) {
+            proxy.addAdvisor(proxy.indexOf(found.advisor()) + 1, new MethodAdvisor(method, type, new RollbackWatch()));
+        }
         return advisor;
     }
 
@@ -134,7 +141,7 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         private final Method method;
         private final Class<?> type;
 
-        MethodAdvisor(Method method, Class<?> type, LockAdvice advice) {
+        MethodAdvisor(Method method, Class<?> type, MethodInterceptor advice) {
             super(advice);
             this.method = method;
             this.type = type;

@@ -32,21 +32,23 @@ import java.lang.annotation.Target;
  *       not start.
  * </ul>
  *
- * <p>A method that calls {@code setRollbackOnly()} and returns fails with {@code HF_ETRANSACTION}, because a call that
- * returns must have committed. If a method throws in a transaction that is marked rollback-only, the caller gets the
+ * <p>With {@code holdfast.strict}, a method that calls {@code setRollbackOnly()} and returns is rolled back, and its
+ * caller gets the result. Without that property, or if only an inner method has marked the transaction, the call fails
+ * with {@code HF_ETRANSACTION}. If a method throws in a transaction that is marked rollback-only, the caller gets the
  * method's exception, and not Spring's {@code UnexpectedRollbackException}. So a checked exception does not prove that
  * the transaction has committed.
  *
- * <p><b>Without {@code @Transactional},</b> there is no guard. If the lock was lost while the method ran, the call ends
- * with {@link holdfast.HoldfastException.Lost}.
+ * <p><b>Without {@code @Transactional},</b> only {@code holdfast.strict} guards the transactions that begin inside the
+ * method. If the lock was lost while the method ran, the call ends with {@link holdfast.HoldfastException.Lost}.
  *
- * <p>A call inside an open transaction fails with {@code HF_ETRANSACTION}, because the lock would be released before
- * that transaction commits. The exception is a call inside another annotated method that holds the same keys. An
+ * <p>A call inside a locked transaction joins it, and keeps its lock until that transaction ends. If its wait ends
+ * first, it fails with {@link holdfast.HoldfastException.Retry}, for the outer method's {@link #retries}. A call inside
+ * any other transaction fails with {@code HF_ETRANSACTION}, unless an annotated method holds its keys already. An
  * interrupt ends the wait with {@code HF_CANCELLED}, and the thread stays interrupted.
  *
  * <p>The application does not start if the annotation cannot take effect, as on a method that is private, static or
  * final, or that returns a future. <b>A call from the same bean takes no lock,</b> because it does not pass Spring's
- * proxy. {@link LockContext#current} lets a method notice that.
+ * proxy. The starter warns of such a call at start-up, and with {@code holdfast.strict} refuses it.
  *
  * <p>Durations are written as in Spring Boot's properties, such as {@code 500ms}, {@code 3s} or {@code PT1M}. Each
  * text may contain placeholders, such as <code>${shop.wait}</code>.

@@ -29,8 +29,8 @@ import java.lang.annotation.Target;
  * come back the same, a transaction is rolled back with {@code HF_EINVALID}. Without a transaction the work stays done,
  * and later calls fail with {@code HF_RESULT_LOST}.
  *
- * <p>The method may also be {@link Locked}, whose rules for keys, durations, open transactions and calls from the same
- * bean apply here too.
+ * <p>The method may also be {@link Locked}, whose rules for keys, durations and calls from the same bean apply here
+ * too. A call inside an open transaction fails with {@code HF_ETRANSACTION}.
  */
 @Documented
 @Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})

@@ -4,18 +4,22 @@ package holdfast.spring;
 import holdfast.Grant;
 import holdfast.HoldfastException;
 import holdfast.Option;
+import holdfast.SpringLocks;
 import holdfast.Store;
 import holdfast.ThreadLock;
+import java.util.List;
 
-/** Runs a method without a guard. The store keeps the mark. */
+/** Runs a method that has no transaction of its own. The store keeps the mark. */
 class PlainRunner implements Runner {
     private final Store store;
     private final Settings settings;
+    final SpringLocks locks;
     /** Null without {@link Once}. */
     final ResultForm<?> form;
 
-    PlainRunner(Store store, Settings settings, ResultForm<?> form) {
+    PlainRunner(Store store, SpringLocks locks, Settings settings, ResultForm<?> form) {
         this.store = store;
+        this.locks = locks;
         this.settings = settings;
         this.form = form;
     }
@@ -37,7 +41,8 @@ class PlainRunner implements Runner {
     }
 
     /** Runs under all locks of the call. */
-    Object runMethod(Call call, LockContext context) throws Exception {
+    Object runMethod(Call call, LockContext context, List<Grant> grants) throws Exception {
+        if (!call.names.isEmpty()) context.onBegin(() -> locks.afterBegin(grants, Methods.nameOf(settings.method)));
         return call.runMethod(context);
     }
 
@@ -54,7 +59,7 @@ class PlainRunner implements Runner {
                 if (!name.equals(call.key)) held.add(acquire(name, call));
             }
             String period = job == null ? null : job.period();
-            return runMethod(call, new LockContext(call.names, manager(), period, held::lost));
+            return runMethod(call, new LockContext(call.names, manager(), period, held::lost), held.grants);
         }
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
+import holdfast.SpringLocks;
 import holdfast.Store;
 import java.lang.reflect.Method;
 import java.lang.reflect.Type;
@@ -17,23 +18,29 @@ final class Runners {
     private static final Log LOG = LogFactory.getLog(Runners.class);
 
     private final Store store;
+    private final SpringLocks locks;
     private final Databases databases;
     private final SingletonSupplier<ResultJson> json;
 
-    Runners(Store store, Databases databases, ObjectProvider<ResultJson> json) {
+    Runners(Store store, Databases databases, Mistakes mistakes, ObjectProvider<ResultJson> json) {
         this.store = store;
+        locks = SpringLocks.install(store, mistakes.isStrict);
         this.databases = databases;
         this.json = SingletonSupplier.of(() -> json.getIfAvailable(Runners::jackson));
     }
 
     /** The advice is null for a method without a transaction. Throws IllegalArgumentException if no runner fits. */
     Runner of(Settings settings, Class<?> targetClass, TransactionAdvice advice) {
+        return new JoiningRunner(locks, settings, outsideTransaction(settings, targetClass, advice));
+    }
+
+    private Runner outsideTransaction(Settings settings, Class<?> targetClass, TransactionAdvice advice) {
         ResultForm<?> form = settings.isOnce() ? formOf(settings.method, targetClass) : null;
-        if (advice == null) return new PlainRunner(store, settings, form);
+        if (advice == null) return new PlainRunner(store, locks, settings, form);
         PlatformTransactionManager manager = advice.manager();
         if (databases.isInMemory(manager)) {
             LOG.info(Methods.nameOf(settings.method) + " runs without a guard, since H2 and the store are in memory");
-            return new InMemoryRunner(store, settings, form, manager, advice.attribute());
+            return new InMemoryRunner(store, locks, settings, form, manager, advice.attribute());
         }
         return new GuardedRunner(databases.transactionsOf(manager), settings, form, manager, advice.attribute());
     }

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.Connection;
+import java.util.ArrayDeque;
+import java.util.Collection;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** The locks that one transaction of Spring has guarded, and those that it keeps until it ends. */
+final class TransactionLocks implements TransactionSynchronization {
+    private final Set<Grant> guarded = new HashSet<>();
+    private final Set<Grant> permitted = new HashSet<>();
+    private final Deque<Runnable> releases = new ArrayDeque<>();
+    /** Null unless a call of {@link Transactions} has begun the transaction. */
+    private Locks owner;
+
+    /** Returns those of the thread's transaction, whose end must be observable. */
+    static TransactionLocks current() {
+        for (TransactionSynchronization each : TransactionSynchronizationManager.getSynchronizations()) {
+            if (each instanceof TransactionLocks found) return found;
+        }
+        TransactionLocks locks = new TransactionLocks();
+        TransactionSynchronizationManager.registerSynchronization(locks);
+        return locks;
+    }
+
+    void ownBy(Locks locks) {
+        owner = locks;
+        locks.grants.forEach(this::noteGuard);
+    }
+
+    /** Returns the grant of this name that the transaction's call has taken before it began, or null. */
+    Grant ownersGrant(String name) {
+        if (owner == null) return null;
+        return owner.grants.stream()
+                .filter(grant -> grant.names.contains(name))
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** Returns whether a retry of the transaction will take these names before it begins. */
+    boolean noteJoin(Collection<String> names, Map<String, Object> request) {
+        return owner != null && owner.terms.noteJoin(names, request);
+    }
+
+    boolean hasGuard() {
+        return !guarded.isEmpty();
+    }
+
+    void keep(ThreadLock lock) {
+        Runnable release = lock.keep();
+        if (release != null) releases.push(release);
+    }
+
+    /**
+     * Guards the grant, even a second time, because a rollback to a savepoint may have undone the first guard. After a
+     * failure the transaction cannot commit: a deadlock may have undone its earlier writes.
+     */
+    void guard(Grant grant, List<Connection> connections) {
+        boolean isFirst = !guarded.contains(grant);
+        if (isFirst && grant.hasOpenGuard) return; // a suspended transaction keeps the next holder waiting
+        try {
+            boolean needsPermit = owner != null && permitted.add(grant);
+            for (Connection connection : connections) send(grant, connection, needsPermit);
+            if (isFirst && !connections.isEmpty()) Sessions.refresh();
+            noteGuard(grant);
+        } catch (RuntimeException e) {
+            RuntimeException refusal = e instanceof HoldfastException.Busy
+                    ? HoldfastException.of("HF_RETRY", e.getMessage() + SqlErrors.REPEAT, e)
+                    : e;
+            SpringThread.forbidCommit(refusal);
+            throw refusal;
+        }
+    }
+
+    private static void send(Grant grant, Connection connection, boolean needsPermit) {
+        grant.requireStamps();
+        Jdbc.guard(connection, grant.stamps());
+        if (needsPermit) OwnedScope.permit(new Database(connection), grant.stamps());
+    }
+
+    private void noteGuard(Grant grant) {
+        guarded.add(grant);
+        grant.hasOpenGuard = true;
+    }
+
+    @Override
+    public void beforeCompletion() {
+        forgetGuards();
+    }
+
+    @Override
+    public void afterCompletion(int status) {
+        forgetGuards();
+        while (!releases.isEmpty()) {
+            try {
+                releases.pop().run();
+            } catch (HoldfastException.Lost e) {
+                // The guard has kept the holders apart.
+            }
+        }
+    }
+
+    private void forgetGuards() {
+        guarded.forEach(grant -> grant.hasOpenGuard = false);
+        guarded.clear();
+    }
+}
