@@ -15,12 +15,17 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import javax.sql.DataSource;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.function.Executable;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration;
 import org.springframework.boot.autoconfigure.context.PropertyPlaceholderAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.transaction.annotation.EnableTransactionManagement;
 
 /** What the tests share. */
 final class Support {
@@ -70,4 +75,38 @@ final class Support {
     static void await(CountDownLatch latch) throws InterruptedException {
         if (!latch.await(PATIENCE.toSeconds(), TimeUnit.SECONDS)) throw new AssertionError("waited in vain");
     }
+
+    /** Creates a database beside that of the tests, without any table. */
+    static DriverManagerDataSource newDatabase() {
+        String url = System.getenv("SPRING_DATASOURCE_URL");
+        String name = "bank" + newName().replace("-", "");
+        new JdbcTemplate(new DriverManagerDataSource(url)).execute("CREATE DATABASE " + name);
+        return new DriverManagerDataSource(url.replaceFirst("/\\w*\\?", "/" + name + "?"));
+    }
+
+    /** Creates a database with one wallet. */
+    static DriverManagerDataSource newTenant() {
+        DriverManagerDataSource database = newDatabase();
+        new JdbcTemplate(database).execute("CREATE TABLE wallet AS SELECT 1 AS id, 0 AS balance");
+        return database;
+    }
+
+    static String depositIn(DataSource tenant) {
+        new JdbcTemplate(tenant).update("UPDATE wallet SET balance = balance + 1 WHERE id = 1");
+        return "paid";
+    }
+
+    static int balanceIn(DataSource tenant) {
+        return new JdbcTemplate(tenant).queryForObject("SELECT balance FROM wallet", Integer.class);
+    }
+
+    /** An application with a {@link Teller} on this data source. */
+    static ApplicationContextRunner applicationOn(DataSource dataSource) {
+        return APPLICATION
+                .withUserConfiguration(WithTransactions.class, Teller.class)
+                .withBean(JdbcTransactionManager.class, () -> new JdbcTransactionManager(dataSource));
+    }
+
+    @EnableTransactionManagement
+    static class WithTransactions {}
 }

@@ -45,6 +45,13 @@ final class Database {
         }
     }
 
+    /** Like the constructor, for guards and marks, which must all reach the same database. */
+    static Database single(Connection connection) {
+        Database database = new Database(connection);
+        Shards.requireOne(connection);
+        return database;
+    }
+
     /** Returns the name of the database, which the drivers know without a round trip. */
     static String productOf(Connection connection) {
         return call(() -> connection.getMetaData().getDatabaseProductName());

@@ -35,7 +35,7 @@ public final class Jdbc {
 
     /** Without a savepoint, PostgreSQL would answer a commit after a refusal with a silent rollback. */
     static void guard(Connection connection, List<String> stamps) {
-        Database database = new Database(connection);
+        Database database = Database.single(connection);
         for (String stamp : stamps.stream().sorted().toList()) {
             if (database.isMysql) {
                 database.execute("CALL holdfast_join(?, ?)", stamp, Database.WAIT);
@@ -102,7 +102,7 @@ public final class Jdbc {
             throw HoldfastException.of("HF_EINVALID", "onceIn has only the options request, keep and waitAtMost");
         }
         OnceIn once = new OnceIn(
-                new Database(connection), Mark.of(key, terms), (Long) terms.getOrDefault("wait", Database.WAIT));
+                Database.single(connection), Mark.of(key, terms), (Long) terms.getOrDefault("wait", Database.WAIT));
         Thread user = USERS.putIfAbsent(connection, Thread.currentThread());
         if (user != null && user != Thread.currentThread()) {
             throw HoldfastException.of("HF_ETRANSACTION", "another thread is in onceIn on this connection");

@@ -27,7 +27,7 @@ final class OwnedScope {
     /** The mark may be null. */
     OwnedScope(DataSource dataSource, Connection connection, Mark mark) {
         this.dataSource = dataSource;
-        database = new Database(connection);
+        database = Database.single(connection);
         scope = new Scope(database, mark);
         driver = Wrappers.plainDriver(connection);
     }

@@ -46,7 +46,7 @@ final class Schema {
     private static void inAutoCommit(DataSource dataSource, Consumer<Database> action) {
         Database.perform(() -> {
             try (Connection connection = dataSource.getConnection()) {
-                Database database = new Database(connection);
+                Database database = Database.single(connection);
                 boolean wasAutoCommit = connection.getAutoCommit();
                 connection.setAutoCommit(true);
                 try {

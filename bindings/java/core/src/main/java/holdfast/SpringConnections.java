@@ -2,6 +2,7 @@
 package holdfast;
 
 import java.sql.Connection;
+import java.util.ArrayList;
 import java.util.List;
 import javax.sql.DataSource;
 import org.springframework.beans.DirectFieldAccessor;
@@ -29,6 +30,19 @@ final class SpringConnections {
                 .filter(SpringConnections::isInTransaction)
                 .map(ConnectionHolder::getConnection)
                 .toList();
+    }
+
+    /** Runs a guard, and then lets a {@link RouteWatch} check the next statement on each connection. */
+    static void keepingRoutes(Runnable guard) {
+        List<Runnable> watches = new ArrayList<>();
+        for (Object key : TransactionSynchronizationManager.getResourceMap().keySet()) {
+            if (key instanceof DataSource used && of(used) != null) watches.add(RouteWatch.beforeGuard(used, of(used)));
+        }
+        try {
+            guard.run();
+        } finally {
+            watches.forEach(Runnable::run);
+        }
     }
 
     /** PostgreSQL answers the commit of a failed transaction with a silent rollback. This makes that commit fail. */

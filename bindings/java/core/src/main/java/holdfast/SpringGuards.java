@@ -44,6 +44,10 @@ public final class SpringGuards {
      */
     public void join(Store store, String... names) {
         Connection connection = connection();
+        SpringConnections.keepingRoutes(() -> lockAndGuard(store, connection, names));
+    }
+
+    private void lockAndGuard(Store store, Connection connection, String[] names) {
         List<String> missing = new ArrayList<>(List.of(names));
         List<Joined> earlier = joined();
         for (Joined joined : earlier) {
@@ -79,8 +83,10 @@ public final class SpringGuards {
         Connection connection = connection();
         AtomicBoolean hasBegun = new AtomicBoolean();
         registerSynchronization(new TooLate());
+        Runnable watchRoute = RouteWatch.beforeGuard(dataSource, connection);
         Jdbc.Work<E> watched = () -> {
             hasBegun.set(true);
+            watchRoute.run();
             return work.run();
         };
         try {
@@ -88,6 +94,8 @@ public final class SpringGuards {
         } catch (Throwable error) {
             if (hasBegun.get()) SpringThread.forbidCommit(key, error);
             throw error;
+        } finally {
+            if (!hasBegun.get()) watchRoute.run();
         }
     }
 

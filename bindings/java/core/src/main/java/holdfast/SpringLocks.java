@@ -75,6 +75,11 @@ public final class SpringLocks {
      * @param grants exclusive grants that the caller holds until the transaction has ended
      */
     public void guard(List<Grant> grants) {
+        if (Libraries.HAS_SPRING_JDBC) SpringConnections.keepingRoutes(() -> guardConnections(grants));
+        else guardConnections(grants);
+    }
+
+    private void guardConnections(List<Grant> grants) {
         List<Connection> connections = SpringThread.current().connections().stream()
                 .filter(this::needsGuard)
                 .toList();

@@ -15,6 +15,7 @@ public final class SpringTransaction extends Transaction {
     private final EarlierEntities entities;
     private final TransactionStatus status;
     private Connection connection;
+    private Runnable watchRoute;
     private boolean isCommitted;
 
     SpringTransaction(
@@ -61,6 +62,7 @@ public final class SpringTransaction extends Transaction {
                             + "give SpringTransactions the manager of the data source that the work uses");
         }
         Sessions.requireKnown();
+        watchRoute = RouteWatch.beforeGuard(dataSource, connection);
     }
 
     @Override
@@ -68,6 +70,7 @@ public final class SpringTransaction extends Transaction {
         TransactionLocks.current().ownBy(locks);
         Sessions.refresh();
         entities.beginAttempt(Sessions.entityStates());
+        watchRoute.run();
     }
 
     @Override

@@ -4,7 +4,9 @@ package holdfast;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Wrapper;
 import java.util.List;
+import java.util.Objects;
 
 /**
  * Looks through the wrappers of a connection. The commit() of an unknown wrapper or driver may send statements of its
@@ -32,6 +34,20 @@ final class Wrappers {
         } catch (SQLException | RuntimeException e) {
             return connection;
         }
+    }
+
+    /** Returns the layer of this type, or null if there is none, or if the type is null. */
+    static <T> T find(Wrapper outer, Class<T> type) {
+        try {
+            return type != null && outer.isWrapperFor(type) ? outer.unwrap(type) : null;
+        } catch (SQLException | RuntimeException e) {
+            return null;
+        }
+    }
+
+    /** Returns null unless the object is a proxy. */
+    static Object handlerOf(Object object) {
+        return object != null && Proxy.isProxyClass(object.getClass()) ? Proxy.getInvocationHandler(object) : null;
     }
 
     static boolean isConnectorJ(Connection driver) {
@@ -72,11 +88,10 @@ final class Wrappers {
     }
 
     private static String nameOf(Object object) {
-        Object code = Proxy.isProxyClass(object.getClass()) ? Proxy.getInvocationHandler(object) : object;
-        return code.getClass().getName();
+        return Objects.requireNonNullElse(handlerOf(object), object).getClass().getName();
     }
 
-    private static Object get(Object object, String publicGetter) throws ReflectiveOperationException {
+    static Object get(Object object, String publicGetter) throws ReflectiveOperationException {
         return object.getClass().getMethod(publicGetter).invoke(object);
     }
 }

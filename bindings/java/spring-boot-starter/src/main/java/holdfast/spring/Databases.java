@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
+import holdfast.JdbcTransactions;
 import holdfast.SpringTransactions;
 import holdfast.Store;
 import java.lang.reflect.Method;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.IdentityHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -15,7 +17,10 @@ import java.util.concurrent.TimeUnit;
 import javax.sql.DataSource;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
+import org.springframework.beans.factory.BeanCreationException;
+import org.springframework.beans.factory.BeanCurrentlyInCreationException;
 import org.springframework.beans.factory.DisposableBean;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
 import org.springframework.transaction.CannotCreateTransactionException;
 import org.springframework.transaction.PlatformTransactionManager;
@@ -27,10 +32,15 @@ final class Databases implements DisposableBean {
 
     private final Store store;
     private final HoldfastProperties.Guards properties;
+    private final ObjectProvider<Migrations> migrations;
     private final Map<PlatformTransactionManager, SpringTransactions> byManager = new IdentityHashMap<>();
     private final ScheduledExecutorService pruner;
 
-    Databases(Store store, HoldfastProperties.Guards properties) {
+    /** A lazy bean that Spring Boot creates only after Flyway, Liquibase and its own scripts have run. */
+    static final class Migrations {}
+
+    Databases(Store store, HoldfastProperties.Guards properties, ObjectProvider<Migrations> migrations) {
+        this.migrations = migrations;
         this.store = store;
         this.properties = properties;
         CustomizableThreadFactory threads = new CustomizableThreadFactory("holdfast-prune-");
@@ -39,8 +49,20 @@ final class Databases implements DisposableBean {
     }
 
     /** Throws IllegalArgumentException if the manager has no data source. */
-    synchronized SpringTransactions transactionsOf(PlatformTransactionManager manager) {
-        return byManager.computeIfAbsent(manager, this::prepare);
+    SpringTransactions transactionsOf(PlatformTransactionManager manager) {
+        if (properties.isInstall()) migrate();
+        synchronized (byManager) {
+            return byManager.computeIfAbsent(manager, this::prepare);
+        }
+    }
+
+    /** Flyway would take a schema with the guards' tables for an old one. But a migration may need them itself. */
+    private void migrate() {
+        try {
+            migrations.getObject();
+        } catch (BeanCreationException e) {
+            if (!e.contains(BeanCurrentlyInCreationException.class)) throw e;
+        }
     }
 
     /** The application may never lock in this manager's transactions, so a failure does not stop it. */
@@ -55,7 +77,11 @@ final class Databases implements DisposableBean {
     /** Tells whether the store and the manager's database are both in this process's memory, as in a test. */
     boolean isInMemory(PlatformTransactionManager manager) {
         if (!store.url().startsWith("memory:")) return false;
-        try (Connection connection = dataSourceOf(manager).getConnection()) {
+        return targetsOf(manager).stream().anyMatch(Databases::isInMemory);
+    }
+
+    private static boolean isInMemory(DataSource dataSource) {
+        try (Connection connection = dataSource.getConnection()) {
             return connection.getMetaData().getURL().startsWith("jdbc:h2:mem:");
         } catch (SQLException e) {
             throw new CannotCreateTransactionException("cannot connect to the database: " + e.getMessage(), e);
@@ -65,18 +91,27 @@ final class Databases implements DisposableBean {
     private SpringTransactions prepare(PlatformTransactionManager manager) {
         SpringTransactions transactions = new SpringTransactions(store, manager, dataSourceOf(manager));
         if (isInMemory(manager)) return transactions;
-        if (properties.isInstall()) transactions.installGuards();
+        if (properties.isInstall()) targetsOf(manager).forEach(each -> new JdbcTransactions(each).installGuards());
         long interval = properties.getPruneInterval().toMillis();
         if (interval > 0) {
             long first = ThreadLocalRandom.current().nextLong(interval); // instances that start together prune apart
-            pruner.scheduleWithFixedDelay(() -> prune(transactions), first, interval, TimeUnit.MILLISECONDS);
+            pruner.scheduleWithFixedDelay(() -> prune(manager), first, interval, TimeUnit.MILLISECONDS);
         }
         return transactions;
     }
 
-    private static void prune(SpringTransactions transactions) {
+    private List<DataSource> targetsOf(PlatformTransactionManager manager) {
+        return Targets.of(dataSourceOf(manager), properties.getTargets());
+    }
+
+    /** One tenant's failure must not keep the others from being pruned. */
+    private void prune(PlatformTransactionManager manager) {
+        tryToPrune(() -> targetsOf(manager).forEach(each -> tryToPrune(new JdbcTransactions(each)::pruneGuards)));
+    }
+
+    private static void tryToPrune(Runnable step) {
         try {
-            transactions.pruneGuards();
+            step.run();
         } catch (RuntimeException e) {
             LOG.warn("Cannot prune the guards; holdfast.guards.prune-interval=0 turns that off: " + e.getMessage());
         }

@@ -18,6 +18,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.sql.init.dependency.DependsOnDatabaseInitialization;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
@@ -89,8 +90,16 @@ public class HoldfastAutoConfiguration {
     }
 
     @Bean
-    Databases holdfastDatabases(Store store, HoldfastProperties properties) {
-        return new Databases(store, properties.getGuards());
+    Databases holdfastDatabases(
+            Store store, HoldfastProperties properties, ObjectProvider<Databases.Migrations> migrations) {
+        return new Databases(store, properties.getGuards(), migrations);
+    }
+
+    @Bean
+    @Lazy
+    @DependsOnDatabaseInitialization
+    Databases.Migrations holdfastMigrations() {
+        return new Databases.Migrations();
     }
 
     @Bean

@@ -2,6 +2,7 @@
 package holdfast.spring;
 
 import java.time.Duration;
+import java.util.List;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 
 /** The properties that begin with {@code holdfast}. */
@@ -102,8 +103,28 @@ public class HoldfastProperties {
         /** Time between two deletions of expired marks and unused guards. Zero turns them off. */
         private Duration pruneInterval = Duration.ofHours(6);
 
+        /**
+         * Keys of a routing data source whose databases are installed and pruned, or * for all. By default, only the
+         * database that it chooses without a tenant.
+         */
+        private List<String> targets = List.of();
+
         /** Creates the defaults. */
         public Guards() {}
+
+        /** {@return the keys of a routing data source whose databases are installed and pruned} */
+        public List<String> getTargets() {
+            return targets;
+        }
+
+        /**
+         * Sets {@code holdfast.guards.targets}.
+         *
+         * @param targets the keys of a routing data source whose databases are installed and pruned, or "*" for all
+         */
+        public void setTargets(List<String> targets) {
+            this.targets = targets;
+        }
 
         /** {@return whether the guards' schema is installed at start-up} */
         public boolean isInstall() {

@@ -14,7 +14,7 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** Runs a method inside its caller's locked transaction. Outside a transaction, another runner takes the call. */
-record JoiningRunner(SpringLocks locks, Settings settings, Runner alone) implements Runner {
+record JoiningRunner(SpringLocks locks, Mistakes mistakes, Settings settings, Runner alone) implements Runner {
     private static final TransactionDefinition MANDATORY =
             new DefaultTransactionDefinition(TransactionDefinition.PROPAGATION_MANDATORY);
 
@@ -25,7 +25,19 @@ record JoiningRunner(SpringLocks locks, Settings settings, Runner alone) impleme
 
     @Override
     public Object run(Call call) throws Exception {
-        if (!TransactionSynchronizationManager.isActualTransactionActive()) return alone.run(call);
+        if (TransactionSynchronizationManager.isActualTransactionActive()) return joinAndRun(call);
+        if (ForeignTransactions.isOpen()) reportForeignTransaction();
+        return alone.run(call);
+    }
+
+    /** Only strict mode refuses, since work that writes nothing there, such as a payment, is correct. */
+    private void reportForeignTransaction() {
+        String text = name() + " was called inside @DSTransactional, which can roll back after the release and "
+                + "the mark; move the annotation to the method that begins that transaction";
+        mistakes.report(text, JoiningRunner::refusal);
+    }
+
+    private Object joinAndRun(Call call) throws Exception {
         if (call.key != null || !locks.canJoin() || !sharesTransaction()) throw cannotJoin();
         List<Grant> grants = join(call);
         LockContext context = new LockContext(call.names, manager(), null, () -> HeldLocks.lossOf(grants));
@@ -67,6 +79,10 @@ record JoiningRunner(SpringLocks locks, Settings settings, Runner alone) impleme
         String message = name() + " was called inside the transaction " + (outer == null ? "of its caller" : outer)
                 + ", which would commit only after the release; call it outside that transaction, or move the "
                 + "annotation to the method that begins it";
+        return refusal(message);
+    }
+
+    private static HoldfastException refusal(String message) {
         return HoldfastException.of("HF_ETRANSACTION", message, null);
     }
 

@@ -86,11 +86,21 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         checkAtEndOfStart(runner);
         Supplier<Standbys> standbys = SingletonSupplier.of(() -> beans.getBean(Standbys.class));
         Advisor advisor = new MethodAdvisor(method, type, new LockAdvice(settings, runner, standbys));
-        proxy.addAdvisor(proxy.indexOf(found != null ? found.advisor() : placeholderOf(proxy)), advisor);
+        Advisor next = found != null ? found.advisor() : placeholderOf(proxy);
+        if (transaction == null) next = outermostTransaction(proxy, next, method, type);
+        proxy.addAdvisor(proxy.indexOf(next), advisor);
         if (transaction != null && mistakes.isStrict) {
             proxy.addAdvisor(proxy.indexOf(found.advisor()) + 1, new MethodAdvisor(method, type, new RollbackWatch()));
         }
         return advisor;
+    }
+
+    /** Returns another library's advice for transactions if it precedes this advisor, and otherwise the advisor. */
+    private static Advisor outermostTransaction(Advised proxy, Advisor advisor, Method method, Class<?> type) {
+        return Arrays.stream(proxy.getAdvisors(), 0, proxy.indexOf(advisor))
+                .filter(each -> ForeignTransactions.isAdvice(each) && TransactionAdvice.matches(each, method, type))
+                .findFirst()
+                .orElse(advisor);
     }
 
     private static Advised requireProxy(Object bean, Method method, Class<?> type) {

@@ -20,18 +20,20 @@ final class Runners {
     private final Store store;
     private final SpringLocks locks;
     private final Databases databases;
+    private final Mistakes mistakes;
     private final SingletonSupplier<ResultJson> json;
 
     Runners(Store store, Databases databases, Mistakes mistakes, ObjectProvider<ResultJson> json) {
         this.store = store;
         locks = SpringLocks.install(store, mistakes.isStrict);
         this.databases = databases;
+        this.mistakes = mistakes;
         this.json = SingletonSupplier.of(() -> json.getIfAvailable(Runners::jackson));
     }
 
     /** The advice is null for a method without a transaction. Throws IllegalArgumentException if no runner fits. */
     Runner of(Settings settings, Class<?> targetClass, TransactionAdvice advice) {
-        return new JoiningRunner(locks, settings, outsideTransaction(settings, targetClass, advice));
+        return new JoiningRunner(locks, mistakes, settings, outsideTransaction(settings, targetClass, advice));
     }
 
     private Runner outsideTransaction(Settings settings, Class<?> targetClass, TransactionAdvice advice) {

@@ -42,7 +42,7 @@ record TransactionAdvice(
         return null;
     }
 
-    private static boolean matches(Advisor advisor, Method method, Class<?> targetClass) {
+    static boolean matches(Advisor advisor, Method method, Class<?> targetClass) {
         return !(advisor instanceof PointcutAdvisor limited)
                 || limited.getPointcut().getMethodMatcher().matches(method, targetClass);
     }

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.Connection;
+import java.util.Map;
+
+/** Refuses ShardingSphere with several databases. It sends a statement that names no table to any one of them. */
+final class Shards {
+    private static final Class<?> CONNECTION =
+            Libraries.find("org.apache.shardingsphere.driver.jdbc.core.connection.ShardingSphereConnection");
+
+    private Shards() {}
+
+    static void requireOne(Connection connection) {
+        Object sharded = Wrappers.find(connection, CONNECTION);
+        if (sharded == null || hasOneDatabase(sharded)) return;
+        String text = "ShardingSphere spreads this transaction over several databases, so a guard or a mark would not "
+                + "be where the data is; use a transaction manager on the data source of one database";
+        throw HoldfastException.of("HF_ETRANSACTION", text);
+    }
+
+    /** Replicas count too, because it sends such statements to them even inside a transaction. */
+    private static boolean hasOneDatabase(Object connection) {
+        try {
+            return ((Map<?, ?>) get(logicalDatabase(connection), "getResourceMetaData", "getStorageUnits")).size() == 1;
+        } catch (ReflectiveOperationException | RuntimeException e) {
+            return false;
+        }
+    }
+
+    private static Object logicalDatabase(Object connection) throws ReflectiveOperationException {
+        Object all = get(connection, "getContextManager", "getMetaDataContexts", "getMetaData");
+        return all.getClass().getMethod("getDatabase", String.class).invoke(all, nameOf(connection));
+    }
+
+    private static Object nameOf(Object connection) throws ReflectiveOperationException {
+        try {
+            return get(connection, "getCurrentDatabaseName");
+        } catch (NoSuchMethodException e) {
+            return get(connection, "getDatabaseName"); // in older versions
+        }
+    }
+
+    private static Object get(Object start, String... getters) throws ReflectiveOperationException {
+        Object value = start;
+        for (String getter : getters) value = Wrappers.get(value, getter);
+        return value;
+    }
+}

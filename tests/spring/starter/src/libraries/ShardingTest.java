@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: MIT
+package bank;
+
+import static bank.Support.applicationOn;
+import static bank.Support.balanceIn;
+import static bank.Support.depositIn;
+import static bank.Support.newTenant;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import holdfast.JdbcTransactions;
+import javax.sql.DataSource;
+import org.apache.shardingsphere.driver.api.yaml.YamlShardingSphereDataSourceFactory;
+import org.junit.jupiter.api.Test;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+
+/** ShardingSphere is refused only if a transaction can reach several databases. */
+class ShardingTest {
+    private final String id = Support.newName();
+    private final DriverManagerDataSource first = newTenant();
+    private final DriverManagerDataSource second = newTenant();
+
+    private static DataSource sharded(DriverManagerDataSource... databases) throws Exception {
+        String pool =
+                "  ds%d: {dataSourceClassName: com.zaxxer.hikari.HikariDataSource, jdbcUrl: '%s', username: app}%n";
+        StringBuilder yaml = new StringBuilder("dataSources:\n");
+        for (int i = 0; i < databases.length; i++) {
+            new JdbcTransactions(databases[i]).installGuards();
+            yaml.append(pool.formatted(i, databases[i].getUrl()));
+        }
+        String rules = "rules: [!SHARDING {tables: {wallet: {actualDataNodes: 'ds${0..%d}.wallet'}}}]";
+        yaml.append(rules.formatted(databases.length - 1));
+        return YamlShardingSphereDataSourceFactory.createDataSource(yaml.toString().getBytes(UTF_8));
+    }
+
+    @Test
+    void twoShardsAreRefused() throws Exception {
+        DataSource source = sharded(first, second);
+        applicationOn(source).run(context -> {
+            assertThatThrownBy(() -> context.getBean(Teller.class).once(id, () -> depositIn(source)))
+                    .hasMessageContaining("several databases");
+            assertEquals(0, balanceIn(first) + balanceIn(second));
+        });
+    }
+
+    @Test
+    void oneDatabaseWorks() throws Exception {
+        DataSource source = sharded(first);
+        applicationOn(source).run(context -> {
+            for (int i = 0; i < 10; i++) context.getBean(Teller.class).once(id, () -> depositIn(source));
+            assertEquals(1, balanceIn(first));
+        });
+    }
+}
