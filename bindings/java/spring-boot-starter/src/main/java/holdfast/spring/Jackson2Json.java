@@ -8,7 +8,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import java.lang.reflect.Type;
 
 /** The JSON of results under Spring Boot 3. */
-final class Jackson2Json implements ResultJson {
+final class Jackson2Json implements JacksonJson {
     private final JsonMapper mapper = JsonMapper.builder()
             .findAndAddModules()
             .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)

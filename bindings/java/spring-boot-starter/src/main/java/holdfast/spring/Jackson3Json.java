@@ -6,7 +6,7 @@ import tools.jackson.databind.cfg.DateTimeFeature;
 import tools.jackson.databind.json.JsonMapper;
 
 /** The JSON of results under Spring Boot 4. */
-final class Jackson3Json implements ResultJson {
+final class Jackson3Json implements JacksonJson {
     private final JsonMapper mapper = JsonMapper.builder()
             .findAndAddModules()
             .enable(DateTimeFeature.WRITE_DATES_WITH_ZONE_ID)

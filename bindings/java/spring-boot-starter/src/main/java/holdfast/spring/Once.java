@@ -27,7 +27,8 @@ import java.lang.annotation.Target;
  *
  * <p>A {@code String} result is stored as text, and any other as JSON, by {@link ResultJson}. If a result would not
  * come back the same, a transaction is rolled back with {@code HF_EINVALID}. Without a transaction the work stays done,
- * and later calls fail with {@code HF_RESULT_LOST}.
+ * and later calls fail with {@code HF_RESULT_LOST}. A field that Jackson's annotations ignore or convert may differ,
+ * and {@link #json} accepts any difference.
  *
  * <p>The method may also be {@link Locked}, whose rules for keys, durations and calls from the same bean apply here
  * too. A call inside an open transaction fails with {@code HF_ETRANSACTION}.
@@ -50,6 +51,14 @@ public @interface Once {
      * @return a SpEL expression whose text or bytes are compared, such as {@code "#cents"}; by default none
      */
     String request() default "";
+
+    /**
+     * Whether every caller, the first too, gets what the result's JSON decodes to, even if that is another value.
+     * Where the return type says only {@code Object} or {@code ?}, the copy has maps, lists, texts and numbers.
+     *
+     * @return false to refuse a result that would not come back the same
+     */
+    boolean json() default false;
 
     /**
      * How long the work stays done. It must cover the latest repeat that you expect.

@@ -11,18 +11,27 @@ import java.util.function.Supplier;
  *
  * @param wrap turns what the method returns into a value of the codec
  * @param unwrap is the reverse
- * @param check throws unless a result would come back the same. The codec has such a check of its own
+ * @param check throws unless a result can be stored. The codec has such a check of its own
  */
 record ResultForm<T>(Codec<T> codec, Function<Object, T> wrap, Function<T, Object> unwrap, Check check) {
     interface Check {
         void accept(Object result) throws Exception;
     }
 
+    static boolean needsJson(Type type) {
+        return type != void.class && type != String.class;
+    }
+
     /** The supplier is asked only if the type needs JSON. */
-    static ResultForm<?> of(Type type, Supplier<ResultJson> json) {
+    static ResultForm<?> of(Type type, boolean returnsCopy, Supplier<ResultJson> json) {
         if (type == void.class) return new ResultForm<>(Codec.BYTES, none -> new byte[0], bytes -> null, none -> {});
         if (type == String.class) return new ResultForm<>(Codec.TEXT, String.class::cast, text -> text, text -> {});
-        return ofJson(type, json.get());
+        return returnsCopy ? ofCopy(type, json.get()) : ofJson(type, json.get());
+    }
+
+    private static ResultForm<Result> ofCopy(Type type, ResultJson json) {
+        Codec<Result> codec = Codec.jsonCopy(result -> json.write(result.value), text -> read(json, type, text));
+        return new ResultForm<>(codec, Result::new, Result::value, result -> read(json, type, json.write(result)));
     }
 
     private static ResultForm<Result> ofJson(Type type, ResultJson json) {
@@ -32,9 +41,10 @@ record ResultForm<T>(Codec<T> codec, Function<Object, T> wrap, Function<T, Objec
 
     private static String write(ResultJson json, Type type, Object value) throws Exception {
         String text = json.write(value);
-        if (SameValue.test(value, json.read(text, type))) return text;
-        throw new IllegalArgumentException("it would not come back the same from JSON as a " + type.getTypeName()
-                + "; return a record, or a class whose fields all have getters and setters");
+        String difference = SameValue.findDifference(value, json.read(text, type));
+        if (difference == null) return text;
+        throw new IllegalArgumentException(difference + " would not come back the same from the JSON of a "
+                + type.getTypeName() + "; give @Once json = true, so that every caller gets the decoded copy");
     }
 
     private static Result read(ResultJson json, Type type, String text) throws Exception {

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
+import holdfast.HoldfastException;
 import holdfast.SpringLocks;
 import holdfast.Store;
 import java.lang.reflect.Method;
+import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.core.GenericTypeResolver;
+import org.springframework.core.ResolvableType;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.function.SingletonSupplier;
@@ -37,7 +40,24 @@ final class Runners {
     }
 
     private Runner outsideTransaction(Settings settings, Class<?> targetClass, TransactionAdvice advice) {
-        ResultForm<?> form = settings.isOnce() ? formOf(settings.method, targetClass) : null;
+        if (!settings.isOnce()) return withForm(settings, null, advice);
+        Type type = GenericTypeResolver.resolveType(settings.method.getGenericReturnType(), targetClass);
+        Runner runner = withForm(settings, ResultForm.of(type, settings.returnsCopy(), json), advice);
+        String problem = findUnreadable(settings.method, ResolvableType.forType(type));
+        if (problem == null) return runner;
+        mistakes.report(problem, IllegalStateException::new);
+        return advice == null ? runner : new Refusal(problem, runner.manager());
+    }
+
+    /** Stands for a transaction that could only do its work and roll it back. */
+    private record Refusal(String problem, Object manager) implements Runner {
+        @Override
+        public Object run(Call call) {
+            throw HoldfastException.of("HF_EINVALID", problem, null);
+        }
+    }
+
+    private Runner withForm(Settings settings, ResultForm<?> form, TransactionAdvice advice) {
         if (advice == null) return new PlainRunner(store, locks, settings, form);
         PlatformTransactionManager manager = advice.manager();
         if (databases.isInMemory(manager)) {
@@ -47,9 +67,18 @@ final class Runners {
         return new GuardedRunner(databases.transactionsOf(manager), settings, form, manager, advice.attribute());
     }
 
-    private ResultForm<?> formOf(Method method, Class<?> targetClass) {
-        Type type = GenericTypeResolver.resolveType(method.getGenericReturnType(), targetClass);
-        return ResultForm.of(type, json);
+    /** Returns why no result can be stored, or null. A type argument may have no value, so it only warns. */
+    private String findUnreadable(Method method, ResolvableType type) {
+        if (!ResultForm.needsJson(type.getType()) || !(json.get() instanceof JacksonJson jackson)) return null;
+        for (ResolvableType argument : type.getGenerics()) {
+            boolean isKnown = argument.getType() instanceof Class || argument.getType() instanceof ParameterizedType;
+            String problem = isKnown ? findUnreadable(method, argument) : null;
+            if (problem != null) mistakes.warn(problem);
+        }
+        String reason = jackson.whyUnreadable(type.getType());
+        if (reason == null) return null;
+        return "@Once on " + Methods.nameOf(method) + " can never read a " + type + " back from JSON; "
+                + "return a record or a bean, and let the caller wrap it: " + reason;
     }
 
     private static ResultJson jackson() {

@@ -13,20 +13,39 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.springframework.util.ReflectionUtils;
 
 /**
  * Tells whether a result has come back from JSON as it was. The application's own classes are compared field by field,
- * because many have no equals(), and that of an entity often looks only at its id.
+ * because many have no equals(), and that of an entity often looks only at its id. A field is left out if the
+ * application has told Jackson to ignore or to convert it.
  */
 final class SameValue {
     /** The pairs whose comparison is in progress. Meeting one again means that the value has a cycle. */
     private final Map<Object, Object> inProgress = new IdentityHashMap<>();
 
+    /** The way to the value that is being compared. After a difference, it stays there. */
+    private String path = "result";
+
     private SameValue() {}
 
     static boolean test(Object value, Object copy) {
         return new SameValue().same(value, copy);
+    }
+
+    /** Returns the path of the first difference, such as "result.items[0].price", or null if there is none. */
+    static String findDifference(Object value, Object copy) {
+        SameValue comparison = new SameValue();
+        return comparison.same(value, copy) ? null : comparison.path;
+    }
+
+    private boolean sameAt(String step, Object value, Object copy) {
+        String outer = path;
+        path = outer + step;
+        boolean isSame = same(value, copy);
+        if (isSame) path = outer;
+        return isSame;
     }
 
     private boolean same(Object value, Object copy) {
@@ -52,22 +71,35 @@ final class SameValue {
     }
 
     private boolean sameInOrder(Collection<?> values, Collection<?> copies) {
+        if (values.size() != copies.size()) return false;
         Iterator<?> next = copies.iterator();
-        return values.size() == copies.size() && values.stream().allMatch(value -> same(value, next.next()));
+        int index = 0;
+        for (Object value : values) {
+            if (!sameAt("[" + index + "]", value, next.next())) return false;
+            index++;
+        }
+        return true;
     }
 
     private boolean sameInAnyOrder(Set<?> values, Set<?> copies) {
-        if (sameInOrder(values, copies)) return true;
+        if (keepingPath(() -> sameInOrder(values, copies))) return true;
         return values.size() == copies.size() && values.stream().allMatch(value -> isAmong(value, copies));
     }
 
     private boolean isAmong(Object value, Set<?> copies) {
-        return copies.stream().anyMatch(copy -> same(value, copy));
+        return copies.stream().anyMatch(copy -> keepingPath(() -> same(value, copy)));
+    }
+
+    private boolean keepingPath(Supplier<Boolean> comparison) {
+        String outer = path;
+        boolean isSame = comparison.get();
+        path = outer;
+        return isSame;
     }
 
     private boolean sameEntries(Map<?, ?> values, Map<?, ?> copies) {
         return values.keySet().equals(copies.keySet())
-                && values.keySet().stream().allMatch(key -> same(values.get(key), copies.get(key)));
+                && values.keySet().stream().allMatch(key -> sameAt("[" + key + "]", values.get(key), copies.get(key)));
     }
 
     /** The fields of the JDK's classes cannot be read, but those classes have a sound equals(). */
@@ -78,7 +110,11 @@ final class SameValue {
                 value.getClass().isArray() || value.getClass().getName().startsWith("java.");
         if (isOfJdk || !fields.stream().allMatch(Field::trySetAccessible)) return Objects.deepEquals(value, copy);
         return fields.stream()
-                .allMatch(field -> same(ReflectionUtils.getField(field, value), ReflectionUtils.getField(field, copy)));
+                .filter(field -> !JacksonChoices.cover(value.getClass(), field))
+                .allMatch(field -> sameAt(
+                        "." + field.getName(),
+                        ReflectionUtils.getField(field, value),
+                        ReflectionUtils.getField(field, copy)));
     }
 
     private static boolean isState(Field field) {

@@ -66,6 +66,10 @@ final class Settings {
         return once != null;
     }
 
+    boolean returnsCopy() {
+        return once.json();
+    }
+
     boolean isPeriodic() {
         return once != null && !resolve(once.every()).isEmpty();
     }
