@@ -3,16 +3,24 @@ package bank;
 
 import static bank.Support.APPLICATION;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import holdfast.Store;
+import holdfast.ThreadLock;
 import holdfast.spring.Locked;
 import holdfast.spring.Once;
+import holdfast.spring.TenantPrefix;
 import java.io.InputStream;
 import java.net.URL;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Lock;
+import java.util.function.Supplier;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
@@ -68,6 +76,42 @@ class BeansTest {
             context.getBean(WithShedLock.class).run(() -> wasLocked[0] = store.asLock("report").isLocked());
             assertTrue(wasLocked[0]);
             assertFalse(store.asLock("report").isLocked());
+        });
+    }
+
+    @Test
+    void twoServicesWithPrefixesKeepTheirJobsApart() {
+        var service = APPLICATION.withUserConfiguration(WithShedLock.class);
+        String url = "holdfast.url=" + Support.SHARED_STORE;
+        AtomicBoolean hasRun = new AtomicBoolean();
+        Runnable billing = () -> service.withPropertyValues(url, "holdfast.prefix=billing/")
+                .run(context -> context.getBean(WithShedLock.class).run(() -> hasRun.set(true)));
+        Runnable meanwhile = () -> CompletableFuture.runAsync(billing).join();
+        service.withPropertyValues(url, "holdfast.prefix=shop/")
+                .run(context -> context.getBean(WithShedLock.class).run(meanwhile));
+        assertTrue(hasRun.get());
+    }
+
+    static class OfTenant {
+        @Locked(key = "'account'")
+        @Once(key = "'order'")
+        String charge(Supplier<String> work) {
+            return work.get();
+        }
+    }
+
+    @Test
+    void eachTenantHasItsOwnNamesAndKeys() {
+        ThreadLocal<String> tenant = new ThreadLocal<>();
+        var application = APPLICATION.withBean(TenantPrefix.class, () -> tenant::get).withBean(OfTenant.class);
+        application.withPropertyValues("holdfast.prefix=shop/").run(context -> {
+            OfTenant service = context.getBean(OfTenant.class);
+            assertThrows(IllegalArgumentException.class, () -> service.charge(tenant::get));
+            for (String each : List.of("a/", "b/")) {
+                tenant.set(each);
+                ThreadLock lock = (ThreadLock) context.getBean(LockRegistry.class).obtain(each + "account");
+                assertEquals("shop/" + each + "account", service.charge(() -> lock.isLocked() ? lock.getName() : null));
+            }
         });
     }
 

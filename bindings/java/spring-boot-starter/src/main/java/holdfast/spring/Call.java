@@ -26,8 +26,9 @@ final class Call {
         this.invocation = invocation;
         this.wait = wait;
         this.beforeMethod = beforeMethod;
-        names = settings.names(invocation.getArguments());
-        key = settings.key(invocation.getArguments());
+        String prefix = settings.prefixes.get().current();
+        names = settings.names(prefix, invocation.getArguments());
+        key = settings.key(prefix, invocation.getArguments());
         onceOptions = settings.onceOptions(invocation.getArguments());
     }
 

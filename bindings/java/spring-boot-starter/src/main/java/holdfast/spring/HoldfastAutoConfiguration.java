@@ -103,6 +103,12 @@ public class HoldfastAutoConfiguration {
     }
 
     @Bean
+    Prefixes holdfastPrefixes(HoldfastProperties properties, ObjectProvider<TenantPrefix> tenants) {
+        TenantPrefix none = () -> "";
+        return new Prefixes(properties.getPrefix(), tenants.getIfAvailable(() -> none));
+    }
+
+    @Bean
     Standbys holdfastStandbys() {
         return new Standbys();
     }
@@ -151,8 +157,8 @@ public class HoldfastAutoConfiguration {
     static class ShedLockConfiguration {
         @Bean
         @ConditionalOnMissingBean(LockProvider.class)
-        HoldfastLockProvider holdfastLockProvider(Store store) {
-            return new HoldfastLockProvider(store);
+        HoldfastLockProvider holdfastLockProvider(Store store, HoldfastProperties properties) {
+            return new HoldfastLockProvider(store, properties.getPrefix());
         }
     }
 
@@ -161,8 +167,8 @@ public class HoldfastAutoConfiguration {
     static class IntegrationConfiguration {
         @Bean
         @ConditionalOnMissingBean(LockRegistry.class)
-        HoldfastLockRegistry holdfastLockRegistry(Store store) {
-            return new HoldfastLockRegistry(store);
+        HoldfastLockRegistry holdfastLockRegistry(Store store, HoldfastProperties properties) {
+            return new HoldfastLockRegistry(store, properties.getPrefix());
         }
     }
 }

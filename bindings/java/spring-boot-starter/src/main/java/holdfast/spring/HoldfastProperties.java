@@ -20,6 +20,12 @@ public class HoldfastProperties {
      */
     private boolean strict;
 
+    /**
+     * Text that precedes each key of the annotations, and each name of ShedLock and Spring Integration, such as shop/.
+     * It keeps applications that share a store apart.
+     */
+    private String prefix = "";
+
     /** Lease that is renewed while a lock is held. The locks of a machine that dies are free after this time. */
     private Duration watchdog = Duration.ofSeconds(30);
 
@@ -57,6 +63,20 @@ public class HoldfastProperties {
      */
     public void setStrict(boolean strict) {
         this.strict = strict;
+    }
+
+    /** {@return the text that precedes the keys of the annotations and the names of the adapters} */
+    public String getPrefix() {
+        return prefix;
+    }
+
+    /**
+     * Sets {@code holdfast.prefix}.
+     *
+     * @param prefix the text that precedes the keys of the annotations and the names of the adapters
+     */
+    public void setPrefix(String prefix) {
+        this.prefix = prefix;
     }
 
     /** {@return the lease that is renewed while a lock is held} */

@@ -30,8 +30,8 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
     private final Mistakes mistakes;
     /** The beans of a circular reference. Their proxies are made early, and do not come by again. */
     private final Set<String> earlyBeans = ConcurrentHashMap.newKeySet();
-    /** The runners to make at the end of the start, so that their errors show then. It is null afterwards. */
-    private List<Supplier<Runner>> unchecked = new ArrayList<>();
+    /** The parts to make at the end of the start, so that their errors show then. It is null afterwards. */
+    private List<Supplier<?>> unchecked = new ArrayList<>();
 
     LockPostProcessor(ConfigurableListableBeanFactory beans, Mistakes mistakes) {
         this.beans = beans;
@@ -84,6 +84,7 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         Supplier<Runner> runner = SingletonSupplier.of(
                 () -> explained(method, () -> beans.getBean(Runners.class).of(settings, type, transaction)));
         checkAtEndOfStart(runner);
+        checkAtEndOfStart(settings.prefixes);
         Supplier<Standbys> standbys = SingletonSupplier.of(() -> beans.getBean(Standbys.class));
         Advisor advisor = new MethodAdvisor(method, type, new LockAdvice(settings, runner, standbys));
         Advisor next = found != null ? found.advisor() : placeholderOf(proxy);
@@ -126,14 +127,14 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
                 .orElse(null);
     }
 
-    private synchronized void checkAtEndOfStart(Supplier<Runner> runner) {
-        if (unchecked != null) unchecked.add(runner);
+    private synchronized void checkAtEndOfStart(Supplier<?> part) {
+        if (unchecked != null) unchecked.add(part);
     }
 
-    private synchronized List<Supplier<Runner>> takeUnchecked() {
-        List<Supplier<Runner>> runners = unchecked;
+    private synchronized List<Supplier<?>> takeUnchecked() {
+        List<Supplier<?>> parts = unchecked;
         unchecked = null;
-        return runners;
+        return parts;
     }
 
     /** Adds the method's name to a refusal. */

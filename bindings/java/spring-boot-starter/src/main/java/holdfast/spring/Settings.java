@@ -11,6 +11,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
 import org.springframework.boot.convert.DurationStyle;
@@ -18,6 +19,7 @@ import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.annotation.Schedules;
+import org.springframework.util.function.SingletonSupplier;
 
 /** What the annotations of one method say. The constructor throws IllegalArgumentException if that makes no sense. */
 final class Settings {
@@ -39,6 +41,7 @@ final class Settings {
     final Duration wait;
     final WhenBusy whenBusy;
     final int retries;
+    final Supplier<Prefixes> prefixes;
 
     private final ConfigurableBeanFactory beans;
     private final Locked locked;
@@ -52,6 +55,7 @@ final class Settings {
     Settings(Method method, ConfigurableBeanFactory beans, boolean isTransactional) {
         this.method = method;
         this.beans = beans;
+        prefixes = SingletonSupplier.of(() -> beans.getBean(Prefixes.class));
         locked = AnnotatedElementUtils.findMergedAnnotation(method, Locked.class);
         once = AnnotatedElementUtils.findMergedAnnotation(method, Once.class);
         schedules = AnnotatedElementUtils.getMergedRepeatableAnnotations(method, Scheduled.class, Schedules.class);
@@ -75,17 +79,18 @@ final class Settings {
     }
 
     /** Returns the names of the locks, sorted so that all callers take them in one order. */
-    List<String> names(Object[] arguments) {
+    List<String> names(String prefix, Object[] arguments) {
         return lockKeys.stream()
                 .flatMap(key -> key.names(arguments).stream())
+                .map(prefix::concat)
                 .distinct()
                 .sorted()
                 .toList();
     }
 
     /** Returns null without {@link Once}. */
-    String key(Object[] arguments) {
-        return once == null ? null : onceKey.name(arguments);
+    String key(String prefix, Object[] arguments) {
+        return once == null ? null : prefix + onceKey.name(arguments);
     }
 
     List<Option> onceOptions(Object[] arguments) {
