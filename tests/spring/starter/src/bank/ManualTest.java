@@ -116,7 +116,7 @@ class ManualTest {
         Receipt first = shop.charge("7", "1001", 30);
         assertEquals(first, shop.charge("7", "1001", 30));
         HoldfastException refusal = assertThrows(HoldfastException.class, () -> shop.charge("7", "1001", 31));
-        assertEquals("HF_MISMATCH", refusal.code());
+        assertEquals(HoldfastException.HF_MISMATCH, refusal.code());
     }
 
     @Test

@@ -54,6 +54,66 @@ package holdfast;
  */
 @SuppressWarnings("serial")
 public class HoldfastException extends RuntimeException {
+    /** The code of {@link Busy}. */
+    public static final String HF_BUSY = "HF_BUSY";
+
+    /** The code of {@link Lost}. */
+    public static final String HF_LOST = "HF_LOST";
+
+    /** The code of {@link Stale}. */
+    public static final String HF_STALE = "HF_STALE";
+
+    /** The code of {@link Retry}. */
+    public static final String HF_RETRY = "HF_RETRY";
+
+    /** An interrupt or an operator has stopped the call. */
+    public static final String HF_CANCELLED = "HF_CANCELLED";
+
+    /** The store is closed, or is closing. */
+    public static final String HF_ECLOSED = "HF_ECLOSED";
+
+    /** The name or key was first used with another request. */
+    public static final String HF_MISMATCH = "HF_MISMATCH";
+
+    /** All allowed runs have failed. */
+    public static final String HF_GAVE_UP = "HF_GAVE_UP";
+
+    /** The work is done, but its result is not available. */
+    public static final String HF_RESULT_LOST = "HF_RESULT_LOST";
+
+    /** An argument, an option or a result is wrong. */
+    public static final String HF_EINVALID = "HF_EINVALID";
+
+    /** The thread would wait for itself. */
+    public static final String HF_WOULD_DEADLOCK = "HF_WOULD_DEADLOCK";
+
+    /** The name is in use as another kind of lock, or with another limit. */
+    public static final String HF_ECONFLICT = "HF_ECONFLICT";
+
+    /** The work has closed its own grant. */
+    public static final String HF_NOT_OWNER = "HF_NOT_OWNER";
+
+    /** The transaction or its database does not allow the call. */
+    public static final String HF_ETRANSACTION = "HF_ETRANSACTION";
+
+    /** The store has not answered in time. */
+    public static final String HF_EUNREACHABLE = "HF_EUNREACHABLE";
+
+    /** Too few of the store's servers have answered. */
+    public static final String HF_ENOQUORUM = "HF_ENOQUORUM";
+
+    /** The store or the database has refused the request. */
+    public static final String HF_EREFUSED = "HF_EREFUSED";
+
+    /** A resource has run out. */
+    public static final String HF_EEXHAUSTED = "HF_EEXHAUSTED";
+
+    /** The store or the agent lacks the feature. */
+    public static final String HF_EUNSUPPORTED = "HF_EUNSUPPORTED";
+
+    /** The agent cannot be started, hangs or has died. */
+    public static final String HF_EAGENT = "HF_EAGENT";
+
     /** The name of the outcome. */
     private final String code;
 
@@ -64,10 +124,10 @@ public class HoldfastException extends RuntimeException {
 
     static HoldfastException of(String code, String message) {
         return switch (code) {
-            case "HF_BUSY" -> new Busy(code, message);
-            case "HF_LOST" -> new Lost(code, message);
-            case "HF_STALE" -> new Stale(code, message);
-            case "HF_RETRY" -> new Retry(code, message);
+            case HF_BUSY -> new Busy(code, message);
+            case HF_LOST -> new Lost(code, message);
+            case HF_STALE -> new Stale(code, message);
+            case HF_RETRY -> new Retry(code, message);
             default -> new HoldfastException(code, message);
         };
     }
@@ -95,7 +155,7 @@ public class HoldfastException extends RuntimeException {
         return of("HF_EUNSUPPORTED", "the agent is too old for " + purpose + remedy);
     }
 
-    /** {@return the name of the outcome, such as {@code HF_MISMATCH} or {@code HF_EUNREACHABLE}} */
+    /** {@return the name of the outcome, such as {@link #HF_MISMATCH} or {@link #HF_EUNREACHABLE}} */
     public String code() {
         return code;
     }

@@ -103,6 +103,29 @@ public final class Permits {
         }
     }
 
+    /**
+     * Like {@link #tryAcquire(int, Duration)}, for one permit.
+     *
+     * @param waitTime the longest wait. Zero or less tries once
+     * @return false if none has become free
+     * @throws InterruptedException if the thread is interrupted. It has acquired nothing then
+     */
+    public boolean tryAcquire(Duration waitTime) throws InterruptedException {
+        return tryAcquire(1, waitTime);
+    }
+
+    /**
+     * Waits for several permits for a limited time, and takes them together.
+     *
+     * @param permits from 1 to the limit
+     * @param waitTime the longest wait. Zero or less tries once
+     * @return false if too few have become free
+     * @throws InterruptedException if the thread is interrupted. It has acquired nothing then
+     */
+    public boolean tryAcquire(int permits, Duration waitTime) throws InterruptedException {
+        return tryAcquire(permits, Option.millis(waitTime), TimeUnit.MILLISECONDS);
+    }
+
     private void take(int permits, Map<String, Object> request) throws InterruptedException {
         if (permits < 1) throw HoldfastException.of("HF_EINVALID", "a call needs at least 1 permit, not " + permits);
         request.put("limit", limit);

@@ -249,6 +249,9 @@ class ThreadLockTest {
         permits.release(2);
         assertEquals(3, permits.availablePermits());
         assertCode("HF_EINVALID", () -> permits.acquire(0));
+        assertTrue(permits.tryAcquire(3, Duration.ofMinutes(2)));
+        assertFalse(permits.tryAcquire(Duration.ofMillis(1)));
+        permits.release(3);
     }
 
     @Test
