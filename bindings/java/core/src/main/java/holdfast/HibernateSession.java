@@ -114,18 +114,22 @@ final class HibernateSession {
 
     /** Hibernate tells its observers of a commit last, after its flush, callbacks, interceptor and synchronizations. */
     void afterCallbacks(SpringCommit.LastStep step) {
-        TransactionObserver observer = new BeforeCommit(session.getTransactionCoordinator(), step);
-        session.getTransactionCoordinator().addObserver(observer);
-        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-            @Override
-            public void afterCompletion(int status) {
-                session.getTransactionCoordinator().removeObserver(observer);
-            }
-        });
+        new BeforeCommit(session.getTransactionCoordinator(), step).register();
     }
 
+    /** Only this class may name the observer's type, which Hibernate lacks before 6.2. */
     private record BeforeCommit(TransactionCoordinator coordinator, SpringCommit.LastStep step)
             implements TransactionObserver {
+        void register() {
+            coordinator.addObserver(this);
+            TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                @Override
+                public void afterCompletion(int status) {
+                    coordinator.removeObserver(BeforeCommit.this);
+                }
+            });
+        }
+
         @Override
         public void afterBegin() {}
 

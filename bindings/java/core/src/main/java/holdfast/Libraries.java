@@ -13,6 +13,9 @@ final class Libraries {
     /** Hibernate 6 or later. */
     static final boolean HAS_RECENT_HIBERNATE = HAS_HIBERNATE && has("org.hibernate.query.SelectionQuery");
 
+    /** Hibernate 6.2 or later. */
+    static final boolean HAS_HIBERNATE_OBSERVERS = has("org.hibernate.resource.transaction.spi.TransactionObserver");
+
     /** Spring 6.1 or later. */
     static final boolean HAS_SPRING_LISTENERS = has("org.springframework.transaction.ConfigurableTransactionManager");
 

@@ -65,7 +65,7 @@ final class Sessions {
         if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::requireWritable);
     }
 
-    /** Refuses a provider of JPA whose caches {@link #refresh} cannot reach. */
+    /** Refuses a provider of JPA whose caches {@link #refresh} cannot reach, or whose commit Holdfast cannot check. */
     static void requireKnown() {
         int all = Libraries.HAS_SPRING_JPA
                 ? SpringThread.resources(EntityManagerHolder.class).size()
@@ -75,7 +75,11 @@ final class Sessions {
             throw HoldfastException.of(
                     "HF_ETRANSACTION",
                     "this provider of JPA could answer with values from before "
-                            + "the lock; use Hibernate 6 or later");
+                            + "the lock; use Hibernate 6.6 or later");
+        }
+        if (!Libraries.HAS_HIBERNATE_OBSERVERS && committing() != null) {
+            String text = "this Hibernate is too old for a guarded transaction; use Hibernate 6.6 or later";
+            throw HoldfastException.of("HF_ETRANSACTION", text);
         }
     }
 }

@@ -5,14 +5,18 @@ import java.sql.Connection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
 
 /** The transaction that Spring has bound to the calling thread. This class needs only spring-tx. */
 final class SpringThread implements OpenTransaction {
     private static final TransactionSynchronization GUARDED = new TransactionSynchronization() {};
+    private static final AtomicBoolean MUST_WARN_OF_SAVEPOINTS = new AtomicBoolean(
+            !ClassUtils.hasMethod(TransactionSynchronization.class, "savepointRollback", Object.class));
 
     private SpringThread() {}
 
@@ -94,6 +98,12 @@ final class SpringThread implements OpenTransaction {
 
     @Override
     public void atEnd(Consumer<Boolean> action) {
+        if (MUST_WARN_OF_SAVEPOINTS.getAndSet(false)) {
+            String text =
+                    "before Spring 6.2, the mark of store.once survives a rollback to a savepoint, as under NESTED; "
+                            + "upgrade Spring, or use SpringGuards.onceIn";
+            System.getLogger("holdfast").log(System.Logger.Level.WARNING, text);
+        }
         for (Connection connection : connections()) SpringConnections.checkBeforeCommit(connection);
         TransactionSynchronizationManager.registerSynchronization(new End(action));
     }

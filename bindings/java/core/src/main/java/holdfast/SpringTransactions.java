@@ -9,7 +9,7 @@ import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.DefaultTransactionDefinition;
 
 /**
- * {@link Transactions} of a Spring transaction manager, for work with JDBC, MyBatis or Hibernate 6 and later. Call it
+ * {@link Transactions} of a Spring transaction manager, for work with JDBC, MyBatis or Hibernate 6.6 and later. Call it
  * outside {@code @Transactional}. The work may call {@code @Transactional} methods, which join its transaction.
  *
  * <p>Under open-in-view, the entities that the request has loaded are read again after the guard, and stay managed. If

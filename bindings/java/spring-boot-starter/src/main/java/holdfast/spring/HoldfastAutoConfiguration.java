@@ -69,7 +69,7 @@ public class HoldfastAutoConfiguration {
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static TransactionWatch holdfastTransactionWatch(Environment environment) {
-        return new TransactionWatch(new Mistakes(environment).isStrict);
+        return new TransactionWatch(new Mistakes(environment));
     }
 
     /** In strict mode, any transaction may get a guard, even if no annotation names its manager. */

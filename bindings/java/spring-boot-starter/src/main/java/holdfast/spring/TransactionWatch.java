@@ -10,17 +10,26 @@ import org.springframework.transaction.ConfigurableTransactionManager;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.util.ClassUtils;
 
 /** Lets each store's locks notice transactions, and each transaction manager tell the running methods of a begin. */
 final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
+    private static final String UPGRADE = "; use Spring Boot 3.4 or later";
     private static final boolean HAS_LISTENERS = ClassUtils.isPresent(
             "org.springframework.transaction.TransactionExecutionListener", TransactionWatch.class.getClassLoader());
 
     private final boolean isStrict;
 
-    TransactionWatch(boolean isStrict) {
-        this.isStrict = isStrict;
+    TransactionWatch(Mistakes mistakes) {
+        isStrict = mistakes.isStrict;
+        if (!HAS_LISTENERS) {
+            String text =
+                    "This Spring is too old for holdfast.strict, and for the warning of a transaction without a guard";
+            mistakes.report(text + UPGRADE, IllegalStateException::new);
+        } else if (!ClassUtils.hasMethod(TransactionSynchronization.class, "savepointRollback", Object.class)) {
+            mistakes.warn("Holdfast is not tested with a Spring before 6.2" + UPGRADE);
+        }
     }
 
     @Override
