@@ -556,14 +556,18 @@ static pid_t sleep_after(const char *statements)
     return pid;
 }
 
+/* The server may keep the rows locked for a moment after the client has exited. */
 static void end_sleep(pid_t pid)
 {
-    char sql[64];
+    int  session = atoi(db_query(sleeping_session()));
+    char sql[96];
 
-    snprintf(sql, sizeof sql, server.postgres ? "SELECT pg_cancel_backend(%d)" : "KILL QUERY %d",
-             atoi(db_query(sleeping_session())));
+    snprintf(sql, sizeof sql, server.postgres ? "SELECT pg_cancel_backend(%d)" : "KILL QUERY %d", session);
     db_do(sql);
     waitpid(pid, NULL, 0);
+    snprintf(sql, sizeof sql, "SELECT count(*) FROM %s=%d",
+             server.postgres ? "pg_stat_activity WHERE pid" : "information_schema.processlist WHERE id", session);
+    db_await(sql, 0, 0);
 }
 
 /* The first group of the queued calls meets the locked rows of `sleeper`. The second finds them free. */
