@@ -369,6 +369,20 @@ static void the_loss_of_a_member_is_reported(void **state)
     must_close(other);
 }
 
+static void a_set_may_have_a_single_member(void **state)
+{
+    (void)state;
+    hf_client *client = open_client();
+    hf_lock   *member = must_mutex(client, "single", NULL), *all = must_all(&member, 1);
+
+    must_acquire(all, HF_NOWAIT);
+    must_release(all);
+    assert_claims(client, NULL, 0, 0);
+    hf_free(all);
+    hf_free(member);
+    must_close(client);
+}
+
 static void a_cancel_ends_every_wait(void **state)
 {
     (void)state;
@@ -571,6 +585,7 @@ static const struct CMUnitTest tests[] = {
     QUEUE_CASE(a_set_is_granted_after_many_failed_rounds),
     cmocka_unit_test(a_renewal_reaches_every_member),
     cmocka_unit_test(the_loss_of_a_member_is_reported),
+    cmocka_unit_test(a_set_may_have_a_single_member),
     cmocka_unit_test(a_cancel_ends_every_wait),
     cmocka_unit_test(rounds_that_were_refused_leave_no_error),
     cmocka_unit_test(a_held_member_is_reentered),
