@@ -55,7 +55,7 @@
 #
 # BUILD=<folder>, JOBS=<n>, TEST_JOBS=<n> and CONFIGURE=<options for cmake> override the defaults.
 BUILD     ?= build
-JOBS      ?= $(shell nproc)
+JOBS      ?= $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 TEST_JOBS ?=
 PREFIX    ?= /usr/local
 CONFIGURE ?=
@@ -72,7 +72,7 @@ from_home = $(if $(filter ~ ~/%,$(firstword $(1))),$(HOME)$(subst ^~,,^$(1)),$(1
 configure = cmake -S . -B $(BUILD) -DCMAKE_INSTALL_PREFIX="$(PREFIX)" $(CONFIGURE)
 # Options that name no store are for all of them.
 one_run   = $(filter --on --on=% --store --store=% --list --help,$(TORTURE))
-with_kube = $(if $(if $(one_run),$(findstring kubernetes,$(TORTURE)),all),HF_KUBE_APISERVER=$$($(CURDIR)/scripts/kube-apiserver))
+with_kube = $(if $(if $(one_run),$(findstring kubernetes,$(TORTURE)),all),HF_KUBE_APISERVER=$$("$(CURDIR)"/scripts/kube-apiserver))
 step      = @printf '\n==> %s\n'
 
 .PHONY: all demo test test-all test-kubernetes check test-build torture matrix mutants model year bank bank-kills
@@ -88,6 +88,7 @@ all:
 	@$(run_build)
 
 demo:
+	@scripts/need-linux
 	$(step) "packages"
 	@scripts/install-packages build
 	@$(MAKE) --no-print-directory all
@@ -95,6 +96,7 @@ demo:
 	@$(BUILD)/examples/settlement/settlement demo $(if $(STORE),--store '$(STORE)')
 
 test-build:
+	@scripts/need-linux
 	$(step) "packages"
 	@scripts/install-packages test
 	$(step) "configure $(BUILD)/"
@@ -144,7 +146,7 @@ torture:
 	$(step) "build"
 	@$(run_build) --target torture test_skew
 	$(step) "torture"
-	@cd $(BUILD) && $(with_kube) $(if $(one_run),,$(CURDIR)/tests/torture/all) tests/torture/torture \
+	@cd $(BUILD) && $(with_kube) $(if $(one_run),,"$(CURDIR)"/tests/torture/all) tests/torture/torture \
 	    --skew "$$PWD/tests/lib/libtest_skew.so" $(TORTURE)
 
 matrix: test-build
@@ -183,9 +185,9 @@ cron-times: all
 	@"$$(scripts/python-tools)/python" -B tests/jobs/cron_times.py $(BUILD)
 
 bench-jobs: test-build
-	@cd $(BUILD) && rm -f jobs.db* && python3 -B $(CURDIR)/tests/jobs/times.py . sqlite:jobs.db
+	@cd $(BUILD) && rm -f jobs.db* && python3 -B "$(CURDIR)"/tests/jobs/times.py . sqlite:jobs.db
 	@cd $(BUILD) && for store in redis postgresql mysql etcd zookeeper; do \
-		tests/lib/with_store $$store python3 -B $(CURDIR)/tests/jobs/times.py . @URL@ || exit; done
+		tests/lib/with_store $$store python3 -B "$(CURDIR)"/tests/jobs/times.py . @URL@ || exit; done
 
 year: test-build
 	$(step) "a simulated year"
@@ -201,7 +203,7 @@ bench-once: script = once_cost
 bench-protection: script = protection_cost
 bank bank-kills bank-web bank-cancel bench-guards bench-once bench-protection: test-build wheel
 	$(step) "$@"
-	@HF_BUILD=$(abspath $(BUILD)) scripts/with-wheel $(BUILD) python -B tests/bank/$(script).py $(BANK)
+	@HF_BUILD="$(abspath $(BUILD))" scripts/with-wheel $(BUILD) python -B tests/bank/$(script).py $(BANK)
 
 spring:
 	$(step) "packages"
@@ -215,6 +217,7 @@ spring:
 	@tests/spring/starter/run $(BUILD)
 
 bench:
+	@scripts/need-linux
 	$(step) "packages"
 	@scripts/install-packages build
 	@$(MAKE) --no-print-directory all
@@ -238,8 +241,7 @@ bench-redis bench-peers bench-service bench-sale bench-settle bench-clients benc
 install: all
 	$(step) "install"
 	@DESTDIR="$(call from_home,$(DESTDIR))" cmake --install $(BUILD)
-	@# The loader finds a new library in /usr/local/lib only after ldconfig.
-	@[ -n "$(DESTDIR)" ] || [ "$$(id -u)" -ne 0 ] || PATH="$$PATH:/usr/sbin:/sbin" ldconfig
+	@[ -n "$(DESTDIR)" ] || scripts/finish-install $(BUILD)
 
 static: static_file = $(BUILD)/holdfast-static$(addprefix -,$(filter-out $(shell uname -m),$(ARCH)))
 static:
