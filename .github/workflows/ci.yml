@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: MIT
+# This workflow has never run. Only actionlint has checked it: make check T=workflow
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  gate:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container:
+      image: debian:12
+      options: --privileged --init # the tests make network namespaces, mount disks, and leave orphans
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the gate builds the earlier releases
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: env --default-signal .ci/run
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: logs
+          path: build/ci/*.log
+
+  # A release builds these files on Linux too.
+  agents:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container: debian:12
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git
+      - uses: actions/checkout@v4
+      - run: make laptop-agents
+      - uses: actions/upload-artifact@v4
+        with:
+          name: agents
+          path: build/laptops/
+
+  self-test-macos:
+    needs: agents
+    runs-on: macos-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: agents
+      - run: install holdfast-*-macos-aarch64 holdfast
+      - run: ./holdfast self-test
+      - name: Start Redis
+        run: |
+          brew install redis
+          redis-server --bind 127.0.0.1 --port 16379 --daemonize yes
+          for _ in {1..30}; do redis-cli -p 16379 ping && exit; sleep 1; done
+          exit 1
+      - run: ./holdfast self-test redis://127.0.0.1:16379
+
+  self-test-windows:
+    needs: agents
+    runs-on: windows-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: agents
+      - run: cp holdfast-*-windows-x86_64.exe holdfast.exe
+      - run: "./holdfast.exe self-test memory:"
+      - name: Run the self-test on the runner's PostgreSQL
+        run: |
+          "$PGBIN/initdb" --username holdfast --auth trust --encoding UTF8 "$RUNNER_TEMP/data"
+          "$PGBIN/pg_ctl" start --wait -D "$RUNNER_TEMP/data" -l "$RUNNER_TEMP/postgresql.log" -o '-p 15432'
+          ./holdfast.exe self-test postgresql://holdfast@127.0.0.1:15432/postgres
