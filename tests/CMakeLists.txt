@@ -15,9 +15,11 @@
 #
 # A test has these labels, by which `make check T=<label>` selects it: its folder ("redis/pubsub"), the folders in GUARDS,
 # and its tier. The tier is the first word of its name ("unit"). The target tests-<tier> builds the programs of a tier.
-# LONG adds the label "long": `make test` leaves such a test to `make test-all`. It does the same with the label
-# "repetition" among the GUARDS, which is for cases that other tests run on another store or with fewer callers. Unlike
-# the long tests, those also run under the sanitizers. If a folder sets HF_TEST_CONFIGURATION, only
+#
+# One more label says when a test runs. `make test` runs those with "short", which HF_SHORT_TESTS names below. The gate
+# adds those with "medium", which is the default. LONG gives the label "long", and leaves a test to `make test-all`. So
+# does "repetition" among the GUARDS, which is for cases that other tests run on another store or with fewer callers.
+# Unlike the long tests, those also run under the sanitizers. If a folder sets HF_TEST_CONFIGURATION, only
 # `ctest -C <that name>` sees its tests.
 #
 # Each test runs in its own folder below the build folder (HF_TEST_DIR), and leaves files nowhere else. Its
@@ -42,6 +44,17 @@ if(HF_SETPRIV AND NOT CMAKE_CROSSCOMPILING_EMULATOR)
   set(HF_OWN_SESSION ${HF_SETPRIV} --pdeathsig TERM setsid --wait timeout 0)
 endif()
 
+# Patterns for whole names. Each store must be among them, on a real server.
+set(HF_SHORT_TESTS
+    "(unit|timeline|fuzz|lib|example|readme|install|python)-.*"
+    "guide(-c)?"
+    "conformance-(common-.*|memory|example|sqlite|redis|redlock|zookeeper|etcd|mysql|postgresql)"
+    "torture-redis-(sentinel|cluster)"
+    "guards-(file|sqlite|redis|mysql|postgresql)"
+    "api-(memory|sqlite)-.*"
+    "cli-(admin|exit_codes|once|loss|serve|tokens|run_options|every)")
+list(JOIN HF_SHORT_TESTS "|" HF_SHORT_TESTS)
+
 function(hf_test_command)
   cmake_parse_arguments(PARSE_ARGV 0 T "LONG" "NAME;TIMEOUT" "COMMAND;GUARDS;ENV")
   if(NOT T_NAME OR NOT T_COMMAND OR T_UNPARSED_ARGUMENTS)
@@ -58,6 +71,10 @@ function(hf_test_command)
   endif()
   if("long" IN_LIST T_GUARDS) # many of them are limited by the processors, which they share
     math(EXPR T_TIMEOUT "3 * ${T_TIMEOUT}")
+  elseif(T_NAME MATCHES "^(${HF_SHORT_TESTS})$" AND NOT T_NAME MATCHES "-(children|soak)$")
+    list(APPEND T_GUARDS short)
+  elseif(NOT "repetition" IN_LIST T_GUARDS)
+    list(APPEND T_GUARDS medium)
   endif()
   string(REGEX MATCH "^[a-z]+" tier ${T_NAME})
   file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR}/tests ${CMAKE_CURRENT_SOURCE_DIR})

@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: MIT
+# The suites of `make bench`.
+# shellcheck shell=bash disable=SC2154 # steps.sh sets the variables
+
+# ---- Holdfast alone ----
+
+# `holdfast bench` on a new SQLite store. This is the default.
+bench_sqlite() {
+    need command
+    bench/run "$build" sqlite "$@"
+}
+
+# `holdfast bench` on a private Redis server.
+bench_redis() {
+    need tests
+    bench/run "$build" redis "$@"
+}
+
+# The views of each store with a million marks, against a thousand.
+bench_marks() {
+    need tests
+    python3 -B tests/cli/measure_marks.py "$build" "$@"
+}
+
+# `holdfast wait` and `holdfast jobs` on each store.
+bench_jobs() {
+    local store measure=(python3 -B "$PWD/tests/jobs/times.py" "$build")
+    need tests
+    cd "$build" || exit
+    rm -f jobs.db*
+    "${measure[@]}" sqlite:jobs.db
+    for store in redis postgresql mysql etcd zookeeper; do tests/lib/with_store "$store" "${measure[@]}" @URL@; done
+}
+
+# The cost of a guard.
+bench_guards() {
+    with_wheel tests/bank/cost.py "$@"
+}
+
+# What a protected table costs the server.
+bench_protection() {
+    with_wheel tests/bank/protection_cost.py "$@"
+}
+
+# ---- Beside what a user would take instead ----
+
+# Other lock libraries. Without options, it also runs service, sale and clients.
+bench_peers() {
+    need tests
+    bench/peers/run "$build" --json "$build/peers.json" "$@"
+    [ $# -eq 0 ] || return 0
+    bench_service "$@"
+    bench_sale "$@"
+    bench_clients "$@"
+}
+
+# A service that locks a new name for each order, on distant servers.
+bench_service() {
+    need tests
+    bench/peers/service.py "$build" --json "$build/service.json" "$@"
+}
+
+# 200 threads on a few names, on distant servers.
+bench_sale() {
+    need tests
+    bench/peers/sale.py "$build" "$@"
+}
+
+# The clients for Go, Node and Java, beside redsync, node-redlock and Redisson.
+bench_clients() {
+    need spring tests
+    PATH=$(scripts/client-tools)
+    need_peers redisson node-redlock go-locks
+    bench/peers/clients/run "$build" "$@"
+}
+
+# The Python package beside redis-py.
+bench_python() {
+    need tests wheel
+    scripts/with-wheel "$build" "$build/tests/lib/with_store" redis python bindings/python/bench/bench.py @URL@ "$@"
+}
+
+# The settlement in Spring beside the same with Redisson.
+bench_spring() {
+    need spring tests
+    bench/spring/run "$build" "$@"
+}
+
+# hf_transact() beside an unguarded settlement by hand, on distant servers.
+bench_settle() {
+    need tests
+    python3 -B bench/peers/settle.py "$build" "$@"
+}
+
+# once_in() beside a hand-written table.
+bench_once() {
+    with_wheel tests/bank/once_cost.py "$@"
+}

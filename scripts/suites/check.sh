@@ -1,0 +1,299 @@
+# SPDX-License-Identifier: MIT
+# The suites of `make check`. HF_ALL=1 adds the long tests to those that repeat the C tests on another build or server.
+# shellcheck shell=bash disable=SC2154 # steps.sh sets the variables
+
+left_out_label=long
+[ -z "${HF_ALL:-}" ] || left_out_label=none
+
+# ---- The library and the command ----
+
+# The tests that `make test` leaves to the gate.
+check_medium() {
+    need tests
+    TEST_JOBS=${TEST_JOBS:-$((9 * jobs))} all_of_ctest "$build" -L '^medium$' "$@"
+}
+
+# The tests that take long, or repeat others on another store.
+check_long() {
+    need tests
+    all_of_ctest "$build" -L '^(long|repetition)$' "$@"
+}
+
+# The Kubernetes store, on a kube-apiserver that micromamba fetches.
+check_kubernetes() {
+    need tests
+    need_kube_apiserver
+    JOBS=${TEST_JOBS:-} scripts/check-kubernetes "$build" "$@"
+    [ $# -eq 0 ] || return 0
+    ctest --test-dir "$build/tests/examples" -C kubernetes --output-on-failure --no-tests=error -R '^guide-recipes-kubernetes$'
+}
+
+# The newest Redis, Valkey, PostgreSQL and MySQL.
+# The newest etcd takes minutes to build, so the suite debian13 covers a newer etcd instead.
+check_servers() {
+    need tests
+    [ $# -gt 0 ] || set -- redis valkey postgresql mysql
+    JOBS=$((3 * jobs)) LEAVE_OUT=$left_out_label scripts/check-servers "$build" "$@"
+}
+
+# The metrics, the alert rules and the dashboard, with a real Prometheus.
+check_prometheus() {
+    need tools tests
+    all_of_pytest tests/monitor/run "$build" prometheus
+}
+
+# That the benchmarks run. Their times are not judged.
+check_bench() {
+    need tests
+    bench/run "$build" sqlite
+    bench/run "$build" redis server
+    /usr/bin/python3 -B bench/peers/settle.py "$build" --rounds 1 --seconds 1
+}
+
+# ---- The other languages (ARGS=--quick runs the part that the gate runs) ----
+
+# The Python package, as a wheel, on each store.
+check_python() {
+    need tests wheel
+    [ "${1:-}" != --quick ] || { export HF_QUICK=1 && shift; }
+    HF_WHEEL_IS_BUILT=1 all_of_pytest scripts/check-python "$build" "$@"
+}
+
+# The client for Go.
+check_go() {
+    HF_LANGUAGES=go check_clients "$@"
+}
+
+# The client for Node.
+check_node() {
+    HF_LANGUAGES=node check_clients "$@"
+}
+
+# The client for Java.
+check_java() {
+    HF_LANGUAGES=java check_clients "$@"
+}
+
+# These three clients, also on the same locks.
+check_clients() {
+    need spring tests wheel
+    tests/clients/run "$build" "$@"
+}
+
+# The Spring Boot starter, and examples/spring beside workers in C.
+check_spring() {
+    need spring tests
+    [ "${1:-}" = --quick ] || tests/spring/run "$build"
+    tests/spring/starter/run "$build" "$@"
+}
+
+# Each database library of each language against each mistake.
+check_transactions() {
+    need tools tests wheel
+    tests/transactions/run "$build" "$@"
+}
+
+# Short runs of the trials and measurements of guarded deposits.
+check_bank() {
+    with_wheel tests/bank/stops.py --stores redis --rounds 6 --failovers 1
+    with_wheel tests/bank/kills.py --jobs 30 --controls 30
+    with_wheel tests/bank/cost.py --rounds 20 --rows 100
+    with_wheel tests/bank/web.py --databases postgresql --rounds 3
+    with_wheel tests/bank/cancel.py --databases postgresql mysql sqlite --transactions 50
+    with_wheel tests/bank/once_cost.py --databases postgresql mysql --rounds 20
+    with_wheel tests/bank/protection_cost.py --rounds 1
+}
+
+# ---- Compatibility ----
+
+# Each earlier release on the same store as this build. With --quick, only on SQLite.
+check_released() {
+    need tools tests
+    if [ "${1:-}" = --quick ]; then
+        scripts/check-released --quick "$build"
+    else
+        [[ $* != *kubernetes* ]] || need_kube_apiserver
+        scripts/check-released "$build" "$@"
+    fi
+}
+
+# The earlier releases' own tests and clients, against this build.
+check_old_tests() {
+    need tools tests wheel
+    /usr/bin/python3 -B tests/released/own_tests.py "$build" "$@"
+    [ $# -gt 0 ] || tests/released/clients "$build"
+}
+
+# Redisson, redis-py and other lock libraries on the same names.
+check_interop() {
+    need spring tests
+    need_peers
+    all_of_pytest tests/interop/run "$build" "$@"
+}
+
+# ---- The sources ----
+
+# clang-format and shellcheck. ARGS=--fix formats the C files.
+check_format() {
+    need tools
+    scripts/check-format "$@"
+}
+
+# The linters and type checks of Lua, Go and Python.
+check_lint() {
+    need tools
+    scripts/check-lint "$build" lua go python
+}
+
+# clang-tidy, which takes minutes.
+check_tidy() {
+    need tools tests
+    scripts/check-lint "$build" c
+}
+
+# That a folder includes only the layers below it, and that no file holds a path of this machine.
+check_layers() {
+    scripts/check-checks
+    scripts/check-layers
+    scripts/check-clean
+}
+
+# The man pages.
+check_man() {
+    need tools
+    scripts/check-man
+}
+
+# That each public header compiles alone.
+check_headers() {
+    need tools
+    scripts/check-headers
+}
+
+# The exported symbols, and cycles among the object files.
+check_symbols() {
+    need tests
+    scripts/check-symbols "$build"
+    scripts/check-cycles "$build"
+}
+
+# The workflow for GitHub Actions, with actionlint.
+check_workflow() {
+    local tools
+    tools=$(scripts/conda-packages actionlint)
+    "$tools/bin/actionlint" .github/workflows/*.yml
+}
+
+# ---- Other builds ----
+
+# AddressSanitizer and UndefinedBehaviorSanitizer. With --quick, only the core, the agent and two stores.
+# The examples do nothing that the other tests do not.
+check_asan() {
+    configure_preset asan
+    if [ "${1:-}" = --quick ]; then
+        build_preset asan holdfast_cli with_store tests-unit test_api test_conformance-{sqlite,redis}
+        all_of_ctest build-asan -R '^(unit-.*|conformance-(sqlite|redis)|api-redis-.*|cli-serve)$' -LE '^long$' \
+            -E 'cluster$|sentinel$|soak$'
+    else
+        build_preset asan
+        all_of_ctest build-asan -LE "^(examples|install|$left_out_label)\$" "$@"
+    fi
+}
+
+# Where the kernel spreads addresses wider than the sanitizer expects, its programs stop at once.
+tsan_needs_fixed_addresses() {
+    echo 'int main(void) { return 0; }' | gcc -fsanitize=thread -x c - -o "$scratch/probe"
+    ! "$scratch/probe" 2>/dev/null
+}
+
+# ThreadSanitizer on the contract, the API, lost replies, lost connections and failovers.
+check_tsan() {
+    local faults='faults-(redis|mysql|postgresql)-lost-replies|faults-redis-(dropped|sentinel|cluster)|faults-redlock'
+    configure_preset tsan
+    build_preset tsan
+    if tsan_needs_fixed_addresses; then
+        echo "tsan: this kernel spreads addresses too wide; running with setarch -R"
+        run_as+=(setarch "$(uname -m)" -R)
+    fi
+    all_of_ctest build-tsan -R "^((unit|conformance|api)-.*|$faults|etcd-faults|zookeeper-faults|cli-serve)\$" \
+        -LE "^$left_out_label\$" "$@"
+}
+
+# A debug build with clang, without a warning.
+# The tests on servers do not depend on the compiler, and are left out.
+check_clang() {
+    configure_preset clang -DCMAKE_BUILD_TYPE=Debug
+    build_preset clang
+    all_of_ctest build-clang -R '^(unit|timeline|install-consumers|api-memory|api-sqlite)' -E 'long$'
+}
+
+# The short tests as static programs, with musl and the libraries of the static command.
+# Left out are those that put themselves between a program and glibc, and the guide, whose commands use every store.
+check_musl() {
+    local libraries length=(-L '^short$')
+    [ -z "${HF_ALL:-}" ] || length=()
+    need tools
+    libraries=$(scripts/static-libraries --tests "$(uname -m)-linux-musl")
+    configure_preset musl --toolchain "$libraries/toolchain.cmake"
+    build_preset musl cli examples tests/lib tests-unit tests/timeline tests-conformance tests/api tests/cli tests/monitor \
+        tests/examples
+    all_of_ctest build-musl -L '^(lib|unit|timeline|conformance|api|cli|examples)$' "${length[@]}" \
+        -E '^(lib-redis-sets|unit-redis-resolve|guide)$' "$@"
+}
+
+# The POSIX variant of src/base/os, macOS, FreeBSD and arm64.
+check_portable() {
+    need tools tests
+    scripts/check-portable "$build" "$@"
+}
+
+# The builds for Windows under Wine, and the wheels for laptops.
+check_laptops() {
+    need tools tests
+    tests/laptops/run "$build" "$@"
+}
+
+# `make demo` and tests on a new Debian 13. It needs root.
+# The tests are those that depend on the versions of its libraries and servers. No package is asked for twice.
+check_debian13() {
+    local tests='^(unit-|install-consumers$|guards-(sqlite|mysql|postgresql)$|cli-(admin|monitor-screen)$|'
+    tests+='conformance-(sqlite|redis|zookeeper|etcd|mysql|postgresql)$|faults-(mysql|postgresql)-operation$|'
+    tests+='faults-redis-(tls|acl)$|etcd-(client|faults|security|interop)$|zookeeper-(client|tls)$)'
+    [ -z "${HF_ALL:-}" ] || tests=.
+    need tools
+    # shellcheck disable=SC2016 # the dollar is the inner shell's
+    scripts/in-debian trixie sh -ec 'apt-get update -qq; apt-get install -qq --no-install-recommends ccache
+        export CCACHE_DIR=/ccache CMAKE_C_COMPILER_LAUNCHER=ccache; make demo; make test-build
+        JOBS=$((3 * $(nproc))) scripts/run-tests build -R "$1"
+        scripts/install-packages test | grep "all there"; scripts/check-skips build || exit 77' sh "$tests"
+}
+
+# ---- The files of a release ----
+
+# Builds them with `make dist`, and installs the Debian packages in a new Debian.
+check_dist() {
+    need tools
+    "${make[@]}" dist
+    scripts/check-deb "$build"
+}
+
+# After dist: the static commands in an empty root, and the other files as their users would use them.
+check_shipping() {
+    need tools tests
+    need_kube_apiserver
+    PATH=$(scripts/client-tools)
+    HF_BUILD=$build all_of_pytest /usr/bin/python3 -B -m pytest -q -p no:cacheprovider tests/shipping "$@"
+    HF_BUILD=$build /usr/bin/python3 -B tests/shipping/measure.py
+}
+
+# After dist: the portable wheels with Python 3.9, 3.14, and one on musl.
+check_pythons() {
+    need tests
+    scripts/check-portable-wheels "$build" "$@"
+}
+
+# The wheel, on Debians that have no compiler.
+check_wheel() {
+    need tools wheel
+    scripts/check-wheel "$build"
+}
