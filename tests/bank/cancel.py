@@ -24,7 +24,8 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncSession
 
 import holdfast
-from proxy import async_engine, proxy
+from harness import Relay
+from proxy import async_engine
 from servers import PATIENCE, connect, execute, login, processes, server, unguarded
 
 DRIVERS = {
@@ -143,7 +144,7 @@ class Teller:
         stack.callback(self.thread.submit, self.db.close)
         if isinstance(self.db, psycopg.Connection):
             self.db.prepare_threshold = None
-        self.url = url if driver == "aiosqlite" else stack.enter_context(proxy(url, self.slow))
+        self.url = url if driver == "aiosqlite" else stack.enter_context(Relay(url, self.slow)).url
         self.store, self.rival = (stack.enter_context(holdfast.Store(store_url, server_timeout=10)) for _ in range(2))
         self.balance, self.seconds = 0, 0.0
 

@@ -12,7 +12,8 @@ from typing import Any, NamedTuple
 import sqlalchemy.orm
 
 import holdfast
-from proxy import Trips, proxy
+from harness import Relay
+from proxy import Trips
 from servers import connect, execute, unguarded, within_ten_seconds
 from watched import join_session
 
@@ -103,8 +104,8 @@ def row(kind: str, layer: str, lock: holdfast.Lock, url: str, rounds: int) -> st
     hand, *others = measure(kind, layer, lock, url, rounds, time.perf_counter)
     counted, trips = [], Trips()
     if kind != "sqlite":
-        with proxy(url, trips.request, trips.reply) as counted_url:
-            counted = measure(kind, layer, lock, counted_url, COUNTED_ROUNDS, lambda: trips.count)
+        with Relay(url, trips.request, trips.reply) as relay:
+            counted = measure(kind, layer, lock, relay.url, COUNTED_ROUNDS, lambda: trips.count)
         by_hand, with_close, *joins = counted
         assert max([with_close - 1, *joins]) <= by_hand, f"{kind}, {layer}: too many round trips: {counted}"
     ratios = "".join(f"{other / hand:14.2f}" for other in others)

@@ -17,7 +17,8 @@ from typing import Any
 import holdfast
 from holdfast._caller import Caller
 from holdfast._result import decode, encode
-from proxy import Trips, proxy
+from harness import Relay
+from proxy import Trips
 from servers import connect, execute, server, unguarded, within_ten_seconds
 from watched import WATCHED
 
@@ -121,15 +122,15 @@ def count_trips(kind: str, url: str) -> dict[str, list[float]]:
     if kind == "sqlite":
         return measure(kind, url, COUNTED_ROUNDS, lambda: 0)
     trips = Trips()
-    with proxy(url, trips.request, trips.reply) as counted_url:
-        return measure(kind, counted_url, COUNTED_ROUNDS, lambda: trips.count)
+    with Relay(url, trips.request, trips.reply) as relay:
+        return measure(kind, relay.url, COUNTED_ROUNDS, lambda: trips.count)
 
 
 def measure_times(kind: str, url: str, rounds: int, delay_ms: float) -> dict[str, list[float]]:
     if kind == "sqlite" or not delay_ms:
         return measure(kind, url, rounds, time.perf_counter)
-    with proxy(url, lambda data: time.sleep(delay_ms / 1000), lambda data: None) as distant_url:
-        return measure(kind, distant_url, rounds, time.perf_counter)
+    with Relay(url, lambda data: time.sleep(delay_ms / 1000)) as relay:
+        return measure(kind, relay.url, rounds, time.perf_counter)
 
 
 def run(kind: str, rounds: int, delay_ms: float) -> bool:

@@ -4,7 +4,6 @@
 import multiprocessing
 import os
 import sqlite3
-import subprocess
 import tempfile
 from contextlib import contextmanager
 from pathlib import Path
@@ -13,6 +12,8 @@ from urllib.parse import urlsplit
 import psycopg
 import pymysql
 import redis
+
+import harness
 
 DATABASES = ["postgresql", "mysql", "sqlite"]
 PATIENCE = 60  # seconds for anything that must happen
@@ -27,10 +28,7 @@ def server(kind, *options):
         if kind in ("sqlite", "file"):
             yield f"{kind}://{folder}/data"
             return
-        command = [BUILD / "tests/lib/with_store", kind, *options, "sh", "-c", 'echo "$0"; cat', "@URL@"]
-        with subprocess.Popen(command, cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
-            url = process.stdout.readline().strip()
-            assert "://" in url, f"{kind} did not start"
+        with harness.server(kind, *options, build=BUILD, cwd=folder) as url:
             yield url
 
 

@@ -16,7 +16,7 @@ from itertools import product
 
 import holdfast
 import web_shop
-from proxy import proxy
+from harness import Relay
 from servers import PATIENCE, connect, execute, processes, server, unguarded
 from web_apps import CONFIRMED, FORMS, REFUSED, serve
 
@@ -38,7 +38,7 @@ class Worker:
         self.requests = stack.enter_context(ThreadPoolExecutor(1))
         with socket.create_server(("127.0.0.1", 0)) as listener:
             self.address = listener.getsockname()
-            arguments = listener, form, stack.enter_context(proxy(url, self.watch)), store_url
+            arguments = listener, form, stack.enter_context(Relay(url, self.watch)).url, store_url
             self.process = processes(*PRELOADED).Process(target=serve, args=arguments)
             self.process.start()
         stack.callback(self.process.join)

@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import holdfast
+from harness import until
 from servers import PATIENCE, connect, execute, unguarded
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -120,10 +121,7 @@ def serving(framework: str, plan: Plan, env: dict[str, str]) -> Iterator[Shop]:
 def disturb(shop: Shop, plan: Plan) -> Counter[str]:
     counts: Counter[str] = Counter()
     for fault in itertools.islice(itertools.cycle(["pauses", "kills"]), plan.faults):
-        deadline = time.monotonic() + PATIENCE
-        while not (workers := shop.workers()):
-            assert time.monotonic() < deadline, f"no worker of {shop.framework} serves requests"
-            time.sleep(0.1)
+        workers = until(shop.workers, f"a worker of {shop.framework} serves requests", PATIENCE, pause=0.1)
         with suppress(ProcessLookupError):  # the server replaces a worker that is silent for long
             os.kill(worker := random.choice(workers), signal.SIGSTOP if fault == "pauses" else signal.SIGKILL)
             counts[fault] += 1

@@ -19,6 +19,8 @@ import uuid
 
 import pytest
 
+from harness import until
+
 HOLDFAST = os.environ["HOLDFAST"]
 PYTHON = os.environ.get("HF_TEST_PYTHON", "python3")
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -56,17 +58,6 @@ def pytest_sessionfinish(session, exitstatus):
 
 def now():
     return time.clock_gettime(time.CLOCK_BOOTTIME)
-
-
-def until(condition, what, timeout=TIMEOUT):
-    """Polls until the condition is true, and returns its value."""
-    end = now() + timeout
-    while now() < end:
-        value = condition()
-        if value:
-            return value
-        time.sleep(0.01)
-    raise AssertionError(f"did not happen in {timeout} s: {what}")
 
 
 class Sandbox:

@@ -1,16 +1,11 @@
 # SPDX-License-Identifier: MIT
 """A Redis server for one test, which dies with the test process. The command connects by TCP, and the test inspects
 the server through a Unix socket."""
-import ctypes
 import os
-import signal
 import socket
-import subprocess
 
-from conftest import Sandbox, until
-
-LIBC = ctypes.CDLL(None)
-PR_SET_PDEATHSIG = 1
+from conftest import Sandbox
+from harness import RedisServer
 
 
 class RedisError(Exception):
@@ -36,41 +31,10 @@ def to_bytes(word):
     return word if isinstance(word, bytes) else str(word).encode()
 
 
-class Server:
+class Server(RedisServer):
     def __init__(self, dir, *args):
-        self.dir = dir
         self.path = os.path.join(dir, "redis.sock")
-        self.args = args
-        # The bound socket keeps other tests off the port, also across a restart. SO_REUSEADDR lets Redis listen on it.
-        self.reservation = socket.socket()
-        self.reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        self.reservation.bind(("127.0.0.1", 0))
-        self.port = self.reservation.getsockname()[1]
-        self.start()
-
-    def start(self):
-        self.process = self.spawn(*self.args)
-        until(self.responds, "the server answers", 60)
-
-    def spawn(self, *args):
-        parent = os.getpid()
-
-        def die_with_parent():
-            LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
-            if os.getppid() != parent:
-                os._exit(1)
-        return subprocess.Popen(
-            ["redis-server", "--bind", "127.0.0.1", "--port", str(self.port), "--unixsocket", self.path,
-             "--dir", self.dir, "--save", "", *args],
-            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-            preexec_fn=die_with_parent, cwd=self.dir)
-
-    def responds(self):
-        assert self.process.poll() is None, "the server ended"
-        try:
-            return self.command("PING") == b"PONG"
-        except (OSError, RedisError):
-            return False
+        super().__init__(dir, "--unixsocket", "redis.sock", *args)
 
     def open(self):
         connection = socket.socket(socket.AF_UNIX)
@@ -99,10 +63,6 @@ class Server:
     def url(self, options="", user=""):
         return f"redis://{user}127.0.0.1:{self.port}{options}"
 
-    def stop(self):
-        self.process.kill()
-        self.process.wait()
-
 
 class RedisSandbox(Sandbox):
     def __init__(self, *args):
@@ -114,6 +74,5 @@ class RedisSandbox(Sandbox):
         self.store = self.env["HOLDFAST_STORE"] = store
 
     def close(self):
-        self.server.stop()
-        self.server.reservation.close()
+        self.server.close()
         super().close()

@@ -1,20 +1,18 @@
 # SPDX-License-Identifier: MIT
 """Views and sweeps of the store $HF_STORE (default: SQLite), with more marks than fit in a page."""
-import asyncio
 import contextlib
 import fcntl
 import json
 import os
 import re
 import termios
-import threading
 import time
-import urllib.parse
 from collections.abc import Iterator
 
 import pytest
 
 from conftest import AWAIT_GO, TODAY, Sandbox
+from harness import Relay
 from many_marks import TEMPLATE, name_of, store_at
 
 STORE = os.environ.get("HF_STORE", "")
@@ -28,25 +26,12 @@ if KIND != "etcd":  # a check reads the quota from the server's metrics, once it
     VIEWS.append(("metrics", "--no-jobs") if KIND == "zookeeper" else ("metrics",))
 
 
-class Meter:
+class Meter(Relay):
     """A relay to the store that counts the bytes from the server."""
 
     def __init__(self) -> None:
-        self.target, self.received = urllib.parse.urlsplit(STORE), 0
-        self.loop = asyncio.new_event_loop()
-        self.server = self.loop.run_until_complete(asyncio.start_server(self.relay, "127.0.0.1", 0))
-        self.url = STORE.replace(f":{self.target.port}", f":{self.server.sockets[0].getsockname()[1]}")
-        threading.Thread(target=self.loop.run_forever, daemon=True).start()
-
-    async def copy(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, counted: bool) -> None:
-        with contextlib.closing(writer), contextlib.suppress(ConnectionError):
-            while data := await reader.read(65536):
-                self.received += len(data) * counted
-                writer.write(data)
-
-    async def relay(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        replies, requests = await asyncio.open_connection(self.target.hostname, self.target.port)
-        await asyncio.gather(self.copy(reader, requests, False), self.copy(replies, writer, True))
+        self.sizes: list[int] = []
+        super().__init__(STORE, on_reply=lambda data: self.sizes.append(len(data)))
 
 
 class Filled(Sandbox):
@@ -57,9 +42,9 @@ class Filled(Sandbox):
 
     def costs(self) -> list[int]:
         def cost(view: tuple[str, ...]) -> int:
-            before = self.meter.received
+            self.meter.sizes.clear()
             self.output(*view, "--store", self.meter.url)
-            return self.meter.received - before
+            return sum(self.meter.sizes)
         return [cost(view) for view in VIEWS]
 
     def finding(self, topic: str) -> dict:

@@ -13,6 +13,7 @@ import psycopg
 import pymysql
 import pytest
 
+import harness
 from workers import BUILD, COMMANDS, ROOT, Worker
 
 GUARDS = Path(os.environ.get("HF_GUARDS", ROOT / "src/guards"))  # tests/released/clients names a release's
@@ -29,9 +30,7 @@ def server():
         def start(kind):
             if kind == "sqlite":
                 return f"sqlite://{folder}/locks.db"
-            argv = [BUILD / "tests/lib/with_store", kind, "sh", "-c", 'echo "$0"; cat', "@URL@"]
-            process = subprocess.Popen(argv, cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-            return stack.enter_context(process).stdout.readline().strip()
+            return stack.enter_context(harness.server(kind, build=BUILD, cwd=folder))
 
         yield start
 

@@ -1,38 +1,24 @@
 # SPDX-License-Identifier: MIT
 """The three clients together on every store: in a crowd, and 150 ms away."""
-import asyncio
-import contextlib
 import itertools
 import json
 import os
-import re
 import subprocess
 import sys
 import tempfile
-import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
 import faults
+from harness.link import distant
 from workers import BUILD, COMMANDS, HOLDFAST, LANGUAGES, ROOT
 
 sys.path.append(str(ROOT / "tests/matrix"))
-from link import Link  # noqa: E402
 from servers import Servers, ports_in  # noqa: E402
 
 STORES = "sqlite redis redis-sentinel redis-cluster redlock zookeeper etcd mysql postgresql kubernetes".split()
-
-
-@contextlib.contextmanager
-def distant(url, servers):
-    loop, link = asyncio.new_event_loop(), Link(0.075)
-    ports = {port: loop.run_until_complete(link.to(port)) for port in {*servers.ports, *servers.announced}}
-    link.announced = ports if servers.announced else {}
-    threading.Thread(target=loop.run_forever, daemon=True).start()
-    yield re.sub(r"(?<=127.0.0.1:)\d+", lambda port: str(ports[int(port[0])]), url)
-    loop.call_soon_threadsafe(link.close)
 
 
 @pytest.fixture(params=STORES)
@@ -40,13 +26,13 @@ def urls(request):
     with tempfile.TemporaryDirectory(dir=BUILD) as folder:
         os.chmod(folder, 0o755)
         store = request.param
-        servers = Servers(store, BUILD / "tests/lib/with_store", HOLDFAST, Path(folder))
+        servers = Servers(store, BUILD, HOLDFAST, Path(folder))
         url = f"sqlite://{folder}/locks.db" if store == "sqlite" else servers.launch()
         url += "?durable=yes" if store == "redlock" else ""
         servers.ports = ports_in(url)
         if store.startswith("redis-"):
             servers.prepare_redis()
-        with distant(url, servers) as far:
+        with distant(url, 0.075, servers.announced) as far:
             yield url, far
         servers.stop()
 

@@ -18,8 +18,9 @@ import select
 import signal
 import subprocess
 import sys
-import time
 from pathlib import Path
+
+import harness
 
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ["HF_BUILD"])
@@ -46,11 +47,7 @@ class Refused(Exception):
 
 
 def until(condition, what, patience=PATIENCE):
-    deadline = time.monotonic() + patience
-    while not (value := condition()):
-        assert time.monotonic() < deadline, f"waited in vain for {what}"
-        time.sleep(0.03)
-    return value
+    return harness.until(condition, what, patience, pause=0.03)
 
 
 def descendants(pid):

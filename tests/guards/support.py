@@ -11,6 +11,8 @@ from typing import Any
 
 import pytest
 
+import harness
+
 ROOT = Path(__file__).parents[2]
 HOLDFAST = os.environ["HOLDFAST"]
 RESOURCE = os.environ.get("HF_RESOURCE", "sqlite:")
@@ -75,7 +77,4 @@ def schema(dialect: str) -> str:
 
 
 def eventually(condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
+    harness.until(condition, timeout=60, pause=0.02)

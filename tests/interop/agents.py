@@ -24,6 +24,8 @@ import subprocess
 import threading
 import time
 
+import harness
+
 TIMEOUT = 30  # seconds; generous, for a busy machine
 ROUNDS = int(os.environ.get("HF_INTEROP_ROUNDS", "8"))  # acquires per owner in the contention tests
 LOOP_TIMEOUT = 60 + 4 * ROUNDS  # seconds for those rounds
@@ -184,14 +186,7 @@ class Actor:
 
 
 def until(condition, what, timeout=TIMEOUT):
-    """Waits until the condition is true and returns its value. Fails on a timeout."""
-    end = time.monotonic() + timeout
-    while time.monotonic() < end:
-        value = condition()
-        if value:
-            return value
-        time.sleep(0.005)
-    raise AssertionError(f"did not happen in {timeout} s: {what}")
+    return harness.until(condition, what, timeout, pause=0.005)
 
 
 def environment(**more):

@@ -5,9 +5,9 @@ Environment: HOLDFAST (the command), HF_INTEROP_AGENT (Holdfast's agent), HF_INT
 tests/interop/fetch; optional), HF_WITH_STORE (the program that starts several servers), HF_TEST_DIR (the directory for
 all files), HF_CASE (runs only the cases whose names contain this text).
 """
+import contextlib
 import os
 import shutil
-import socket
 import subprocess
 import sys
 import time
@@ -16,10 +16,10 @@ import uuid
 import pytest
 import redis
 
-from agents import Agent, Client, environment, until
+import harness
+from agents import Agent, Client, environment
 
 HOLDFAST = os.environ.get("HOLDFAST", "holdfast")
-WITH_STORE = os.environ.get("HF_WITH_STORE", "with_store")
 AGENT = os.environ.get("HF_INTEROP_AGENT", "interop_agent")
 PEERS = os.environ.get("HF_INTEROP_PEERS", "")
 DIR = os.environ.get("HF_TEST_DIR", ".")
@@ -28,42 +28,19 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROWS = []  # (test, measurement) for the summary table
 
 
-def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
-
-
-class Server:
-    """A private redis-server on a free port."""
+class Server(harness.RedisServer):
+    """A private redis-server, and the test's own client of it."""
 
     def __init__(self):
-        self.dir = os.path.join(DIR, f"redis-{uuid.uuid4().hex[:8]}")
-        os.makedirs(self.dir)
-        for _ in range(5):  # another process may take the port first
-            self.port = free_port()
-            self.process = subprocess.Popen(
-                ["setpriv", "--pdeathsig", "KILL", "--", "redis-server", "--port", str(self.port),
-                 "--bind", "127.0.0.1", "--dir", self.dir, "--save", "", "--appendonly", "no",
-                 "--logfile", os.path.join(self.dir, "log")],
-                stdin=subprocess.DEVNULL)
-            self.redis = redis.Redis(port=self.port)
-            if until(lambda: self.is_ready() or self.process.poll() is not None, "redis-server answers") \
-                    and self.process.poll() is None:
-                break
-        assert self.process.poll() is None, "redis-server does not start"
+        folder = os.path.join(DIR, f"redis-{uuid.uuid4().hex[:8]}")
+        os.makedirs(folder)
+        super().__init__(folder, "--logfile", "log")
+        self.redis = redis.Redis(port=self.port)
         self.url = f"redis://127.0.0.1:{self.port}"
-
-    def is_ready(self):
-        try:
-            return self.redis.info("server")["process_id"] == self.process.pid
-        except redis.ConnectionError:
-            return False
 
     def close(self):
         self.redis.close()
-        self.process.kill()
-        self.process.wait()
+        super().close()
         shutil.rmtree(self.dir, ignore_errors=True)
 
     def keys(self, name):
@@ -82,17 +59,13 @@ class Topology:
     STORES = {"redlock": "redlock", "sentinel": "redis-sentinel", "cluster": "redis-cluster"}
 
     def __init__(self, name):
-        self.process = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", "--", WITH_STORE, self.STORES[name], "sh", "-c", "echo $1; exec cat",
-             "sh", "@URL@"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=DIR)
-        self.url = self.process.stdout.readline().strip()
-        assert self.url, f"{name}: the servers do not start"
+        self.servers = contextlib.ExitStack()
+        self.url = self.servers.enter_context(harness.server(self.STORES[name], cwd=DIR))
         # Newly started Redlock servers would not vote otherwise.
         self.query = "?durable=yes" if name == "redlock" else ""
 
     def close(self):
-        self.process.stdin.close()
-        self.process.wait(30)
+        self.servers.close()
 
 
 def peer_state(peer):

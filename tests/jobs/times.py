@@ -6,19 +6,17 @@
 The server of the URL must be on 127.0.0.1. The distant waiter has a round trip of 150 ms to it.
 """
 
-import asyncio
 import random
-import re
 import subprocess
 import sys
-import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path += [str(Path(__file__).parents[1] / folder) for folder in ("matrix", "sweep")]
+from harness.link import distant
+
+sys.path.append(str(Path(__file__).parents[1] / "sweep"))
 from library import Client, Library  # noqa: E402
-from link import Link  # noqa: E402
 
 BUILD, URL, JOBS = Path(sys.argv[1]), sys.argv[2], int(sys.argv[3]) if len(sys.argv) > 3 else 10_000
 HOLDFAST = BUILD / "cli/holdfast"
@@ -30,13 +28,6 @@ def do(name, kind="job"):
     CLIENT.acquire(lock, 60)
     CLIENT.finish(lock, kind, "")
     CLIENT.plain("hf_free", lock)
-
-
-def distant_url():
-    loop, link = asyncio.new_event_loop(), Link(0.075)
-    url = re.sub(r"(?<=127.0.0.1:)\d+", lambda port: str(loop.run_until_complete(link.to(int(port[0])))), URL)
-    threading.Thread(target=loop.run_forever, daemon=True).start()
-    return url
 
 
 def delay(url, kind, count):
@@ -68,9 +59,10 @@ def time_with(first, count):
 
 
 store = URL.partition(":")[0]
-for url, where in {distant_url(): "150 ms away", URL: "nearby"}.items():
-    delays = sorted(delay(url, kind, count) for kind in ("once", "job") for count in (1, 2, 3, 20))
-    print(f"{store}: wait, {where}: median {delays[4]:.2f} s, longest {delays[-1]:.2f} s", flush=True)
+with distant(URL, 0.075) as distant_url:
+    for url, where in {distant_url: "150 ms away", URL: "nearby"}.items():
+        delays = sorted(delay(url, kind, count) for kind in ("once", "job") for count in (1, 2, 3, 20))
+        print(f"{store}: wait, {where}: median {delays[4]:.2f} s, longest {delays[-1]:.2f} s", flush=True)
 few, many = time_with(0, JOBS // 10), time_with(JOBS // 10, JOBS)
 print(f"{store}: jobs: {few:.3f} s for {JOBS // 10}, {many:.3f} s for {JOBS}, ratio {many / few:.1f}")
 CLIENT.plain("hf_close", CLIENT.pointer, None)

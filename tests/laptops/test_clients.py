@@ -6,8 +6,9 @@ from urllib.parse import urlsplit
 
 import pytest
 
+import harness
 from wine_clients import AGENT, FOLDER, built, go, java_command, node, run, windows_path
-from workers import BUILD, ROOT
+from workers import ROOT
 
 REASONS = "Windows has no (SQLite store|sh|SIGTERM|command sleep)"
 
@@ -15,9 +16,7 @@ REASONS = "Windows has no (SQLite store|sh|SIGTERM|command sleep)"
 @pytest.fixture
 def env():
     """The tests share their locks in an empty Redis server, with the password that Go's tests expect."""
-    argv = [BUILD / "tests/lib/with_store", "redis", "sh", "-c", 'echo "$0"; cat', "@URL@"]
-    with subprocess.Popen(argv, cwd=FOLDER, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as server:
-        url = server.stdout.readline().strip()
+    with harness.server("redis", cwd=FOLDER) as url:
         subprocess.run(["redis-cli", "-u", url, "config", "set", "requirepass", "swordfish"], capture_output=True)
         with_password = f"redis://:swordfish@{urlsplit(url).netloc}"
         yield {"HOLDFAST_AGENT": windows_path(AGENT), "HOLDFAST_TEST_REDIS": with_password}

@@ -86,7 +86,7 @@ def work(args: argparse.Namespace, store: str, folder: Path, pipe: Connection) -
     os.setsid()
     pace = args.pace * len({cell.store for cell in args.cells})
     settings = Settings(args.holdfast, args.seed, args.slack, pace, args.repeats, args.sabotage)
-    servers = Servers(store, args.build / "tests/lib/with_store", args.holdfast, folder)
+    servers = Servers(store, args.build, args.holdfast, folder)
     try:
         servers.start()
         asyncio.run(Worker(servers, settings, pipe.send).run([cell for cell in args.cells if cell.store == store]))

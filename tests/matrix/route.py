@@ -10,7 +10,8 @@ from pathlib import Path
 
 from cell import Cell
 from factors import DATABASES, URL_OPTIONS
-from link import LOOPBACK, Link
+from harness.link import Link
+from harness.servers import LOOPBACK
 from servers import Servers
 
 

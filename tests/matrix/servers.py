@@ -10,8 +10,10 @@ import subprocess
 import tempfile
 import urllib.parse
 import urllib.request
+from contextlib import ExitStack
 from pathlib import Path
 
+from harness import server
 from process import now
 
 TIMEOUT = 120
@@ -34,11 +36,11 @@ def create_credentials(folder: Path) -> None:
 
 
 class Servers:
-    """The servers of one store. They end with this program, because their command then reads the end of its input."""
+    """The servers of one store."""
 
-    def __init__(self, store: str, with_store: Path, holdfast: Path, folder: Path) -> None:
-        self.store, self.with_store, self.holdfast, self.folder = store, with_store, holdfast, folder
-        self.children: list[subprocess.Popen[str]] = []
+    def __init__(self, store: str, build: Path, holdfast: Path, folder: Path) -> None:
+        self.store, self.build, self.holdfast, self.folder = store, build, holdfast, folder
+        self.running = ExitStack()
         self.ports: list[int] = []  # those of the URL
         self.announced: list[int] = []  # those that a client learns from the servers
         self.login_port = 0  # an etcd that has users serves no client without one, so there are two
@@ -49,16 +51,8 @@ class Servers:
         """Returns the URL."""
         folder = tempfile.mkdtemp(prefix=self.store, dir=self.folder)
         os.chmod(folder, 0o755)
-        argv = [str(self.with_store), self.store, *options, "sh", "-c", 'echo "$0"; read -r _', "@URL@"]
-        child = subprocess.Popen(
-            argv, cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True
-        )
-        self.children.append(child)
-        assert child.stdout
-        url: str = child.stdout.readline().strip()
-        if not url:
-            raise RuntimeError(f"the servers of {self.store} did not start")
-        return url
+        servers = server(self.store, *options, build=self.build, cwd=folder, start_new_session=True)
+        return self.running.enter_context(servers)
 
     def start(self) -> None:
         if self.store == "sqlite":
@@ -73,8 +67,7 @@ class Servers:
             getattr(self, f"prepare_{self.store}")(url)
 
     def stop(self) -> None:
-        for child in self.children:
-            child.communicate("", TIMEOUT)
+        self.running.close()
 
     def prepare_redis(self) -> None:
         def redis(port: int, command: str) -> str:

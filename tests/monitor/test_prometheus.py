@@ -3,12 +3,12 @@
 import json
 import pathlib
 import shutil
-import socket
 import subprocess
 import time
 import urllib.parse
 
 from conftest import CLOSED_ADDRESS, SHORT_LEASE, until
+from harness import reserved_port
 from monitoring import EXAMPLE, HOSTILE, get, queue_up, start_example
 
 for program in ("promtool", "prometheus", "prometheus-node-exporter"):
@@ -28,10 +28,8 @@ def serve(sandbox, ready_path, *argv):
         except OSError:
             return False
 
-    with socket.socket() as reservation:
-        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        reservation.bind(("127.0.0.1", 0))
-        address = "%s:%d" % reservation.getsockname()
+    with reserved_port() as port:
+        address = f"127.0.0.1:{port}"
         process = sandbox.start_other(*argv, f"--web.listen-address={address}", "--log.level=error", stderr=None)
         until(is_ready, f"{argv[0]} is ready", 60)
     return address

@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: MIT
 """`holdfast metrics` and `holdfast top` on every kind of server."""
-import os
-import subprocess
 
 import pytest
 
 from conftest import Sandbox
 from emulator import END, Top
+from harness import server
 from monitoring import many_locks, queue_up, scrape
 
 STORES = ["etcd", "postgresql", "redis", "redis-sentinel", "redis-cluster", "redlock", "mysql", "zookeeper"]
@@ -14,11 +13,8 @@ STORES = ["etcd", "postgresql", "redis", "redis-sentinel", "redis-cluster", "red
 
 @pytest.fixture(params=STORES)
 def store(request):
-    """A sandbox on private servers, which end when their input closes."""
-    command = [os.environ["HF_BUILD"] + "/tests/lib/with_store", request.param, "sh", "-c", 'echo "$0"; cat', "@URL@"]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as servers:
-        url = servers.stdout.readline().strip()
-        assert url, f"{request.param} did not start"
+    """A sandbox on private servers."""
+    with server(request.param) as url:
         if request.param == "redlock":
             url += "?durable=yes"  # new servers would not vote for a minute
         sandbox = Sandbox(url)

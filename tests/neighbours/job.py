@@ -7,9 +7,10 @@ import os
 import shutil
 import subprocess
 import tempfile
-import time
 from collections import Counter
 from pathlib import Path
+
+import harness
 
 if "HF_PRIVATE_MACHINE" not in os.environ:
     raise SystemExit("these tests write to /etc, so start them with tests/neighbours/run")
@@ -19,12 +20,7 @@ MODES = {"run": ["run"], "once": ["once"], "standby": ["run", "--standby"]}
 
 
 def happens(condition, timeout):
-    end = time.monotonic() + timeout
-    while not condition():
-        if time.monotonic() > end:
-            return False
-        time.sleep(0.05)
-    return True
+    return bool(harness.happens(condition, timeout, pause=0.05))
 
 
 def until(condition, what):

@@ -6,9 +6,10 @@ import platform
 import re
 import shutil
 import subprocess
-from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager
 from pathlib import Path
+
+import harness
 
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ.get("HF_BUILD", ROOT / "build")).resolve()
@@ -34,16 +35,9 @@ def conda(*packages: str) -> Path:
     return prepare("conda-packages", *packages)
 
 
-@contextmanager
-def server(kind: str, *options: str) -> Iterator[tuple[str, str]]:
+def server(kind: str, *options: str) -> AbstractContextManager[tuple[str, str]]:
     """Yields the URL of a new server, and the path of its kubeconfig if it has one."""
-    script = 'echo "$0"; echo "$KUBECONFIG"; cat'
-    command = [str(BUILD / "tests/lib/with_store"), kind, *options, "sh", "-c", script, "@URL@"]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=BUILD) as process:
-        assert process.stdout
-        url = process.stdout.readline().strip()
-        assert "://" in url
-        yield url, process.stdout.readline().strip()
+    return harness.server_and_kubeconfig(kind, *options, build=BUILD, cwd=BUILD)
 
 
 class Image:

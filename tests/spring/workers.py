@@ -9,15 +9,16 @@ import select
 import signal
 import subprocess
 import threading
-import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager
 from pathlib import Path
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 import psycopg2
+
+import harness
 
 BUILD = Path(os.environ["HF_BUILD"])
 FOLDER = BUILD / "spring"
@@ -40,20 +41,11 @@ class Reply(NamedTuple):
 
 
 def wait_for(condition: Callable[[], Any]) -> Any:
-    deadline = time.monotonic() + PATIENCE
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"waited in vain; the logs are in {FOLDER}"
-        time.sleep(0.02)
-    return result
+    return harness.until(condition, f"the expected state; the logs are in {FOLDER}", PATIENCE, pause=0.02)
 
 
-@contextmanager
-def server(kind: str) -> Iterator[str]:
-    command = [BUILD / "tests/lib/with_store", kind, "sh", "-c", 'echo "$0"; cat', "@URL@"]
-    with subprocess.Popen(command, cwd=FOLDER, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
-        url = process.stdout.readline().strip()
-        assert "://" in url, f"{kind} did not start"
-        yield url
+def server(kind: str) -> AbstractContextManager[str]:
+    return harness.server(kind, build=BUILD, cwd=FOLDER)
 
 
 class Database:

@@ -3,17 +3,15 @@
 
 import collections
 import contextlib
-import re
 import selectors
 import socket
 import struct
 import threading
 import time
 
+from harness.link import ANNOUNCED
 from store import LOOPBACK, PORT
 
-# A server's address in the replies and messages of a Redis cluster or a Sentinel.
-ANNOUNCED = re.compile(rb"(127\.0\.0\.1(?:[: ]|\r\n:|\r\n(?:\$4\r\nport\r\n)?\$5\r\n))(\d{5})")
 SPELL = 0.3  # seconds for which a server refuses
 
 Fault = collections.namedtuple("Fault", "kind message refusal", defaults=("none", 0, None))

@@ -10,12 +10,12 @@ import faulthandler
 import os
 import resource
 import signal
-import subprocess
 import sys
 import tempfile
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
+from harness import server
 from plan import FAULTS, Plan
 from protocols import PROTOCOLS
 from store import Store
@@ -44,17 +44,6 @@ def parse_arguments():
     return parser.parse_args()
 
 
-@contextlib.contextmanager
-def servers(build, name):
-    """Gives their URL. They end with this process, because their command then reads the end of its input."""
-    argv = [build / "tests/lib/with_store", name, "sh", "-c", 'echo "$0"; read -r _', "@URL@"]
-    pipe = subprocess.PIPE
-    with subprocess.Popen(argv, stdin=pipe, stdout=pipe, text=True, start_new_session=True) as child:
-        if not (url := child.stdout.readline().strip()):
-            raise RuntimeError(f"the servers of {name} did not start")
-        yield url
-
-
 def start_worker():
     """A session has its own share of a busy machine. Ctrl-C does not reach it, so it ends with its parent."""
     os.setsid()
@@ -65,7 +54,7 @@ def start_worker():
 def sweep_store(name, arguments):
     with tempfile.TemporaryDirectory(prefix="sweep-") as folder, contextlib.chdir(folder):
         os.chmod(folder, 0o755)  # some servers run as another user
-        with servers(arguments.build, name) as url:
+        with server(name, build=arguments.build, start_new_session=True) as url:
             with contextlib.closing(Store(name, url, arguments.product or arguments.build)) as store:
                 verdicts = Plan(store, arguments).run()
     report(name, verdicts)

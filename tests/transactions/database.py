@@ -10,6 +10,8 @@ from urllib.parse import urlsplit
 import psycopg
 import pymysql
 
+import harness
+
 SERVERS = ("postgresql", "mariadb", "mysql")
 ROOT = Path(__file__).resolve().parents[2]
 LAST_RELEASE = "0af40c44"
@@ -23,10 +25,7 @@ def serve(build, server, folder):
         return
     env = {**os.environ, "HF_MYSQLD": os.environ["HF_REAL_MYSQLD"]} if server == "mysql" else None
     kind = "postgresql" if server == "postgresql" else "mysql"
-    argv = [build / "tests/lib/with_store", kind, "sh", "-c", 'echo "$0"; cat', "@URL@"]
-    with subprocess.Popen(argv, cwd=folder, env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as child:
-        url = child.stdout.readline().strip()
-        assert url, f"{server} has not started"
+    with harness.server(kind, build=build, cwd=folder, env=env) as url:
         yield url
 
 

@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: MIT
 """The network between one worker and its database. It records the round trips, and can hold one message back."""
-import contextlib
 import re
-import socket
 import threading
-from urllib.parse import urlsplit
+
+from harness import Connection, Relay
 
 PATIENCE = 120  # seconds for anything that must happen
 
@@ -29,63 +28,39 @@ class Trap:
         self.opened.wait(PATIENCE)
 
 
-class Link:
-    """One connection."""
+class Link(Connection):
+    trap = None  # that waits for the next reply
+    round_trip = None  # that has had no reply yet
 
-    def __init__(self, proxy, client, server):
-        self.proxy, self.sockets = proxy, (client, server)
-        self.trap = None  # that waits for the next reply
-        self.round_trip = None  # that has had no reply yet
-        for source, sink, inspect in (client, server, self.inspect_request), (server, client, self.inspect_reply):
-            source.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            threading.Thread(target=self.forward, args=(source, sink, inspect), daemon=True).start()
-
-    def forward(self, source, sink, inspect):
-        with source, contextlib.suppress(OSError):
-            try:
-                while data := source.recv(1 << 16):
-                    inspect(data)
-                    sink.sendall(data)
-            finally:
-                self.cut()
-
-    def inspect_request(self, data):
+    def on_request(self, data):
         if (round_trip := self.round_trip) is None:
             round_trip = self.round_trip = bytearray()
-            self.proxy.round_trips.append(round_trip)
+            self.relay.round_trips.append(round_trip)
         round_trip += data
-        trap = self.proxy.take_trap(data)
+        trap = self.relay.take_trap(data)
         if trap and trap.holds_reply:
             self.trap = trap
         elif trap:
             trap.hold()
 
-    def inspect_reply(self, data):
+    def on_reply(self, data):
         """A prepared COMMIT has no text in the request, but PostgreSQL's reply names it."""
         self.round_trip = None
-        trap, self.trap = self.trap or self.proxy.take_trap(data), None
+        trap, self.trap = self.trap or self.relay.take_trap(data), None
         if trap:
             trap.hold()
 
-    def cut(self):
-        for each in self.sockets:
-            with contextlib.suppress(OSError):
-                each.shutdown(socket.SHUT_RDWR)
+    def on_end(self, sink):
+        self.cut()
 
 
-class Proxy:
+class Proxy(Relay):
+    connection_class = Link
+
     def __init__(self, url):
         self.round_trips = []  # the bytes of each request
-        self._port, self._links, self._trap = urlsplit(url).port, [], None
-        self._listener = socket.create_server(("127.0.0.1", 0))
-        self.url = url.replace(f":{self._port}/", f":{self._listener.getsockname()[1]}/")
-        threading.Thread(target=self._accept, daemon=True).start()
-
-    def _accept(self):
-        with self._listener, contextlib.suppress(OSError):
-            while True:
-                client, _ = self._listener.accept()
-                self._links.append(Link(self, client, socket.create_connection(("127.0.0.1", self._port))))
+        self._trap = None
+        super().__init__(url)
 
     def set_trap(self, pattern, holds_reply, after=b""):
         self._trap = Trap(pattern, holds_reply, after)
@@ -96,13 +71,6 @@ class Proxy:
         return trap if trap and trap.catches(data) else None
 
     def cut(self):
-        """Closes the present connections. A message that is held back is lost."""
-        for link in self._links:
-            link.cut()
+        super().cut()
         if self._trap:
             self._trap.opened.set()
-
-    def close(self):
-        with contextlib.suppress(OSError):
-            self._listener.shutdown(socket.SHUT_RDWR)
-        self.cut()

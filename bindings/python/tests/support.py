@@ -3,11 +3,10 @@ import asyncio
 import functools
 import os
 import re
-import subprocess
-import time
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+import harness
 import holdfast
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -22,25 +21,19 @@ def variants(first, *others):
 
 @contextmanager
 def server(kind):
-    """Start a private server as the C tests do. It ends when its standard input is closed.
+    """Start a private server as the C tests do.
 
     Under Wine no server can be started, so tests/laptops passes one in a variable such as $HF_SERVER_REDIS.
     """
     if url := os.environ.get(f"HF_SERVER_{kind.upper()}"):
         yield url
         return
-    command = [BUILD / "tests/lib/with_store", kind, "sh", "-c", 'echo "$0"; cat', "@URL@"]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
-        url = process.stdout.readline().strip()
-        assert "://" in url
+    with harness.server(kind, build=BUILD) as url:
         yield url
 
 
 def until(condition):
-    deadline = time.monotonic() + PATIENCE
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.005)
+    harness.until(condition, timeout=PATIENCE, pause=0.005)
 
 
 async def until_async(condition):

@@ -3,7 +3,6 @@
 
 import os
 import shutil
-import socket
 import subprocess
 from collections.abc import Iterator
 from contextlib import closing
@@ -12,6 +11,7 @@ from urllib.parse import urlsplit
 
 import pytest
 from database import DIALECT, Session, apply_schema
+from harness import reserved_port
 from support import RESOURCE, eventually, run
 
 # Collations that ignore case or reorder letters must not change a verdict.
@@ -22,10 +22,7 @@ COLLATIONS = {
 
 
 def behind_pgbouncer(folder: Path) -> Iterator[str]:
-    with socket.socket() as reserved:
-        reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        reserved.bind(("127.0.0.1", 0))
-        port = reserved.getsockname()[1]
+    with reserved_port() as port:
         (folder / "pooler.ini").write_text(
             f"[databases]\n* = host=127.0.0.1 port={urlsplit(RESOURCE).port} user=app\n[pgbouncer]\n"
             f"listen_addr=127.0.0.1\nlisten_port={port}\nunix_socket_dir=\nauth_type=any\n"

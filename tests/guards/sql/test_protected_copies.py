@@ -2,12 +2,12 @@
 """A protected table keeps its rows and its protection through a dump and a live replica."""
 
 import os
-import subprocess
 from contextlib import contextmanager
 from urllib.parse import urlsplit
 
 import pymysql
 import pytest
+import harness
 from database import DIALECT, Session, apply_schema
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, bypass, guarded, protect
 from support import eventually, output, refused, stamp
@@ -17,10 +17,8 @@ from test_scopes import Scope
 
 @contextmanager
 def server(*arguments):
-    argv = [os.environ["HF_WITH_STORE"], DIALECT, *(f"--argument={each}" for each in arguments)]
-    with subprocess.Popen([*argv, "sh", "-c", 'echo "$0"; cat', "@URL@"], stdin=subprocess.PIPE,
-                          stdout=subprocess.PIPE, text=True) as child:
-        yield Session(child.stdout.readline().strip())
+    with harness.server(DIALECT, *(f"--argument={each}" for each in arguments)) as url:
+        yield Session(url)
 
 
 @pytest.fixture(scope="module")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""What the tests and benchmarks in Python share: private servers, polling, and a TCP relay.
+"""What the tests and benchmarks in Python share: private servers, polling, a TCP relay, and distance (link.py).
 
 Each folder that imports this package has a symbolic link to it, so no program has to set a search path:
 

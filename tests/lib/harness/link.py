@@ -1,17 +1,24 @@
 # SPDX-License-Identifier: MIT
 """The network between clients and their servers: a TCP relay that delays and stalls.
 
+Unlike a hook of Relay that sleeps, it keeps many pieces under way at once, and one event loop serves hundreds of links.
 The relay's own kernel acknowledges each packet. So a stall looks like a paused server, and not like lost packets.
 """
+
+from __future__ import annotations
 
 import asyncio
 import collections
 import re
 import ssl
-from collections.abc import Callable
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import cast
 
-LOOPBACK = "127.0.0.1"
+from .servers import LOOPBACK
+
+PORT = re.compile(r"(?<=127\.0\.0\.1:)\d+")
 # A server's address in the replies and messages of a Redis cluster or a Sentinel.
 ANNOUNCED = re.compile(rb"(127\.0\.0\.1(?:[: ]|\r\n:|\r\n(?:\$4\r\nport\r\n)?\$5\r\n))(\d{5})")
 
@@ -132,3 +139,16 @@ class Link:
         for end in self.ends:
             if end.transport and not end.transport.is_closing():
                 end.transport.abort()
+
+
+@contextmanager
+def distant(url: str, delay: float, announced: Sequence[int] = ()) -> Iterator[str]:
+    """Yields a URL whose servers, and the ports that they announce, are `delay` seconds away in each direction."""
+    loop, link = asyncio.new_event_loop(), Link(delay)
+    ports = {port: loop.run_until_complete(link.to(port)) for port in {*map(int, PORT.findall(url)), *announced}}
+    link.announced = ports if announced else {}
+    threading.Thread(target=loop.run_forever, daemon=True).start()
+    try:
+        yield PORT.sub(lambda port: str(ports[int(port[0])]), url)
+    finally:
+        loop.call_soon_threadsafe(link.close)
