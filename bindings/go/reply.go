@@ -61,7 +61,7 @@ func (r reply) storedResult() ([]byte, error) {
 }
 
 // parseUsual reads a release's reply or a grant of one name, and reports false for any other line. With encoding/json
-// alone, 64 callers get a seventh fewer locks per second; bench/peers/go_variants.py measures that.
+// alone, 64 callers get a seventh fewer locks per second.
 func parseUsual(line string) (r reply, ok bool) {
 	for rest := strings.Trim(line, "{}"); rest != ""; {
 		var member string
