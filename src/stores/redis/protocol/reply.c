@@ -103,7 +103,14 @@ int64_t hf__reply_number(const redisReply *reply, int64_t none)
     return *end == '\0' ? number : none;
 }
 
+static bool is_error(const redisReply *reply, const char *start)
+{
+    return reply != NULL && reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, start, strlen(start)) == 0;
+}
+
 bool hf__reply_is_noscript(const redisReply *reply)
 {
-    return reply != NULL && reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "NOSCRIPT", 8) == 0;
+    if (is_error(reply, "ERR unknown command") || is_error(reply, "NOPERM"))
+        return strcasestr(reply->str, "EVALSHA") != NULL;
+    return is_error(reply, "NOSCRIPT");
 }

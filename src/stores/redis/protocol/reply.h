@@ -25,7 +25,8 @@ bool hf__reply_digest(unsigned char digest[HF_DIGEST_SIZE], const redisReply *re
 /* Returns the value of an integer reply or a numeric string, and `none` for any other reply. */
 int64_t hf__reply_number(const redisReply *reply, int64_t none);
 
-/* Whether the server needs the script's source. */
+/* Whether the server needs the script's source. That is also so if it lacks or denies EVALSHA: an attempt may have been
+ * sent with its source, and the lock that it got must be renewed and released. */
 bool hf__reply_is_noscript(const redisReply *reply);
 
 #endif

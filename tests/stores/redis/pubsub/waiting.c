@@ -615,35 +615,45 @@ static void waiters_poll_when_the_server_lacks_subscribe(void **state)
     redis_restart(server);
 }
 
-/* The client must use EVAL or name the missing command, without retrying. The server's error quotes the lock's name,
- * "LOADING", which the client must not mistake for an error code. */
-static void a_missing_evalsha_is_not_retried(void **state)
+/* The delay makes the server distant, so the first call of each script has its source, and the second does not. The
+ * server's errors quote the lock's name, "LOADING", which the client must not mistake for an error code. */
+static void lock_without_evalsha(void)
+{
+    for (int64_t delay_ms = 60; delay_ms >= 0; delay_ms -= 60) {
+        proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = delay_ms});
+        hf_client *client = open_proxied();
+        hf_lock   *lock = must_mutex(client, "LOADING", NULL);
+        for (int i = 0; i < 2; i++) {
+            assert_status(HF_OK, hf_acquire(lock, SOON_MS, NULL, NULL));
+            assert_status(HF_OK, hf_renew(lock, 60000, NULL));
+            assert_status(HF_OK, hf_renew(lock, 60000, NULL));
+            must_release(lock);
+            must_be_free("LOADING");
+        }
+        hf_free(lock);
+        hf_close(client, 500);
+        proxy_clear(server_proxy);
+    }
+}
+
+static void locks_work_when_the_server_lacks_evalsha(void **state)
 {
     static const char *const args[] = {WITHOUT("EVALSHA"), NULL};
 
     (void)state;
     redis_set_args(server, args);
     redis_restart(server);
-    hf_client *client;
-    hf_error   err = {0};
-    int        status = hf_open(&client, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &err);
-    if (status == HF_OK) {
-        hf_lock *lock = must_mutex(client, "LOADING", NULL);
-        int64_t  from = now_ms();
-        status = hf_acquire(lock, 30000, NULL, &err);
-        if (status == HF_OK)
-            must_release(lock);
-        else
-            assert_true(now_ms() - from < SOON_MS);
-        hf_free(lock);
-        hf_close(client, 500);
-    }
-    if (status != HF_OK) {
-        assert_status_err(HF_EREFUSED, status, &err);
-        assert_non_null(strcasestr(err.text, "EVALSHA"));
-    }
+    lock_without_evalsha();
     redis_set_args(server, NULL);
     redis_restart(server);
+}
+
+static void locks_work_when_the_server_denies_evalsha(void **state)
+{
+    (void)state;
+    redis_do(server, "ACL SETUSER default -evalsha");
+    lock_without_evalsha();
+    redis_do(server, "ACL SETUSER default +evalsha");
 }
 
 int main(void)
@@ -666,7 +676,8 @@ int main(void)
         fixture_test(a_dead_redisson_waiter_is_skipped_when_its_entry_expires),
         fixture_test(waiters_poll_when_notifications_are_switched_off),
         fixture_test(waiters_poll_when_the_server_lacks_subscribe),
-        fixture_test(a_missing_evalsha_is_not_retried),
+        fixture_test(locks_work_when_the_server_lacks_evalsha),
+        fixture_test(locks_work_when_the_server_denies_evalsha),
     };
     return cmocka_run_group_tests_name("redis, waiting", tests, fixture_start, fixture_stop);
 }
