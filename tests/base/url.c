@@ -291,12 +291,35 @@ static void a_bad_connection_string_is_refused_and_not_shown(void **state)
     }
 }
 
+static void a_path_needs_no_escapes(void **state)
+{
+    static const char *const same[][2] = {
+        {"sqlite:///My Downloads/é.db?mode=0660", "sqlite:///My%20Downloads/%C3%A9.db?mode=0660"},
+        {"jdbc:sqlite:/a b/c", "sqlite:/a%20b/c"},
+        {"unix:///a b/c", "redis+unix:///a%20b/c"},
+        {"rediss://h?ca=/a b/c&db=1", "rediss://h?ca=/a%20b/c&db=1"}};
+    static const char *const mistakes[] = {"sqlite: /a",           "sqlite:///a mode=0660", "sqlite:///a ?mode=0660",
+                                           "sqlite:///a --wait 5", "mysql://h/db job",      "rediss://h?ca=/a db=1",
+                                           "redis://h?prefix=a b"};
+    hf_url                   url;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof same / sizeof same[0]; i++) {
+        assert_int_equal(hf__url_parse_pasted(&url, same[i][0], is_store, NULL), HF_OK);
+        assert_string_equal(url.text, same[i][1]);
+        hf__url_finish(&url);
+    }
+    for (size_t i = 0; i < sizeof mistakes / sizeof mistakes[0]; i++)
+        assert_int_equal(hf__url_parse_pasted(&url, mistakes[i], is_store, NULL), HF_EINVALID);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(urls_are_parsed_and_redacted),
         cmocka_unit_test(parameters_are_decoded_and_validated),
         cmocka_unit_test(malformed_urls_are_refused),
+        cmocka_unit_test(a_path_needs_no_escapes),
         cmocka_unit_test(an_unescaped_password_is_refused_and_not_shown),
         cmocka_unit_test(durations_accept_units),
         cmocka_unit_test(every_spelling_sets_the_same_field),

@@ -80,11 +80,40 @@ static void put_escaped(output *out, const char *text, const char *special)
     }
 }
 
+/* A space at either end of a path, or before something like an option, is a mistake that the parser must refuse. */
+static bool is_plain_path(const char *path, size_t len)
+{
+    const char *space = memchr(path, ' ', len);
+
+    return space == NULL || (space > path && path[len - 1] != ' ' && strncmp(space, " --", 3) != 0 &&
+                             memchr(space, '=', len - (size_t)(space - path)) == NULL);
+}
+
+/* Returns what follows the part. A file's path comes as a shell has expanded it, as in "sqlite://$PWD/locks.db". */
+static const char *put_part_until(output *out, const char *text, const char *ends, const char *special, bool is_path)
+{
+    size_t len = strcspn(text, ends);
+
+    is_path = is_path && is_plain_path(text, len);
+    for (size_t i = 0; i < len; i++) {
+        char one[2] = {text[i]};
+        put_escaped(out, one, is_path && (text[i] == ' ' || (unsigned char)text[i] > 0x7f) ? one : special);
+    }
+    return text + len;
+}
+
+/* `out` may already have the scheme. */
 static void put_url(output *out, const char *text)
 {
-    for (; *text != '\0' && *text != '?'; text++)
-        put(out, (char[]){*text, '\0'});
-    put_escaped(out, text, UNSAFE);
+    text = put_part_until(out, text, ":?", "", false);
+    bool names_file = strcmp(out->text, "sqlite") == 0 || strcmp(out->text, "redis+unix") == 0;
+    if (*text == ':')
+        put(out, (char[]){*text++, '\0'});
+    text = put_part_until(out, text, "?", "", names_file);
+    while (*text != '\0') {
+        text = put_part_until(out, text, "=", UNSAFE, false);
+        text = put_part_until(out, text, "&", UNSAFE, starts_with(text, "=/"));
+    }
 }
 
 /* For a text in which no character has a meaning. */
@@ -101,7 +130,7 @@ static void put_encoded(output *out, const char *text)
 /* To JDBC and to Go, a '+' in the query is a space. Modifies `text`. */
 static void put_form_url(output *out, char *text)
 {
-    put(out, strsep(&text, "?"));
+    put_url(out, strsep(&text, "?"));
     for (const char *before = "?"; text != NULL; before = "%20") {
         put(out, before);
         put_escaped(out, strsep(&text, "+"), UNSAFE);
