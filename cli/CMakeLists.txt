@@ -47,6 +47,7 @@ add_executable(holdfast_cli
   common/leftovers.c
   common/log.c
   common/lost_output.c
+  common/option.c
   common/probe_file.c
   common/run_metrics.c
   common/schedule.c

@@ -264,6 +264,14 @@ HF_API int hf_close(hf_client *client, int64_t drain_ms);
 HF_API const char *hf_client_url(const hf_client *client);
 
 /*
+ * Both replace passwords with "***" in place, and return their argument. `size` is that of the buffer, and a text that
+ * outgrows it loses its end. The first takes a store's URL or connection string, even a mistyped one. The second takes
+ * a message that may quote one. The text of an hf_error needs neither.
+ */
+HF_API char *hf_redact_url(char *url, size_t size);
+HF_API char *hf_redact(char *message, size_t size);
+
+/*
  * For a process that holds locks on behalf of another. SQLite frees a dead client's locks at once, unless some process
  * has this FIFO open for reading. It must not read from it. Returns NULL if only leases free the client's locks. Valid
  * until hf_close().

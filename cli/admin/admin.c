@@ -10,6 +10,7 @@
 #include "common/duration.h"
 #include "common/exit.h"
 #include "common/log.h"
+#include "common/option.h"
 #include "common/secret.h"
 #include "common/store.h"
 
@@ -135,7 +136,7 @@ int admin_parse(struct admin_options *options, int argc, char **argv, const char
     int option;
 
     *options = (struct admin_options){.subcommand = argv[0], .wait_ms = -1};
-    while ((option = getopt_long(argc, argv, "hw:E:", long_options, NULL)) != -1) {
+    while ((option = option_next(argc, argv, "hw:E:", long_options)) != -1) {
         int code = parse_option(options, option, allowed, help);
         if (code >= 0)
             return code;

@@ -9,6 +9,7 @@
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/log.h"
+#include "common/option.h"
 #include "common/probe_file.h"
 #include "common/subcommands.h"
 
@@ -48,7 +49,7 @@ int probe_main(int argc, char **argv)
     static const struct option options[] = {{"leader", no_argument, NULL, 'l'}, {"help", no_argument, NULL, 'h'}, {0}};
     bool                       must_lead = false;
 
-    for (int option; (option = getopt_long(argc, argv, "+h", options, NULL)) != -1;) {
+    for (int option; (option = option_next(argc, argv, "+h", options)) != -1;) {
         if (option == 'h') {
             help_probe();
             return CODE_OK;

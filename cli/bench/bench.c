@@ -19,6 +19,7 @@
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/log.h"
+#include "common/option.h"
 #include "common/secret.h"
 #include "common/store.h"
 #include "common/subcommands.h"
@@ -129,7 +130,7 @@ static int parse(struct plan *plan, int argc, char **argv)
     bool takes_threads = false;
 
     *plan = (struct plan){.seconds_ms = SECONDS_MS};
-    while (code < 0 && (option = getopt_long(argc, argv, "h", long_options, NULL)) != -1)
+    while (code < 0 && (option = option_next(argc, argv, "h", long_options)) != -1)
         code = parse_option(plan, option);
     for (int i = optind; code < 0 && i < argc; i++)
         code = choose(plan, argv[i]);

@@ -10,6 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <holdfast.h>
+
+#include "common/hash.h"
 #include "common/text.h"
 
 static bool is_printable_utf8(const char *bytes, size_t length)
@@ -17,7 +20,7 @@ static bool is_printable_utf8(const char *bytes, size_t length)
     return text_is_printable(bytes, length) && text_is_json_safe(bytes, length);
 }
 
-char *exposition_label(const char *bytes, size_t length)
+static char *escape(const char *bytes, size_t length)
 {
     bool  utf8 = is_printable_utf8(bytes, length);
     bool  reserved = length == strlen(EXPOSITION_OTHER) && memcmp(bytes, EXPOSITION_OTHER, length) == 0;
@@ -36,6 +39,19 @@ char *exposition_label(const char *bytes, size_t length)
     }
     *out = '\0';
     return text;
+}
+
+/* Two names may differ only in their passwords. A short hash keeps their series apart. */
+char *exposition_label(const char *bytes, size_t length)
+{
+    char given[HF_URL_SIZE], shown[HF_URL_SIZE + sizeof("#0000")];
+
+    snprintf(given, sizeof(given), "%.*s", (int)length, bytes);
+    snprintf(shown, sizeof(shown), "%s", given);
+    if (strcmp(hf_redact(shown, HF_URL_SIZE), given) == 0)
+        return escape(bytes, length);
+    snprintf(shown + strlen(shown), sizeof("#0000"), "#%04x", (unsigned)(fnv1a(given) & 0xffff));
+    return escape(shown, strlen(shown));
 }
 
 bool exposition_is_label(const char *text)

@@ -133,6 +133,7 @@ static void log_line(const char *format, va_list args)
     memcpy(text, begin, used);
     if (vsnprintf(text + used, available, format, args) < 0)
         return;
+    hf_redact(text + used, available);
     strcat(text, "\n");
     log_raw(text);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Messages to the user: one line each on standard error, prefixed with "holdfast: ". */
+/* Messages to the user: one line each on standard error, prefixed with "holdfast: ", and without passwords. */
 #ifndef CLI_LOG_H
 #define CLI_LOG_H
 

@@ -14,6 +14,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include <holdfast.h>
+
 #define BLANKS " \t\r\n"
 #define WORD "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 
@@ -187,6 +189,17 @@ char *secret_take(char *url)
     for (char *value; (value = next_secret(url, &end)) != NULL; end = value)
         cut(value, end);
     return copy;
+}
+
+void secret_remove(char *url)
+{
+    char   shown[2 * HF_URL_SIZE];
+    size_t length = strlen(url);
+
+    snprintf(shown, sizeof(shown), "%s", url);
+    secret_free(secret_take(hf_redact_url(shown, sizeof(shown))));
+    explicit_bzero(url, length);
+    memcpy(url, shown, strnlen(shown, length));
 }
 
 char *secret_take_environment(void)

@@ -8,6 +8,9 @@
 /* Returns a complete copy of the URL, and removes the password from `url` itself. Returns NULL if out of memory. */
 char *secret_take(char *url);
 
+/* Also removes a password that a typo has misplaced. The result is for display, and may no longer name the store. */
+void secret_remove(char *url);
+
 /* Applies secret_take() to $HOLDFAST_STORE, so that no child inherits the password. Returns NULL if it is unset. */
 char *secret_take_environment(void);
 

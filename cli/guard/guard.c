@@ -17,6 +17,7 @@
 
 #include "common/exit.h"
 #include "common/log.h"
+#include "common/option.h"
 #include "common/subcommands.h"
 
 static const char help[] =
@@ -44,7 +45,7 @@ static int parse(int argc, char **argv, arguments *args)
     const char **words[] = {&args->action, &args->path};
     size_t       count = 0;
 
-    for (int option; (option = getopt_long(argc, argv, "-h", options, NULL)) != -1;) {
+    for (int option; (option = option_next(argc, argv, "-h", options)) != -1;) {
         if (option == 'h') {
             fputs(help, stdout);
             return CODE_OK;

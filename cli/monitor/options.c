@@ -11,6 +11,7 @@
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/log.h"
+#include "common/option.h"
 #include "common/secret.h"
 #include "common/store.h"
 
@@ -134,7 +135,7 @@ static int parse(struct monitor_options *options, int argc, char **argv, const s
     int option, code = -1;
 
     *options = (struct monitor_options){.separators = "/:", .depth = 1, .top = 20};
-    while (code < 0 && (option = getopt_long(argc, argv, "h", known, NULL)) != -1) {
+    while (code < 0 && (option = option_next(argc, argv, "h", known)) != -1) {
         if (option == 'h') {
             help();
             return CODE_OK;
@@ -193,6 +194,6 @@ int monitor_open(hf_client **client, struct monitor_options *options)
 
     secret_wipe_environment();
     if (options->store != NULL)
-        secret_free(secret_take(options->store));
+        secret_remove(options->store);
     return status == HF_OK ? -1 : store_log_open_error(&err, removed);
 }

@@ -88,7 +88,7 @@ static void draw(struct display *display)
         return;
     if (ioctl(STDERR_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_col < 2)
         size.ws_col = 80;
-    text_truncate(text, size.ws_col - 1u);
+    text_truncate(hf_redact(text, strlen(text) + 1), size.ws_col - 1u);
     log_raw("\r\033[K");
     log_raw(text);
     free(text);

@@ -17,6 +17,7 @@
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/log.h"
+#include "common/option.h"
 #include "common/store.h"
 #include "common/text.h"
 
@@ -589,8 +590,7 @@ static int parse_options(struct run_options *options, int argc, char **argv)
     for (size_t i = 0, used = 0; i < OPTION_COUNT; i++)
         if (all_options[i].modes & 1 << options->mode)
             long_options[used++] = all_options[i].option;
-    while (code < 0 &&
-           (option = getopt_long(argc, argv, modes[options->mode].short_options, long_options, NULL)) != -1) {
+    while (code < 0 && (option = option_next(argc, argv, modes[options->mode].short_options, long_options)) != -1) {
         if (option == 'h') {
             modes[options->mode].help();
             code = CODE_OK;

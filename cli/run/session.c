@@ -25,12 +25,12 @@
 #define RETRY_MAX_MS 2000
 #define SHORT_FLUSH_MS 500 /* flush timeout after a termination signal */
 
-/* The default note is the name of the command. Its arguments are left out, because they may be confidential. */
+/* The default note is the name of the command. Its arguments, or a URL in its place, may be confidential. */
 static const char *note_of(const struct run_options *options)
 {
     if (options->note != NULL)
         return options->note;
-    if (options->argv == NULL || options->argv == options->shell)
+    if (options->argv == NULL || options->argv == options->shell || strstr(options->argv[0], "://") != NULL)
         return NULL;
     const char *slash = strrchr(options->argv[0], '/');
     return slash != NULL ? slash + 1 : options->argv[0];

@@ -55,6 +55,7 @@ int main(int argc, char **argv)
         return print_version();
     if (strcmp(argv[1], "--notices") == 0)
         return print_text((const char *)notices);
-    fprintf(stderr, "holdfast: this build has no '%s'; most subcommands need Linux. See 'holdfast --help'\n", argv[1]);
+    fprintf(stderr, "holdfast: this build has no '%s'; most subcommands need Linux. See 'holdfast --help'\n",
+            hf_redact_url(argv[1], strlen(argv[1]) + 1));
     return CODE_USAGE;
 }

@@ -77,6 +77,7 @@ __attribute__((format(printf, 2, 3))) static int refuse(hf_error *err, const cha
     /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): it misses the line above */
     vsnprintf(err->text, sizeof(err->text), format, arguments);
     va_end(arguments);
+    hf_redact(err->text, sizeof(err->text));
     return err->status;
 }
 

@@ -3,17 +3,18 @@
 /* Fatal errors. */
 #include "die.h"
 
+#include <holdfast.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 void die(const char *format, ...)
 {
+    char    text[2048];
     va_list args;
     va_start(args, format);
-    fputs("settlement: ", stderr);
-    vfprintf(stderr, format, args);
-    fputc('\n', stderr);
+    vsnprintf(text, sizeof text, format, args);
     va_end(args);
+    fprintf(stderr, "settlement: %s\n", hf_redact(text, sizeof text));
     exit(2);
 }

@@ -58,10 +58,11 @@ static void begin_error(hf_error *err, int status, int sys)
     err->sys = sys;
 }
 
-/* Replaces control characters, because a message may quote a server. */
+/* Replaces passwords and control characters, because a message may quote the user or a server. */
 static void write_text(hf_error *err, const char *format, va_list args)
 {
     vsnprintf(err->text, sizeof err->text, format, args);
+    hf_redact(err->text, sizeof err->text);
     for (unsigned char *c = (unsigned char *)err->text; *c != '\0'; c++)
         if (*c < ' ' || *c == 0x7f)
             *c = '?';

@@ -49,6 +49,18 @@ foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND)
   endif()
 endforeach()
 
+set(passwords ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_passwords.py)
+hf_test_command(NAME cli-passwords COMMAND ${passwords} TIMEOUT 240 ENV ${env})
+foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND etcd:HF_TEST_ETCD
+              zookeeper:ZOOKEEPER_LIB)
+  string(REGEX MATCH "(.*):(.*)" store ${store})
+  if(${CMAKE_MATCH_2})
+    hf_test_command(NAME cli-passwords-${CMAKE_MATCH_1}
+                    COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${passwords} -k separator
+                    TIMEOUT 240 ENV ${env} LONG)
+  endif()
+endforeach()
+
 set(sound_store ${CMAKE_CURRENT_SOURCE_DIR}/test_self_test.py::test_a_sound_store_passes_and_keeps_no_lock_or_job)
 foreach(store redis:HF_TEST_REDIS postgresql:POSTGRES_FOUND)
   string(REGEX MATCH "(.*):(.*)" store ${store})

@@ -150,6 +150,15 @@ static void check_secret(const char *text)
     }
 }
 
+/* The buffer has no room to spare. */
+static void check_redaction(char *(*redact)(char *, size_t), const char *text)
+{
+    char *copy = strdup(text);
+
+    NEED(copy != NULL && strlen(redact(copy, strlen(text) + 1)) <= strlen(text));
+    free(copy);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text = calloc(1, size + 1);
@@ -158,6 +167,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     memcpy(text, data, size);
     check_text(text);
     check_pasted(text);
+    check_redaction(hf_redact, text);
+    check_redaction(hf_redact_url, text);
     if (strlen(text) < 8192) {
         check_secret(text);
         check_connection_string(text);

@@ -312,6 +312,22 @@ const char *hf__url_param(const hf_url *url, const char *key)
     return NULL;
 }
 
+static bool has_char(const char *part, char c)
+{
+    return part != NULL && strchr(part, c) != NULL;
+}
+
+/* Whether the login has a wrong separator, or a password has an unescaped one. The parser has then misread it. */
+static bool has_stray_login(const hf_url *url)
+{
+    char shown[HF__URL_MAX];
+    int  len = snprintf(shown, sizeof shown, "%.*s", (int)strcspn(url->text, "?"), url->text);
+
+    if (url->host != NULL && !has_char(url->path, '@') && !has_char(url->user, ';'))
+        return false;
+    return strncmp(hf_redact_url(shown, sizeof shown), url->text, (size_t)len) != 0;
+}
+
 bool hf__url_has_stray_password(const hf_url *url)
 {
     const char *const parts[] = {url->user, url->host, url->path};
@@ -324,7 +340,7 @@ bool hf__url_has_stray_password(const hf_url *url)
         if (!is_secret(key, strlen(key)) && has_stray_password(value, strlen(value)))
             return true;
     }
-    return false;
+    return has_stray_login(url);
 }
 
 void hf__url_remove_param(hf_url *url, const char *key)

@@ -161,6 +161,8 @@ static int refuse_name(const parser *p, const hf__option_group *groups, const hf
     if (given->value[0] == '\0' && strstr(p->url->text, "=***") != NULL) /* the name may be the end of a password */
         return hf__fail(p->err, HF_EINVALID,
                         "the store URL has an unknown option without a value; in a password write '&' as %%26");
+    if (given->value[strspn(given->value, "=")] == '\0' && strcasestr(key, "pass") != NULL)
+        return hf__fail(p->err, HF_EINVALID, "the store URL lacks the '=' before a password; write password=...");
     for (const hf__option_group *group = groups; group->table != NULL && group->prefix == NULL; group++)
         for (const hf__url_option *row = group->table; row->names != NULL; row++)
             if (is_offered(row, groups->table) && used < sizeof names)

@@ -176,6 +176,20 @@ static char *with_epoch(const char *url, int64_t epoch)
     return asprintf(&copy, "%s%cepoch=%" PRId64, url, strchr(url, '?') != NULL ? '&' : '?', epoch) < 0 ? NULL : copy;
 }
 
+/* The parser has hidden only the passwords that were in their place. A program's own store has its own syntax. */
+static int redact_url(hf_client *client, hf_error *err)
+{
+    size_t size = 2 * strlen(client->url) + 1;
+    char  *url;
+
+    if (!hf__store_is_built_in(client->store->ops))
+        return HF_OK;
+    if ((url = realloc(client->url, size)) == NULL)
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
+    client->url = hf_redact_url(url, size);
+    return HF_OK;
+}
+
 /* Replaces the client's URL by the store's canonical one, if the store has one. */
 static int take_store_url(hf_client *client, hf_error *err)
 {
@@ -214,7 +228,8 @@ static int store_open(hf_client *client, const hf_store_ops *ops, const hf_url *
     client->caps = client->store->caps;
     client->lacks = client->store->lacks;
     client->polls_store = ops->doze != NULL && !client->manual;
-    status = take_store_url(client, err);
+    if ((status = take_store_url(client, err)) == HF_OK)
+        status = redact_url(client, err);
     if (status != HF_OK || trace == NULL || trace[0] == '\0' || strcmp(trace, "0") == 0)
         return status;
     return hf__store_trace(&client->store, err);
@@ -234,7 +249,8 @@ static int hide_cause(int status, hf_error *err)
 {
     return hf__fail(err, status,
                     "cannot open the store, whose URL has a password inside another part; begin the options with '?' "
-                    "and separate them with '&'");
+                    "and separate them with '&', as in scheme://user:password@host/path?a=1&b=2, and in a password "
+                    "write '/' as %%2F and '?' as %%3F");
 }
 
 /* After a failure the caller cleans up with client_stop(). */

@@ -126,6 +126,7 @@ static void trace_done(hf_request *request)
     char        subject[300], reply[480];
 
     subject_text(request, subject, sizeof subject);
+    hf_redact(subject, sizeof subject);
     reply_text(request, reply, sizeof reply);
     print_line(call->trace, operation_names[request->verb], subject, reply, hf__now_us() - call->begun_us);
     request->done = call->done;

@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: MIT
+"""No password is printed when a URL is in the wrong place, or has a wrong separator."""
+
+import json
+import os
+import re
+import subprocess
+
+import pytest
+from conftest import CLOSED_ADDRESS
+
+SECRET = "s3cret"
+URL = f"redis://joe:{SECRET}@{CLOSED_ADDRESS}"
+SUBCOMMANDS = "run once wait jobs lock renew unlock guard ls break doctor probe top metrics bench".split()
+
+# With these, a call that takes the URL for a name ends by itself.
+BRIEF = {"once": ["-n"], "wait": ["-w0"], "top": ["--once"], "lock": ["--lease=1", "-n"], "bench": ["none"]}
+
+
+def output(sandbox, *args, **options):
+    process = sandbox.run(*args, env=dict(sandbox.env, HOLDFAST_TRACE="1"), **options)
+    return (process.out + process.err).decode()
+
+
+@pytest.mark.parametrize("subcommand", SUBCOMMANDS)
+def test_a_url_in_the_wrong_place(sandbox, subcommand):
+    start = [subcommand, *BRIEF.get(subcommand, [])]
+    options = set(re.findall(r"--[a-z][a-z-]+", output(sandbox, subcommand, "--help")))
+    options -= {"--store", "--command", "--on-end"}  # a script's messages are the shell's
+    places = [[URL], [URL, "name", "true"], ["name", URL], ["name", f"--store={URL}", "true"], [f"--store {URL}"]]
+    places += [[f"{option}={URL}", "name", "true"] for option in [*options, "--url", "--s", "-store"]]
+    lines = [[URL, *start], [f"--store={URL}", *start], *([*start, *place] for place in places)]
+    assert [(line, text) for line in lines if SECRET in (text := output(sandbox, *line))] == []
+
+
+def test_a_url_as_a_name_is_in_no_label(sandbox):
+    for name in URL, URL.replace(SECRET, SECRET * 2):
+        assert SECRET not in output(sandbox, "once", "--verbose", "--every=day", "--metrics-dir=.", name, "true")
+    for text in output(sandbox, "metrics"), sandbox.read(f"holdfast-run-{os.geteuid()}.prom"):
+        assert SECRET not in text
+        assert len(set(re.findall(r'"redis://joe:\*\*\*@[^"]*"', text))) == 2
+
+
+def test_the_agent_does_not_quote_a_password(sandbox):
+    hello = {"id": 1, "op": "hello", "version": 1}
+    for request in {**hello, URL: 1}, {**hello, "op": URL}, {**hello, "watchdog": URL}:
+        assert SECRET not in output(sandbox, "serve", input=json.dumps(request).encode() + b"\n")
+
+
+@pytest.mark.parametrize("form", [
+    "{scheme}://joe;{secret}@{server}{path}",
+    "{scheme}://joe:x@{closed}/{secret}@{server}{path}",
+    "{scheme}x:/joe:{secret}@{server}{path}",
+    "joe:{secret}@{server}{path}",
+    "{url}&password={secret}",
+    "{url};password={secret}",
+    "{url}password={secret}",
+    "{url}?password:{secret}",
+    "{url}?password=a&{secret}",
+    "{url}?pwd={secret}",
+    "{url}?user=app;password={secret}",
+    "{url}?epoch=1?password={secret}",
+    "{url}?prefix=a,password={secret}",
+    "{url}?application_name=a;password={secret}",
+])
+def test_a_wrong_separator(sandbox, form):
+    store = os.environ.get("HF_STORE", f"postgresql://app@{CLOSED_ADDRESS}/shop")
+    scheme, login, server, path = re.match(r"(.*)://(.*@|)([^/]*)(.*)", store).groups()
+    url = f"{scheme}://{login}{server}{path or '/0'}"
+    mistyped = form.format(scheme=scheme, server=server, path=path, url=url, secret=SECRET, closed=CLOSED_ADDRESS)
+    for subcommand, *rest in ["metrics"], ["doctor"], ["show", "name"], ["run", "-n", "--verbose", "name", "true"]:
+        assert SECRET not in output(sandbox, subcommand, "--store", mistyped, *rest)
+    hello = {"id": 1, "op": "hello", "version": 1, "url": mistyped}
+    agent = sandbox.start("serve", stdin=subprocess.PIPE, bufsize=0)
+    agent.stdin.write(json.dumps(hello).encode() + b"\n")
+    assert SECRET not in agent.stdout.readline().decode()
