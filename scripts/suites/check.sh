@@ -268,6 +268,12 @@ check_debian13() {
         scripts/install-packages test | grep "all there"; scripts/check-skips build || exit 77' sh "$tests"
 }
 
+# Compares a new Debian's packages and services before and after `make demo` and `make test`.
+check_fresh_machine() {
+    need tools
+    scripts/in-debian trixie tests/install/fresh-machine "$@"
+}
+
 # ---- The files of a release ----
 
 # Builds them with `make dist`, and installs the Debian packages in a new Debian.

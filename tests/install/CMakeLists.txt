@@ -9,6 +9,10 @@ if(HF_INSTALL AND NOT HF_SANITIZE AND NOT HF_STATIC)
   hf_test_command(NAME install-subproject TIMEOUT 400 LONG
                   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-subproject ${PROJECT_SOURCE_DIR}
                   ENV CC=${CMAKE_C_COMPILER} CMAKE=${CMAKE_COMMAND})
+  if(HF_CLI)
+    hf_test_command(NAME install-advice COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/advice ${PROJECT_BINARY_DIR}
+                    ENV CC=${CMAKE_C_COMPILER} CMAKE=${CMAKE_COMMAND})
+  endif()
 endif()
 
 get_property(private_hiredis TARGET holdfast_objects PROPERTY INTERFACE_SOURCES)
