@@ -32,7 +32,7 @@ add_compile_options(-O0)
 
 set(HF_SANITIZER_ENV
     "ASAN_OPTIONS=abort_on_error=0:detect_leaks=1:detect_stack_use_after_return=1:strict_string_checks=1"
-    "LSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/lib/leaks.supp:print_suppressions=0"
+    "LSAN_OPTIONS=suppressions='${CMAKE_CURRENT_SOURCE_DIR}/lib/leaks.supp':print_suppressions=0"
     "UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
     "TSAN_OPTIONS=halt_on_error=0:exitcode=66:second_deadlock_stack=1")
 

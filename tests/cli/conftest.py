@@ -19,7 +19,7 @@ import uuid
 
 import pytest
 
-from harness import until
+from harness import preloading, until
 
 HOLDFAST = os.environ["HOLDFAST"]
 PYTHON = os.environ.get("HF_TEST_PYTHON", "python3")
@@ -86,7 +86,7 @@ class Sandbox:
         """Returns an environment whose wall clock is this far ahead. A further call moves the same clock."""
         with open(os.open(self.path("clock"), os.O_WRONLY | os.O_CREAT, 0o600), "wb") as file:
             file.write(struct.pack("q", seconds * 1_000_000))
-        return dict(self.env, LD_PRELOAD=os.environ["HF_SKEW_LIBRARY"], HF_SKEW=self.path("clock"))
+        return dict(self.env, **preloading(os.environ["HF_SKEW_LIBRARY"]), HF_SKEW=self.path("clock"))
 
     def touch(self, name):
         """Creates an empty file, which a script may wait for."""

@@ -263,7 +263,7 @@ def nested(sandbox):
 
 @scenario(76, "a nested run on the same name fails even with -n -q -E 0")
 def nested_quiet(sandbox):
-    process = sandbox.run("run", "n", "--", "sh", "-c", f"{HOLDFAST} run -n -q -E 0 n true")
+    process = sandbox.run("run", "n", "--", "sh", "-c", f"'{HOLDFAST}' run -n -q -E 0 n true")
     assert b"n is held by the outer 'holdfast run'" in process.err, process.err
     return process.code
 
@@ -293,7 +293,7 @@ def nested_elsewhere(sandbox):
 
 @scenario(0, "a nested run in the background acquires after the outer run")
 def nested_background(sandbox):
-    code = sandbox.code("run", "n", "--", "sh", "-c", f"{HOLDFAST} run n touch done >/dev/null 2>&1 & sleep 0.5")
+    code = sandbox.code("run", "n", "--", "sh", "-c", f"'{HOLDFAST}' run n touch done >/dev/null 2>&1 & sleep 0.5")
     until(lambda: os.path.exists(sandbox.path("done")), "it gets in")
     return code
 

@@ -14,6 +14,7 @@ import time
 import pytest
 
 from conftest import AWAIT_GO, HOLDFAST, SHORT_LEASE, Sandbox, until
+from harness import preloading
 
 STORE = os.environ.get("HF_STORE", "")
 SKEW_LIBRARY = os.environ.get("HF_SKEW_LIBRARY")
@@ -30,7 +31,7 @@ class Fleet(Sandbox):
             clock = pathlib.Path(self.path(host + ".clock"))
             if not clock.exists():
                 clock.write_bytes(struct.pack("q", CLOCKS[host] * 1_000_000))
-            env.update(LD_PRELOAD=SKEW_LIBRARY, HF_SKEW=str(clock))
+            env.update(preloading(SKEW_LIBRARY), HF_SKEW=str(clock))
         named = ["unshare", "-ru", "sh", "-c", 'hostname "$HOST" && exec "$@"', "sh"] if NAMESPACES else []
         return self.start_other(*named, HOLDFAST, *args, env=env)
 

@@ -110,7 +110,7 @@ def test_break_says_how_long_the_old_holder_may_go_on(box):
 def test_a_cycle_of_nested_runs_is_named(box):
     apples, pears = f"{box.name}-apples", f"{box.name}-pears"
     runs = [
-        box.hold(mine, "--fair", script=f"{AWAIT_GO}; exec {HOLDFAST} run --fair {other} true")
+        box.hold(mine, "--fair", script=f"{AWAIT_GO}; exec '{HOLDFAST}' run --fair {other} true")
         for mine, other in ((apples, pears), (pears, apples))
     ]
     box.touch("go")
@@ -125,7 +125,7 @@ def test_a_cycle_of_nested_runs_is_named(box):
 
 def test_a_chain_of_waiters_is_no_cycle(box):
     box.hold(f"{box.name}-last", "--fair")
-    box.hold(box.name, "--fair", script=f"exec {HOLDFAST} run --fair {box.name}-last true")
+    box.hold(box.name, "--fair", script=f"exec '{HOLDFAST}' run --fair {box.name}-last true")
     start_waiter(box, "--fair", box.name, "true")
     box.await_waiter(f"{box.name}-last")
     assert box.name.encode() not in box.run("doctor", "--deadlocks").out

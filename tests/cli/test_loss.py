@@ -176,7 +176,7 @@ def test_the_exit_is_reported_despite_a_full_guardian_socket(sandbox):
 def test_orphans_of_earlier_children_do_not_stay_zombies(sandbox):
     """`run` adopts the orphans of children from before its exec, so it has to reap them."""
     script = (f"sh -c 'sh -c \"until [ -e go ]; do sleep 0.02; done\" & until [ -e up ]; do sleep 0.02; done' & "
-              f"exec {HOLDFAST} run --watchdog 8 n -- sh -c ': >up; sleep 60'")
+              f"exec '{HOLDFAST}' run --watchdog 8 n -- sh -c ': >up; sleep 60'")
     old = sandbox.start_other("/bin/sh", "-c", script)
     guardian = sandbox.guardian(old)
     until(lambda: os.path.exists(sandbox.path("up")), "start")

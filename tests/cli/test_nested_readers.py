@@ -9,7 +9,7 @@ import pytest
 from conftest import AWAIT_GO, HOLDFAST, SHORT_LEASE, until
 
 HAS_TOKENS = not os.environ.get("HF_STORE", "").startswith("zookeeper:")
-INNER = f"{HOLDFAST} run -s"
+INNER = f"'{HOLDFAST}' run -s"
 SLOW = "'echo inner >>log; until [ -e finish ]; do sleep 0.05; done; echo end >>log'"
 
 
@@ -58,7 +58,7 @@ def test_a_borrower_ends_with_a_killed_lender(box):
 @pytest.mark.parametrize("outer_options, inner, code", [
     ("", f"{INNER} -n $N true", 75),
     ("", f"{INNER} --at-least 1m $N true", 76),
-    ("", f"{HOLDFAST} lock -s --lease 1m $N", 76 if HAS_TOKENS else 69),
+    ("", f"'{HOLDFAST}' lock -s --lease 1m $N", 76 if HAS_TOKENS else 69),
     ("--on-loss ignore", f"{INNER} $N true", 76),
     ("", f"{INNER} --max-hold 1s $N sleep 60", 79),
     ("", f"{INNER} --supersede $N true", 76),

@@ -13,6 +13,7 @@ from signal import SIGCONT, SIGHUP, SIGINT, SIGKILL, SIGSTOP, SIGTERM
 
 import pytest
 
+from harness import preloading
 from workers import BUILD, HOLDFAST, Refused, Worker, is_gone, until
 
 THROUGH_CAT = "exec 3<&0; exec {} serve < <(exec cat <&3) > >(exec tee) 3<&-"
@@ -245,7 +246,7 @@ def machine_suspended(t):
     """Only the wall clock moves. Go does not read it through libc, so its own tests cover this."""
     clock = t.folder / "clock"
     clock.write_bytes(bytes(8))
-    t.open(LD_PRELOAD=str(BUILD / "tests/lib/libtest_skew.so"), HF_SKEW=str(clock))
+    t.open(**preloading(BUILD / "tests/lib/libtest_skew.so"), HF_SKEW=str(clock))
     t.app("lock", t.name)
     os.kill(t.agent, SIGKILL)
     with clock.open("r+b") as file:

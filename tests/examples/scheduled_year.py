@@ -25,6 +25,7 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 import yaml
+from harness import preloading
 
 HOLDFAST, SKEW_LIBRARY, ROOT = sys.argv[1], sys.argv[2], Path(sys.argv[3])
 HOST_ZONE = "Europe/Berlin"
@@ -76,7 +77,7 @@ def scheduled_times(recipe):
 def start(recipe, folder, at, command):
     """Returns whether the command ran and succeeded."""
     (folder / "skew").write_bytes(struct.pack("q", int((at - time.time()) * 1e6)))
-    env = {"LD_PRELOAD": SKEW_LIBRARY, "HF_SKEW": str(folder / "skew"), "TZ": recipe.host_zone}
+    env = {**preloading(SKEW_LIBRARY), "HF_SKEW": str(folder / "skew"), "TZ": recipe.host_zone}
     argv = [HOLDFAST, "once", f"--store=sqlite:{folder}/locks.db", *options_of(recipe), "job", command]
     done = subprocess.run(argv, env=os.environ | env, capture_output=True, timeout=60)
     assert done.returncode in (0, 1) and not done.stderr, done

@@ -20,6 +20,8 @@ from datetime import datetime
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
+from harness import preloading
+
 ZONE, MINUTE, HOUR, DAY = "Europe/Berlin", 60, 3600, 86400
 STEP, CHECK = 5 * MINUTE, 10 * MINUTE
 FIRST, EMPTIED, RELEASED = "2027-03-01", "2027-03-17T12:05", ("2027-03-04", "2027-03-11")
@@ -97,7 +99,7 @@ class Month:
     def start(self, *args, released=False):
         build = self.options.build.resolve()
         env = dict(os.environ, HOLDFAST_STORE=f"sqlite://{self.folder}/locks.db", HF_SKEW=str(self.folder / "clock"))
-        env["LD_PRELOAD"] = str(build / "tests/lib/libtest_skew.so")
+        env.update(preloading(build / "tests/lib/libtest_skew.so"))
         command = self.options.released if released else build / "cli/holdfast"
         pipes = dict(stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
         return subprocess.Popen([command, *args], cwd=self.folder, env=env, **pipes)

@@ -128,6 +128,12 @@ static const char *other_mysqld(void)
     return getenv("HF_MYSQLD");
 }
 
+/* Debian keeps it off the path of ordinary users. */
+static const char *mariadbd(void)
+{
+    return access("/usr/sbin/mariadbd", X_OK) == 0 ? "/usr/sbin/mariadbd" : "mariadbd";
+}
+
 static bool mysql_make(const dbserver *server)
 {
     char        data[PATH_MAX + 32];
@@ -140,8 +146,7 @@ static bool mysql_make(const dbserver *server)
                           "--skip-test-db",
                           "--innodb-log-file-size=8M",
                           "--innodb-buffer-pool-size=16M",
-                          geteuid() == 0 ? "--user=root" : NULL,
-                          NULL};
+                          NULL}; /* with --user, the script would split the folder's path at a space */
 
     snprintf(data, sizeof data, "--datadir=%s/data", server->folder);
     return succeeds(spawn(server, other_mysqld() != NULL ? initialize : argv));
@@ -158,7 +163,7 @@ static bool mysql_prepare_folder(const dbserver *server)
 static pid_t mysql_run(const dbserver *server)
 {
     char        data[PATH_MAX + 32], init[PATH_MAX + 32], port[32];
-    const char *argv[] = {other_mysqld() != NULL ? other_mysqld() : "mariadbd",
+    const char *argv[] = {other_mysqld() != NULL ? other_mysqld() : mariadbd(),
                           "--no-defaults",
                           data,
                           init,

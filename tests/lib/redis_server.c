@@ -41,7 +41,7 @@ static bool prepare_child(const void *arg)
     const redis_setup *setup = arg;
 
     if (setup->preload)
-        setenv("LD_PRELOAD", setup->preload, 1);
+        server_preload(setup->preload);
     if (setup->skew)
         setenv("HF_SKEW", setup->skew, 1);
     return setup->netns <= 0 || setns(setup->netns, CLONE_NEWNET) == 0;

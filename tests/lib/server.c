@@ -33,6 +33,19 @@ bool server_become(const struct passwd *user)
     return user == NULL || (setgroups(0, NULL) == 0 && setgid(user->pw_gid) == 0 && setuid(user->pw_uid) == 0);
 }
 
+void server_preload(const char *library)
+{
+    const char *slash = strrchr(library, '/'), *others = getenv("LD_LIBRARY_PATH");
+    char        folders[2 * PATH_MAX];
+
+    setenv("LD_PRELOAD", slash != NULL ? slash + 1 : library, 1);
+    if (slash == NULL)
+        return;
+    snprintf(folders, sizeof folders, "%.*s%s%s", (int)(slash - library), library, others != NULL ? ":" : "",
+             others != NULL ? others : "");
+    setenv("LD_LIBRARY_PATH", folders, 1);
+}
+
 static bool redirect_to_log(const char *folder)
 {
     char path[PATH_MAX + 8];

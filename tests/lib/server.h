@@ -27,6 +27,9 @@ pid_t server_spawn(const server_process *process);
 /* Switches the calling process to the user. NULL changes nothing. */
 bool server_become(const struct passwd *user);
 
+/* Sets LD_PRELOAD. That cannot hold a path with a space, so the library's folder goes into LD_LIBRARY_PATH. */
+void server_preload(const char *library);
+
 /* Both reap the process and set *pid to 0. A pid of 0 stands for a server that is not running. */
 void server_kill(pid_t *pid);
 bool server_exited(pid_t *pid);

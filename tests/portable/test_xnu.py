@@ -11,7 +11,8 @@ import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
 HOLDFAST = os.environ["HOLDFAST"]
-PRELOAD = ["env", "LD_PRELOAD=" + os.environ["HF_XNU_LIBRARY"]]
+FOLDER, LIBRARY = os.path.split(os.environ["HF_XNU_LIBRARY"])
+PRELOAD = ["env", f"LD_LIBRARY_PATH={FOLDER}", f"LD_PRELOAD={LIBRARY}"]
 LEASE_MS = 600_000
 TIMEOUT = 30  # seconds; generous, but far below the lease
 

@@ -8,6 +8,7 @@ Each folder that imports this package has a symbolic link to it, so no program h
 The package needs only the standard library of Python 3.9. Polling and the relay also work on Windows.
 """
 
+from .loader import preloading
 from .polling import PATIENCE, happens, until
 from .relay import Connection, Relay
 from .servers import RedisServer, reserved_port, server, server_and_kubeconfig
@@ -18,6 +19,7 @@ __all__ = [
     "RedisServer",
     "Relay",
     "happens",
+    "preloading",
     "reserved_port",
     "server",
     "server_and_kubeconfig",

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "fixture.h"
+#include "lib/server.h"
 
 #define LEASE_MS 4000
 #define ZONE "EST5EDT,M3.2.0,M11.1.0"
@@ -106,7 +107,7 @@ static skewed_child skewed_start(const struct wrong_clock *wrong_clock, const ch
     process.pid = fork();
     if (process.pid == 0) {
         prctl(PR_SET_PDEATHSIG, SIGKILL);
-        setenv("LD_PRELOAD", library, 1);
+        server_preload(library);
         setenv("HF_SKEW", skew, 1);
         setenv("TZ", wrong_clock->zone, 1);
         if (getppid() != parent || dup2(down[0], 0) < 0 || dup2(up[1], 1) < 0)
@@ -234,7 +235,7 @@ static void fences_rise_when_the_server_clock_jumps(void **state)
     int64_t              fence = 0;
 
     (void)state;
-    setenv("LD_PRELOAD", library, 1);
+    server_preload(library);
     setenv("HF_SKEW", path, 1);
     assert_true(dbserver_start(&own, server.postgres ? "postgresql" : "mysql", false));
     unsetenv("LD_PRELOAD");
