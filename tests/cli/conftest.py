@@ -16,6 +16,7 @@ import subprocess
 import tempfile
 import time
 import uuid
+from urllib.parse import quote
 
 import pytest
 
@@ -63,7 +64,7 @@ def now():
 class Sandbox:
     def __init__(self, store=None):
         self.dir = tempfile.mkdtemp(prefix="cli-", dir=os.environ.get("HF_TEST_DIR", "."))
-        self.store = store or f"sqlite://{self.dir}/locks.db"
+        self.store = store or f"sqlite://{quote(self.dir)}/locks.db"
         self.mark = uuid.uuid4().hex
         self.started = []
         self.env = {k: v for k, v in os.environ.items() if not k.startswith("HOLDFAST")}

@@ -130,11 +130,15 @@ static void put_encoded(output *out, const char *text)
 /* To JDBC and to Go, a '+' in the query is a space. Modifies `text`. */
 static void put_form_url(output *out, char *text)
 {
-    put_url(out, strsep(&text, "?"));
+    output plain = {.len = 0};
+
+    put(&plain, strsep(&text, "?"));
     for (const char *before = "?"; text != NULL; before = "%20") {
-        put(out, before);
-        put_escaped(out, strsep(&text, "+"), UNSAFE);
+        put(&plain, before);
+        put(&plain, strsep(&text, "+"));
     }
+    put_url(out, plain.text);
+    explicit_bzero(&plain, sizeof plain);
 }
 
 static char *trim(char *text)
