@@ -556,7 +556,7 @@ typedef struct hf_once_options {
     int64_t     tries;       /* the most grants without a success; 0: no bound */
     const void *request;     /* binds the name to these bytes, of which the store keeps a digest; may be NULL */
     size_t      request_len; /* in bytes; 0: the request ends with NUL */
-    const char *every;       /* "minute", "hour", "day", "week", "month", "quarter", "year", or such as "15m" */
+    const char *every;       /* a cron expression such as "0 3 * * 1-5", or a length of time; see hf_period */
     const char *zone;        /* "Europe/Berlin", "UTC", "+05:30"; NULL: $TZ, or else the host's zone */
     int64_t     offset_ms;   /* periods begin this much later, or earlier if negative; less than one period */
     int64_t     begun_ms;    /* since 1970: a later acquire belongs to the period of this time; 0: to its own */
@@ -622,14 +622,18 @@ HF_API int hf_forget_stoppable(hf_lock *lock, int64_t wait_ms, const hf_stop *st
 HF_API int hf_force(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_error *err);
 
 /*
- * With `every` (100 ms to 360 days, or a year), the work is a job that is done once in each period of the calendar.
+ * With `every`, the work is a job that is done once in each period. `every` is a cron expression (docs/cron.md), or a
+ * length: "minute", "hour", "day", "week", "month", "quarter", "year", or one from "100ms" to "360d".
  *
+ *  - The period of a cron expression lasts from one scheduled time to the next. Its label is the first of them in UTC,
+ *    such as "2026-03-29T01:00:00Z". `period` also takes that time on the zone's clock, as in "2026-03-29T03:00".
+ *    offset_ms must not be positive.
  *  - An acquire belongs to the period in which it begins, however long it waits or works. Each period has its own mark,
  *    tries, request and result. The mark outlasts its period; keep_ms can only make it last longer.
  *  - The grant is also the plain mutex of the name, which gives the fence and the stamp. So runs never overlap.
  *  - The last 5 s of a period, at most a tenth of it, count for the next one. Hosts that start together at a boundary
  *    therefore agree, if no clock is further behind than that.
- *  - Periods above an hour follow the zone's clock: a day may have 23 or 25 hours. Weeks begin on Monday. Shorter
+ *  - Lengths above an hour follow the zone's clock: a day may have 23 or 25 hours. Weeks begin on Monday. Shorter
  *    periods count elapsed time and have labels in UTC; only a zone that is given moves their start.
  *  - `period` names any period that begins within 366 days. An old one runs again if its mark has expired. Only a run
  *    of the current period counts for hf_list_jobs(), unless the job has none and has been called for the period

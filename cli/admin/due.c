@@ -17,7 +17,7 @@ static const struct table_column columns[] = {
 static const struct table_column keys[] = {
     {"name", TABLE_TEXT},      {"name_hex", TABLE_TEXT},       {"line", TABLE_NUMBER},    {"within_ms", TABLE_NUMBER},
     {"scheduled", TABLE_TEXT}, {"scheduled_ms", TABLE_NUMBER}, {"period", TABLE_TEXT},    {"late", TABLE_BOOLEAN},
-    {"state", TABLE_TEXT},     {"reason", TABLE_TEXT},         {"leftovers", TABLE_TEXT},
+    {"state", TABLE_TEXT},     {"reason", TABLE_TEXT},         {"leftovers", TABLE_TEXT}, {"unpaired", TABLE_TEXT},
 };
 
 static const struct {
@@ -34,7 +34,7 @@ static const struct {
     [HF_DUE_LOST_OUTPUT] = {"output lost", "the run succeeded, but its output could not be written"},
 };
 
-static char *cell_reason(const hf_due *due, bool json)
+static char *describe_state(const hf_due *due, bool json)
 {
     if (due->state != HF_DUE_FAILED)
         return states[due->state].reason != NULL ? strdup(states[due->state].reason) : NULL;
@@ -47,16 +47,39 @@ static char *cell_reason(const hf_due *due, bool json)
     return text;
 }
 
-static char *cell_reason_with(const hf_due *due, const char *leftovers)
+/* Takes over the reason, which may be NULL. */
+static char *add_remark(char *reason, const char *before, const char *subject, const char *after)
 {
-    char *reason = cell_reason(due, false), *text;
+    char *text;
 
-    if (leftovers == NULL)
-        return reason;
-    if (asprintf(&text, "%s%sLEFTOVERS: %s", reason != NULL ? reason : "", reason != NULL ? "; " : "", leftovers) < 0)
+    if (asprintf(&text, "%s%s%s%s%s", reason != NULL ? reason : "", reason != NULL ? "; " : "", before, subject,
+                 after) < 0)
         text = NULL;
     free(reason);
     return text;
+}
+
+static char *cell_reason(const hf_due *due, bool json)
+{
+    char *reason = describe_state(due, json);
+
+    if (reason != NULL && !due->late)
+        reason = add_remark(reason, "the line tolerates that", "", "");
+    if (due->pairing == HF_PAIRING_SKIPPED)
+        return add_remark(
+            reason, "UNPAIRED: the call of ", due->unpaired,
+            " is skipped, because it shares a period with the one before; give the job this schedule as --every");
+    if (due->pairing == HF_PAIRING_UNLISTED)
+        return add_remark(reason, "UNPAIRED: the job's --every has the time ", due->unpaired,
+                          ", but this line does not; give both the same schedule and zone");
+    return reason;
+}
+
+static char *cell_reason_with(const hf_due *due, const char *leftovers)
+{
+    char *reason = cell_reason(due, false);
+
+    return leftovers != NULL ? add_remark(reason, "LEFTOVERS: ", leftovers, "") : reason;
 }
 
 static void add_text_row(struct table *table, const struct schedule_entry *entry, const hf_due *due,
@@ -88,6 +111,7 @@ static void add_json_row(struct table *table, const struct schedule_entry *entry
         strdup(states[due->state].name),
         cell_reason(due, true),
         leftovers != NULL ? strdup(leftovers) : NULL,
+        due->pairing != HF_PAIRING_FINE ? strdup(due->unpaired) : NULL,
     };
 
     table_row(table, cells);

@@ -13,6 +13,7 @@
 #include "common/clock.h"
 #include "common/help.h"
 #include "common/holder.h"
+#include "common/job.h"
 #include "common/leftovers.h"
 #include "common/log.h"
 #include "common/schedule_file.h"
@@ -73,7 +74,7 @@ static void add_text_row(struct table *table, const hf_job *job, bool overdue, c
 {
     char *cells[COUNT(columns)] = {
         cell_text(job->name, job->name_len, false),
-        strdup(job->every),
+        strdup(job_every(job)),
         strdup(states[job->state]),
         job->done.label[0] != '\0' ? cell_time(job->success.since_ms) : strdup("never"),
         cell_text(job->success.host, strnlen(job->success.host, sizeof(job->success.host)), false),
@@ -89,7 +90,7 @@ static void add_json_row(struct table *table, const hf_job *job, bool overdue, c
     char *cells[COUNT(keys)] = {
         cell_text(job->name, job->name_len, true),
         cell_name_hex(job->name, job->name_len),
-        strdup(job->every),
+        strdup(job_every(job)),
         strdup(states[job->state]),
         cell_text(job->begun.label, strlen(job->begun.label), true),
         cell_text(job->done.label, strlen(job->done.label), true),
@@ -152,6 +153,15 @@ static int collect_stored(hf_client *client, struct listing *listing, hf_error *
     return hf_list_jobs(client, is_pattern ? NULL : listing->operand, add_job, listing, err);
 }
 
+static size_t count_lines(const struct schedule *schedule, const char *job)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < schedule->count; i++)
+        count += strcmp(schedule->entries[i].job, job) == 0;
+    return count;
+}
+
 static int collect_scheduled(hf_client *client, struct listing *listing, hf_error *err)
 {
     for (size_t i = 0; i < listing->schedule.count && listing->status == HF_OK; i++) {
@@ -160,9 +170,12 @@ static int collect_scheduled(hf_client *client, struct listing *listing, hf_erro
         if (!is_selected(listing, entry->job))
             continue;
         progress_show(&listing->progress, "jobs", ++listing->examined);
-        int status = hf_check_job(client, entry->job, entry->timetable, entry->within_ms, &due, err);
+        int status =
+            hf_check_job_tolerating(client, entry->job, entry->timetable, entry->within_ms, entry->misses, &due, err);
         if (status != HF_OK)
             return status;
+        if (due.pairing == HF_PAIRING_UNLISTED && count_lines(&listing->schedule, entry->job) > 1)
+            due.pairing = HF_PAIRING_FINE; /* another line may have that time */
         listing->troubled = listing->troubled || due.late;
         char *leftovers = find_leftovers(listing, entry->job);
         due_add_row(&listing->jobs, listing->json, entry, &due, leftovers);

@@ -185,7 +185,7 @@ static bool has_missed(const hf_job *job)
 static void add_job_row(struct table *table, const hf_job *job, bool output_lost)
 {
     char *cells[COUNT(job_keys)] = {
-        strdup(job->every),
+        strdup(job_every(job)),
         cell_text(job->begun.label, strlen(job->begun.label), true),
         cell_text(job->done.label, strlen(job->done.label), true),
         cell_positive(job->success.since_ms),
@@ -214,7 +214,7 @@ static void print_job(const hf_job *job)
 {
     char *holder = holder_format_at(&job->success), due[40];
 
-    printf("\nruns every:   %s\nlast run:     %s%s\n", job->every, job->begun.label[0] != '\0' ? "period " : "none",
+    printf("\nruns every:   %s\nlast run:     %s%s\n", job_every(job), job->begun.label[0] != '\0' ? "period " : "none",
            job->begun.label);
     if (job->done.label[0] != '\0')
         printf("last success: period %s, %s\n", job->done.label, holder != NULL ? holder : "");

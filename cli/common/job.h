@@ -24,6 +24,19 @@ static inline int job_find(hf_client *client, const char *name, hf_job *job, hf_
     return status == HF_EREFUSED ? HF_OK : status;
 }
 
+static inline const char *job_every(const hf_job *job)
+{
+    return job->cron[0] != '\0' ? job->cron : job->every;
+}
+
+/* Whether a period of this job is one of a cron expression. */
+static inline bool job_has_cron(const char *job, const hf_period *period)
+{
+    static const char infix[] = HF_PERIOD_INFIX "cron-";
+
+    return strncmp(period->name + strlen(job), infix, strlen(infix)) == 0;
+}
+
 /* Returns the length of the job's name inside the name of a period, and `length` for any other name. */
 static inline size_t job_name_length(const char *name, size_t length)
 {

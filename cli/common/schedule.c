@@ -12,8 +12,9 @@
 #include "common/text.h"
 
 #define LINE_SIZE_MAX 4096
-#define CRON_FIELDS 5
-#define WORDS_MAX (CRON_FIELDS + 5) /* one more than the longest line has */
+#define FIELDS_MIN 5
+#define FIELDS_MAX 7               /* with Quartz's year, for which the library has a message */
+#define WORDS_MAX (FIELDS_MAX + 7) /* one more than the longest line has */
 #define BLANKS " \t"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define NO_BREAK_SPACE "\xc2\xa0"
@@ -118,26 +119,66 @@ static int parse_setting(struct parser *parser, char *text)
 }
 
 /* A number without a unit is more likely a sixth field of the times than a count of seconds. */
+static bool read_duration(const char *word, int64_t *ms)
+{
+    return word[strspn(word, "0123456789.")] != '\0' && hf_parse_duration(word, ms, NULL) == HF_OK;
+}
+
+/* The times end before the time limit. If there is no valid one, the result decides which word gets the blame. */
+static int count_fields(char *const words[], int count)
+{
+    int64_t ms;
+
+    if (words[0][0] == '@' || strpbrk(words[0], BLANKS) != NULL)
+        return 1;
+    for (int fields = FIELDS_MIN; fields <= FIELDS_MAX && fields < count; fields++)
+        if (read_duration(words[fields], &ms))
+            return fields;
+    if (count > FIELDS_MIN && strpbrk(words[FIELDS_MIN], "*?") != NULL)
+        return FIELDS_MIN + 1;
+    return FIELDS_MIN + (count > FIELDS_MIN + 2 && isdigit((unsigned char)words[FIELDS_MIN + 1][0]));
+}
+
 static int parse_within(struct parser *parser, const char *word, int64_t *within_ms)
 {
-    if (word[strspn(word, "0123456789.")] == '\0' || hf_parse_duration(word, within_ms, NULL) != HF_OK ||
-        *within_ms == 0 || *within_ms > HF_LEASE_MAX_MS)
+    if (!read_duration(word, within_ms) || *within_ms == 0 || *within_ms > HF_LEASE_MAX_MS)
         return fail_word(parser, "invalid time limit", word,
                          "after the times, give how long the job may take, up to 366d and with a unit, as in " EXAMPLE);
     return HF_OK;
 }
 
-/* Takes the words after the time limit. */
-static int check_job(struct parser *parser, char *const words[], int count)
+static int parse_misses(struct parser *parser, const char *word, int *misses)
 {
+    char *end;
+    long  number = strtol(word, &end, 10);
+
+    if (!isdigit((unsigned char)word[0]) || *end != '\0' || number > HF_MISSES_MAX || *misses != 0)
+        return fail(parser, "\"tolerate\" takes one number up to %d: how many runs in a row may be missed",
+                    HF_MISSES_MAX);
+    *misses = (int)number;
+    return HF_OK;
+}
+
+/* Takes the words after the time limit. */
+static int parse_job(struct parser *parser, char *const words[], int count, const char **since, int *misses)
+{
+    int status = HF_OK;
+
     if (words[0][0] == '\0' || strlen(words[0]) > HF_JOB_NAME_MAX)
         return fail(parser, "a job's name has 1 to %d bytes", HF_JOB_NAME_MAX);
-    if (count > 1 && strcasecmp(words[1], "since") != 0)
-        return fail_word(parser, "the job's name is followed by", words[1],
-                         "give one name and no command, and put a name with spaces into quotes");
-    if (count > 1 && count != 3)
-        return fail(parser, "\"since\" takes one date, such as 2026-03-29 or 2026-03-29T14:30");
-    return HF_OK;
+    for (int i = 1; i < count && status == HF_OK; i += 2) {
+        if (strcasecmp(words[i], "tolerate") == 0)
+            status = parse_misses(parser, i + 1 < count ? words[i + 1] : "", misses);
+        else if (strcasecmp(words[i], "since") == 0 && i + 1 < count && *since == NULL)
+            *since = words[i + 1];
+        else if (strcasecmp(words[i], "since") == 0 || words[i - 1] == *since)
+            status = fail(parser, "\"since\" takes one date, such as 2026-03-29 or 2026-03-29T14:30");
+        else
+            status = fail_word(parser, "the job's name is followed by", words[i],
+                               "give one name and no command, and put a name with spaces into quotes; only "
+                               "'since DATE' and 'tolerate NUMBER' may follow it");
+    }
+    return status;
 }
 
 static int add_entry(struct parser *parser, struct schedule_entry entry, const char *job)
@@ -159,19 +200,20 @@ static int add_entry(struct parser *parser, struct schedule_entry entry, const c
 static int parse_entry(struct parser *parser, char *const words[], int count)
 {
     struct schedule_entry entry = {.line = parser->line};
-    int                   fields = words[0][0] == '@' ? 1 : CRON_FIELDS, status;
-    char                  times[LINE_SIZE_MAX + CRON_FIELDS], *end = times;
+    int                   fields = count_fields(words, count), status;
+    char                  times[LINE_SIZE_MAX + FIELDS_MAX], *end = times;
+    const char           *since = NULL;
 
     if (count < fields + 2)
-        return fail(parser, "the line needs five fields of times or an @ word, then a time limit and a job, with "
-                            "spaces between them, as in " EXAMPLE);
+        return fail(parser, "the line needs five fields of times, six with seconds, or an @ word, then a time limit "
+                            "and a job, with spaces between them, as in " EXAMPLE);
     for (int i = 0; i < fields; i++)
         end = stpcpy(stpcpy(end, i > 0 ? " " : ""), words[i]);
     if ((status = parse_within(parser, words[fields], &entry.within_ms)) != HF_OK ||
-        (status = check_job(parser, words + fields + 1, count - fields - 1)) != HF_OK)
+        (status = parse_job(parser, words + fields + 1, count - fields - 1, &since, &entry.misses)) != HF_OK)
         return status;
-    status = hf_timetable_new(&entry.timetable, times, parser->zone[0] != '\0' ? parser->zone : NULL,
-                              count > fields + 2 ? words[count - 1] : NULL, parser->err);
+    status =
+        hf_timetable_new(&entry.timetable, times, parser->zone[0] != '\0' ? parser->zone : NULL, since, parser->err);
     return status == HF_OK ? add_entry(parser, entry, words[fields + 1]) : status;
 }
 

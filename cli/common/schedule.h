@@ -5,6 +5,7 @@
  *      CRON_TZ=Europe/Berlin
  *      0 3 * * 1-5   2h   nightly/report
  *      @monthly      1d   billing/invoices   since 2026-04-01
+ *      0 0/5 * * * ? 4m   sync/prices        tolerate 2
  */
 #ifndef CLI_SCHEDULE_H
 #define CLI_SCHEDULE_H
@@ -17,6 +18,7 @@ struct schedule_entry {
     char         *job;
     hf_timetable *timetable;
     int64_t       within_ms;
+    int           misses; /* how many in a row are tolerated */
     int           line;
 };
 

@@ -83,7 +83,8 @@ static int check_schedule(struct jobs *jobs, hf_client *client, const struct sch
         hf_due                       due = {.size = sizeof(due)};
         if (sample == NULL)
             return HF_EEXHAUSTED;
-        int status = hf_check_job(client, entry->job, entry->timetable, entry->within_ms, &due, err);
+        int status =
+            hf_check_job_tolerating(client, entry->job, entry->timetable, entry->within_ms, entry->misses, &due, err);
         if (status != HF_OK)
             return status;
         if (due.late != sample->late ? due.late : due.scheduled_ms > sample->scheduled_ms) {

@@ -100,13 +100,21 @@ static int report(const struct latch *latch, struct outcome *outcome)
     return status == HF_BUSY ? CODE_BUSY : CODE_GAVE_UP;
 }
 
-/* The schedule of `once` is its own. Only a period that it makes up applies to the other jobs too. */
+/* The schedule of `once` is its own. Only a period that it makes up applies to the other jobs too, unless that is a
+ * time of a cron expression. */
+static bool shares_label(const struct run *run)
+{
+    hf_period period = once_period(run);
+
+    return run->options.period != NULL && !job_has_cron(run->options.name, &period);
+}
+
 static hf_latch_options options_of(const struct run *run)
 {
     const struct run_options *options = &run->options;
     hf_latch_options latch = *HF_LATCH_OPTIONS(.needed = (size_t)options->count, .begun_ms = options->called_ms);
 
-    if (options->mode == MODE_WAIT || options->period != NULL) {
+    if (options->mode == MODE_WAIT || shares_label(run)) {
         latch.every = options->every;
         latch.zone = options->zone;
         latch.offset_ms = options->offset_ms;
@@ -190,7 +198,7 @@ static int choose_works_of_period(struct run *run, const hf_period *period)
         if (job.name_len > 0 && (strncmp(every, job.every, strlen(job.every)) != 0 || every[strlen(job.every)] != '-'))
             return log_usage("once",
                              "a job of --after runs every %s, so it has no period %s; use 'holdfast wait' for it",
-                             job.every, period->label);
+                             job_every(&job), period->label);
         if (status != HF_OK || job.name_len > 0 || !is_done(run, options->works[i], true))
             options->works[kept++] = options->works[i];
     }
@@ -210,7 +218,7 @@ int latch_then_lock(struct run *run, struct outcome *outcome)
         return code;
     if (!run->options.force && is_done(run, period.name, false) && (code = run_wait(run, outcome)) >= 0)
         return code;
-    code = run->options.period != NULL ? choose_works_of_period(run, &period) : -1;
+    code = shares_label(run) ? choose_works_of_period(run, &period) : -1;
     if (code < 0 && run->options.work_count > 0)
         code = open_latch(&latch);
     if (code < 0)

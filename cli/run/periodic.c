@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 
 #include "common/clock.h"
+#include "common/job.h"
 #include "common/log.h"
 #include "run/run.h"
 
@@ -23,10 +24,12 @@ hf_period once_period(const struct run *run)
     return period;
 }
 
-static int64_t grace_ms(const hf_period *period)
+static int64_t grace_ms(const struct run *run, const hf_period *period)
 {
     int64_t length_ms = period->end_ms - period->start_ms;
 
+    if (job_has_cron(run->options.name, period))
+        return MIN(100 * length_ms, 48 * HOUR_MS);
     return length_ms > HOUR_MS ? 48 * HOUR_MS : MAX(length_ms, 60000);
 }
 
@@ -35,7 +38,7 @@ bool periodic_is_too_late(const struct run *run)
     if (run->options.mode != MODE_ONCE || run->options.every == NULL || run->options.period != NULL)
         return false;
     hf_period period = once_period(run);
-    return clock_epoch_ms() >= period.end_ms + grace_ms(&period) / 2;
+    return clock_epoch_ms() >= period.end_ms + grace_ms(run, &period) / 2;
 }
 
 void periodic_warn_if_old(const struct run *run)
@@ -43,7 +46,7 @@ void periodic_warn_if_old(const struct run *run)
     hf_period period = once_period(run);
 
     if (run->options.period == NULL || run->options.force ||
-        clock_epoch_ms() <= MAX(period.end_ms + grace_ms(&period), period.start_ms + run->options.keep_ms))
+        clock_epoch_ms() <= MAX(period.end_ms + grace_ms(run, &period), period.start_ms + run->options.keep_ms))
         return;
     log_message("warning: %s is older than the marks of %s, so it may have been done before; a longer --keep on "
                 "every call would tell",

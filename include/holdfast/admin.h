@@ -98,7 +98,7 @@ enum hf_job_state {
 typedef struct hf_job {
     const char *name; /* name_len bytes, not ended by NUL; valid during the callback */
     size_t      name_len;
-    char        every[16]; /* such as "day" or "15m" */
+    char        every[16]; /* such as "day" or "15m"; "cron" for a cron expression */
     hf_period   begun;     /* of the last run; all zero if the job is only expected */
     hf_period   done;      /* of the last success; all zero if there is none */
     hf_holder   success;   /* its host and program; since_ms is its time */
@@ -110,6 +110,8 @@ typedef struct hf_job {
 
     int     state;   /* enum hf_job_state */
     int64_t took_ms; /* the duration of the last success; -1: unknown */
+
+    char cron[256]; /* the cron expression, for display and in a spelling of its own; empty if the job has none */
 } hf_job;
 
 /* Return false to stop. */
@@ -150,8 +152,8 @@ HF_API int hf_list_runs(hf_client *client, const char *name, hf_run_fn *each, vo
 typedef struct hf_timetable hf_timetable;
 
 /*
- * `cron` has the five time fields of a crontab, such as "0 3 * * 1-5", or a word such as "@monthly". They mean what
- * they do in Debian's cron, also at a change of the clock; docs/jobs.md has the rules. `zone` is as in hf_once_options.
+ * `cron` is a cron expression of Debian, Kubernetes or Spring, such as "0 3 * * 1-5" or "@monthly"; docs/cron.md has
+ * the rules. `zone` is as in hf_once_options.
  * `since` is a time in that zone, "2026-03-29" or "2026-03-29T14:30", before which nothing counts; it may be NULL.
  *
  * Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. hf_timetable_free() accepts NULL.
@@ -175,6 +177,13 @@ enum hf_due_state {
     HF_DUE_LOST_OUTPUT = 8
 };
 
+/* Whether a timetable's times pair up with the job's periods. A fault here does not make the job late. */
+enum hf_pairing {
+    HF_PAIRING_FINE = 0,    /* also if several times in each period look like retries */
+    HF_PAIRING_SKIPPED = 1, /* some times share a period with the time before them, so their calls do nothing */
+    HF_PAIRING_UNLISTED = 2 /* the job's own cron expression has times that the timetable lacks */
+};
+
 typedef struct hf_due {
     uint32_t size;  /* set by the caller to sizeof(hf_due); fields beyond it are left out */
     int      state; /* enum hf_due_state */
@@ -183,6 +192,8 @@ typedef struct hf_due {
     char     scheduled[32]; /* the same on the timetable's clock, such as "2026-03-29 03:00 +0200" */
     char     period[32];    /* the label of the period that a call at that time is for; empty if the job is unknown */
     hf_run   run;           /* for HF_DUE_FAILED, the period's last run */
+    int      pairing;       /* enum hf_pairing */
+    char     unpaired[32];  /* one of those times, in the form of `scheduled`; empty for HF_PAIRING_FINE */
 } hf_due;
 
 /*
@@ -193,6 +204,13 @@ typedef struct hf_due {
  */
 HF_API int hf_check_job(hf_client *client, const char *name, const hf_timetable *timetable, int64_t within_ms,
                         hf_due *due, hf_error *err);
+
+#define HF_MISSES_MAX 100
+
+/* The same, but up to `misses` scheduled periods in a row may be undone. Such a period has its usual state, but is not
+ * late. HF_DUE_UNKNOWN and HF_DUE_LOST_OUTPUT are always late. */
+HF_API int hf_check_job_tolerating(hf_client *client, const char *name, const hf_timetable *timetable,
+                                   int64_t within_ms, int misses, hf_due *due, hf_error *err);
 
 /* Consecutive periods that are over, and have had no run. */
 typedef struct hf_gap {

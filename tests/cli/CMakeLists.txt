@@ -149,6 +149,7 @@ set(watching ${CMAKE_CURRENT_SOURCE_DIR}/test_jobs.py ${CMAKE_CURRENT_SOURCE_DIR
              ${CMAKE_CURRENT_SOURCE_DIR}/test_schedule.py)
 if(NOT HF_SANITIZE AND NOT HF_STATIC)
   hf_test_command(NAME cli-days COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_days.py TIMEOUT 240 ENV ${env})
+  hf_test_command(NAME cli-cron COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_cron.py TIMEOUT 240 ENV ${env})
 endif()
 hf_test_command(NAME cli-watching COMMAND ${pytest} ${watching} TIMEOUT 240 ENV ${env})
 hf_test_command(NAME cli-records COMMAND ${pytest} ${records} TIMEOUT 240 ENV ${env})

@@ -44,6 +44,15 @@ def test_each_state(box):
     assert box.code("once", *TODAY, "--force", box.name, "false") == 1 and state(box) == "failed"
 
 
+def test_the_store_keeps_a_cron_expression(box):
+    every = ("--every=0 0 12 L-28 2 ?", "--zone=Asia/Tokyo")  # February 1 of leap years
+    assert [box.code("once", *every, box.name, command) for command in ("false", "true", "false")] == [1, 0, 0]
+    [job] = json.loads(box.run("jobs", "--json", box.name).out)["jobs"]
+    assert (job["every"], job["state"], job["overdue"]) == ("0 0 12 L-28 2 *", "done", False)
+    assert job["last_success_period"].endswith("-02-01T03:00:00Z")
+    assert state(box) == "done" and box.code("wait", "-n", box.name) == 0
+
+
 def test_lost_output_can_be_accepted(box):
     with open("/dev/full", "w") as full:
         assert box.code("once", *TODAY, box.name, "echo", "rows", stdout=full) == 71
@@ -71,6 +80,7 @@ def test_only_the_jobs_of_the_file_count(sandbox):
 @pytest.mark.parametrize("text", [
     "\ufeff" + EXAMPLE.replace("\n", "\r\n"),
     EXAMPLE.replace("\n", "\r"),
+    EXAMPLE.replace("0 3 1 jan *", "0 0 3 1 JAN ?").replace("@annually", '"0 0 1 1 ?"'),
     EXAMPLE.replace(" ", "\t").rstrip(),
     EXAMPLE.replace("CRON_TZ=Asia/Tokyo", ' tz = "Asia/Tokyo" '),
     EXAMPLE.replace("# schedule   within  job", "TZ=UTC"),
@@ -87,7 +97,11 @@ BAD_FILES = {
     "minute": (EXAMPLE + "60 3 * * * 2h a", 5, 'invalid minute "60"'),
     "crlf": (EXAMPLE.replace("\n", "\r\n") + "0 3 * * 8 2h a", 5, 'invalid day of the week "8"'),
     "four fields": ("0 3 * * 2h a", 1, "needs five fields"),
-    "six fields": ("0 0 3 * * 5 2h a", 1, 'invalid time limit "5"'),
+    "six fields": ("0 0 24 * * ? 2h a", 1, 'invalid hour "24"'),
+    "seven fields": ("0 0 3 * * ? 2027 2h a", 1, "leave out the year"),
+    "no unit": ("0 3 * * * 5 a", 1, 'invalid time limit "5"'),
+    "no unit after six fields": ("0 0 3 ? * MON 5 a", 1, 'invalid time limit "5"'),
+    "tolerate": ("@daily 2h a tolerate some", 1, "takes one number"),
     "command": ("0 3 * * * 2h holdfast once a", 1, "no command"),
     "reboot": ("@reboot 2h a", 1, "names no times"),
     "zone": ("CRON_TZ=Europe/Berlim\n@daily 2h a", 1, "unknown time zone"),

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The fields of a crontab, and its times at a change of the clock. `make cron-times` compares many more. */
+/* Cron expressions, and their times at a change of the clock. `make cron-times` compares many more. */
 #include "core/values/timetable.h"
 
 #include <string.h>
@@ -11,7 +11,7 @@
 #define AUTUMN_MS INT64_C(1792890000000) /* Sunday, 2026-10-25: 03:00 becomes 02:00 */
 #define MINUTE_MS INT64_C(60000)
 
-static void times_follow_debians_cron(void **state)
+static void times_follow_their_dialect(void **state)
 {
     static const struct {
         const char *cron;
@@ -34,6 +34,22 @@ static void times_follow_debians_cron(void **state)
         {"30 2 * * *", AUTUMN_MS + 45 * MINUTE_MS, "2026-10-25 02:30 +0200"},
         {"30 * * * *", AUTUMN_MS + 15 * MINUTE_MS, "2026-10-25 02:30 +0200"},
         {"30 * * * *", AUTUMN_MS + 45 * MINUTE_MS, "2026-10-25 02:30 +0100"},
+        {"5/20 12 * * ?", SPRING_MS, "2026-03-28 12:45 +0100"}, /* Kubernetes */
+        {"0 12 */2 ? thu", SPRING_MS, "2026-03-27 12:00 +0100"},
+        {"0 12 ? * 1/6", SPRING_MS + 720 * MINUTE_MS, "2026-03-23 12:00 +0100"},
+        {"30 2 * * ?", SPRING_MS, "2026-03-28 02:30 +0100"},
+        {"15 30 2 * * *", SPRING_MS, "2026-03-28 02:30:15 +0100"}, /* Spring */
+        {"0 30 2 * * ?", AUTUMN_MS + 45 * MINUTE_MS, "2026-10-25 02:30 +0100"},
+        {"0 0 12 26 * MON", SPRING_MS, "2026-01-26 12:00 +0100"},
+        {"0 0 12 ? * */2", SPRING_MS, "2026-03-27 12:00 +0100"},
+        {"0 0 12 ? * SAT-SUN", SPRING_MS, "2026-03-28 12:00 +0100"},
+        {"0 0 12 L * ?", SPRING_MS, "2026-02-28 12:00 +0100"},
+        {"0 0 12 L-4 * ?", SPRING_MS, "2026-03-27 12:00 +0100"},
+        {"0 0 12 LW * ?", SPRING_MS, "2026-02-27 12:00 +0100"},
+        {"0 0 12 15W * ?", SPRING_MS, "2026-03-16 12:00 +0100"},
+        {"0 0 12 1W 8 ?", AUTUMN_MS, "2026-08-03 12:00 +0200"},
+        {"0 0 12 ? * MONL", SPRING_MS, "2026-02-23 12:00 +0100"},
+        {"0 0 12 ? * 5#2", SPRING_MS, "2026-03-13 12:00 +0100"},
     };
 
     (void)state;
@@ -52,12 +68,17 @@ static void invalid_fields_name_their_fault(void **state)
     static const char *const cases[][2] = {
         {"", "lacks the minute"},
         {"0 3 * *", "lacks the day of the week"},
-        {"0 0 3 * * *", "more than"},
+        {"0 0 3 * * ? *", "leave out the year"},
+        {"60 0 3 * * *", "invalid second"},
+        {"0 0 3 W * ?", "1W to 31W"},
+        {"0 0 3 ? * 5#6", "fri#5"},
+        {"0 0 3 1 * 5#2", "never fires"},
+        {"TZ=UTC 0 3 * * *", "time zone"},
         {"0 24 * * *", "invalid hour"},
         {"0 3 0 * *", "invalid day of"},
         {"0 3 * * sat-sun", "Sunday at its end as 7"},
         {"0 22-5 * * *", "must rise"},
-        {"5/10 * * * *", "follows * or a range"},
+        {"0 3 L * *", "six fields"},
         {"*/0 * * * *", "1 or more"},
         {"0, 3 * * *", "invalid minute"},
         {"0 3 * * monday", "sun to sat"},
@@ -94,7 +115,7 @@ static void nothing_counts_before_the_first_date(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(times_follow_debians_cron),
+        cmocka_unit_test(times_follow_their_dialect),
         cmocka_unit_test(invalid_fields_name_their_fault),
         cmocka_unit_test(nothing_counts_before_the_first_date),
     };

@@ -49,7 +49,9 @@ class Job:
     def is_overdue(self, now, expected_at):
         if self.successes():
             return self.day(now) > self.successes()[-1] + 1
-        return len(self.runs) > 1 or self.day(now) > min([self.day(expected_at) + 1, *(run.day for run in self.runs)])
+        if len(self.runs) > 1 and self.runs[0].released:  # the history does not tell when the first run was
+            return True
+        return self.day(now) > min([self.day(expected_at) + 1, *(run.day for run in self.runs)])
 
     def state(self, now, overdue):
         tries = sum(run.day == self.day(now) for run in self.runs)

@@ -51,7 +51,7 @@ VIEWS = [
     single("hf_list_marks", "hf_list_marks hf_scan_marks", listings("hf_list_marks", "hf_scan_marks"), Marked, "once"),
     single("hf_list_jobs", "hf_list_jobs", listings("hf_list_jobs"), Marked, "job"),
     single("hf_list_runs", "hf_list_runs", listings("hf_list_runs"), Marked, "job"),
-    single("hf_check_job", "hf_check_job hf_list_gaps", subjects.check_job, Marked, "job"),
+    single("hf_check_job", "hf_check_job hf_check_job_tolerating hf_list_gaps", subjects.check_job, Marked, "job"),
     single("jobs", "jobs", view("jobs {name}*", " done "), Marked, "job"),
 ]
 

@@ -233,6 +233,8 @@ def check_job(trial, client, _):
     trial.cleanup.callback(client.plain, "hf_timetable_free", timetable)
     client.call("hf_check_job", client.pointer, name, timetable, ms(0), due)
     trial.require(due[1] == DUE_DONE, f"a job that is done has the state {due[1]}")
+    client.call("hf_check_job_tolerating", client.pointer, name, timetable, ms(0), 1, due)
+    trial.require(due[1] == DUE_DONE, f"with a tolerance, a job that is done has the state {due[1]}")
     trial.require(not client.listing("hf_list_gaps", name, timetable), "a job that is done has a gap")
 
 

@@ -7,9 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "base/error.h"
 #include "base/name.h"
+#include "base/time/cron_period.h"
+#include "base/time/cron_text.h"
 #include "base/time/date.h"
 #include "base/time/duration.h"
 
@@ -77,8 +80,8 @@ static int set_length(hf__calendar *calendar, const char *every, hf_error *err)
     calendar->length_ms = duration_ms(every);
     if (calendar->length_ms < LENGTH_MIN_MS)
         return hf__fail(err, HF_EINVALID,
-                        "invalid period \"%s\"; give minute, hour, day, week, month, quarter, year, or a duration from "
-                        "100ms to 360d, such as 15m",
+                        "invalid period \"%s\"; give minute, hour, day, week, month, quarter, year, a duration from "
+                        "100ms to 360d, such as 15m, or a cron expression in quotes, such as '0 3 * * 1-5'",
                         hf__name_show(every, strlen(every), shown, sizeof shown));
     name_length(calendar);
     return HF_OK;
@@ -94,17 +97,47 @@ static int fail_offset(const hf__calendar *calendar, int64_t offset_ms, hf_error
                     calendar->months > 0 ? days : calendar->every);
 }
 
+/* A positive offset would put each call into the period of the time before its own. */
+static int check_cron_offset(const hf__calendar *calendar, hf_error *err)
+{
+    int64_t lead_ms = -MAX(calendar->offset_ms, -DAY_MS);
+
+    if (lead_ms < 0)
+        return hf__fail(err, HF_EINVALID, "the periods of a cron expression begin at its own times; remove the offset");
+    if (lead_ms % SECOND_MS != 0 || lead_ms > HF_CRON_LEAD_MAX_S * SECOND_MS || lead_ms > calendar->length_ms / 2)
+        return hf__fail(err, HF_EINVALID,
+                        "with a cron expression, a negative offset is whole seconds, up to an hour and up to half of "
+                        "the shortest period");
+    return HF_OK;
+}
+
+static int set_cron(hf__calendar *calendar, const char *every, const char *zone, hf_error *err)
+{
+    int status = hf__cron_parse(&calendar->cron, every, err);
+
+    if (status != HF_OK)
+        return status;
+    memcpy(calendar->every, HF_CRON_EVERY, sizeof HF_CRON_EVERY);
+    calendar->length_ms = hf__cron_shortest_ms(&calendar->cron);
+    if ((status = check_cron_offset(calendar, err)) != HF_OK ||
+        (status = hf__zone_load(&calendar->zone, zone, err)) != HF_OK)
+        return status;
+    return hf__cron_check_zone(&calendar->cron, &calendar->zone, err);
+}
+
 int hf__calendar_new(hf__calendar **calendar, const char *every, const char *zone, int64_t offset_ms, hf_error *err)
 {
     hf__calendar *made = *calendar = calloc(1, sizeof *made);
 
     if (made == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a calendar");
+    made->offset_ms = offset_ms;
+    if (hf__cron_is_meant(every))
+        return set_cron(made, every, zone, err);
     if (set_length(made, every, err) != HF_OK)
         return HF_EINVALID;
     if (offset_ms <= -made->length_ms || offset_ms >= made->length_ms)
         return fail_offset(made, offset_ms, err);
-    made->offset_ms = offset_ms;
     return zone != NULL || hf__calendar_is_local(made) ? hf__zone_load(&made->zone, zone, err) : HF_OK;
 }
 
@@ -113,6 +146,13 @@ void hf__calendar_free(hf__calendar *calendar)
     if (calendar != NULL)
         hf__zone_finish(&calendar->zone);
     free(calendar);
+}
+
+int64_t hf__calendar_length_ms(const char *every)
+{
+    hf__calendar calendar = {0};
+
+    return set_length(&calendar, every, NULL) == HF_OK ? calendar.length_ms : 0;
 }
 
 /* cron runs an hourly line 25 times on the longest day, but a line with a fixed hour only once. */
@@ -217,6 +257,8 @@ static hf__period period_of(const hf__calendar *calendar, int64_t number)
 
 hf__period hf__calendar_period(const hf__calendar *calendar, int64_t utc_ms)
 {
+    if (hf__every_is_cron(calendar->every))
+        return hf__cron_period(&calendar->cron, &calendar->zone, (int)(-calendar->offset_ms / SECOND_MS), utc_ms);
     return period_of(calendar, number_at(calendar, utc_ms));
 }
 
@@ -242,8 +284,14 @@ static bool find_number(const hf__calendar *calendar, const char *label, int64_t
 bool hf__calendar_find(const hf__calendar *calendar, const char *label, hf__period *period)
 {
     int64_t number = 0;
-    bool    found = find_number(calendar, label, &number);
+    bool    found;
 
+    if (hf__every_is_cron(calendar->every)) {
+        int64_t scheduled_ms = hf__cron_parse_label(&calendar->cron, &calendar->zone, label);
+        *period = hf__calendar_period(calendar, scheduled_ms + calendar->offset_ms);
+        return scheduled_ms != 0;
+    }
+    found = find_number(calendar, label, &number);
     *period = period_of(calendar, number);
     return found;
 }
@@ -308,6 +356,8 @@ bool hf__calendar_extend(hf__period *period, const hf__period *known, const hf__
     int64_t      number;
 
     *period = *known;
+    if (hf__every_is_cron(known->every))
+        return hf__cron_period_extend(period, known, zone, utc_ms);
     if (known->start_ms <= utc_ms && utc_ms < known->end_ms)
         return true;
     if (set_length(&calendar, known->every, NULL) != HF_OK ||

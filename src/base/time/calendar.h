@@ -3,7 +3,7 @@
 #ifndef HF_BASE_CALENDAR_H
 #define HF_BASE_CALENDAR_H
 
-#include "base/time/zone.h"
+#include "base/time/period.h"
 
 typedef struct hf__calendar {
     char     every[16]; /* the same for all spellings of a length */
@@ -11,19 +11,17 @@ typedef struct hf__calendar {
     int64_t  length_ms; /* of the shortest period */
     int64_t  offset_ms;
     hf__zone zone;
+    hf__cron cron; /* if `every` is HF_CRON_EVERY */
 } hf__calendar;
-
-typedef struct hf__period {
-    char    every[16], label[32];
-    int64_t start_ms, end_ms, next_end_ms;
-    int64_t boot_ms; /* the wall clock that chose this period, less the steady clock; 0: unknown */
-} hf__period;
 
 /* Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. The caller frees the calendar even after a failure. */
 int  hf__calendar_new(hf__calendar **calendar, const char *every, const char *zone, int64_t offset_ms, hf_error *err);
 void hf__calendar_free(hf__calendar *calendar);
 
-/* Returns true if the periods follow the zone's clock, and false if they count elapsed time. */
+/* Returns the length_ms of a calendar whose `every` is a length of time, and 0 for any other text. */
+int64_t hf__calendar_length_ms(const char *every);
+
+/* For a length of time. Returns true if the periods follow the zone's clock, and false if they count elapsed time. */
 bool hf__calendar_is_local(const hf__calendar *calendar);
 
 /* Returns the period that contains an instant. */
@@ -34,7 +32,8 @@ bool hf__calendar_find(const hf__calendar *calendar, const char *label, hf__peri
 
 /* Gives the period of an instant in the calendar of a known period, whose zone and offset are not known. `zone` is the
  * best guess, and may be NULL. If the guess is wrong, a boundary beyond a change of the clock is off by that change,
- * except for the three that `known` has. Returns false if `known` is no period. */
+ * except for the three that `known` has. The period of a cron expression brings its own zone. Returns false if `known`
+ * is no period. */
 bool hf__calendar_extend(hf__period *period, const hf__period *known, const hf__zone *zone, int64_t utc_ms);
 
 #endif

@@ -114,15 +114,23 @@ int hf_list_gaps(hf_client *client, const char *name, const hf_timetable *timeta
 int hf_check_job(hf_client *client, const char *name, const hf_timetable *timetable, int64_t within_ms, hf_due *due,
                  hf_error *err)
 {
+    return hf_check_job_tolerating(client, name, timetable, within_ms, 0, due, err);
+}
+
+int hf_check_job_tolerating(hf_client *client, const char *name, const hf_timetable *timetable, int64_t within_ms,
+                            int misses, hf_due *due, hf_error *err)
+{
     hf_due found;
     int    status;
 
     if (client == NULL || name == NULL || timetable == NULL || within_ms < 0)
         return hf__fail(err, HF_EINVALID, "hf_check_job needs a client, a name, a timetable and 0 ms or more");
+    if (misses < 0 || misses > HF_MISSES_MAX)
+        return hf__fail(err, HF_EINVALID, "a check tolerates 0 to %d misses, not %d", HF_MISSES_MAX, misses);
     if (due == NULL || due->size < sizeof due->size)
         return hf__fail(err, HF_EINVALID, "hf_check_job needs an hf_due whose size is set");
     if ((status = check_target(client, name, err)) != HF_OK ||
-        (status = hf__job_check(client, name, timetable, within_ms, &found, err)) != HF_OK)
+        (status = hf__job_check(client, name, timetable, within_ms, misses, &found, err)) != HF_OK)
         return status;
     found.size = due->size;
     memcpy(due, &found, found.size < sizeof found ? found.size : sizeof found);

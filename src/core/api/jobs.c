@@ -39,7 +39,7 @@ static int write_expected(const hf_lock *job, const hf__period *period, hf_error
                      HF_OPTIONS(.note = note, .lease_ms = HF_JOB_RECORD_LEASE_MS), err);
     if (status != HF_OK)
         return status;
-    record->terms = (hf_once_terms){.keep_ms = hf__job_record_keep_ms(job->calendar), .counted = true};
+    record->terms = (hf_once_terms){.keep_ms = hf__job_record_keep_ms(period), .counted = true};
     status = hf_acquire(record, INT64_C(2) * HF_JOB_RECORD_LEASE_MS, NULL, err);
     hf_free(record);
     return status;

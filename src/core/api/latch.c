@@ -70,6 +70,8 @@ static int add_works(hf_latch *latch, const char *const names[], size_t count, c
     int64_t    now_ms = hf__wall_us() / HF_US_PER_MS;
     int64_t    begun_ms = options->begun_ms > 0 && options->begun_ms < now_ms ? options->begun_ms : now_ms;
 
+    if (hf__every_is_cron(latch->consumer.period.every))
+        begun_ms = latch->consumer.period.scheduled_ms;
     latch->works = calloc(count, sizeof *latch->works);
     latch->items = calloc(count, sizeof *latch->items);
     if (latch->works == NULL || latch->items == NULL)
@@ -97,6 +99,10 @@ static int set_consumer(hf_latch *latch, const hf_latch_options *options, hf_err
     if (consumer->calendar == NULL || options->every != NULL)
         return hf__fail(err, HF_EINVALID, "a latch's consumer is the handle of a periodic job, and excludes `every`");
     latch->consumer.period = hf__lock_period(consumer);
+    if (hf__every_is_cron(latch->consumer.period.every)) {
+        latch->consumer.is_named = consumer->named.label[0] != '\0';
+        return HF_OK;
+    }
     if (!options->reuse && (latch->consumer_name = strdup(consumer->name)) == NULL)
         return fail_memory(err);
     return HF_OK;

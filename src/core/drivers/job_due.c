@@ -11,6 +11,7 @@
 
 #include "base/time/clock.h"
 #include "core/drivers/job_timeline.h"
+#include "core/values/job_pairing.h"
 #include "core/values/timetable.h"
 
 #define LOST_OUTPUT_CODE 71 /* the exit code in the entry of a success whose output `holdfast once` has lost */
@@ -21,6 +22,8 @@ static bool is_last_success(const hf__timeline *line, int64_t scheduled_ms)
     const hf__job_record *done = &line->records->done;
     int64_t               at_ms = scheduled_ms + hf__job_tolerance_ms(&done->period);
 
+    if (done->found && hf__every_is_cron(done->period.every) && strcmp(done->period.every, line->known->every) == 0)
+        return strcmp(done->period.label, hf__timeline_period_of_call(line, scheduled_ms).label) == 0;
     return done->found && done->times.start_ms <= at_ms && at_ms < done->times.end_ms &&
            (strcmp(done->period.every, line->known->every) == 0 || at_ms < line->known->start_ms);
 }
@@ -133,6 +136,41 @@ static void judge_oldest_remembered(hf__timeline *line, const hf_timetable *time
     }
 }
 
+/* Returns the nearest scheduled time in an earlier or a later period, or 0. */
+static int64_t neighbour_ms(const hf__timeline *line, int64_t scheduled_ms, bool later)
+{
+    hf__period period = hf__timeline_period_of_call(line, scheduled_ms);
+    int64_t    tolerance_ms = hf__job_tolerance_ms(line->known);
+
+    if (later)
+        return hf__timetable_first(line->timetable, period.end_ms - tolerance_ms, INT64_MAX);
+    return hf_timetable_latest(line->timetable, period.start_ms - tolerance_ms - 1);
+}
+
+/* Whether one of the `misses` scheduled periods before this one is done. If the store has forgotten them, those after
+ * it stand in. */
+static bool is_tolerated(hf__timeline *line, int64_t scheduled_ms, int misses)
+{
+    int64_t at_ms = scheduled_ms;
+    bool    later = false;
+    hf_due  due;
+
+    while (misses > 0 && line->series->status == HF_OK) {
+        if ((at_ms = neighbour_ms(line, at_ms, later)) == 0)
+            return true;
+        bool is_remembered = judge(line, at_ms, &due);
+        if (due.state == HF_DUE_DONE)
+            return true;
+        if (is_remembered || later) {
+            misses--;
+        } else {
+            later = true;
+            at_ms = scheduled_ms;
+        }
+    }
+    return false;
+}
+
 static hf__period period_of_call(const hf__job_record *record, const hf_timetable *timetable, int64_t at_ms)
 {
     hf__period period;
@@ -158,13 +196,14 @@ static bool was_rescheduled(const hf__job_records *records, const hf_timetable *
     return strcmp(after.every, before.every) != 0 || strcmp(after.label, before.label) > 0;
 }
 
-int hf__job_check(hf_client *client, const char *job, const hf_timetable *timetable, int64_t within_ms, hf_due *due,
-                  hf_error *err)
+int hf__job_check(hf_client *client, const char *job, const hf_timetable *timetable, int64_t within_ms, int misses,
+                  hf_due *due, hf_error *err)
 {
     int64_t         scheduled_ms = hf_timetable_latest(timetable, hf__wall_us() / HF_US_PER_MS - within_ms);
     hf__series      s = {.client = client};
     hf__job_records records;
     hf__timeline    line;
+    bool            tolerated = false;
 
     *due = (hf_due){.scheduled_ms = scheduled_ms, .state = scheduled_ms != 0 ? HF_DUE_UNKNOWN : HF_DUE_NOT_YET};
     if (scheduled_ms == 0)
@@ -175,8 +214,11 @@ int hf__job_check(hf_client *client, const char *job, const hf_timetable *timeta
         hf__timeline_init(&line, &s, job, &records, timetable, within_ms);
         if (!judge(&line, scheduled_ms, due))
             judge_oldest_remembered(&line, timetable, due);
+        tolerated = due->state != HF_DUE_DONE && due->state != HF_DUE_LOST_OUTPUT &&
+                    is_tolerated(&line, due->scheduled_ms, misses);
+        hf__job_pair(line.known, timetable, due);
     }
-    due->late = due->state != HF_DUE_DONE;
+    due->late = due->state != HF_DUE_DONE && !tolerated;
     hf__timetable_format(timetable, due->scheduled_ms, due->scheduled, sizeof due->scheduled);
     return hf__series_end(&s, err);
 }

@@ -28,7 +28,7 @@ static const char *oldest_label(const hf__timeline *line)
         oldest = expected->period.label;
     for (int i = 0; i < history->count && i < HF_RUNS_MAX; i++) {
         const char *label = line->counts_for[i];
-        if (label[0] != '\0' && is_regular(line, &history->entries[i]) &&
+        if (strcmp(history->entries[i].every, line->known->every) == 0 && is_regular(line, &history->entries[i]) &&
             history->entries[i].run.start_ms >= history->whole_since_ms &&
             (oldest == NULL || strcmp(label, oldest) < 0))
             oldest = label;

@@ -90,22 +90,38 @@ bool hf__job_awaits_change(const hf__job_record *expected, const hf__job_record 
 }
 
 /* A success under an earlier schedule counts for the period of the new one in which it happened. */
-static int64_t due_after_change(const hf_job *job, const hf__job_times *begun)
+static int64_t due_after_change(const hf_job *job, const hf__job_record *record)
 {
-    int64_t before_ms = begun->start_ms - (begun->end_ms - begun->start_ms);
+    const hf__job_times *begun = &record->times;
+    hf__period           before = {.start_ms = begun->start_ms - (begun->end_ms - begun->start_ms)};
 
-    return job->success.since_ms >= before_ms || job->state == HF_JOB_RUNNING ? begun->end_ms : begun->start_ms;
+    if (hf__every_is_cron(record->period.every))
+        hf__calendar_extend(&before, &record->period, NULL, begun->start_ms - 1);
+    return job->success.since_ms >= before.start_ms || job->state == HF_JOB_RUNNING ? begun->end_ms : begun->start_ms;
 }
 
-static int64_t due_ms(const hf_job *job, const hf__job_records *records)
+/* Once the first run has left the history, the job counts as older. */
+static bool is_in_first_period(hf__series *s, const hf_job *job, const hf__job_record *begun)
+{
+    hf__history_entry first;
+    bool              found;
+
+    if (begun->mark.tries <= 1)
+        return true;
+    found = hf__series_entry(s, job->name, false, 1, &first);
+    hf__series_ignore_refusal(s);
+    return found && first.number == 1 && strcmp(first.run.period, begun->period.label) == 0;
+}
+
+static int64_t due_ms(hf__series *s, const hf_job *job, const hf__job_records *records)
 {
     const hf__job_record *begun = &records->begun, *done = &records->done, *expected = &records->expected;
     int64_t               ms;
 
     if (done->found)
-        ms = has_same_length(done, begun) ? done->times.next_end_ms : due_after_change(job, &begun->times);
+        ms = has_same_length(done, begun) ? done->times.next_end_ms : due_after_change(job, begun);
     else /* otherwise a job that fails in every period would never be due */
-        ms = begun->mark.tries > 1 ? begun->times.start_ms : begun->times.end_ms;
+        ms = is_in_first_period(s, job, begun) ? begun->times.end_ms : begun->times.start_ms;
     if (!done->found && expected->found && expected->times.next_end_ms < ms)
         ms = expected->times.next_end_ms;
     return ms;
@@ -190,7 +206,7 @@ void hf__job_describe(hf__series *s, hf_job *job, hf__job_records *records)
         hf__job_awaits_change(&records->expected, &records->begun) ? &records->expected : last;
     int64_t now_ms = hf__wall_us() / HF_US_PER_MS;
 
-    memcpy(job->every, schedule->period.every, sizeof job->every);
+    hf__job_describe_schedule(job, &schedule->period);
     note_skew(job, last);
     job->took_ms = -1;
     job->state = HF_JOB_EXPECTED;
@@ -201,7 +217,7 @@ void hf__job_describe(hf__series *s, hf_job *job, hf__job_records *records)
         if (records->done.found)
             describe_success(job, last, &records->done);
         if (schedule == last)
-            job->due_ms = due_ms(job, records);
+            job->due_ms = due_ms(s, job, records);
     }
     postpone(s, job, schedule, now_ms);
     if (job->state != HF_JOB_RUNNING && now_ms > schedule->times.end_ms)

@@ -128,13 +128,36 @@ hf__period hf__timeline_find(const hf__timeline *line, const char *label, const 
     return found;
 }
 
+/* A job has moved to, from or between cron expressions. A run from before that stands for the period whose start is
+ * nearest, so that the move raises no alarm for the time before it. A scheduled time that has stayed keeps its runs. */
+static void place_earlier_entry(hf__timeline *line, int index)
+{
+    const hf__history_entry *entry = &line->history.entries[index];
+    int64_t                  at_ms = entry->run.start_ms;
+    hf__period               period = hf__timeline_period_of_call(line, at_ms);
+
+    if (entry->other || strcmp(period.label, entry->run.period) == 0) {
+        if (hf__every_is_cron(entry->every) && hf__every_is_cron(period.every))
+            memcpy(line->counts_for[index], entry->run.period, sizeof entry->run.period);
+        return;
+    }
+    if (period.end_ms - at_ms < at_ms - period.start_ms && period.end_ms < line->known->start_ms)
+        period = hf__timeline_period(line, period.end_ms);
+    if (period.start_ms < line->known->start_ms)
+        memcpy(line->counts_for[index], period.label, sizeof period.label);
+}
+
 static void place_entry(hf__timeline *line, int index)
 {
     const hf__history_entry *entry = &line->history.entries[index];
 
-    if (strcmp(entry->every, line->known->every) == 0)
+    if (strcmp(entry->every, line->known->every) == 0) {
         memcpy(line->counts_for[index], entry->run.period, sizeof entry->run.period);
-    else if (!entry->other) /* the periods before it had another length */
+        return;
+    }
+    if (hf__every_is_cron(entry->every) || hf__every_is_cron(line->known->every))
+        place_earlier_entry(line, index);
+    if (!entry->other) /* the periods before it had another length */
         line->history.whole_since_ms = MAX(line->history.whole_since_ms, entry->run.start_ms);
 }
 

@@ -59,7 +59,7 @@ bool hf__job_describe_trailing(hf__series *s, hf_job *job, const hf__job_records
     hf__timeline_init(&line, s, job->name, records, NULL, 0);
     if (line.lag == 0 || (line.lag > 1 && !records->expected.found))
         return false;
-    memcpy(job->every, line.known->every, sizeof job->every);
+    hf__job_describe_schedule(job, line.known);
     job->state = HF_JOB_EXPECTED;
     job->took_ms = -1;
     job->due_ms = hf__timeline_period_of_call(&line, history->entries[history->count - 1].run.start_ms).end_ms;

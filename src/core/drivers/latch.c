@@ -78,10 +78,11 @@ static void on_record(const hf_mark *mark, void *arg)
     work->success[0] = '\0';
     if (hf__job_input_is_shorter(work->consumer, &recorded))
         stpcpy(stpcpy(work->success, HF_JOB_DONE), work->name);
-    if (!hf__job_infer_period(&wanted, &recorded, work->begun_ms)) {
+    if (!hf__job_infer_period(&wanted, &recorded, work->begun_ms) &&
+        !hf__job_input_of_past_time(&wanted, work->consumer, &recorded)) {
         if (strcmp(work->mark, work->name) == 0)
             work->mark[0] = '\0';
-    } else if (strcmp(recorded.every, work->consumer->period.every) == 0) {
+    } else if (strcmp(recorded.every, work->consumer->period.every) == 0 && !hf__every_is_cron(recorded.every)) {
         choose_input(work, &recorded);
     } else {
         set_period(work, &wanted);
@@ -319,12 +320,27 @@ static int read_consumer(hf_latch *latch, hf_error *err)
     return hf__series_end(&s, err);
 }
 
+/* When a period is made up, an input may so far have run only for past periods too. It then has only that record. */
+static int read_other_records(hf_latch *latch, hf_error *err)
+{
+    hf__series     s = {.client = latch->marks.client};
+    hf__job_record other;
+
+    for (hf__work *work = latch->works; work < latch->works + latch->count && !is_cancelled(latch); work++)
+        if (!work->seen && strcmp(work->mark, work->name) == 0 &&
+            hf__series_record(&s, work->name, HF_HISTORY_OTHER, &other))
+            on_record(&other.mark, work);
+    return hf__series_end(&s, err);
+}
+
 static int find_periods(hf_latch *latch, hf_error *err)
 {
     int status = read_consumer(latch, err);
 
     if (status == HF_OK)
         status = run_survey(latch, &latch->records, choose_record, err);
+    if (status == HF_OK && latch->consumer.is_named)
+        status = read_other_records(latch, err);
     return status == HF_OK ? run_survey(latch, &latch->successes, choose_success, err) : status;
 }
 

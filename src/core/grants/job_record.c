@@ -18,7 +18,7 @@ static bool is_recorded(const hf_lock *lock, const hf__period *period)
 
 static hf__held_grant *record_new(hf_lock *lock, const char *prefix, const hf__period *period)
 {
-    hf_once_terms   terms = {.keep_ms = hf__job_record_keep_ms(lock->calendar), .counted = true};
+    hf_once_terms   terms = {.keep_ms = hf__job_record_keep_ms(period), .counted = true};
     char            name[HF_NAME_MAX + 1], note[HF_JOB_NOTE_SIZE];
     hf__held_grant *record;
 

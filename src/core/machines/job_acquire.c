@@ -26,7 +26,7 @@ hf__held_grant *hf__job_acquire_claim(const hf__job_acquire *job, int64_t now_us
 {
     hf_lock        *lock = job->lock;
     hf_once_terms   terms = lock->terms;
-    int64_t         keep_ms = hf__ms_until(job->end_us, now_us) + hf__job_grace_ms(lock->calendar);
+    int64_t         keep_ms = hf__ms_until(job->end_us, now_us) + hf__job_grace_ms(lock->calendar, &job->period);
     hf_period       period;
     hf__held_grant *held;
 
@@ -44,7 +44,7 @@ int hf__job_acquire_saw_undone(hf__job_acquire *job, int64_t sent_us, int64_t no
 {
     int64_t from_us = job->undone_us > job->end_us ? job->undone_us : job->end_us;
 
-    if (now_us - from_us > hf__job_grace_ms(job->lock->calendar) / 2 * HF_US_PER_MS)
+    if (now_us - from_us > hf__job_grace_ms(job->lock->calendar, &job->period) / 2 * HF_US_PER_MS)
         return hf__fail(err, HF_EUNREACHABLE,
                         "the period %s ended while this waiter was paused or cut off from the store, so it may be done "
                         "already; call again for the current period",

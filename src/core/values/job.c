@@ -8,6 +8,8 @@
 #include <sys/param.h>
 
 #include "base/time/clock.h"
+#include "base/time/cron_format.h"
+#include "base/time/cron_period.h"
 
 #define TOLERANCE_MS 5000
 #define TOLERANCE_DIVISOR 10
@@ -15,6 +17,7 @@
 #define KEEP_MIN_PERIODS 3 /* a success is missed only after two */
 #define KEEP_MIN_MS (35 * INT64_C(86400000))
 #define CLOCK_CHANGE_MS (2 * INT64_C(3600000)) /* the largest that a zone makes for the summer */
+#define CRON_NOTE "@"
 #define GRACE_MIN_MS 60000
 #define GRACE_LOCAL_MS (48 * INT64_C(3600000)) /* another host's zone may be 26 hours behind */
 
@@ -54,10 +57,12 @@ static bool count_on(hf__period *period, const hf__calendar *utc, const hf__peri
 
 bool hf__job_infer_period(hf__period *period, const hf__period *known, int64_t begun_ms)
 {
-    int64_t       at_ms = begun_ms + tolerance_ms(known->end_ms - known->start_ms);
+    int64_t       at_ms = begun_ms + hf__job_tolerance_ms(known);
     hf__calendar *utc;
     bool          found;
 
+    if (hf__every_is_cron(known->every))
+        return hf__calendar_extend(period, known, NULL, at_ms);
     *period = *known;
     if (known->start_ms <= at_ms && at_ms < known->end_ms)
         return true;
@@ -68,11 +73,14 @@ bool hf__job_infer_period(hf__period *period, const hf__period *known, int64_t b
 
 int64_t hf__job_tolerance_ms(const hf__period *period)
 {
-    return tolerance_ms(period->end_ms - period->start_ms);
+    return tolerance_ms(hf__every_is_cron(period->every) ? period->shortest_ms : period->end_ms - period->start_ms);
 }
 
-int64_t hf__job_grace_ms(const hf__calendar *calendar)
+/* An edit of a cron expression may make a period much longer, and its mark must then still be there. */
+int64_t hf__job_grace_ms(const hf__calendar *calendar, const hf__period *period)
 {
+    if (hf__every_is_cron(period->every))
+        return MIN(KEEP_PERIODS * (period->end_ms - period->start_ms), GRACE_LOCAL_MS);
     if (hf__calendar_is_local(calendar))
         return GRACE_LOCAL_MS;
     return calendar->length_ms > GRACE_MIN_MS ? calendar->length_ms : GRACE_MIN_MS;
@@ -80,14 +88,43 @@ int64_t hf__job_grace_ms(const hf__calendar *calendar)
 
 int64_t hf__job_mark_expiry_ms(const hf__period *period)
 {
-    return period->end_ms + hf__job_grace_ms(&(hf__calendar){.length_ms = period->end_ms - period->start_ms});
+    return period->end_ms + hf__job_grace_ms(&(hf__calendar){.length_ms = period->end_ms - period->start_ms}, period);
 }
 
-int64_t hf__job_record_keep_ms(const hf__calendar *calendar)
+/* The record outlasts the next period, however long a pause that is. A reader tells the record's age from this time,
+ * so the writer too uses only what the note has. */
+static int64_t cron_record_keep_ms(const hf__period *period)
 {
-    int64_t ms = MIN(KEEP_PERIODS * calendar->length_ms, HF_LEASE_MAX_MS);
+    hf__period noted;
+    int64_t    two_periods_ms;
 
-    return MAX(ms, MAX(KEEP_MIN_MS, KEEP_MIN_PERIODS * calendar->length_ms));
+    if (!hf__cron_period_restore(&noted, period->code, period->scheduled_ms))
+        return KEEP_MIN_MS;
+    two_periods_ms = noted.next_end_ms - noted.start_ms;
+    return two_periods_ms + MAX(MIN(KEEP_PERIODS / 2 * two_periods_ms, HF_LEASE_MAX_MS), KEEP_MIN_MS);
+}
+
+int64_t hf__job_record_keep_ms(const hf__period *period)
+{
+    if (hf__every_is_cron(period->every))
+        return cron_record_keep_ms(period);
+    int64_t length_ms = hf__calendar_length_ms(period->every), ms = MIN(KEEP_PERIODS * length_ms, HF_LEASE_MAX_MS);
+    return length_ms > 0 ? MAX(ms, MAX(KEEP_MIN_MS, KEEP_MIN_PERIODS * length_ms)) : 0;
+}
+
+/* All cron expressions share their marks. */
+static const char *kind_of(const hf__period *period)
+{
+    return hf__every_is_cron(period->every) ? HF_CRON_EVERY : period->every;
+}
+
+void hf__job_describe_schedule(hf_job *job, const hf__period *period)
+{
+    hf__cron_schedule schedule;
+
+    snprintf(job->every, sizeof job->every, "%s", kind_of(period));
+    if (hf__cron_decode(&schedule, period->code))
+        hf__cron_format(&schedule.cron, job->cron, sizeof job->cron);
 }
 
 void hf__job_describe_period(hf_period *described, const char *job, const hf__period *period)
@@ -95,7 +132,7 @@ void hf__job_describe_period(hf_period *described, const char *job, const hf__pe
     *described = (hf_period){.start_ms = period->start_ms, .end_ms = period->end_ms};
     snprintf(described->label, sizeof described->label, "%s", period->label);
     snprintf(described->name, sizeof described->name, "%.*s" HF_PERIOD_INFIX "%s-%s", HF_JOB_NAME_MAX, job,
-             period->every, period->label);
+             kind_of(period), period->label);
 }
 
 const char *hf__job_record_name(char name[HF_NAME_MAX + 1], const char *job, const char *prefix)
@@ -108,14 +145,29 @@ void hf__job_note_format(char note[HF_JOB_NOTE_SIZE], const hf__period *period)
 {
     int64_t clock_ms = period->boot_ms + (period->boot_ms != 0 ? hf__now_us() : hf__wall_us()) / HF_US_PER_MS;
 
-    snprintf(note, HF_JOB_NOTE_SIZE, "%s %s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64, period->every, period->label,
-             period->start_ms, period->end_ms, period->next_end_ms, clock_ms);
+    if (hf__every_is_cron(period->every))
+        snprintf(note, HF_JOB_NOTE_SIZE, CRON_NOTE "%s %" PRId64 " %" PRId64, period->code, period->scheduled_ms / 1000,
+                 clock_ms);
+    else
+        snprintf(note, HF_JOB_NOTE_SIZE, "%s %s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64, period->every,
+                 period->label, period->start_ms, period->end_ms, period->next_end_ms, clock_ms);
+}
+
+static bool parse_cron_note(hf__period *period, int64_t *clock_ms, const char *note)
+{
+    char    code[HF_CRON_CODE_SIZE];
+    int64_t scheduled_s;
+
+    return sscanf(note, CRON_NOTE "%63s %11" SCNd64 " %15" SCNd64, code, &scheduled_s, clock_ms) == 3 &&
+           hf__cron_period_restore(period, code, 1000 * scheduled_s);
 }
 
 bool hf__job_note_parse(hf__period *period, int64_t *clock_ms, const char *note)
 {
     *period = (hf__period){0};
     *clock_ms = 0;
+    if (note[0] == CRON_NOTE[0])
+        return parse_cron_note(period, clock_ms, note);
     return sscanf(note, "%15[0-9a-z] %31[0-9QTWZ:.-] %15" SCNd64 " %15" SCNd64 " %15" SCNd64 " %15" SCNd64,
                   period->every, period->label, &period->start_ms, &period->end_ms, &period->next_end_ms,
                   clock_ms) >= 5;
@@ -132,8 +184,10 @@ void hf__job_note_add_duration(char note[HF_JOB_NOTE_SIZE], int64_t took_ms)
 int64_t hf__job_note_duration_ms(const char *note)
 {
     int64_t took_ms;
+    int     found = note[0] == CRON_NOTE[0] ? sscanf(note, "%*s %*s %*s %15" SCNd64, &took_ms)
+                                            : sscanf(note, "%*s %*s %*s %*s %*s %*s %15" SCNd64, &took_ms);
 
-    return sscanf(note, "%*s %*s %*s %*s %*s %*s %15" SCNd64, &took_ms) == 1 && took_ms >= 0 ? took_ms : -1;
+    return found == 1 && took_ms >= 0 ? took_ms : -1;
 }
 
 bool hf__has_lost_output(const char *note)

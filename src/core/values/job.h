@@ -36,20 +36,24 @@ bool hf__job_infer_period(hf__period *period, const hf__period *known, int64_t b
 int64_t hf__job_tolerance_ms(const hf__period *period);
 
 /* A period's mark lasts at least this long after it was written, and after the period's end. */
-int64_t hf__job_grace_ms(const hf__calendar *calendar);
+int64_t hf__job_grace_ms(const hf__calendar *calendar, const hf__period *period);
 
 /* The mark of a period that is done lasts at least until this time. */
 int64_t hf__job_mark_expiry_ms(const hf__period *period);
 
-/* A record lasts this long, plus its writer's lease. */
-int64_t hf__job_record_keep_ms(const hf__calendar *calendar);
+/* The record of a period lasts this long, plus its writer's lease. Returns 0 if the period is damaged. */
+int64_t hf__job_record_keep_ms(const hf__period *period);
+
+/* Fills job->every and job->cron. */
+void hf__job_describe_schedule(hf_job *job, const hf__period *period);
 
 /* These write derived names. A job's name has at most HF_JOB_NAME_MAX bytes. */
 void        hf__job_describe_period(hf_period *described, const char *job, const hf__period *period);
 const char *hf__job_record_name(char name[HF_NAME_MAX + 1], const char *job, const char *prefix);
 
 /* A record's note holds a period, so that its reader needs no time zone. It also holds the time of writing, by the
- * clock that chose the period; *clock_ms is 0 for a record of 0.3.0 or earlier. */
+ * clock that chose the period; *clock_ms is 0 for a record of 0.3.0 or earlier. For a cron expression, the note has a
+ * form that clients up to 0.5 pass over, because they would count its periods as if all had one length. */
 void hf__job_note_format(char note[HF_JOB_NOTE_SIZE], const hf__period *period);
 bool hf__job_note_parse(hf__period *period, int64_t *clock_ms, const char *note);
 

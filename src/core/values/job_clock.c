@@ -14,13 +14,10 @@
 /* Returns when the record was written, on the reader's clock. Its remaining lifetime tells its age. */
 static int64_t written_at_ms(const hf__period *period, const hf_holder *writer, int64_t now_ms)
 {
-    hf__calendar *calendar = NULL;
-    int64_t       at_ms = writer->since_ms;
+    int64_t keep_ms = hf__job_record_keep_ms(period);
+    int64_t at_ms = now_ms - (keep_ms + HF_JOB_RECORD_LEASE_MS - writer->left_ms);
 
-    if (hf__calendar_new(&calendar, period->every, "UTC", 0, NULL) == HF_OK)
-        at_ms = now_ms - (hf__job_record_keep_ms(calendar) + HF_JOB_RECORD_LEASE_MS - writer->left_ms);
-    hf__calendar_free(calendar);
-    return llabs(at_ms - writer->since_ms) > AGREE_MS ? at_ms : writer->since_ms;
+    return keep_ms > 0 && llabs(at_ms - writer->since_ms) > AGREE_MS ? at_ms : writer->since_ms;
 }
 
 static int64_t length_ms(const hf__period *period)

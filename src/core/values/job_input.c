@@ -45,9 +45,20 @@ bool hf__job_choose_input(hf__period *chosen, const hf__consumer *consumer, cons
     return !is_later(chosen, &consumer->period);
 }
 
+bool hf__job_input_of_past_time(hf__period *chosen, const hf__consumer *consumer, const hf__period *known)
+{
+    int64_t           at_ms = consumer->period.scheduled_ms + hf__job_tolerance_ms(known);
+    hf__cron_schedule own;
+
+    return at_ms < known->start_ms && hf__cron_decode(&own, consumer->period.code) &&
+           hf__calendar_extend(chosen, known, &(hf__zone){.rule = own.rule}, at_ms);
+}
+
 bool hf__job_input_is_shorter(const hf__consumer *consumer, const hf__period *input)
 {
     const hf__period *own = &consumer->period;
 
+    if (hf__every_is_cron(input->every) || hf__every_is_cron(own->every))
+        return input->end_ms <= own->end_ms;
     return strcmp(input->every, own->every) != 0 && input->end_ms - input->start_ms < own->end_ms - own->start_ms;
 }

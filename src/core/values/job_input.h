@@ -9,6 +9,7 @@ typedef struct hf__consumer {
     hf__period period;        /* of the call; all zero if there is no consumer */
     hf__period last;          /* of its last success, if that is an earlier one whose input must not be used again */
     int64_t    last_start_ms; /* when the run of that success began */
+    bool       is_named;      /* the call names a period of its cron expression */
 } hf__consumer;
 
 /*
@@ -20,7 +21,12 @@ typedef struct hf__consumer {
  */
 bool hf__job_choose_input(hf__period *chosen, const hf__consumer *consumer, const hf__period *known, int64_t called_ms);
 
-/* Whether the input's periods are shorter than the consumer's. */
+/* For a consumer with a cron expression, whose scheduled time lies before `known`. Gives the input's period at that
+ * time, and takes the consumer's zone for the input's. Returns false for any other consumer. */
+bool hf__job_input_of_past_time(hf__period *chosen, const hf__consumer *consumer, const hf__period *known);
+
+/* Whether the input's periods are shorter than the consumer's. Those of a cron expression have no one length, so the
+ * input's period must then end within the consumer's. */
 bool hf__job_input_is_shorter(const hf__consumer *consumer, const hf__period *input);
 
 #endif

@@ -5,11 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/error.h"
 #include "base/name.h"
 #include "base/time/calendar.h"
 #include "base/time/clock.h"
+#include "base/time/cron_text.h"
 #include "base/time/date.h"
 
 #define MINUTE_MS INT64_C(60000)
@@ -62,6 +64,8 @@ int hf_timetable_new(hf_timetable **timetable, const char *cron, const char *zon
     status = hf__cron_parse(&made->cron, cron, err);
     if (status == HF_OK)
         status = hf__zone_load(&made->zone, zone, err);
+    if (status == HF_OK)
+        status = hf__cron_check_zone(&made->cron, &made->zone, err);
     if (status == HF_OK && since != NULL)
         status = set_since(made, since, err);
     if (status == HF_OK)
@@ -90,18 +94,9 @@ int64_t hf_timetable_latest(const hf_timetable *timetable, int64_t at_ms)
 
 int64_t hf__timetable_first(const hf_timetable *timetable, int64_t from_ms, int64_t until_ms)
 {
-    int64_t first_ms = hf_timetable_latest(timetable, until_ms - 1), low_ms = from_ms;
+    int64_t first_ms = hf__cron_next(&timetable->cron, &timetable->zone, MAX(from_ms, timetable->since_ms) - 1);
 
-    if (first_ms < from_ms)
-        return 0;
-    while (low_ms < first_ms) { /* no time from from_ms to before low_ms is scheduled */
-        int64_t middle_ms = low_ms + (first_ms - low_ms) / 2, found_ms = hf_timetable_latest(timetable, middle_ms);
-        if (found_ms >= low_ms)
-            first_ms = found_ms;
-        else
-            low_ms = middle_ms + 1;
-    }
-    return first_ms;
+    return first_ms < until_ms ? first_ms : 0;
 }
 
 void hf__timetable_format(const hf_timetable *timetable, int64_t at_ms, char *text, size_t size)
@@ -109,7 +104,10 @@ void hf__timetable_format(const hf_timetable *timetable, int64_t at_ms, char *te
     int64_t  minute = hf__zone_local_ms(&timetable->zone, at_ms) / MINUTE_MS;
     hf__date date = hf__date_of(minute / DAY_MINUTES);
     int      of_day = (int)(minute % DAY_MINUTES), east = (int)(minute - at_ms / MINUTE_MS);
+    char     second[8] = "";
 
-    snprintf(text, size, "%04d-%02d-%02d %02d:%02d %c%02d%02d", date.year, date.month, date.day, of_day / 60,
-             of_day % 60, east < 0 ? '-' : '+', abs(east) / 60, abs(east) % 60);
+    if (at_ms % MINUTE_MS != 0)
+        snprintf(second, sizeof second, ":%02d", (int)(at_ms % MINUTE_MS / 1000));
+    snprintf(text, size, "%04d-%02d-%02d %02d:%02d%s %c%02d%02d", date.year, date.month, date.day, of_day / 60,
+             of_day % 60, second, east < 0 ? '-' : '+', abs(east) / 60, abs(east) % 60);
 }

@@ -14,7 +14,7 @@ struct hf_timetable {
 /* Returns the first scheduled time from from_ms to before until_ms, or 0 if there is none. */
 int64_t hf__timetable_first(const hf_timetable *timetable, int64_t from_ms, int64_t until_ms);
 
-/* Writes a time as the timetable's clock shows it, such as "2026-03-29 03:00 +0200". */
+/* Writes a time as the timetable's clock shows it, such as "2026-03-29 03:00 +0200". Seconds appear unless 0. */
 void hf__timetable_format(const hf_timetable *timetable, int64_t at_ms, char *text, size_t size);
 
 #endif

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Several scheduled times in one period are often meant as retries. Two patterns show that they are not: many other
+ * periods have only one time, or a day has just as many times as periods. The Spring starter has the same rules.
+ */
+#include "core/values/job_pairing.h"
+
+#include "core/values/job.h"
+#include "core/values/timetable.h"
+
+#define DAY_MS INT64_C(86400000)
+#define PERIODS 64     /* so many are looked at */
+#define RETRY_TIMES 4  /* a period with so many times has retries */
+#define SINGLE_SHARE 4 /* "many" is one in four, which a change of the clock or the edge of a weekend does not reach */
+
+typedef struct pair {
+    const hf__period   *known;
+    const hf_timetable *timetable;
+} pair;
+
+/* Moves the period's boundaries to where they are for a call. Returns false if the record is damaged. */
+static bool period_of_call(const pair *p, int64_t at_ms, hf__period *period)
+{
+    int64_t tolerance_ms = hf__job_tolerance_ms(p->known);
+    bool    found = hf__calendar_extend(period, p->known, &p->timetable->zone, at_ms + tolerance_ms);
+
+    period->start_ms -= tolerance_ms;
+    period->end_ms -= tolerance_ms;
+    return found;
+}
+
+static int64_t time_after(const pair *p, int64_t at_ms)
+{
+    return hf__cron_next(&p->timetable->cron, &p->timetable->zone, at_ms);
+}
+
+/* Counts up to `most`. To skip a time that the clock merely repeats is no loss, so that one is left out. */
+static int count_times(const pair *p, int64_t from_ms, int64_t until_ms, int most)
+{
+    int64_t latest_ms = 0;
+    int     count = 0;
+
+    for (int64_t at_ms = time_after(p, from_ms - 1); at_ms != 0 && at_ms < until_ms && count < most;
+         at_ms = time_after(p, at_ms)) {
+        int64_t clock_ms = hf__zone_local_ms(&p->timetable->zone, at_ms);
+        if (clock_ms > latest_ms) {
+            latest_ms = clock_ms;
+            count++;
+        }
+    }
+    return count;
+}
+
+static bool has_a_period_for_each_time(const pair *p, const hf__period *period)
+{
+    int64_t length_ms = period->end_ms - period->start_ms;
+
+    return length_ms >= DAY_MS / PERIODS && DAY_MS % length_ms == 0 && !hf__every_is_cron(period->every) &&
+           count_times(p, period->start_ms, period->start_ms + DAY_MS, PERIODS + 1) == DAY_MS / length_ms;
+}
+
+/* Returns a scheduled time that is skipped although it is no retry, or 0. */
+static int64_t find_skipped(const pair *p, int64_t at_ms)
+{
+    hf__period period, shared = {0};
+    int        singles = 0;
+
+    for (int i = 0; i < PERIODS && at_ms != 0 && period_of_call(p, at_ms, &period); i++) {
+        int count = count_times(p, period.start_ms, period.end_ms, RETRY_TIMES);
+        if (count == RETRY_TIMES)
+            return 0;
+        if (count > 1 && shared.end_ms == 0)
+            shared = period;
+        singles += count == 1;
+        at_ms = time_after(p, period.end_ms - 1);
+    }
+    if (shared.end_ms == 0 || (singles < PERIODS / SINGLE_SHARE && !has_a_period_for_each_time(p, &shared)))
+        return 0;
+    return time_after(p, time_after(p, shared.start_ms - 1));
+}
+
+/* Returns a time of the job's own expression for which the timetable has neither that time nor retries, or 0. */
+static int64_t find_unlisted(const pair *p, int64_t at_ms)
+{
+    hf__period period;
+
+    for (int i = 0; i < PERIODS && period_of_call(p, at_ms, &period); i++) {
+        if (time_after(p, period.start_ms - 1) > period.scheduled_ms &&
+            count_times(p, period.start_ms, period.end_ms, 2) < 2)
+            return period.scheduled_ms;
+        at_ms = period.end_ms;
+    }
+    return 0;
+}
+
+void hf__job_pair(const hf__period *known, const hf_timetable *timetable, hf_due *due)
+{
+    pair    p = {known, timetable};
+    int64_t at_ms = find_skipped(&p, due->scheduled_ms);
+    int     pairing = at_ms != 0 ? HF_PAIRING_SKIPPED : HF_PAIRING_UNLISTED;
+
+    if (at_ms == 0 && hf__every_is_cron(known->every))
+        at_ms = find_unlisted(&p, due->scheduled_ms);
+    if (at_ms == 0)
+        return;
+    due->pairing = pairing;
+    hf__timetable_format(timetable, at_ms, due->unpaired, sizeof due->unpaired);
+}

@@ -1,0 +1,156 @@
+# SPDX-License-Identifier: MIT
+"""Jobs whose --every is a cron expression, with the clock of test_days.py. March 1, 2027 is a Monday."""
+
+import pytest
+
+from test_days import Days, daily
+
+TWICE = "0 9,17 * * 1-5"
+
+
+def cron(text, zone="Europe/Berlin"):
+    return f"--every={text}", f"--zone={zone}"
+
+
+class CronDays(Days):
+    def label(self, *options):
+        """Returns the label for which the job has run, or "" if it was skipped."""
+        done = self.sandbox.run("once", "-n", *options, "job", "printenv", "HOLDFAST_PERIOD")
+        assert (done.code, done.err) == (0, b"")
+        return done.out.decode().strip()
+
+    def row(self, *options):
+        [job] = self.jobs(*options)["jobs"]
+        return job
+
+    def is_late(self):
+        return self.row("--schedule=schedule")["late"]
+
+
+@pytest.fixture
+def days(sandbox):
+    return CronDays(sandbox)
+
+
+def test_one_success_for_each_time_in_any_spelling(days):
+    assert days.at("03-05 08:59:55").label(*cron(TWICE)) == "2027-03-05T08:00:00Z"
+    for other in cron("0 0 9/8 ? * MON-FRI"), cron("0 8 * * ?", "UTC"), cron("0,30 0 9 * * *"):
+        assert days.at("03-05 08:59:57").label(*other) == ""
+    assert days.at("03-05 17:00").label(*cron(TWICE)) == "2027-03-05T16:00:00Z"
+    assert days.at("03-08 08:00").label(*cron(TWICE)) == ""
+    assert [days.row()[key] for key in ("every", "state", "overdue")] == [TWICE, "done", False]
+    assert days.at("03-08 17:00").row()["overdue"]
+    assert days.at("03-09 08:59").label(*cron(TWICE), "--offset=-1m") == "2027-03-09T08:00:00Z"
+
+
+def test_an_edit_repeats_nothing_and_misses_nothing(days):
+    assert days.at("03-01 09:00").label(*cron("*/15 * * * *"))
+    assert not days.at("03-01 22:00").label(*cron("0 9 * * *"))
+    assert days.at("03-02 09:00").label(*cron("0 9 * * *"))
+    assert days.at("03-03 10:00").label(*cron("0 10,20 * * *"))
+    assert days.missed("job") == []
+
+
+@pytest.mark.parametrize("before", [daily("3h"), daily("0"), cron("0 3 * * *")])
+@pytest.mark.parametrize("hour", [2, 3, 4])
+def test_a_move_raises_no_alarm(days, before, hour):
+    days.expect(f"0 {hour} * * * 2h job")
+    assert days.at("03-01 03:00").label(*before)
+    assert days.at(f"03-02 0{hour}:00").label(*cron(f"0 {hour} * * *"))
+    assert not days.is_late() and not days.at("03-02 12:00").is_late() and days.at("03-03 12:00").is_late()
+
+
+@pytest.mark.parametrize("zone", ["Europe/Berlin", "Africa/Casablanca"])  # no yearly rule describes the second
+def test_a_missed_time_after_a_change_of_the_clock(days, zone):
+    before, after = ("03-27", "03-28") if zone == "Europe/Berlin" else ("03-13", "03-14")
+    days.expect(f"CRON_TZ={zone}\n0 9 * * * 1h job")
+    assert days.at(f"{before} 12:00").label(*cron("0 9 * * *", zone))
+    state, label = days.at(f"{after} 12:00").due()
+    assert (state, label) == ("missed", days.label(*cron("0 9 * * *", zone))) and not days.is_late()
+
+
+def test_a_missed_time_is_listed_and_made_up(days):
+    for when in "03-26 09:00", "03-29 17:00":
+        assert days.at(when).label(*cron(TWICE))
+    assert days.missed("job") == [("2027-03-26T16:00:00Z", "2027-03-29T07:00:00Z")]
+    assert days.label(*cron(TWICE), "--period=2027-03-26T17:00") == "2027-03-26T16:00:00Z"
+    assert days.label(*cron(TWICE), "--period=2027-03-29T07:00:00Z")
+    assert not days.label(*cron(TWICE), "--period=2027-03-29 09:00:00+02:00") and days.missed("job") == []
+    for label in "2027-03-29", "2027-03-28T09:00", "2027-02-29T09:00", "2027-03-29T09:00Z":
+        assert days.once(*cron(TWICE), f"--period={label}", "job", "true") == 64
+    assert days.once(*cron("30 * * * *"), "--period=2027-10-31T02:30", "job", "true") == 64  # it comes twice
+
+
+def test_the_store_remembers_a_long_pause(days):
+    days.expect("0 3 * 1 * 1h job")
+    assert days.at("01-31 03:00").label(*cron("0 3 * 1 *"))
+    assert not days.at("12-30 03:00").is_late() and not days.label(*cron("0 3 * 1 *"))
+
+
+@pytest.mark.parametrize("load", [cron("0 2 * * *"), cron("0 3 * * *"), daily("2h")])
+def test_a_report_needs_the_import_of_its_own_time(days, load):
+    report = cron("0 3 * * *")
+    assert days.at("03-01 03:00").load(load) == 0 and days.report(report) == 0
+    assert days.at("03-02 02:59:56").report(report) == 75
+    assert days.at("03-03 03:00").load(load) == 0 and days.report(report) == 0
+    assert days.report(report, "--period=2027-03-02T03:00") == 75
+    label = "2027-03-02" if load == daily("2h") else f"2027-03-02T0{load[0].split()[1]}:00"
+    assert days.load([*load, f"--period={label}"]) == 0 and days.report(report, "--period=2027-03-02T03:00") == 0
+
+
+def test_a_report_takes_a_later_import_of_its_period(days):
+    assert days.at("03-01 03:00").load(cron("@hourly"), "false") == 1 and days.report(cron("0 3 * * *")) == 80
+    assert days.at("03-01 04:00").load(cron("@hourly")) == 0 and days.report(cron("0 3 * * *")) == 0
+
+
+def test_a_report_is_made_up_after_a_new_import(days):
+    assert days.at("03-03 12:00").load([*cron("0 2 * * *"), "--period=2027-03-02T02:00"]) == 0
+    assert days.report(cron("0 3 * * *"), "--period=2027-03-02T03:00") == 0
+
+
+@pytest.mark.parametrize("line, every, offset, unpaired", [
+    ("*/45 * * * *", "45m", "0", True),
+    ("0 0 */3 * *", "3d", "0", True),
+    (TWICE, "12h", "9h", True),
+    ("0 9 * * *", TWICE, "0", True),
+    ("0 9 * * *", "0 8 * * *", "0", True),
+    (TWICE, TWICE, "-1m", False),
+    (TWICE, "12h", "0", False),
+    ("0 * * * *", "day", "3h", False),
+    ("0 * * * 1-5", "day", "1h", False),
+    ("0 * * * *", "30 2 * * *", "0", False),
+    ("0 3,4 * * 1", "day", "3h", False),
+    ("0 30 2 * * *", "day", "0", False),
+    ("*/15 8-18 * * *", "15m", "0", False),
+])
+def test_the_check_says_what_does_not_pair_up(days, line, every, offset, unpaired):
+    days.expect(f"{line} 1m job")
+    assert days.at("10-04 09:00").label(*cron(every), f"--offset={offset}")
+    row = days.at("10-04 09:02").row("--schedule=schedule")
+    assert (bool(row["unpaired"]), bool(row["reason"]), row["late"]) == (unpaired, unpaired, False)
+    assert (b"UNPAIRED" in days.sandbox.run("jobs", "--schedule=schedule").out) == unpaired
+
+
+@pytest.mark.parametrize("every", ["5m", "*/5 * * * *"])
+def test_a_line_tolerates_misses_in_a_row(days, every):
+    days.expect("0 0/5 * * * ? 1m job tolerate 2")
+    assert days.at("03-01 09:00").is_late() and days.label(*cron(every))
+    assert [days.at(f"03-01 09:{minute:02}").is_late() for minute in (2, 7, 12, 17, 57)] == [False] * 3 + [True] * 2
+    assert days.label(*cron(every)) and not days.at("03-01 10:02").is_late() and days.due()[0] == "missed"
+
+
+def test_a_first_retry_is_not_overdue(days):
+    for when, overdue in ("03-01 03:00", False), ("03-01 04:00", False), ("03-02 03:00", True):
+        assert days.at(when).once(*daily("3h"), "job", "false") == 1 and days.row()["overdue"] == overdue
+
+
+@pytest.mark.parametrize("every, offset, cause", [
+    ("0 3 30 2 *", "0", "never fires"),
+    ("0 30 2 ? 3 SUNL", "0", "summer time"),
+    ("0 3 1 1", "0", "lacks the day of the week"),
+    ("0 3 * * *", "3h", "remove the offset"),
+    ("* * * * *", "-1m", "half of the shortest period"),
+])
+def test_a_faulty_expression_runs_nothing(sandbox, every, offset, cause):
+    done = sandbox.run("once", *cron(every), f"--offset={offset}", "job", "echo")
+    assert (done.code, done.out) == (64, b"") and cause.encode() in done.err
