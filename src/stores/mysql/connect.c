@@ -466,4 +466,5 @@ const hf__driver hf__mysql_driver = {
     .close = conn_close,
     .ended = hf__my_ended,
     .exchange = hf__my_exchange,
+    .read_only_query = hf__my_read_only_query,
 };

@@ -12,6 +12,9 @@
 /* An SQL expression for hf__my_conn.says_tx. It is 1 on MariaDB before 11.1, whatever version a proxy announces. */
 #define HF__MY_SAYS_TX "0 /*M! +1 */ /*M!110100 -1 */"
 
+/* The driver's read_only_query(). */
+void hf__my_read_only_query(const void *conn, char sql[HF__READ_ONLY_SQL_SIZE]);
+
 /* A statement without rows that fails if the server is frozen, and so ends its batch. */
 const char *hf__my_freeze_check(const hf__my_conn *conn);
 

@@ -32,6 +32,15 @@ int64_t hf__pg_session(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
     return hf__pg_exchange(conn, sql, sizeof sql - 1, deadline_us, &reply, err) == HF_OK ? pid : 0;
 }
 
+void hf__pg_read_only_query(const void *arg, char sql[HF__READ_ONLY_SQL_SIZE])
+{
+    const hf__pg_conn *conn = arg;
+    char               frozen[HF__PG_FREEZE_SQL_SIZE];
+
+    hf__pg_freeze_query(frozen, &conn->sight, conn->pooled);
+    snprintf(sql, HF__READ_ONLY_SQL_SIZE, "SELECT (pg_is_in_recovery() OR (%s))::int", frozen);
+}
+
 static bool on_session_row(void *arg, const hf__sql_value *columns, int count)
 {
     hf__pg_conn *conn = arg;

@@ -162,6 +162,7 @@ const hf__driver hf__postgres_driver = {
     .close = shared_close,
     .ended = shared_ended,
     .exchange = shared_exchange,
+    .read_only_query = hf__pg_read_only_query,
 };
 
 /* ---- Listening --------------------------------------------------------------------------------------------------- */

@@ -2,11 +2,18 @@
 /* The list operations. No connection is held while the caller's function runs. */
 #include "stores/shared/database/admin/list.h"
 
+#include <sys/param.h>
+
+#include "base/time/clock.h"
 #include "stores/shared/database/client/round_trip.h"
 #include "stores/shared/database/driver/statements.h"
 #include "stores/shared/database/locks/marks.h"
 #include "stores/shared/sql/list.h"
 #include "stores/shared/sql/page.h"
+
+/* A connection is checked at most once in this time, and in the time of so many logins. */
+#define CHECK_MS 1000
+#define CHECK_LOGINS 4
 
 typedef struct reading {
     hf__db      *db;
@@ -83,6 +90,26 @@ static int read_marks(reading *r)
     return hf__db_ignore_unavailable_marks(r->conn, status, &r->request->err);
 }
 
+/* After a switchover, the old server still answers reads, with old data. So a listing replaces its connection to a
+ * read-only server, as a write does. It accepts whichever server the URL leads to then. */
+static int leave_read_only_server(reading *r)
+{
+    int64_t interval_ms = MAX(CHECK_MS, CHECK_LOGINS * atomic_load(&r->db->login_ms));
+    char    sql[HF__READ_ONLY_SQL_SIZE], answer[2];
+    int     status;
+
+    if (!r->conn->open || hf__now_us() < hf__after_ms(r->conn->checked_us, interval_ms))
+        return HF_OK;
+    r->db->driver->read_only_query(r->conn->native, sql);
+    status = hf__db_query(r->db, r->conn, sql, answer, sizeof answer, r->request->deadline_us, &r->request->err);
+    if (answer[0] == '1')
+        hf__pool_close_conn(&r->db->pool, r->conn);
+    if (status != HF_OK && status != HF_EREFUSED) /* another engine may not know the query */
+        return status;
+    r->conn->checked_us = hf__now_us();
+    return HF_OK;
+}
+
 static int list(hf__db *db, hf_request *request, int (*read_page)(reading *))
 {
     reading r = {.db = db, .request = request};
@@ -93,7 +120,9 @@ static int list(hf__db *db, hf_request *request, int (*read_page)(reading *))
         status = hf__db_checkout_patient(db, request->deadline_us, &r.conn, &r.batch, &request->err);
         if (status != HF_OK)
             return status;
-        status = read_page(&r);
+        status = leave_read_only_server(&r);
+        if (status == HF_OK)
+            status = read_page(&r);
         hf__db_checkin(db, r.conn, &r.batch);
         status = hf__listing_deliver(&r.listing, request, status);
     } while (status == HF_OK && hf__sql_page_next(&r.page, &r.listing, request));

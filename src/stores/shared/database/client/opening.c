@@ -39,7 +39,8 @@ static int connect_now(hf__db *db, hf__db_conn *conn, const hf__patience *patien
             hf__pool_note_failed_login(&db->pool);
         return status;
     }
-    atomic_store(&db->login_ms, hf__ms_until(hf__now_us(), began_us));
+    conn->checked_us = hf__now_us();
+    atomic_store(&db->login_ms, hf__ms_until(conn->checked_us, began_us));
     return HF_OK;
 }
 

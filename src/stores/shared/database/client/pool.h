@@ -26,6 +26,7 @@ typedef struct hf__db_conn {
     hf__error_class error_class; /* of the last round trip */
     bool            in_doubt;    /* the last batch was resent, and its first copy may still arrive */
     int64_t         heard_us;    /* when the server last replied */
+    int64_t         checked_us;  /* when it was opened, or a listing last asked whether its server is read-only */
     bool            patient;     /* until it is returned: each reply moves the deadline (contract 25) */
     bool            attempts;    /* until it is returned: see hf__db_last_send_us() */
     int             stop_fd;     /* until it is returned: becomes readable to cancel a wait; 0: none */

@@ -38,6 +38,7 @@ typedef struct hf__reply {
 
 #define HF__REPLY_BYTES_MAX (64u << 20) /* a longer reply closes the connection */
 #define HF__COLUMNS_MAX 24
+#define HF__READ_ONLY_SQL_SIZE 1100
 
 typedef struct hf__driver {
     const char        *name; /* the product's name */
@@ -58,6 +59,9 @@ typedef struct hf__driver {
 
     /* Sends the batch and reads its results. After HF__ERROR_LOST the caller must close the connection. */
     int (*exchange)(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err);
+
+    /* Writes a query whose result is 1 if the server of this open connection is read-only. */
+    void (*read_only_query)(const void *conn, char sql[HF__READ_ONLY_SQL_SIZE]);
 } hf__driver;
 
 #endif
