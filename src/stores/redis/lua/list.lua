@@ -23,6 +23,7 @@
 --             join or expiry time (us), left_ms
 --   foreign   a lower bound of the foreign subscribers of Redisson's channel
 
+--#include part_role.lua
 --#include part_inspect.lua
 
 local MAX_INFO = 1024 -- bytes; longer client info and notes are ignored
@@ -121,6 +122,12 @@ local function subscribers(name)
   return reply[2]
 end
 
+-- Only the user of a cluster needs this right. Asking for it first leaves no entry in the ACL log.
+local function shard_subscribers(name)
+  local can_tell, allowed = pcall(redis.acl_check_cmd, 'PUBSUB', 'SHARDNUMSUB', name)
+  return can_tell and allowed and redis.pcall('PUBSUB', 'SHARDNUMSUB', name)[2] or 0
+end
+
 -- Returns the wake list as {member, score, fair}, where `fair` is the other score of a fair waiter
 -- (part_fair_order.lua). Fair waiters for permits come first.
 local function waiters_of(keys)
@@ -173,7 +180,7 @@ local function foreign_subscribers(name, lock_type, grants, wake)
       counted[uuid] = true
     end
   end
-  local shard = redis.pcall('PUBSUB', 'SHARDNUMSUB', name)[2] or 0 -- in a cluster, Holdfast subscribes both ways
+  local shard = shard_subscribers(name) -- in a cluster, Holdfast subscribes both ways
   return math.max(math.max(subscribers(name) or 0, shard) - own_count, 0)
 end
 

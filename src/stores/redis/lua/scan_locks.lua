@@ -4,6 +4,7 @@
 --
 -- ARGV     The arguments of SCAN.
 -- Returns  The reply of SCAN, without those keys.
+--#include part_role.lua
 local page = redis.pcall('SCAN', unpack(ARGV))
 if page.err then
   return page
