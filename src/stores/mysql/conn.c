@@ -71,6 +71,7 @@ static int read_rows(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply, s
         *bytes += emit_row(result, row, reply);
         if (*bytes > HF__REPLY_BYTES_MAX) {
             reply->error_class = HF__ERROR_LOST;
+            conn->in_step = false;
             result->handle = NULL;
             mysql_free_result(result);
             return hf__fail(err, HF_EEXHAUSTED, "the lock database %s: the reply is longer than %u MiB",

@@ -28,6 +28,7 @@
 #define STACK_SIZE ((size_t)256 << 10)
 
 #define HOST_SIZE 1025
+#define UNREAD_MS 100 /* how long closing waits for the rest of the last reply */
 
 #define KEEP_IDLE_S 15 /* as on Redis */
 #define KEEP_INTERVAL_S 5
@@ -275,20 +276,29 @@ static int connect_resume(hf__my_conn *conn, hf__patience *patience, MYSQL **mad
     return wait;
 }
 
+/* The server logs each connection that ends without COM_QUIT. An idle socket has room for that, so sending it cannot
+ * block. Unread results are on their way already. */
+static bool can_quit(hf__my_conn *conn)
+{
+    conn->stop_fd = 0;
+    return conn->in_step && !hf__my_ended(conn, hf__after_ms(hf__now_us(), UNREAD_MS));
+}
+
 static void conn_close(void *arg)
 {
     hf__my_conn *conn = arg;
-    my_socket    fd = conn->mysql != NULL ? mysql_get_socket(conn->mysql) : -1;
     hf__my_io    guard;
 
     if (conn->mysql == NULL)
         return;
     hf__my_io_begin(&guard);
-    if (fd >= 0)
-        shutdown(fd, SHUT_RDWR); /* so that sending COM_QUIT cannot block */
+    int how = can_quit(conn) ? SHUT_RD : SHUT_RDWR;
+    if (mysql_get_socket(conn->mysql) >= 0)
+        shutdown(mysql_get_socket(conn->mysql), how); /* so that the library cannot wait for the server */
     mysql_close(conn->mysql);
     hf__my_io_end(&guard);
     conn->mysql = NULL;
+    conn->in_step = conn->has_unread = false;
 }
 
 /* Firewalls drop connections that are idle for minutes. */
@@ -329,6 +339,7 @@ static int log_in(hf__my_conn *conn, const char *password, const char *address, 
             hf__my_not_connected(conn, conn->target->login.file_name != NULL ? hf__password_hint(password) : NULL, err);
     else
         status = check_tls(conn, err);
+    conn->in_step = status == HF_OK;
     if (status == HF_OK)
         keep_alive(conn);
     return status == HF_OK ? start_session(conn, patience->deadline_us, err) : status;

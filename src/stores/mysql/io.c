@@ -65,3 +65,11 @@ int hf__my_wait(const hf__my_conn *conn, int wanted, int64_t deadline_us)
     return (fds[0].revents & POLLIN ? MYSQL_WAIT_READ : 0) | (fds[0].revents & POLLOUT ? MYSQL_WAIT_WRITE : 0) |
            (fds[0].revents & POLLPRI ? MYSQL_WAIT_EXCEPT : 0);
 }
+
+int hf__my_wait_in_call(hf__my_conn *conn, int wanted, int64_t deadline_us)
+{
+    int ready = conn->wait != NULL ? conn->wait(conn, wanted, deadline_us) : hf__my_wait(conn, wanted, deadline_us);
+
+    conn->in_step = conn->in_step && ready != 0;
+    return ready;
+}

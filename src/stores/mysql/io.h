@@ -19,12 +19,15 @@ void hf__my_io_end(const hf__my_io *io);
 /* Waits for the MYSQL_WAIT_* events in `wanted`. Returns the ready ones, or 0 on timeout or cancellation. */
 int hf__my_wait(const hf__my_conn *conn, int wanted, int64_t deadline_us);
 
+/* The same for a wait within a call of the library. After 0, the connection is out of step. */
+int hf__my_wait_in_call(hf__my_conn *conn, int wanted, int64_t deadline_us);
+
 /* Completes a non-blocking call. `wait` is the result of its _start function, and `resume` calls its _cont function.
  * Yields false if the deadline has passed; the connection must then be closed. */
 #define HF__MY_FINISHED(conn, wait, deadline_us, resume)                                                               \
     ({                                                                                                                 \
         int wait_ = (wait), ready_ = 1;                                                                                \
-        while (wait_ != 0 && (ready_ = hf__my_wait((conn), wait_, (deadline_us))) != 0)                                \
+        while (wait_ != 0 && (ready_ = hf__my_wait_in_call((conn), wait_, (deadline_us))) != 0)                                \
             wait_ = (resume);                                                                                          \
         ready_ != 0;                                                                                                   \
     })

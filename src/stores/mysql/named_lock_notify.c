@@ -11,11 +11,14 @@
 #include "base/id.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
+#include "stores/mysql/io.h"
+#include "stores/shared/database/client/opening.h"
 #include "stores/shared/database/client/round_trip.h"
-#include "stores/shared/database/locks/notify.h"
 
 #define SLICE_S 600 /* timeout of one GET_LOCK, which is then repeated */
 #define SLACK_MS 10000
+#define GRACE_DIVISOR 4 /* a listener gets this fraction of the server timeout to stop */
+#define KILL_AFTER_MS 2 /* a reply is often on its way; the pause doubles with each KILL */
 
 typedef enum wait_result { RELEASED, TIMED_OUT, FAILED } wait_result;
 
@@ -25,29 +28,96 @@ static bool on_get_lock_row(void *arg, const hf__sql_value *columns, int count)
     return true;
 }
 
-/* Blocks until the predecessor's named lock is free. The same statement releases it again. */
-static wait_result listen_for(hf__my_listener *listener, hf__my_conn *conn, const hf_id *pred)
+static int64_t end_of_grace_us(const hf__db *db)
 {
-    hf__db     *db = listener->notify->db;
-    wait_result result = FAILED;
-    hf__reply   reply = {.row = on_get_lock_row, .arg = &result};
-    char        named_lock[HF__NAMED_LOCK_SIZE], sql[200];
-    int         len, status = HF_OK;
+    return hf__after_ms(hf__now_us(), db->base.env->server_timeout_ms / GRACE_DIVISOR);
+}
 
-    if (conn->mysql == NULL) {
-        hf__patience patience = hf__patience_start(db->base.env->server_timeout_ms, HF_NEVER_US, listener->stopped.fd);
-        status = hf__mysql_driver.connect(conn, db->target, &patience, NULL);
+/* A session's number could belong to a stranger on the server that the pool reaches, but the tag cannot. */
+static int kill_query(const hf__my_listener *listener, int64_t until_us)
+{
+    hf__db      *db = listener->notify->db;
+    hf__db_conn *conn = hf__pool_take(&db->pool, (hf__pool_wish){.number = HF__POOL_ANY, .polls = true}, until_us);
+    char         sql[100], unused[1];
+    int          status;
+
+    if (conn == NULL)
+        return HF_EUNREACHABLE;
+    snprintf(sql, sizeof sql, "KILL QUERY COALESCE(IS_USED_LOCK('%s'),0)", listener->tag);
+    status = hf__db_query(db, conn, sql, unused, sizeof unused, until_us, NULL);
+    hf__pool_return(&db->pool, conn);
+    return status;
+}
+
+/* The server refuses a KILL that has overtaken the listener's statement, so it is repeated. Far from the server, a KILL
+ * would keep the pool's connection from the callers for too long. */
+static int wait_or_kill(hf__my_conn *conn, int wanted, int64_t deadline_us)
+{
+    hf__my_listener *listener = (hf__my_listener *)conn;
+    int              ready;
+
+    if (listener->give_up_us == 0) {
+        if ((ready = hf__my_wait(conn, wanted, deadline_us)) != 0 || hf__db_is_far(listener->notify->db))
+            return ready;
+        conn->stop_fd = 0;
+        listener->give_up_us = end_of_grace_us(listener->notify->db);
     }
-    if (status != HF_OK)
-        return FAILED;
+    for (int64_t ms = KILL_AFTER_MS; hf__after_ms(hf__now_us(), 2 * ms) < listener->give_up_us; ms *= 2) {
+        if ((ready = hf__my_wait(conn, wanted, hf__after_ms(hf__now_us(), ms))) != 0)
+            return ready;
+        if (kill_query(listener, listener->give_up_us) != HF_EREFUSED)
+            break;
+    }
+    return hf__my_wait(conn, wanted, listener->give_up_us);
+}
+
+/* Blocks until the predecessor's named lock is free. The same statement releases it again. A session that was
+ * interrupted is closed, because it may have kept a named lock. */
+static wait_result listen_for(hf__my_listener *listener, const hf_id *pred)
+{
+    hf__my_conn *conn = &listener->conn;
+    wait_result  result = FAILED;
+    hf__reply    reply = {.row = on_get_lock_row, .arg = &result};
+    char         named_lock[HF__NAMED_LOCK_SIZE], sql[320];
+    int          len, status;
+
     hf__db_named_lock(pred, named_lock);
-    len = snprintf(sql, sizeof sql, "SELECT GET_LOCK('%s',%d),RELEASE_LOCK('%s')", named_lock, SLICE_S, named_lock);
+    len = snprintf(sql, sizeof sql, "SELECT GET_LOCK('%s',%d*GET_LOCK('%s',0)),RELEASE_LOCK('%s'),RELEASE_LOCK('%s')",
+                   named_lock, SLICE_S, listener->tag, named_lock, listener->tag);
+    conn->stop_fd = listener->stopped.fd;
+    conn->wait = wait_or_kill;
+    listener->give_up_us = 0;
     status = hf__mysql_driver.exchange(conn, sql, (size_t)len, hf__after_ms(hf__now_us(), SLICE_S * 1000 + SLACK_MS),
                                        &reply, NULL);
-    if (status == HF_OK)
+    if (status == HF_OK && result != FAILED)
         return result;
     hf__mysql_driver.close(conn);
     return FAILED;
+}
+
+/* Called with the waiters' mutex held. Releases the mutex meanwhile. */
+static void log_in(hf__my_listener *listener)
+{
+    hf__db      *db = listener->notify->db;
+    hf__patience patience = hf__patience_start(db->base.env->server_timeout_ms, HF_NEVER_US, listener->stopped.fd);
+    hf_id        id;
+
+    listener->logs_in = true;
+    pthread_mutex_unlock(&db->waiters.mutex);
+    hf__id_random(&id);
+    hf__db_named_lock(&id, listener->tag);
+    hf__mysql_driver.connect(&listener->conn, db->target, &patience, NULL);
+    pthread_mutex_lock(&db->waiters.mutex);
+    listener->logs_in = false;
+    pthread_cond_signal(&listener->notify->logged_in);
+}
+
+/* The caller holds the waiters' mutex. */
+static bool is_needed(const hf__my_listener *listener)
+{
+    const hf__db_waiter *waiter = hf__db_waiters_find(&listener->notify->db->waiters, &listener->waiter);
+
+    return waiter != NULL && waiter->wants_listener && waiter->has_listener && !listener->notify->closing;
 }
 
 /* Finds a waiter that has no listener yet. The caller holds the waiters' mutex. */
@@ -79,21 +149,25 @@ static bool finish_wait(hf__db *db, const hf_id *id, const hf_id *pred, wait_res
 }
 
 /* Called with the waiters' mutex held. Releases the mutex while it blocks. */
-static void serve(hf__my_listener *listener, hf__my_conn *conn, hf__db_waiter *waiter)
+static void serve(hf__my_listener *listener, hf__db_waiter *waiter)
 {
     hf__db             *db = listener->notify->db;
     const hf_store_env *env = db->base.env;
     hf_id               id = waiter->id, pred = waiter->pred_id;
-    wait_result         result;
+    wait_result         result = FAILED;
     bool                must_wake;
 
     waiter->has_listener = true;
-    listener->busy = true;
     listener->waiter = id;
-    pthread_mutex_unlock(&db->waiters.mutex);
-    result = listen_for(listener, conn, &pred);
-    pthread_mutex_lock(&db->waiters.mutex);
-    listener->busy = false;
+    if (listener->conn.mysql == NULL)
+        log_in(listener);
+    if (listener->conn.mysql != NULL && is_needed(listener)) {
+        listener->busy = true;
+        pthread_mutex_unlock(&db->waiters.mutex);
+        result = listen_for(listener, &pred);
+        pthread_mutex_lock(&db->waiters.mutex);
+        listener->busy = false;
+    }
     hf__wakeup_clear(&listener->stopped);
     must_wake = finish_wait(db, &id, &pred, result);
     if (!must_wake)
@@ -108,7 +182,6 @@ static void *listener_run(void *arg)
     hf__my_listener *listener = arg;
     hf__my_notify   *notify = listener->notify;
     hf__db          *db = notify->db;
-    hf__my_conn      conn = {.mysql = NULL};
     hf__db_waiter   *waiter;
 
     pthread_mutex_lock(&db->waiters.mutex);
@@ -117,10 +190,10 @@ static void *listener_run(void *arg)
         if (waiter == NULL)
             pthread_cond_wait(&notify->work, &db->waiters.mutex);
         else
-            serve(listener, &conn, waiter);
+            serve(listener, waiter);
     }
     pthread_mutex_unlock(&db->waiters.mutex);
-    hf__mysql_driver.close(&conn);
+    hf__mysql_driver.close(&listener->conn);
     mysql_thread_end();
     return NULL;
 }
@@ -146,15 +219,9 @@ static bool notifier_subscribe(hf__db *db, hf__db_waiter *waiter, bool has_named
 /* Stops listeners whose waiters are gone. The caller holds the waiters' mutex. */
 static void stop_unneeded(hf__my_notify *notify)
 {
-    for (size_t i = 0; i < notify->started; i++) {
-        hf__my_listener *listener = &notify->listeners[i];
-        hf__db_waiter   *waiter;
-        if (!listener->busy)
-            continue;
-        waiter = hf__db_waiters_find(&notify->db->waiters, &listener->waiter);
-        if (waiter == NULL || !waiter->wants_listener || !waiter->has_listener)
-            hf__wakeup_set(&listener->stopped);
-    }
+    for (size_t i = 0; i < notify->started; i++)
+        if (notify->listeners[i].busy && !is_needed(&notify->listeners[i]))
+            hf__wakeup_set(&notify->listeners[i].stopped);
 }
 
 /* The caller holds the waiters' mutex. */
@@ -190,11 +257,16 @@ static void notifier_update(hf__db *db)
 static void notifier_close(hf__db *db)
 {
     hf__my_notify *notify = db->notifier_state;
+    int64_t until_us = end_of_grace_us(db);
 
     pthread_mutex_lock(&db->waiters.mutex);
     notify->closing = true;
-    for (size_t i = 0; i < notify->started; i++)
+    stop_unneeded(notify);
+    for (size_t i = 0; i < notify->started; i++) {
+        while (notify->listeners[i].logs_in && hf__now_us() < until_us)
+            hf__cond_wait_until(&notify->logged_in, &db->waiters.mutex, until_us);
         hf__wakeup_set(&notify->listeners[i].stopped);
+    }
     pthread_cond_broadcast(&notify->work);
     pthread_mutex_unlock(&db->waiters.mutex);
     for (size_t i = 0; i < notify->started; i++) {
@@ -202,6 +274,7 @@ static void notifier_close(hf__db *db)
         hf__wakeup_close(&notify->listeners[i].stopped);
     }
     pthread_cond_destroy(&notify->work);
+    pthread_cond_destroy(&notify->logged_in);
 }
 
 const hf__db_notifier hf__mysql_notifier = {notifier_subscribe, notifier_update, notifier_close};
@@ -261,6 +334,7 @@ int hf__my_notify_probe(hf__my_notify *notify, hf__db *db, int64_t deadline_us, 
 
     notify->db = db;
     pthread_cond_init(&notify->work, NULL);
+    hf__cond_init(&notify->logged_in);
     status = hf__db_checkout_patient(db, deadline_us, &conn, &batch, err);
     if (status != HF_OK)
         return status;

@@ -3,9 +3,12 @@
  * Notification by named locks. Each claim's connection holds a named lock until the claim leaves or the connection
  * dies. A listener blocks in GET_LOCK on the named lock of a waiter's predecessor.
  *
- * A client has at most two listeners, each with a thread and a connection. A listener holds no lock while it
- * blocks, so listeners cannot deadlock. If a claim outlives its named lock because its connection was lost, the
- * waiter polls.
+ * A client has at most two listeners, each with a thread and a connection. While it blocks, a listener holds no lock
+ * that anyone waits for, so listeners cannot deadlock. If a claim outlives its named lock because its connection was
+ * lost, the waiter polls.
+ *
+ * The server logs a connection that is closed during a login or a statement. So a listener that is no longer needed
+ * finishes its login, and ends its GET_LOCK with KILL QUERY on a connection of the pool.
  *
  * A release does not wait for the reply to RELEASE_LOCK, because its delete is committed by then. The client reads that
  * reply before the connection's next use. A group releases the claims of any connection, or lets them take their
@@ -17,22 +20,26 @@
 #include "base/os/wakeup.h"
 #include "stores/mysql/connect.h"
 #include "stores/shared/database/client/state.h"
+#include "stores/shared/database/locks/notify.h"
 
 #define HF__MY_LISTENERS_MAX 2
 
 struct hf__my_notify;
 
 typedef struct hf__my_listener {
+    hf__my_conn conn; /* comes first; this and the next two belong to the thread */
+    int64_t give_up_us; /* of a wait that was stopped; 0: it was not */
+    char tag[HF__NAMED_LOCK_SIZE]; /* a named lock that identifies the listener's session while it blocks */
     struct hf__my_notify *notify;
     pthread_t             thread;
-    hf_id                 waiter; /* this and `busy` are guarded by the waiters' mutex */
-    bool                  busy;
+    hf_id                 waiter; /* this and the flags are guarded by the waiters' mutex */
+    bool                  logs_in, busy;
     hf__wakeup            stopped; /* cancels the current wait */
 } hf__my_listener;
 
 typedef struct hf__my_notify {
     hf__db         *db;
-    pthread_cond_t  work; /* with the waiters' mutex */
+    pthread_cond_t  work, logged_in; /* with the waiters' mutex */
     bool            closing;
     hf__my_listener listeners[HF__MY_LISTENERS_MAX];
     size_t          started;     /* the first so many listeners have a thread */
