@@ -28,7 +28,6 @@
 #define STACK_SIZE ((size_t)256 << 10)
 
 #define HOST_SIZE 1025
-#define UNREAD_MS 100 /* how long closing waits for the rest of the last reply */
 
 #define KEEP_IDLE_S 15 /* as on Redis */
 #define KEEP_INTERVAL_S 5
@@ -277,24 +276,18 @@ static int connect_resume(hf__my_conn *conn, hf__patience *patience, MYSQL **mad
 }
 
 /* The server logs each connection that ends without COM_QUIT. An idle socket has room for that, so sending it cannot
- * block. Unread results are on their way already. */
-static bool can_quit(hf__my_conn *conn)
-{
-    conn->stop_fd = 0;
-    return conn->in_step && !hf__my_ended(conn, hf__after_ms(hf__now_us(), UNREAD_MS));
-}
-
+ * block. */
 static void conn_close(void *arg)
 {
     hf__my_conn *conn = arg;
+    my_socket    fd = conn->mysql != NULL ? mysql_get_socket(conn->mysql) : -1;
     hf__my_io    guard;
 
     if (conn->mysql == NULL)
         return;
     hf__my_io_begin(&guard);
-    int how = can_quit(conn) ? SHUT_RD : SHUT_RDWR;
-    if (mysql_get_socket(conn->mysql) >= 0)
-        shutdown(mysql_get_socket(conn->mysql), how); /* so that the library cannot wait for the server */
+    if (fd >= 0) /* so that the library cannot wait for the server */
+        shutdown(fd, conn->in_step && !conn->has_unread ? SHUT_RD : SHUT_RDWR);
     mysql_close(conn->mysql);
     hf__my_io_end(&guard);
     conn->mysql = NULL;

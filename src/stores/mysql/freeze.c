@@ -11,7 +11,7 @@
 #define READ_ONLY 1290
 
 /* Depending on the server, read_only is a number or one of several words. */
-#define IS_FROZEN(transaction_read_only) \
+#define IS_FROZEN(transaction_read_only)                                                                               \
     "(CONCAT(@@global.read_only) NOT IN ('0','OFF') OR @@global." transaction_read_only ")"
 
 /* SIGNAL cannot have a condition outside a routine, so this adds 1 to the largest integer. The server quotes the sum in
@@ -19,8 +19,8 @@
 #define CHECK(transaction_read_only) "SET @holdfast_frozen=~0+" IS_FROZEN(transaction_read_only)
 
 /* No account overrides ALTER DATABASE ... READ ONLY, so a write need not ask for it. MariaDB skips this comment. */
-#define OR_SCHEMA_IS_FROZEN \
-    " /*!80022 OR EXISTS(SELECT 1 FROM information_schema.schemata_extensions" \
+#define OR_SCHEMA_IS_FROZEN                                                                                            \
+    " /*!80022 OR EXISTS(SELECT 1 FROM information_schema.schemata_extensions"                                         \
     " WHERE schema_name=DATABASE() AND INSTR(options,'READ ONLY=1')) */"
 
 void hf__my_read_only_query(const void *arg, char sql[HF__READ_ONLY_SQL_SIZE])

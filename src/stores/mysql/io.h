@@ -27,7 +27,7 @@ int hf__my_wait_in_call(hf__my_conn *conn, int wanted, int64_t deadline_us);
 #define HF__MY_FINISHED(conn, wait, deadline_us, resume)                                                               \
     ({                                                                                                                 \
         int wait_ = (wait), ready_ = 1;                                                                                \
-        while (wait_ != 0 && (ready_ = hf__my_wait_in_call((conn), wait_, (deadline_us))) != 0)                                \
+        while (wait_ != 0 && (ready_ = hf__my_wait_in_call((conn), wait_, (deadline_us))) != 0)                        \
             wait_ = (resume);                                                                                          \
         ready_ != 0;                                                                                                   \
     })

@@ -254,10 +254,21 @@ static void notifier_update(hf__db *db)
     pthread_mutex_unlock(&db->waiters.mutex);
 }
 
+/* Reads the replies to RELEASE_LOCK, so that the connections can end in good order. No other thread uses them now. */
+static void read_last_replies(hf__pool *pool, int64_t until_us)
+{
+    for (hf__db_conn *conn = pool->conns; conn < pool->conns + pool->size; conn++) {
+        if (conn->open) {
+            hf__mysql_driver.cancel_by(conn->native, 0);
+            hf__mysql_driver.ended(conn->native, until_us);
+        }
+    }
+}
+
 static void notifier_close(hf__db *db)
 {
     hf__my_notify *notify = db->notifier_state;
-    int64_t until_us = end_of_grace_us(db);
+    int64_t        until_us = end_of_grace_us(db);
 
     pthread_mutex_lock(&db->waiters.mutex);
     notify->closing = true;
@@ -273,6 +284,7 @@ static void notifier_close(hf__db *db)
         pthread_join(notify->listeners[i].thread, NULL);
         hf__wakeup_close(&notify->listeners[i].stopped);
     }
+    read_last_replies(&db->pool, until_us);
     pthread_cond_destroy(&notify->work);
     pthread_cond_destroy(&notify->logged_in);
 }

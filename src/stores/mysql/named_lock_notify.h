@@ -27,9 +27,9 @@
 struct hf__my_notify;
 
 typedef struct hf__my_listener {
-    hf__my_conn conn; /* comes first; this and the next two belong to the thread */
-    int64_t give_up_us; /* of a wait that was stopped; 0: it was not */
-    char tag[HF__NAMED_LOCK_SIZE]; /* a named lock that identifies the listener's session while it blocks */
+    hf__my_conn conn;                     /* comes first; this and the next two belong to the thread */
+    int64_t     give_up_us;               /* of a wait that was stopped; 0: it was not */
+    char        tag[HF__NAMED_LOCK_SIZE]; /* a named lock that identifies the listener's session while it blocks */
     struct hf__my_notify *notify;
     pthread_t             thread;
     hf_id                 waiter; /* this and the flags are guarded by the waiters' mutex */

@@ -51,7 +51,7 @@ typedef struct hf__driver {
     /* Makes ended() and exchange() time out as soon as stop_fd is readable; 0: never. */
     void (*cancel_by)(void *conn, int stop_fd);
 
-    /* Closes the connection. It waits for no reply, except briefly for the rest of one that read_limit has left. */
+    /* Closes the connection at once, even if a reply is outstanding. */
     void (*close)(void *conn);
 
     /* Whether the server has closed an idle connection, or the unread rest of a reply did not arrive in time. */
