@@ -41,6 +41,15 @@ faults_sweep() {
     tests/sweep/sweep.py "$build" "$@"
 }
 
+# Takes the manual's steps for a switchover twenty times each, on PostgreSQL and under Sentinel, in 20 minutes.
+faults_switchovers() {
+    local store
+    need tests
+    for store in postgresql redis-sentinel; do
+        env -C "$build" python3 -B "$PWD/tests/stores/operations/switchover.py" "$store" "$build" --count 20 "$@"
+    done
+}
+
 # Runs the command under real shells, systemd, cron and sudo. It needs root.
 faults_neighbours() {
     need neighbours tests

@@ -47,7 +47,7 @@ static bool write_config(const etcd_server *server, const char *members, int ele
     char        text[4 * PATH_MAX];
 
     snprintf(text, sizeof text,
-             "name: m%d\ndata-dir: '%s/data'\nlogger: zap\nlog-level: error\nlog-outputs: [stderr]\n"
+             "name: m%d\ndata-dir: '%s/data'\nlogger: zap\nlog-level: warn\nlog-outputs: [stderr]\n"
              "listen-client-urls: %s://%s\nadvertise-client-urls: %s://%s\n"
              "listen-peer-urls: http://127.0.0.1:%d\ninitial-advertise-peer-urls: http://127.0.0.1:%d\n"
              "listen-metrics-urls: http://127.0.0.1:%d\ninitial-cluster: %s\n"

@@ -35,11 +35,6 @@ function(hf_database_tests db)
   hf_test_command(NAME faults-${db}-once COMMAND test_database_once ${db} ${guards} TIMEOUT 180)
   hf_test_command(NAME faults-${db}-freeze COMMAND test_database_freeze ${db} ${guards} TIMEOUT 180)
   hf_test_command(NAME faults-${db}-managed COMMAND test_database_managed ${db} ${guards} TIMEOUT 120)
-  if(HF_CLI)
-    hf_test_command(NAME faults-${db}-switchover
-                    COMMAND ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/switchover.py ${db} $<TARGET_FILE:holdfast_cli>
-                            $<TARGET_FILE:with_store> ${guards} TIMEOUT 200 LONG)
-  endif()
   hf_test_command(NAME faults-${db}-stale-reads COMMAND test_database_stale_reads ${db} ${guards} TIMEOUT 300 LONG)
   hf_test_command(NAME faults-${db}-slow COMMAND test_database_slow ${db} ${guards} TIMEOUT 400 LONG)
   # No other library may be preloaded beside a sanitizer.
