@@ -20,6 +20,8 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
+from harness import preloading
+
 ZONE, TRIES, HOUR = "Europe/Berlin", 2, 3600
 Run = namedtuple("Run", "day host start outcome released")
 OUTCOMES = {"ok": ("done", 0, None), "exit": ("failed", 7, None), "signal": ("failed", None, 11)}
@@ -79,7 +81,7 @@ class Month:
     def holdfast(self, *args, host="monitor", released=False):
         build = self.options.build.resolve()
         env = dict(os.environ, HOLDFAST_STORE=f"sqlite://{self.folder}/locks.db", HF_SKEW_HOST=host)
-        env.update(LD_PRELOAD=str(build / "tests/lib/libtest_skew.so"), HF_SKEW=str(self.folder / "clock"))
+        env.update(preloading(build / "tests/lib/libtest_skew.so"), HF_SKEW=str(self.folder / "clock"))
         command = self.options.released if released else build / "cli/holdfast"
         return subprocess.run([command, *args], cwd=self.folder, env=env, capture_output=True, timeout=120, check=False)
 
