@@ -231,6 +231,8 @@ static void print_idle(hf_client *client, const char *name)
 {
     char *escaped_name = text_escape(name, strlen(name)), *store = store_describe(client);
 
+    if (escaped_name != NULL)
+        hf_redact(escaped_name, strlen(escaped_name) + 1);
     printf("%s is idle in store %s\n", escaped_name != NULL ? escaped_name : "it", store != NULL ? store : "?");
     free(escaped_name);
     free(store);

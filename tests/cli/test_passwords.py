@@ -11,7 +11,7 @@ from conftest import CLOSED_ADDRESS
 
 SECRET = "s3cret"
 URL = f"redis://joe:{SECRET}@{CLOSED_ADDRESS}"
-SUBCOMMANDS = "run once wait jobs lock renew unlock guard ls break doctor probe top metrics bench".split()
+SUBCOMMANDS = "run once wait jobs lock renew unlock guard ls show break doctor probe top metrics bench".split()
 
 # With these, a call that takes the URL for a name ends by itself.
 BRIEF = {"once": ["-n"], "wait": ["-w0"], "top": ["--once"], "lock": ["--lease=1", "-n"], "bench": ["none"]}

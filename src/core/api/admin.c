@@ -162,16 +162,33 @@ static bool check_url(const hf_client *client, hf_finding_fn *each, void *arg)
     return true;
 }
 
+typedef struct findings_reader {
+    hf_finding_fn *each;
+    void          *arg;
+} findings_reader;
+
+/* A finding may quote a part of the URL. */
+static bool deliver_redacted(const hf_finding *finding, void *arg)
+{
+    const findings_reader *reader = arg;
+    hf_finding             shown = *finding;
+
+    shown.text[sizeof shown.text - 1] = '\0';
+    hf_redact(shown.text, sizeof shown.text);
+    return reader->each(&shown, reader->arg);
+}
+
 int hf_check(hf_client *client, hf_finding_fn *each, void *arg, hf_error *err)
 {
-    hf_request request = {.verb = HF_VERB_CHECK, .finding = each, .each_arg = arg};
-    int        status;
+    findings_reader reader = {each, arg};
+    hf_request      request = {.verb = HF_VERB_CHECK, .finding = deliver_redacted, .each_arg = &reader};
+    int             status;
 
     if (client == NULL || each == NULL)
         return hf__fail(err, HF_EINVALID, "hf_check needs a client and a function to call");
     if ((status = hf__client_check_fork(client, err)) != HF_OK)
         return status;
-    return check_url(client, each, arg) ? hf__call_admin(client, &request, err) : HF_OK;
+    return check_url(client, deliver_redacted, &reader) ? hf__call_admin(client, &request, err) : HF_OK;
 }
 
 int hf_stats(hf_client *client, hf_snapshot *snapshot)
