@@ -156,7 +156,8 @@ func Request(body []byte) Option {
 	return func(r *request) { r.Request = pointer(hex.EncodeToString(body)) }
 }
 
-// Every makes [Store.Once], or [Transact] with a [Key], do the work once in each period. The period is "minute",
+// Every makes [Store.Once], or [Transact] with a [Key], do the work once in each period. With a cron expression such
+// as "0 3 * * 1-5", a period lasts from one scheduled time to the next. Otherwise the period is "minute",
 // "hour", "day", "week", "month", "quarter", "year", or a length such as "15m".
 func Every(period string) Option { return func(r *request) { r.Every = &period } }
 

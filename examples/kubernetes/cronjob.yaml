@@ -1,5 +1,4 @@
-# Kubernetes may start a CronJob twice. The report still succeeds only once a day. Each day begins at the scheduled
-# time, so that a late start or a retry after midnight does not use up the next day.
+# Kubernetes may start a CronJob twice. The report still succeeds only once for each scheduled time.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -17,7 +16,7 @@ spec:
           containers:
             - name: report
               image: registry.example/report:1.4
-              command: [holdfast, once, --kill-leftovers, --every, day, --zone, UTC, --offset, 3h, nightly-report, --, report]
+              command: [holdfast, once, --kill-leftovers, --every, "0 3 * * *", --zone, UTC, nightly-report, --, report]
               env:
                 - name: HOLDFAST_STORE
                   value: "kubernetes:"

@@ -185,7 +185,7 @@ class Sandbox:
                             ("/usr/bin/", self.path("bin/")), ("/usr/local/bin/", self.path("bin/")),
                             ("-g lockers", "-g " + group), ("group=lockers", "group=" + group),
                             ("Europe/Berlin", NOON_ZONE), ("/etc/holdfast", self.path("etc")),
-                            ("--every 5m", f"--every 5m --offset {int(time.time()) % 300}s")):
+                            ("--every '*/5 ", f"--every '{(time.gmtime().tm_min - 1) % 5}/5 ")):
             text = text.replace(name, value)
         return text
 

@@ -64,13 +64,13 @@ def options_of(recipe):
 
 
 def scheduled_times(recipe):
-    """An hourly line with a daily period is meant for the hour of its offset, and makes up for a failure later."""
+    """An hourly line with a daily period is meant for the hour of its --every, and makes up for a failure later."""
     minute, hour = recipe.cron.split()[:2]
     new_year = datetime(2027, 1, 1, tzinfo=ZoneInfo(recipe.scheduler_zone))
     if minute.startswith("*/"):
         return range(int(new_year.timestamp()), int(new_year.timestamp()) + 86400 + 1, 60 * int(minute[2:]))
     if hour == "*":
-        hour = recipe.words[recipe.words.index("--offset") + 1].removesuffix("h")
+        hour = recipe.words[recipe.words.index("--every") + 1].split()[1]
     return [(new_year + timedelta(days=day, hours=int(hour), minutes=int(minute))).timestamp() for day in range(366)]
 
 

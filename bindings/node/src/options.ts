@@ -89,8 +89,9 @@ export interface OnceOptions extends LockOptions {
    */
   request?: string | Uint8Array;
   /**
-   * Does the work once in each period. The period is `minute`, `hour`, `day`, `week`, `month`, `quarter`, `year`, or a
-   * length such as `15m`.
+   * Does the work once in each period. With a cron expression such as `0 3 * * 1-5`, a period lasts from one scheduled
+   * time to the next. Otherwise it is `minute`, `hour`, `day`, `week`, `month`, `quarter`, `year`, or a length such as
+   * `15m`.
    */
   every?: string;
   /**

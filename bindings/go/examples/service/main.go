@@ -73,6 +73,6 @@ func sendInvoices(ctx context.Context, store *holdfast.Store, customers []string
 			fmt.Println("invoice of", grant.Period(), "for", customer)
 		}
 		return nil, nil
-	}, holdfast.Every("day"), holdfast.Zone("UTC"))
+	}, holdfast.Every("0 3 * * *"), holdfast.Zone("UTC"))
 	return err
 }

@@ -88,9 +88,8 @@ export interface KeyOptions {
 /** The options of `Store.transaction()`. Times are in milliseconds. */
 export interface TransactionOptions extends Partial<KeyOptions>, Omit<LockOptions, keyof KeyOptions> {
   /**
-   * Does the key's work once in each period. The period is `minute`, `hour`, `day`, `week`, `month`, `quarter`, `year`,
-   * or a length such as `15m`. The key is then also the job's name in the store, and the result can have at most 64
-   * KiB.
+   * Does the key's work once in each period. Give a cron expression such as `0 3 * * 1-5`, or a length such as `day` or
+   * `15m`. The key is then also the job's name in the store, and the result can have at most 64 KiB.
    */
   every?: string;
   /**

@@ -245,12 +245,13 @@ class Factory:
                 `every`, the mark always outlasts its period, and `keep` can only make it last longer.
             tries: How often the work may be started without a success. With `tries=3`, callers get GaveUp after three
                 failures. By default there is no limit.
-            every: Makes the work a job that succeeds once in each period. It is "minute", "hour", "day", "week",
+            every: Makes the work a job that succeeds once in each period. With a cron expression such as "0 3 * * 1-5",
+                a period lasts from one scheduled time to the next. Otherwise it is "minute", "hour", "day", "week",
                 "month", "quarter", "year", or a duration such as "15m" or 900. A call belongs to the period in which it
                 begins, however long it waits. Runs of different periods never overlap.
             zone: The time zone of the periods, as a name such as "Europe/Berlin" or as a `ZoneInfo`. The default is
-                $TZ, or else the host's zone. For periods of an hour or less, the default is UTC.
-            offset: Moves the start of each period. Give the job's scheduled time: with `every="day"` and
+                $TZ, or else the host's zone. For a length of an hour or less, the default is UTC.
+            offset: Moves the start of each period. A cron expression needs none. With `every="day"` and
                 `offset=3 * 3600`, each period lasts from 03:00 to 03:00.
             period: The label of the period to run, such as "2026-03-29"; see `Job.period`. Use it to make up a period
                 that was missed. The default is the current period.

@@ -163,8 +163,10 @@ class Job(_result.Outcome, Stamped):
         if not (period := claim.period):
             return
         _records.note_job(claim.client)
-        label, _, length_ms, ended_ms = period
+        label, mark, length_ms, ended_ms = period
         grace_ms = 2 * _DAY_MS if length_ms > _HOUR_MS else max(length_ms, 60_000)
+        if mark.endswith(f"-cron-{label}".encode()):
+            grace_ms = min(100 * length_ms, 2 * _DAY_MS)
         if spec.period and not (self.done or self._lock.forced) and ended_ms > max(grace_ms, spec.keep_ms - length_ms):
             log.warning("%s is older than the marks of %r, so it may have been done before", label, self.name)
 

@@ -193,7 +193,8 @@ public final class Option {
      * {@link #zone} too, because periods follow the host's time zone by default. The client logs a warning if the call
      * has neither option and the JVM's zone differs from the host's.
      *
-     * @param period "minute", "hour", "day", "week", "month", "quarter", "year", or a length such as "15m"
+     * @param period a cron expression such as "0 3 * * 1-5", for a period from each scheduled time to the next; or
+     *     "minute", "hour", "day", "week", "month", "quarter", "year", or a length such as "15m"
      * @return an option for {@link Store#once} and {@link Transactions#once}
      */
     public static Option every(String period) {

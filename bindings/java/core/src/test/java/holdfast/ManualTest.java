@@ -44,7 +44,7 @@ class ManualTest {
             String receipt = store.once("invoice:1001", grant -> sendInvoice(), Option.keep(Duration.ofDays(7)));
             assertEquals("sent", receipt);
         }
-        Option[] nightly = {Option.every("day"), Option.jvmZone(), Option.offset(Duration.ofHours(2))};
+        Option[] nightly = {Option.every("0 2 * * *"), Option.jvmZone()};
         store.once("statistics", grant -> summarize(grant.period()), nightly);
         assertEquals(List.of("invoice", "statistics"), done);
     }
