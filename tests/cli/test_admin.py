@@ -166,7 +166,7 @@ def test_doctor_accepts_a_healthy_store(sandbox):
     assert {finding["severity"] for finding in found.values()} <= {"fine", "note"}
     headings, rows = table(sandbox.run("doctor").out)
     assert headings == "STATE TOPIC WHAT IT MEANS".split() and len(rows) == len(found)
-    assert rows[0].split() == ["fine", "file", sandbox.path("locks.db")]
+    assert rows[0].split(maxsplit=2) == ["fine", "file", sandbox.path("locks.db")]
     assert len(sandbox.claims("n")) == 1
 
 

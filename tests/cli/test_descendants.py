@@ -198,13 +198,13 @@ def test_released_abbreviations_keep_working(box, line):
 
 
 def test_a_terminal_gets_a_hint_at_forking(shell):
-    shell.type(f"$HOLDFAST run n -c '({AWAIT_GO}) &'\n")
+    shell.type(f"\"$HOLDFAST\" run n -c '({AWAIT_GO}) &'\n")
     shell.expect("add --forking")
 
 
 def test_ctrl_c_and_ctrl_z_during_a_slow_shutdown(sandbox, shell):
     write_programs(sandbox)
-    shell.type("$HOLDFAST run n -c 'trap \"exit 3\" INT; ./worker & ./worker & wait'\n")
+    shell.type("\"$HOLDFAST\" run n -c 'trap \"exit 3\" INT; ./worker & ./worker & wait'\n")
     until(lambda: sandbox.lines("log") == ["start", "start"], "the workers run")
     shell.type("\x03")
     shell.expect(WAITING)
@@ -217,7 +217,7 @@ def test_ctrl_c_and_ctrl_z_during_a_slow_shutdown(sandbox, shell):
 
 
 def test_the_advice_ends_a_child_that_ignores_ctrl_c(sandbox, shell):
-    shell.type("$HOLDFAST run n -c '(echo started; exec sleep 60) & wait'\n")
+    shell.type("\"$HOLDFAST\" run n -c '(echo started; exec sleep 60) & wait'\n")
     shell.expect("started")
     shell.type("\x03")
     shell.expect("press Ctrl-Z and type 'kill %'")
@@ -229,7 +229,7 @@ def test_the_advice_ends_a_child_that_ignores_ctrl_c(sandbox, shell):
 
 def test_ctrl_c_reaches_a_daemon_under_forking(sandbox, shell):
     write_programs(sandbox)
-    shell.type("$HOLDFAST run --forking --verbose n setsid -f ./worker\n")
+    shell.type("\"$HOLDFAST\" run --forking --verbose n setsid -f ./worker\n")
     shell.expect(WAITING)
     until(lambda: sandbox.lines("log"), "the daemon runs")
     shell.type("\x03")

@@ -106,7 +106,8 @@ static const char *put_part_until(output *out, const char *text, const char *end
 static void put_url(output *out, const char *text)
 {
     text = put_part_until(out, text, ":?", "", false);
-    bool names_file = strcmp(out->text, "sqlite") == 0 || strcmp(out->text, "redis+unix") == 0;
+    bool has_only_path = starts_with(text, ":///") || (starts_with(text, ":/") && text[2] != '/');
+    bool names_file = has_only_path || strcmp(out->text, "sqlite") == 0 || strcmp(out->text, "redis+unix") == 0;
     if (*text == ':')
         put(out, (char[]){*text++, '\0'});
     text = put_part_until(out, text, "?", "", names_file);
