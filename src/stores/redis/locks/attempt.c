@@ -120,7 +120,7 @@ static void set_wait(hf__operation *op, int64_t left_ms, int listen_on)
     bool        no_publish = listen_on >= LISTEN_NO_PUBLISH;
     int64_t     place_ms = is_refreshed(op) ? claim->lease_ms : request->verdict.lease_ms;
 
-    if (request->verdict.place > 0 && again_ms > place_ms / 3)
+    if (request->verdict.lease_ms > 0 && again_ms > place_ms / 3)
         again_ms = place_ms / 3;
     if (request->queue &&
         (hf__listener_unavailable(op->routed.node->listener) || no_publish || (plain && listen_on != 0))) {
@@ -139,18 +139,20 @@ static void parse_refusal(hf__operation *op, const redisReply *reply)
 {
     hf_request *request = op->request;
     hf_verdict *verdict = &request->verdict;
+    int64_t     place; /* negative: queued, but too far back to count */
 
     if (reply->elements < REFUSED_FIELDS) {
         request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
         return;
     }
     verdict->answer = HF_REFUSED;
-    verdict->place = hf__reply_number(reply->element[REFUSED_PLACE], 0);
-    verdict->lease_ms = verdict->place > 0 ? hf__redis_fair_entry_ms(op->store, request->claim) : 0;
+    place = hf__reply_number(reply->element[REFUSED_PLACE], 0);
+    verdict->place = place > 0 ? place : 0;
+    verdict->lease_ms = place != 0 ? hf__redis_fair_entry_ms(op->store, request->claim) : 0;
     parse_holder(&verdict->holder, reply);
     set_wait(op, hf__reply_number(reply->element[REFUSED_LEFT], -1),
              (int)hf__reply_number(reply->element[REFUSED_LISTEN_ON], 1) & 7);
-    if (verdict->place > 0 && is_refreshed(op))
+    if (place != 0 && is_refreshed(op))
         hf__fair_entries_add(&op->store->fair_entries, request->claim);
 }
 
