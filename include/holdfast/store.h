@@ -111,12 +111,18 @@
  *  31 If the server is full or cannot persist, a store may set err.sys to ENOSPC, with HF_EEXHAUSTED or HF_EREFUSED.
  *     The first attempt of an acquire then fails, but a caller that already waits goes on.
  *
- *  A store may ignore the last two rules. Its jobs then have no history, and no observer sees that work was given up.
+ *  A store may ignore the next two rules. Its jobs then have no history, and no observer sees that work was given up.
  *
  *  32 A granted attempt of a counted claim sets request->tries to the tries of its mark. A release with HF_TRY_FAILED
  *     gives this claim's mark request->note, unless that is NULL, even if the claim has expired.
  *  33 A mark that is not done has once->tries bytes in place of a result, or none if that exceeds HF_TRIES_SHOWN_MAX.
  *     So a listing reports the bound, in a field that earlier clients use only if the mark is done.
+ *
+ *  If each waiter reads the whole queue to renew its place, a queue costs the square of its length.
+ *
+ *  34 The core sets `may_stay` if the claim was far back at its last counted place, and has not been notified since. A
+ *     store may then check only that the claim is still queued and blocked, and that no mark refuses it. It renews the
+ *     claim, sets `stayed`, and refuses without a place or a holder. A store may ignore or clear `may_stay`.
  */
 
 #include <holdfast.h>
@@ -288,6 +294,8 @@ struct hf_request {
     const char *note; /* release that writes the mark: unless NULL, the mark gets this note instead of the claim's */
 
     int64_t tries; /* attempt: contract 32; initially 0 */
+
+    bool may_stay, stayed; /* attempt: contract 34 */
 };
 
 /* The core's services to a store. Valid until close() returns. */

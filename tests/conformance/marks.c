@@ -487,6 +487,20 @@ static void a_try_has_a_number_a_bound_and_a_last_note(suite_state *s)
     assert_int_equal(seen.mark.result_len, 3);
 }
 
+static void a_marked_waiter_does_not_stay(suite_state *s)
+{
+    const char *name = fresh_name();
+    hf_claim    holder = expect(HF_GRANTED, s->a, name, &plain), waiters[4];
+    hf_request  again = {.verb = HF_VERB_ATTEMPT, .claim = &waiters[3], .queue = true, .marked = on_marked};
+
+    for (int i = 0; i < 4; i++)
+        waiters[i] = expect(HF_REFUSED, s->b, name, &plain);
+    assert_true(complete(s->a, &holder, "", 0));
+    again.may_stay = true;
+    must_succeed(s->b, &again);
+    assert_int_equal(again.verdict.answer, HF_MARKED);
+}
+
 const suite_entry suite_marks[] = {
     {"15: a done mark answers with its result", a_done_mark_answers_with_its_result, false, HF_CAP_ONCE},
     {"15: a marked waiter leaves the queue", a_marked_waiter_leaves_the_queue, false, HF_CAP_ONCE},
@@ -520,5 +534,6 @@ const suite_entry suite_marks[] = {
     {"32, 33: a try has a number, a bound and a last note", a_try_has_a_number_a_bound_and_a_last_note, false,
      HF_CAP_TRIES},
     {"15: a store without marks says why", a_store_without_marks_says_why, false, 0},
+    {"34 a waiter that a mark refuses does not stay", a_marked_waiter_does_not_stay, false, HF_CAP_ONCE},
     {NULL, NULL, false, 0},
 };

@@ -2,6 +2,7 @@
 /* First come, first served, and fences, on the stores that promise them. */
 #include <string.h>
 
+#include "base/time/clock.h"
 #include "conformance/suite.h"
 
 #define WAITERS 6
@@ -128,6 +129,53 @@ static void fences_of_waiters_rise(suite_state *s)
     assert_true(must_grant(s->a, &three) > fence_two);
 }
 
+/* Queues claims of `a` behind its holder, and the last one for `b`. */
+static void line_up(suite_state *s, hf_claim claims[WAITERS])
+{
+    claims[0] = claim_first(s->kind, fresh_name());
+    must_grant(s->a, &claims[0]);
+    for (int i = 1; i < WAITERS; i++) {
+        claims[i] = claim_second(s->kind, claims[0].name);
+        must_wait(i < WAITERS - 1 ? s->a : s->b, &claims[i]);
+    }
+}
+
+static hf_request try_to_stay(party *p, hf_claim *claim)
+{
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .queue = true, .may_stay = true};
+
+    request.place_until_us = hf__after_ms(hf__now_us(), LONG_MS / 2);
+    party_request(p, &request);
+    return request;
+}
+
+static void waiter_stays_only_while_blocked(suite_state *s)
+{
+    hf_claim   claims[WAITERS], *last = &claims[WAITERS - 1];
+    hf_request request;
+
+    line_up(s, claims);
+    for (int i = 0; i < WAITERS - 1; i++) {
+        request = try_to_stay(s->b, last);
+        assert_int_equal(request.status, HF_OK);
+        assert_int_equal(request.verdict.answer, HF_REFUSED);
+        assert_true(request.verdict.lease_ms > 0 && request.verdict.again_ms > 0);
+        release(s->a, &claims[(i + 1) % (WAITERS - 1)]); /* the holder is the last to leave */
+    }
+    assert_int_equal(try_to_stay(s->b, last).verdict.answer, HF_GRANTED);
+}
+
+static void broken_waiter_does_not_stay(suite_state *s)
+{
+    hf_claim claims[WAITERS], *last = &claims[WAITERS - 1];
+    listing  l;
+
+    line_up(s, claims);
+    list_name(s->a, last->name, last->name_len, &l);
+    assert_int_equal(break_claims(s->a, last->name, l.entries[WAITERS - 1].claim), 1);
+    assert_int_equal(try_to_stay(s->b, last).status, HF_CANCELLED);
+}
+
 const suite_entry suite_queue[] = {
     {"first come, first served", strict_order, true},
     {"a waiter may leave the middle of the queue", middle_waiter_leaves, true},
@@ -135,5 +183,7 @@ const suite_entry suite_queue[] = {
     {"fences rise with each grant", fences_rise, true, .is_long = true},
     {"fences keep rising after clients close", fences_rise_beyond_the_clients, false},
     {"fences of waiters rise", fences_of_waiters_rise, true},
+    {"34 a waiter stays only while it is blocked", waiter_stays_only_while_blocked, true, HF_CAP_FIFO},
+    {"34 a broken waiter does not stay", broken_waiter_does_not_stay, true, HF_CAP_FIFO},
     {NULL, NULL, false},
 };

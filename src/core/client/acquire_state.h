@@ -85,6 +85,7 @@ struct hf__acquire {
     bool     by_handle, occupies_handle; /* the handle is the owner; this acquire set lock->occupied */
     bool     needs_undo;                 /* the store may have the claim */
     bool     refused;                    /* at least one attempt was refused */
+    bool     far_back;                   /* in the store's queue, with no notification or failure since */
     bool     watching;
     bool     yields;      /* the next attempt yields to waiters of other clients */
     bool     handed_over; /* a releasing thread sent the last attempt */

@@ -9,6 +9,7 @@
 typedef struct hf__waiters_of_name {
     UT_hash_handle hh;
     hf__waiter    *list;
+    hf__queue_view view;
     char           name[];
 } hf__waiters_of_name;
 
@@ -65,6 +66,11 @@ void hf__waiters_remove(hf__waiters *waiters, hf__waiter *waiter)
     HASH_DEL(waiters->by_claim, waiter);
     DL_DELETE(of_name->list, waiter);
     drop_name_if_idle(waiters, of_name);
+}
+
+hf__queue_view *hf__waiters_view(const hf__waiter *waiter)
+{
+    return waiter->of_name != NULL ? &waiter->of_name->view : NULL;
 }
 
 static void notify(hf__waiter *waiter)

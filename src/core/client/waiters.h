@@ -34,9 +34,18 @@ typedef struct hf__waiters {
     uint64_t                    notifications; /* the total, for hf_stats() */
 } hf__waiters;
 
+/* What a client's waiters for one name know together, so that few of them need to read its queue (contract 34). */
+typedef struct hf__queue_view {
+    hf_holder holder;
+    int64_t   asked_us; /* when one of them last asked for the holder */
+} hf__queue_view;
+
 /* Registers the waiter for the claim's name and id. Returns false if out of memory. */
 bool hf__waiters_add(hf__waiters *waiters, hf__waiter *waiter, const hf_claim *claim);
 void hf__waiters_remove(hf__waiters *waiters, hf__waiter *waiter);
+
+/* Returns NULL if the waiter is not registered. */
+hf__queue_view *hf__waiters_view(const hf__waiter *waiter);
 
 /* Notifies the waiters for a name, or all waiters if name is NULL. */
 void hf__waiters_post(hf__waiters *waiters, const char *name, size_t name_len);

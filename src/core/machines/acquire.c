@@ -46,6 +46,9 @@
 #define RENEWALS_PER_LEASE 3 /* of a place in the store's queue */
 #define JITTER_DIVISOR 8     /* the jitter is at most this fraction of the renewal interval */
 
+#define NEAR_PLACES 64     /* waiters up to this place always read the queue */
+#define VIEWS_PER_LEASE 12 /* how often one of a client's other waiters for the name does */
+
 #define JOB_ROUND_TRIPS 8 /* the most that a store needs for a job's record and its confirmation */
 
 #define SILENT_MS 100 /* a first attempt without a reply says something about the store after this time */
@@ -171,13 +174,29 @@ static bool may_queue(const hf__acquire *a)
     return a->held->claim.lease_ms <= client->watchdog_ms || !hf__client_can(client, HF_CAP_LEASED_PLACE);
 }
 
+/* Contract 34. If the client's knowledge of the holder is old, this attempt renews it for all waiters. */
+static bool choose_to_stay(hf__acquire *a, int64_t now_us)
+{
+    hf__queue_view *view = hf__waiters_view(&a->waiter);
+
+    if (!a->far_back || view == NULL)
+        return false;
+    if (now_us < hf__after_ms(view->asked_us, a->held->claim.lease_ms / VIEWS_PER_LEASE))
+        return true;
+    view->asked_us = now_us;
+    a->far_back = false;
+    return false;
+}
+
 static int send_attempt(hf__acquire *a, int64_t now_us)
 {
     a->phase = HF__PHASE_ATTEMPT;
+    a->far_back = a->far_back && a->seen == a->waiter.count;
     a->seen = a->waiter.count;
     hf__held_grant_fill_attempt(a->held, &a->request, request_deadline(a, now_us), now_us);
     a->request.marked = copy_mark;
     a->request.queue = a->until_us > now_us && may_queue(a);
+    a->request.may_stay = a->request.queue && choose_to_stay(a, now_us);
     a->request.yield = a->yields || now_us < a->yields_until_us;
     a->yields = a->handed_over = false;
     a->request.place_until_us = a->place_until_us;
@@ -197,7 +216,7 @@ static void drop_claim(hf__acquire *a)
     if (a->held != NULL)
         hf__held_grant_unref(a->held);
     a->held = NULL;
-    a->needs_undo = a->refused = false;
+    a->needs_undo = a->refused = a->far_back = false;
     a->place_until_us = 0;
 }
 
@@ -518,6 +537,18 @@ static int queue_with_short_lease(hf__acquire *a, int64_t now_us)
     return send_attempt(a, now_us);
 }
 
+static void note_place(hf__acquire *a)
+{
+    const hf_verdict *verdict = &a->request.verdict;
+    hf__queue_view   *view = hf__waiters_view(&a->waiter);
+
+    if (view != NULL && !a->request.stayed)
+        view->holder = verdict->holder;
+    a->holder = view != NULL ? view->holder : verdict->holder;
+    a->place = verdict->place;
+    a->far_back = a->request.stayed || verdict->place > NEAR_PLACES;
+}
+
 static int on_refused(hf__acquire *a, int64_t now_us)
 {
     const hf_verdict *verdict = &a->request.verdict;
@@ -529,8 +560,7 @@ static int on_refused(hf__acquire *a, int64_t now_us)
         a->place_until_us = hf__after_ms(a->sent_us, verdict->lease_ms);
     count_failures(a, 0);
     a->status = HF_BUSY;
-    a->holder = verdict->holder;
-    a->place = verdict->place;
+    note_place(a);
     hf__local_queue_save_status(a, now_us);
     if (is_over(a, now_us) || period_is_stale(a, now_us))
         return give_up(a, now_us);
@@ -588,6 +618,7 @@ static int on_failed(hf__acquire *a, int64_t now_us)
 
 static int on_attempt_reply(hf__acquire *a, int64_t now_us)
 {
+    a->far_back = false;
     if (a->request.status == HF_CANCELLED) { /* contract 14 */
         a->status = fail_removed(a->lock, &a->err);
         return give_up(a, now_us);
