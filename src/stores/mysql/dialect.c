@@ -236,8 +236,12 @@ static const char *const statements[HF__DB_STATEMENTS] = {
         "DELETE FROM holdfast_claim WHERE name=?1 AND ticket=?2 AND id=?3 AND mode<>0 AND expires_us>" NOW,
     [HF__DB_QUEUE] = QUEUE(""),
     [HF__DB_AHEAD] = QUEUE(" AND c.ticket<=?2"),
-    [HF__DB_POLL] = "SELECT name,id,weight,capacity FROM holdfast_claim FORCE INDEX (PRIMARY)"
-                    " WHERE mode<>0 AND expires_us>" STATEMENT_NOW " AND name IN ?0 ORDER BY name,ticket",
+    [HF__DB_SPAN] = "SELECT ?6,CAST(SUM(weight) AS SIGNED),MIN(expires_us),(SELECT expires_us FROM holdfast_claim"
+                    " WHERE " THIS_CLAIM " AND " IS_LIVE ")," NOW
+                    " FROM holdfast_claim WHERE name=?1 AND ticket BETWEEN ?4 AND ?5 AND weight>0",
+    [HF__DB_POLL] =
+        "SELECT name,id,weight,capacity FROM holdfast_claim FORCE INDEX (PRIMARY)"
+        " WHERE mode<>0 AND expires_us>" STATEMENT_NOW " AND ticket<=?1 AND name IN ?0 ORDER BY name,ticket",
     /* Without ONLY_FULL_GROUP_BY, the columns are those of each name's first row in the index. Aggregates that promise
      * this take twice as long, and another row would only delay a waiter or cost an attempt. */
     [HF__DB_SCAN] = "SELECT id AS first_id,client,entered_us FROM holdfast_claim FORCE INDEX (PRIMARY) WHERE weight>0"

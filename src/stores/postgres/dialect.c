@@ -87,7 +87,8 @@ static const char view[] =
 #define HOLDER "c.host,c.program,c.note,c.pid,(CASE WHEN c.entered_us>0 THEN c.entered_us ELSE c.queued_us END)/1000"
 #define QUEUE "SELECT " PLACE "," HOLDER "," NOW " FROM (SELECT 1) one LEFT JOIN holdfast_claim c ON c.name=$1"
 #define THIS_CLAIM "name=?1 AND (?2=0 OR ticket=?2) AND id=?3"
-#define THIS_CLAIM_PREPARED "name=$1 AND ($2=0 OR ticket=$2) AND id=$3"
+/* A generic plan cannot look up "$2=0 OR ticket=$2" in the index, and would read the whole queue. */
+#define THIS_CLAIM_PREPARED "name=$1 AND ticket BETWEEN $2 AND coalesce(nullif($2,0),9223372036854775807) AND id=$3"
 #define IS_LIVE "expires_us>" NOW " AND mode<>0 AND client<>" NO_CLIENT
 #define CLAIM_COLUMNS                                                                                                  \
     "(name,ticket,id,kind,mode,capacity,weight,expires_us,queued_us,entered_us,client,host,program,note,pid)"
@@ -95,8 +96,15 @@ static const char view[] =
     " INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT $1,t.tail,$2,$3,$4,$5,$6," NOW "+$7,t.tail,t.tail"           \
     ",$8,$9,$10,$11,$12 FROM t WHERE t.tail<=$13 RETURNING ticket"
 
-#define FIRST_TWO_OF_A_MUTEX                                                                                           \
-    "(SELECT CASE WHEN kind=1 THEN 2 END FROM holdfast_claim WHERE name=$1 AND weight>0 ORDER BY ticket LIMIT 1)"
+/* The holders and the first waiter, each with the weight up to its own. The server reads no further. */
+#define RUNNING_TOTALS(name)                                                                                           \
+    "SELECT id,client,entered_us,capacity,weight,sum(weight) OVER q AS taken,row_number() OVER q AS place"             \
+    " FROM holdfast_claim WHERE name=" name " AND weight>0 WINDOW q AS (ORDER BY ticket ROWS UNBOUNDED PRECEDING)"     \
+    " ORDER BY ticket"
+#define HEAD(name)                                                                                                     \
+    "(" RUNNING_TOTALS(name) " LIMIT (SELECT place FROM (" RUNNING_TOTALS(name) ") t WHERE taken>capacity LIMIT 1))"
+#define HEAD_OF_NAME HEAD("$1")
+#define HEAD_OF_MEMBER HEAD("v.name")
 
 /* The statements of every acquire and release, planned once for a session. */
 const char hf__postgres_prepare[] =
@@ -130,6 +138,10 @@ const char hf__postgres_prepare[] =
     ";"
     "PREPARE hf_ahead(bytea,bigint) AS " QUEUE " AND c.ticket<=$2 ORDER BY c.ticket"
     ";"
+    "PREPARE hf_span(bytea,bigint,bytea,bigint,bigint,int) AS "
+    "SELECT $6,sum(weight)::bigint,min(expires_us),(SELECT expires_us FROM holdfast_claim WHERE " THIS_CLAIM_PREPARED
+    " AND " IS_LIVE ")," NOW " FROM holdfast_claim WHERE name=$1 AND ticket BETWEEN $4 AND $5 AND weight>0"
+    ";"
     "PREPARE hf_renew(bytea,bigint,bytea,bigint,int) AS "
     "UPDATE holdfast_claim SET expires_us=greatest(expires_us," NOW "+$4),"
     "entered_us=CASE WHEN $5=1 AND entered_us=0 THEN " NOW " ELSE entered_us END"
@@ -148,10 +160,7 @@ const char hf__postgres_prepare[] =
     "SELECT CASE WHEN w.client=$2 THEN w.id END,"
     "CASE WHEN w.client<>$2 THEN "
     "pg_notify('holdfast_'||encode(w.client,'hex'),encode(w.id,'hex')) END"
-    " FROM (SELECT id,client,entered_us,capacity,weight,sum(weight) OVER (ORDER BY "
-    "ticket) AS taken"
-    " FROM holdfast_claim WHERE name=$1 AND weight>0 ORDER BY ticket LIMIT " FIRST_TWO_OF_A_MUTEX
-    ") w WHERE w.entered_us=0 AND w.client<>" NO_CLIENT
+    " FROM " HEAD_OF_NAME " w WHERE w.entered_us=0 AND w.client<>" NO_CLIENT
     " AND (w.taken<=w.capacity OR ($3=1 AND w.taken-w.weight<=w.capacity))"
     ";";
 
@@ -248,8 +257,9 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_FAST_LEAVE] = "EXECUTE hf_sole_leave(?1,?2,?3)",
     [HF__DB_QUEUE] = "EXECUTE hf_queue(?1)",
     [HF__DB_AHEAD] = "EXECUTE hf_ahead(?1,?2)",
+    [HF__DB_SPAN] = "EXECUTE hf_span(?1,?2,?3,?4,?5,?6)",
     [HF__DB_POLL] = "SELECT name,id,weight,capacity FROM holdfast_claim"
-                    " WHERE mode<>0 AND expires_us>" NOW " AND name IN ?0 ORDER BY name,ticket",
+                    " WHERE mode<>0 AND expires_us>" NOW " AND ticket<=?1 AND name IN ?0 ORDER BY name,ticket",
     [HF__DB_SCAN] = "SELECT id AS first_id FROM (SELECT DISTINCT ON (name) id,client,entered_us FROM holdfast_claim"
                     " WHERE weight>0 AND expires_us>(SELECT " NOW ") ORDER BY name,ticket) c"
                     " WHERE client=?1 AND entered_us=0",
@@ -350,8 +360,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_SET_NOTIFY] =
         "SELECT CASE WHEN w.client=?1 THEN w.id END,CASE WHEN w.client<>?1 THEN"
         " pg_notify('holdfast_'||encode(w.client,'hex'),encode(w.id,'hex')) END FROM (SELECT DISTINCT name FROM " KEYS
-        ") v,LATERAL (SELECT id,client,entered_us,capacity,sum(weight) OVER (ORDER BY ticket) AS taken FROM"
-        " holdfast_claim WHERE name=v.name) w WHERE w.entered_us=0 AND w.client<>" NO_CLIENT " AND w.taken<=w.capacity",
+        ") v,LATERAL " HEAD_OF_MEMBER " w WHERE w.entered_us=0 AND w.client<>" NO_CLIENT " AND w.taken<=w.capacity",
     [HF__DB_SET_UNLOCK] = "SELECT 0",
 };
 

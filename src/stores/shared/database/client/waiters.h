@@ -17,12 +17,20 @@
 #include "stores/shared/database/client/pace.h"
 #include "stores/shared/sql/row.h"
 
+/* See locks/stay.h. */
+typedef struct hf__db_span {
+    int64_t first, last; /* tickets */
+    int64_t weight;      /* of all its claims; 0: there is no span */
+} hf__db_span;
+
 typedef struct hf__db_waiter {
     UT_hash_handle        hh; /* by id */
     struct hf__db_waiter *prev, *next;
     struct hf__db_waiter *leader; /* NULL: it follows none */
     hf_id                 id;
     hf__db_pace           pace;
+    hf__db_span           span;
+    int64_t               ticket;
     int64_t               pred;           /* the predecessor's ticket; 0: any claim of the name */
     hf_id                 pred_id;        /* the predecessor's id, which names its named lock */
     hf_id                 unlocked_pred;  /* a predecessor whose named lock was free while it lived */

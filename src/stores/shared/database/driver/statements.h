@@ -31,7 +31,8 @@ enum hf__db_statement {
     HF__DB_FAST_LEAVE,        /* (name ticket id): DELETE; with an idle column -> deleted, idle */
     HF__DB_QUEUE,             /* (name) -> place holder now; an empty queue gives a NULL ticket */
     HF__DB_AHEAD,             /* (name ticket) -> as QUEUE, up to this ticket */
-    HF__DB_POLL,              /* names as ?0 -> name id weight capacity; unexpired claims, by name and ticket */
+    HF__DB_SPAN,              /* (name ticket id first last n) -> n weight first_end own_end now; see locks/stay.h */
+    HF__DB_POLL,              /* (ticket), names as ?0 -> name id weight capacity; unexpired claims up to it, sorted */
     HF__DB_SCAN,              /* (client) -> id ...; the client's waiting claims with no unexpired claim ahead */
     HF__DB_REAP,              /* (name): deletes the expired claims */
     HF__DB_RENEW,             /* (name ticket id lease entered): extends a live claim */

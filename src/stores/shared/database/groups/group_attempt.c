@@ -3,7 +3,7 @@
  * In one transaction, new claims join their queues, and queued claims renew their places and enter if they fit. The
  * same round trip then reads each member's queue and mark. attempt.c decides from them, as it does for a request that
  * runs alone. A woken waiter probably enters (see hf__db_was_woken), so its queue is not read. If it does not enter, a
- * later group reads it.
+ * later group reads it. The same holds for a waiter that probably stays (locks/stay.h).
  *
  * The transaction can wait only where it inserts the rows of new names, and where it writes marks. It inserts first,
  * in the order of the names, so two groups cannot deadlock.
@@ -31,6 +31,7 @@ typedef struct group_reply {
     size_t          count;
     int64_t         started_us; /* the server's clock before the transaction */
     hf__members     woken;      /* they only try to enter */
+    hf__members     staying;    /* they only renew their places */
     hf__members     entered;
     hf__members     namesakes[HF__GROUP_MAX]; /* of each member: the later ones with its name */
     hf__members     marked;                   /* a mark refuses them, and their claims are still queued */
@@ -92,6 +93,15 @@ static hf__members woken_waiters(const hf__db_group *group)
         return 0;
     for (size_t i = 0; i < group->count; i++)
         members |= hf__db_was_woken(group->db, group->requests[i]->claim) ? hf__member(i) : 0;
+    return members;
+}
+
+static hf__members staying_waiters(const hf__db_group *group, group_reply *read)
+{
+    hf__members members = 0;
+
+    for (size_t i = 0; i < group->count; i++)
+        members |= hf__db_stay_begin(group->db, group->requests[i], &read->seen[i].stay) ? hf__member(i) : 0;
     return members;
 }
 
@@ -164,21 +174,31 @@ static void add_joins(hf__db_group *group, const group_reply *read, hf__members 
     }
 }
 
+/* Each span has a statement of its own, because MySQL would read the whole queue for a range in a join. */
+static void add_spans(hf__db_group *group, const group_reply *read)
+{
+    for (size_t i = 0; i < group->count; i++)
+        if (read->staying & hf__member(i))
+            hf__db_stay_add(&group->batch, &read->seen[i].stay, group->requests[i]->claim, (int64_t)i);
+}
+
 static void add_statements(hf__db_group *group, const group_reply *read)
 {
     hf__members all = hf__group_all(group), joining = new_claims(group), queued = all & ~joining;
     hf__members may_be_awaited = group->db->has_notify ? 0 : joining & claims_for_permits(group);
+    hf__members entering = queued & ~read->staying, reading = all & ~read->woken & ~read->staying;
 
     hf__batch_add(&group->batch, HF__DB_BEGIN_GROUP, NULL, 0);
     add_joins(group, read, joining);
     hf__group_add(group, HF__DB_SET_RENEW, queued & ~read->woken & stale_places(group), hf__group_key_row);
-    hf__group_add(group, HF__DB_SET_ENTER, queued, hf__group_key_row);
-    hf__group_add(group, HF__DB_SET_COUNT_TRIES, queued & counted_claims(group), hf__group_outcome_row);
+    hf__group_add(group, HF__DB_SET_ENTER, entering, hf__group_key_row);
+    hf__group_add(group, HF__DB_SET_COUNT_TRIES, entering & counted_claims(group), hf__group_outcome_row);
     if (has_once(group))
         hf__batch_add(&group->batch, HF__DB_PROVE_RIGHTS, NULL, 0);
+    add_spans(group, read);
     hf__batch_add(&group->batch, HF__DB_COMMIT_GROUP, NULL, 0);
     hf__group_add(group, HF__DB_SET_ENTERED, may_be_awaited, hf__group_key_row);
-    hf__group_add(group, HF__DB_SET_QUEUES, first_of_each_name(read, all & ~read->woken), hf__group_key_row);
+    hf__group_add(group, HF__DB_SET_QUEUES, first_of_each_name(read, reading), hf__group_key_row);
     hf__group_add(group, HF__DB_SET_MARKS, has_once(group) ? all : 0, hf__group_key_row);
 }
 
@@ -203,6 +223,7 @@ static bool on_row(void *arg, const hf__sql_value *columns, int count)
     } else if (count == HF__DB_BEGIN_GROUP_COLUMNS) {
         read->started_us = hf__sql_time_read(&columns[0]);
     } else if (first < read->count) {
+        hf__db_stay_row(&read->seen[first].stay, columns, count);
         on_queue_row(read, first, columns + 1, count - 1);
         hf__sql_mark_row(&read->seen[first].mark, columns + 1, count - 1);
     }
@@ -309,7 +330,8 @@ void hf__group_attempt(hf__db_group *group)
     if (read == NULL)
         return;
     read->count = group->count;
-    read->woken = woken_waiters(group);
+    read->staying = staying_waiters(group, read);
+    read->woken = woken_waiters(group) & ~read->staying;
     for (size_t i = 0; i < group->count; i++) {
         read->seen[i].q.id = &group->requests[i]->claim->id;
         read->namesakes[i] = later_namesakes(group, i);
@@ -322,6 +344,7 @@ void hf__group_attempt(hf__db_group *group)
         hf__db_sighting *seen = &read->seen[i];
         seen->complete = complete && !seen->q.failed && !seen->mark.failed;
         seen->woken = (read->woken & hf__member(i)) != 0;
+        seen->stays = (read->staying & hf__member(i)) != 0;
         seen->entered = (read->entered & hf__member(i)) != 0;
         seen->in_doubt = reply.in_doubt;
         seen->started_us = read->started_us;

@@ -43,6 +43,7 @@ typedef struct attempt_state {
     int          number; /* of the connection that ran the join */
     hf__batch    batch;
     hf__db_queue q;
+    hf__db_stay  stay;
     hf__sql_mark mark; /* of the name, if the claim has `once` */
     int          rounds;
     bool         fresh;      /* the claim joined in this call */
@@ -68,11 +69,12 @@ static hf__sql_value name_of(const attempt_state *op)
     return HF__BYTES(op->claim->name, op->claim->name_len);
 }
 
-/* The rows of the queue and of the mark differ in their number of columns. */
+/* The rows of the queue, of a span and of the mark differ in their number of columns. */
 static bool on_row(void *arg, const hf__sql_value *columns, int count)
 {
     attempt_state *op = arg;
 
+    hf__db_stay_row(&op->stay, columns, count);
     return hf__db_queue_row(&op->q, columns, count) && hf__sql_mark_row(&op->mark, columns, count);
 }
 
@@ -220,18 +222,24 @@ static bool reap(attempt_state *op)
     return true;
 }
 
+static void add_renew(attempt_state *op, int64_t ticket, bool enters)
+{
+    hf__sql_value args[] = {name_of(op), HF__NUMBER(ticket), HF__BYTES(op->claim->id.bytes, sizeof op->claim->id.bytes),
+                            HF__NUMBER(hf__after_ms(0, op->claim->lease_ms)), HF__NUMBER(enters)};
+
+    hf__batch_add(&op->batch, HF__DB_RENEW, args, 5);
+}
+
 /* Returns 1 if the row was renewed, 0 if it is gone, and -1 on failure. A semaphore's waiter releases its named lock
  * when it enters, because its successor then becomes the first waiter. */
 static int renew(attempt_state *op, const hf__place *place, bool enters)
 {
-    bool          passes_on = enters && op->claim->kind == HF_KIND_SEMAPHORE;
-    int64_t       changed[2] = {0};
-    hf__reply     reply = {.changed = changed, .capacity = 2};
-    hf__sql_value args[] = {name_of(op), HF__NUMBER(place->ticket), HF__BYTES(place->id.bytes, sizeof place->id.bytes),
-                            HF__NUMBER(hf__after_ms(0, op->claim->lease_ms)), HF__NUMBER(enters)};
+    bool      passes_on = enters && op->claim->kind == HF_KIND_SEMAPHORE;
+    int64_t   changed[2] = {0};
+    hf__reply reply = {.changed = changed, .capacity = 2};
 
     hf__batch_clear(&op->batch);
-    hf__batch_add(&op->batch, HF__DB_RENEW, args, 5);
+    add_renew(op, place->ticket, enters);
     if (passes_on)
         hf__db_add_own_unlock(op->db, &op->batch, op->claim); /* a group may have cleared only `bell` */
     op->status = hf__db_round_trip(op->db, op->conn, &op->batch, op->request->deadline_us, &reply, &op->request->err);
@@ -360,13 +368,18 @@ static int64_t on_a_tick(const attempt_state *op, int64_t ms)
     return ms - (hf__now_us() / HF_US_PER_MS + ms) % tick_ms;
 }
 
+static int64_t end_of_quiet_us(int64_t again_ms)
+{
+    return hf__now_us() + hf__after_ms(0, again_ms) / WOKEN_DIVISOR * (WOKEN_DIVISOR - 1);
+}
+
 /* Registers the waiter, and returns the time until its next attempt, which is `ms` at most. A claim that has joined
  * again first dismisses the followers of its old place. */
 static int64_t register_waiter(attempt_state *op, const hf__place *place, const blockers *ahead, int64_t ms)
 {
     hf__db          *db = op->db;
     const hf__place *pred = predecessor(&op->q.queue, place, ahead);
-    int64_t          quiet_until_us = hf__now_us() + hf__after_ms(0, ms) / WOKEN_DIVISOR * (WOKEN_DIVISOR - 1);
+    int64_t          quiet_until_us = end_of_quiet_us(ms);
     hf__db_waiter   *waiter;
     waker            by = POLL;
 
@@ -377,12 +390,17 @@ static int64_t register_waiter(attempt_state *op, const hf__place *place, const 
     if (waiter != NULL) {
         hf__db_waiter_stop_polling(waiter);
         set_predecessor(waiter, pred);
+        waiter->ticket = place->ticket;
         by = choose_waker(op, waiter, place, pred, ahead);
         op->missed = hf__db_waiters_missed(&db->waiters, waiter, op->wake_count);
         /* A leader's grant lets a reader in. Any other follower must read the queue. */
         waiter->quiet_until_us = by != LEADER || place->mode == HF_MODE_SHARED ? quiet_until_us : 0;
     }
     ms = on_a_tick(op, by == POLL ? start_polling(op, waiter, pred, ms) : ms);
+    if (waiter != NULL) {
+        bool is_served = !op->missed && (by != POLL || waiter->poll_us != 0);
+        waiter->span = hf__db_span_before(&op->q.queue, place, is_served ? pred : NULL);
+    }
     pthread_mutex_unlock(&db->waiters.mutex);
     if (by == NOTIFIER)
         db->notifier->update(db);
@@ -434,9 +452,9 @@ static next_step decide_absent(attempt_state *op)
 }
 
 /* A waiter that is woken often need not renew its place each time. */
-static bool is_stale(const attempt_state *op, const hf__place *place)
+static bool is_stale(const attempt_state *op, int64_t left_us)
 {
-    return place->expires_us - op->q.now_us < hf__after_ms(0, op->claim->lease_ms) / 6 * 5;
+    return left_us < hf__after_ms(0, op->claim->lease_ms) / 6 * 5;
 }
 
 /* A new claim for permits may have been blocked between its commit and its read of the queue. A successor that saw it
@@ -455,8 +473,9 @@ static next_step decide_present(attempt_state *op, hf__place *place)
     bool    granted = hf__queue_granted(&op->q.queue, place);
     int64_t left_ms = hf__ms_until(place->expires_us, op->q.now_us);
     bool    counts = granted && hf__mark_must_count(op->mark.found, op->claim);
-    bool    renews = op->fresh ? granted && may_be_awaited(op, place) : granted || is_stale(op, place);
-    int     renewed = 1;
+    bool    renews =
+        op->fresh ? granted && may_be_awaited(op, place) : granted || is_stale(op, place->expires_us - op->q.now_us);
+    int renewed = 1;
 
     if (op->conn == NULL && (counts || renews))
         return READ_AGAIN;
@@ -522,6 +541,44 @@ static next_step decide(attempt_state *op)
     return decide_present(op, place);
 }
 
+static void prolong_quiet(attempt_state *op, int64_t again_ms)
+{
+    hf__db_waiter *waiter;
+
+    pthread_mutex_lock(&op->db->waiters.mutex);
+    waiter = hf__db_waiters_find(&op->db->waiters, &op->claim->id);
+    if (waiter != NULL && waiter->quiet_until_us != 0)
+        waiter->quiet_until_us = end_of_quiet_us(again_ms);
+    pthread_mutex_unlock(&op->db->waiters.mutex);
+}
+
+/* Returns false if the waiter must read the queue after all. */
+static bool decide_stay(attempt_state *op)
+{
+    const hf__db_stay *stay = &op->stay;
+    int64_t            ms = MIN(hf__ms_until(stay->first_end_us, stay->now_us) + 1, op->claim->lease_ms / 3);
+
+    op->request->may_stay = false;
+    if (!hf__db_stay_is_blocked(stay) || is_stale(op, stay->own_end_us - stay->now_us) || is_marked(op))
+        return false;
+    prolong_quiet(op, ms);
+    op->request->stayed = true;
+    op->request->verdict = (hf_verdict){.answer = HF_REFUSED,
+                                        .lease_ms = hf__ms_until(stay->own_end_us, stay->now_us),
+                                        .again_ms = MAX(on_a_tick(op, ms), 1)};
+    return true;
+}
+
+static bool try_stay(attempt_state *op)
+{
+    if (!hf__db_stay_begin(op->db, op->request, &op->stay))
+        return false;
+    hf__batch_clear(&op->batch);
+    add_renew(op, hf__cookie_ticket(op->claim->mark), false);
+    hf__db_stay_add(&op->batch, &op->stay, op->claim, 0);
+    return round_trip(op, &(hf__reply){.changed = NULL}) && decide_stay(op);
+}
+
 bool hf__db_was_woken(hf__db *db, const hf_claim *claim)
 {
     hf__db_waiter *waiter;
@@ -568,6 +625,8 @@ static next_step try_rounds(attempt_state *op)
         if (op->status != HF_OK || granted)
             return op->status == HF_OK ? DONE : FAILED;
     }
+    if (try_stay(op) || op->status != HF_OK)
+        return op->status == HF_OK ? DONE : FAILED;
     if ((op->woken || only_counts(op)) && (try_enter(op) || op->status != HF_OK))
         return op->status == HF_OK ? DONE : FAILED;
     for (; op->rounds < ROUNDS_MAX && step > FAILED; op->rounds++) {
@@ -621,7 +680,7 @@ static void unregister_unless_queued(attempt_state *op)
 {
     const hf_verdict *verdict = &op->request->verdict;
 
-    if (op->status != HF_OK)
+    if (op->status != HF_OK || op->request->stayed)
         return;
     if (verdict->answer == HF_GRANTED)
         hf__db_waiters_remove_granted(&op->db->waiters, op->db->base.env, &op->claim->id);
@@ -704,6 +763,8 @@ static next_step decide_seen(attempt_state *op, const hf__db_sighting *seen)
 
     if (!seen->complete)
         return JOIN_AGAIN;
+    if (seen->stays)
+        return decide_stay(op) ? DONE : READ_AGAIN;
     if (seen->entered && op->claim->mark != 0 && !hf__mark_must_count(op->mark.found, op->claim)) {
         grant_entered(op);
         return DONE;
@@ -734,12 +795,13 @@ hf__db_progress hf__db_attempt_settle(hf__db *db, hf_request *request, const hf_
                         .claim = claim,
                         .number = seen->conn,
                         .q = seen->q,
+                        .stay = seen->stay,
                         .mark = seen->mark,
                         .doubt = hf__cookie_in_doubt(claim->mark) || (seen->in_doubt && claim->mark == 0),
                         .wake_count = seen->wake_count};
     next_step     step = decide_seen(&op, seen);
     bool          marked = step == DONE && is_marked(&op);
-    bool          skipped = seen->complete && (seen->woken || (step == JOIN_AGAIN && may_join_in_group(&op)));
+    bool skipped = seen->complete && (seen->woken || seen->stays || (step == JOIN_AGAIN && may_join_in_group(&op)));
 
     fail_if_in_doubt(&op);
     if (op.status == HF_OK && (step != DONE || (marked && claim->mark != 0))) {

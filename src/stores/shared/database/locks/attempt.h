@@ -4,15 +4,18 @@
 #define HF_STORES_DATABASE_ATTEMPT_H
 
 #include "stores/shared/database/locks/queue.h"
+#include "stores/shared/database/locks/stay.h"
 #include "stores/shared/sql/mark.h"
 
 /* What the round trip of a group has found out for one attempt. */
 typedef struct hf__db_sighting {
     bool         woken;    /* the member has only tried to enter, so `q` was not read */
+    bool         stays;    /* the member has read `stay` instead of `q` */
     bool         in_doubt; /* the batch was sent twice */
     bool         complete; /* the batch has succeeded, so the fields below are valid */
     bool         entered;  /* a queued claim is now granted and renewed; a new one was granted as it joined */
     hf__db_queue q;
+    hf__db_stay  stay;
     hf__sql_mark mark;
     int64_t      started_us; /* the server's clock before the batch */
     uint64_t     wake_count; /* the waiters' wake count before the batch */

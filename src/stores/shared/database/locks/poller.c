@@ -152,16 +152,19 @@ static void choose_waiters(tick *t)
     hf__db_waiters *waiters = &t->db->waiters;
     hf__db_waiter  *chosen = NULL, *waiter;
     size_t          index = 0;
+    int64_t         last_ticket = 0;
     hf__batch       names;
 
     t->count = 0;
     take_due(t, &chosen, false, WAITERS_MAX / 2);
     take_due(t, &chosen, true, WAITERS_MAX);
     hf__batch_init(&names, t->batch.dialect, false);
-    DL_FOREACH (chosen, waiter)
+    DL_FOREACH (chosen, waiter) {
         hf__batch_add_item(&names, HF__BYTES(waiter->name, waiter->name_len), index++, t->count);
+        last_ticket = MAX(last_ticket, waiter->ticket);
+    }
     hf__batch_clear(&t->batch);
-    hf__batch_add_set(&t->batch, HF__DB_POLL, &names, NULL, 0);
+    hf__batch_add_set(&t->batch, HF__DB_POLL, &names, &HF__NUMBER(last_ticket), 1);
     hf__batch_free(&names);
     DL_CONCAT(waiters->list, chosen);
 }
