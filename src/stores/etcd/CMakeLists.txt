@@ -5,7 +5,8 @@ target_sources(holdfast_objects PRIVATE net/channel.c net/connection.c net/http.
 target_sources(holdfast_objects PRIVATE session/claim.c session/deletes.c session/history.c session/lease.c
                                         session/operation.c session/overdue.c session/session.c session/timer.c
                                         session/watches.c)
-target_sources(holdfast_objects PRIVATE locks/attempt.c locks/once.c locks/release.c locks/renew.c locks/token.c)
+target_sources(holdfast_objects PRIVATE locks/attempt.c locks/once.c locks/release.c locks/renew.c locks/stay.c
+                                        locks/token.c)
 target_sources(holdfast_objects PRIVATE admin/break.c admin/check.c admin/list.c admin/scan.c)
 target_sources(holdfast_objects PRIVATE etcd.c)
 

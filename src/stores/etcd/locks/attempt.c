@@ -11,6 +11,7 @@
 #include "base/time/clock.h"
 #include "stores/etcd/locks/locks.h"
 #include "stores/etcd/locks/once.h"
+#include "stores/etcd/locks/stay.h"
 #include "stores/etcd/session/lease.h"
 #include "stores/etcd/session/overdue.h"
 #include "stores/etcd/session/session.h"
@@ -186,6 +187,11 @@ static int64_t until_overdue_ms(const hf__etcd_entry *entries, const hf__etcd_en
     return max_ms;
 }
 
+static int64_t renewal_ms(const attempt *a)
+{
+    return MIN(a->request->claim->lease_ms, a->session.lease.ttl_ms) / ATTEMPTS_PER_LEASE;
+}
+
 static int refuse(attempt *a, const hf__etcd_entry *own, size_t place)
 {
     const hf__etcd_value *first = &a->op->queue.entries[0].value;
@@ -193,7 +199,7 @@ static int refuse(attempt *a, const hf__etcd_entry *own, size_t place)
     int64_t               lease_ms = a->request->claim->lease_ms;
 
     verdict->holder = first->holder;
-    verdict->again_ms = MIN(lease_ms, a->session.lease.ttl_ms) / ATTEMPTS_PER_LEASE;
+    verdict->again_ms = renewal_ms(a);
     if (first->holder.left_ms > 0 && (!a->request->queue || first->state == HF__ETCD_KEPT))
         verdict->again_ms = MIN(verdict->again_ms, first->holder.left_ms);
     if (!a->request->queue && !has_place(a))
@@ -204,6 +210,7 @@ static int refuse(attempt *a, const hf__etcd_entry *own, size_t place)
     verdict->lease_ms = hf__etcd_claim_extend(a->op, a->claim, &a->session, lease_ms);
     a->claim->blocker = hf__etcd_blocker_of(a->op->queue.entries, own);
     a->claim->blocker.revision = a->revision;
+    hf__etcd_stay_prepare(a->op, a->request->claim, a->claim, own, &a->mark);
     return HF_OK;
 }
 
@@ -288,6 +295,22 @@ static int decide(attempt *a)
     return place == 0 ? grant(a) : refuse(a, own, place);
 }
 
+static int run_round(attempt *a)
+{
+    hf_verdict *verdict = &a->request->verdict;
+    int         status = prepare(a);
+
+    if (status != HF_OK || (status = hf__etcd_stay(a->op, a->request, a->claim)) != HF_OK)
+        return status;
+    if (a->request->stayed) {
+        verdict->again_ms = renewal_ms(a);
+        verdict->lease_ms = hf__etcd_claim_extend(a->op, a->claim, &a->session, a->request->claim->lease_ms);
+        return HF_OK;
+    }
+    status = join_and_read(a);
+    return status == HF_OK ? decide(a) : status;
+}
+
 static int run_rounds(attempt *a)
 {
     int status;
@@ -295,8 +318,7 @@ static int run_rounds(attempt *a)
     if (a->claim != NULL && a->claim->value.state == HF__ETCD_KEPT)
         return hf__fail(a->op->call.err, HF_CANCELLED, "the claim has been released");
     do {
-        if ((status = prepare(a)) == HF_OK && (status = join_and_read(a)) == HF_OK)
-            status = decide(a);
+        status = run_round(a);
         a->tentative = false;
     } while (status == AGAIN || hf__etcd_lease_was_gone(a->op, status));
     return status;

@@ -121,6 +121,7 @@ static void forget(hf__etcd *etcd, hf__etcd_claim *claim)
     if (!claim->in_doubt && !claim->moved && etcd->spare_count < HF__ETCD_SPARE_SUFFIXES)
         etcd->spare_suffixes[etcd->spare_count++] = claim->suffix;
     HASH_DEL(etcd->claims, claim);
+    hf__buffer_finish(&claim->still_blocked);
     free(claim);
 }
 

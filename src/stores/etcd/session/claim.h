@@ -27,6 +27,7 @@ typedef struct hf__etcd_claim {
     int64_t          made_at;           /* a revision before the claim; a key that is not newer is a leftover */
     int64_t          expires_us;
     hf__etcd_blocker blocker;       /* of the last refusal */
+    hf__buffer       still_blocked; /* see locks/stay.h */
     bool             in_doubt;      /* a request for the key may still be executed */
     bool             join_in_doubt; /* that request would create the key, and its guard may still exist */
     bool             may_exist;     /* a failed request may have created the key */

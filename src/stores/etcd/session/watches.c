@@ -3,6 +3,7 @@
 #include "stores/etcd/session/watches.h"
 
 #include <sys/param.h>
+#include <utlist.h>
 
 #include "base/table.h"
 #include "base/threads/thread.h"
@@ -16,15 +17,27 @@ enum { CREATE_KEY = 1, CREATE_END = 2, CREATE_FILTERS = 5, CREATE_ID = 7, FILTER
 enum { REPLY_ID = 2, REPLY_CREATED = 3, REPLY_CANCELED = 4, REPLY_EVENTS = 11 };
 enum { EVENT_TYPE = 1, EVENT_KV = 2, TYPE_DELETE = 1 };
 
+typedef struct hf__etcd_waiter waiter;
+
+/* It exists while it has waiters. */
 typedef struct hf__etcd_watch {
+    int64_t        id;
+    int64_t        revision; /* of its last reply; 0: not confirmed yet */
+    waiter        *waiters;
+    UT_hash_handle by_key, by_id;
+    char           key[]; /* or the prefix of a name's keys */
+} watch;
+
+struct hf__etcd_waiter {
     hf_id            claim;
-    int64_t          id;
+    watch           *watch;
     hf__etcd_blocker blocker;
-    int64_t          started; /* the watch reports changes after this revision; 0: not confirmed yet */
+    int64_t          started; /* the waiter hears of changes after this revision; 0: not confirmed yet */
     int64_t          changes; /* since the last notification */
     bool             armed;   /* the waiter has not been notified since its refusal */
-    UT_hash_handle   by_claim, by_id;
-} watch;
+    waiter          *prev, *next;
+    UT_hash_handle   hh;
+};
 
 /* The static functions are called with the mutex held, except for run_listener(). */
 
@@ -36,16 +49,14 @@ static void send_request(hf__etcd_watches *watches, hf__buffer *request, int kin
     hf__buffer_finish(request);
 }
 
-static void send_create(hf__etcd_watches *watches, int64_t id, const char *name, const char *suffix)
+static void send_create(hf__etcd_watches *watches, const watch *w, bool is_prefix)
 {
-    hf__buffer   request = {0};
-    hf__etcd_key key;
+    hf__buffer request = {0};
 
-    hf__etcd_claim_key(&key, watches->channel->config->folder, name, suffix);
-    hf__pb_add_bytes(&request, CREATE_KEY, hf__bytes_of(key.text));
-    hf__pb_add_int(&request, CREATE_ID, id);
-    if (suffix[0] == '\0') {
-        hf__etcd_add_prefix_end(&request, CREATE_END, key.text);
+    hf__pb_add_bytes(&request, CREATE_KEY, hf__bytes_of(w->key));
+    hf__pb_add_int(&request, CREATE_ID, w->id);
+    if (is_prefix) {
+        hf__etcd_add_prefix_end(&request, CREATE_END, w->key);
         hf__pb_add_int(&request, CREATE_FILTERS, FILTER_NO_PUT);
     }
     send_request(watches, &request, REQUEST_CREATE);
@@ -57,35 +68,87 @@ static void remove_watch(hf__etcd_watches *watches, watch *w)
 
     hf__pb_add_int(&request, CANCEL_ID, w->id);
     send_request(watches, &request, REQUEST_CANCEL);
-    HASH_DELETE(by_claim, watches->by_claim, w);
+    HASH_DELETE(by_key, watches->by_key, w);
     HASH_DELETE(by_id, watches->by_id, w);
     free(w);
 }
 
-static watch *add_watch(hf__etcd_watches *watches, const hf_id *claim)
+static watch *add_watch(hf__etcd_watches *watches, const char *key)
 {
-    watch *w = calloc(1, sizeof *w);
+    size_t len = strlen(key);
+    watch *w = calloc(1, sizeof *w + len + 1);
 
     if (w == NULL)
         return NULL;
-    w->claim = *claim;
+    memcpy(w->key, key, len + 1);
     w->id = ++watches->last_id;
-    HASH_ADD(by_claim, watches->by_claim, claim, sizeof w->claim, w);
-    if (w->by_claim.tbl != NULL) {
+    HASH_ADD_KEYPTR(by_key, watches->by_key, w->key, len, w);
+    if (w->by_key.tbl != NULL) {
         HASH_ADD(by_id, watches->by_id, id, sizeof w->id, w);
         if (w->by_id.tbl != NULL)
             return w;
-        HASH_DELETE(by_claim, watches->by_claim, w);
+        HASH_DELETE(by_key, watches->by_key, w);
     }
     free(w);
     return NULL;
 }
 
-static watch *find_watch(hf__etcd_watches *watches, const hf_id *claim)
+static watch *find_or_start_watch(hf__etcd_watches *watches, const char *name, const char *suffix)
+{
+    hf__etcd_key key;
+    watch       *w;
+
+    hf__etcd_claim_key(&key, watches->channel->config->folder, name, suffix);
+    HASH_FIND(by_key, watches->by_key, key.text, strlen(key.text), w);
+    if (w == NULL && (w = add_watch(watches, key.text)) != NULL) {
+        send_create(watches, w, suffix[0] == '\0');
+        pthread_cond_signal(&watches->changed);
+    }
+    return w;
+}
+
+static watch *find_watch(hf__etcd_watches *watches, int64_t id)
 {
     watch *w;
 
-    HASH_FIND(by_claim, watches->by_claim, claim, sizeof *claim, w);
+    HASH_FIND(by_id, watches->by_id, &id, sizeof id, w);
+    return w;
+}
+
+static void remove_waiter(hf__etcd_watches *watches, waiter *w)
+{
+    DL_DELETE(w->watch->waiters, w);
+    if (w->watch->waiters == NULL)
+        remove_watch(watches, w->watch);
+    HASH_DEL(watches->waiters, w);
+    free(w);
+}
+
+static waiter *add_waiter(hf__etcd_watches *watches, const hf_claim *claim, const char *suffix)
+{
+    waiter *w = calloc(1, sizeof *w);
+
+    if (w == NULL)
+        return NULL;
+    w->claim = claim->id;
+    HASH_ADD(hh, watches->waiters, claim, sizeof w->claim, w);
+    if (w->hh.tbl != NULL) {
+        if ((w->watch = find_or_start_watch(watches, claim->name, suffix)) != NULL) {
+            w->started = w->watch->revision;
+            DL_APPEND(w->watch->waiters, w);
+            return w;
+        }
+        HASH_DEL(watches->waiters, w);
+    }
+    free(w);
+    return NULL;
+}
+
+static waiter *find_waiter(hf__etcd_watches *watches, const hf_id *claim)
+{
+    waiter *w;
+
+    HASH_FIND(hh, watches->waiters, claim, sizeof *claim, w);
     return w;
 }
 
@@ -97,10 +160,22 @@ static void notify(hf__etcd_watches *watches, hf_id claim)
     pthread_mutex_lock(&watches->mutex);
 }
 
-static void notify_if_due(hf__etcd_watches *watches, watch *w)
+static bool is_due(const waiter *w)
 {
-    if (!w->armed || (w->started <= w->blocker.revision && w->changes < w->blocker.changes))
-        return;
+    return w->armed && (w->started > w->blocker.revision || w->changes >= w->blocker.changes);
+}
+
+static waiter *first_due(const watch *of)
+{
+    waiter *w = of != NULL ? of->waiters : NULL;
+
+    while (w != NULL && !is_due(w))
+        w = w->next;
+    return w;
+}
+
+static void wake(hf__etcd_watches *watches, waiter *w)
+{
     w->armed = false;
     w->changes = 0;
     notify(watches, w->claim);
@@ -115,24 +190,37 @@ static bool matters(hf__bytes event)
     return hf__pb_int(event, EVENT_TYPE) == TYPE_DELETE || value.mode == HF_MODE_SHARED || value.state == HF__ETCD_KEPT;
 }
 
+static void count_changes(watch *of, hf__bytes reply, bool created)
+{
+    hf__bytes event;
+    int64_t   changes = 0;
+    waiter   *w;
+
+    of->revision = MAX(of->revision, hf__etcd_revision(reply));
+    while (hf__pb_next(&reply, REPLY_EVENTS, &event))
+        changes += matters(event);
+    DL_FOREACH (of->waiters, w) {
+        w->changes += changes;
+        if (created)
+            w->started = of->revision;
+    }
+}
+
 /* Returns false if the server has refused or cancelled a watch, for example because the stream's token has expired. */
 static bool handle_reply(hf__etcd_watches *watches, hf__bytes reply)
 {
-    int64_t   id = hf__pb_int(reply, REPLY_ID);
-    bool      created = hf__pb_int(reply, REPLY_CREATED) != 0;
-    hf__bytes event;
-    watch    *w;
+    int64_t id = hf__pb_int(reply, REPLY_ID);
+    bool    created = hf__pb_int(reply, REPLY_CREATED) != 0;
+    watch  *w = find_watch(watches, id);
+    waiter *due;
 
-    HASH_FIND(by_id, watches->by_id, &id, sizeof id, w);
     if (hf__pb_int(reply, REPLY_CANCELED) != 0)
         return w == NULL && !created;
     if (w == NULL)
         return true;
-    if (created)
-        w->started = hf__etcd_revision(reply);
-    while (hf__pb_next(&reply, REPLY_EVENTS, &event))
-        w->changes += matters(event);
-    notify_if_due(watches, w);
+    count_changes(w, reply, created);
+    while ((due = first_due(find_watch(watches, id))) != NULL) /* each wake unlocks the mutex */
+        wake(watches, due);
     return true;
 }
 
@@ -151,8 +239,8 @@ static void end_stream(hf__etcd_watches *watches)
     if (watches->streaming)
         hf__grpc_end(&watches->stream);
     watches->streaming = false;
-    while (watches->by_id != NULL)
-        remove_watch(watches, watches->by_id);
+    while (watches->waiters != NULL)
+        remove_waiter(watches, watches->waiters);
 }
 
 /* All waiters make an attempt, which repairs the connection, and then watch again. */
@@ -190,19 +278,18 @@ static void *run_listener(void *arg)
 
 static void arm(hf__etcd_watches *watches, const hf_claim *claim, const hf__etcd_blocker *blocker)
 {
-    watch *w = find_watch(watches, &claim->id);
+    waiter *w = find_waiter(watches, &claim->id);
 
     if (w == NULL || strcmp(w->blocker.suffix, blocker->suffix) != 0) {
         if (w != NULL)
-            remove_watch(watches, w);
-        if ((w = add_watch(watches, &claim->id)) == NULL)
+            remove_waiter(watches, w);
+        if ((w = add_waiter(watches, claim, blocker->suffix)) == NULL)
             return;
-        send_create(watches, w->id, claim->name, blocker->suffix);
-        pthread_cond_signal(&watches->changed);
     }
     w->blocker = *blocker;
     w->armed = true;
-    notify_if_due(watches, w);
+    if (is_due(w))
+        wake(watches, w);
 }
 
 void hf__etcd_watch(hf__etcd_watches *watches, const hf_claim *claim, const hf__etcd_blocker *blocker)
@@ -222,11 +309,11 @@ void hf__etcd_watch(hf__etcd_watches *watches, const hf_claim *claim, const hf__
 
 void hf__etcd_unwatch(hf__etcd_watches *watches, const hf_claim *claim)
 {
-    watch *w;
+    waiter *w;
 
     pthread_mutex_lock(&watches->mutex);
-    if ((w = find_watch(watches, &claim->id)) != NULL)
-        remove_watch(watches, w);
+    if ((w = find_waiter(watches, &claim->id)) != NULL)
+        remove_waiter(watches, w);
     pthread_mutex_unlock(&watches->mutex);
 }
 
