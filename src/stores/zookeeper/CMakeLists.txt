@@ -10,7 +10,7 @@ target_sources(
   holdfast_objects PRIVATE zookeeper.c
   admin/break.c admin/census.c admin/check.c admin/list.c admin/list_marks.c admin/remove_mark.c admin/walk.c
   locks/attempt.c locks/complete.c locks/end_try.c locks/mutex.c locks/once.c locks/release.c locks/renew.c
-  locks/semaphore.c
+  locks/semaphore.c locks/stay.c
   marks/mark.c marks/mark_scan.c marks/sweep.c
   session/call.c session/claim.c session/cleanup.c session/connect.c session/events.c session/expiry.c session/io.c
   session/operation.c session/revocation.c session/session.c session/session_validity.c session/state.c

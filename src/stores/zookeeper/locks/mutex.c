@@ -12,6 +12,7 @@
 #include "stores/zookeeper/locks/attempt.h"
 #include "stores/zookeeper/locks/locks.h"
 #include "stores/zookeeper/locks/once.h"
+#include "stores/zookeeper/locks/stay.h"
 #include "stores/zookeeper/protocol/node_data.h"
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/protocol/queue.h"
@@ -139,6 +140,12 @@ static void recreate_once(hf__zk_op *op, int bucket_version)
     send_with_list(op);
 }
 
+static void on_stay_checked(hf__zk_op *op)
+{
+    if (!hf__zk_stay_finish(op))
+        continue_attempt(op);
+}
+
 void hf__zk_mutex_start(hf__zk_op *op)
 {
     if (!hf__zk_attempt_begin(op))
@@ -149,6 +156,8 @@ void hf__zk_mutex_start(hf__zk_op *op)
         test_rights(op);
     else if (op->claim->held && op->claim->uncounted && op->requested.once->counted)
         hf__zk_once_count(op);
+    else if (hf__zk_may_stay(op))
+        hf__zk_stay(op, on_stay_checked);
     else
         continue_attempt(op);
 }

@@ -19,6 +19,7 @@
 #include "stores/shared/queue_rule.h"
 #include "stores/zookeeper/locks/attempt.h"
 #include "stores/zookeeper/locks/locks.h"
+#include "stores/zookeeper/locks/stay.h"
 #include "stores/zookeeper/protocol/node_data.h"
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/protocol/queue.h"
@@ -117,6 +118,12 @@ static void continue_attempt(hf__zk_op *op)
         create(op, hf__zk_is_far(op->zk));
 }
 
+static void on_stay_checked(hf__zk_op *op)
+{
+    if (!hf__zk_stay_finish(op))
+        continue_attempt(op);
+}
+
 void hf__zk_semaphore_start(hf__zk_op *op)
 {
     if (!hf__zk_attempt_begin(op))
@@ -126,6 +133,8 @@ void hf__zk_semaphore_start(hf__zk_op *op)
     else if (op->requested.weight > WEIGHT_MAX)
         hf__zk_op_fail(op, HF_EUNSUPPORTED,
                        "a grant on ZooKeeper has at most %d permits, because each permit is a node", WEIGHT_MAX);
+    else if (hf__zk_may_stay(op))
+        hf__zk_stay(op, on_stay_checked);
     else
         continue_attempt(op);
 }
