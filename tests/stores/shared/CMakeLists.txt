@@ -11,3 +11,12 @@ foreach(store redis:HF_TEST_REDIS: postgresql:POSTGRES_FOUND: mysql:MARIADB_FOUN
                     COMMAND with_store ${CMAKE_MATCH_1} $<TARGET_FILE:test_late_removals> @URL@ TIMEOUT 180)
   endif()
 endforeach()
+
+hf_test_program(test_long_queue SOURCES long_queue.c INTERNAL LIBS test_conformance)
+foreach(store postgresql:POSTGRES_FOUND mysql:MARIADB_FOUND etcd:HF_TEST_ETCD zookeeper:ZOOKEEPER_LIB)
+  string(REGEX MATCH "(.*):(.*)" store ${store})
+  if(${CMAKE_MATCH_2})
+    hf_test_command(NAME faults-${CMAKE_MATCH_1}-long-queue GUARDS ${CMAKE_MATCH_1}
+                    COMMAND with_store ${CMAKE_MATCH_1} $<TARGET_FILE:test_long_queue> @URL@ TIMEOUT 300)
+  endif()
+endforeach()
