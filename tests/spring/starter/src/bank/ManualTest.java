@@ -61,7 +61,7 @@ class ManualTest {
         }
 
         @Scheduled(cron = "0 0 2 * * *")
-        @Once(key = "'statistics'", every = "day", offset = "2h")
+        @Once(key = "'statistics'")
         @Transactional
         public void statistics() {
             summarize(LockContext.current().period());

@@ -13,7 +13,7 @@ import java.lang.annotation.Target;
  *
  * <pre>
  * &#64;Scheduled(cron = "0 0 2 * * *")
- * &#64;Once(key = "'statistics'", every = "day", offset = "2h")
+ * &#64;Once(key = "'statistics'")
  * public void statistics() { ... }
  * </pre>
  *
@@ -71,19 +71,21 @@ public @interface Once {
     /**
      * Lets the method succeed once in each period. {@code holdfast jobs} then shows it.
      *
-     * @return a period such as {@code day}, {@code hour} or {@code 15m}; by default none
+     * @return a cron expression, or a length such as {@code day} or {@code 15m}. The default is the cron expression of
+     *     {@code @Scheduled}, unless {@link #keep} is given
      */
     String every() default "";
 
     /**
-     * How much later than usual each period begins. Give the scheduled time, so that a late run stays in its period.
+     * How much later than usual each period begins. With a length as {@link #every}, give the scheduled time, so that
+     * a late run stays in its period.
      *
      * @return a duration, such as {@code 2h} for a daily job at 02:00; by default none
      */
     String offset() default "";
 
     /**
-     * The time zone of the periods.
+     * The time zone of {@link #every}.
      *
      * @return a zone such as {@code Asia/Shanghai}; by default that of {@code @Scheduled}, or else the JVM's
      */

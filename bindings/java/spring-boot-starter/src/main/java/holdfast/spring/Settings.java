@@ -1,32 +1,37 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
+import holdfast.HoldfastException;
 import holdfast.Option;
 import java.lang.reflect.Method;
 import java.time.DateTimeException;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.LocalDateTime;
 import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
+import java.util.TimeZone;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.regex.Pattern;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
 import org.springframework.boot.convert.DurationStyle;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.annotation.Schedules;
+import org.springframework.scheduling.support.CronExpression;
 import org.springframework.util.function.SingletonSupplier;
 
 /** What the annotations of one method say. The constructor throws IllegalArgumentException if that makes no sense. */
 final class Settings {
+    private static final Log LOG = LogFactory.getLog(Settings.class);
     private static final Duration WAIT = Duration.ofSeconds(10);
     private static final Duration WAIT_OF_JOB = Duration.ofDays(1);
-    private static final Pattern PERIOD = Pattern.compile(
-            "(year|quarter|month|week|hour)(ly)?|day|daily|minute|second|(\\d+(\\.\\d+)?(ms|s|m|h|d|w))+");
 
     /** What a call does if it cannot have the lock. */
     enum WhenBusy {
@@ -51,6 +56,7 @@ final class Settings {
     private final List<Option> onceOptions = new ArrayList<>();
     private Key onceKey;
     private Key request;
+    private boolean isTurnedOff;
 
     Settings(Method method, ConfigurableBeanFactory beans, boolean isTransactional) {
         this.method = method;
@@ -75,7 +81,7 @@ final class Settings {
     }
 
     boolean isPeriodic() {
-        return once != null && !resolve(once.every()).isEmpty();
+        return once != null && (!resolve(once.every()).isEmpty() || followsSchedule());
     }
 
     /** Returns the names of the locks, sorted so that all callers take them in one order. */
@@ -94,6 +100,10 @@ final class Settings {
     }
 
     List<Option> onceOptions(Object[] arguments) {
+        if (isTurnedOff) {
+            String problem = " has no period, because its schedule never fires; to call it, give its period as every";
+            throw HoldfastException.of("HF_EINVALID", Methods.nameOf(method) + problem, null);
+        }
         List<Option> options = new ArrayList<>(onceOptions);
         if (request != null) options.add(Option.request(request.bytes(arguments)));
         return options;
@@ -162,17 +172,76 @@ final class Settings {
                 "after one success it would be skipped for 24 hours, whatever its schedule; give its period as every");
     }
 
+    /** With keep and without every, the work stays done for that time, whatever its schedule. */
+    private boolean followsSchedule() {
+        return isJob()
+                && resolve(once.every()).isEmpty()
+                && once.keep().isEmpty()
+                && schedules.stream().noneMatch(each -> resolve(each.cron()).isEmpty());
+    }
+
     private void readPeriod() {
-        String every = resolve(once.every());
-        require(PERIOD.matcher(every).matches(), "\"" + every + "\" is no period; give one such as day, hour or 15m");
-        onceOptions.add(Option.every(every));
+        String every = followsSchedule() ? cronOfSchedules() : resolve(once.every());
+        isTurnedOff = every == null;
+        if (isTurnedOff) return;
         Duration offset = signedDuration("offset", once.offset());
+        Periods periods = Periods.of(every, offset == null ? Duration.ZERO : offset);
+        ZoneId zone = once.zone().isEmpty() ? zoneOfScheduler(zoneOfSchedules()) : parseZone(resolve(once.zone()));
+        onceOptions.add(Option.every(every));
+        onceOptions.add(Option.zone(zone));
         if (offset != null) onceOptions.add(Option.offset(offset));
-        String zone = once.zone().isEmpty() ? zoneOfSchedules() : resolve(once.zone());
+        if (!followsSchedule()) warnOfSkippedTimes(periods, zone);
+    }
+
+    private void warnOfSkippedTimes(Periods periods, ZoneId zone) {
+        LocalDateTime time = new Pairing(schedulesOnClockOf(zone), periods).findSkipped();
+        if (time == null) return;
+        LOG.warn("@Once on " + Methods.nameOf(method) + " skips some of its scheduled times, such as " + time
+                + ", which shares a period with the time before it; give its cron expression as every, and no offset");
+    }
+
+    /** Leaves out fixed rates, and expressions that never fire, such as "-". */
+    private List<Scheduled> firingSchedules() {
+        return schedules.stream().filter(each -> fires(resolve(each.cron()))).toList();
+    }
+
+    private static boolean fires(String cron) {
+        return CronExpression.isValidExpression(cron)
+                && CronExpression.parse(cron).next(LocalDateTime.now()) != null;
+    }
+
+    /** Returns null if no schedule fires. */
+    private String cronOfSchedules() {
+        List<Scheduled> firing = firingSchedules();
+        require(firing.size() <= 1, "it has several schedules; give its period as every, with all of their times");
+        require(once.zone().isEmpty(), "its periods follow its schedule; give the zone to @Scheduled instead");
+        return firing.isEmpty() ? null : resolve(firing.get(0).cron()).strip();
+    }
+
+    private List<Pairing.Schedule> schedulesOnClockOf(ZoneId zone) {
+        List<Pairing.Schedule> moved = new ArrayList<>();
+        for (Scheduled each : firingSchedules()) {
+            int ahead = secondsEast(zoneOfScheduler(resolve(each.zone()))) - secondsEast(zone);
+            moved.add(new Pairing.Schedule(CronExpression.parse(resolve(each.cron())), ahead));
+        }
+        return moved;
+    }
+
+    private static int secondsEast(ZoneId zone) {
+        return zone.getRules().getOffset(Instant.now()).getTotalSeconds();
+    }
+
+    /** Spring also takes the forms of TimeZone, such as "GMT+8:00". That class gives GMT for what it does not know. */
+    private static ZoneId zoneOfScheduler(String name) {
+        TimeZone zone = TimeZone.getTimeZone(name);
+        return zone.getID().equals("GMT") ? parseZone(name) : zone.toZoneId();
+    }
+
+    private static ZoneId parseZone(String name) {
         try {
-            onceOptions.add(zone.isEmpty() ? Option.jvmZone() : Option.zone(ZoneId.of(zone)));
+            return name.isEmpty() ? ZoneId.systemDefault() : ZoneId.of(name);
         } catch (DateTimeException e) {
-            throw new IllegalArgumentException("\"" + zone + "\" is no time zone; give one such as Europe/Berlin", e);
+            throw new IllegalArgumentException("\"" + name + "\" is no time zone; give one such as Europe/Berlin", e);
         }
     }
 
