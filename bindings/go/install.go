@@ -6,37 +6,77 @@ import (
 	"context"
 	"embed"
 	"fmt"
+	"regexp"
 	"strings"
 )
 
 // A module cannot embed files from outside its folder, so it has copies of the schemas.
 //go:generate cp ../../src/guards/postgresql/schema.sql schema/postgresql.sql
 //go:generate cp ../../src/guards/mysql/schema.sql schema/mysql.sql
+//go:generate cp ../../src/guards/mysql/existing.sql schema/mysql_existing.sql
 
-//go:embed schema/*.sql
+//go:embed schema/postgresql.sql schema/mysql.sql
 var schemas embed.FS
 
+//go:embed schema/mysql_existing.sql
+var existingQuery string
+
+var createdName = regexp.MustCompile(`IF NOT EXISTS (holdfast_\w+)`)
+
 // InstallGuards creates or upgrades the tables and routines that [Transact], [Grant.Guard] and [OnceIn] need. It is
-// safe to call again, and older programs keep running. The account needs the right to create tables and routines.
+// safe at each start, and older programs keep running. The account needs the right to create tables and routines.
 //
-// On MySQL an upgrade waits for open guarded transactions, so give ctx a deadline. Inside a transaction,
-// InstallGuards returns [ErrTransaction].
+// It returns [ErrTransaction] inside a transaction, and if the schema needs a repair, as when its tables were dropped.
 func InstallGuards[T any](ctx context.Context, db Database[T]) error {
 	if err := db.checkExec(ctx); err != nil {
 		return err
 	}
+	defer forgetOutdated()
+	err := db.install(ctx)
+	switch {
+	case err == nil:
+		return nil
+	case needsRepair.MatchString(err.Error()):
+		return fail("HF_ETRANSACTION", "%w", err)
+	}
+	return fmt.Errorf("holdfast: cannot install the guards for %s: %w", db.Dialect, err)
+}
+
+func (db Database[T]) install(ctx context.Context) error {
 	schema, err := schemas.ReadFile("schema/" + string(db.Dialect) + ".sql")
 	if err != nil {
 		return err
 	}
-	defer forgetOutdated()
+	existing, err := db.existingNames(ctx)
+	if err != nil {
+		return err
+	}
 	text := strings.ReplaceAll(string(schema), "\r\n", "\n") // git may have changed the line ends
 	for _, statement := range strings.Split(text, "\n----\n") {
+		name := createdName.FindStringSubmatch(statement)
+		if name != nil && strings.Contains(existing, "<"+name[1]+">") {
+			continue
+		}
 		if err := db.Exec(ctx, statement); err != nil {
-			return fmt.Errorf("holdfast: cannot install the guards for %s: %w", db.Dialect, err)
+			return err
 		}
 	}
 	return nil
+}
+
+// existingNames lists what MySQL must not create again, because it would wait for open transactions.
+func (db Database[T]) existingNames(ctx context.Context) (string, error) {
+	if db.Dialect != MySQLDialect || db.Begin == nil {
+		return "", nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // an adapter may keep its connection until then
+	_, session, err := db.Begin(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer session.Rollback(ctx)
+	return session.Query(ctx, existingQuery)
 }
 
 // PruneGuards deletes expired marks, and guards that were unused for 8 days. Call it daily. It commits in batches, so

@@ -20,10 +20,13 @@ func readFromCheckout(t *testing.T, path string) []byte {
 }
 
 func TestSchemasAreCopiesOfTheirSource(t *testing.T) {
-	for _, dialect := range []string{"postgresql", "mysql"} {
-		source := readFromCheckout(t, "src/guards/"+dialect+"/schema.sql")
-		if !bytes.Equal(source, must(schemas.ReadFile("schema/"+dialect+".sql"))) {
-			t.Errorf("schema/%s.sql differs from its source; run 'go generate' in bindings/go", dialect)
+	sources := map[string]string{
+		"postgresql": "postgresql/schema", "mysql": "mysql/schema", "mysql_existing": "mysql/existing",
+	}
+	for name, path := range sources {
+		source := readFromCheckout(t, "src/guards/"+path+".sql")
+		if !bytes.Equal(source, must(os.ReadFile("schema/"+name+".sql"))) {
+			t.Errorf("schema/%s.sql differs from its source; run 'go generate' in bindings/go", name)
 		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 
 var conflict = regexp.MustCompile(`^(40001|40P01|Error (1213|1020|31008)\b)`)
 
+var needsRepair = regexp.MustCompile(`holdfast LK01[45]`)
+
 // rolledBack matches what pgx and lib/pq say of the commit of a transaction that has failed.
 var rolledBack = regexp.MustCompile(`commit unexpectedly resulted in rollback|operation in a failed transaction`)
 
@@ -37,6 +39,7 @@ var refusals = []struct {
 		"; call InstallGuards, or apply the output of 'holdfast schema --guards' to this database"},
 	{regexp.MustCompile(`^(42501|Error (1370|1142))`), "HF_ETRANSACTION",
 		"; grant this account EXECUTE on the holdfast_ routines, and the rights that docs/guards.md lists"},
+	{regexp.MustCompile(`^Error 1449`), "HF_ETRANSACTION", "; create that account, and grant it rights on this database"},
 }
 
 // translate gives Holdfast's code to an error of one of its own statements. It returns other errors unchanged.

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* `holdfast schema`: prints the SQL that creates a store's tables, the guards, or a table's protection. */
-#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,10 +11,12 @@
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/log.h"
+#include "common/option.h"
 #include "common/subcommands.h"
 
 struct request {
     bool              guards;
+    const char       *except;      /* the names that exist already, or NULL */
     bool              has_details; /* an option that belongs to --protect was given */
     struct protection protection;
 };
@@ -38,15 +39,30 @@ static int print_store(const char *type)
     return CODE_OK;
 }
 
-static void print_statements(const char *dialect, const char *delimiter)
+/* Whether the statement creates one of these names, which white space separates. */
+static bool creates_one_of(const char *statement, const char *names)
+{
+    const char *condition = strstr(statement, "IF NOT EXISTS holdfast_");
+    char        created[65], name[65];
+
+    if (condition == NULL || sscanf(condition, "IF NOT EXISTS %64[a-z0-9_]", created) != 1)
+        return false;
+    for (int used; sscanf(names, "%64s%n", name, &used) == 1; names += used)
+        if (strcmp(name, created) == 0)
+            return true;
+    return false;
+}
+
+static void print_statements(const char *dialect, const char *except, const char *delimiter)
 {
     const char *statement;
 
     for (size_t i = 0; (statement = hf_guard_schema(dialect, i)) != NULL; i++)
-        printf("%s%s\n\n", statement, delimiter);
+        if (except == NULL || !creates_one_of(statement, except))
+            printf("%s%s\n\n", statement, delimiter);
 }
 
-static int print_guards(const char *dialect)
+static int print_guards(const char *dialect, const char *except)
 {
     const char *guard = hf_guard_statement(dialect, "guard");
 
@@ -56,10 +72,10 @@ static int print_guards(const char *dialect)
         puts(guard);
     } else if (is_dialect(dialect, "mysql")) {
         puts("DELIMITER //"); /* its shell would end a procedure at the first semicolon */
-        print_statements(dialect, " //");
+        print_statements(dialect, except, " //");
         puts("DELIMITER ;");
     } else {
-        print_statements(dialect, ";");
+        print_statements(dialect, NULL, ";");
     }
     return CODE_OK;
 }
@@ -86,13 +102,15 @@ static int print_protection(const struct protection *protection, const char *dia
 
 static int print_request(const struct request *request, const char *dialect)
 {
+    if (request->except != NULL && !(request->guards && is_dialect(dialect, "mysql")))
+        return log_usage("schema", "--except is only for --guards mysql");
     if (request->protection.table != NULL && request->guards)
         return log_usage("schema", "--guards and --protect each need a call of their own");
     if (request->protection.table != NULL)
         return print_protection(&request->protection, dialect);
     if (request->has_details)
         return log_usage("schema", "--lock, --column, --operations and --mode need --protect TABLE");
-    return request->guards ? print_guards(dialect) : print_store(usual_name(dialect));
+    return request->guards ? print_guards(dialect, request->except) : print_store(usual_name(dialect));
 }
 
 /* Returns the word's index, or -1. */
@@ -141,11 +159,13 @@ static int take_option(struct request *request, int option)
 {
     struct protection *protection = &request->protection;
 
-    request->has_details |= option != 'g' && option != 'p';
+    request->has_details |= option != 'g' && option != 'e' && option != 'p';
     switch (option) {
     case 'g':
         request->guards = true;
         return -1;
+    case 'e':
+        return take_once(&request->except, "--except");
     case 'p':
         return take_once(&protection->table, "--protect");
     case 'l':
@@ -169,6 +189,7 @@ static int parse(struct request *request, int argc, char **argv)
 {
     static const struct option options[] = {
         {"guards", no_argument, NULL, 'g'},
+        {"except", required_argument, NULL, 'e'},
         {"protect", required_argument, NULL, 'p'},
         {"lock", required_argument, NULL, 'l'},
         {"column", required_argument, NULL, 'c'},
@@ -178,7 +199,7 @@ static int parse(struct request *request, int argc, char **argv)
         {0},
     };
 
-    for (int option; (option = getopt_long(argc, argv, "h", options, NULL)) != -1;) {
+    for (int option; (option = option_next(argc, argv, "h", options)) != -1;) {
         int code = take_option(request, option);
 
         if (code >= 0)

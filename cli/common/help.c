@@ -474,7 +474,7 @@ void help_schema(void)
         "With create=no in the store URL, Holdfast does not create tables itself.\n"
         "\n"
         "With --guards, prints the SQL that creates the guards in your own database, or the guard's script for Redis.\n"
-        "See holdfast-guards(7).\n"
+        "For mysql, --except NAMES leaves out the procedures that exist already. See holdfast-guards(7).\n"
         "\n"
         "With --protect, prints triggers that make a table of MySQL or MariaDB refuse writes outside a Holdfast\n"
         "transaction. On PostgreSQL, send SELECT holdfast_protect('TABLE') instead.\n"

@@ -26,6 +26,9 @@ extern "C" {
 /*
  * Returns statement number `index`, from 0, of the SQL that creates the guards in a database. Returns NULL after the
  * last, or if `dialect` is not "postgresql", "mysql" or "sqlite". The string is static. The SQL may be applied again.
+ *
+ * On MySQL, a statement with "IF NOT EXISTS name" waits for open transactions even if the name exists. So leave it out
+ * if the answer to hf_guard_statement("mysql", "existing"), a query for one text, contains "<name>".
  */
 HF_API const char *hf_guard_schema(const char *dialect, size_t index);
 
@@ -71,6 +74,7 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  LK003  bad argument     LK006  already done         LK009  Redis may evict the guard
  *  LK010  not the transaction that was opened          LK011  a commit before "close"
  *  LK012  a write to a protected table lacks its lock  LK013  not committed
+ *  LK014  the schema would replace or hide marks       LK015  the procedures' definer is missing
  *
  * SQLite cannot raise LK004. Check that sqlite3_get_autocommit() returns 0.
  */

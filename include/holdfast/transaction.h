@@ -144,10 +144,11 @@ HF_API int hf_transact(hf_client *client, const char *const names[], size_t coun
 HF_API void hf_outcome_free(hf_outcome *outcome);
 
 /*
- * The first creates or upgrades Holdfast's tables and routines; call it when you deploy. The second deletes their
+ * The first creates or upgrades Holdfast's tables and routines; call it at each start. The second deletes their
  * expired rows; call it daily. SQLite does that by itself.
  *
- * They return HF_OK; HF_ETRANSACTION (a transaction is open); HF_EDATABASE; HF_BUSY; HF_RETRY; HF_EINVALID.
+ * They return HF_OK; HF_ETRANSACTION (a transaction is open, or the schema needs a repair: see docs/schema.md);
+ * HF_EDATABASE; HF_BUSY; HF_RETRY; HF_EINVALID.
  */
 HF_API int hf_install_guards(hf_db db, hf_error *err);
 HF_API int hf_prune_guards(hf_db db, hf_error *err);

@@ -1,6 +1,6 @@
 # Guards need no store and no client library, so every build has all of them. Only Windows lacks that for files.
-set(texts postgresql/schema.sql postgresql/statements.sql mysql/schema.sql mysql/statements.sql sqlite/schema.sql
-          sqlite/statements.sql redis/guard.lua)
+set(texts postgresql/schema.sql postgresql/statements.sql mysql/schema.sql mysql/statements.sql mysql/existing.sql
+          sqlite/schema.sql sqlite/statements.sql redis/guard.lua)
 set(embedded ${CMAKE_CURRENT_BINARY_DIR}/embedded.c)
 list(JOIN texts "," files)
 add_custom_command(OUTPUT ${embedded} DEPENDS embed.cmake ${texts} VERBATIM

@@ -55,4 +55,26 @@ def prune(trial):
         raise Wrong("an expired mark is left")
 
 
-FEATURES = {"round-trips": round_trips, "period": period, "prune": prune}
+def install_beside_a_job(trial):
+    """The job is on a new connection, because MySQL locks a procedure when a connection first calls it."""
+    job = trial.bench.new_worker()
+    job.start(trial.lock, trial.key, *trial.payment, "pause")
+    job.await_pause()
+    trial.bench.worker(0)(command="install").require_ok()
+    job.resume()
+    trial.judge_once([job.finish().require_ok()])
+
+
+def install_after_a_drop(trial):
+    worker = trial.bench.worker(0)
+    trial.database("DROP TABLE holdfast_done")
+    outcomes = [worker(command="install") for _ in range(2)]
+    trial.database("CREATE TABLE holdfast_afresh (id int)")
+    worker(command="install").require_ok()
+    if not all(outcome.code == "HF_ETRANSACTION" and "holdfast_afresh (id int)" in outcome.text for outcome in outcomes):
+        raise Wrong(f"the marks were dropped, and the installations gave {outcomes}")
+    worker(trial.key).require_ok()
+
+
+FEATURES = {"round-trips": round_trips, "period": period, "prune": prune,
+            "install-beside-a-job": install_beside_a_job, "install-after-a-drop": install_after_a_drop}

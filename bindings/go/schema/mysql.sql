@@ -1,6 +1,35 @@
 -- Holdfast's guards for MySQL and MariaDB: see holdfast-guards(7).
 -- LEFT(X'00', 0) is an empty text. MariaDB has a mode in which the plain literal is NULL, and Debezium rejects the hexadecimal one.
 --
+-- MySQL locks a procedure before it sees that it exists, and has no other way to create one on a condition. That lock
+-- waits for the transactions that have called the procedure, and blocks new calls. So installers leave out what exists.
+--
+-- Fails if the tables were dropped, unless the table holdfast_afresh allows new ones. Once they exist, it drops that table.
+CREATE PROCEDURE IF NOT EXISTS holdfast_check_marks()
+SQL SECURITY INVOKER
+BEGIN
+    DECLARE was_installed, is_afresh, has_tables BOOLEAN;
+    DECLARE EXIT HANDLER FOR 1146 SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 31014, MESSAGE_TEXT =
+        'holdfast LK014: holdfast_done or holdfast_guards was dropped; restore it, or start afresh: CREATE TABLE holdfast_afresh (id int)';
+
+    -- In this order, another installer's steps between the queries do no harm.
+    SELECT COUNT(*) > 0 INTO was_installed FROM information_schema.routines
+    WHERE routine_schema = DATABASE() AND routine_name = 'holdfast_once';
+    SELECT COUNT(*) > 0 INTO is_afresh FROM information_schema.tables
+    WHERE table_schema = DATABASE() AND table_name = 'holdfast_afresh';
+    SELECT COUNT(*) = 2 INTO has_tables FROM information_schema.tables
+    WHERE table_schema = DATABASE() AND table_name IN ('holdfast_guards', 'holdfast_done');
+
+    IF is_afresh AND has_tables THEN
+        DROP TABLE IF EXISTS holdfast_afresh;
+    ELSEIF was_installed AND NOT is_afresh AND NOT has_tables THEN
+        -- The catalog also lacks the tables that this account may not use. For those, this gives another error.
+        SELECT COUNT(*) INTO has_tables FROM holdfast_guards, holdfast_done WHERE FALSE;
+    END IF;
+END
+----
+CALL holdfast_check_marks()
+----
 -- The highest stamp of each name. `uses` counts the guards, and so reveals an old snapshot.
 CREATE TABLE IF NOT EXISTS holdfast_guards (
     name   VARBINARY(32) PRIMARY KEY,
@@ -17,6 +46,8 @@ CREATE TABLE IF NOT EXISTS holdfast_done (
     keep_ms    BIGINT NOT NULL,
     expires_at DATETIME(3) NOT NULL
 ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC
+----
+CALL holdfast_check_marks()
 ----
 CREATE PROCEDURE IF NOT EXISTS holdfast_refuse(code CHAR(5), reason VARCHAR(112))
 BEGIN
@@ -545,3 +576,20 @@ BEGIN
         SET deleted = deleted + 1;
     END LOOP;
 END
+----
+-- A dump names the account that has created the procedures, which another server may lack. Only a call can tell.
+CREATE PROCEDURE IF NOT EXISTS holdfast_check_definer()
+SQL SECURITY INVOKER
+BEGIN
+    DECLARE message VARCHAR(128) CHARACTER SET utf8mb4;
+    DECLARE EXIT HANDLER FOR 31003, 1370 BEGIN END; -- the call has run, or is not granted
+    DECLARE EXIT HANDLER FOR 1045, 1449 BEGIN
+        SELECT LEFT(CONCAT('holdfast LK015: the DEFINER is missing; CREATE USER, and GRANT it rights on this database: ', r.definer), 128)
+        INTO message FROM information_schema.routines r WHERE routine_schema = DATABASE() AND routine_name = 'holdfast_refuse';
+        SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 31015, MESSAGE_TEXT = message;
+    END;
+
+    CALL holdfast_refuse('LK003', 'a trial');
+END
+----
+CALL holdfast_check_definer()

@@ -1,10 +1,64 @@
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
+    revision CONSTANT int := 1; -- rises with each change of this file
+    here     CONSTANT oid := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
+    go_on    CONSTANT text := format('start afresh: CREATE TABLE %s.holdfast_afresh (id int)', here::regnamespace);
+    receipt        text[];
+    missing        name[];
+    was_installed  boolean;
+    is_afresh      boolean;
+    other          record;
+    has_rows       boolean;
     older_function regprocedure;
 BEGIN
+-- One query, so that it sees all or nothing of another installer's work.
+SELECT ARRAY(SELECT unnest('{holdfast_done,holdfast_guards}'::name[]) AS name
+             EXCEPT SELECT relname FROM pg_class WHERE relnamespace = here ORDER BY name),
+       EXISTS (SELECT FROM pg_proc WHERE proname = 'holdfast_once' AND pronamespace = here),
+       EXISTS (SELECT FROM pg_class WHERE relname = 'holdfast_afresh' AND relnamespace = here),
+       (SELECT regexp_match(obj_description(oid, 'pg_proc'), '^revision ([0-9]+), digest (.+)$')
+        FROM pg_proc WHERE proname = 'holdfast_schema_digest' AND pronamespace = here)
+INTO missing, was_installed, is_afresh, receipt;
+
+-- Nothing is to do if this revision or a later one was installed, and is unchanged.
+IF missing = '{}' AND NOT is_afresh AND receipt[1]::int >= revision THEN
+    IF receipt[2] = holdfast_schema_digest(here) THEN
+        RETURN;
+    END IF;
+END IF;
+
+-- New tables must not take the place of others.
+IF missing <> '{}' AND NOT is_afresh THEN
+    FOR other IN SELECT oid, format('%s.%I', relnamespace::regnamespace, relname) AS name FROM pg_class
+        WHERE relname = ANY (missing) AND relnamespace <> here AND pg_table_is_visible(oid) ORDER BY relname
+    LOOP
+        has_rows := true;
+        IF has_table_privilege(other.oid, 'SELECT') THEN
+            EXECUTE format('SELECT EXISTS (SELECT FROM %s)', other.name) INTO has_rows;
+        END IF;
+        IF has_rows THEN
+            RAISE 'holdfast LK014: new tables would hide the rows of %; put that schema first in search_path, or %',
+                other.name, go_on USING ERRCODE = 'LK014';
+        END IF;
+    END LOOP;
+    IF was_installed THEN
+        RAISE 'holdfast LK014: %.% was dropped; restore it, or %', here::regnamespace, missing[1], go_on USING ERRCODE = 'LK014';
+    END IF;
+    -- Nothing tells a new tenant from a search_path that has lost its schema.
+    FOR other IN SELECT relnamespace::regnamespace AS name FROM pg_class
+        WHERE relname = 'holdfast_done' AND relname = ANY (missing) AND relnamespace <> here ORDER BY oid LIMIT 1
+    LOOP
+        RAISE WARNING 'holdfast: the new tables in the schema % lack the marks of the schema %; if they should have them, correct search_path',
+            here::regnamespace, other.name;
+    END LOOP;
+END IF;
+
 PERFORM pg_advisory_xact_lock(hashtext('holdfast_guards'));
 SET LOCAL client_min_messages = warning;
+IF is_afresh THEN
+    EXECUTE format('DROP TABLE IF EXISTS %s.holdfast_afresh', here::regnamespace);
+END IF;
 
 -- The highest stamp of each name. used_at has no index, so that an update stays within its page.
 CREATE TABLE IF NOT EXISTS holdfast_guards (
@@ -56,8 +110,8 @@ BEGIN
     ELSIF current_setting('holdfast.scopes', true) <> '' AND current_query() !~* E'set\\s+constraints' THEN
         PERFORM holdfast_refuse('LK011', 'the work tried to commit before holdfast_close, and is rolled back; remove that commit');
     ELSIF TG_TABLE_NAME = 'holdfast_guards' THEN
-        -- The next holder compares this time with the start of its own transaction.
-        IF clock_timestamp() - NEW.used_at > interval '1 ms' THEN
+        -- The next holder compares this time with the start of its own transaction. A dump is restored without a search_path.
+        IF clock_timestamp() - NEW.used_at > interval '1 ms' AND current_schema() IS NOT NULL THEN
             INSERT INTO holdfast_guards VALUES (NEW.name, NEW.stamp, clock_timestamp())
             ON CONFLICT (name) DO UPDATE SET used_at = excluded.used_at;
         END IF;
@@ -533,4 +587,17 @@ END $$;
 IF EXISTS (SELECT FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_unguarded')) THEN
     PERFORM holdfast_note_passes(true);
 END IF;
+
+-- Changes if a routine or a trigger is dropped, or if an older client puts its own routines back.
+CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUAGE sql STABLE AS $$
+    WITH routines AS (SELECT oid, proname, prosrc FROM pg_proc WHERE pronamespace = place AND starts_with(proname, 'holdfast_')),
+         triggers AS (SELECT proname FROM pg_trigger JOIN routines ON routines.oid = tgfoid)
+    SELECT encode(sha256(convert_to(concat(
+        (SELECT string_agg(proname || prosrc, ',' ORDER BY proname, prosrc) FROM routines),
+        count(*) FILTER (WHERE proname = 'holdfast_check_commit'),
+        count(*) FILTER (WHERE proname = 'holdfast_note_pass') = 2 OR count(*) FILTER (WHERE proname = 'holdfast_unguarded') = 0
+    ), 'UTF8')), 'hex') FROM triggers
+$$;
+EXECUTE format('COMMENT ON FUNCTION holdfast_schema_digest(oid) IS %L',
+               format('revision %s, digest %s', revision, holdfast_schema_digest(here)));
 END $schema$

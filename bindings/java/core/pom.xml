@@ -60,6 +60,7 @@
         <includes>
           <include>postgresql/schema.sql</include>
           <include>mysql/schema.sql</include>
+          <include>mysql/existing.sql</include>
         </includes>
       </resource>
       <resource>

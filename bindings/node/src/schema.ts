@@ -4,22 +4,34 @@ import { HoldfastError } from './error';
 import { forgetMissing } from './sql/missing';
 import { sessionOf } from './sql/recognise';
 import { findServerError } from './sql/refusals';
-import { SCHEMA } from './sql/schema.generated';
+import { MYSQL_EXISTING, SCHEMA } from './sql/schema.generated';
 import type { Session } from './sql/session';
-import { isInTransaction, run } from './sql/statements';
+import { findAnswer, isInTransaction, newNonce, run } from './sql/statements';
 
 /**
  * Creates the guards' tables and routines in the database that has your data, or upgrades them. It keeps all rows, and
- * can be repeated. It needs the right to create tables and routines, but no store and no agent.
+ * is safe at each start. It needs the right to create tables and routines, but no store and no agent.
  *
  * @param database a pool or connection of pg, mysql2 or mariadb, the main object of a library that Holdfast knows, or
  *   one from `adapt()`
- * @throws HoldfastError `HF_ETRANSACTION` inside a transaction, which MySQL would commit
+ * @throws HoldfastError `HF_ETRANSACTION` inside a transaction, which MySQL would commit, and if the schema needs a
+ *   repair, as when its tables were dropped
  */
 export async function installGuards(database: object): Promise<void> {
   const session = await outsideTransaction('installGuards', database);
-  for (const statement of SCHEMA[session.dialect]) await run(session, statement);
+  const existing = await existingNames(session);
+  for (const statement of SCHEMA[session.dialect]) {
+    const name = /IF NOT EXISTS (holdfast_\w+)/.exec(statement)?.[1];
+    if (!name || !existing.includes(`<${name}>`)) await run(session, statement);
+  }
   forgetMissing();
+}
+
+/** Lists what MySQL must not create again, because it would wait for open transactions. */
+async function existingNames(session: Session): Promise<string> {
+  if (session.dialect !== 'mysql') return '';
+  const nonce = newNonce();
+  return findAnswer(await run(session, `SELECT CONCAT('hf1:${nonce}:', (${MYSQL_EXISTING})) AS v`), nonce) ?? '';
 }
 
 /**

@@ -241,6 +241,9 @@ def test_the_migration_and_a_silent_rollback_of_django(bank, local, name):
     once = local.once(name).transaction(bank.db)
     with pytest.raises(holdfast.TransactionError, match="install_guards"), once:
         pytest.fail("entered")
+    with pytest.raises(holdfast.TransactionError, match="LK014"):
+        call_command("migrate", database=bank.db.alias, verbosity=0)
+    bank.outside("CREATE TABLE holdfast_afresh (id int)")
     call_command("migrate", database=bank.db.alias, verbosity=0)
     with pytest.raises(holdfast.TransactionError, match="ended inside"), once:
         transaction.set_rollback(True, bank.db.alias)

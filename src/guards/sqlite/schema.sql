@@ -1,4 +1,13 @@
 -- Holdfast's guards for SQLite: see holdfast-guards(7). A view with a trigger stands for a procedure.
+--
+-- Fails if the tables were dropped. Only a trigger can RAISE, and needs a write, so the message poses as a database's name.
+SELECT 1 FROM pragma_table_info('holdfast_none', (
+    SELECT CASE WHEN sum(name = 'holdfast_once') AND sum(name IN ('holdfast_guards', 'holdfast_done')) < 2
+                 AND NOT sum(name = 'holdfast_afresh')
+        THEN 'holdfast LK014: holdfast_done or holdfast_guards was dropped; restore it, or start afresh: CREATE TABLE holdfast_afresh (id int)'
+        ELSE 'main' END
+    FROM sqlite_master))
+----
 -- The highest stamp of each name. Times are Julian days.
 CREATE TABLE IF NOT EXISTS holdfast_guards (
     name    TEXT PRIMARY KEY,
@@ -13,6 +22,8 @@ CREATE TABLE IF NOT EXISTS holdfast_done (
     expires_at REAL NOT NULL,
     result     BLOB
 ) WITHOUT ROWID
+----
+DROP TABLE IF EXISTS main.holdfast_afresh
 ----
 CREATE INDEX IF NOT EXISTS holdfast_done_expiry ON holdfast_done (expires_at)
 ----

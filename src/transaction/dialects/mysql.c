@@ -4,6 +4,7 @@
  * demands. Where those are missing or not granted, it uses the older pair, holdfast_open and holdfast_close.
  */
 #include <stdatomic.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <holdfast/guard.h>
@@ -113,10 +114,29 @@ static void roll_back(hf__session *session)
     hf__session_clean_up(session, "ROLLBACK" AND_NOTHING_ELSE);
 }
 
+static bool is_needed(const char *statement, const char *existing)
+{
+    const char *condition = strstr(statement, "IF NOT EXISTS holdfast_");
+    char        name[65], entry[sizeof name + 2];
+
+    if (condition == NULL || sscanf(condition, "IF NOT EXISTS %64[a-z0-9_]", name) != 1)
+        return true;
+    snprintf(entry, sizeof entry, "<%s>", name);
+    return strstr(existing, entry) == NULL;
+}
+
 static int install(hf__session *session)
 {
-    int status = hf__session_run_schema(session);
+    char        existing[2048];
+    const char *sql;
+    int         status = hf__session_run(session, hf_guard_statement("mysql", "existing"));
 
+    snprintf(existing, sizeof existing, "%s", hf__tx_reply_first(&session->reply));
+    for (size_t i = 0; status == HF_OK && (sql = hf_guard_schema("mysql", i)) != NULL; i++)
+        if (is_needed(sql, existing))
+            status = hf__session_run(session, sql);
+    if (session->adapter.in_transaction(session->connection)) /* without autocommit, the checks have begun one */
+        hf__session_clean_up(session, "ROLLBACK" AND_NOTHING_ELSE);
     for (size_t i = 0; i < SLOTS; i++)
         atomic_store(&older_databases[i], 0);
     return status;

@@ -102,9 +102,9 @@ static int commit(hf__scope *scope)
     return status == HF_OK ? end_writing(scope->session) : status;
 }
 
-static int install(hf__session *session)
+static int run_schema_after(hf__session *session, const char *begin)
 {
-    int status = begin_writing(session, HF_DATABASE_WAIT_MS);
+    int status = send_until_free(session, hf__session_run, begin, HF_DATABASE_WAIT_MS);
 
     if (status == HF_OK)
         status = hf__session_run_schema(session);
@@ -112,6 +112,14 @@ static int install(hf__session *session)
         status = end_writing(session);
     hf__session_roll_back(session);
     return status;
+}
+
+/* A current schema needs no write lock. But a transaction that has read cannot wait for that lock. */
+static int install(hf__session *session)
+{
+    int status = run_schema_after(session, "BEGIN");
+
+    return status == HF_BUSY ? run_schema_after(session, "BEGIN IMMEDIATE") : status;
 }
 
 const hf__scope_dialect hf__scope_sqlite = {

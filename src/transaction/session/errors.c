@@ -9,6 +9,7 @@
 #include "base/error.h"
 
 enum { MYSQL_ROW_CHANGED = 1020, MYSQL_LOCK_TIMEOUT = 1205, MYSQL_NO_ROUTINE = 1305, MYSQL_ROUTINE_DENIED = 1370 };
+enum { MYSQL_NO_DEFINER = 1449 };
 enum { SQLITE_BUSY = 5, SQLITE_NOMEM = 7, SQLITE_CONSTRAINT = 19 };
 
 /* Keeps the message's first line. The others quote the statement. */
@@ -100,6 +101,10 @@ int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
     if (hf__sql_error_is_missing_schema(error))
         return report(error, HF_ETRANSACTION, "the schema is missing, old or not granted; see hf_install_guards()",
                       err);
+    if (says(error, "holdfast LK014") || says(error, "holdfast LK015"))
+        return report(error, HF_ETRANSACTION, "the schema needs a repair", err);
+    if (is_mysql(error, MYSQL_NO_DEFINER))
+        return report(error, HF_EDATABASE, "create the definer, and grant it rights on this database", err);
     if (has_state(error, "25P02"))
         return report(error, HF_ETRANSACTION, "the work has ignored the error of a statement", err);
     if (says(error, "holdfast LK004") || says(error, "holdfast LK010") || says(error, "no such savepoint") ||

@@ -106,3 +106,15 @@ class Session:
             "sqlite": f"used_at = used_at - {days}",
         }
         self(f"UPDATE holdfast_guards SET {change[DIALECT]}")
+
+
+def dump(session: Session, *options: str) -> str:
+    at = urlsplit(session.url)
+    if DIALECT == "sqlite":
+        return output("sqlite3", at.path, " ".join([".dump", *options]))
+    if DIALECT == "postgresql":
+        folder = session("SELECT setting FROM pg_config WHERE name = 'BINDIR'")[0][0]
+        return output(f"{folder}/pg_dump", session.url, *options)
+    program = session("SELECT @@basedir")[0][0] + "/bin/mysqldump"
+    server = [f"-h{at.hostname}", f"-P{at.port}", "-uapp"]
+    return output(program, "--no-defaults", "--loose-set-gtid-purged=OFF", *server, at.path[1:], *options)

@@ -8,9 +8,9 @@ from urllib.parse import urlsplit
 import pymysql
 import pytest
 import harness
-from database import DIALECT, Session, apply_schema
+from database import DIALECT, Session, apply_schema, dump
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, bypass, guarded, protect
-from support import eventually, output, refused, stamp
+from support import eventually, refused, stamp
 from test_begin_end import begin, commit
 from test_scopes import Scope
 
@@ -54,24 +54,14 @@ def check_protection(session):
     assert session.balance() == before + 10
 
 
-def dump(session, only_rows=False):
-    at = urlsplit(session.url)
-    if not IS_MYSQL:
-        program = session("SELECT setting FROM pg_config WHERE name = 'BINDIR'")[0][0] + "/pg_dump"
-        return output(program, session.url, *["--data-only", "--table=account"] * only_rows)
-    program = session("SELECT @@basedir")[0][0] + "/bin/mysqldump"
-    options = ["--no-create-info", "--skip-triggers", "account"] if only_rows else ["--routines"]
-    return output(program, "--no-defaults", "--loose-set-gtid-purged=OFF", f"-h{at.hostname}", f"-P{at.port}", "-uapp",
-                  at.path[1:], *options)
-
-
 def test_a_dump_restores(primary):
     source, whole = protected(database(primary, "dumped")), database(primary, "whole")
     open_account(source)
-    apply_schema(whole.url, dump(source))
+    apply_schema(whole.url, dump(source, *["--routines"] * IS_MYSQL))
     check_protection(whole)
 
-    target, rows = protected(database(primary, "only_rows")), dump(source, only_rows=True)
+    only_rows = ["--no-create-info", "--skip-triggers", "account"] if IS_MYSQL else ["--data-only", "--table=account"]
+    target, rows = protected(database(primary, "only_rows")), dump(source, *only_rows)
     with refused("LK012"):
         apply_schema(target.url, rows)
     first = "CALL holdfast_bypass(600)" if IS_MYSQL else "BEGIN; SELECT holdfast_bypass()"

@@ -3,9 +3,11 @@
 
 import os
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from database import DIALECT, Session, apply_schema
 from support import output, refused, stamp
+from test_install import new_database, start_afresh
 from test_scopes import Scope, done
 
 WAIT = [] if DIALECT == "sqlite" else [1000]
@@ -54,3 +56,10 @@ def test_upgrade(empty_database: str) -> None:
         assert triggers == [("holdfast_check_commit",)]
     apply_schema(empty_database)
     new.guard(stamp(9))
+
+
+def test_the_loss_of_the_releases_tables_is_noticed(tmp_path: Path) -> None:
+    session = new_database(tmp_path)
+    apply_schema(session.url, output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT))
+    session("DROP TABLE holdfast_done")
+    start_afresh(session, "was dropped")

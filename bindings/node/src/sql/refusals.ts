@@ -20,12 +20,13 @@ const REFUSALS: [codes: RegExp, code: string, remedy?: string][] = [
   [/^(55P03|1205)$/, 'HF_BUSY', 'another transaction uses this name, and is slow or frozen'],
   [/^LK003$/, 'HF_EINVALID'],
   [/^22P05$/, 'HF_EINVALID', 'use a key that the encoding of this database can hold'],
-  [/^(LK004|LK010|LK011|LK013)$/, 'HF_ETRANSACTION'],
+  [/^(LK004|LK010|LK011|LK013|LK014|LK015)$/, 'HF_ETRANSACTION'],
   [/^(25P01|3B001)$/, 'HF_ETRANSACTION', NO_TRANSACTION],
   [/^25P02$/, 'HF_ETRANSACTION', 'a statement has failed and its error was ignored, so roll back'],
   [/^(25006|1792)$/, 'HF_ETRANSACTION', 'Holdfast needs a transaction that can write, on the primary'],
   [/^(42883|1305)$/, 'HF_ETRANSACTION', UPGRADE],
   [/^(42501|1142|1370)$/, 'HF_ETRANSACTION', 'grant this account the rights that docs/guards.md lists'],
+  [/^1449$/, 'HF_ETRANSACTION', 'create that account, and grant it rights on this database'],
   [/^1295$/, 'HF_ETRANSACTION', "it must be sent as text; give Prisma's adapter the option useTextProtocol"],
 ];
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from ._guards import upgrades
 from ._guards.databases import require_dialect
-from ._guards.schema import statements
+from ._guards.schema import MYSQL_EXISTING, statements
 
 TABLES = frozenset(
     f"holdfast_{name}" for name in ("guards", "done", "lock", "claim", "mark", "meta")
@@ -32,7 +32,8 @@ def install_guards() -> None:
     context = op.get_context()
     dialect = context.dialect.name.replace("mariadb", "mysql")
     require_dialect(dialect)
-    schema = statements(dialect)
+    can_ask = dialect == "mysql" and not context.as_sql
+    schema = statements(dialect, op.get_bind().exec_driver_sql(MYSQL_EXISTING).scalar() if can_ask else "")
     if context.as_sql and dialect == "mysql":  # the server's shell would end a routine at its first semicolon
         context.impl.static_output("DELIMITER //\n" + "//\n".join(schema) + "//\nDELIMITER ;")
         return

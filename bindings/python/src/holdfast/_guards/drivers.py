@@ -230,6 +230,10 @@ class Database(ABC):
     def execute_alone(self, sql: str) -> Any:
         """Run a statement outside of any transaction."""
 
+    def query_catalog(self, sql: str) -> Any:
+        """Return a query's row. If that begins a transaction, the next execute_alone() ends it."""
+        return self.execute(sql)
+
 
 class DriverState(ABC):
     """What a blocking or an async driver knows of its transaction, without a request."""

@@ -59,6 +59,12 @@ def raise_if_early_commit(error: BaseException) -> None:
         ) from error
 
 
+def needed_repair(error: Exception) -> str | None:
+    """Return what the schema says if it has refused to be installed."""
+    found = re.search(r"holdfast LK01[45]: .*", _text_of(error))
+    return found[0].rstrip("'") if found else None  # SQLite quotes it
+
+
 def raise_if_refusal(error: Exception, name: str) -> None:
     text = _text_of(error)
     if "holdfast LK012" in text:  # a protected table has refused the work's own write, in a deferred trigger
@@ -72,6 +78,8 @@ def raise_if_refusal(error: Exception, name: str) -> None:
         ) from error
     if found := re.search(r"holdfast (LK\d+): (.*)", text):
         raise _CLASSES.get(found[1], Error)(f"the guard of {name!r} says: {found[2]} ({found[1]})") from error
+    if _has_code(error, (), (1449,)):
+        raise TransactionError(f"{text}; create that account, and grant it rights on this database") from error
     if re.search(r"no such table: \S*holdfast_|holdfast_.* does(n't| not) exist", text):
         raise TransactionError(
             "this database has no guards, or those of an older version; run holdfast.install_guards(db) once, "

@@ -3,29 +3,48 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
-from itertools import count, takewhile
-from typing import Any, cast
+from itertools import count
+from typing import Any
 
 from .. import _native
+from .._errors import TransactionError
 from . import upgrades
 from .blocking import complete
 from .databases import database_of
 from .flow import refuse_open
+from .refusals import needed_repair
 
 _INSTALL_ADVICE = "Use engine.connect(), not begin(); in an Alembic revision, holdfast.alembic.install_guards()"
+MYSQL_EXISTING = _native.guard_statement("mysql", "existing")
 
 
-def statements(dialect: str) -> Iterator[str]:
-    return cast("Iterator[str]", takewhile(bool, (_native.guard_schema(dialect, index) for index in count())))
+def statements(dialect: str, existing: object) -> Iterator[str]:
+    """Leave out what the answer to MYSQL_EXISTING lists, because MySQL would wait for open transactions."""
+    for index in count():
+        if not (statement := _native.guard_schema(dialect, index)):
+            return
+        name = re.search(r"IF NOT EXISTS (holdfast_\w+)", statement)
+        if not name or f"<{name[1]}>" not in str(existing):
+            yield statement
 
 
 async def _install(db: Any, awaited: bool) -> None:
     database, call = database_of(db, awaited)
     if not await call(database.is_idle, True):
         refuse_open(_INSTALL_ADVICE)
-    for statement in statements(database.dialect):
-        await call(database.execute_alone, statement)
+    is_mysql = database.dialect == "mysql"
+    existing = (await call(database.query_catalog, MYSQL_EXISTING))[0] if is_mysql else ""
+    try:
+        for statement in statements(database.dialect, existing):
+            await call(database.execute_alone, statement)
+    except Exception as error:
+        if not (repair := needed_repair(error)):
+            raise
+        if is_mysql:  # without autocommit, the check has begun a transaction
+            await call(database.execute_alone, "ROLLBACK")
+        raise TransactionError(repair) from error
     upgrades.forget_all()
 
 
@@ -40,7 +59,7 @@ async def _prune(db: Any, awaited: bool) -> None:
 def install_guards(db: Any) -> None:
     """Create or upgrade the tables and routines that `transaction()`, `join()` and `once_in()` need.
 
-    Call this when you deploy, and again after each upgrade of Holdfast. A repeated call does no harm.
+    It is safe at each start. It raises TransactionError if the schema needs a repair, as when its tables were dropped.
 
     `db` is a blocking connection or session, as for `Lock.transaction()`. If it has an open transaction, the call
     raises TransactionError.

@@ -292,6 +292,10 @@ class SQLAlchemyConnection(Database):
         with self._source.begin():
             _wait_for(self._driver().execute_alone(sql))
 
+    def query_catalog(self, sql: str) -> Row | None:
+        with self._source.begin():
+            return self.execute(sql)
+
     def begin_join(self, strict: bool) -> None:
         """SQLAlchemy begins a transaction by itself."""
 

@@ -6,18 +6,25 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.IOException;
 import java.io.InputStream;
 import java.sql.Connection;
-import java.util.List;
 import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import javax.sql.DataSource;
 
 /** Installs and prunes the guards of a database. */
 final class Schema {
+    private static final Pattern CREATED_NAME = Pattern.compile("IF NOT EXISTS (holdfast_\\w+)");
+
     private Schema() {}
 
     static void install(DataSource dataSource) {
         inAutoCommit(dataSource, database -> {
             Database direct = withoutFilters(database);
-            statements(database.isMysql ? "mysql" : "postgresql").forEach(direct::send);
+            String existing = database.isMysql ? direct.send(read("mysql/existing.sql")) : "";
+            String schema = read(database.isMysql ? "mysql/schema.sql" : "postgresql/schema.sql");
+            for (String statement : schema.split("\\R----\\R")) {
+                if (isNeeded(statement, existing)) direct.send(statement);
+            }
         });
         Routine.forgetMissing();
     }
@@ -33,11 +40,17 @@ final class Schema {
                 Database.call(() -> database.connection.getMetaData().getConnection()));
     }
 
-    private static List<String> statements(String dialect) {
-        String path = "guards/" + dialect + "/schema.sql";
+    /** MySQL would wait for open transactions before it sees that a procedure exists. */
+    private static boolean isNeeded(String statement, String existing) {
+        Matcher name = CREATED_NAME.matcher(statement);
+        return !name.find() || !existing.contains("<" + name.group(1) + ">");
+    }
+
+    private static String read(String name) {
+        String path = "guards/" + name;
         try (InputStream file = Schema.class.getResourceAsStream(path)) {
             if (file == null) throw new IOException("it is missing");
-            return List.of(new String(file.readAllBytes(), UTF_8).split("\\R----\\R"));
+            return new String(file.readAllBytes(), UTF_8);
         } catch (IOException e) {
             throw HoldfastException.of("HF_EUNSUPPORTED", "cannot read holdfast/" + path + " in the jar: " + e, e);
         }

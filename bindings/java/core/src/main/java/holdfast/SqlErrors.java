@@ -23,7 +23,8 @@ final class SqlErrors {
     private static final List<Refusal> REFUSALS = List.of(
             new Refusal("holdfast LK00[125]", "HF_STALE", ""),
             new Refusal("^(55P03|1205) ", "HF_BUSY", "; another transaction uses this name, and is slow or frozen"),
-            new Refusal("holdfast LK0(04|10|11)", "HF_ETRANSACTION", ""),
+            new Refusal("holdfast LK0(04|10|11|14|15)", "HF_ETRANSACTION", ""),
+            new Refusal("^1449 ", "HF_EREFUSED", "; create that account, and grant it rights on this database"),
             new Refusal(
                     "^(25006|1792) |^S1009 Connection is read-only",
                     "HF_ETRANSACTION",

@@ -147,8 +147,9 @@ public abstract class Transactions<X extends Transaction> {
     }
 
     /**
-     * Creates or upgrades the guards' tables and routines. The account needs the right to create them. On MySQL an
-     * upgrade waits for open guarded transactions. Inside a transaction, it fails with {@code HF_ETRANSACTION}.
+     * Creates or upgrades the guards' tables and routines. The account needs the right to create them. It is safe at
+     * each start. It fails with {@code HF_ETRANSACTION} inside a transaction, and if the schema needs a repair, as when
+     * its tables were dropped.
      */
     public void installGuards() {
         requireNoTransaction("installGuards()");

@@ -1,0 +1,6 @@
+SELECT COALESCE(GROUP_CONCAT('<', name, '>'), '-')
+FROM (SELECT CONVERT(routine_name USING ascii) AS name FROM information_schema.routines
+      WHERE routine_schema = DATABASE() AND routine_type = 'PROCEDURE' AND LEFT(routine_name, 9) = 'holdfast_'
+      UNION ALL
+      SELECT CONVERT(table_name USING ascii) FROM information_schema.tables
+      WHERE table_schema = DATABASE() AND table_name IN ('holdfast_guards', 'holdfast_done')) existing

@@ -1,0 +1,186 @@
+# SPDX-License-Identifier: MIT
+"""Installing the schema again, after a loss of its tables, and around dumps."""
+
+import hashlib
+import re
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from database import DIALECT, Session, apply_schema, dump
+from support import HOLDFAST, RESOURCE, ROOT, output, refused, run, schema, stamp
+
+# The options of a dump, and whether the schema is installed before it is restored.
+DUMPS = {
+    "postgresql": [("", False), ("--clean --if-exists", True), ("--data-only", True), ("--data-only --inserts", True)],
+    "mysql": [("", False), ("", True), ("--routines", False), ("--routines", True), ("--no-create-info", True)],
+    "sqlite": [("", False), ("--data-only", True)],
+}
+
+
+def only(dialect):
+    return lambda test: test if dialect == DIALECT else None
+
+
+def new_database(folder):
+    name = f"db_{uuid.uuid4().hex}"
+    if DIALECT == "sqlite":
+        return Session(f"sqlite://{folder}/{name}")
+    Session(RESOURCE)(f"CREATE DATABASE {name}")
+    return Session(f"{RESOURCE.rpartition('/')[0]}/{name}")
+
+
+def charge(session):
+    session.transact("once", "order", "", 10**9)
+
+
+@pytest.fixture
+def shop(tmp_path):
+    session = new_database(tmp_path)
+    apply_schema(session.url)
+    session.guard(stamp(2))
+    charge(session)
+    return session
+
+
+def check_history(session):
+    with refused("LK006"):
+        charge(session)
+    with refused("LK001"):
+        session.guard(stamp(1))
+
+
+def start_afresh(session, reason):
+    """The schema is refused until the statement in its message is sent."""
+    for _ in range(2):
+        with refused(f"LK014: .*{reason}") as refusal:
+            apply_schema(session.url)
+    session(re.search(r"start afresh: (.*?\))", str(refusal.value))[1])
+    apply_schema(session.url)
+    session.guard(stamp(3))
+    session.transact("once", uuid.uuid4().hex, "", 10**9)
+
+
+def test_dropped_tables_are_replaced_only_on_request(shop):
+    for tables in ["holdfast_done"], ["holdfast_guards"], ["holdfast_done", "holdfast_guards"]:
+        for table in tables:
+            shop(f"DROP TABLE {table}")
+        start_afresh(shop, "was dropped")
+
+
+def test_a_needless_request_keeps_the_rows_and_does_not_last(shop):
+    shop("CREATE TABLE holdfast_afresh (id int)")
+    apply_schema(shop.url)
+    check_history(shop)
+    shop("DROP TABLE holdfast_done")
+    start_afresh(shop, "was dropped")
+
+
+def test_several_programs_install_at_once(tmp_path):
+    session = new_database(tmp_path)
+    for _ in "first", "afresh":
+        list(ThreadPoolExecutor(4).map(apply_schema, [session.url] * 4))
+        charge(session)
+        session("DROP TABLE holdfast_done")
+        session("CREATE TABLE holdfast_afresh (id int)")
+
+
+def test_a_current_schema_waits_for_no_transaction(shop):
+    job, options = Session(shop.url), []
+    job.begin()
+    job("guard", stamp(3))
+    job("once", "nightly", "", 10**9)
+    if DIALECT == "mysql":
+        rows = shop("SELECT routine_name FROM information_schema.routines WHERE routine_schema = DATABASE()")
+        options = ["--except", "\n".join(name for (name,) in rows)]
+    apply_schema(shop.url, output(HOLDFAST, "schema", "--guards", *options, DIALECT))
+    job("COMMIT")
+    check_history(shop)
+
+
+@pytest.mark.parametrize(("options", "installs_first"), DUMPS[DIALECT])
+def test_a_dump_restores(shop, tmp_path, options, installs_first):
+    copy = new_database(tmp_path)
+    if installs_first:
+        apply_schema(copy.url)
+    apply_schema(copy.url, dump(shop, *options.split()))
+    apply_schema(copy.url)
+    check_history(copy)
+
+
+@only("mysql")
+def test_a_missing_definer_is_named(shop, tmp_path):
+    copy = new_database(tmp_path)
+    name = copy.url.rpartition("/")[2]
+    apply_schema(copy.url, re.sub(r"DEFINER=\S+", "DEFINER=`gone`@`%`", dump(shop, "--routines")))
+    copy("CREATE USER deployer")
+    copy(f"GRANT ALL ON {name}.* TO deployer")
+    with refused("LK015.*CREATE USER.*gone@%"):
+        apply_schema(copy.url)
+    with refused("LK015.*CREATE USER.*gone@%"):
+        Session(copy.url.replace("app@", "deployer@"))("CALL holdfast_check_definer()")
+    copy("CREATE USER gone ACCOUNT LOCK")
+    copy(f"GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE, TRIGGER ON {name}.* TO gone")
+    apply_schema(copy.url)
+    check_history(Session(copy.url))
+
+
+@only("mysql")
+def test_a_database_whose_name_differs_in_case_is_another(shop):
+    server, _, name = shop.url.rpartition("/")
+    shop(f"CREATE DATABASE {name.upper()}")
+    other = Session(f"{server}/{name.upper()}")
+    assert other((ROOT / "src/guards/mysql/existing.sql").read_text()) == [("-",)]
+    apply_schema(other.url)
+    charge(other)
+
+
+def with_path(session, path):
+    session(f"CREATE SCHEMA {path.partition(',')[0]}")
+    return Session(f"{session.url}?options=-csearch_path%3D{path}")
+
+
+@only("postgresql")
+def test_a_new_search_path_hides_no_marks(shop):
+    tenant = with_path(shop, "tenant,public")
+    start_afresh(tenant, "would hide the rows of public.holdfast_done")
+    charge(tenant)
+    apply_schema(tenant.url)
+    check_history(shop)
+
+
+@only("postgresql")
+def test_a_tenant_that_hides_nothing_gets_a_warning(shop):
+    for path in "first", "second,public":
+        tenant = with_path(shop, path)
+        reports = [run("psql", "-Xq", tenant.url, input=schema(DIALECT)).stderr for _ in range(2)]
+        assert "lack the marks of the schema public" in reports[0] and reports[1] == ""
+        charge(tenant)
+        shop("TRUNCATE holdfast_done, holdfast_guards")
+
+
+@only("postgresql")
+def test_a_current_schema_needs_no_write_and_no_owner(shop):
+    shop("CREATE TABLE account (id int); SELECT holdfast_protect('account'); CREATE USER visitor")
+    apply_schema(shop.url.replace("app@", "visitor@"), f"BEGIN READ ONLY; {schema(DIALECT)}")
+
+
+@only("postgresql")
+def test_a_changed_schema_is_not_current(shop):
+    whole = shop("SELECT holdfast_schema_digest('public'::regnamespace)")
+    for change in (
+        "CREATE OR REPLACE FUNCTION holdfast_guard(mine text) RETURNS void LANGUAGE sql AS ''",
+        "DROP FUNCTION holdfast_once",
+        "DROP TRIGGER holdfast_at_commit ON holdfast_done",
+    ):
+        shop(change)
+        assert shop("SELECT holdfast_schema_digest('public'::regnamespace)") != whole
+        apply_schema(shop.url)
+        assert shop("SELECT holdfast_schema_digest('public'::regnamespace)") == whole
+
+
+@only("postgresql")
+def test_the_revision_rises_with_each_change():
+    text = schema(DIALECT)
+    found = re.search(r"revision CONSTANT int := (\d+)", text)[1], hashlib.sha256(text.encode()).hexdigest()[:8]
+    assert found == ("1", "a63b316b"), "raise the revision in schema.sql, or no database gets your change"
