@@ -3,6 +3,7 @@ package bank;
 
 import org.apache.ibatis.annotations.CacheNamespace;
 import org.apache.ibatis.annotations.Mapper;
+import org.apache.ibatis.annotations.Options;
 import org.apache.ibatis.annotations.Select;
 import org.apache.ibatis.annotations.Update;
 import org.springframework.boot.SpringBootConfiguration;
@@ -21,6 +22,10 @@ class Bank {
     interface CachedAccounts {
         @Select("SELECT balance FROM account WHERE id = #{id}")
         int balance(String id);
+
+        @Select("SELECT balance FROM account WHERE id = #{id}")
+        @Options(useCache = false)
+        int balanceInSession(String id);
 
         @Update("UPDATE account SET balance = #{balance} WHERE id = #{id}")
         void setBalance(String id, int balance);

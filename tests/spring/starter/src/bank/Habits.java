@@ -4,11 +4,13 @@ package bank;
 import static bank.Support.inCrowd;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import holdfast.Grant;
 import holdfast.Store;
 import holdfast.ThreadLock;
 import holdfast.spring.Locked;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -20,9 +22,12 @@ import org.springframework.context.ApplicationContext;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.interceptor.TransactionAspectSupport;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.function.ThrowingSupplier;
 
-/** A settlement in three wrong ways, for the tests with and without strict mode. */
+/** A settlement in several wrong ways, for the tests with and without strict mode. */
 @ExtendWith(OutputCaptureExtension.class)
 abstract class Habits {
     private static final int THREADS = 4;
@@ -69,12 +74,25 @@ abstract class Habits {
         }
     }
 
+    static class CloseInside implements Settlement {
+        @Autowired private Store store;
+
+        @Override
+        @Transactional
+        public void settle(String id, Callable<?> deposit) throws Exception {
+            Grant grant = store.lockAll(List.of(id));
+            try (grant) {
+                deposit.call();
+            }
+        }
+    }
+
     final String id = Support.newName();
 
     @Autowired ApplicationContext application;
     @Autowired Teller teller;
     @Autowired Store store;
-    @Autowired private JdbcTemplate jdbc;
+    @Autowired JdbcTemplate jdbc;
     @Autowired private EntityManager entities;
     @Autowired private EntityManagerFactory factory;
     @Autowired private Bank.CachedAccounts mapper;
@@ -91,6 +109,46 @@ abstract class Habits {
 
     String deposit() {
         return "balance " + ++entities.find(Account.class, id).balance;
+    }
+
+    String decline() {
+        deposit();
+        TransactionAspectSupport.currentTransactionStatus().setRollbackOnly();
+        return "declined";
+    }
+
+    <T> T underLock(Callable<T> work) throws Exception {
+        store.asLock(id).lock();
+        try {
+            return work.call();
+        } finally {
+            store.asLock(id).unlock();
+        }
+    }
+
+    String depositAsRival() throws Exception {
+        return Support.inBackground(() -> teller.locked(id, this::deposit)).get();
+    }
+
+    /** Returns the balances that MyBatis and JPA see. */
+    List<Integer> read() {
+        return List.of(mapper.balanceInSession(id), entities.find(Account.class, id).balance);
+    }
+
+    <T> T lockAfterOutdatedRead(Callable<T> work) throws Exception {
+        read();
+        depositAsRival();
+        return underLock(work);
+    }
+
+    static Void afterCommit(ThrowingSupplier<?> work) {
+        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+            @Override
+            public void afterCommit() {
+                work.get();
+            }
+        });
+        return null;
     }
 
     private String depositWithMyBatis() {

@@ -21,7 +21,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
         })
 class LenientTest extends Habits {
     @ParameterizedTest
-    @ValueSource(classes = {SameBean.class, Facade.class, UnlockInside.class})
+    @ValueSource(classes = {SameBean.class, Facade.class, UnlockInside.class, CloseInside.class})
     void eachHabitWarnsOnce(Class<? extends Settlement> habit, CapturedOutput output) throws Exception {
         lostBy(habit);
         assertThat(output).containsOnlyOnce(habit.getName() + ".settle(");
@@ -40,5 +40,20 @@ class LenientTest extends Habits {
             return deposit();
         });
         assertThat(output).doesNotContain("afterCommit");
+    }
+
+    @Test
+    void whatStrictModeMendsOnlyWarns(CapturedOutput output) throws Exception {
+        for (int i = 0; i < 2; i++) {
+            int before = balance();
+            assertThat(teller.readOnly(() -> lockAfterOutdatedRead(this::read))).containsOnly(before);
+            teller.onceInStore(id + i, () -> teller.withoutLock(this::decline));
+            assertThat(teller.onceInStore(id + i, () -> "again")).isEqualTo("declined");
+            teller.locked(id, () -> afterCommit(() -> teller.inNewTransaction(this::deposit)));
+        }
+        assertThat(output)
+                .containsOnlyOnce("values from before the lock")
+                .containsOnlyOnce("is marked as done, although")
+                .containsOnlyOnce("a transaction without a guard");
     }
 }

@@ -16,8 +16,10 @@ import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import holdfast.spring.Once;
 import java.io.Serializable;
 import java.time.LocalDateTime;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -82,6 +84,11 @@ class ResultTest {
             return new Paid(7);
         }
 
+        @Once(key = "#key")
+        Set<String> letters(String key) {
+            return new LinkedHashSet<>(List.of("z", "a", "m"));
+        }
+
         @Once(key = "'unusual'")
         Serializable unusual() {
             return "text";
@@ -107,6 +114,7 @@ class ResultTest {
                 .extracting("time", "password", "note", "deleted")
                 .containsExactly(row.time.withNano(0), null, null, false);
         assertEquals(service.outcome("outcome" + id), service.outcome("outcome" + id));
+        assertThat(service.letters("set" + id)).containsExactlyElementsOf(service.letters("set" + id));
         assertEquals(service.unusual(), service.unusual());
     }
 

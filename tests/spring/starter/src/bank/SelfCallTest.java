@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: MIT
 package bank;
 
-import static bank.Support.APPLICATION;
+import static bank.Support.applicationOn;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.spring.Locked;
 import holdfast.spring.Once;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -14,6 +16,9 @@ import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Lazy;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionTemplate;
 
 /** Which calls inside a bean are mistakes. */
 @ExtendWith(OutputCaptureExtension.class)
@@ -84,11 +89,167 @@ class SelfCallTest {
         }
     }
 
+    static class Helpers {
+        static void wrongInHelper(Aliases bean, String id) {
+            bean.locked(id);
+        }
+
+        static void call(Aliases bean, String id) {
+            bean.locked(id);
+        }
+    }
+
+    static class Aliases {
+        private static Aliases instance;
+        private final Aliases same = this;
+        @Autowired @Lazy private Aliases injected = this;
+
+        Aliases() {
+            instance = this;
+        }
+
+        @Locked(key = "#id")
+        void locked(String id) {}
+
+        @Locked(key = "#id")
+        void withSameLock(String id) {
+            Helpers.call(this, id);
+            same.locked(id);
+        }
+
+        void withoutLock(String id) {
+            Helpers.wrongInHelper(this, id);
+            Helpers.call(injected, id);
+        }
+
+        void wrongField(String id) {
+            same.locked(id);
+        }
+
+        static void wrongStaticField(String id) {
+            instance.locked(id);
+        }
+    }
+
+    static class Threads {
+        @Locked(key = "'all'")
+        void locked(Object any) {}
+
+        @Locked(key = "'all'")
+        void onThisThread(List<String> ids) {
+            Consumer<String> each = this::locked;
+            each.accept("a");
+            ids.stream().peek(each).findAny().ifPresent(this::locked);
+        }
+
+        @Locked(key = "'all'")
+        void wrongAsync(CompletableFuture<String> id) {
+            id.thenAcceptAsync(each -> locked(each));
+        }
+
+        @Locked(key = "'all'")
+        void wrongParallel(List<String> ids) {
+            ids.parallelStream().forEach(this::locked);
+        }
+
+        @Locked(key = "'all'")
+        void wrongStored(List<Consumer<String>> tasks) {
+            tasks.add(this::locked);
+        }
+    }
+
+    static class Transactions {
+        @Locked(key = "#id")
+        @Transactional
+        void guarded(String id) {
+            plain();
+        }
+
+        @Transactional
+        void plain() {}
+
+        @Transactional(readOnly = true)
+        void read() {}
+
+        void withoutLock() {
+            plain();
+        }
+
+        @Locked(key = "#id")
+        void inTemplate(String id, TransactionTemplate template) {
+            read();
+            template.executeWithoutResult(status -> guarded(id));
+        }
+
+        @Locked(key = "#id")
+        void wrongGuarded(String id) {
+            guarded(id);
+        }
+
+        @Locked(key = "#id")
+        void wrongPlain(String id) {
+            plain();
+        }
+
+        @Once(key = "#id")
+        @Transactional
+        void charge(String id, int cents) {}
+
+        @Once(key = "#id")
+        @Transactional
+        void charge(String id) {
+            charge(id, 1);
+        }
+
+        @Once(key = "#id")
+        void wrongMark(String id, TransactionTemplate template) {
+            template.executeWithoutResult(status -> charge(id));
+        }
+
+        @Once(key = "#id")
+        @Transactional
+        void wrongTwice(String id) {
+            charge(id, 1);
+            charge(id, 2);
+        }
+
+        @Once(key = "#id")
+        @Transactional
+        void wrongLoop(String id) {
+            for (int cents = 1; cents < 3; cents++) charge(id, cents);
+        }
+    }
+
     @Test
     void onlyTheWrongCallsAreReported(CapturedOutput output) {
-        APPLICATION.withBean(Service.class).run(context -> assertThat(context).hasNotFailed());
-        assertThat(Pattern.compile("(\\w+)\\(\\) calls ").matcher(output.getAll()).results().map(each -> each.group(1)))
+        assertThat(reportedIn(Service.class, output))
                 .containsExactlyInAnyOrder(
                         "wrongInTemplate", "wrongAccount", "wrongBesideProxy", "wrongReference", "wrongInInnerClass");
+    }
+
+    @Test
+    void theBeanIsKnownUnderOtherNames(CapturedOutput output) {
+        assertThat(reportedIn(Aliases.class, output))
+                .containsExactlyInAnyOrder("wrongInHelper", "wrongField", "wrongStaticField");
+    }
+
+    @Test
+    void aLockCoversOnlyItsThread(CapturedOutput output) {
+        assertThat(reportedIn(Threads.class, output))
+                .containsExactlyInAnyOrder("wrongAsync", "wrongParallel", "wrongStored");
+    }
+
+    @Test
+    void theCallerMustGiveTheTransactionAndTheMark(CapturedOutput output) {
+        assertThat(reportedIn(Transactions.class, output))
+                .containsExactlyInAnyOrder("wrongGuarded", "wrongPlain", "wrongMark", "wrongTwice", "wrongLoop");
+    }
+
+    private static List<String> reportedIn(Class<?> bean, CapturedOutput output) {
+        applicationOn(new DriverManagerDataSource(System.getenv("SPRING_DATASOURCE_URL")))
+                .withBean(bean)
+                .run(context -> assertThat(context).hasNotFailed());
+        Pattern caller = Pattern.compile("(\\w+)(\\$\\d+)?\\(\\) calls ");
+        return caller.matcher(output.getAll()).results().map(each -> each.group(1)).toList();
     }
 }

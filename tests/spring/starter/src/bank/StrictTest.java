@@ -8,14 +8,17 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import holdfast.Grant;
 import holdfast.ThreadLock;
 import java.util.List;
+import java.util.concurrent.Callable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.context.SpringBootTest;
-import org.springframework.transaction.interceptor.TransactionAspectSupport;
+import org.springframework.dao.DataAccessException;
 
 /** In strict mode, each habit is right or refused. */
 @SpringBootTest(
@@ -82,12 +85,6 @@ class StrictTest extends Habits {
         assertFalse(lock.isLocked());
     }
 
-    private String decline() {
-        deposit();
-        TransactionAspectSupport.currentTransactionStatus().setRollbackOnly();
-        return "declined";
-    }
-
     @Test
     void aReturnedFailureIsRolledBackAndNotDone() throws Exception {
         assertEquals("declined", teller.locked(id, this::decline));
@@ -104,5 +101,100 @@ class StrictTest extends Habits {
         assertCode("HF_ETRANSACTION", () -> teller.locked(id, () -> teller.locked(id, this::decline)));
         assertCode("HF_ETRANSACTION", () -> teller.locked("order" + id, () -> teller.locked(id, this::decline)));
         assertEquals(0, balance());
+    }
+
+    @Test
+    void aLockedTransactionDoesNotWaitForASuspendedOne() throws Exception {
+        Callable<String> inner = () -> teller.impatient(id, () -> teller.locked("stock" + id, this::deposit));
+        teller.withoutTransaction(id, () -> teller.withoutLock(() -> {
+            teller.suspending(inner);
+            return teller.suspending(inner);
+        }));
+        assertEquals(2, balance());
+    }
+
+    @Test
+    void aLockWithoutAWritableTransactionReadsAnew() throws Exception {
+        assertEquals(List.of(1, 1), teller.readOnly(() -> lockAfterOutdatedRead(this::read)));
+        assertEquals(List.of(2, 2), teller.suspending(() -> lockAfterOutdatedRead(this::read)));
+    }
+
+    @Test
+    void nothingIsWrittenFromAnOldSnapshot() throws Exception {
+        Callable<String> write = () -> teller.inNewTransaction(this::deposit);
+        assertCode("HF_ETRANSACTION", () -> teller.inSnapshot(() -> lockAfterOutdatedRead(write)));
+        assertEquals("balance 2", teller.inSnapshot(() -> underLock(write)));
+        assertEquals("balance 4", teller.readOnly(() -> lockAfterOutdatedRead(write)));
+    }
+
+    @Test
+    void aGrantMustOutlastTheWritesUnderIt() throws Exception {
+        Settlement bean = application.getAutowireCapableBeanFactory().createBean(CloseInside.class);
+        Callable<?> update = () -> jdbc.update("UPDATE account SET balance = 7 WHERE id = ?", id);
+        assertCode("HF_ETRANSACTION", () -> bean.settle(id, update));
+        assertCode("HF_ETRANSACTION", () -> bean.settle(id, this::deposit));
+        bean.settle(id, () -> teller.inNewTransaction(this::deposit));
+        teller.withoutLock(() -> {
+            Grant grant = store.lock(id);
+            deposit();
+            return afterCommit(() -> {
+                grant.close();
+                return null;
+            });
+        });
+        assertEquals(2, balance());
+    }
+
+    @Test
+    void aTransactionAfterTheCommitIsGuarded() throws Exception {
+        Callable<?> late = () -> afterCommit(() -> {
+            store.forceUnlock(id);
+            depositAsRival();
+            return teller.inNewTransaction(this::deposit);
+        });
+        assertCode("HF_STALE", () -> teller.withRetries(id, late));
+        assertCode("HF_STALE", () -> teller.withoutLock(() -> underLock(late)));
+        teller.locked(id, () -> afterCommit(() -> teller.inNewTransaction(this::deposit)));
+        assertEquals(3, balance());
+    }
+
+    @Test
+    void aCaughtErrorOfPostgresqlIsNoSuccess() {
+        assumeTrue(System.getenv("SPRING_DATASOURCE_URL").startsWith("jdbc:postgresql:"));
+        Callable<?> work = () -> assertThrows(DataAccessException.class, () -> jdbc.execute("SELECT 1 / 0"));
+        assertCode("HF_ETRANSACTION", () -> teller.withoutTransaction(id, () -> teller.withoutLock(work)));
+        assertCode("HF_ETRANSACTION", () -> teller.withoutLock(() -> underLock(work)));
+    }
+
+    @Test
+    void aMarkInTheStoreFollowsTheTransactionsInside() throws Exception {
+        assertEquals("declined", teller.onceInStore(id, () -> teller.withoutLock(this::decline)));
+        assertEquals("declined", teller.onceInStore(id, () -> teller.locked(id, this::decline)));
+        assertCode("HF_LOST", () -> teller.onceInStore(id, () -> {
+            teller.withoutLock(this::decline);
+            String result = teller.withoutLock(this::deposit);
+            store.forceUnlock(id);
+            return result;
+        }));
+        assertEquals("balance 1", teller.onceInStore(id, () -> teller.withoutLock(this::deposit)));
+    }
+
+    @Test
+    void aRetryHappensWhateverTheMethodDoesWithTheError() throws Exception {
+        Callable<String> wrap = () -> {
+            throw new IllegalStateException("no stock");
+        };
+        for (Callable<String> handler : List.of(() -> "ignored", wrap, this::decline)) {
+            Grant rival = inBackground(() -> store.lock(id)).get();
+            teller.withRetries("order" + id, () -> {
+                try {
+                    return teller.locked(id, this::deposit);
+                } catch (RuntimeException e) {
+                    rival.close();
+                    return handler.call();
+                }
+            });
+        }
+        assertEquals(3, balance());
     }
 }

@@ -85,6 +85,27 @@ class Teller {
         return work.call();
     }
 
+    @Transactional(readOnly = true, isolation = Isolation.READ_COMMITTED)
+    <T> T readOnly(Callable<T> work) throws Exception {
+        return work.call();
+    }
+
+    @Transactional(readOnly = true, isolation = Isolation.REPEATABLE_READ)
+    <T> T inSnapshot(Callable<T> work) throws Exception {
+        return work.call();
+    }
+
+    @Transactional(propagation = Propagation.NOT_SUPPORTED)
+    <T> T suspending(Callable<T> work) throws Exception {
+        return work.call();
+    }
+
+    @Locked(key = "#id")
+    @Once(key = "'order:' + #id")
+    String onceInStore(String id, Callable<String> work) throws Exception {
+        return work.call();
+    }
+
     @Once(key = "#key", waitAtMost = "2m")
     @Transactional
     String once(String key, Callable<String> work) throws Exception {

@@ -2,6 +2,8 @@
 package holdfast;
 
 import java.sql.SQLException;
+import java.util.List;
+import java.util.UUID;
 import java.util.function.Function;
 import javax.sql.DataSource;
 
@@ -72,13 +74,20 @@ final class Attempt<X extends Transaction, T> {
     private byte[] openScope() {
         boolean mustRun = false;
         try {
-            scope = new OwnedScope(dataSource, transaction.connection(), locks.mark());
-            byte[] done = scope.open(locks.stamps(), terms.databaseWait());
+            List<String> stamps = locks.stampsFor(transaction.connection());
+            scope = new OwnedScope(dataSource, transaction.connection(), markBeside(stamps));
+            byte[] done = scope.open(stamps, terms.databaseWait());
             mustRun = done == null;
             return done;
         } finally {
             if (!mustRun) cancel();
         }
+    }
+
+    /** A scope needs a stamp or a key. If suspended transactions have all the guards, it gets a key that expires. */
+    private Mark markBeside(List<String> stamps) {
+        if (locks.mark() != null || !stamps.isEmpty()) return locks.mark();
+        return new Mark(UUID.randomUUID().toString(), "", 1);
     }
 
     private void cancel() {
@@ -100,7 +109,9 @@ final class Attempt<X extends Transaction, T> {
             scope.abandon();
             transaction.rollBack(error);
             if (SqlErrors.isRefusal(error, "LK012")) Routine.forgetMissing(); // a protected table shows an upgrade
-            if (!isCommitted()) reportConflict(error);
+            if (isCommitted()) throw error;
+            if (error instanceof Exception) locks.requireNoPendingRetry();
+            reportConflict(error);
             throw error;
         }
     }

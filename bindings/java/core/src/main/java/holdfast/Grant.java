@@ -30,6 +30,14 @@ public final class Grant implements AutoCloseable {
     final Reply reply;
     /** Whether an open transaction of Spring has guarded it. A second guard would wait for that transaction. */
     volatile boolean hasOpenGuard;
+    /** The connections of that transaction, unless Holdfast has begun it. */
+    volatile List<Connection> guardedConnections = List.of();
+    /** Whether a transaction of Spring keeps it, also during the callbacks after its commit. */
+    volatile boolean endsWithTransaction;
+    /** Whether it was taken in a read-only transaction that is still open, and that sees only older values. */
+    volatile boolean hasOldSnapshot;
+
+    volatile Runnable beforeUnguardedClose = () -> {};
 
     private final Agent agent;
     private final AtomicBoolean isClosed = new AtomicBoolean();
@@ -174,6 +182,7 @@ public final class Grant implements AutoCloseable {
      */
     @Override
     public void close() {
+        if (!isGuarded && !isClosed.get()) beforeUnguardedClose.run();
         Reply outcome = end(null);
         if (outcome.is("HF_LOST") && !isGuarded) outcome.requireOk("");
     }

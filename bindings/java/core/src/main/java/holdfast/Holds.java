@@ -7,6 +7,7 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 
 /** What one thread holds in one store. */
 final class Holds {
@@ -48,6 +49,11 @@ final class Holds {
         if (taken.size() >= takenSweepSize) sweepTaken();
         grant.names.forEach(name -> taken.put(name, entry));
         grant.onEnd(() -> grant.names.forEach(name -> taken.remove(name, entry)));
+    }
+
+    /** Returns the grants that this thread has taken, and that nobody has closed. */
+    Stream<Grant> grants() {
+        return taken.values().stream().map(Taken::grant).distinct();
     }
 
     /** A grant whose lease runs out may never be closed. */

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import java.sql.Connection;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /** The grants of one attempt of {@link Transactions}: that of a periodic job, that of its names, both, or none. */
 final class Locks implements AutoCloseable {
@@ -13,6 +17,10 @@ final class Locks implements AutoCloseable {
     /** These also include the grants that the thread has through {@link Store#asLock}, which stay its own. */
     final List<Grant> grants = new ArrayList<>();
 
+    /** The connections on which suspended transactions have guarded the thread's own grants. */
+    private final Map<Grant, List<Connection>> suspendedGuards = new HashMap<>();
+
+    private RuntimeException pendingRetry;
     private Grant job;
     private Grant ofNames;
     private CompletableFuture<Reply> releaseOfNames;
@@ -76,7 +84,13 @@ final class Locks implements AutoCloseable {
     private boolean borrow(ThreadLock lock) {
         if (!lock.isHeldByCurrentThread()) return false;
         add(lock.grant());
+        suspendedGuards.put(lock.grant(), lock.grant().guardedConnections);
         return true;
+    }
+
+    /** Returns the grants that are not borrowed from the thread. */
+    Stream<Grant> acquired() {
+        return Stream.of(job, ofNames).filter(Objects::nonNull);
     }
 
     private void add(Grant grant) {
@@ -84,11 +98,32 @@ final class Locks implements AutoCloseable {
         grant.requireStamps();
     }
 
-    List<String> stamps() {
+    /** Returns the stamps to guard. A second guard in one database would wait for this thread's own transaction. */
+    List<String> stampsFor(Connection connection) {
         return grants.stream()
+                .filter(grant -> !hasSuspendedGuard(grant, connection))
                 .flatMap(grant -> grant.stamps().stream())
                 .sorted()
                 .toList();
+    }
+
+    private boolean hasSuspendedGuard(Grant grant, Connection connection) {
+        return suspendedGuards.getOrDefault(grant, List.of()).stream()
+                .anyMatch(other -> databaseOf(other).equals(databaseOf(connection)));
+    }
+
+    private static String databaseOf(Connection connection) {
+        return Database.call(() -> connection.getMetaData().getURL() + " " + connection.getCatalog());
+    }
+
+    /** Notes the failure of an inner lock. If a retry can mend it, that happens even if the work catches the error. */
+    void noteFailure(RuntimeException error) {
+        boolean canMend = error instanceof HoldfastException.Retry || error instanceof HoldfastException.Stale;
+        if (canMend && terms.mayRetry) pendingRetry = error;
+    }
+
+    void requireNoPendingRetry() {
+        if (pendingRetry != null) throw pendingRetry;
     }
 
     /** Returns the mark for the database, which for a periodic job is that of its period. It may be null. */

@@ -9,6 +9,10 @@ import org.mybatis.spring.SqlSessionHolder;
 final class MyBatisSessions {
     private MyBatisSessions() {}
 
+    static boolean isInUse() {
+        return !bound().isEmpty();
+    }
+
     static void clearCaches() {
         bound().forEach(holder -> holder.getSqlSession().clearCache());
     }

@@ -14,11 +14,17 @@ import org.springframework.orm.jpa.EntityManagerHolder;
 final class Sessions {
     private Sessions() {}
 
-    /** Runs after a guard. It keeps the sessions from answering with what they have read before the lock. */
+    /** Keeps the sessions from answering with what they have read before the lock. */
     static void refresh() {
         SpringThread.markGuarded();
         if (Libraries.HAS_MYBATIS) MyBatisSessions.clearCaches();
         if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::refresh);
+    }
+
+    /** Tells whether a session may have cached a value. */
+    static boolean mayHaveRead() {
+        return (Libraries.HAS_MYBATIS && MyBatisSessions.isInUse())
+                || !entityStates().isEmpty();
     }
 
     /** Describes the writes that the database has not seen yet. If two such lists differ, so do the writes. */

@@ -58,7 +58,7 @@ public final class SpringGuards {
         if (earlier.isEmpty()) Sessions.requireUnchanged();
         if (Libraries.HAS_HIBERNATE && !Libraries.HAS_RECENT_HIBERNATE) OlderHibernate.requireNoEntities();
         try {
-            Grant grant = store.lockAll(missing, Option.waitAtMost(Duration.ofSeconds(10)));
+            Grant grant = store.acquire("mutex", missing, Option.collect(Option.waitAtMost(Duration.ofSeconds(10))));
             store.holds().bind(grant);
             registerSynchronization(new Joined(missing, grant));
             grant.guard(connection);

@@ -53,6 +53,7 @@ public final class SpringLocks {
      */
     public void afterBegin(List<Grant> grants, String place) {
         if (!SpringThread.canObserveEnd() || grants.stream().allMatch(grant -> grant.hasOpenGuard)) return;
+        if (!TransactionLocks.current().beginUnder(grants)) return;
         try {
             if (isStrict && SpringThread.canWrite()) guard(grants);
             else if (isStrict) Sessions.refresh();
@@ -60,6 +61,17 @@ public final class SpringLocks {
         } catch (RuntimeException e) {
             SpringThread.forbidCommit(e);
         }
+    }
+
+    /** Like {@link #afterBegin(List, String)}, for the locks of an earlier transaction, as in its afterCommit(). */
+    public void afterBegin() {
+        Holds holds = store.holds();
+        if (SpringThread.canWrite())
+            holds.grants().filter(grant -> grant.hasOldSnapshot).forEach(OldSnapshot::forbidCommit);
+        List<Grant> grants = holds.grants()
+                .filter(grant -> grant.endsWithTransaction && !grant.hasOpenGuard)
+                .toList();
+        if (!grants.isEmpty()) afterBegin(grants, "the caller of " + caller());
     }
 
     private void warnUnlessGuarded(String place) {
@@ -75,8 +87,7 @@ public final class SpringLocks {
      * @param grants exclusive grants that the caller holds until the transaction has ended
      */
     public void guard(List<Grant> grants) {
-        if (Libraries.HAS_SPRING_JDBC) SpringConnections.keepingRoutes(() -> guardConnections(grants));
-        else guardConnections(grants);
+        SpringThread.keepingRoutes(() -> guardConnections(grants));
     }
 
     private void guardConnections(List<Grant> grants) {
@@ -116,7 +127,9 @@ public final class SpringLocks {
             return joinAll(names, request);
         } catch (HoldfastException.Busy e) {
             String advice = "; that holder may be waiting for this transaction, so give the outer call retries";
-            throw HoldfastException.of("HF_RETRY", e.getMessage() + advice, e);
+            HoldfastException retry = HoldfastException.of("HF_RETRY", e.getMessage() + advice, e);
+            if (wait > 0) TransactionLocks.current().noteFailure(retry);
+            throw retry;
         }
     }
 
@@ -159,7 +172,49 @@ public final class SpringLocks {
         Map<String, Object> request = new HashMap<>(options);
         if (store.holds().hasKept()) request.putIfAbsent("wait", Database.WAIT);
         if (isStrict && SpringThread.canWrite()) lockAndGuard(lock, request);
-        else lock.take(request);
+        else lockWithoutGuard(lock, request);
+    }
+
+    private void lockWithoutGuard(ThreadLock lock, Map<String, Object> request) throws InterruptedException {
+        lock.take(request);
+        try {
+            if (!SpringThread.canWrite() && lock.isLastLevel()) forgetEarlierReads(lock.grant());
+        } catch (RuntimeException e) {
+            lock.unlock();
+            throw e;
+        }
+    }
+
+    /** Spring also keeps a session for a web request, a read-only transaction, SUPPORTS and NOT_SUPPORTED. */
+    private void forgetEarlierReads(Grant grant) {
+        if (isStrict) {
+            OldSnapshot.watch(grant);
+            Sessions.refresh();
+        } else if (TransactionSynchronizationManager.isSynchronizationActive() && Sessions.mayHaveRead()) {
+            warn(caller() + " locks in a session that can answer with values from before the lock" + REMEDY);
+        }
+    }
+
+    /** Runs before the application gets an exclusive grant. */
+    void afterGrant(Grant grant) {
+        if (!SpringThread.canWrite()) forgetEarlierReads(grant);
+        else if (TransactionLocks.current().isRunning() && !isCalledByShedLock()) watchClose(grant);
+    }
+
+    private void watchClose(Grant grant) {
+        TransactionLocks transaction = TransactionLocks.current();
+        EarlyClose close = isStrict ? new EarlyClose() : null;
+        grant.beforeUnguardedClose = () -> {
+            if (!transaction.isRunning()) return;
+            if (isStrict) close.forbidCommitIfWritten(caller());
+            else warnAtCommit(caller() + EarlyClose.PROBLEM);
+        };
+    }
+
+    /** ShedLock's advice may lie inside that of a job's transaction, and its lock only decides who runs the job. */
+    private static boolean isCalledByShedLock() {
+        return StackWalker.getInstance()
+                .walk(frames -> frames.anyMatch(frame -> frame.getClassName().startsWith("holdfast.shedlock.")));
     }
 
     private void lockAndGuard(ThreadLock lock, Map<String, Object> request) throws InterruptedException {
@@ -179,9 +234,15 @@ public final class SpringLocks {
         if (isStrict) {
             keepEarlierLock(lock);
         } else {
-            String text = caller() + " unlocks before its transaction commits, which can lose updates" + REMEDY;
-            TransactionSynchronizationManager.registerSynchronization(new Warning(this, text));
+            warnAtCommit(caller() + " unlocks before its transaction commits, which can lose updates" + REMEDY);
         }
+    }
+
+    /** The transaction's name tells apart the places that share a helper. */
+    private void warnAtCommit(String problem) {
+        String name = TransactionSynchronizationManager.getCurrentTransactionName();
+        String text = name == null ? problem : "In " + name + ", " + problem;
+        TransactionSynchronizationManager.registerSynchronization(new Warning(this, text));
     }
 
     /** Spring keeps its callbacks in a set, so a loop of unlocks adds only one. */
@@ -208,7 +269,7 @@ public final class SpringLocks {
     }
 
     private static boolean isOfApplication(StackFrame frame) {
-        return Stream.of("holdfast.", "org.springframework.").noneMatch(frame.getClassName()::startsWith);
+        return Stream.of("holdfast.", "org.springframework.", "java.").noneMatch(frame.getClassName()::startsWith);
     }
 
     private void warn(String text) {

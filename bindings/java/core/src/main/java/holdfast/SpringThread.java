@@ -52,6 +52,12 @@ final class SpringThread implements OpenTransaction {
         return canObserveEnd() && Libraries.HAS_SPRING_JDBC && SpringConnections.commits(connection);
     }
 
+    /** Sends Holdfast's own statements, which must not choose the database of a routing data source unnoticed. */
+    static void keepingRoutes(Runnable statements) {
+        if (Libraries.HAS_SPRING_JDBC) SpringConnections.keepingRoutes(statements);
+        else statements.run();
+    }
+
     /** Returns the bound resources of this type, such as the holders of sessions. */
     static <T> List<T> resources(Class<T> type) {
         return TransactionSynchronizationManager.getResourceMap().values().stream()

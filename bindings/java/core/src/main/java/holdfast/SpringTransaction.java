@@ -80,6 +80,7 @@ public final class SpringTransaction extends Transaction {
     }
 
     private void finishWork() {
+        locks.requireNoPendingRetry();
         requireNotRollbackOnly();
         SpringConnections.requireNoSecondConnection(dataSource);
         Sessions.requireInTransaction();

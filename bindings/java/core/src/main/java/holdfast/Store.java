@@ -172,7 +172,7 @@ public final class Store implements AutoCloseable {
      * @throws InterruptedException if the thread is interrupted. It has acquired nothing then
      */
     public Grant lockAll(Collection<String> names, Option... options) throws InterruptedException {
-        return holds().note(acquire("mutex", names, Option.collect(options)));
+        return handOut(acquire("mutex", names, Option.collect(options)));
     }
 
     /**
@@ -198,7 +198,7 @@ public final class Store implements AutoCloseable {
      * @throws InterruptedException if the thread is interrupted. It has acquired nothing then
      */
     public Grant writeLock(String name, Option... options) throws InterruptedException {
-        return holds().note(acquire("writer", List.of(name), Option.collect(options)));
+        return handOut(acquire("writer", List.of(name), Option.collect(options)));
     }
 
     /**
@@ -430,5 +430,16 @@ public final class Store implements AutoCloseable {
         String text = "this thread waits without a limit for %s, whose Grant it has taken itself; unless another "
                 + "thread closes that grant, it waits for ever; use asLock() for a re-entrant lock";
         System.getLogger("holdfast").log(Level.WARNING, text.formatted(name));
+    }
+
+    private Grant handOut(Grant grant) {
+        SpringLocks spring = springLocks;
+        try {
+            if (spring != null) spring.afterGrant(grant);
+        } catch (RuntimeException e) {
+            grant.end(null);
+            throw e;
+        }
+        return holds().note(grant);
     }
 }

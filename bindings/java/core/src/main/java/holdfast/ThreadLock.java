@@ -190,7 +190,7 @@ public final class ThreadLock implements Lock {
         store.holds().leave(name, mode);
     }
 
-    private boolean isLastLevel() {
+    boolean isLastLevel() {
         Hold hold = store.holds().require(name, mode);
         return hold.count(mode) == 1 && !hold.isKept();
     }

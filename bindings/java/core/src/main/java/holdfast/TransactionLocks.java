@@ -14,11 +14,14 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /** The locks that one transaction of Spring has guarded, and those that it keeps until it ends. */
 final class TransactionLocks implements TransactionSynchronization {
+    private final Set<Grant> heldAtBegin = new HashSet<>();
     private final Set<Grant> guarded = new HashSet<>();
     private final Set<Grant> permitted = new HashSet<>();
     private final Deque<Runnable> releases = new ArrayDeque<>();
     /** Null unless a call of {@link Transactions} has begun the transaction. */
     private Locks owner;
+
+    private boolean isEnding;
 
     /** Returns those of the thread's transaction, whose end must be observable. */
     static TransactionLocks current() {
@@ -32,7 +35,13 @@ final class TransactionLocks implements TransactionSynchronization {
 
     void ownBy(Locks locks) {
         owner = locks;
-        locks.grants.forEach(this::noteGuard);
+        locks.acquired().forEach(grant -> grant.endsWithTransaction = true);
+        locks.grants.stream().filter(grant -> !grant.hasOpenGuard).forEach(this::noteGuard);
+    }
+
+    /** Returns whether any of these grants is new to the transaction. */
+    boolean beginUnder(List<Grant> grants) {
+        return heldAtBegin.addAll(grants);
     }
 
     /** Returns the grant of this name that the transaction's call has taken before it began, or null. */
@@ -49,13 +58,28 @@ final class TransactionLocks implements TransactionSynchronization {
         return owner != null && owner.terms.noteJoin(names, request);
     }
 
+    void noteFailure(RuntimeException error) {
+        if (owner != null) owner.noteFailure(error);
+    }
+
+    /** Tells whether this is the calling thread's transaction, and has not begun to end. */
+    boolean isRunning() {
+        return SpringThread.canObserveEnd() && current() == this && !isEnding;
+    }
+
     boolean hasGuard() {
-        return !guarded.isEmpty();
+        return !guarded.isEmpty() || (!isEnding && owner != null && !owner.grants.isEmpty());
     }
 
     void keep(ThreadLock lock) {
         Runnable release = lock.keep();
-        if (release != null) releases.push(release);
+        if (release == null) return;
+        Grant grant = lock.grant();
+        grant.endsWithTransaction = true;
+        releases.push(() -> {
+            grant.endsWithTransaction = false;
+            release.run();
+        });
     }
 
     /**
@@ -69,12 +93,15 @@ final class TransactionLocks implements TransactionSynchronization {
             boolean needsPermit = owner != null && permitted.add(grant);
             for (Connection connection : connections) send(grant, connection, needsPermit);
             if (isFirst && !connections.isEmpty()) Sessions.refresh();
+            if (owner == null) connections.forEach(each -> SpringConnections.checkBeforeCommit(each));
             noteGuard(grant);
+            grant.guardedConnections = connections;
         } catch (RuntimeException e) {
             RuntimeException refusal = e instanceof HoldfastException.Busy
                     ? HoldfastException.of("HF_RETRY", e.getMessage() + SqlErrors.REPEAT, e)
                     : e;
             SpringThread.forbidCommit(refusal);
+            noteFailure(refusal);
             throw refusal;
         }
     }
@@ -108,7 +135,11 @@ final class TransactionLocks implements TransactionSynchronization {
     }
 
     private void forgetGuards() {
-        guarded.forEach(grant -> grant.hasOpenGuard = false);
+        isEnding = true;
+        for (Grant grant : guarded) {
+            grant.hasOpenGuard = false;
+            grant.guardedConnections = List.of();
+        }
         guarded.clear();
     }
 }

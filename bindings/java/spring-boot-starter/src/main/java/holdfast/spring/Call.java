@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
+import holdfast.HoldfastException;
 import holdfast.Option;
 import java.lang.reflect.UndeclaredThrowableException;
 import java.time.Duration;
@@ -15,6 +16,8 @@ final class Call {
     final String key;
 
     final List<Option> onceOptions;
+    /** The loss of a lock that the caller learns of only after the work is marked as done, or null. */
+    HoldfastException loss;
 
     private final ProxyMethodInvocation invocation;
     private final Duration wait;

@@ -3,6 +3,7 @@ package holdfast.spring;
 
 import static org.springframework.asm.Opcodes.*;
 
+import holdfast.spring.Invocation.Setting;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -11,7 +12,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
 import java.util.regex.Pattern;
 import org.springframework.asm.Handle;
 import org.springframework.asm.Label;
@@ -21,38 +22,43 @@ import org.springframework.asm.Type;
 import org.springframework.util.StringUtils;
 
 /**
- * Reads the code of one method, and reports each call whose receiver is the bean itself. It follows the operand stack,
+ * Reads the code of one method, and lists its calls and its assignments to fields. It follows the operand stack,
  * and describes each value as a key would, such as "#p0.id".
  */
 final class CallReader extends MethodVisitor {
     static final String BEAN = "this";
     static final String UNKNOWN = "?";
 
-    /** A lambda or a method reference counts as a call, with the values that it captures as its first arguments. */
-    record Invocation(String owner, String signature, boolean isVirtual, List<String> arguments) {}
-
     private static final Pattern GETTER = Pattern.compile("^(get|is)(?=[A-Z])");
     private static final Pattern BOXING = Pattern.compile("java/lang/(Long|Integer)\\.(valueOf|longValue|intValue)");
 
+    final List<Invocation> calls = new ArrayList<>();
+
     private final String beanDescriptor;
-    private final Consumer<Invocation> calls;
+    private final BiConsumer<String, String> assignments;
+    private final Map<String, Invocation> lambdas = new HashMap<>();
+    private final List<Invocation> inStreams = new ArrayList<>();
+    private boolean hasParallelStream;
+    /** How many calls precede each label that has been passed. */
+    private final Map<Label, Integer> positions = new HashMap<>();
+
     private final Map<Integer, String> locals = new HashMap<>();
     /** A long or a double takes two entries. */
     private final List<String> stack = new ArrayList<>();
     /** Where the branches of an expression such as "a ? b : c" meet, so that its value is unknown. */
     private final Set<Label> choices = new HashSet<>();
 
-    /** The method belongs to the bean's class, or else to an inner class of it. */
-    CallReader(Class<?> bean, boolean isOfBean, String descriptor, Consumer<Invocation> calls) {
+    /** The receiver is {@link #BEAN}, or {@link #UNKNOWN} in an inner class of the bean, or null in a static method. */
+    CallReader(Class<?> bean, String receiver, String descriptor, BiConsumer<String, String> assignments) {
         super(SpringAsmInfo.ASM_VERSION);
         beanDescriptor = Type.getDescriptor(bean);
-        this.calls = calls;
-        if (isOfBean) nameParameters(Type.getArgumentTypes(descriptor));
+        this.assignments = assignments;
+        if (receiver != null) locals.put(0, receiver);
+        nameParameters(Type.getArgumentTypes(descriptor));
     }
 
     private void nameParameters(Type[] parameters) {
-        locals.put(0, BEAN);
-        int slot = 1;
+        int slot = locals.size();
         for (int i = 0; i < parameters.length; i++) {
             locals.put(slot, "#p" + i);
             slot += parameters[i].getSize();
@@ -62,12 +68,36 @@ final class CallReader extends MethodVisitor {
     @Override
     public void visitMethodInsn(int opcode, String owner, String name, String descriptor, boolean isInterface) {
         List<String> arguments = popArguments(descriptor);
-        String receiver = opcode == INVOKESTATIC ? UNKNOWN : pop(1);
-        if (receiver.equals(BEAN))
-            calls.accept(new Invocation(owner, name + descriptor, opcode != INVOKESPECIAL, arguments));
-        String result = arguments.isEmpty() ? receiver + "." + propertyOf(name) : UNKNOWN;
+        String receiver = opcode == INVOKESTATIC ? null : pop(1);
+        Invocation call = new Invocation(owner, name + descriptor, opcode != INVOKESPECIAL, receiver, arguments);
+        call.runIn(Setting.ON_THIS_THREAD);
+        calls.add(call);
+        passLambdas(call, owner + "." + name, Type.getArgumentTypes(descriptor));
+        hasParallelStream |= name.equals("parallel") || name.equals("parallelStream");
+        String result = receiver != null && arguments.isEmpty() ? receiver + "." + propertyOf(name) : UNKNOWN;
         if (BOXING.matcher(owner + "." + name).matches()) result = arguments.isEmpty() ? receiver : arguments.get(0);
         push(result, Type.getReturnType(descriptor).getSize());
+    }
+
+    private void passLambdas(Invocation call, String method, Type[] parameters) {
+        passLambda(call.receiver, method, Setting.ON_THIS_THREAD);
+        for (int i = 0; i < parameters.length; i++) {
+            String argument = call.arguments.get(i);
+            if (lambdas.containsKey(argument)) passLambda(argument, method, Callbacks.settingOf(method, parameters[i]));
+        }
+    }
+
+    private void passLambda(String value, String method, Setting setting) {
+        Invocation lambda = lambdas.get(value);
+        if (lambda == null) return;
+        lambda.runIn(setting);
+        lambda.mayRepeat |= Callbacks.mayRepeat(method);
+        if (method.startsWith("java/util/stream/")) inStreams.add(lambda);
+    }
+
+    @Override
+    public void visitEnd() {
+        if (hasParallelStream) inStreams.forEach(lambda -> lambda.runIn(Setting.ANYWHERE));
     }
 
     static String propertyOf(String getter) {
@@ -77,22 +107,34 @@ final class CallReader extends MethodVisitor {
     @Override
     public void visitInvokeDynamicInsn(String name, String descriptor, Handle bootstrap, Object... constants) {
         List<String> captured = popArguments(descriptor);
-        for (Object constant : constants) {
-            if (captured.indexOf(BEAN) == 0 && constant instanceof Handle target) {
-                List<String> arguments = captured.subList(1, captured.size());
-                calls.accept(new Invocation(target.getOwner(), target.getName() + target.getDesc(), true, arguments));
-            }
-        }
-        push(UNKNOWN, Type.getReturnType(descriptor).getSize());
+        boolean isLambda = bootstrap.getOwner().equals("java/lang/invoke/LambdaMetafactory") && !captured.isEmpty();
+        push(
+                isLambda ? addLambda((Handle) constants[1], captured) : UNKNOWN,
+                Type.getReturnType(descriptor).getSize());
+    }
+
+    /** Returns a description of the lambda's value. */
+    private String addLambda(Handle target, List<String> captured) {
+        String receiver = target.getTag() == H_INVOKESTATIC ? null : captured.get(0);
+        List<String> arguments = captured.subList(receiver == null ? 0 : 1, captured.size());
+        Invocation lambda =
+                new Invocation(target.getOwner(), target.getName() + target.getDesc(), true, receiver, arguments);
+        String value = UNKNOWN + calls.size();
+        calls.add(lambda);
+        lambdas.put(value, lambda);
+        return value;
     }
 
     @Override
     public void visitFieldInsn(int opcode, String owner, String name, String descriptor) {
         int size = Type.getType(descriptor).getSize();
         switch (opcode) {
-            case GETSTATIC -> push(UNKNOWN, size);
-            case PUTSTATIC -> pop(size);
-            case PUTFIELD -> pop(size + 1);
+            case GETSTATIC -> push(owner + "." + name, size);
+            case PUTSTATIC -> assignments.accept(owner + "." + name, pop(size));
+            case PUTFIELD -> {
+                String value = pop(size);
+                assignments.accept(pop(1) + "." + name, value);
+            }
             default -> {
                 String field = pop(1) + "." + name;
                 push(name.startsWith("this$") && descriptor.equals(beanDescriptor) ? BEAN : field, size);
@@ -158,12 +200,15 @@ final class CallReader extends MethodVisitor {
 
     @Override
     public void visitJumpInsn(int opcode, Label target) {
+        int startOfLoop = positions.getOrDefault(target, calls.size());
+        calls.subList(startOfLoop, calls.size()).forEach(call -> call.mayRepeat = true);
         if (opcode == GOTO) choices.add(target);
         else pop(opcode >= IF_ICMPEQ && opcode <= IF_ACMPNE ? 2 : 1);
     }
 
     @Override
     public void visitLabel(Label label) {
+        positions.put(label, calls.size());
         if (choices.contains(label) && !stack.isEmpty()) stack.set(stack.size() - 1, UNKNOWN);
     }
 

@@ -21,11 +21,12 @@ final class InMemoryRunner extends PlainRunner {
     InMemoryRunner(
             Store store,
             SpringLocks locks,
+            Mistakes mistakes,
             Settings settings,
             ResultForm<?> form,
             PlatformTransactionManager manager,
             TransactionAttribute attribute) {
-        super(store, locks, settings, form);
+        super(store, locks, mistakes, settings, form);
         this.manager = manager;
         this.attribute = attribute;
     }

@@ -2,13 +2,17 @@
 package holdfast.spring;
 
 import java.lang.reflect.Type;
+import java.util.LinkedHashSet;
+import java.util.Set;
 import tools.jackson.databind.cfg.DateTimeFeature;
 import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.module.SimpleModule;
 
 /** The JSON of results under Spring Boot 4. */
 final class Jackson3Json implements JacksonJson {
     private final JsonMapper mapper = JsonMapper.builder()
             .findAndAddModules()
+            .addModule(new SimpleModule("ordered sets").addAbstractTypeMapping(Set.class, LinkedHashSet.class))
             .enable(DateTimeFeature.WRITE_DATES_WITH_ZONE_ID)
             .disable(DateTimeFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)
             .build();

@@ -10,7 +10,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.springframework.core.DefaultParameterNameDiscoverer;
-import org.springframework.core.annotation.AnnotatedElementUtils;
 
 /** The keys of a method in a form that can be compared with those of its caller, such as "'order:'+#p0.id". */
 final class KeyTexts {
@@ -18,12 +17,7 @@ final class KeyTexts {
 
     private KeyTexts() {}
 
-    static Set<String> of(Method method) {
-        Set<String> keys = new HashSet<>();
-        Locked locked = AnnotatedElementUtils.findMergedAnnotation(method, Locked.class);
-        Once once = AnnotatedElementUtils.findMergedAnnotation(method, Once.class);
-        if (locked != null) keys.addAll(List.of(locked.key()));
-        if (once != null) keys.add("@Once:" + once.key());
+    static Set<String> of(Set<String> keys, Method method) {
         String[] names = new DefaultParameterNameDiscoverer().getParameterNames(method);
         return rewrite(keys, token -> normalize(token, names == null ? List.of() : List.of(names)));
     }
@@ -35,6 +29,10 @@ final class KeyTexts {
             int index = Integer.parseInt(token.substring(2));
             return index < arguments.size() ? arguments.get(index) : CallReader.UNKNOWN;
         });
+    }
+
+    static String withArguments(String value, List<String> arguments) {
+        return withArguments(Set.of(value), arguments).iterator().next();
     }
 
     private static String normalize(String token, List<String> parameters) {

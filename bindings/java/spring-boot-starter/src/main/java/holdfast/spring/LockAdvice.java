@@ -81,6 +81,7 @@ final class LockAdvice implements MethodInterceptor {
         try {
             return runner.get().run(call);
         } catch (RollbackWatch.Requested e) {
+            LockContext.noteRequestedRollback();
             return e.result;
         }
     }

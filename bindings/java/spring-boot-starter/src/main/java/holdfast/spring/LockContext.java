@@ -4,6 +4,7 @@ package holdfast.spring;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** What a method with {@link Locked} or {@link Once} can learn about its own call. It is valid until that returns. */
@@ -17,6 +18,8 @@ public final class LockContext {
     private final Supplier<CompletableFuture<Void>> lost;
     private Runnable afterBegin = () -> {};
     private volatile boolean hasShownLoss;
+    private boolean hasCommitted;
+    private boolean hasRequestedRollback;
 
     /** The manager is that of the guarded transaction, or null if there is none. */
     LockContext(List<String> names, Object manager, String period, Supplier<CompletableFuture<Void>> lost) {
@@ -80,7 +83,29 @@ public final class LockContext {
     }
 
     static void afterBegin() {
-        for (LockContext context = CURRENT.get(); context != null; context = context.outer) context.afterBegin.run();
+        forEachRunning(context -> context.afterBegin.run());
+    }
+
+    static void noteCommit() {
+        forEachRunning(context -> context.hasCommitted = true);
+    }
+
+    static void noteRequestedRollback() {
+        forEachRunning(context -> context.hasRequestedRollback = true);
+    }
+
+    /** Tells whether a writable transaction has committed inside the method. */
+    boolean hasCommitted() {
+        return hasCommitted;
+    }
+
+    /** Tells whether setRollbackOnly() has ended a writable transaction inside the method. */
+    boolean hasRequestedRollback() {
+        return hasRequestedRollback;
+    }
+
+    private static void forEachRunning(Consumer<LockContext> action) {
+        for (LockContext context = CURRENT.get(); context != null; context = context.outer) action.accept(context);
     }
 
     void enter() {

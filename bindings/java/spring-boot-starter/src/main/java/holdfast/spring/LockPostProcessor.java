@@ -5,6 +5,7 @@ import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
@@ -28,6 +29,7 @@ import org.springframework.util.function.SingletonSupplier;
 final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcessor, SmartInitializingSingleton, Ordered {
     private final ConfigurableListableBeanFactory beans;
     private final Mistakes mistakes;
+    private final Map<Class<?>, List<String>> selfCalls = new ConcurrentHashMap<>();
     /** The beans of a circular reference. Their proxies are made early, and do not come by again. */
     private final Set<String> earlyBeans = ConcurrentHashMap.newKeySet();
     /** The parts to make at the end of the start, so that their errors show then. It is null afterwards. */
@@ -66,8 +68,10 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         List<Method> methods = Methods.annotatedIn(type);
         if (methods.isEmpty()) return bean;
         for (Method method : methods) explained(method, () -> advise(bean, method, type));
-        for (String call : SelfCalls.in(type)) mistakes.report(call, IllegalStateException::new);
         Advised proxy = (Advised) bean;
+        for (String call : selfCalls.computeIfAbsent(type, each -> SelfCalls.in(each, proxy))) {
+            mistakes.report(call, IllegalStateException::new);
+        }
         proxy.removeAdvisor(placeholderOf(proxy));
         beans.registerDependentBean(HoldfastAutoConfiguration.RUNNERS, name); // the store outlives the bean
         return bean;

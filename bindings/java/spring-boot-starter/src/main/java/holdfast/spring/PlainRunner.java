@@ -12,14 +12,16 @@ import java.util.List;
 /** Runs a method that has no transaction of its own. The store keeps the mark. */
 class PlainRunner implements Runner {
     private final Store store;
+    private final Mistakes mistakes;
     private final Settings settings;
     final SpringLocks locks;
     /** Null without {@link Once}. */
     final ResultForm<?> form;
 
-    PlainRunner(Store store, SpringLocks locks, Settings settings, ResultForm<?> form) {
+    PlainRunner(Store store, SpringLocks locks, Mistakes mistakes, Settings settings, ResultForm<?> form) {
         this.store = store;
         this.locks = locks;
+        this.mistakes = mistakes;
         this.settings = settings;
         this.form = form;
     }
@@ -43,12 +45,18 @@ class PlainRunner implements Runner {
     /** Runs under all locks of the call. */
     Object runMethod(Call call, LockContext context, List<Grant> grants) throws Exception {
         if (!call.names.isEmpty()) context.onBegin(() -> locks.afterBegin(grants, Methods.nameOf(settings.method)));
-        return call.runMethod(context);
+        Object result = call.runMethod(context);
+        if (call.key == null || !context.hasRequestedRollback()) return result;
+        if (mistakes.isStrict && !context.hasCommitted()) throw new RollbackWatch.Requested(result);
+        mistakes.warn(Methods.nameOf(settings.method) + " is marked as done, although a transaction inside it has "
+                + "called setRollbackOnly(); throw an exception, or put @Once on the @Transactional method");
+        return result;
     }
 
     private <T> Object runOnce(Call call, ResultForm<T> form) throws Exception {
         Option[] options = call.withWait(call.onceOptions);
         T result = store.once(call.key, form.codec(), job -> form.wrap().apply(lockAndRun(call, job)), options);
+        if (call.loss != null) throw call.loss;
         return form.unwrap().apply(result);
     }
 
@@ -59,7 +67,20 @@ class PlainRunner implements Runner {
                 if (!name.equals(call.key)) held.add(acquire(name, call));
             }
             String period = job == null ? null : job.period();
-            return runMethod(call, new LockContext(call.names, manager(), period, held::lost), held.grants);
+            LockContext context = new LockContext(call.names, manager(), period, held::lost);
+            Object result = runMethod(call, context, held.grants);
+            boolean isDone = job != null && context.hasCommitted() && !context.hasShownLoss();
+            if (isDone && mistakes.isStrict) releaseBeforeMark(held, call);
+            return result;
+        }
+    }
+
+    /** The guards have accepted the work. Without its mark, the next call would commit it again. */
+    private static void releaseBeforeMark(HeldLocks held, Call call) {
+        try {
+            held.close();
+        } catch (HoldfastException.Lost e) {
+            call.loss = e;
         }
     }
 

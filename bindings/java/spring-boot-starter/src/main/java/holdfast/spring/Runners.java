@@ -58,11 +58,11 @@ final class Runners {
     }
 
     private Runner withForm(Settings settings, ResultForm<?> form, TransactionAdvice advice) {
-        if (advice == null) return new PlainRunner(store, locks, settings, form);
+        if (advice == null) return new PlainRunner(store, locks, mistakes, settings, form);
         PlatformTransactionManager manager = advice.manager();
         if (databases.isInMemory(manager)) {
             LOG.info(Methods.nameOf(settings.method) + " runs without a guard, since H2 and the store are in memory");
-            return new InMemoryRunner(store, locks, settings, form, manager, advice.attribute());
+            return new InMemoryRunner(store, locks, mistakes, settings, form, manager, advice.attribute());
         }
         return new GuardedRunner(databases.transactionsOf(manager), settings, form, manager, advice.attribute());
     }

@@ -1,137 +1,153 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
-import java.io.IOException;
-import java.io.InputStream;
+import holdfast.spring.BeanCode.Body;
+import holdfast.spring.Invocation.Setting;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.Proxy;
-import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
-import org.springframework.asm.ClassReader;
-import org.springframework.asm.ClassVisitor;
-import org.springframework.asm.MethodVisitor;
-import org.springframework.asm.Opcodes;
-import org.springframework.asm.SpringAsmInfo;
-import org.springframework.asm.Type;
-import org.springframework.core.BridgeMethodResolver;
-import org.springframework.util.ClassUtils;
-import org.springframework.util.ConcurrentReferenceHashMap;
-import org.springframework.util.ReflectionUtils;
+import java.util.stream.IntStream;
+import org.springframework.aop.framework.Advised;
+import org.springframework.transaction.interceptor.TransactionAttribute;
+import org.springframework.transaction.support.TransactionCallback;
 
-/** Finds the calls of a bean's annotated methods that do not pass its proxy, and whose callers lack the same keys. */
+/**
+ * Finds the calls that do not pass a bean's proxy, and so miss some of their {@link Needs}. It follows the calls from
+ * each method at which a thread can enter the bean.
+ */
 final class SelfCalls {
-    private static final Log LOG = LogFactory.getLog(SelfCalls.class);
-    private static final Map<Class<?>, List<String>> FOUND = new ConcurrentReferenceHashMap<>();
+    private static final String REMEDY =
+            "; call it from another bean, or through a @Lazy field of this bean's own type";
+    private static final String REMEDY_OF_ONCE = REMEDY + ", and remove the caller's @Once if it has the same key";
 
-    /** The caller is null in a constructor, and in an inner class that no method encloses. */
-    private record Site(String place, Method caller, Method called, List<String> arguments) {
-        String describe() {
-            return place + " calls " + Methods.nameOf(called) + " on the same bean, where @Locked and @Once have no "
-                    + "effect; call it from another bean, or through a @Lazy field of this bean's own type";
+    /** A running method. Its arguments and what it is given are expressed in the parameters of the entry. */
+    private record Frame(Body body, List<String> arguments, Set<String> given, boolean isRepeated) {
+        Frame repeated() {
+            return new Frame(body, arguments, given, true);
         }
     }
 
     private final Class<?> type;
-    /** Those of a subclass come first. */
-    private final List<Method> methods;
+    private final Advised proxy;
+    private final BeanCode code;
+    private final Set<Body> reached = new HashSet<>();
+    private final Map<String, String> messages = new LinkedHashMap<>();
 
-    private final List<Site> sites = new ArrayList<>();
-
-    private SelfCalls(Class<?> type) {
+    private SelfCalls(Class<?> type, Advised proxy) {
         this.type = type;
-        methods = List.of(ReflectionUtils.getAllDeclaredMethods(type));
+        this.proxy = proxy;
+        code = new BeanCode(type);
     }
 
     /** Returns a message for each such call. */
-    static List<String> in(Class<?> type) {
-        return Proxy.isProxyClass(type) ? List.of() : FOUND.computeIfAbsent(type, each -> new SelfCalls(each).find());
+    static List<String> in(Class<?> type, Advised proxy) {
+        return Proxy.isProxyClass(type) ? List.of() : new SelfCalls(type, proxy).find();
     }
 
+    /** A private method that nobody calls is an entry too, as with @PostConstruct. */
     private List<String> find() {
-        methods.stream().map(Method::getDeclaringClass).distinct().forEach(this::readWithInnerClasses);
-        return sites.stream()
-                .filter(site -> Methods.annotatedIn(type).contains(site.called))
-                .filter(site -> !holds(site, KeyTexts.of(site.called), new HashSet<>()))
-                .map(Site::describe)
-                .distinct()
-                .toList();
+        List<Body> bodies = code.bodies();
+        for (Body body : bodies) {
+            if (body.method() == null || isExposed(body.method())) enter(body);
+        }
+        for (Body body : bodies) {
+            if (!reached.contains(body) && !code.isOverridden(body.method()) && !isLambdaOfInstance(body.method()))
+                enter(body);
+        }
+        return List.copyOf(messages.values());
     }
 
-    /** Tells whether each way to this site passes an annotation with these keys of the called method. */
-    private boolean holds(Site site, Set<String> keys, Set<Site> path) {
-        Method caller = site.caller;
-        if (caller == null) return false;
-        Set<String> missing = KeyTexts.withArguments(keys, site.arguments);
-        missing.removeAll(KeyTexts.of(caller));
-        if (missing.isEmpty() || path.contains(site)) return true;
-        List<Site> entries =
-                sites.stream().filter(each -> each.called.equals(caller)).toList();
-        boolean isHelper = Modifier.isPrivate(caller.getModifiers()) && !entries.isEmpty();
-        if (!isHelper && !isOverridden(caller)) return false;
-        Set<Site> longer = new HashSet<>(path);
-        longer.add(site);
-        return entries.stream().allMatch(entry -> holds(entry, missing, longer));
+    private boolean isExposed(Method method) {
+        return !Modifier.isPrivate(method.getModifiers()) && !code.isOverridden(method);
     }
 
-    private boolean isOverridden(Method method) {
-        return !method.equals(implementationOf(method));
+    private static boolean isLambdaOfInstance(Method method) {
+        return method.isSynthetic() && !Modifier.isStatic(method.getModifiers());
     }
 
-    private Method implementationOf(Method method) {
-        return BridgeMethodResolver.findBridgedMethod(ClassUtils.getMostSpecificMethod(method, type));
+    private void enter(Body body) {
+        int count = body.method() == null ? 0 : body.method().getParameterCount();
+        List<String> parameters =
+                IntStream.range(0, count).mapToObj(i -> "#p" + i).toList();
+        Set<String> given = givenBy(body.method());
+        if (TransactionCallback.class.isAssignableFrom(body.owner()) && body.method() == null) {
+            given = givenIn(Setting.IN_TRANSACTION, givenBy(body.owner().getEnclosingMethod()));
+        }
+        walk(new Frame(body, parameters, given, false), new HashSet<>());
     }
 
-    private void readWithInnerClasses(Class<?> owner) {
-        if (owner.getClassLoader() == null) return;
-        try {
-            read(owner, owner);
-            for (Class<?> member : owner.getNestMembers()) {
-                if (member.getName().startsWith(owner.getName() + "$")) read(owner, member);
-            }
-        } catch (IOException | RuntimeException | LinkageError e) {
-            LOG.warn("Cannot look for calls from the same bean in " + owner.getName() + ": " + e);
+    private void walk(Frame caller, Set<Frame> seen) {
+        if (!seen.add(caller)) return;
+        reached.add(caller.body);
+        for (Invocation call : caller.body.calls()) {
+            Frame called = frameOf(call, caller);
+            if (called == null) continue;
+            if (seen.contains(called)) called = called.repeated();
+            String problem = call.receiver == null ? null : problemOf(called);
+            if (problem == null) walk(called, seen);
+            else report(caller.body, called.body, problem);
         }
     }
 
-    private void read(Class<?> owner, Class<?> code) throws IOException {
-        ClassVisitor visitor = new ClassVisitor(SpringAsmInfo.ASM_VERSION) {
-            @Override
-            public MethodVisitor visitMethod(
-                    int access, String name, String descriptor, String generic, String[] thrown) {
-                if ((access & (Opcodes.ACC_BRIDGE | Opcodes.ACC_STATIC)) != 0) return null;
-                Method caller = code == owner
-                        ? lookUp(Type.getInternalName(owner), name + descriptor)
-                        : code.getEnclosingMethod();
-                String place = code.getName() + "." + name + "()";
-                return new CallReader(owner, code == owner, descriptor, call -> add(place, caller, call));
-            }
-        };
-        try (InputStream file = code.getResourceAsStream(ClassUtils.getClassFileName(code))) {
-            new ClassReader(file).accept(visitor, ClassReader.SKIP_DEBUG | ClassReader.EXPAND_FRAMES);
-        }
+    /** Returns null unless the bean itself is the receiver, or an argument of a static method. */
+    private Frame frameOf(Invocation call, Frame caller) {
+        if (call.receiver != null && !valueIn(caller, call.receiver).equals(CallReader.BEAN)) return null;
+        List<String> arguments =
+                call.arguments.stream().map(each -> valueIn(caller, each)).toList();
+        if (call.receiver == null && !arguments.contains(CallReader.BEAN)) return null;
+        Body target = code.targetOf(call);
+        if (target == null) return null;
+        return new Frame(target, arguments, givenIn(call.setting(), caller.given), caller.isRepeated || call.mayRepeat);
     }
 
-    private void add(String place, Method caller, CallReader.Invocation call) {
-        Method named = lookUp(call.owner(), call.signature());
-        if (named == null) return;
-        sites.add(new Site(place, caller, call.isVirtual() ? implementationOf(named) : named, call.arguments()));
+    /** A value that is no part of a key counts as unknown, so that a recursion ends. */
+    private String valueIn(Frame frame, String text) {
+        String value = KeyTexts.withArguments(text, frame.arguments);
+        if (code.isBean(value)) return CallReader.BEAN;
+        return frame.given.stream().anyMatch(key -> key.contains(value)) ? value : CallReader.UNKNOWN;
     }
 
-    /** Returns the method that this class declares, or else any of the bean with that signature, or else null. */
-    private Method lookUp(String owner, String signature) {
-        Method inherited = null;
-        for (Method method : methods) {
-            if (!signature.startsWith(method.getName() + "(") || !signature.endsWith(Type.getMethodDescriptor(method)))
-                continue;
-            if (Type.getInternalName(method.getDeclaringClass()).equals(owner)) return method;
-            inherited = method;
+    private static Set<String> givenIn(Setting setting, Set<String> ofCaller) {
+        if (setting == Setting.ANYWHERE) return Set.of();
+        Set<String> given = new HashSet<>(ofCaller);
+        if (setting == Setting.IN_TRANSACTION) given.add(Needs.ANY_TRANSACTION);
+        return given;
+    }
+
+    /** Returns null for a sound call. A plain @Transactional method concerns the starter only under a key. */
+    private String problemOf(Frame frame) {
+        Method method = frame.body.method();
+        if (!isExposed(method)) return null;
+        Set<String> missing = KeyTexts.withArguments(Needs.of(method, transactionOf(method)), frame.arguments);
+        boolean isNestedOnce = Needs.has(missing, Needs.MARK) && Needs.has(frame.given, Needs.MARK);
+        missing.removeAll(frame.given);
+        if (isNestedOnce && (frame.isRepeated || Needs.has(missing, Needs.MARK))) {
+            return "where @Once has no effect" + REMEDY_OF_ONCE;
         }
-        return inherited;
+        if (Needs.hasKey(missing)) return "where @Locked and @Once have no effect" + REMEDY;
+        if (missing.isEmpty() || frame.given.contains(Needs.ANY_TRANSACTION) || !Needs.hasKey(frame.given)) return null;
+        return "where @Transactional has no effect" + REMEDY;
+    }
+
+    private Set<String> givenBy(Method method) {
+        return method == null ? Set.of() : Needs.givenBy(method, transactionOf(method));
+    }
+
+    private TransactionAttribute transactionOf(Method method) {
+        TransactionAdvice advice = TransactionAdvice.lookUp(proxy, method, type);
+        boolean canWrite = advice != null
+                && advice.needsTransaction()
+                && !advice.attribute().isReadOnly();
+        return canWrite ? advice.attribute() : null;
+    }
+
+    private void report(Body caller, Body called, String problem) {
+        String call = caller.place() + " calls " + called.place();
+        messages.putIfAbsent(call, call + " on the same bean, " + problem);
     }
 }

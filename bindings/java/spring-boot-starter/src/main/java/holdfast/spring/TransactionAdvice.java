@@ -27,17 +27,23 @@ record TransactionAdvice(
 
     /** Returns null if the method has no such advice. Throws IllegalArgumentException if it should have one. */
     static TransactionAdvice find(Advised proxy, Method method, Class<?> targetClass) {
+        TransactionAdvice advice = lookUp(proxy, method, targetClass);
+        if (advice == null && ANNOTATIONS.stream().anyMatch(annotation -> Methods.has(method, annotation))) {
+            throw new IllegalArgumentException("its @Transactional is not applied by a proxy, so it would get no "
+                    + "guard; the application needs a transaction manager, and @EnableTransactionManagement in its "
+                    + "default mode");
+        }
+        return advice;
+    }
+
+    /** Like {@link #find}, but it never throws. */
+    static TransactionAdvice lookUp(Advised proxy, Method method, Class<?> targetClass) {
         for (Advisor advisor : proxy.getAdvisors()) {
             if (!(advisor.getAdvice() instanceof TransactionInterceptor interceptor)) continue;
             TransactionAttributeSource source = interceptor.getTransactionAttributeSource();
             if (source == null || !matches(advisor, method, targetClass)) continue;
             TransactionAttribute attribute = source.getTransactionAttribute(method, targetClass);
             if (attribute != null) return new TransactionAdvice(advisor, interceptor, attribute, targetClass);
-        }
-        if (ANNOTATIONS.stream().anyMatch(annotation -> Methods.has(method, annotation))) {
-            throw new IllegalArgumentException("its @Transactional is not applied by a proxy, so it would get no "
-                    + "guard; the application needs a transaction manager, and @EnableTransactionManagement in its "
-                    + "default mode");
         }
         return null;
     }

@@ -4,22 +4,26 @@ package holdfast.spring;
 import holdfast.SpringLocks;
 import holdfast.Store;
 import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.core.PriorityOrdered;
 import org.springframework.transaction.ConfigurableTransactionManager;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
+import org.springframework.transaction.support.AbstractTransactionStatus;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.util.ClassUtils;
 
-/** Lets each store's locks notice transactions, and each transaction manager tell the running methods of a begin. */
+/** Lets each store's locks notice transactions, and each transaction manager report its begins and ends. */
 final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
     private static final String UPGRADE = "; use Spring Boot 3.4 or later";
     private static final boolean HAS_LISTENERS = ClassUtils.isPresent(
             "org.springframework.transaction.TransactionExecutionListener", TransactionWatch.class.getClassLoader());
 
     private final boolean isStrict;
+    private final List<SpringLocks> stores = new CopyOnWriteArrayList<>();
 
     TransactionWatch(Mistakes mistakes) {
         isStrict = mistakes.isStrict;
@@ -39,23 +43,40 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
 
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
-        if (bean instanceof Store store) SpringLocks.install(store, isStrict);
-        if (HAS_LISTENERS && bean instanceof PlatformTransactionManager manager) Listener.addTo(manager);
+        if (bean instanceof Store store) stores.add(SpringLocks.install(store, isStrict));
+        if (HAS_LISTENERS && bean instanceof PlatformTransactionManager manager) Listener.addTo(manager, stores);
         return bean;
     }
 
-    private static final class Listener implements TransactionExecutionListener {
+    private record Listener(List<SpringLocks> stores) implements TransactionExecutionListener {
         /** The manager's own collection may be immutable. */
-        static void addTo(PlatformTransactionManager manager) {
+        static void addTo(PlatformTransactionManager manager, List<SpringLocks> stores) {
             if (!(manager instanceof ConfigurableTransactionManager configurable)) return;
             var listeners = new ArrayList<>(configurable.getTransactionExecutionListeners());
-            listeners.add(new Listener());
+            listeners.add(new Listener(stores));
             configurable.setTransactionExecutionListeners(listeners);
         }
 
         @Override
         public void afterBegin(TransactionExecution transaction, Throwable failure) {
-            if (failure == null && transaction.isNewTransaction()) LockContext.afterBegin();
+            if (failure != null || !transaction.isNewTransaction()) return;
+            LockContext.afterBegin();
+            stores.forEach(SpringLocks::afterBegin);
+        }
+
+        @Override
+        public void afterCommit(TransactionExecution transaction, Throwable failure) {
+            if (failure == null && canWrite(transaction)) LockContext.noteCommit();
+        }
+
+        @Override
+        public void afterRollback(TransactionExecution transaction, Throwable failure) {
+            boolean isRequested = transaction instanceof AbstractTransactionStatus own && own.isLocalRollbackOnly();
+            if (isRequested && canWrite(transaction)) LockContext.noteRequestedRollback();
+        }
+
+        private static boolean canWrite(TransactionExecution transaction) {
+            return transaction.isNewTransaction() && !transaction.isReadOnly();
         }
     }
 }
