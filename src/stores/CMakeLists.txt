@@ -105,3 +105,12 @@ if(wanted)
 endif()
 hf_store(kubernetes "${KUBERNETES_FOUND}" "libcurl4-openssl-dev 7.88, libjansson-dev 2.14 and libyaml-dev"
          shared/record kubernetes)
+
+# The client libraries of these stores may use OpenSSL too.
+if(OPENSSL_FOUND AND (MARIADB_FOUND OR POSTGRES_FOUND OR KUBERNETES_FOUND))
+  target_sources(holdfast_objects PRIVATE shared/openssl_exit.c)
+  target_link_libraries(holdfast_objects PUBLIC PkgConfig::OPENSSL)
+  set_property(GLOBAL APPEND PROPERTY HF_PC_REQUIRES openssl)
+else()
+  target_sources(holdfast_objects PRIVATE shared/openssl_exit_none.c)
+endif()

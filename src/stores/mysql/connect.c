@@ -23,6 +23,7 @@
 #include "stores/mysql/io.h"
 #include "stores/shared/database/driver/failover.h"
 #include "stores/shared/database/driver/system_cas.h"
+#include "stores/shared/openssl_exit.h"
 
 /* The stack of the client library's non-blocking calls. TLS needs more than the default. */
 #define STACK_SIZE ((size_t)256 << 10)
@@ -46,6 +47,7 @@ static pthread_once_t init_once = PTHREAD_ONCE_INIT;
 
 static void init_process(void)
 {
+    hf__openssl_keep_at_exit();
     mysql_library_init(0, NULL, NULL);
 }
 

@@ -11,6 +11,7 @@
 #include "base/threads/blocking.h"
 #include "base/threads/fork_gate.h"
 #include "base/url/password.h"
+#include "stores/shared/openssl_exit.h"
 
 #define FORK_WAIT_MS 1000 /* a step that is older than this waits for the network */
 
@@ -78,6 +79,7 @@ static void step_run(void *arg)
     step    *s = arg;
     unsigned turn = hf__fork_gate_take_turn(&fork_gate);
 
+    hf__openssl_keep_at_exit();
     if (s->pg == NULL)
         s->pg = PQconnectStartParams((const char *const *)s->texts, (const char *const *)values_of(s), 0);
     else

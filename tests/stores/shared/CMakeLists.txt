@@ -20,3 +20,14 @@ foreach(store postgresql:POSTGRES_FOUND mysql:MARIADB_FOUND etcd:HF_TEST_ETCD zo
                     COMMAND with_store ${CMAKE_MATCH_1} $<TARGET_FILE:test_long_queue> @URL@ TIMEOUT 300)
   endif()
 endforeach()
+
+if(OPENSSL_FOUND)
+  hf_test_program(test_openssl_exit SOURCES openssl_exit.c LIBS PkgConfig::OPENSSL)
+  foreach(store postgresql:POSTGRES_FOUND mysql:MARIADB_FOUND)
+    string(REGEX MATCH "(.*):(.*)" store ${store})
+    if(${CMAKE_MATCH_2})
+      hf_test_command(NAME faults-${CMAKE_MATCH_1}-openssl-exit GUARDS ${CMAKE_MATCH_1}
+                      COMMAND with_store ${CMAKE_MATCH_1} $<TARGET_FILE:test_openssl_exit> @URL@ TIMEOUT 120)
+    endif()
+  endforeach()
+endif()

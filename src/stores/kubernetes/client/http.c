@@ -18,6 +18,7 @@
 #include "base/time/clock.h"
 #include "base/url/tls_config.h"
 #include "stores/kubernetes/client/document.h"
+#include "stores/shared/openssl_exit.h"
 
 #define BODY_MAX (256 << 20)
 #define SLICE_MS 1000 /* libcurl's waits do not count a suspend */
@@ -36,6 +37,7 @@ HF__FORK_GATE(fork_gate, .wait_ms = FORK_WAIT_MS);
 /* There is no cleanup, since the program may use libcurl too. */
 static void start_curl(void)
 {
+    hf__openssl_keep_at_exit();
     curl_global_init(CURL_GLOBAL_DEFAULT);
 }
 
