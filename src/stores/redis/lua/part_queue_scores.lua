@@ -1,5 +1,6 @@
 -- SPDX-License-Identifier: MIT
 -- The scores of Holdfast's entries in the fair queue. Needs part_common.lua.
+-- luacheck: read globals is_holdfast
 
 -- expiry_start() and expiry_add() compute the score of an entry from the entries ahead of it. The base is `wait` ms
 -- from now. Redisson waiters never refresh their scores, and one that acquires or leaves subtracts its whole wait from
