@@ -42,6 +42,12 @@ check_prometheus() {
     all_of_pytest tests/monitor/run "$build" prometheus
 }
 
+# The guards' schema beside Debezium, Drizzle and Prisma.
+check_schema_tools() {
+    need tests
+    tests/guards/tools/run "$build" "$@"
+}
+
 # That the benchmarks run. Their times are not judged.
 check_bench() {
     need tests

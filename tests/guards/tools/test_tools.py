@@ -1,0 +1,119 @@
+# SPDX-License-Identifier: MIT
+"""The schema beside other programs that read or change the database. ./run starts these tests."""
+
+import os
+import re
+import shutil
+import subprocess
+from contextlib import contextmanager
+from pathlib import Path
+from urllib.parse import urlsplit
+
+import pytest
+from harness import server, until
+from support import HOLDFAST, ROOT, output, refused, run, schema
+
+MANUAL = (ROOT / "docs/schema.md").read_text()
+
+
+def send(url, script):
+    at = urlsplit(url)
+    if at.scheme == "postgresql":
+        return output("psql", "-XqAt", "-v", "ON_ERROR_STOP=1", url, input=script)
+    options = ["--no-defaults", "--skip-ssl", "--comments", "-N", f"-h{at.hostname}", f"-P{at.port}", "-uapp"]
+    return output("mariadb", *options, at.path[1:], input=script)
+
+
+@pytest.fixture
+def url(request, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("HF_MYSQLD", os.environ["HF_REAL_MYSQLD"])
+    kind = getattr(request, "param", "mysql")
+    with server(kind, *["--argument=--log-bin=log"] * (kind == "mysql")) as started:
+        yield started
+
+
+def drizzle(url, settings):
+    dialect = urlsplit(url).scheme
+    core = dialect.replace("postgresql", "pg")
+    Path("models.js").write_text(f"const core = require('drizzle-orm/{core}-core');"
+                                 f"exports.charge = core.{core}Table('charge', {{ id: core.text() }});")
+    Path("drizzle.config.ts").write_text(
+        f"export default {{ dialect: '{dialect}', schema: 'models.js', dbCredentials: {{ url: '{url}' }}, {settings} }}")
+    output("node_modules/.bin/drizzle-kit", "push", "--force", input="")
+
+
+def prisma(url, settings):
+    Path("schema.prisma").write_text(f'datasource db {{\nprovider = "postgresql"\nurl = "{url}"\n}}\n'
+                                     "model charge {\nid String @id\n}\n")
+    shutil.copy(Path(__file__).with_name("adapter.mjs"), ".")
+    Path("prisma.config.ts").write_text(
+        f"import {{ withAdapter }} from './adapter.mjs'; export default withAdapter('{url}', {{ {settings} }})")
+    offline = {"CHECKPOINT_DISABLE": "1", "PRISMA_SCHEMA_ENGINE_BINARY": "/bin/false",
+               "PRISMA_QUERY_ENGINE_LIBRARY": "/bin/false"}
+    output("node_modules/.bin/prisma", "db", "push", "--accept-data-loss", "--skip-generate", env=os.environ | offline)
+
+
+@pytest.mark.parametrize(("push", "url"), [(drizzle, "postgresql"), (drizzle, "mysql"), (prisma, "postgresql")],
+                         indirect=["url"])
+def test_a_push_keeps_the_tables_only_with_the_manuals_lines(push, url):
+    Path("node_modules").symlink_to(Path(os.environ["HF_NODE_TOOLS"], "node_modules"))
+    guards, once = schema(urlsplit(url).scheme), [HOLDFAST, "once", "--keep", "1h", "--store"]
+    send(url, guards)
+    assert output(*once, url, "job", "--", "echo", "ran") == "ran\n"
+    if url.startswith("mysql"):
+        send(url, "DROP VIEW holdfast_view")  # as the manual says
+
+    push(url, re.search(rf"For {push.__name__}.*?```js\n(.*?)```", MANUAL, re.S | re.I)[1])
+    send(url, f"SELECT 1 FROM charge;\n{guards}")
+    assert output(*once, url, "job", "--", "echo", "ran") == ""
+
+    send(url, "DROP VIEW IF EXISTS holdfast_view")  # or PostgreSQL would refuse Prisma's DROP TABLE
+    push(url, "")
+    with refused("LK014"):
+        send(url, guards)
+    assert "tables are missing" in run(*once, f"{url}?create=no", "job", "--", "true").stderr
+
+
+@contextmanager
+def debezium(url, *settings):
+    """Yields a function that adds an order, and fails unless its change arrives."""
+    at, log = urlsplit(url), Path("changes")
+    send(url, "CREATE USER IF NOT EXISTS cdc IDENTIFIED BY 'cdc'; GRANT ALL ON *.* TO cdc;"
+              "CREATE TABLE IF NOT EXISTS orders (id SERIAL PRIMARY KEY)")
+    java = ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{os.environ['HF_DEBEZIUM']}/target/dependency/*"]
+    usual = f"""name=shop topic.prefix=shop connector.class=io.debezium.connector.mysql.MySqlConnector
+        database.hostname={at.hostname} database.port={at.port} database.user=cdc database.password=cdc
+        database.server.id=77 database.connectionTimeZone=UTC offset.storage.file.filename=offsets
+        schema.history.internal=io.debezium.relational.history.MemorySchemaHistory""".split()
+
+    def order():
+        before = log.read_text().count(".orders\n")
+        send(url, "INSERT INTO orders VALUES ()")
+        until(lambda: child.poll() or log.read_text().count(".orders\n") > before, "the change", timeout=600)
+        assert child.poll() is None, log.read_text()
+
+    argv = [*java, Path(__file__).with_name("Changes.java"), *usual, *settings]
+    with log.open("w") as file, subprocess.Popen(argv, stdout=file) as child:
+        try:
+            order()  # from here on, Debezium reads the binary log
+            yield order
+        finally:
+            child.kill()
+
+
+def test_debezium_parses_the_schemas(url):
+    with debezium(url) as order:
+        send(url, f"CREATE TABLE holdfast_afresh (id int); CREATE TABLE account (id int);\n{schema('mysql')}")
+        send(url, output(HOLDFAST, "schema", "mysql"))
+        for mode in "refuse", "warn", "off":
+            rule = ["--protect", "account", "--lock", "ROW.id", "--column", "id", "--mode", mode]
+            send(url, output(HOLDFAST, "schema", *rule, "mysql"))
+        order()
+
+
+def test_the_manuals_setting_lets_debezium_pass_an_older_schema(url):
+    released = output("git", "show", "0af40c44:src/guards/mysql/schema.sql", cwd=ROOT)
+    with debezium(url, re.search(r"`(schema\.history\S+)`", MANUAL)[1]) as order:
+        send(url, "DELIMITER //\n" + released.replace("\n----\n", " //\n"))
+        order()
