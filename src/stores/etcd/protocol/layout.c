@@ -158,7 +158,7 @@ bool hf__etcd_value_read(hf__etcd_value *value, hf__bytes bytes)
     value->limit = read_number(bytes, LIMIT, 0, HF_LIMIT_MAX);
     value->weight = read_number(bytes, WEIGHT, 1, HF_LIMIT_MAX);
     value->fence = read_number(bytes, FENCE, 0, INT64_MAX);
-    value->lease_ms = read_number(bytes, LEASE_MS, 0, 4 * HF_LEASE_MAX_MS); /* a yearly job is recorded for three */
+    value->lease_ms = read_number(bytes, LEASE_MS, 0, 100 * HF_LEASE_MAX_MS); /* a job's times may be decades apart */
     value->written_ms = read_number(bytes, WRITTEN_MS, 0, INT64_MAX / 2);
     holder->left_ms = estimate_left_ms(value);
     holder->since_ms = read_number(bytes, SINCE_MS, 0, INT64_MAX);
