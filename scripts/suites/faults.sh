@@ -100,6 +100,7 @@ faults_month() {
     release=$(scripts/build-release 631dbfbf)
     /usr/bin/python3 -B tests/jobs/month.py "$build" "$release/build/cli/holdfast"
     /usr/bin/python3 -B tests/jobs/alarms.py "$build" "$release/build/cli/holdfast"
+    "$(scripts/python-tools)/python" -B tests/jobs/uneven.py "$build"
 }
 
 # Runs a daily job through a simulated year.
@@ -115,4 +116,7 @@ faults_cron_times() {
     need tests
     tools=$(scripts/python-tools)
     "$tools/python" -B tests/jobs/cron_times.py "$build" "$@"
+    tests/spring/build "$build/cron-times" tests/spring/starter/boot4
+    "$tools/python" -B tests/jobs/spring_times.py "$build" \
+        "$build/cron-times/tests/spring/starter/boot4/target/dependency/*" "$@"
 }

@@ -29,7 +29,7 @@ FIELDS = [(0, 59, [], 0.15), (0, 23, [], 0.25), (1, 31, [], 0.65), (1, 12, MONTH
 HOUR, DAY = 3600, 86400
 
 
-def random_field(dice, first, last, names, stars):
+def random_field(dice, first, last, names, stars, open_steps=False):
     def value(number):
         named = number - first < len(names) and dice.random() < 0.4
         return dice.choice([str.lower, str.upper])(names[number - first]) if named else str(number)
@@ -38,7 +38,8 @@ def random_field(dice, first, last, names, stars):
         top = 4 if last == 23 and dice.random() < 0.5 else last  # the clocks change at night
         low, high = sorted(dice.randint(first, top) for _ in range(2))
         span, step = f"{value(low)}-{value(high)}", dice.randint(1, last)
-        return dice.choice([value(low), value(high), span, f"{span}/{step}", f"*/{step}"])
+        forms = [value(low), value(high), span, f"{span}/{step}", f"*/{step}"]
+        return dice.choice([*forms, f"{value(low)}/{step}"] if open_steps else forms)
 
     return "*" if dice.random() < stars else ",".join(element() for _ in range(dice.choice([1, 1, 2, 3])))
 
@@ -53,6 +54,12 @@ def changes(zone, year):
 
 def offset(zone, at):
     return datetime.fromtimestamp(at, ZoneInfo(zone)).utcoffset()
+
+
+def load_library(build):
+    library = ctypes.CDLL(build.resolve() / "src/libholdfast.so")
+    library.hf_timetable_latest.restype = ctypes.c_int64
+    return library
 
 
 class Timetable:
@@ -132,8 +139,7 @@ def main():
     parser.add_argument("--schedules", type=int, default=10000)
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
-    library = ctypes.CDLL(options.build.resolve() / "src/libholdfast.so")
-    library.hf_timetable_latest.restype = ctypes.c_int64
+    library = load_library(options.build)
     dice, counts, wrong = random.Random(options.seed), Counter(), 0
     for _ in range(options.schedules):
         text, zone = " ".join(random_field(dice, *field) for field in FIELDS), dice.choice(ZONES)
@@ -149,4 +155,5 @@ def main():
     return wrong > 0
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main())
