@@ -204,6 +204,8 @@ static int parse_entry(struct parser *parser, char *const words[], int count)
     char                  times[LINE_SIZE_MAX + FIELDS_MAX], *end = times;
     const char           *since = NULL;
 
+    if (strcasecmp(words[0], "@every") == 0)
+        return fail(parser, "@every counts from its scheduler's start, so it names no times; give a cron expression");
     if (count < fields + 2)
         return fail(parser, "the line needs five fields of times, six with seconds, or an @ word, then a time limit "
                             "and a job, with spaces between them, as in " EXAMPLE);

@@ -2,6 +2,7 @@
 /* Copies and prints the entries of hf_list_jobs(), and what hf_check_job() says of each job of the schedule. */
 #include "monitor/jobs.h"
 
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -80,7 +81,7 @@ static int check_schedule(struct jobs *jobs, hf_client *client, const struct sch
     for (size_t i = 0; i < schedule->count; i++) {
         const struct schedule_entry *entry = &schedule->entries[i];
         struct due_sample           *sample = sample_of(jobs, entry->job);
-        hf_due                       due = {.size = sizeof(due)};
+        hf_due                       due = {.size = offsetof(hf_due, pairing)}; /* which costs time */
         if (sample == NULL)
             return HF_EEXHAUSTED;
         int status =

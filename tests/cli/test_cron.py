@@ -114,6 +114,8 @@ def test_a_report_is_made_up_after_a_new_import(days):
     (TWICE, "12h", "9h", True),
     ("0 9 * * *", TWICE, "0", True),
     ("0 9 * * *", "0 8 * * *", "0", True),
+    ("0 9,17 * * *", "0 9 * * *", "0", True),
+    ("0 9,10 * * *", "0 9 * * *", "0", False),
     (TWICE, TWICE, "-1m", False),
     (TWICE, "12h", "0", False),
     ("0 * * * *", "day", "3h", False),
@@ -129,6 +131,19 @@ def test_the_check_says_what_does_not_pair_up(days, line, every, offset, unpaire
     row = days.at("10-04 09:02").row("--schedule=schedule")
     assert (bool(row["unpaired"]), bool(row["reason"]), row["late"]) == (unpaired, unpaired, False)
     assert (b"UNPAIRED" in days.sandbox.run("jobs", "--schedule=schedule").out) == unpaired
+
+
+def test_an_announced_schedule_pairs_up(days):
+    days.expect("0 5 * * * 2h job")
+    assert days.at("03-13 03:00").label(*cron("0 3 * * *"))
+    assert days.at("03-13 12:00").row("--schedule=schedule")["unpaired"]
+    assert days.sandbox.code("jobs", "--expect", *cron("0 5 * * *"), "job") == 0
+    assert not days.row("--schedule=schedule")["unpaired"]
+
+
+def test_a_wait_names_the_missing_time(days):
+    assert days.at("03-01 03:00").label(*cron("0 3 * * *"))
+    assert b"not done for 2027-03-05T02:00:00Z" in days.at("03-05 12:00").sandbox.run("wait", "-n", "job").err
 
 
 @pytest.mark.parametrize("every", ["5m", "*/5 * * * *"])

@@ -49,7 +49,7 @@ def test_the_store_keeps_a_cron_expression(box):
     assert [box.code("once", *every, box.name, command) for command in ("false", "true", "false")] == [1, 0, 0]
     [job] = json.loads(box.run("jobs", "--json", box.name).out)["jobs"]
     assert (job["every"], job["state"], job["overdue"]) == ("0 0 12 L-28 2 *", "done", False)
-    assert job["last_success_period"].endswith("-02-01T03:00:00Z")
+    assert job["last_success_period"].endswith("-02-01T03:00:00Z") and job["last_success_ms"] / 1000 < time.time() + 60
     assert state(box) == "done" and box.code("wait", "-n", box.name) == 0
 
 
@@ -101,6 +101,7 @@ BAD_FILES = {
     "seven fields": ("0 0 3 * * ? 2027 2h a", 1, "leave out the year"),
     "no unit": ("0 3 * * * 5 a", 1, 'invalid time limit "5"'),
     "no unit after six fields": ("0 0 3 ? * MON 5 a", 1, 'invalid time limit "5"'),
+    "every": ("@every 1h 5m a", 1, "names no times"),
     "tolerate": ("@daily 2h a tolerate some", 1, "takes one number"),
     "command": ("0 3 * * * 2h holdfast once a", 1, "no command"),
     "reboot": ("@reboot 2h a", 1, "names no times"),

@@ -129,6 +129,7 @@ int hf_check_job_tolerating(hf_client *client, const char *name, const hf_timeta
         return hf__fail(err, HF_EINVALID, "a check tolerates 0 to %d misses, not %d", HF_MISSES_MAX, misses);
     if (due == NULL || due->size < sizeof due->size)
         return hf__fail(err, HF_EINVALID, "hf_check_job needs an hf_due whose size is set");
+    found.size = due->size;
     if ((status = check_target(client, name, err)) != HF_OK ||
         (status = hf__job_check(client, name, timetable, within_ms, misses, &found, err)) != HF_OK)
         return status;

@@ -16,14 +16,23 @@
 #include "core/machines/release.h"
 #include "core/values/job.h"
 
+static int fail_label(const hf_lock *lock, const char *shown, hf_error *err)
+{
+    bool is_cron = hf__every_is_cron(lock->calendar->every);
+
+    return hf__fail(err, HF_EINVALID, "\"%s\" is not the label of a period of this job; the current one is %s%s", shown,
+                    hf__job_period(lock->calendar, 0).label,
+                    is_cron ? "; give a scheduled time, and add an offset such as +02:00 if the clock shows it twice"
+                            : "");
+}
+
 static int name_period(hf_lock *lock, const char *label, hf_error *err)
 {
     char shown[60];
 
     hf__name_show(label, strlen(label), shown, sizeof shown);
     if (!hf__calendar_find(lock->calendar, label, &lock->named))
-        return hf__fail(err, HF_EINVALID, "\"%s\" is not the label of a period of this job; the current one is %s",
-                        shown, hf__job_period(lock->calendar, 0).label);
+        return fail_label(lock, shown, err);
     if (lock->named.start_ms - hf__wall_us() / HF_US_PER_MS > HF_LEASE_MAX_MS)
         return hf__fail(err, HF_EINVALID, "the period %s begins in more than 366 days; the current one is %s", shown,
                         hf__job_period(lock->calendar, 0).label);

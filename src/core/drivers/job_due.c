@@ -6,6 +6,7 @@
  */
 #include "core/drivers/job_due.h"
 
+#include <stddef.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -196,11 +197,21 @@ static bool was_rescheduled(const hf__job_records *records, const hf_timetable *
     return strcmp(after.every, before.every) != 0 || strcmp(after.label, before.label) > 0;
 }
 
+/* Returns a period of the options that the job's next run should have. */
+static const hf__period *coming_schedule(const hf__timeline *line)
+{
+    const hf__job_record *expected = &line->records->expected, *begun = &line->records->begun;
+    bool is_announced = expected->found && expected->mark.holder.since_ms > begun->mark.holder.since_ms;
+
+    return is_announced ? &expected->period : line->known;
+}
+
 int hf__job_check(hf_client *client, const char *job, const hf_timetable *timetable, int64_t within_ms, int misses,
                   hf_due *due, hf_error *err)
 {
     int64_t         scheduled_ms = hf_timetable_latest(timetable, hf__wall_us() / HF_US_PER_MS - within_ms);
     hf__series      s = {.client = client};
+    bool            wants_pairing = due->size > offsetof(hf_due, pairing);
     hf__job_records records;
     hf__timeline    line;
     bool            tolerated = false;
@@ -216,7 +227,8 @@ int hf__job_check(hf_client *client, const char *job, const hf_timetable *timeta
             judge_oldest_remembered(&line, timetable, due);
         tolerated = due->state != HF_DUE_DONE && due->state != HF_DUE_LOST_OUTPUT &&
                     is_tolerated(&line, due->scheduled_ms, misses);
-        hf__job_pair(line.known, timetable, due);
+        if (wants_pairing)
+            hf__job_pair(coming_schedule(&line), timetable, due);
     }
     due->late = due->state != HF_DUE_DONE && !tolerated;
     hf__timetable_format(timetable, due->scheduled_ms, due->scheduled, sizeof due->scheduled);

@@ -264,6 +264,19 @@ static const hf__work *find_unknown(hf_latch *latch)
     return NULL;
 }
 
+/* The reader of a message cannot easily tell which scheduled time an input needs. */
+static void name_missing_time(const hf_latch *latch, char *text, size_t size)
+{
+    static const char infix[] = HF_PERIOD_INFIX HF_CRON_EVERY "-";
+    const hf__work                             *work = latch->works;
+    const char                                 *found;
+
+    while (work + 1 < latch->works + latch->count && work->state == HF__WORK_DONE)
+        work++;
+    if (!work->seen && (found = strstr(work->mark, infix)) != NULL)
+        snprintf(text, size, "; the first is not done for %.20s, or that mark has expired", found + strlen(infix));
+}
+
 /* Adds a cause to the text of fail_missing(), if more waiting is unlikely to help. */
 static int explain_missing(hf_latch *latch, hf_error *err)
 {
@@ -280,6 +293,8 @@ static int explain_missing(hf_latch *latch, hf_error *err)
     else if ((work = find_unknown(latch)) != NULL)
         snprintf(err->text + len, sizeof err->text - len, "; the store has no trace of \"%s\" yet, so check that name",
                  hf__name_show(work->name, strlen(work->name), name, sizeof name));
+    else
+        name_missing_time(latch, err->text + len, sizeof err->text - len);
     return HF_BUSY;
 }
 

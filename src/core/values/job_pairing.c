@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Several scheduled times in one period are often meant as retries. Two patterns show that they are not: many other
- * periods have only one time, or a day has just as many times as periods. The Spring starter has the same rules.
+ * Several scheduled times in one period are often meant as retries. Three patterns show that they are not: many other
+ * periods have only one time, a day has just as many times as periods, or the job names its own times and the second
+ * comes long after the first. The Spring starter looks for the first two as well.
  */
 #include "core/values/job_pairing.h"
 
+#include "base/time/cron_period.h"
 #include "core/values/job.h"
 #include "core/values/timetable.h"
 
@@ -55,8 +57,15 @@ static bool has_a_period_for_each_time(const pair *p, const hf__period *period)
 {
     int64_t length_ms = period->end_ms - period->start_ms;
 
-    return length_ms >= DAY_MS / PERIODS && DAY_MS % length_ms == 0 && !hf__every_is_cron(period->every) &&
+    return length_ms >= DAY_MS / PERIODS && DAY_MS % length_ms == 0 &&
            count_times(p, period->start_ms, period->start_ms + DAY_MS, PERIODS + 1) == DAY_MS / length_ms;
+}
+
+static bool is_retry(const pair *p, const hf__period *shared, int64_t second_ms)
+{
+    if (hf__every_is_cron(shared->every))
+        return second_ms - shared->start_ms < (shared->end_ms - shared->start_ms) / 4;
+    return !has_a_period_for_each_time(p, shared);
 }
 
 /* Returns a scheduled time that is skipped although it is no retry, or 0. */
@@ -74,9 +83,10 @@ static int64_t find_skipped(const pair *p, int64_t at_ms)
         singles += count == 1;
         at_ms = time_after(p, period.end_ms - 1);
     }
-    if (shared.end_ms == 0 || (singles < PERIODS / SINGLE_SHARE && !has_a_period_for_each_time(p, &shared)))
+    if (shared.end_ms == 0)
         return 0;
-    return time_after(p, time_after(p, shared.start_ms - 1));
+    at_ms = time_after(p, time_after(p, shared.start_ms - 1));
+    return singles < PERIODS / SINGLE_SHARE && is_retry(p, &shared, at_ms) ? 0 : at_ms;
 }
 
 /* Returns a time of the job's own expression for which the timetable has neither that time nor retries, or 0. */
@@ -93,16 +103,26 @@ static int64_t find_unlisted(const pair *p, int64_t at_ms)
     return 0;
 }
 
+static bool has_same_schedule(const pair *p)
+{
+    const hf_timetable *timetable = p->timetable;
+    hf__period          period = hf__cron_period(&timetable->cron, &timetable->zone, 0, p->known->scheduled_ms);
+
+    return strcmp(period.code, p->known->code) == 0;
+}
+
 void hf__job_pair(const hf__period *known, const hf_timetable *timetable, hf_due *due)
 {
     pair    p = {known, timetable};
-    int64_t at_ms = find_skipped(&p, due->scheduled_ms);
-    int     pairing = at_ms != 0 ? HF_PAIRING_SKIPPED : HF_PAIRING_UNLISTED;
+    bool    is_cron = hf__every_is_cron(known->every);
+    int64_t at_ms;
 
-    if (at_ms == 0 && hf__every_is_cron(known->every))
-        at_ms = find_unlisted(&p, due->scheduled_ms);
-    if (at_ms == 0)
+    if (is_cron && has_same_schedule(&p))
         return;
-    due->pairing = pairing;
-    hf__timetable_format(timetable, at_ms, due->unpaired, sizeof due->unpaired);
+    if ((at_ms = find_skipped(&p, due->scheduled_ms)) != 0)
+        due->pairing = HF_PAIRING_SKIPPED;
+    else if (is_cron && (at_ms = find_unlisted(&p, due->scheduled_ms)) != 0)
+        due->pairing = HF_PAIRING_UNLISTED;
+    if (at_ms != 0)
+        hf__timetable_format(timetable, at_ms, due->unpaired, sizeof due->unpaired);
 }

@@ -11,7 +11,7 @@ import org.springframework.scheduling.support.CronExpression;
 /**
  * Finds scheduled times that a method's periods would swallow. Several times in one period are often meant as retries.
  * They are not if many other periods have only one, or if a day has just as many times as periods. The check of a
- * schedule file has the same rules.
+ * schedule file has these rules too.
  */
 record Pairing(List<Schedule> schedules, Periods periods) {
     private static final int PERIODS = 64;
