@@ -20,9 +20,10 @@ final class HostZone {
 
     private final AtomicBoolean hasWarned = new AtomicBoolean();
 
-    /** Checks a run that was given no zone. Periods of an hour or less have labels in UTC, and ignore the default. */
-    void check(String job, String label) {
-        if (label.endsWith("Z") || hasWarned.get()) return;
+    /** Checks a run that was given no zone. Lengths of an hour or less have labels in UTC, and ignore the default. */
+    void check(String job, String every, String label) {
+        boolean isCron = every.contains("@") || every.split("\\s+").length >= 5;
+        if (label.endsWith("Z") && !isCron || hasWarned.get()) return;
         ZoneId host = read();
         ZoneId jvm = ZoneId.systemDefault();
         if (host == null || offsetOf(host).equals(offsetOf(jvm)) || hasWarned.getAndSet(true)) return;

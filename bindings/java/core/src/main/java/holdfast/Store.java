@@ -419,7 +419,9 @@ public final class Store implements AutoCloseable {
         PendingMark.limitWait(this, names, request);
         if (!request.containsKey("wait")) warnOfOwnGrant(names);
         Grant grant = new Acquisition(this::liveAgent, op, names, request).run(holds());
-        if (grant.period() != null && !options.containsKey("zone")) hostZone.check(grant.names.get(0), grant.period());
+        if (grant.period() != null && !options.containsKey("zone")) {
+            hostZone.check(grant.names.get(0), (String) options.get("every"), grant.period());
+        }
         return grant;
     }
 
