@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Cells for what only the new form has."""
+import functools
 import itertools
 import json
 import re
@@ -30,9 +31,9 @@ def round_trips(trial):
         raise Refused(f"too many round trips: {[request[:60] for request in requests]}")
 
 
-def period(trial):
+def period(trial, every="360d"):
     """The first caller dies between its commit and the store's mark. The next one completes that mark."""
-    victim, words = trial.bench.new_worker(), [trial.key, "every=360d", *trial.payment]
+    victim, words = trial.bench.new_worker(), [trial.key, f"every={every}", *trial.payment]
     victim.await_ready()
     trap = victim.proxy.set_trap(COMMIT, holds_reply=True, after=OPENING)
     victim.start(*words, "result=first")
@@ -77,4 +78,5 @@ def install_after_a_drop(trial):
 
 
 FEATURES = {"round-trips": round_trips, "period": period, "prune": prune,
+            "period-cron": functools.partial(period, every="0 0 2 29 2 ?"),
             "install-beside-a-job": install_beside_a_job, "install-after-a-drop": install_after_a_drop}
