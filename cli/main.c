@@ -124,7 +124,8 @@ static int dispatch(int argc, char **argv)
     for (const struct subcommand *each = subcommands; each->name != NULL; each++)
         if (strcmp(argv[1], each->name) == 0)
             return each->main(argc - 1, argv + 1);
-    return log_usage("", "unknown command '%s'; one of: %s", argv[1], join_names(names, sizeof(names)));
+    return log_usage("", "unknown command '%s'; one of: %s", hf_redact_url(argv[1], strlen(argv[1]) + 1),
+                     join_names(names, sizeof(names)));
 }
 
 int main(int argc, char **argv)

@@ -11,7 +11,7 @@ from conftest import CLOSED_ADDRESS
 
 SECRET = "s3cret"
 URL = f"redis://joe:{SECRET}@{CLOSED_ADDRESS}"
-SUBCOMMANDS = "run once wait jobs lock renew unlock guard ls show break doctor probe top metrics bench".split()
+SUBCOMMANDS = "run once wait jobs lock renew unlock guard ls show break doctor probe top metrics bench schema".split()
 
 # With these, a call that takes the URL for a name ends by itself.
 BRIEF = {"once": ["-n"], "wait": ["-w0"], "top": ["--once"], "lock": ["--lease=1", "-n"], "bench": ["none"]}
@@ -31,6 +31,10 @@ def test_a_url_in_the_wrong_place(sandbox, subcommand):
     places += [[f"{option}={URL}", "name", "true"] for option in [*options, "--url", "--s", "-store"]]
     lines = [[URL, *start], [f"--store={URL}", *start], *([*start, *place] for place in places)]
     assert [(line, text) for line in lines if SECRET in (text := output(sandbox, *line))] == []
+
+
+def test_a_url_without_a_scheme_in_place_of_the_subcommand(sandbox):
+    assert "unknown command 'joe:***@" in output(sandbox, URL.removeprefix("redis://"))
 
 
 def test_a_url_as_a_name_is_in_no_label(sandbox):
