@@ -123,13 +123,20 @@ class PostgreSQL(Protocol):
     def asks(self, request):
         return request[:1] != b"X"
 
+    @staticmethod
+    def message(kind, body):
+        return kind + struct.pack(">I", 4 + len(body)) + body
+
     def refuse(self, request, refusal):
-        kind = request[:1]
-        if kind not in b"PQ" or not re.search(rb"EXECUTE|SELECT|INSERT|UPDATE|DELETE", request):
-            return None
+        """A prepared statement is refused at its Bind."""
+        kind, body = request[:1], request[5:]
         query = f"DO $$BEGIN RAISE SQLSTATE '{refusal}'; END$$\0".encode()
-        body = query if kind == b"Q" else b"\0" + query + b"\0\0"
-        return kind + struct.pack(">I", 4 + len(body)) + body, b""
+        parse = self.message(b"P", b"\0" + query + b"\0\0")
+        if kind == b"B" and body.startswith(b"\0hf_"):
+            return parse + self.message(b"B", bytes(8)), b""
+        if kind not in b"PQ" or body.startswith(b"hf_") or not re.search(rb"EXECUTE|SELECT|INSERT|UPDATE|DELETE", body):
+            return None
+        return self.message(b"Q", query) if kind == b"Q" else parse, b""
 
 
 class ZooKeeper(Protocol):

@@ -14,6 +14,7 @@
 #include "base/time/clock.h"
 #include "stores/postgres/dialect.h"
 #include "stores/postgres/errors.h"
+#include "stores/postgres/messages.h"
 #include "stores/postgres/pooled.h"
 
 #define BYTEA 17
@@ -23,9 +24,6 @@
 #define ACTIVE_TRANSACTION "25001"
 #define READ_ONLY "25006"
 #define FROZEN "it was made read-only (default_transaction_read_only)"
-
-/* Pgpool-II sends a SELECT to a standby, even after a write, unless the message begins with this comment. */
-#define AT_PRIMARY "/*NO LOAD BALANCE*/"
 
 /* ---- Waiting ----------------------------------------------------------------------------------------------------- */
 
@@ -119,19 +117,6 @@ static bool begins_with(const char *text, const char *word)
     return strncmp(text, word, strlen(word)) == 0;
 }
 
-/* Sends `sql` as a simple query, or puts it into the pipeline. */
-static bool send_message(hf__pg_conn *conn, const char *sql, bool simple)
-{
-    char *message;
-    bool  sent;
-
-    if (asprintf(&message, AT_PRIMARY "%s", sql) < 0)
-        return false;
-    sent = simple ? PQsendQuery(conn->pg, message) : PQsendQueryParams(conn->pg, message, 0, NULL, NULL, NULL, NULL, 0);
-    free(message);
-    return sent;
-}
-
 /*
  * Puts each statement into the pipeline, with a sync after each one that is a transaction by itself. There is no
  * sync from BEGIN until after the statement that follows COMMIT, so the server replies to all of those at once. Behind
@@ -148,9 +133,10 @@ static bool send_all(hf__pg_conn *conn, char *text, size_t *syncs)
         next = strtok_r(NULL, ";", &save);
         open = (open || begins_with(at, "BEGIN")) && !begins_with(at, "COMMIT");
         after = begins_with(at, "COMMIT");
-        if (!send_message(conn, at, false))
+        bool is_added = hf__pg_is_added(at);
+        if (!hf__pg_send_statement(conn->pg, at, conn->binds))
             return false;
-        if (next != NULL && (open || after || conn->pooled || hf__pg_is_added(at)))
+        if (next != NULL && (open || after || conn->pooled || is_added))
             continue;
         if (!PQpipelineSync(conn->pg))
             return false;
@@ -311,7 +297,7 @@ static int read_simple(hf__pg_conn *conn, const bool *added, int64_t deadline_us
  * of them would keep rows locked. A simple query is one message, but pipeline mode does not allow it. */
 static bool send_simple(hf__pg_conn *conn, const char *text)
 {
-    return PQexitPipelineMode(conn->pg) && send_message(conn, text, true);
+    return PQexitPipelineMode(conn->pg) && hf__pg_send_simple(conn->pg, text);
 }
 
 /* Frees `text`. For `added`, see read_all(). */
@@ -368,6 +354,8 @@ static int exchange_once(hf__pg_conn *conn, const char *text, size_t len, int64_
         how.prepares = !conn->prepared && memmem(text, len, HF__PG_EXECUTE, strlen(HF__PG_EXECUTE)) != NULL;
         how.prepared = conn->prepared || how.prepares;
     }
+    if (how.prepares)
+        conn->binds = !reply->one_message;
     all = hf__pg_rewritten(text, len, &how);
     if (all != NULL)
         conn->prepared = how.prepared;

@@ -20,6 +20,7 @@ typedef struct hf__pg_conn {
     size_t               scratch_size;
     bool                 unprepared; /* the last batch could not use the prepared statements */
     bool                 prepared;   /* this connection has prepared the statements */
+    bool                 binds;      /* it has done so in a pipeline; see messages.h */
     bool                 pooled;     /* a pooler may give each transaction a different session */
     bool                 standby;    /* the server was in recovery when the session began */
     bool                 failed;     /* an exchange ended with HF__ERROR_LOST, so replies may be unread */

@@ -58,7 +58,7 @@ static hf_client *open_via_proxy(int64_t server_timeout_ms, int64_t watchdog_ms)
 /* Text that only an attempt contains. */
 static const char *attempt_text(void)
 {
-    return server.postgres ? "_join(" : "INSERT INTO holdfast_claim";
+    return server.postgres ? "_join" : "INSERT INTO holdfast_claim";
 }
 
 /* The connection breaks while an attempt is in flight, and the client resends it on another. The first copy arrives
@@ -179,11 +179,10 @@ static void a_resent_downgrade_hides_no_loss(void **state)
     must_acquire(writer, 20000);
     must_acquire(reader, 20000);
     assert_status(HF_OK, hf_break(other, "resent/rw", NULL, NULL, NULL));
-    int rule =
-        proxy_add(relay, &(proxy_rule){.way = PROXY_UP,
-                                       .what = PROXY_CUT,
-                                       .match = server.postgres ? "hf_sole_leave(" : "DELETE FROM holdfast_claim",
-                                       .times = 1});
+    int rule = proxy_add(relay, &(proxy_rule){.way = PROXY_UP,
+                                              .what = PROXY_CUT,
+                                              .match = server.postgres ? "hf_sole_leave" : "DELETE FROM holdfast_claim",
+                                              .times = 1});
     assert_status(HF_LOST, hf_release(writer, NULL));
     assert_int_equal(proxy_hits(relay, rule), 1);
     proxy_clear(relay);
