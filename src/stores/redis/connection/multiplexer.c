@@ -25,6 +25,10 @@
 #define BUSY_COMMANDS 4
 #define GATHER_US HF_US_PER_MS
 
+/* After a command that no caller drives, the event loop polls the connection for this long. The next such command then
+ * need not wake it. */
+#define WATCH_US (100 * HF_US_PER_MS)
+
 static bool is_busy(const hf__multiplexer *mux)
 {
     return mux->queue.sent - mux->queue.head >= BUSY_COMMANDS;
@@ -72,11 +76,38 @@ static bool reading_is_deferred(const hf__multiplexer *mux)
            mux->defer_until_us > hf__now_us();
 }
 
+/* Input that no command awaits is left for the next leader. It would wake the loop again and again, so it ends the
+ * watch. */
+static void end_watch_at_stray_input(hf__multiplexer *mux, const struct pollfd *poll)
+{
+    if (poll->revents != 0 && (mux->leading || mux->queue.head == mux->queue.tail))
+        mux->watch_until_us = 0;
+}
+
+static void watch_if_recently_used(hf__multiplexer *mux, struct pollfd *poll)
+{
+    if (mux->conn == NULL || mux->leading || mux->opening || mux->unsent || mux->watch_until_us <= hf__now_us())
+        return;
+    *poll = (struct pollfd){.fd = hf__connection_fd(mux->conn), .events = POLLIN};
+    mux->loop_due_us = MIN(mux->loop_due_us, mux->watch_until_us);
+    mux->loop_reads = true;
+}
+
+/* Whether all commands are sent, and the event loop will see their replies and deadlines without a wake. */
+static bool loop_is_prepared(hf__multiplexer *mux)
+{
+    struct pollfd want;
+
+    return mux->loop_reads && mux->queue.sent == mux->queue.tail && mux->loop_due_us <= loop_poll_for(mux, &want);
+}
+
 static int64_t loop_step(void *arg, struct pollfd *poll)
 {
     hf__multiplexer *mux = arg;
 
     pthread_mutex_lock(&mux->mutex);
+    mux->loop_reads = false;
+    end_watch_at_stray_input(mux, poll);
     hf__multiplexer_expire(mux);
     if (reading_is_deferred(mux)) {
         poll->fd = -1;
@@ -95,6 +126,7 @@ static int64_t loop_step(void *arg, struct pollfd *poll)
             hf__multiplexer_pass_lead(mux);
     }
     mux->loop_due_us = loop_poll_for(mux, poll);
+    watch_if_recently_used(mux, poll);
     /* There is work but no descriptor to poll: a connection must be opened, or a broken one torn down. */
     if (!mux->leading && (mux->broken || (mux->conn == NULL && mux->queue.head < mux->queue.tail)))
         mux->loop_due_us =
@@ -231,13 +263,14 @@ static void send_undriven(hf__multiplexer *mux)
 {
     mux->undriven = mux->queue.tail;
     mux->defer_until_us = 0;
+    mux->watch_until_us = hf__now_us() + WATCH_US;
     if (is_busy(mux) && mux->loop_due_us <= hf__now_us() + GATHER_US)
         return;
     if (!mux->leading)
         hf__multiplexer_check_idle(mux);
     if (mux->leading || mux->queue.head == mux->queue.sent) /* or else the event loop sends many in one write */
         hf__multiplexer_flush(mux);
-    if (!mux->leading || mux->queue.due_us < mux->loop_due_us)
+    if (mux->leading ? mux->queue.due_us < mux->loop_due_us : !loop_is_prepared(mux))
         hf__event_loop_wake(mux->loop, &mux->source);
 }
 

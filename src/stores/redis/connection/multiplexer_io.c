@@ -160,7 +160,7 @@ void hf__multiplexer_set_broken(hf__multiplexer *mux, const hf_error *cause)
 static void forget_conn(hf__multiplexer *mux)
 {
     mux->conn = NULL;
-    mux->opening = mux->broken = mux->silent = mux->server_moved = mux->unsent = false;
+    mux->opening = mux->broken = mux->silent = mux->server_moved = mux->unsent = mux->loop_reads = false;
 }
 
 static void drop_previous(hf__multiplexer *mux)

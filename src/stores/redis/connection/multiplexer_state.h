@@ -51,6 +51,8 @@ struct hf__multiplexer {
     hf__follower   *followers;
     bool            leading, sending, closing;
     int64_t         loop_due_us;    /* the event loop's next scheduled step */
+    bool            loop_reads;     /* until that step, input on `conn` wakes the event loop */
+    int64_t         watch_until_us; /* until then the event loop polls `conn` even if no reply is due */
     int64_t         defer_until_us; /* until then the event loop leaves unawaited replies unread */
     uint64_t        undriven;       /* queue position after the last undriven command */
 
