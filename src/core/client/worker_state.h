@@ -23,7 +23,7 @@ typedef struct hf__worker {
     hf__heap       timers;   /* sleeping operations */
     unsigned       pending;  /* begun and not done */
     hf__wakeup     has_done; /* of hf_fd(); closed until its first call */
-    bool           told;     /* has_done is set */
+    bool           told;     /* has_done is set, or is about to be */
     hf__bell      *bell;     /* rings when a stop is requested; NULL until the first stoppable acquire */
 } hf__worker;
 

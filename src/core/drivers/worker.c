@@ -98,8 +98,8 @@ static void release_wake(hf__window_entry *entry)
         make_ready(op);
 }
 
-/* Under the mutex. */
-static void make_done(hf__op *op)
+/* Under the mutex. Returns whether the caller must set `has_done`. */
+static bool list_as_done(hf__op *op)
 {
     hf__worker *worker = &op->client->worker;
 
@@ -108,16 +108,43 @@ static void make_done(hf__op *op)
     worker->pending--;
     pthread_cond_broadcast(&op->client->idle); /* hf_free() may wait for it */
     if (op->to.is_core)
-        return;
+        return false;
     if (op->lock->dropped) {
         free(op);
-        return;
+        return false;
     }
     op->lock->done_ops++;
     DL_APPEND(worker->done, op);
-    if (!worker->told)
-        hf__wakeup_set(&worker->has_done);
+    if (worker->told)
+        return false;
     worker->told = true;
+    return worker->has_done.fd >= 0;
+}
+
+/* Under the mutex. */
+static void make_done(hf__op *op)
+{
+    hf__worker *worker = &op->client->worker;
+
+    if (list_as_done(op))
+        hf__wakeup_set(&worker->has_done);
+}
+
+/* Like make_done(), but unlocks the mutex while it wakes the program, which needs that mutex at once. */
+static void make_done_unlocking(hf__op *op)
+{
+    hf_client *client = op->client;
+
+    if (hf__client_enter(client, NULL) != HF_OK) {
+        make_done(op);
+        return;
+    }
+    if (list_as_done(op)) {
+        hf__client_unlock(client);
+        hf__wakeup_set(&client->worker.has_done);
+        hf__client_lock(client);
+    }
+    hf__client_leave(client);
 }
 
 /* Under the mutex. An op that became due meanwhile is made ready instead. */
@@ -196,7 +223,7 @@ static void op_on_reply(hf_request *request)
     if (is_plain_success(op) && hf__client_enter(client, NULL) == HF_OK)
         step_at_once(op, advance);
     if (op->step == HF__NEXT_DONE && !op->lock->dropped && !op->to.is_core)
-        make_done(op);
+        make_done_unlocking(op);
     else
         make_ready(op);
     hf__client_unlock(client);
