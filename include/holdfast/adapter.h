@@ -25,14 +25,14 @@ typedef struct hf_db_adapter {
     const char *dialect; /* "postgresql", "mysql" or "sqlite" */
 
     /* Runs SQL, and reports to `reply`. The library's own statements have parameters only on SQLite. On PostgreSQL, it
-     * sends exactly "BEGIN", "COMMIT" and "ROLLBACK", unless the adapter takes scripts. */
+     * sends exactly "BEGIN", "COMMIT" and "ROLLBACK". */
     void (*execute)(void *connection, const char *sql, const hf_param params[], size_t count, hf_reply *reply);
 
     /* Whether a transaction is open, even a failed one. Sends no request. */
     bool (*in_transaction)(void *connection);
 
-    /* Whether execute() takes "A; B" without parameters, and skips B if A fails. BEGIN and COMMIT then share their
-     * round trips with another statement. NULL: it does not. */
+    /* Whether execute() takes "A; B" without parameters, and skips B if A fails. On MySQL, BEGIN and COMMIT then
+     * share their round trips with another statement. NULL: it does not. */
     bool (*takes_scripts)(void *connection);
 
     /* Names the server, the database and the account, as snprintf() would. For up to a minute, the library remembers
@@ -41,6 +41,12 @@ typedef struct hf_db_adapter {
 
     /* Cuts a connection that has refused to roll back, so that nobody can commit its transaction. May be NULL. */
     void (*disconnect)(void *connection);
+
+    /* Runs two statements without parameters in one round trip, and reports the outcome of the second. If the first
+     * fails, it skips the second, and reports that error. On PostgreSQL, BEGIN and COMMIT go through this, unless it is
+     * NULL. Each statement must be a message of its own: Pgpool-II would judge "BEGIN; SELECT ..." by its first word,
+     * and send the work's reads to a standby. */
+    void (*execute_both)(void *connection, const char *first, const char *second, hf_reply *reply);
 } hf_db_adapter;
 
 /* Adds a copy of the next value, as text. Column 0 begins a row, and NULL stands for SQL's NULL. */

@@ -87,17 +87,51 @@ static inline bool hf__libpq_in_transaction(void *connection)
     return status != PQTRANS_IDLE && status != PQTRANS_UNKNOWN;
 }
 
-static inline bool hf__libpq_takes_scripts(void *connection)
+#ifdef LIBPQ_HAS_PIPELINING
+/* In a pipeline, NULL follows the result of each statement. */
+static inline PGresult *hf__libpq_next_result(PGconn *conn)
 {
-    (void)connection;
-    return true;
+    PGresult *result = PQgetResult(conn);
+
+    PQclear(PQgetResult(conn));
+    return result;
 }
+
+static inline void hf__libpq_report_both(PGconn *conn, hf_reply *reply)
+{
+    PGresult *first = hf__libpq_next_result(conn), *second = hf__libpq_next_result(conn);
+    bool      has_first_failed = PQresultStatus(first) == PGRES_FATAL_ERROR;
+
+    PQclear(PQgetResult(conn)); /* that of the sync */
+    PQclear(has_first_failed ? second : first);
+    hf__libpq_report(conn, has_first_failed ? first : second, reply);
+}
+
+static inline void hf__libpq_execute_both(void *connection, const char *first, const char *second, hf_reply *reply)
+{
+    PGconn *conn = (PGconn *)connection;
+
+    if (PQpipelineStatus(conn) != PQ_PIPELINE_OFF) {
+        hf_reply_error(reply, NULL, 0, "the connection is in pipeline mode; leave that before this call");
+        return;
+    }
+    if (PQenterPipelineMode(conn) && PQsendQueryParams(conn, first, 0, NULL, NULL, NULL, NULL, 0) &&
+        PQsendQueryParams(conn, second, 0, NULL, NULL, NULL, NULL, 0) && PQpipelineSync(conn))
+        hf__libpq_report_both(conn, reply);
+    else
+        hf_reply_error(reply, NULL, 0, PQerrorMessage(conn));
+    PQexitPipelineMode(conn);
+}
+#else
+#define hf__libpq_execute_both NULL /* before libpq 14 */
+#endif
 
 /* The connection must not be in pipeline mode. */
 static inline hf_db hf_libpq(PGconn *conn)
 {
     static const hf_db_adapter adapter = {
-        sizeof adapter, "postgresql", hf__libpq_execute, hf__libpq_in_transaction, hf__libpq_takes_scripts, NULL, NULL};
+        sizeof adapter, "postgresql", hf__libpq_execute,     hf__libpq_in_transaction, NULL,
+        NULL,           NULL,         hf__libpq_execute_both};
     hf_db db = {&adapter, conn};
 
     return db;

@@ -226,7 +226,7 @@ static inline hf_db hf_mysql(MYSQL *mysql)
     static const hf_db_adapter adapter = {sizeof adapter,          "mysql",
                                           hf__mysql_execute,       hf__mysql_in_transaction,
                                           hf__mysql_takes_scripts, hf__mysql_identify,
-                                          hf__mysql_disconnect};
+                                          hf__mysql_disconnect,    NULL};
     hf_db                      db = {&adapter, mysql};
 
     return db;

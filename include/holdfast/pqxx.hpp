@@ -26,7 +26,7 @@ template <> class database<pqxx::connection>
 
     [[nodiscard]] hf_db native() noexcept
     {
-        static const hf_db_adapter adapter = {sizeof adapter, "postgresql", execute, in_transaction, {}, {}, {}};
+        static const hf_db_adapter adapter = {sizeof adapter, "postgresql", execute, in_transaction, {}, {}, {}, {}};
 
         return {&adapter, this};
     }

@@ -2,14 +2,27 @@
 /* The steps of a transaction on PostgreSQL. */
 #include "transaction/dialects/scope.h"
 
+static bool try_both(hf__session *session, const char *first, const char *second)
+{
+    hf__tx_reply_clear(&session->reply);
+    session->adapter.execute_both(session->connection, first, second, &session->reply);
+    return !session->reply.failed;
+}
+
 static int begin_and_run(hf__session *session, const char *sql)
 {
-    return hf__session_run_both(session, "BEGIN", sql, hf__session_run);
+    if (session->adapter.execute_both != NULL)
+        return try_both(session, "BEGIN", sql) ? HF_OK : hf__sql_error_of_own(&session->reply.error, &session->err);
+    int status = hf__session_run(session, "BEGIN");
+    return status == HF_OK ? hf__session_run(session, sql) : status;
 }
 
 static int run_and_commit(hf__session *session, const char *sql)
 {
-    return hf__session_run_both(session, sql, "COMMIT", hf__session_run_commit);
+    if (session->adapter.execute_both != NULL)
+        return try_both(session, sql, "COMMIT") ? HF_OK : hf__sql_error_of_commit(&session->reply.error, &session->err);
+    int status = hf__session_run(session, sql);
+    return status == HF_OK ? hf__session_run_commit(session, "COMMIT") : status;
 }
 
 static int open_scope(hf__scope *scope)

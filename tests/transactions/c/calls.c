@@ -211,6 +211,7 @@ static void a_commit_in_doubt_is_settled_by_its_key(void **state)
     hf_db_adapter        lossy = *db.adapter;
 
     lossy.execute = lose_reply_to_commit;
+    lossy.execute_both = NULL;
     expect(HF_EINDOUBT,
            hf_transact(NULL, NULL, 0, WAIT_MS, (hf_db){&lossy, db.connection}, add_item, NULL, options, NULL, &err));
     expect(HF_OK, run(add_item, NULL, options));
