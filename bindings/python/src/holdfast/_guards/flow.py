@@ -17,6 +17,7 @@ from . import saves
 from .databases import database_of, for_async_with
 from .drivers import Row
 from .joins import Held, Joins
+from .pipelines import with_pipelines
 from .refusals import (
     TIMEOUTS_ROLL_BACK,
     is_aborted,
@@ -30,7 +31,6 @@ from .refusals import (
     refuse_early_end,
     wraps_conflict,
 )
-from .scripts import with_scripts
 from .statements import parameters_of, statement
 from .waits import DEFAULT_WAIT_MS, Waits
 
@@ -105,9 +105,9 @@ class Flow:
         """Whether the wait for another transaction has a limit besides the server's."""
         return self._wait_ms is not None
 
-    def use_scripts(self) -> None:
+    def use_pipelines(self) -> None:
         """Call this before a transaction of Holdfast's own begins."""
-        self.database = with_scripts(self.database)
+        self.database = with_pipelines(self.database)
         self._send = self.database.send
 
     async def require_idle(self, may_ask: bool, advice: str = _ADVICE) -> None:

@@ -106,6 +106,7 @@ class Guarded(_Scope[Any]):
     async def _open(self) -> Any:
         flow = self._flow
         flow.start(self._lock)
+        flow.use_pipelines()
         await flow.begin(self._open_bracket, self._stamps)
         await flow.load(expire=True)
         return self._lock
@@ -220,7 +221,7 @@ class OnceInDatabase(_OfJob[Job]):
         else:
             self._is_nested = await self._finds_transaction()
         if not self._is_nested:
-            flow.use_scripts()
+            flow.use_pipelines()
             if flow.awaited:
                 flow.database.note_objects()  # the opening may have to start over
         await (flow.begin_nested if self._is_nested else flow.begin)(self._opening)
