@@ -16,6 +16,7 @@ import {
   type OuterScope,
 } from './commit';
 import { MysqlScope } from './mysql';
+import type { Pipeline } from './pipeline';
 import { PostgresqlScope } from './postgresql';
 
 const EXAMPLE = 'write it like (fn) => db.transaction(fn)';
@@ -43,6 +44,7 @@ export class Attempt {
   #stage: 'calling' | 'waiting' | 'over' = 'calling';
   #body?: Promise<Outcome>;
   #session?: Session;
+  #pipeline?: Pipeline;
   #scope?: OuterScope;
   #hasLostConnection = false;
   /** An error of the body that says more than whatever `begin` has made of it. */
@@ -80,8 +82,9 @@ export class Attempt {
   }
 
   async #begin(): Promise<unknown> {
-    const { transact } = this.#transactor;
-    const ending = transact((transaction) => {
+    const { transact, isOwn } = this.#transactor;
+    const ending = transact((transaction, pipeline?: Pipeline) => {
+      if (isOwn) this.#pipeline = pipeline;
       const receipt = this.#enter(transaction);
       receipt.catch(() => {}); // `begin` might ignore it, and that must not end the process
       return receipt;
@@ -123,7 +126,7 @@ export class Attempt {
 
   #newScope(session: Session): OuterScope {
     if (session.dialect === 'mysql') return new MysqlScope(session, this.#terms, this.#transactor);
-    return new PostgresqlScope(session, this.#terms);
+    return new PostgresqlScope(session, this.#terms, this.#pipeline);
   }
 
   async #workAndClose(transaction: unknown, session: Session, scope: OuterScope): Promise<Outcome> {

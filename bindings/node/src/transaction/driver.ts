@@ -7,11 +7,13 @@ import { nested } from '../sql/scope';
 import { hasMethod, type Session } from '../sql/session';
 import { isInTransaction, run, tryToRun } from '../sql/statements';
 import { rolledBack } from './commit';
+import { Pipeline } from './pipeline';
 
 /** On MySQL, it lasts exactly as long as the transaction. */
 const SAVEPOINT = 'SAVEPOINT holdfast_commit';
 
-type Body = (connection: object) => Promise<unknown>;
+/** If it gets a pipeline, it must begin the transaction through that, and may commit through it. */
+type Body = (connection: object, pipeline?: Pipeline) => Promise<unknown>;
 
 interface Pool {
   connect(): Promise<PoolConnection>;
@@ -97,10 +99,10 @@ class DriverTransaction {
   async run(body: Body): Promise<unknown> {
     this.#connection.on('error', this.#onError);
     try {
-      await run(this.#session, 'START TRANSACTION');
-      if (this.#session.dialect === 'mysql') await run(this.#session, SAVEPOINT);
-      const receipt = await body(this.#connection);
-      await this.#commit();
+      const pipeline = this.#session.dialect === 'postgresql' ? Pipeline.on(this.#connection) : undefined;
+      if (!pipeline) await this.#begin();
+      const receipt = await body(this.#connection, pipeline);
+      if (!pipeline?.hasCommitted) await this.#commit();
       return receipt;
     } catch (error) {
       const reason = this.#whyEnded ?? error;
@@ -109,6 +111,11 @@ class DriverTransaction {
     } finally {
       if (!this.isBroken) this.#connection.off('error', this.#onError); // a broken one may emit another error
     }
+  }
+
+  async #begin(): Promise<void> {
+    await run(this.#session, 'START TRANSACTION');
+    if (this.#session.dialect === 'mysql') await run(this.#session, SAVEPOINT);
   }
 
   async #commit(): Promise<void> {

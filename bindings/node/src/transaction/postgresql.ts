@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MIT
 /** The scope of a whole transaction on PostgreSQL, which can tell the outcome of a transaction by its id. */
-import { nested, Scope, type Answer } from '../sql/scope';
+import { nested, Scope, type Answer, type Terms } from '../sql/scope';
 import type { Session } from '../sql/session';
-import { unknownAnswer } from '../sql/statements';
+import { findAnswer, unknownAnswer } from '../sql/statements';
 import type { Ending, OuterScope } from './commit';
+import type { Pipeline } from './pipeline';
 import { watchCommit, type CommitWatch } from './watch';
 
 /** A transaction holds a lock on its own id, and one more for each savepoint under which it has written. */
@@ -15,15 +16,21 @@ const ENDINGS = new Map<Answer, Ending>([
 ]);
 
 export class PostgresqlScope extends Scope implements OuterScope {
+  readonly #pipeline?: Pipeline;
   #watch?: CommitWatch;
   #id?: string;
+
+  constructor(session: Session, terms: Terms, pipeline?: Pipeline) {
+    super(session, terms);
+    this.#pipeline = pipeline;
+  }
 
   /** The server itself refuses to commit a scope that is still open. */
   async abandon(): Promise<void> {}
 
   leave(): Ending | undefined {
     this.#watch?.stop();
-    return this.#watch?.ending;
+    return this.#pipeline?.hasCommitted ? 'committed' : this.#watch?.ending;
   }
 
   async ask(session: Session): Promise<Ending> {
@@ -35,6 +42,9 @@ export class PostgresqlScope extends Scope implements OuterScope {
 
   /** Where only the server can see a savepoint, it refuses one in the same statement. */
   protected override async sendOpen(literals: string): Promise<Answer> {
+    if (this.#pipeline) {
+      return findAnswer(await this.#pipeline.beginAndRun(`SELECT holdfast_open(${literals})`), this.nonce);
+    }
     if (!this.session.usesPostgresJs) return super.sendOpen(literals);
     const unlessNested = `CASE WHEN (${OWN_IDS}) > 1 THEN 'hf1:${this.nonce}:nested' ELSE state END`;
     const answer = await this.select(`(SELECT ${unlessNested} FROM holdfast_open(${literals}) AS state)`);
@@ -43,6 +53,9 @@ export class PostgresqlScope extends Scope implements OuterScope {
   }
 
   protected override async sendClose(result: string): Promise<Answer> {
+    if (this.#pipeline?.mayCommit) {
+      return findAnswer(await this.#pipeline.runAndCommit(`SELECT ${this.closing(result)}`), this.nonce);
+    }
     this.#watch = watchCommit(await this.session.client?.());
     const answer = await this.select(`${this.closing(result)} || ':' || txid_current()`);
     this.#id = answer?.match(/^closed:(\d+)$/)?.[1];

@@ -198,3 +198,32 @@ for (const target of targets.filter(({ isMysql }) => !isMysql)) {
     });
   });
 }
+
+withLibraries((library, target) => {
+  test("an error of the COMMIT stays the driver's own", async () => {
+    const trap = `CREATE TEMPORARY TABLE denied (id int);
+      CREATE FUNCTION pg_temp.deny() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE SQLSTATE ''42501''; END';
+      CREATE CONSTRAINT TRIGGER deny AFTER INSERT ON denied INITIALLY DEFERRED
+        FOR EACH ROW EXECUTE FUNCTION pg_temp.deny();
+      INSERT INTO denied VALUES (1)`;
+    const call = store.transaction(newName(), beginOf(library), (tx) => library.sql(tx, trap));
+    await assert.rejects(call, { code: '42501' });
+  });
+
+  test('the COMMIT does not overtake what follows a running statement', async () => {
+    const call = store.transaction(newName(), beginOf(library), (tx) => {
+      const client = tx as Client;
+      client.query('SELECT 1').then(() => client.query('SELECT 1 / 0')).catch(() => {});
+    });
+    await refused(call, 'HF_ETRANSACTION');
+  });
+
+  test("an application's wrapper of query() gets only text", async (t) => {
+    const client = new Client(target.url);
+    await client.connect();
+    t.after(() => client.end());
+    const { mock } = t.mock.method(client, 'query');
+    await store.transaction(newName(), client, () => {});
+    assert.deepEqual(new Set(mock.calls.map((call) => typeof call.arguments[0])), new Set(['string']));
+  });
+}, 'pg');
