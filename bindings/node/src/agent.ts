@@ -96,10 +96,11 @@ export class Agent {
 
   /** Begins a wait, and returns its id. `answer` is called once. */
   acquire(request: object, answer: (answer: Answer) => void): number {
-    const id = this.#ask(request, (reply, asked) => {
+    const id = this.#ask(request, (reply: Answer, asked) => {
       const wasWithdrawn = !this.#waits.delete(id);
       if (wasWithdrawn) return;
-      answer(reply.status === 'HF_OK' ? { ...reply, lease: this.#addLease(id, new Lease(asked, reply)) } : reply);
+      if (reply.status === 'HF_OK') reply.lease = this.#addLease(id, new Lease(asked, reply));
+      answer(reply);
     });
     this.#waits.set(id, answer);
     return id;
