@@ -15,11 +15,15 @@ import (
 
 const helloPatience = time.Minute
 
+// pipeRoom is how many bytes an empty pipe takes without blocking, on any system.
+const pipeRoom = 512
+
 // An agent is one process of "holdfast serve", which docs/protocol.md describes. It has a goroutine that writes the
 // requests, one that reads the replies, and the timer of heartbeat.go. None of them runs the application's code.
 type agent struct {
 	path    string
 	process *os.Process
+	stdin   io.WriteCloser
 	unsent  chan struct{} // wakes the writer
 
 	ready    chan struct{} // closed once greeting is set
@@ -54,6 +58,7 @@ func startAgent(cmd *exec.Cmd, hello request) (*agent, error) {
 	a := &agent{
 		path:     cmd.Path,
 		process:  cmd.Process,
+		stdin:    stdin,
 		unsent:   make(chan struct{}, 1),
 		ready:    make(chan struct{}),
 		exited:   make(chan struct{}),
@@ -62,7 +67,7 @@ func startAgent(cmd *exec.Cmd, hello request) (*agent, error) {
 		watchdog: helloPatience,
 	}
 	a.greet(hello)
-	go a.write(stdin)
+	go a.write()
 	go func() {
 		a.read(stdout)
 		a.exitErr = cmd.Wait()
@@ -106,8 +111,7 @@ func openPin(path string) (*os.File, error) {
 // has reports whether the agent, which must be ready, knows an addition to the protocol.
 func (a *agent) has(feature string) bool { return slices.Contains(a.greeting.Features, feature) }
 
-// send runs under mu, and returns the request's id. It calls done exactly once. It leaves the write to the writer,
-// because the pipe to a stopped agent fills.
+// send runs under mu, and returns the request's id. It calls done exactly once.
 func (a *agent) send(req request, done func(reply)) int64 {
 	if a.err != nil {
 		done(reply{err: a.err})
@@ -116,14 +120,24 @@ func (a *agent) send(req request, done func(reply)) int64 {
 	a.lastID++
 	req.ID = a.lastID
 	line, _ := json.Marshal(&req) // it has no value that could fail
-	a.output = append(append(a.output, line...), '\n')
+	a.transmit(append(line, '\n'))
 	a.calls[req.ID] = done
 	a.tickWithin(a.watchdog / 10)
+	return req.ID
+}
+
+// transmit runs under mu. It leaves the line to the writer, because the pipe to a stopped agent fills. But if the agent
+// has answered every request, the pipe is empty, and the writer need not be woken.
+func (a *agent) transmit(line []byte) {
+	if len(a.calls) == 0 && len(line) <= pipeRoom {
+		_, _ = a.stdin.Write(line) // the reader reports an agent that has ended
+		return
+	}
+	a.output = append(a.output, line...)
 	select {
 	case a.unsent <- struct{}{}:
 	default:
 	}
-	return req.ID
 }
 
 // ask sends a request, and returns the channel that gets its reply.
@@ -135,14 +149,14 @@ func (a *agent) ask(req request) <-chan reply {
 	return replies
 }
 
-func (a *agent) write(stdin io.WriteCloser) {
-	defer stdin.Close()
+func (a *agent) write() {
+	defer a.stdin.Close()
 	for range a.unsent {
 		a.mu.Lock()
 		lines := a.output
 		a.output = nil
 		a.mu.Unlock()
-		if _, err := stdin.Write(lines); err != nil {
+		if _, err := a.stdin.Write(lines); err != nil {
 			return // the reader reports an agent that has ended
 		}
 	}
