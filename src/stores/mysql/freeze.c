@@ -16,7 +16,10 @@
 
 /* SIGNAL cannot have a condition outside a routine, so this adds 1 to the largest integer. The server quotes the sum in
  * its error. */
-#define CHECK(transaction_read_only) "SET @holdfast_frozen=~0+" IS_FROZEN(transaction_read_only)
+#define CHECK "SET @holdfast_frozen=~0+" IS_FROZEN("transaction_read_only")
+
+/* MariaDB before 11.1 has numbers, and adds them in half the time. A word would pass this without an error. */
+#define NUMERIC_CHECK "SET @holdfast_frozen=~0+@@global.read_only+@@global.tx_read_only"
 
 /* No account overrides ALTER DATABASE ... READ ONLY, so a write need not ask for it. MariaDB skips this comment. */
 #define OR_SCHEMA_IS_FROZEN                                                                                            \
@@ -33,7 +36,7 @@ void hf__my_read_only_query(const void *arg, char sql[HF__READ_ONLY_SQL_SIZE])
 
 const char *hf__my_freeze_check(const hf__my_conn *conn)
 {
-    return conn->says_tx ? CHECK("tx_read_only") : CHECK("transaction_read_only");
+    return conn->says_tx ? NUMERIC_CHECK : CHECK;
 }
 
 bool hf__my_has_met_freeze(const hf__my_conn *conn)
