@@ -16,6 +16,13 @@ bench_redis() {
     bench/run "$build" redis "$@"
 }
 
+# The last release beside today's code: the requests and the server's time for a pair and for a guarded transaction.
+bench_release() {
+    need tests
+    PATH=$(scripts/client-tools)
+    python3 -B bench/release/compare.py "$build" "$@"
+}
+
 # The views of each store with a million marks, against a thousand.
 bench_marks() {
     need tests

@@ -24,3 +24,14 @@ if(HF_BENCH AND POSTGRES_FOUND)
                   COMMAND ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/service_table.py
                           ${PROJECT_SOURCE_DIR}/bench/peers/service.py ${PROJECT_BINARY_DIR})
 endif()
+
+# The numbers of requests and statements for a pair, as bench/release counts them.
+foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND etcd:HF_TEST_ETCD
+              zookeeper:ZOOKEEPER_LIB)
+  string(REGEX MATCH "(.*):(.*)" store ${store})
+  if(${CMAKE_MATCH_2} AND HF_BENCH AND HF_CLI AND JANSSON_FOUND)
+    hf_test_command(NAME requests-${CMAKE_MATCH_1} TIMEOUT 240 GUARDS ${CMAKE_MATCH_1}
+                    COMMAND ${HF_PYTHON} -B ${PROJECT_SOURCE_DIR}/bench/release/check_counts.py ${PROJECT_BINARY_DIR}
+                            ${CMAKE_MATCH_1})
+  endif()
+endforeach()

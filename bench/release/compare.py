@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: MIT
+"""Runs a release beside today's code: a pair on each store, a pair through the agent, and a guarded transaction.
+
+The two versions take turns on one server, which does not flush its writes. A cell has today's figure, the release's,
+and their ratio. Times and their ratios are the medians of the rounds. The release's C code is not optimised, so the
+elapsed times flatter today's code, and so does the row of SQLite, whose "server" is the client's own process.
+The store "mysql" is MariaDB, or the server that $HF_MYSQLD names.
+"""
+
+import argparse
+import subprocess
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, closing
+from functools import partial
+from pathlib import Path
+from statistics import median
+
+from measure import Server, count, started, time_round
+from subjects import AgentPairs, Pairs, Subject, Transactions, Version
+
+ROOT = Path(__file__).resolve().parents[2]
+LAST_RELEASE = "0af40c44"
+STORES = ["sqlite", "redis", "redlock", "postgresql", "pgbouncer", "mysql", "etcd", "zookeeper"]
+
+Start = Callable[[Version, str], Subject]
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
+    parser.add_argument("build", type=lambda path: Path(path).resolve(), help="with the tests and the benchmarks")
+    parser.add_argument("--release", default=LAST_RELEASE, metavar="COMMIT", help="such as 58983fb7 for 0.4.0")
+    parser.add_argument("--stores", nargs="+", default=STORES, choices=STORES, metavar="STORE", help="to measure")
+    parser.add_argument(
+        "--workers",
+        nargs="*",
+        default=["go/sql"],
+        metavar="LANGUAGE/LIBRARY",
+        help="of tests/transactions; name none for a release before 0.5.0. Python's need scripts/with-wheel",
+    )
+    parser.add_argument("--built", action="store_true", help="use the workers that an earlier run has built")
+    parser.add_argument("--rounds", type=int, default=9, help="for each row")
+    parser.add_argument("--operations", type=int, default=200, help="in a round")
+    return parser.parse_args()
+
+
+def build_versions(options: argparse.Namespace) -> list[Version]:
+    source = Path(subprocess.check_output([ROOT / "scripts/build-release", options.release], text=True).strip())
+    today = Version(options.build, options.build / "transactions")
+    release = Version(source.resolve() / "build", options.build / f"transactions-{options.release}")
+    for language in () if options.built else {worker.partition("/")[0] for worker in options.workers}:
+        script = ROOT / "tests/transactions" / language / "build"
+        subprocess.run([script, today.workers / language], check=True)
+        subprocess.run([script, release.workers / language, source], check=True)
+    return [today, release]
+
+
+def rows_of(store: str, options: argparse.Namespace) -> Iterator[tuple[str, Start]]:
+    yield "pair", partial(Pairs, options.build / "bench/peers/peers_agent_holdfast")
+    if store == "redis":
+        yield "pair through the agent", AgentPairs
+    for worker in options.workers if store in ("postgresql", "mysql") else ():
+        yield f"plain transaction, {worker}", partial(Transactions, worker, "unguarded")
+        yield f"guarded transaction, {worker}", partial(Transactions, worker, "transact")
+
+
+def cell(rounds: Sequence[Sequence[float]]) -> str:
+    """Each round has today's figure and the release's."""
+    today, release = map(median, zip(*rounds, strict=True))
+    return f"{today:.0f} / {release:.0f} ({median(new / old for new, old in rounds):.2f})" if release else ""
+
+
+def compare(start: Start, versions: list[Version], server: Server, options: argparse.Namespace) -> list[str]:
+    counts = [count(partial(start, version), server) for version in versions]
+    with ExitStack() as stack:
+        subjects = [stack.enter_context(closing(start(version, server.url))) for version in versions]
+        for subject in subjects:
+            subject.repeat(options.operations)
+        rounds = [[time_round(each, server, options.operations) for each in subjects] for _ in range(options.rounds)]
+    return [
+        cell([[each.requests for each in counts]]),
+        cell([[each.statements for each in counts]]),
+        cell([[each.server_us for each in times] for times in rounds]),
+        cell([[each.elapsed_us for each in times] for times in rounds]),
+    ]
+
+
+def main() -> None:
+    options = parse_options()
+    versions = build_versions(options)
+    print(f"store | today / {options.release} | requests | SQL statements | server's processor, µs | elapsed, µs")
+    print("--- | --- | --: | --: | --: | --:")
+    for store in options.stores:
+        with started(store, options.build) as server:
+            for label, start in rows_of(store, options):
+                print(store, label, *compare(start, versions, server, options), sep=" | ", flush=True)
+
+
+if __name__ == "__main__":
+    main()
