@@ -681,7 +681,7 @@ typedef struct hf_latch hf_latch;
  * `consumer` excludes `every`. It is the handle of a periodic job that will use these works as its inputs:
  *
  *  - An input with the same length of period counts neither for a later period than the consumer's, nor for the one
- *    that the consumer's last success used. docs/jobs.md has examples.
+ *    that the consumer's last success used. holdfast(1) has examples.
  *  - An input with a shorter period may also be done for a later period than that at begun_ms.
  */
 typedef struct hf_latch_options {

@@ -11,7 +11,7 @@ lines if it stands alone. systemd units are checked with systemd-analyze. The co
 YAML are run. A block in any other language fails, unless "<!-- not run: REASON -->" precedes it. HF_CASE selects runs
 by name, such as "recipes-redis".
 
-The second form runs recipes.md, once.md and jobs.md on any store. It leaves out the blocks that need a feature which,
+The second form runs recipes.md and jobs.md on any store. It leaves out the blocks that need a feature which,
 by the table in stores/README.md, the store lacks. Both forms run the opening example of the store's own page.
 
 The third form runs c.md on SQLite, with the shared library LIBRARY. It saves each block of C or C++ under the name in
@@ -46,8 +46,7 @@ ONLY_RECIPES = sys.argv[4:] == ["recipes"]
 LIBRARY = sys.argv[5] if sys.argv[4:5] == ["c"] else None
 SCHEME = URL.partition(":")[0]
 DOCS = os.path.join(ROOT, "docs")
-PAGES = ["tutorial.md", "shell.md", "recipes.md", "migration.md", "once.md", "jobs.md", "operation.md",
-         "troubleshooting.md"]
+PAGES = ["tutorial.md", "shell.md", "recipes.md", "migration.md", "jobs.md", "operation.md", "troubleshooting.md"]
 PROSE_PAGES = ["concepts.md", "guards.md", "c.md"]  # the first two forms check only their text
 STORE_PAGES = {"mysql": "databases", "postgresql": "databases", "redis-sentinel": None, "redis-cluster": None}
 HERE = os.environ.get("HF_TEST_DIR", os.getcwd())
@@ -443,7 +442,7 @@ def main():
     jobs = [(page, on_url) for page in PAGES for on_url in (False, True) if CASE in case_name(page, on_url)]
     if ONLY_RECIPES:
         jobs = [("recipes.md", True)]
-        blocks["recipes.md"] += blocks["once.md"] + blocks["jobs.md"]
+        blocks["recipes.md"] += blocks["jobs.md"]
         leave_out_unserved(blocks["recipes.md"])
     with concurrent.futures.ThreadPoolExecutor(2 * len(PAGES)) as pool:
         running = [pool.submit(run_page, page, blocks[page], number, on_url)
