@@ -113,15 +113,6 @@ def test_a_replace_line_works_under_any_path(machine, published, tmp_path, sourc
     assert MODULE + " v" not in re.sub("=>.*", "", (tmp_path / "go.mod").read_text())
 
 
-def test_the_example_of_the_readme(machine, tmp_path):
-    (tmp_path / "main.go").write_text(
-        'package main\nimport ("context"; "fmt"; "holdfast")\n'
-        "func main() { if err := work(context.Background()); err != nil { panic(err) } }\n"
-        f"func work(ctx context.Context) error {{\n{block('README.md', 'go', 'holdfast.Open')}return nil\n}}\n"
-    )
-    machine.takes_the_lock(f"go mod init order\n{REPLACE}go run .", tmp_path)
-
-
 def test_go_get(machine, published, tmp_path):
     (tmp_path / "main.go").write_text(FIRST_LOCK.replace('"holdfast"', f'"{MODULE}"'))
     machine.takes_the_lock(f"go mod init order; go get {MODULE}@latest; go mod tidy; go run .", tmp_path)

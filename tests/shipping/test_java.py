@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The Java client installs outside the checkout in each way that docs/java.md describes, and runs README's example."""
+"""The Java client installs outside the checkout in each way that docs/java.md describes, and runs its first example."""
 
 import os
 import re
@@ -40,9 +40,7 @@ def block(page, language, word=""):
 
 def write_program(folder):
     folder.mkdir(parents=True, exist_ok=True)
-    (folder / "Order.java").write_text(
-        f"class Order {{ public static void main(String[] a) throws Exception {{\n{block('README.md', 'java')}}} }}"
-    )
+    (folder / "Order.java").write_text(block("docs/java.md", "java", "class Order"))
 
 
 @pytest.fixture
@@ -64,7 +62,8 @@ def run(tmp_path, repository):
         env["MAVEN_OPTS"] = f"-XX:TieredStopAtLevel=1 -Dmaven.repo.local={repository}"
         ended = subprocess.run(["sh", "-ec", script], cwd=tmp_path, env=env, capture_output=True, text=True,
                                timeout=1800)
-        assert ended.returncode == 0 and ended.stdout.endswith("one at a time\n"), ended.stdout + ended.stderr
+        has_locked = re.search(r"one at a time(, with the fence \d+)?\n\Z", ended.stdout)
+        assert ended.returncode == 0 and has_locked, ended.stdout + ended.stderr
 
     return run
 

@@ -27,8 +27,8 @@ def clone(tmp_path_factory):
 
 @pytest.fixture
 def install(tmp_path):
-    """Runs the commands in a new project, and then README's example, as an ES module and as CommonJS."""
-    example = re.search(r"```js\n(import \{ open.*?)```", (ROOT / "README.md").read_text(), re.S)[1]
+    """Runs the commands in a new project, and then the first example, as an ES module and as CommonJS."""
+    example = re.search(r"```js\n(import \{ open.*?)```", MANUAL, re.S)[1]
     (tmp_path / "order.mjs").write_text(example)
     (tmp_path / "order.cjs").write_text(
         "require('holdfast-locks').open().then((store) => store.withLock('a', () => console.log('one at a time')));"

@@ -15,7 +15,7 @@ import pytest
 import holdfast
 from support import PATIENCE, ROOT
 
-PAGES = ("docs/python.md", "docs/transactions/python.md", "docs/tutorial.md", "README.md")
+PAGES = ("docs/python.md", "docs/transactions/python.md", "docs/tutorial.md")
 
 
 def examples_of(page):
