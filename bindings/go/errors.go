@@ -48,12 +48,13 @@ var (
 
 // These errors are failures of the store or the agent. A later call may succeed.
 var (
-	// ErrUnreachable means that the store has not answered in time. Try later; the agent reconnects by itself.
+	// ErrUnreachable means that the store has not answered in time, or that its server is read-only. Try later; the
+	// agent reconnects by itself.
 	ErrUnreachable = fail("HF_EUNREACHABLE", "the store does not answer")
 	// ErrNoQuorum means that too few of the store's servers or replicas have answered. Try later.
 	ErrNoQuorum = fail("HF_ENOQUORUM", "too few servers answer")
-	// ErrRefused means that the store has refused the request, for example because the password is wrong or the server
-	// is read-only. Read the text, and run "holdfast doctor".
+	// ErrRefused means that the store has refused the request, for example because the password is wrong.
+	// Read the text, and run "holdfast doctor".
 	ErrRefused = fail("HF_EREFUSED", "the store has refused the request")
 	// ErrExhausted means that memory, disk space or descriptors have run out, or that the program holds more locks than
 	// the agent can renew. Read the text, and run "holdfast doctor".
