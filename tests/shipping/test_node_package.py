@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The Node package installs outside the checkout in each way that docs/node.md gives, and takes its first lock."""
+"""The Node package installs outside the checkout in each way that the manual gives, and takes its first lock."""
 
 import os
 import re
@@ -9,7 +9,7 @@ import time
 import pytest
 from support import BUILD, NATIVE, ROOT, output
 
-MANUAL = (ROOT / "docs/node.md").read_text()
+MANUAL = (ROOT / "docs/node.md").read_text() + (ROOT / "docs/install.md").read_text()
 
 
 def command(beginning):

@@ -19,7 +19,12 @@ export const ErrorCode = Object.freeze({
   NOT_OWNER: 'HF_NOT_OWNER',
   /**
    * The work of a lock awaits the same lock, which it would never get. Take the lock only once, and pass the grant to
-   * the inner code.
+   * the inner code. Holdfast warns the first time, and rejects the inner call if the work still awaits it after 10 s.
+   *
+   * In these cases the inner call simply waits:
+   * - It has the option `wait` or `signal`, or the outer call has `lease` or `maxHold`, so the wait can end by itself.
+   * - The outer lock comes from a plain `lock()`. Holdfast cannot know which code will release that grant.
+   * - The work waits for it through a callback or an event. Holdfast follows only the chain of promises.
    */
   WOULD_DEADLOCK: 'HF_WOULD_DEADLOCK',
   /**
