@@ -25,7 +25,7 @@ import org.springframework.boot.autoconfigure.liquibase.LiquibaseAutoConfigurati
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
-/** Flyway and Liquibase run before the starter's installation, and can apply the schema as docs/spring.md says. */
+/** Flyway and Liquibase run before the starter's installation, and can apply the schema as the manual says. */
 class MigrationTest {
     /** It fails if the guards' table is there already. */
     private static final String FIRST = "CREATE TABLE holdfast_done (id INT);\nDROP TABLE holdfast_done;\n";
@@ -79,7 +79,7 @@ class MigrationTest {
     @ParameterizedTest
     @ValueSource(classes = {FlywayAutoConfiguration.class, LiquibaseAutoConfiguration.class})
     void theToolAppliesThePrintedSchema(Class<?> tool) throws Exception {
-        String manual = Files.readString(Path.of(System.getProperty("source"), "docs/spring.md"));
+        String manual = Files.readString(Path.of(System.getProperty("source"), "docs/transactions/spring.md"));
         Matcher block = Pattern.compile("```sh\n(holdfast schema --guards " + dialect + "[^`]*)").matcher(manual);
         assertTrue(block.find());
         String script = "holdfast() { \"$HOLDFAST_AGENT\" \"$@\"; }\n" + block.group(1);
