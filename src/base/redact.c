@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Finds the passwords in a text that no parser would accept: a mistyped URL, or a message that quotes a part of one.
- * In a message, only what looks like a URL or a password's option counts, since "user:joe@example.com" is a lock's name.
+ * In a message, only what looks like a URL or a password's option counts: "user:joe@example.com" is a lock's name.
  */
 #include <ctype.h>
 #include <holdfast.h>
@@ -157,7 +157,7 @@ static char *end_of_login(char *at, char *end)
     return late != NULL ? late : at;
 }
 
-/* Whether the first ':' of an authority without an '@' begins a port, or is inside an IPv6 address or a socket's path. */
+/* Whether the first ':' of an authority without an '@' begins a port, or is in an IPv6 address or a socket's path. */
 static bool is_in_address(const char *host, const char *colon)
 {
     size_t digits = strspn(colon + 1, DIGITS), hex = strspn(colon + 1, DIGITS "abcdefABCDEF");

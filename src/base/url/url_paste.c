@@ -110,6 +110,10 @@ static void put_url(output *out, const char *text)
     bool names_file = has_only_path || strcmp(out->text, "sqlite") == 0 || strcmp(out->text, "redis+unix") == 0;
     if (*text == ':')
         put(out, (char[]){*text++, '\0'});
+    if (starts_with(text, "//")) {
+        put(out, "//");
+        text = put_part_until(out, text + 2, "/?", "", false);
+    }
     text = put_part_until(out, text, "?", "", names_file);
     while (*text != '\0') {
         text = put_part_until(out, text, "=", UNSAFE, false);
