@@ -94,7 +94,7 @@ static void a_text_without_a_password_stays(void **state)
                                         "kubernetes:?context=admin@prod",
                                         "postgresql://user:password@host:port/database"};
     static const char *const names[] = {"user:joe@example.com", "mysql:backup:shop@db1", "tenant://acme:orders",
-                                        "https://h/a?token=1", "bypass=1"};
+                                        "s3://bucket/a?token=1", "bypass=1"};
 
     (void)state;
     for (size_t i = 0; i < COUNT(plain); i++)

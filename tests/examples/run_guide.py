@@ -36,6 +36,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 import urllib.parse
 
@@ -131,6 +132,11 @@ class Sandbox:
         self.url, self.on_url = url, on_url
         subprocess.run(["rm", "-rf", self.dir], check=True)
         os.makedirs(self.path("bin"))
+        if " " in self.dir:  # the pages do not quote the paths for which this one stands
+            self.links = tempfile.TemporaryDirectory()
+            link = os.path.join(self.links.name, name)
+            os.symlink(self.dir, link)
+            self.dir = link
         os.symlink(HOLDFAST, self.path("bin/holdfast"))
         for program in "report", "mailer", "docker", "gunicorn", "nginx":
             self.program(program, f'#!/bin/sh\necho {program} "$@" >>"$RAN"\n')

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "apitest.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
@@ -25,6 +26,16 @@ static void die(const char *what)
     exit(2);
 }
 
+/* In the form that hf_client_url() returns. */
+static void write_sqlite_url(char *to, size_t size, const char *path)
+{
+    size_t used = (size_t)snprintf(to, size, "sqlite://");
+
+    for (const unsigned char *c = (const unsigned char *)path; *c != '\0' && used + 4 < size; c++)
+        used += (size_t)snprintf(to + used, size - used, isalnum(*c) || strchr("/-._~", *c) ? "%c" : "%%%02X", *c);
+    snprintf(to + used, size - used, "/locks.db");
+}
+
 void store_begin(const char *scheme)
 {
     char here[PATH_MAX - 64];
@@ -35,7 +46,7 @@ void store_begin(const char *scheme)
     if (!mkdtemp(folder))
         die("mkdtemp");
     if (strcmp(scheme, "sqlite:") == 0)
-        snprintf(url, sizeof(url), "sqlite://%s/locks.db", folder);
+        write_sqlite_url(url, sizeof(url), folder);
     else
         snprintf(url, sizeof(url), "%s", scheme);
     test_folder = folder;
