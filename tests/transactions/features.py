@@ -10,7 +10,9 @@ from trial import Wrong
 from worker import Refused
 
 OWN = b"|".join([OPENING, CLOSING, b"@holdfast_answer"])
-SHARE_BEGIN_AND_COMMIT = ("libpq", "libmariadb-scripts")
+SHARE_BEGIN_AND_COMMIT = {"postgresql": ("libpq", "pg", "dbapi"), "mysql": ("libmariadb-scripts",)}
+READ_NO_ANSWER = ("sql", "dbapi", "mysql2")  # on MySQL, only their repeats do
+BEGIN_IN_A_SCRIPT = rb"(BEGIN|START TRANSACTION)[^\0]*; SELECT holdfast_"
 ROUND_TRIPS = {"postgresql": 2, "mysql": 3}
 
 
@@ -22,7 +24,11 @@ def round_trips(trial):
         worker(trial.lock, f"{trial.key}:{number}", "result=paid").require_ok()
     requests = [bytes(request) for request in worker.proxy.round_trips]
     requests = list(itertools.takewhile(lambda request: b"holdfast_confirm" not in request, requests))
-    if trial.bench.library in SHARE_BEGIN_AND_COMMIT and len(requests) != 2:
+    if trial.database.dialect == "postgresql" and re.search(BEGIN_IN_A_SCRIPT, requests[0]):
+        raise Wrong("after a query with both BEGIN and the guard, Pgpool-II sends the work's reads to a standby")
+    if trial.bench.library in READ_NO_ANSWER and b"@holdfast_answer" in b"".join(requests):
+        raise Refused("a new key has cost a request for the answer")
+    if trial.bench.library in SHARE_BEGIN_AND_COMMIT[trial.database.dialect] and len(requests) != 2:
         raise Refused(f"the guard and the mark have cost a round trip: {[request[:60] for request in requests]}")
     own = [index for index, request in enumerate(requests) if re.search(OWN, request)]
     # An unknown library might drop an error, so Node also reads the answer of its close.
