@@ -9,9 +9,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-import harness
 from subjects import Subject
 from wire import Counter
+
+import harness
 
 WARM_UP = 10  # enough operations to connect, to load scripts and to prepare statements
 COUNTED = 100  # enough that keepalives and sweeps vanish in the rounding
