@@ -91,7 +91,7 @@ static void foreign_children_are_ignored(void **state)
     assert_int_equal(r.answer, HF__ZK_HOLDS);
 }
 
-static void readers_watch_the_first_writer_and_writers_their_predecessor(void **state)
+static void readers_watch_the_last_writer_and_writers_their_predecessor(void **state)
 {
     (void)state;
     const char *const all[] = {U1 "__READ__0000000001", U2 "__READ__0000000002", U1 "__WRIT__0000000003",
@@ -104,7 +104,7 @@ static void readers_watch_the_first_writer_and_writers_their_predecessor(void **
     assert_string_equal(r.blocker, all[1]);
     assert_int_equal(r.place, 1);
     r = decide(&curator, all, 5, all[4]);
-    assert_string_equal(r.blocker, all[2]);
+    assert_string_equal(r.blocker, all[3]);
     assert_int_equal(r.place, 3);
 }
 
@@ -544,7 +544,7 @@ int main(void)
         cmocka_unit_test(the_first_mutex_holds_and_the_others_watch_their_predecessor),
         cmocka_unit_test(only_the_sequence_number_sets_the_order),
         cmocka_unit_test(foreign_children_are_ignored),
-        cmocka_unit_test(readers_watch_the_first_writer_and_writers_their_predecessor),
+        cmocka_unit_test(readers_watch_the_last_writer_and_writers_their_predecessor),
         cmocka_unit_test(a_downgraded_writer_keeps_its_place),
         cmocka_unit_test(the_later_of_two_kinds_gets_the_conflict),
         cmocka_unit_test(exhausted_sequence_numbers_are_refused),

@@ -167,12 +167,12 @@ static bool conflict(int a, int b)
     return a != HF__ZK_OBSERVED && b != HF__ZK_OBSERVED && hf__demands_conflict(demand_of(a), demand_of(b));
 }
 
-/* The first writer before `index`, or NULL. */
-static const hf__zk_contender *first_writer(const hf__zk_queue *queue, size_t index)
+/* The last writer before `index`, or NULL. If readers watched an earlier one, each release would wake them all. */
+static const hf__zk_contender *last_writer(const hf__zk_queue *queue, size_t index)
 {
-    for (size_t i = 0; i < index; i++)
-        if (queue->contenders[i].role != HF__ZK_READER)
-            return &queue->contenders[i];
+    for (size_t i = index; i > 0; i--)
+        if (queue->contenders[i - 1].role != HF__ZK_READER)
+            return &queue->contenders[i - 1];
     return NULL;
 }
 
@@ -211,7 +211,7 @@ hf__zk_decision hf__zk_decide(const hf__zk_queue *queue, const char *name)
         return decision;
     }
     decision.answer = HF__ZK_WAIT;
-    decision.blocker = mine->role == HF__ZK_READER ? first_writer(queue, index) : mine - 1;
+    decision.blocker = mine->role == HF__ZK_READER ? last_writer(queue, index) : mine - 1;
     return decision;
 }
 
