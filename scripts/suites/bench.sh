@@ -39,6 +39,12 @@ bench_jobs() {
     for store in redis postgresql mysql etcd zookeeper; do tests/lib/with_store "$store" "${measure[@]}" @URL@; done
 }
 
+# What 100 and 1,000 waiters cost each server, for each kind of lock.
+bench_queues() {
+    need tests
+    python3 -B bench/peers/queues.py "$build" "$@"
+}
+
 # The cost of a guard.
 bench_guards() {
     with_wheel tests/bank/cost.py "$@"
