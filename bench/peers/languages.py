@@ -162,7 +162,7 @@ def main() -> None:
     build, lines = options.build, [["", *COLUMNS, "server's limit, pairs/s"]]
     options.log = build / "clients/bench/log"
     with ExitStack() as stack:
-        url = stack.enter_context(servers.private(f"{build}/tests/lib/with_store", "redis", False, options.log.parent))
+        url = stack.enter_context(servers.private(build, "redis", False, options.log.parent))
         proxy = servers.delayed(f"{build}/bench/peers/peers_delay_proxy", urlsplit(url).port or 0, 1000, sleep=True)
         urls = [url, url, f"redis://127.0.0.1:{stack.enter_context(proxy)}"]
         for name, commands in libraries(build).items():

@@ -272,8 +272,7 @@ def run(options: argparse.Namespace, store: str) -> Group:
     with contextlib.ExitStack() as stack:
 
         def start(name: str, fsync: bool) -> str:
-            with_store = f"{options.build}/tests/lib/with_store"
-            return stack.enter_context(servers.private(with_store, name, fsync, options.folder))
+            return stack.enter_context(servers.private(options.build, name, fsync, options.folder))
 
         group = STORES[store](options, start)
         for library in group.libraries:

@@ -87,7 +87,7 @@ def new_store(build: Path, store: str) -> Iterator[str]:
         if store == "sqlite":
             yield f"sqlite://{folder}/locks.db"
             return
-        with servers.private(f"{build}/tests/lib/with_store", store, False, folder) as url:
+        with servers.private(build, store, False, folder) as url:
             yield url
 
 

@@ -11,6 +11,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import urlsplit
 
+import harness
+
 
 def query(port, request, until=None):
     """Sends the request and returns the reply, read to EOF or until it contains `until`."""
@@ -94,14 +96,9 @@ def pin_redis(url: str, cores: set[int]) -> None:
 
 
 @contextlib.contextmanager
-def private(with_store: str, store: str, fsync: bool, folder: Path) -> Iterator[str]:
-    """Yields the URL of a new server. The server ends when the standard input of `cat` is closed."""
-    argv = [with_store, store, *(["--durable"] if fsync else []), "sh", "-c", 'echo "$0"; exec cat', "@URL@"]
-    with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=folder) as process:
-        assert process.stdout
-        url = process.stdout.readline().strip()
-        if not url:
-            raise SystemExit(f"the {store} server did not start")
+def private(build: Path | str, store: str, fsync: bool, folder: Path) -> Iterator[str]:
+    """Yields the URL of a new server."""
+    with harness.server(store, *(["--durable"] if fsync else []), build=build, cwd=folder) as url:
         # Otherwise Redlock's new servers would not vote for a while.
         yield url + ("?durable=yes" if store == "redlock" else "")
 

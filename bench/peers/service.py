@@ -141,10 +141,9 @@ def distant_server(options: argparse.Namespace, store: str, fsync: bool) -> Iter
     if store == "sqlite":
         yield f"sqlite://{options.folder}/locks.db"
         return
-    with_store = f"{options.build}/tests/lib/with_store"
     proxy, delay_us = f"{options.build}/bench/peers/peers_delay_proxy", round(options.delay * 1000)
     with contextlib.ExitStack() as stack:
-        url = stack.enter_context(servers.private(with_store, store, fsync, options.folder))
+        url = stack.enter_context(servers.private(options.build, store, fsync, options.folder))
 
         def far_port(port: re.Match[str]) -> str:
             return str(stack.enter_context(servers.delayed(proxy, int(port[0]), delay_us, sleep=True)))

@@ -46,7 +46,7 @@ class Figures(NamedTuple):
 def distant(options: argparse.Namespace, kind: str) -> Iterator[str]:
     with tempfile.TemporaryDirectory(dir=options.build) as folder:
         Path(folder).chmod(0o755)  # the server may run as another user
-        with servers.private(f"{options.build}/tests/lib/with_store", kind, kind != "redis", Path(folder)) as url:
+        with servers.private(options.build, kind, kind != "redis", Path(folder)) as url:
             port, proxy = urlsplit(url).port or 0, f"{options.build}/bench/peers/peers_delay_proxy"
             with servers.delayed(proxy, port, options.delay, sleep=True) as far_port:
                 yield url.replace(f":{port}", f":{far_port}")

@@ -110,10 +110,9 @@ def started(target: Path, properties: dict[str, object]) -> Iterator[Program]:
 
 def start_all(stack: contextlib.ExitStack, options: argparse.Namespace) -> tuple[Bench, dict[str, Program]]:
     folder = options.build / "spring-bench"
-    with_store = str(options.build / "tests/lib/with_store")
     proxy = str(options.build / "bench/peers/peers_delay_proxy")
-    redis_url = stack.enter_context(servers.private(with_store, "redis", False, folder))
-    database_url = stack.enter_context(servers.private(with_store, "mysql", False, folder))
+    redis_url = stack.enter_context(servers.private(options.build, "redis", False, folder))
+    database_url = stack.enter_context(servers.private(options.build, "mysql", False, folder))
     bench = Bench(redis_url, database_url)
     database = urlsplit(database_url)
     redis_port = stack.enter_context(servers.delayed(proxy, bench.redis.port, options.delay_us, sleep=True))
