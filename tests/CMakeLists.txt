@@ -78,7 +78,7 @@ function(hf_test_command)
   endif()
   string(REGEX MATCH "^[a-z]+" tier ${T_NAME})
   file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR}/tests ${CMAKE_CURRENT_SOURCE_DIR})
-  string(REGEX REPLACE "^stores/" "" folder ${folder})
+  string(REGEX REPLACE "^(cli|clients|compat|core|faults|shipping|stores)/" "" folder ${folder})
   set(dir ${PROJECT_BINARY_DIR}/run/${T_NAME}) # short, since the path of a Unix socket has 107 bytes at most
   file(MAKE_DIRECTORY ${dir})
 
@@ -148,7 +148,8 @@ if(MARIADB_FOUND AND NOT HF_MARIADBD)
   set(MARIADB_FOUND OFF)
 endif()
 
-foreach(folder lib conformance base core timeline stores api torture once guards interop cli monitor python examples install
-               matrix sweep fuzz spring transactions/c)
+foreach(folder lib stores/conformance base core core/timeline stores api faults/torture faults/once guards
+               compat/interop cli cli/monitor clients/python examples shipping/install faults/matrix faults/sweep
+               faults/fuzz clients/spring clients/transactions/c)
   add_subdirectory(${folder})
 endforeach()

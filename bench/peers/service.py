@@ -316,7 +316,7 @@ def prepare_comparison(parser: argparse.ArgumentParser, folder: str) -> argparse
     prepare_servers(options, folder)
     fetched = sorted({FETCHED[store] for store in options.stores if store in FETCHED})
     if fetched and not options.debian and not options.alone:
-        fetch = HERE.parents[1] / "tests" / "interop" / "fetch"
+        fetch = HERE.parents[1] / "tests/compat/interop/fetch"
         subprocess.run([fetch, options.build / "interop", *fetched], stdout=sys.stderr, check=True)
     return options
 

@@ -3,7 +3,7 @@
 
     check_counts.py BUILD STORE
 
-The cell `round-trips` of tests/transactions does the same for a guarded transaction.
+The cell `round-trips` of tests/clients/transactions does the same for a guarded transaction.
 """
 
 import sys

@@ -17,7 +17,7 @@ TIMEOUT = 300  # seconds for the whole life of a program
 
 class Version(NamedTuple):
     build: Path
-    workers: Path  # those of tests/transactions, with this version's clients
+    workers: Path  # those of tests/clients/transactions, with this version's clients
 
 
 class Subject(ABC):

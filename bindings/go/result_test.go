@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// A vector is one entry of tests/vectors/results.json, whose member "about" explains the fields.
+// A vector is one entry of tests/clients/vectors/results.json, whose member "about" explains the fields.
 type vector struct {
 	Name      string
 	Stored    *string
@@ -30,7 +30,7 @@ type vector struct {
 
 func forEachVector(t *testing.T, check func(t *testing.T, v vector, stored []byte)) {
 	var file struct{ Results []vector }
-	if err := json.Unmarshal(readFromCheckout(t, "tests/vectors/results.json"), &file); err != nil {
+	if err := json.Unmarshal(readFromCheckout(t, "tests/clients/vectors/results.json"), &file); err != nil {
 		t.Fatal(err)
 	}
 	if len(file.Results) == 0 {

@@ -19,7 +19,7 @@
  *  the outcome is unknown. Contracts 25 and 26 allow some requests more time.
  *
  *
- * THE CONTRACT (tests/conformance tests each rule; comments cite them as "contract N")
+ * THE CONTRACT (tests/stores/conformance tests each rule; comments cite them as "contract N")
  *
  *   1 Each acquire has a new claim id, and any request may be repeated with that id. A repeated attempt finds the
  *     claim's earlier grant or place in the queue, and renews it. verdict.lease_ms never exceeds the store's lease.

@@ -31,7 +31,7 @@ bench_marks() {
 
 # `holdfast wait` and `holdfast jobs` on each store.
 bench_jobs() {
-    local store measure=(python3 -B "$PWD/tests/jobs/times.py" "$build")
+    local store measure=(python3 -B "$PWD/tests/cli/jobs/times.py" "$build")
     need tests
     cd "$build" || exit
     rm -f jobs.db*
@@ -47,12 +47,12 @@ bench_queues() {
 
 # The cost of a guard.
 bench_guards() {
-    with_wheel tests/bank/cost.py "$@"
+    with_wheel tests/faults/bank/cost.py "$@"
 }
 
 # What a protected table costs the server.
 bench_protection() {
-    with_wheel tests/bank/protection_cost.py "$@"
+    with_wheel tests/faults/bank/protection_cost.py "$@"
 }
 
 # ---- Beside what a user would take instead ----
@@ -107,5 +107,5 @@ bench_settle() {
 
 # once_in() beside a hand-written table.
 bench_once() {
-    with_wheel tests/bank/once_cost.py "$@"
+    with_wheel tests/faults/bank/once_cost.py "$@"
 }

@@ -39,7 +39,7 @@ check_servers() {
 # The metrics, the alert rules and the dashboard, with a real Prometheus.
 check_prometheus() {
     need tools tests
-    all_of_pytest tests/monitor/run "$build" prometheus
+    all_of_pytest tests/cli/monitor/run "$build" prometheus
 }
 
 # The guards' schema beside Debezium, Drizzle and Prisma.
@@ -89,25 +89,25 @@ check_clients() {
 # The Spring Boot starter, and examples/spring beside workers in C.
 check_spring() {
     need spring tests
-    [ "${1:-}" = --quick ] || tests/spring/run "$build"
-    tests/spring/starter/run "$build" "$@"
+    [ "${1:-}" = --quick ] || tests/clients/spring/run "$build"
+    tests/clients/spring/starter/run "$build" "$@"
 }
 
 # Each database library of each language against each mistake.
 check_transactions() {
     need tools tests wheel
-    tests/transactions/run "$build" "$@"
+    tests/clients/transactions/run "$build" "$@"
 }
 
 # Short runs of the trials and measurements of guarded deposits.
 check_bank() {
-    with_wheel tests/bank/stops.py --stores redis --rounds 6 --failovers 1
-    with_wheel tests/bank/kills.py --jobs 30 --controls 30
-    with_wheel tests/bank/cost.py --rounds 20 --rows 100
-    with_wheel tests/bank/web.py --databases postgresql --rounds 3
-    with_wheel tests/bank/cancel.py --databases postgresql mysql sqlite --transactions 50
-    with_wheel tests/bank/once_cost.py --databases postgresql mysql --rounds 20
-    with_wheel tests/bank/protection_cost.py --rounds 1
+    with_wheel tests/faults/bank/stops.py --stores redis --rounds 6 --failovers 1
+    with_wheel tests/faults/bank/kills.py --jobs 30 --controls 30
+    with_wheel tests/faults/bank/cost.py --rounds 20 --rows 100
+    with_wheel tests/faults/bank/web.py --databases postgresql --rounds 3
+    with_wheel tests/faults/bank/cancel.py --databases postgresql mysql sqlite --transactions 50
+    with_wheel tests/faults/bank/once_cost.py --databases postgresql mysql --rounds 20
+    with_wheel tests/faults/bank/protection_cost.py --rounds 1
 }
 
 # ---- Compatibility ----
@@ -126,15 +126,15 @@ check_released() {
 # The earlier releases' own tests and clients, against this build.
 check_old_tests() {
     need tools tests wheel
-    /usr/bin/python3 -B tests/released/own_tests.py "$build" "$@"
-    [ $# -gt 0 ] || tests/released/clients "$build"
+    /usr/bin/python3 -B tests/compat/released/own_tests.py "$build" "$@"
+    [ $# -gt 0 ] || tests/compat/released/clients "$build"
 }
 
 # Redisson, redis-py and other lock libraries on the same names.
 check_interop() {
     need spring tests
     need_peers
-    all_of_pytest tests/interop/run "$build" "$@"
+    all_of_pytest tests/compat/interop/run "$build" "$@"
 }
 
 # ---- The sources ----
@@ -241,8 +241,8 @@ check_musl() {
     need tools
     libraries=$(scripts/static-libraries --tests "$(uname -m)-linux-musl")
     configure_preset musl --toolchain "$libraries/toolchain.cmake"
-    build_preset musl cli examples tests/lib tests-unit tests/timeline tests-conformance tests/api tests/cli tests/monitor \
-        tests/examples
+    build_preset musl cli examples tests/lib tests-unit tests/core/timeline tests-conformance tests/api tests/cli \
+        tests/cli/monitor tests/examples
     all_of_ctest build-musl -L '^(lib|unit|timeline|conformance|api|cli|examples)$' "${length[@]}" \
         -E '^(lib-redis-sets|unit-redis-resolve|guide)$' "$@"
 }
@@ -256,7 +256,7 @@ check_portable() {
 # The builds for Windows under Wine, and the wheels for laptops.
 check_laptops() {
     need tools tests
-    tests/laptops/run "$build" "$@"
+    tests/shipping/laptops/run "$build" "$@"
 }
 
 # `make demo` and tests on a new Debian 13. It needs root.
@@ -277,7 +277,7 @@ check_debian13() {
 # Compares a new Debian's packages and services before and after `make demo` and `make test`.
 check_fresh_machine() {
     need tools
-    scripts/in-debian trixie tests/install/fresh-machine "$@"
+    scripts/in-debian trixie tests/shipping/install/fresh-machine "$@"
 }
 
 # ---- The files of a release ----

@@ -19,26 +19,26 @@ need_stores() {
 faults_torture() {
     local each=()
     need_stores "$@"
-    ! is_for_all_stores "$@" || each=("$PWD/tests/torture/all")
-    env -C "$build" "${each[@]}" tests/torture/torture --skew "$build/tests/lib/libtest_skew.so" "$@"
+    ! is_for_all_stores "$@" || each=("$PWD/tests/faults/torture/all")
+    env -C "$build" "${each[@]}" tests/faults/torture/torture --skew "$build/tests/lib/libtest_skew.so" "$@"
 }
 
 # Puts faults into the library, one at a time. The short tortures must catch each.
 faults_mutants() {
     need tests
-    tests/torture/mutants "$build" "$@"
+    tests/faults/torture/mutants "$build" "$@"
 }
 
 # Crosses the command's options with all stores, URL options, distances and an outage, in 15 minutes.
 faults_matrix() {
     need_stores "$@"
-    tests/matrix/matrix.py "$build" "$@"
+    tests/faults/matrix/matrix.py "$build" "$@"
 }
 
 # Cuts, delays and refuses each message of each operation on each server store, in over 30,000 trials.
 faults_sweep() {
     need_stores "$@"
-    tests/sweep/sweep.py "$build" "$@"
+    tests/faults/sweep/sweep.py "$build" "$@"
 }
 
 # Takes the manual's steps for a switchover twenty times each, on PostgreSQL and under Sentinel, in 20 minutes.
@@ -53,14 +53,14 @@ faults_switchovers() {
 # Runs the command under real shells, systemd, cron and sudo. It needs root.
 faults_neighbours() {
     need neighbours tests
-    tests/neighbours/run "$build" "$@"
+    tests/cli/neighbours/run "$build" "$@"
 }
 
 # Fuzzes the parsers from a fixed seed. HF_FUZZ_S=600 gives each that many seconds, and a new seed.
 faults_fuzz() {
     configure_preset fuzz
-    build_preset fuzz tests/fuzz
-    JOBS=$jobs tests/fuzz/run build-fuzz "$@"
+    build_preset fuzz tests/faults/fuzz
+    JOBS=$jobs tests/faults/fuzz/run build-fuzz "$@"
 }
 
 # ---- Guards ----
@@ -73,22 +73,22 @@ faults_model() {
 
 # Stops holders in the middle of a deposit, on all stores and resources.
 faults_bank() {
-    with_wheel tests/bank/stops.py "$@"
+    with_wheel tests/faults/bank/stops.py "$@"
 }
 
 # Kills 1,000 jobs on each database, and counts their effects.
 faults_bank_kills() {
-    with_wheel tests/bank/kills.py "$@"
+    with_wheel tests/faults/bank/kills.py "$@"
 }
 
 # Stops workers of FastAPI and Django in the middle of a deposit.
 faults_bank_web() {
-    with_wheel tests/bank/web.py "$@"
+    with_wheel tests/faults/bank/web.py "$@"
 }
 
 # Cancels 1,000 async transactions, and checks their locks.
 faults_bank_cancel() {
-    with_wheel tests/bank/cancel.py "$@"
+    with_wheel tests/faults/bank/cancel.py "$@"
 }
 
 # ---- Scheduled jobs ----
@@ -98,9 +98,9 @@ faults_month() {
     local release
     need tests
     release=$(scripts/build-release 631dbfbf)
-    /usr/bin/python3 -B tests/jobs/month.py "$build" "$release/build/cli/holdfast"
-    /usr/bin/python3 -B tests/jobs/alarms.py "$build" "$release/build/cli/holdfast"
-    "$(scripts/python-tools)/python" -B tests/jobs/uneven.py "$build"
+    /usr/bin/python3 -B tests/cli/jobs/month.py "$build" "$release/build/cli/holdfast"
+    /usr/bin/python3 -B tests/cli/jobs/alarms.py "$build" "$release/build/cli/holdfast"
+    "$(scripts/python-tools)/python" -B tests/cli/jobs/uneven.py "$build"
 }
 
 # Runs a daily job through a simulated year.
@@ -115,8 +115,8 @@ faults_cron_times() {
     local tools
     need tests
     tools=$(scripts/python-tools)
-    "$tools/python" -B tests/jobs/cron_times.py "$build" "$@"
-    tests/spring/build "$build/cron-times" tests/spring/starter/boot4
-    "$tools/python" -B tests/jobs/spring_times.py "$build" \
-        "$build/cron-times/tests/spring/starter/boot4/target/dependency/*" "$@"
+    "$tools/python" -B tests/cli/jobs/cron_times.py "$build" "$@"
+    tests/clients/spring/build "$build/cron-times" tests/clients/spring/starter/boot4
+    "$tools/python" -B tests/cli/jobs/spring_times.py "$build" \
+        "$build/cron-times/tests/clients/spring/starter/boot4/target/dependency/*" "$@"
 }

@@ -51,7 +51,7 @@ need_kube_apiserver() {
 need_peers() {
     local cache peer
     cache=$(scripts/cache-folder)
-    HF_FETCH_S=900 flock "$cache/interop.lock" tests/interop/fetch "$cache/interop" "$@"
+    HF_FETCH_S=900 flock "$cache/interop.lock" tests/compat/interop/fetch "$cache/interop" "$@"
     mkdir -p "$build/interop"
     for peer in "$cache"/interop/*; do
         [ -e "$build/interop/${peer##*/}" ] || ln -sf "$peer" "$build/interop/"

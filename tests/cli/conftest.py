@@ -42,6 +42,8 @@ RESERVED_SOCKET = socket.socket()
 RESERVED_SOCKET.bind(("127.0.0.1", 0))
 CLOSED_ADDRESS = "%s:%d" % RESERVED_SOCKET.getsockname()
 
+collect_ignore = ["jobs", "monitor", "neighbours"]  # suites with runners of their own
+
 
 def pytest_collection_modifyitems(config, items):
     """HF_CASE=text selects the cases whose names contain the text. test_exit_codes filters its scenarios itself."""

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Notifications to a service manager whose queue is full. tests/neighbours has the real systemd."""
+"""Notifications to a service manager whose queue is full. tests/cli/neighbours has the real systemd."""
 
 import contextlib
 import os

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""$HOLDFAST_STORE_FILE. tests/neighbours has /etc/holdfast/store."""
+"""$HOLDFAST_STORE_FILE. tests/cli/neighbours has /etc/holdfast/store."""
 import pathlib
 
 import pytest

@@ -16,7 +16,9 @@ import pytest
 import harness
 from workers import BUILD, COMMANDS, ROOT, Worker
 
-GUARDS = Path(os.environ.get("HF_GUARDS", ROOT / "src/guards"))  # tests/released/clients names a release's
+GUARDS = Path(os.environ.get("HF_GUARDS", ROOT / "src/guards"))  # tests/compat/released/clients names a release's
+
+collect_ignore = ["spring", "transactions"]  # suites with runners of their own
 
 
 @pytest.fixture(scope="session")

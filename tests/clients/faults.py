@@ -26,7 +26,7 @@ class Overlap(Exception):
 
 
 class Trial(contextlib.ExitStack):
-    """One fault on Linux. tests/laptops/test_clients_faults.py replaces the steps that differ on Windows."""
+    """One fault on Linux. tests/shipping/laptops/test_clients_faults.py replaces the steps that differ on Windows."""
 
     def __init__(self, argv, url, lease, agent):
         super().__init__()

@@ -37,7 +37,7 @@ def test_go_examples(run, module):
 
 @pytest.mark.parametrize("page", ["docs/go.md", "bindings/go/README.md"])
 def test_go_manual_quotes_tested_code(page):
-    sources = [*CLIENT.glob("examples/*/*.go"), ROOT / "tests/transactions/go/manual_test.go"]
+    sources = [*CLIENT.glob("examples/*/*.go"), ROOT / "tests/clients/transactions/go/manual_test.go"]
     blocks = re.findall(r"```go\n(.*?)```", (ROOT / page).read_text(), re.S)
     assert blocks
     for block in blocks:

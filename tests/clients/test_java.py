@@ -42,7 +42,7 @@ def test_java_first_program_runs(run):
 def test_java_examples_are_compiled():
     """Each example in the manual is a part of a program that the tests compile and run."""
     sources = [ROOT / "tests/clients/java/Order.java", ROOT / "tests/clients/java/Service.java",
-               ROOT / "tests/transactions/java/tests/ManualTest.java",
+               ROOT / "tests/clients/transactions/java/tests/ManualTest.java",
                ROOT / "bindings/java/core/src/test/java/holdfast/ManualTest.java"]
     compiled = "".join("".join(source.read_text().split()) for source in sources)
     for page in ["docs/java.md", "bindings/java/README.md"]:

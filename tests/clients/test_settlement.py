@@ -11,7 +11,7 @@ import pytest
 
 from workers import BUILD, LANGUAGES, ROOT, Worker
 
-C_WORKER = BUILD / "tests/spring/spring_c_worker"
+C_WORKER = BUILD / "tests/clients/spring/spring_c_worker"
 FAULTS = list(itertools.product([signal.SIGSTOP, signal.SIGKILL], ["charge", "finish"]))
 
 # The steps of settle.c, each a transaction. None of them prevents a second charge by itself.

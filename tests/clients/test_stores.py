@@ -15,7 +15,7 @@ import faults
 from harness.link import distant
 from workers import BUILD, COMMANDS, HOLDFAST, LANGUAGES, ROOT
 
-sys.path.append(str(ROOT / "tests/matrix"))
+sys.path.append(str(ROOT / "tests/faults/matrix"))
 from servers import Servers, ports_in  # noqa: E402
 
 STORES = "sqlite redis redis-sentinel redis-cluster redlock zookeeper etcd mysql postgresql kubernetes".split()

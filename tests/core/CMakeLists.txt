@@ -1,4 +1,4 @@
-# tests/timeline and tests/api guard the core as well.
+# tests/core/timeline and tests/api guard the core as well.
 hf_test(NAME unit-waiters SOURCES waiters.c INTERNAL)
 hf_test(NAME unit-token SOURCES token.c INTERNAL)
 hf_test(NAME unit-stamp SOURCES stamp.c INTERNAL)

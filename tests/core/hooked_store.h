@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The memory store behind a hook, on a virtual clock. The hook sees each request of `hooked.client`, and may change,
- * fail or delay it. Unlike tests/timeline, this allows blocking calls.
+ * fail or delay it. Unlike tests/core/timeline, this allows blocking calls.
  */
 #ifndef HF_TESTS_CORE_HOOKED_STORE_H
 #define HF_TESTS_CORE_HOOKED_STORE_H

@@ -10,6 +10,8 @@ import pytest
 
 from support import HOST, conda, output, server
 
+collect_ignore = ["install", "laptops", "portable"]  # suites with runners of their own
+
 
 @pytest.fixture(scope="session")
 def keys():

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// What transaction() decides without a database. tests/transactions/node has the tests that need one.
+// What transaction() decides without a database. tests/clients/transactions/node has the tests that need one.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { adapt, installGuards, open, transaction } from 'holdfast-locks';

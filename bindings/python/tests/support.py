@@ -23,7 +23,7 @@ def variants(first, *others):
 def server(kind):
     """Start a private server as the C tests do.
 
-    Under Wine no server can be started, so tests/laptops passes one in a variable such as $HF_SERVER_REDIS.
+    Under Wine no server can be started, so tests/shipping/laptops passes one in a variable such as $HF_SERVER_REDIS.
     """
     if url := os.environ.get(f"HF_SERVER_{kind.upper()}"):
         yield url

@@ -15,7 +15,7 @@ import pytest
 import holdfast
 from support import BUILD, ROOT
 
-VECTORS = json.loads((ROOT / "tests/vectors/results.json").read_text(encoding="utf-8"))
+VECTORS = json.loads((ROOT / "tests/clients/vectors/results.json").read_text(encoding="utf-8"))
 NAMES = {"Decimal": Decimal, "UUID": UUID, "date": date, "datetime": datetime, "time": time, "timezone": timezone}
 FULL = 65536
 

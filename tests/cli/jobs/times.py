@@ -15,7 +15,7 @@ from pathlib import Path
 
 from harness.link import distant
 
-sys.path.append(str(Path(__file__).parents[1] / "sweep"))
+sys.path.append(str(Path(__file__).parents[2] / "faults/sweep"))
 from library import Client, Library  # noqa: E402
 
 BUILD, URL, JOBS = Path(sys.argv[1]), sys.argv[2], int(sys.argv[3]) if len(sys.argv) > 3 else 10_000

@@ -1,5 +1,5 @@
 # For `promtool test rules`. Each alert has series that must fire it, and series that must not.
-rule_files: [../../examples/prometheus/alerts.yml]
+rule_files: [../../../examples/prometheus/alerts.yml]
 tests:
   - interval: 1m
     input_series:

@@ -13,7 +13,7 @@ from prometheus_client.openmetrics import parser as openmetrics
 from conftest import pytest_collection_modifyitems, pytest_sessionfinish, sandbox  # noqa: F401
 from redis_sandbox import RedisSandbox
 
-ROOT = pathlib.Path(__file__).parents[2]
+ROOT = pathlib.Path(__file__).parents[3]
 EXAMPLE = ROOT / "examples" / "prometheus"
 RUN_FILE = f"metrics/holdfast-run-{os.geteuid()}.prom"
 

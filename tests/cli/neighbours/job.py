@@ -13,7 +13,7 @@ from pathlib import Path
 import harness
 
 if "HF_PRIVATE_MACHINE" not in os.environ:
-    raise SystemExit("these tests write to /etc, so start them with tests/neighbours/run")
+    raise SystemExit("these tests write to /etc, so start them with tests/cli/neighbours/run")
 
 TIMEOUT = 40  # seconds; generous, for a busy machine
 MODES = {"run": ["run"], "once": ["once"], "standby": ["run", "--standby"]}

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from job import TIMEOUT
 
-PAGE = (Path(__file__).parents[2] / "docs/recipes.md").read_text()
+PAGE = (Path(__file__).parents[3] / "docs/recipes.md").read_text()
 BLOCKS = re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", PAGE)
 CRONTABS = [text for language, text in BLOCKS if language == "crontab"]
 

@@ -22,8 +22,8 @@ import harness
 
 BUILD = Path(os.environ["HF_BUILD"])
 FOLDER = BUILD / "spring"
-C_WORKER = BUILD / "tests/spring/spring_c_worker"
-INPUT = Path(__file__).parents[2] / "examples/settlement/requests.csv"
+C_WORKER = BUILD / "tests/clients/spring/spring_c_worker"
+INPUT = Path(__file__).parents[3] / "examples/settlement/requests.csv"
 PATIENCE = 300  # seconds for anything that must happen
 DIES_WITH_US = ["setpriv", "--pdeathsig", "KILL"]
 background = ThreadPoolExecutor(32)

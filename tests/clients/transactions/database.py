@@ -13,7 +13,7 @@ import pymysql
 import harness
 
 SERVERS = ("postgresql", "mariadb", "mysql")
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 LAST_RELEASE = "0af40c44"
 
 

@@ -52,7 +52,7 @@ class Cell(NamedTuple):
 
 
 def parse_options():
-    parser = argparse.ArgumentParser(prog="tests/transactions/run BUILD", description=__doc__)
+    parser = argparse.ArgumentParser(prog="tests/clients/transactions/run BUILD", description=__doc__)
     parser.add_argument("build", type=Path, help=argparse.SUPPRESS)
     parser.add_argument("workers", type=Path, help=argparse.SUPPRESS)
     parser.add_argument("--quick", action="store_true", help="the slice of the gate: one library of each language")

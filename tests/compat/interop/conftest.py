@@ -2,8 +2,8 @@
 """Fixtures of the interop tests: a private Redis server, the agents of the fetched libraries, and a summary table.
 
 Environment: HOLDFAST (the command), HF_INTEROP_AGENT (Holdfast's agent), HF_INTEROP_PEERS (the output directory of
-tests/interop/fetch; optional), HF_WITH_STORE (the program that starts several servers), HF_TEST_DIR (the directory for
-all files), HF_CASE (runs only the cases whose names contain this text).
+tests/compat/interop/fetch; optional), HF_WITH_STORE (the program that starts several servers), HF_TEST_DIR (the
+directory for all files), HF_CASE (runs only the cases whose names contain this text).
 """
 import contextlib
 import os
@@ -76,7 +76,7 @@ def peer_state(peer):
                 return state == "ready", file.read().strip()
         except OSError:
             pass
-    return False, "not fetched (tests/interop/fetch)"
+    return False, "not fetched (tests/compat/interop/fetch)"
 
 
 # The MySQL tests run only if that server was fetched explicitly. They take minutes and need an idle machine.
@@ -210,7 +210,7 @@ def case(shared, request):
 
 
 def label(nodeid):
-    """Turns "tests/interop/test_fair.py::test_name[a-b]" into "fair: name[a-b]"."""
+    """Turns "tests/compat/interop/test_fair.py::test_name[a-b]" into "fair: name[a-b]"."""
     file, _, test = nodeid.partition("::")
     return f"{os.path.basename(file)[len('test_'):-len('.py')]}: {test.removeprefix('test_')}"
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""Runs the mysql: test programs on the MySQL 8 server from `tests/interop/fetch FOLDER mysql`. `make test` runs the
-same programs on Debian's MariaDB."""
+"""Runs the mysql: test programs on the MySQL 8 server from `tests/compat/interop/fetch FOLDER mysql`. `make test`
+runs the same programs on Debian's MariaDB."""
 import os
 import re
 import subprocess
@@ -15,7 +15,7 @@ GROUPS = "basic rw permits all queues loss operator".split()
 PROGRAMS = {
     "contract": ["lib/with_store", "mysql", "stores/database/test_conformance-mysql", "@URL@"],
     "api": ["lib/with_store", "mysql", "api/test_api", "@URL@", *GROUPS],
-    "faults": ["stores/database/test_database_faults", "mysql", f"{HERE}/../../docs/stores/databases.md"],
+    "faults": ["stores/database/test_database_faults", "mysql", f"{HERE}/../../../docs/stores/databases.md"],
     "crowd": ["stores/database/test_database_crowd", "mysql", "5"],
 }
 

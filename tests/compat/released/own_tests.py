@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 BUILD = Path(sys.argv[1]).resolve()
 ONLY = "".join(sys.argv[2:])
 RELEASES = ("96a061a", "34bf0e5", "a66eb3ff", "631dbfbf", "58983fb7", "0af40c44")

@@ -4,7 +4,7 @@
  * up, and freed it, before the store executes it. The sender's request is completed once: by the reply, or at its
  * deadline.
  */
-#include "timeline/net.h"
+#include "core/timeline/net.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #ifndef TIMELINE_NET_H
 #define TIMELINE_NET_H
 
-#include "timeline/sim.h"
+#include "core/timeline/sim.h"
 
 void net_begin(void);
 void net_end(void);

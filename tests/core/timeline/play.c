@@ -23,7 +23,7 @@
 
 #include <holdfast.h>
 
-#include "timeline/sim.h"
+#include "core/timeline/sim.h"
 
 #define HANDLES 64
 #define LINE_SIZE 400

@@ -22,7 +22,7 @@
 
 #include <holdfast.h>
 
-#include "timeline/sim.h"
+#include "core/timeline/sim.h"
 
 #define PEERS 5
 #define SLOTS (2 * PEERS * NAMES)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The clock, the peers and the log of a simulation. The network is in net.c. */
-#include "timeline/sim.h"
+#include "core/timeline/sim.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 #include "base/time/clock.h"
 #include "core/api/open.h"
 #include "core/client/client.h"
-#include "timeline/net.h"
+#include "core/timeline/net.h"
 
 #define LOG_MAX (1024 * 1024)
 

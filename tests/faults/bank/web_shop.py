@@ -26,7 +26,7 @@ import holdfast
 from harness import until
 from servers import PATIENCE, connect, execute, unguarded
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 PAGE = (ROOT / "docs/frameworks.md").read_text("utf-8")
 COMMANDS = {
     "Django": "gunicorn --no-control-socket --bind fd://{fd} django.core.wsgi:get_wsgi_application()",

@@ -3,7 +3,7 @@
 #   fuzz_<target>     a regular test for any compiler. It replays each file of corpus/<target>, seeded mutations of
 #                     those files, and random inputs.
 #   libfuzz_<target>  a coverage-guided fuzzer (clang's libFuzzer, preset "fuzz"). Run it manually or through
-#                     .ci/run: libfuzz_url -max_total_time=20 NEW_CORPUS tests/fuzz/corpus/url
+#                     .ci/run: libfuzz_url -max_total_time=20 NEW_CORPUS tests/faults/fuzz/corpus/url
 string(FIND "${HF_SANITIZE}" "fuzzer-no-link" HF_FUZZER)
 
 function(hf_fuzz name mutations)

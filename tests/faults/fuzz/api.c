@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/fuzz.h"
 
 #define HANDLES 6
 

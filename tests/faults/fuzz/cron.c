@@ -3,7 +3,7 @@
 #include "base/time/cron_format.h"
 #include "base/time/cron_text.h"
 #include "core/values/job.h"
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/fuzz.h"
 
 #define BERLIN "CET-1CEST,M3.5.0,M10.5.0/3"
 #define SPRING_MS INT64_C(1774746000000) /* the changes of 2026 */

@@ -3,7 +3,7 @@
  * Arbitrary bytes as an etcd reply and as a stored value. Whatever the readers return must lie inside the input and
  * within its range. The holders of any queue must be compatible, and each waiter must have something to wait for.
  */
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/fuzz.h"
 #include "stores/etcd/protocol/queue.h"
 
 static void check_value(hf__bytes bytes)

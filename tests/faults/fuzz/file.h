@@ -6,7 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/fuzz.h"
 
 /* Returns the path of a file in memory, which has these bytes until the next call. */
 static inline const char *fuzz_file(const uint8_t *data, size_t size)

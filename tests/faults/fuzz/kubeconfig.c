@@ -2,8 +2,8 @@
 /* Arbitrary bytes as a kubeconfig. It gives a context that consists of objects, or a refusal with a message. */
 #include "stores/kubernetes/client/kubeconfig.h"
 
-#include "fuzz/file.h"
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/file.h"
+#include "faults/fuzz/fuzz.h"
 
 static bool is_absent_or_object(const json_t *context, const char *name)
 {

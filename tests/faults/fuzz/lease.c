@@ -4,7 +4,7 @@
  * and a record must be accepted again after it was written back.
  */
 #include "base/time/clock.h"
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/fuzz.h"
 #include "stores/kubernetes/lease/object.h"
 #include "stores/shared/record/format.h"
 #include "stores/shared/record/rules.h"

@@ -20,7 +20,7 @@
 #include "common/log.h"
 #include "common/secret.h"
 #include "common/text.h"
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/fuzz.h"
 #include "run/options.h"
 
 #define WORDS_MAX 40

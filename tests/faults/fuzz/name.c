@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/fuzz.h"
 
 static void check_rule(const char *name, size_t len)
 {

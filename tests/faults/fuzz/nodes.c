@@ -10,7 +10,7 @@
 #include <limits.h>
 #include <string.h>
 
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/fuzz.h"
 #include "stores/zookeeper/protocol/node_data.h"
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/protocol/queue.h"

@@ -6,7 +6,7 @@
  *
  *      fuzz_url CORPUS MUTATIONS SEED
  */
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/fuzz.h"
 
 #include <dirent.h>
 #include <string.h>

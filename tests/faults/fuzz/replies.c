@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/fuzz.h"
 #include "stores/redis/net/handshake.h"
 #include "stores/redis/routing/slots.h"
 

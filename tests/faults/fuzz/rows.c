@@ -11,7 +11,7 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "base/time/clock.h"
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/fuzz.h"
 #include "stores/mysql/dialect.h"
 #include "stores/postgres/dialect.h"
 #include "stores/shared/database/admin/sweep.h"

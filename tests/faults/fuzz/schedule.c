@@ -4,7 +4,7 @@
 
 #include "common/schedule.h"
 #include "common/text.h"
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/fuzz.h"
 
 #define AUTUMN_MS INT64_C(1792891800000) /* in the hour that Europe repeats in 2026 */
 

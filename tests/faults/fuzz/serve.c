@@ -2,7 +2,7 @@
 /* The input of `holdfast serve`: each line is a usable request, or is refused with a reason. */
 #include <fcntl.h>
 
-#include "fuzz/file.h"
+#include "faults/fuzz/file.h"
 #include "serve/host.h"
 #include "serve/input.h"
 #include "serve/request.h"

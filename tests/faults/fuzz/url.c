@@ -13,7 +13,7 @@
 #include "base/url/url_paste.h"
 #include "core/stores.h"
 #include "core/values/url_review.h"
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/fuzz.h"
 
 #define SECRET "s3cretS3cret"
 #define LONGEST 4096 /* URLs of this length or more are refused */

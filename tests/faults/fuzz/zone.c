@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/time/calendar.h"
-#include "fuzz/file.h"
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/file.h"
+#include "faults/fuzz/fuzz.h"
 
 #define DAY_MS INT64_C(86400000)
 

@@ -6,7 +6,7 @@
  */
 #include <string.h>
 
-#include "fuzz/fuzz.h"
+#include "faults/fuzz/fuzz.h"
 #include "stores/zookeeper/protocol/wire.h"
 
 static void check_reply(hf__zk_input body, const hf__zk_header *header, int type)

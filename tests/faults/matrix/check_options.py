@@ -72,4 +72,4 @@ def gaps(holdfast: str, docs: Path) -> Iterator[str]:
 
 if __name__ == "__main__":
     found = list(gaps(sys.argv[1], Path(sys.argv[2])))
-    sys.exit("\n".join([*found, "Add each to tests/matrix/factors.py."]) if found else 0)
+    sys.exit("\n".join([*found, "Add each to tests/faults/matrix/factors.py."]) if found else 0)

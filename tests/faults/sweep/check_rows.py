@@ -22,6 +22,6 @@ def operations(holdfast, include):
 if __name__ == "__main__":
     public = set(operations(sys.argv[1], Path(sys.argv[2])))
     listed = set().union(SEND_NO_REQUEST, ONLY_REPEAT_OTHER_ROWS, *(row.covers for row in ROWS))
-    gaps = [f"tests/sweep/rows.py lacks {name}" for name in sorted(public - listed)]
-    gaps += [f"tests/sweep/rows.py has {name}, which is not public" for name in sorted(listed - public)]
+    gaps = [f"tests/faults/sweep/rows.py lacks {name}" for name in sorted(public - listed)]
+    gaps += [f"tests/faults/sweep/rows.py has {name}, which is not public" for name in sorted(listed - public)]
     sys.exit("\n".join(gaps) or 0)

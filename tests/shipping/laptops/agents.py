@@ -24,7 +24,7 @@ def below_a_parent():
     zig = subprocess.check_output([ROOT / "scripts/cross-tools", "zig"], text=True).strip()
     program = BUILD / "laptops/parent.exe"
     program.parent.mkdir(exist_ok=True)
-    source = ROOT / "tests/laptops/parent_windows.c"
+    source = ROOT / "tests/shipping/laptops/parent_windows.c"
     subprocess.run([f"{zig}/cc", "-target", "x86_64-windows-gnu", "-O2", "-s", source, "-o", program], check=True)
     return [WINE, program, f'"{windows_path(EXE)}" serve']
 

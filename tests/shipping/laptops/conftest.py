@@ -12,7 +12,7 @@ import pytest
 
 import harness
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "clients"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "clients"))
 
 
 @pytest.fixture(scope="session")

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 BUILD = Path(os.environ.get("HF_BUILD", ROOT / "build")).resolve()
 WHEELS = BUILD / "portable/wheels"
 TAGS = {"x86_64-windows-gnu": "win_amd64", "aarch64-macos": "macosx_13_0_arm64", "x86_64-macos": "macosx_13_0_x86_64"}

@@ -9,7 +9,7 @@ import pytest
 
 from python_wheels import ROOT, TAGS, WHEELS, prepare, wheel_for
 
-sys.path.append(str(ROOT / "tests/portable"))
+sys.path.append(str(ROOT / "tests/shipping/portable"))
 import test_macos_files as macos_files  # noqa: E402
 
 MachO = macos_files.MachO

@@ -68,11 +68,11 @@ def python(tmp_path_factory):
     return python
 
 
-@pytest.mark.parametrize("tests", ["tests/laptops/python/on_windows.py", "bindings/python/tests"])
+@pytest.mark.parametrize("tests", ["tests/shipping/laptops/python/on_windows.py", "bindings/python/tests"])
 def test_the_tests_pass(python, server, tests):
     options = "-q -rfEs -c bindings/python/pyproject.toml -p no:cacheprovider -p skips_on_windows".split()
     said = python.run(
-        *["-m", "pytest", *options, "-o", "faulthandler_timeout=150", tests],
+        *["-m", "pytest", *options, "--confcutdir=tests/shipping/laptops", "-o", "faulthandler_timeout=150", tests],
         HF_QUICK="1",
         HF_STORES="memory redis postgresql",
         HF_SERVER_REDIS=server("redis"),

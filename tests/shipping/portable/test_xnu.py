@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 HOLDFAST = os.environ["HOLDFAST"]
 FOLDER, LIBRARY = os.path.split(os.environ["HF_XNU_LIBRARY"])
 PRELOAD = ["env", f"LD_LIBRARY_PATH={FOLDER}", f"LD_PRELOAD={LIBRARY}"]

@@ -5,7 +5,7 @@
 
 #include "base/id.h"
 #include "base/time/clock.h"
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 static void list_shows_the_queue(suite_state *s)
 {

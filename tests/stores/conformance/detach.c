@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Grants that outlive their client: contracts 19 and 20. */
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 #define TOKEN_MS INT64_C(600000)
 

@@ -2,7 +2,7 @@
 /* Readers and writers, weights, and contract rule 13: a name has one kind while it is in use. */
 #include <string.h>
 
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 static hf_claim reader(const char *name)
 {

@@ -4,7 +4,7 @@
 
 #include "base/id.h"
 #include "base/time/clock.h"
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 #define KEEP_MS 600000
 

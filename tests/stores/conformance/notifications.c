@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 #define SETTLE_MS 60
 #define SOON_MS 10000 /* ten times what any store needs */

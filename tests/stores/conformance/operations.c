@@ -7,7 +7,7 @@
 
 #include "base/id.h"
 #include "base/time/clock.h"
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 const suite_kind kind_mutex = {"mutex", HF_KIND_MUTEX, HF_MODE_EXCLUSIVE, HF_MODE_EXCLUSIVE, false, 0, 1};
 const suite_kind kind_rw = {"writer", HF_KIND_RW, HF_MODE_EXCLUSIVE, HF_MODE_EXCLUSIVE, false, 0, 1};

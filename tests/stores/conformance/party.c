@@ -12,7 +12,7 @@
 #include "base/id.h"
 #include "base/time/clock.h"
 #include "base/url/url.h"
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 #define MAX_COUNTERS 64 /* notifications for further names or claims count for all claims */
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/time/clock.h"
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 #define WAITERS 6
 

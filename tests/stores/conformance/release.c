@@ -2,7 +2,7 @@
 /* Releases: contract rules 4 and 12, keeping a name after its release, and admitting the next waiter. */
 #include <string.h>
 
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 static void granted_once(suite_state *s)
 {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 #define MAX_TESTS 400
 

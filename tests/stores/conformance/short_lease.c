@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Short leases whose length adapts to the speed of the machine; see suite.h. */
 #include "base/time/clock.h"
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 #define INITIAL_MS 80
 #define MAX_RUNS 7

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/time/clock.h"
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 #define THREADS 6
 #define ROUNDS 60

@@ -2,8 +2,8 @@
 /* The store contract on MySQL or MariaDB. The argument is the server's URL. */
 #include <stdio.h>
 
-#include "conformance/suite.h"
 #include "internals.h"
+#include "stores/conformance/suite.h"
 
 extern const hf_store_ops hf__mysql_ops;
 

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "conformance/suite.h"
 #include "internals.h"
+#include "stores/conformance/suite.h"
 #include "stores/postgres/errors.h"
 
 extern const hf_store_ops hf__postgresql_ops;

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/time/clock.h"
-#include "conformance/suite.h"
 #include "internals.h"
+#include "stores/conformance/suite.h"
 #include "stores/shared/database/admin/sweep.h"
 #include "stores/shared/database/client/round_trip.h"
 #include "stores/shared/database/database.h"

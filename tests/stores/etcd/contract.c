@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Runs the conformance suite on the etcd server whose URL is the argument. */
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 extern const hf_store_ops hf__etcd_ops;
 

@@ -2,7 +2,7 @@
 /* The contract, on the store of examples/store. */
 #include <unistd.h>
 
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 #include "table_store.h"
 
 int main(void)

@@ -44,7 +44,7 @@ function(kubernetes_pytest name)
                   COMMAND with_store kubernetes ${HF_PYTHON} -B -m pytest -q -s -p no:cacheprovider
                           ${CMAKE_CURRENT_SOURCE_DIR}/test_${file}.py
                   ENV HOLDFAST=$<TARGET_FILE:holdfast_cli> HF_INTEROP_AGENT=$<TARGET_FILE:interop_agent>
-                      PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/interop)
+                      PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/compat/interop)
 endfunction()
 if(HF_CLI)
   kubernetes_pytest(login)

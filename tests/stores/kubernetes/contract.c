@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Runs the conformance suite in the Kubernetes namespace whose URL is the argument. */
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 extern const hf_store_ops hf__kubernetes_ops;
 

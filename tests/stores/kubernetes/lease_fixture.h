@@ -8,7 +8,7 @@
 
 #include <stdatomic.h>
 
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 #include "stores/kubernetes/client/client.h"
 #include "stores/shared/record/backend.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The contract, on the memory store. */
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 extern const hf_store_ops hf__memory_ops;
 

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "conformance/suite.h"
 #include "lib/redis_set.h"
+#include "stores/conformance/suite.h"
 
 extern const hf_store_ops hf__redlock_ops;
 

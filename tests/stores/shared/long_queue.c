@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "conformance/suite.h"
 #include "core/stores.h"
 #include "lib/apitest.h"
 #include "lib/proxy.h"
+#include "stores/conformance/suite.h"
 
 #define WAITERS 80
 #define NEAR 64 /* the core lets only later waiters stay */

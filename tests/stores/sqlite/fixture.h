@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 extern const hf_store_ops hf__sqlite_ops;
 

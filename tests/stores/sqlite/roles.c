@@ -21,7 +21,7 @@
 #include <unistd.h>
 
 #include "base/time/clock.h"
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 
 extern const hf_store_ops hf__sqlite_ops;
 

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "conformance/suite.h"
 #include "lib/zkserver.h"
+#include "stores/conformance/suite.h"
 
 extern const hf_store_ops hf__zookeeper_ops;
 

@@ -2,7 +2,7 @@
 """The stored form of a job's result.
 
 Bytes are stored as they are, so the command, C and version 0.1 share them. Anything else follows a tag.
-docs/formats.md describes the format, and tests/vectors/results.json has examples.
+docs/formats.md describes the format, and tests/clients/vectors/results.json has examples.
 """
 
 from __future__ import annotations

@@ -17,5 +17,5 @@ hf_transact_test(api-transact-mysql mysql PkgConfig::MARIADB DB mysql)
 pkg_check_modules(VECTORS_JSON IMPORTED_TARGET jansson)
 if(VECTORS_JSON_FOUND)
   hf_test(NAME unit-transact-results SOURCES results.c INTERNAL LIBS PkgConfig::VECTORS_JSON GUARDS transaction
-          ARGS ${PROJECT_SOURCE_DIR}/tests/vectors/results.json)
+          ARGS ${PROJECT_SOURCE_DIR}/tests/clients/vectors/results.json)
 endif()

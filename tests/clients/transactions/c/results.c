@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* C reads and writes the results of tests/vectors/results.json, whose path is the program's argument. */
+/* C reads and writes the results of tests/clients/vectors/results.json, whose path is the program's argument. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>

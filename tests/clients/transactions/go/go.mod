@@ -37,4 +37,4 @@ require (
 	mellium.im/sasl v0.3.1 // indirect
 )
 
-replace holdfast => ../../../bindings/go
+replace holdfast => ../../../../bindings/go

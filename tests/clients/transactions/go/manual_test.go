@@ -89,7 +89,7 @@ func payBonus(ctx context.Context, grant *holdfast.Grant, tx *sql.Tx, id string)
 }
 
 func TestTheManualHasOnlyTheseExamples(t *testing.T) {
-	manual := string(must(os.ReadFile("../../../docs/transactions/go.md")))
+	manual := string(must(os.ReadFile("../../../../docs/transactions/go.md")))
 	source := string(must(os.ReadFile("manual_test.go")))
 	examples := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(manual, -1)
 	if len(examples) == 0 {

@@ -19,5 +19,5 @@ foreach(kind shared static)
   target_link_libraries(cmake-cxx-${kind} PRIVATE ${library})
 endforeach()
 
-add_executable(order ../../../examples/order.c)
+add_executable(order ../../../../examples/order.c)
 target_link_libraries(order PRIVATE Holdfast::holdfast_static SQLite::SQLite3)

@@ -10,9 +10,9 @@
 #include <string.h>
 
 #include "base/time/clock.h"
-#include "conformance/suite.h"
 #include "lib/proxy.h"
 #include "lib/redis_server.h"
+#include "stores/conformance/suite.h"
 
 extern const hf_store_ops hf__redis_ops;
 

@@ -8,8 +8,8 @@
 
 #include "base/id.h"
 #include "base/time/clock.h"
-#include "conformance/suite.h"
 #include "lib/redis_server.h"
+#include "stores/conformance/suite.h"
 
 extern const hf_store_ops hf__redis_ops;
 

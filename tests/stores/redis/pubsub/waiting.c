@@ -338,7 +338,7 @@ static void a_redisson_release_wakes_a_waiter(void **state)
         hf_lock   *waiter = lock_of_kind(b, kind, "foreign", 0);
         acquirer   w;
 
-        if (!channel[kind]) { /* a fair lock has a channel per waiter; tests/interop covers that */
+        if (!channel[kind]) { /* a fair lock has a channel per waiter; tests/compat/interop covers that */
             hf_free(waiter);
             must_close(b);
             continue;

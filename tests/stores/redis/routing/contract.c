@@ -2,7 +2,7 @@
 /* Runs the store contract on a Redis cluster. */
 #include <stdio.h>
 
-#include "conformance/suite.h"
+#include "stores/conformance/suite.h"
 #include "stores/redis/topology.h"
 
 extern const hf_store_ops hf__redis_cluster_ops;

@@ -2,8 +2,8 @@
 /* Runs the store contract on a master found through Sentinels. An argument adds URL parameters: "replicas=2". */
 #include <stdio.h>
 
-#include "conformance/suite.h"
 #include "lib/redis_sentinels.h"
+#include "stores/conformance/suite.h"
 
 extern const hf_store_ops hf__redis_sentinel_ops;
 

@@ -184,7 +184,7 @@ class ManualTest extends Bank {
 
     @Test
     void theManualHasNoOtherExamples() throws Exception {
-        String manual = Files.readString(Path.of("../../../docs/transactions/java.md"));
+        String manual = Files.readString(Path.of("../../../../docs/transactions/java.md"));
         String source = Files.readString(Path.of("tests/ManualTest.java")).replaceAll("\\s+", " ");
         List<MatchResult> examples = Pattern.compile("(?s)```java\n(.*?)```").matcher(manual).results().toList();
         assertFalse(examples.isEmpty());

@@ -133,7 +133,7 @@ class ManualTest {
 
     @Test
     void theManualHasNoOtherExamples() throws IOException {
-        String source = read("tests/spring/starter/src/bank/ManualTest.java");
+        String source = read("tests/clients/spring/starter/src/bank/ManualTest.java");
         assertThat(Pattern.compile("```java (.*?)```").matcher(read("docs/spring.md")).results())
                 .isNotEmpty()
                 .allMatch(example -> source.contains(example.group(1)));

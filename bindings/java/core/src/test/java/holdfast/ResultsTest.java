@@ -30,7 +30,7 @@ class ResultsTest {
     record Receipt(long id, String name) {}
 
     static Stream<Named<JsonNode>> vectors() throws IOException {
-        Path file = Path.of("tests/vectors/results.json");
+        Path file = Path.of("tests/clients/vectors/results.json");
         if (!Files.exists(file)) file = Path.of("../../..").resolve(file); // Maven runs in the module
         JsonNode results = MAPPER.readTree(Files.readString(file)).get("results");
         return results.valueStream().map(vector -> Named.of(vector.get("name").asString(), vector));
