@@ -111,7 +111,7 @@ static:
 	$(step) "packages"
 	@scripts/install-packages static
 	$(step) "build the static command for $(ARCH)"
-	@file=$$(JOBS=$(JOBS) LIBRARIES=$(MUSL) scripts/build-portable $(BUILD) command $(ARCH)-linux-musl $(CONFIGURE)) && \
+	@file=$$(JOBS=$(JOBS) LIBRARIES=$(MUSL) scripts/release/build-portable $(BUILD) command $(ARCH)-linux-musl $(CONFIGURE)) && \
 	    install "$$file" $(static_file)
 	@printf '\n%s: %s bytes, needs no other file\n' $(static_file) "$$(stat -c %s $(static_file))"
 
@@ -119,7 +119,7 @@ self-contained:
 	$(step) "packages"
 	@scripts/install-packages static
 	$(step) "build the self-contained library in $(BUILD)/self-contained/"
-	@file=$$(JOBS=$(JOBS) scripts/build-portable $(BUILD) library $$(uname -m)-linux-gnu.2.28 $(CONFIGURE)) && \
+	@file=$$(JOBS=$(JOBS) scripts/release/build-portable $(BUILD) library $$(uname -m)-linux-gnu.2.28 $(CONFIGURE)) && \
 	    install -D "$$file" $(BUILD)/self-contained/libholdfast.so.0
 	@ln -sf libholdfast.so.0 $(BUILD)/self-contained/libholdfast.so
 
@@ -127,31 +127,31 @@ deb:
 	$(step) "packages"
 	@scripts/install-packages deb
 	$(step) "build the Debian packages in $(BUILD)/deb/"
-	@JOBS=$(JOBS) scripts/make-deb $(BUILD)
+	@JOBS=$(JOBS) scripts/release/make-deb $(BUILD)
 
 wheel:
 	$(step) "packages"
 	@scripts/install-packages wheel
 	$(step) "build the wheel in $(BUILD)/wheel/"
-	@JOBS=$(JOBS) scripts/make-wheel $(BUILD)
+	@JOBS=$(JOBS) scripts/release/make-wheel $(BUILD)
 
 portable-wheels:
 	$(step) "packages"
 	@scripts/install-packages static && scripts/install-packages wheel
 	$(step) "build the portable wheels in $(BUILD)/portable/wheels/"
-	@JOBS=$(JOBS) scripts/make-portable-wheels $(BUILD)
+	@JOBS=$(JOBS) scripts/release/make-portable-wheels $(BUILD)
 
 laptop-agents:
 	$(step) "packages"
 	@scripts/install-packages static
 	$(step) "build the agents for Windows and macOS in $(BUILD)/laptops/"
-	@JOBS=$(JOBS) scripts/make-laptop-agents $(BUILD)
+	@JOBS=$(JOBS) scripts/release/make-laptop-agents $(BUILD)
 
 laptop-wheels:
 	$(step) "packages"
 	@scripts/install-packages static && scripts/install-packages wheel
 	$(step) "build the wheels for Windows and macOS in $(BUILD)/portable/wheels/"
-	@JOBS=$(JOBS) scripts/make-portable-wheels $(BUILD) x86_64-windows-gnu aarch64-macos x86_64-macos || \
+	@JOBS=$(JOBS) scripts/release/make-portable-wheels $(BUILD) x86_64-windows-gnu aarch64-macos x86_64-macos || \
 	    { [ $$? -eq 77 ] && echo "LEFT OUT: the wheels for Windows and macOS, which need micromamba and conda-forge"; }
 
 dist:
@@ -159,7 +159,7 @@ dist:
 	@$(MAKE) --no-print-directory static ARCH=aarch64
 	@$(MAKE) --no-print-directory -j 1 self-contained laptop-agents portable-wheels laptop-wheels wheel deb
 	$(step) "gather the files in $(BUILD)/dist/"
-	@scripts/make-dist $(BUILD)
+	@scripts/release/make-dist $(BUILD)
 
 clean:
 	rm -rf $(BUILD)

@@ -1,4 +1,4 @@
-# The module for Windows or macOS, as one file that contains the library. scripts/make-portable-wheels adds this target
+# The module for Windows or macOS, as one file that contains the library. scripts/release/make-portable-wheels adds this target
 # to the build of that system's agent, so the library is compiled once. HF_PYTHON is the folder of a Python 3.9 for that
 # system, of which only the headers and the import library are used.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/native/*.c)

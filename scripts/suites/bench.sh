@@ -19,7 +19,7 @@ bench_redis() {
 # The last release beside today's code: the requests and the server's time for a pair and for a guarded transaction.
 bench_release() {
     need tests
-    PATH=$(scripts/client-tools)
+    PATH=$(scripts/tools/client-tools)
     python3 -B bench/release/compare.py "$build" "$@"
 }
 
@@ -82,7 +82,7 @@ bench_sale() {
 # The clients for Go, Node and Java, beside redsync, node-redlock and Redisson.
 bench_clients() {
     need spring tests
-    PATH=$(scripts/client-tools)
+    PATH=$(scripts/tools/client-tools)
     need_peers redisson node-redlock go-locks
     bench/peers/clients/run "$build" "$@"
 }
@@ -90,7 +90,8 @@ bench_clients() {
 # The Python package beside redis-py.
 bench_python() {
     need tests wheel
-    scripts/with-wheel "$build" "$build/tests/lib/with_store" redis python bindings/python/bench/bench.py @URL@ "$@"
+    scripts/tools/with-wheel "$build" "$build/tests/lib/with_store" redis \
+        python bindings/python/bench/bench.py @URL@ "$@"
 }
 
 # The settlement in Spring beside the same with Redisson.

@@ -23,7 +23,7 @@ check_long() {
 check_kubernetes() {
     need tests
     need_kube_apiserver
-    JOBS=${TEST_JOBS:-} scripts/check-kubernetes "$build" "$@"
+    JOBS=${TEST_JOBS:-} tests/stores/kubernetes/check-kubernetes "$build" "$@"
     [ $# -eq 0 ] || return 0
     ctest --test-dir "$build/tests/examples" -C kubernetes --output-on-failure --no-tests=error -R '^guide-recipes-kubernetes$'
 }
@@ -33,7 +33,7 @@ check_kubernetes() {
 check_servers() {
     need tests
     [ $# -gt 0 ] || set -- redis valkey postgresql mysql
-    JOBS=$((3 * jobs)) LEAVE_OUT=$left_out_label scripts/check-servers "$build" "$@"
+    JOBS=$((3 * jobs)) LEAVE_OUT=$left_out_label tests/stores/check-servers "$build" "$@"
 }
 
 # The metrics, the alert rules and the dashboard, with a real Prometheus.
@@ -62,7 +62,7 @@ check_bench() {
 check_python() {
     need tests wheel
     [ "${1:-}" != --quick ] || { export HF_QUICK=1 && shift; }
-    HF_WHEEL_IS_BUILT=1 all_of_pytest scripts/check-python "$build" "$@"
+    HF_WHEEL_IS_BUILT=1 all_of_pytest tests/clients/python/check-python "$build" "$@"
 }
 
 # The client for Go.
@@ -116,10 +116,10 @@ check_bank() {
 check_released() {
     need tools tests
     if [ "${1:-}" = --quick ]; then
-        scripts/check-released --quick "$build"
+        tests/compat/released/check-released --quick "$build"
     else
         [[ $* != *kubernetes* ]] || need_kube_apiserver
-        scripts/check-released "$build" "$@"
+        tests/compat/released/check-released "$build" "$@"
     fi
 }
 
@@ -142,51 +142,51 @@ check_interop() {
 # clang-format and shellcheck. ARGS=--fix formats the C files.
 check_format() {
     need tools
-    scripts/check-format "$@"
+    scripts/lint/check-format "$@"
 }
 
 # The linters and type checks of Lua, Go and Python.
 check_lint() {
     need tools
-    scripts/check-lint "$build" lua go python
+    scripts/lint/check-lint "$build" lua go python
 }
 
 # clang-tidy, which takes minutes.
 check_tidy() {
     need tools tests
-    scripts/check-lint "$build" c
+    scripts/lint/check-lint "$build" c
 }
 
 # That a folder includes only the layers below it, and that no file holds a path of this machine.
 check_layers() {
-    scripts/check-checks
-    scripts/check-layers
-    scripts/check-clean
+    scripts/lint/check-checks
+    scripts/lint/check-layers
+    scripts/lint/check-clean
 }
 
 # The man pages.
 check_man() {
     need tools
-    scripts/check-man
+    scripts/lint/check-man
 }
 
 # That each public header compiles alone.
 check_headers() {
     need tools
-    scripts/check-headers
+    scripts/lint/check-headers
 }
 
 # The exported symbols, and cycles among the object files.
 check_symbols() {
     need tests
-    scripts/check-symbols "$build"
-    scripts/check-cycles "$build"
+    scripts/lint/check-symbols "$build"
+    scripts/lint/check-cycles "$build"
 }
 
 # The workflow for GitHub Actions, with actionlint.
 check_workflow() {
     local tools
-    tools=$(scripts/conda-packages actionlint)
+    tools=$(scripts/tools/conda-packages actionlint)
     "$tools/bin/actionlint" .github/workflows/*.yml
 }
 
@@ -239,7 +239,7 @@ check_musl() {
     local libraries length=(-L '^short$')
     [ -z "${HF_ALL:-}" ] || length=()
     need tools
-    libraries=$(scripts/static-libraries --tests "$(uname -m)-linux-musl")
+    libraries=$(scripts/release/static-libraries --tests "$(uname -m)-linux-musl")
     configure_preset musl --toolchain "$libraries/toolchain.cmake"
     build_preset musl cli examples tests/lib tests-unit tests/core/timeline tests-conformance tests/api tests/cli \
         tests/cli/monitor tests/examples
@@ -250,7 +250,7 @@ check_musl() {
 # The POSIX variant of src/base/os, macOS, FreeBSD and arm64.
 check_portable() {
     need tools tests
-    scripts/check-portable "$build" "$@"
+    tests/shipping/portable/check-portable "$build" "$@"
 }
 
 # The builds for Windows under Wine, and the wheels for laptops.
@@ -268,16 +268,16 @@ check_debian13() {
     [ -z "${HF_ALL:-}" ] || tests=.
     need tools
     # shellcheck disable=SC2016 # the dollar is the inner shell's
-    scripts/in-debian trixie sh -ec 'apt-get update -qq; apt-get install -qq --no-install-recommends ccache
+    scripts/tools/in-debian trixie sh -ec 'apt-get update -qq; apt-get install -qq --no-install-recommends ccache
         export CCACHE_DIR=/ccache CMAKE_C_COMPILER_LAUNCHER=ccache; make demo; make test-build
         JOBS=$((3 * $(nproc))) scripts/run-tests build -R "$1"
-        scripts/install-packages test | grep "all there"; scripts/check-skips build || exit 77' sh "$tests"
+        scripts/install-packages test | grep "all there"; scripts/suites/check-skips build || exit 77' sh "$tests"
 }
 
 # Compares a new Debian's packages and services before and after `make demo` and `make test`.
 check_fresh_machine() {
     need tools
-    scripts/in-debian trixie tests/shipping/install/fresh-machine "$@"
+    scripts/tools/in-debian trixie tests/shipping/install/fresh-machine "$@"
 }
 
 # ---- The files of a release ----
@@ -286,14 +286,14 @@ check_fresh_machine() {
 check_dist() {
     need tools
     "${make[@]}" dist
-    scripts/check-deb "$build"
+    tests/shipping/check-deb "$build"
 }
 
 # After dist: the static commands in an empty root, and the other files as their users would use them.
 check_shipping() {
     need tools tests
     need_kube_apiserver
-    PATH=$(scripts/client-tools)
+    PATH=$(scripts/tools/client-tools)
     HF_BUILD=$build all_of_pytest /usr/bin/python3 -B -m pytest -q -p no:cacheprovider tests/shipping "$@"
     HF_BUILD=$build /usr/bin/python3 -B tests/shipping/measure.py
 }
@@ -301,11 +301,11 @@ check_shipping() {
 # After dist: the portable wheels with Python 3.9, 3.14, and one on musl.
 check_pythons() {
     need tests
-    scripts/check-portable-wheels "$build" "$@"
+    tests/shipping/check-portable-wheels "$build" "$@"
 }
 
 # The wheel, on Debians that have no compiler.
 check_wheel() {
     need tools wheel
-    scripts/check-wheel "$build"
+    tests/shipping/check-wheel "$build"
 }

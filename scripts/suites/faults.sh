@@ -68,7 +68,7 @@ faults_fuzz() {
 # Checks the models of the guards with spin.
 faults_model() {
     need test
-    scripts/check-model
+    model/check-model
 }
 
 # Stops holders in the middle of a deposit, on all stores and resources.
@@ -97,10 +97,10 @@ faults_bank_cancel() {
 faults_month() {
     local release
     need tests
-    release=$(scripts/build-release 631dbfbf)
+    release=$(tests/compat/released/build-release 631dbfbf)
     /usr/bin/python3 -B tests/cli/jobs/month.py "$build" "$release/build/cli/holdfast"
     /usr/bin/python3 -B tests/cli/jobs/alarms.py "$build" "$release/build/cli/holdfast"
-    "$(scripts/python-tools)/python" -B tests/cli/jobs/uneven.py "$build"
+    "$(scripts/tools/python-tools)/python" -B tests/cli/jobs/uneven.py "$build"
 }
 
 # Runs a daily job through a simulated year.
@@ -114,7 +114,7 @@ faults_year() {
 faults_cron_times() {
     local tools
     need tests
-    tools=$(scripts/python-tools)
+    tools=$(scripts/tools/python-tools)
     "$tools/python" -B tests/cli/jobs/cron_times.py "$build" "$@"
     tests/clients/spring/build "$build/cron-times" tests/clients/spring/starter/boot4
     "$tools/python" -B tests/cli/jobs/spring_times.py "$build" \

@@ -43,7 +43,7 @@ need() {
 }
 
 need_kube_apiserver() {
-    HF_KUBE_APISERVER=$(scripts/kube-apiserver)
+    HF_KUBE_APISERVER=$(scripts/tools/kube-apiserver)
     export HF_KUBE_APISERVER
 }
 
@@ -61,7 +61,7 @@ need_peers() {
 # Runs a Python script with this build's wheel installed.
 with_wheel() {
     need tests wheel
-    HF_BUILD=$build scripts/with-wheel "$build" python -B "$@"
+    HF_BUILD=$build scripts/tools/with-wheel "$build" python -B "$@"
 }
 
 # Runs a command that ends with pytest, which exits with 0 although it has skipped tests.
@@ -75,7 +75,7 @@ all_of_pytest() {
 # leave less of the processors idle than `make test` does.
 all_of_ctest() {
     JOBS=${TEST_JOBS:-$((4 * jobs))} "${run_as[@]}" scripts/run-tests "$@"
-    scripts/check-skips "$1"
+    scripts/suites/check-skips "$1"
 }
 run_as=(env)
 

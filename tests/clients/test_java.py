@@ -119,7 +119,7 @@ def test_java_service_leaves_nothing_behind(start, server, name, tmp_path):
 
 @slow
 def test_java_says_what_an_old_agent_lacks(start, server, name):
-    old = output(ROOT / "scripts/build-release", "58983fb7") + "/build/cli/holdfast"
+    old = output(ROOT / "tests/compat/released/build-release", "58983fb7") + "/build/cli/holdfast"
     worker = start("java", server("sqlite"), HOLDFAST_AGENT=old)
     with pytest.raises(Refused, match=r"HF_EUNSUPPORTED.*install a newer holdfast"):
         worker("lease", name, 1000)

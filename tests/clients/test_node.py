@@ -68,7 +68,8 @@ def project(tmp_path):
     """An application that has installed the tools, and the package with its own agent."""
     install = "npm ci --silent --no-audit --no-fund --ignore-scripts"
     files = [TOOLS / "package.json", TOOLS / "package-lock.json"]
-    fetched = subprocess.run([ROOT / "scripts/clients/fetched", install, *files], stdout=subprocess.PIPE, text=True)
+    fetched = subprocess.run([ROOT / "scripts/release/clients/fetched", install, *files], stdout=subprocess.PIPE,
+                             text=True)
     if fetched.returncode == 77:
         pytest.skip("the tools cannot be fetched")
     fetched.check_returncode()

@@ -74,7 +74,7 @@ bool kube_await(kube_server *server)
 {
     if (server_await(&server->pid, is_ready, server))
         return true;
-    fprintf(stderr, "kube-apiserver did not start; scripts/kube-apiserver fetches it:\n");
+    fprintf(stderr, "kube-apiserver did not start; scripts/tools/kube-apiserver fetches it:\n");
     server_print_log(server->folder);
     return false;
 }

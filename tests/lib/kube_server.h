@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * A private kube-apiserver over a private etcd, on loopback ports. Both die with the thread that started them. The
- * program is $HF_KUBE_APISERVER, which scripts/kube-apiserver fetches, or else the one on $PATH.
+ * program is $HF_KUBE_APISERVER, which scripts/tools/kube-apiserver fetches, or else the one on $PATH.
  *
  * A start costs seconds of processor. So the tests of a run share one server, and each has a namespace.
  */

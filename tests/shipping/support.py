@@ -28,7 +28,7 @@ def output(*command: object, timeout: int = 300) -> str:
 
 def prepare(script: str, *arguments: str) -> Path:
     """Returns the folder of a tool. The first call downloads or builds the tool, which is slow on a busy machine."""
-    return Path(output(ROOT / "scripts" / script, *arguments, timeout=3600))
+    return Path(output(ROOT / "scripts/tools" / script, *arguments, timeout=3600))
 
 
 def conda(*packages: str) -> Path:

@@ -48,12 +48,13 @@ def test_the_sources_have_what_the_lgpl_asks_for():
     (sources,) = DIST.glob("holdfast-*-sources.tar.gz")
     with tarfile.open(sources) as archive:
         names = {name.partition("/")[2] for name in archive.getnames()}
-    assert {"libraries/mariadb.tar.gz", "libraries/util-linux.tar.gz", "scripts/static-libraries", "Makefile"} <= names
+    assert {"libraries/mariadb.tar.gz", "libraries/util-linux.tar.gz", "scripts/release/static-libraries",
+            "Makefile"} <= names
     assert "holdfast-VERSION-sources.tar.gz" in (DIST / "NOTICES").read_text()
 
 
 def test_pip_prefers_the_wheel_with_kerberos():
-    pip = Path(output(ROOT / "scripts/python-tools")) / "pip"
+    pip = Path(output(ROOT / "scripts/tools/python-tools")) / "pip"
     said = output(pip, "install", "--dry-run", "--no-index", "--find-links", DIST, "holdfast-locks")
     assert ".whl" in said and "manylinux_2_28" not in said and "musllinux" not in said
 

@@ -33,7 +33,7 @@ def static():
 def hiredis(tmp_path_factory):
     """The options that compile a program with hiredis 1.x in it."""
     folder = tmp_path_factory.mktemp("own")
-    output("tar", "-xf", output(ROOT / "scripts/library-sources", "hiredis") + "/hiredis.tar.gz", "-C", folder)
+    output("tar", "-xf", output(ROOT / "scripts/release/library-sources", "hiredis") + "/hiredis.tar.gz", "-C", folder)
     output("make", "-C", folder / "hiredis", "static", "OPTIMIZATION=-O0")
     return [f"-I{folder}/hiredis", folder / "hiredis/libhiredis.a"]
 

@@ -40,7 +40,7 @@ def install(tmp_path):
 
     def install(*commands, **more):
         env = {name: value for name, value in os.environ.items() if not name.startswith("HOLDFAST")}
-        path = output(ROOT / "scripts/client-tools")
+        path = output(ROOT / "scripts/tools/client-tools")
         env.update(more, PATH=f"{decoy.parent}:{path}", HOLDFAST_STORE=f"sqlite://{tmp_path}/locks.db")
         script = "\n".join([*commands, "node order.mjs", "node order.cjs"])
         began = time.monotonic()

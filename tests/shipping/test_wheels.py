@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The portable wheels as users install them. scripts/check-portable-wheels runs the package's own tests on them."""
+"""The portable wheels as users install them. ./check-portable-wheels runs the package's own tests on them."""
 
 import shutil
 

@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <string.h>
 
-/* In place of json_object_get(). For json_object_iter_next() there is none; scripts/check-symbols refuses both. */
+/* In place of json_object_get(). For json_object_iter_next() there is none; scripts/lint/check-symbols refuses both. */
 static inline json_t *hf__json_get(const json_t *object, const char *key)
 {
     return json_object_getn(object, key, strlen(key));

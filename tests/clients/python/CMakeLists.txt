@@ -1,5 +1,5 @@
 # A short run of the Python package: its tests that need only pytest, on this build's library and two stores.
-# scripts/check-python builds the wheel and runs all tests on each store.
+# tests/clients/python/check-python builds the wheel and runs all tests on each store.
 if(HF_SANITIZE OR HF_STATIC OR CMAKE_CROSSCOMPILING OR NOT SQLITE_FOUND) # Python could not load the library
   return()
 endif()

@@ -49,7 +49,8 @@ class Result(NamedTuple):
 
 
 def runs_of(release):
-    built = subprocess.run([ROOT / "scripts/build-release", release, "test_api"], stdout=subprocess.PIPE, text=True)
+    built = subprocess.run([ROOT / "tests/compat/released/build-release", release, "test_api"],
+                           stdout=subprocess.PIPE, text=True)
     if built.returncode != 0:
         sys.exit(built.returncode)
     folder = Path(built.stdout.strip())
@@ -57,7 +58,7 @@ def runs_of(release):
     assert f"{BUILD}/src/libholdfast" in subprocess.check_output(["ldd", api], env=os.environ | library, text=True)
     if (folder / "bindings/python").exists():
         env = {"HF_BUILD": str(BUILD), "HF_STORES": "sqlite redis", "PYTHONDONTWRITEBYTECODE": "1"}
-        argv = [ROOT / "scripts/with-wheel", BUILD, "pytest", *PYTEST, folder / "bindings/python"]
+        argv = [ROOT / "scripts/tools/with-wheel", BUILD, "pytest", *PYTEST, folder / "bindings/python"]
         yield Run(release, "Python", "python", argv, env)
     yield Run(release, "API", "api-sqlite", [api, "sqlite:"], library)
     yield Run(release, "API", "api-redis", [*WITH_REDIS, api, "@URL@"], library)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The schema of a release is upgraded while its clients run. scripts/check-released runs this file."""
+"""The schema of a release is upgraded while its clients run. tests/compat/released/check-released runs this file."""
 
 import os
 from concurrent.futures import ThreadPoolExecutor

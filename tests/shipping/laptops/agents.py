@@ -8,7 +8,7 @@ import subprocess
 
 from workers import BUILD, HOLDFAST, ROOT, Worker
 
-WINE = ROOT / "scripts/wine"
+WINE = ROOT / "scripts/tools/wine"
 EXE = os.environ["HF_WINDOWS_AGENT"]
 WINDOWS = [WINE, EXE, "serve"]
 LINUX = [HOLDFAST, "serve"]
@@ -21,7 +21,7 @@ def windows_path(path):
 @functools.cache
 def below_a_parent():
     """The agent as the child of a Windows program, whose first line is its own pid."""
-    zig = subprocess.check_output([ROOT / "scripts/cross-tools", "zig"], text=True).strip()
+    zig = subprocess.check_output([ROOT / "scripts/tools/cross-tools", "zig"], text=True).strip()
     program = BUILD / "laptops/parent.exe"
     program.parent.mkdir(exist_ok=True)
     source = ROOT / "tests/shipping/laptops/parent_windows.c"

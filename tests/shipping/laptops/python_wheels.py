@@ -27,6 +27,6 @@ def prepare(*command, **env):
 
 @functools.cache
 def wheel_for(target):
-    prepare("scripts/make-portable-wheels", BUILD, target)
+    prepare("scripts/release/make-portable-wheels", BUILD, target)
     (wheel,) = WHEELS.glob(f"*-cp39-abi3-{TAGS[target]}.whl")
     return wheel

@@ -25,7 +25,7 @@ def dist(tmp_path_factory):
         shutil.copy(HOLDFAST, folder / f"holdfast-{VERSION}-{platform}")
     for notices in ["NOTICES", "NOTICES-windows", "NOTICES-macos"]:
         shutil.copy(ROOT / "LICENSE", folder / notices)
-    prepare("scripts/pack-clients", folder.parent, VERSION)
+    prepare("scripts/release/pack-clients", folder.parent, VERSION)
     return folder
 
 

@@ -14,7 +14,7 @@ FILES = "asyncio downgrade green interruption lock loss once process setup stdli
 
 @pytest.fixture(scope="module")
 def wheel():
-    prepare("scripts/make-wheel", POSIX, CMAKE_ARGS="-DHF_POSIX=ON -DHF_WERROR=ON -DHF_STORES=sqlite;redis")
+    prepare("scripts/release/make-wheel", POSIX, CMAKE_ARGS="-DHF_POSIX=ON -DHF_WERROR=ON -DHF_STORES=sqlite;redis")
     (file,) = POSIX.glob("wheel/*.whl")
     return file
 
@@ -30,6 +30,6 @@ def test_the_module_calls_nothing_that_macos_lacks(wheel, tmp_path):
 def test_the_tests_of_waits_signals_and_forks_pass(wheel):
     files = [f"bindings/python/tests/test_{name}.py" for name in FILES]
     env = ["env", "--default-signal", "--unset=PYTEST_DISABLE_PLUGIN_AUTOLOAD"]  # the package's own plugin is tested
-    command = [*env, "scripts/with-wheel", POSIX, "pytest", "-q", "-p", "no:cacheprovider", *files]
+    command = [*env, "scripts/tools/with-wheel", POSIX, "pytest", "-q", "-p", "no:cacheprovider", *files]
     said = prepare(*command, HF_BUILD=str(BUILD), HF_STORES="sqlite redis", HF_QUICK="1", PYTHONDONTWRITEBYTECODE="1")
     print(said.splitlines()[-1])

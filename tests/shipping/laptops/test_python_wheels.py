@@ -28,7 +28,8 @@ def module_of(target, folder):
 @pytest.mark.parametrize("target", TAGS)
 def test_pip_installs_the_wheel_of_a_system_without_the_command(target, tmp_path):
     wheel_for(target)
-    pip = [prepare("scripts/python-tools") + "/pip", "install", "--no-index", "--no-compile", "--find-links", WHEELS]
+    pip = [prepare("scripts/tools/python-tools") + "/pip", "install", "--no-index", "--no-compile",
+           "--find-links", WHEELS]
     system = ["--only-binary", ":all:", "--python-version", "3.13", "--platform", TAGS[target].replace("13_0", "15_0")]
     prepare(*pip, *system, "--target", tmp_path, "holdfast-locks")
     (info,) = tmp_path.glob("*.dist-info")

@@ -27,7 +27,7 @@ class WindowsPython:
     """A Python that imports the package from the folder `site`."""
 
     def __init__(self, home, site):
-        self.command = [ROOT / "scripts/wine", Path(home, "python.exe")]
+        self.command = [ROOT / "scripts/tools/wine", Path(home, "python.exe")]
         self.home, self.site = Path(home), site
 
     def install_wheel(self):
@@ -63,7 +63,7 @@ def finish(process, timeout):
 
 @pytest.fixture(scope="module")
 def python(tmp_path_factory):
-    python = WindowsPython(prepare("scripts/other-python", "windows"), tmp_path_factory.mktemp("site"))
+    python = WindowsPython(prepare("scripts/tools/other-python", "windows"), tmp_path_factory.mktemp("site"))
     python.install_wheel()
     return python
 
@@ -85,7 +85,7 @@ def test_the_tests_pass(python, server, tests):
 @pytest.mark.parametrize("version", ["3.9.23", "3.14"])
 def test_the_oldest_and_the_newest_python_lock(version, python, server, name):
     """They use the files that 3.11 has installed, because pip on 3.14 calls CopyFile2(), which Wine 8 lacks."""
-    home = prepare("scripts/conda-packages", "--platform=win-64", f"python={version}")
+    home = prepare("scripts/tools/conda-packages", "--platform=win-64", f"python={version}")
     program = f"""if True:
         import asyncio, holdfast
         async def main():

@@ -13,7 +13,7 @@ import pytest
 
 from workers import JAVA, PATIENCE, ROOT, Worker, is_gone, name_of
 
-WINE = ROOT / "scripts/wine"
+WINE = ROOT / "scripts/tools/wine"
 AGENT = Path(os.environ["HF_WINDOWS_AGENT"])
 SCRATCH = tempfile.TemporaryDirectory(prefix="holdfast-clients")
 FOLDER = Path(SCRATCH.name)
@@ -34,7 +34,7 @@ def prepare(*argv, **env):
 
 @functools.cache
 def path_with_tools():
-    return prepare("scripts/client-tools")
+    return prepare("scripts/tools/client-tools")
 
 
 def go(folder, *arguments):
@@ -49,12 +49,12 @@ def relay():
 
 @functools.cache
 def node():
-    return Path(prepare("scripts/conda-packages", "--platform=win-64", "nodejs=20")) / "node.exe"
+    return Path(prepare("scripts/tools/conda-packages", "--platform=win-64", "nodejs=20")) / "node.exe"
 
 
 @functools.cache
 def java():
-    folder = Path(prepare("scripts/conda-packages", "--platform=win-64", "openjdk=17"))
+    folder = Path(prepare("scripts/tools/conda-packages", "--platform=win-64", "openjdk=17"))
     return folder / "Library/lib/jvm/bin/java.exe"
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The POSIX variant of the agent, under the imitation of macOS in xnu.c. scripts/check-portable runs these tests."""
+"""The POSIX variant of the agent, under the imitation of macOS in xnu.c. ./check-portable runs these tests."""
 import json
 import os
 import select

@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 #
 # The scripts of this folder source this file, from within the folder. It finds Go and downloads the pinned modules.
-PATH=$(../../../../scripts/client-tools)
+PATH=$(../../../../scripts/tools/client-tools)
 GOMODCACHE=$(../../../../scripts/cache-folder)/go-modules
 export GOMODCACHE GOFLAGS="-modcacherw -buildvcs=false"
 timeout 900 go mod download || { echo "transactions: skipped: Go's modules cannot be downloaded" >&2; exit 77; }

@@ -14,7 +14,7 @@ def import_release(source: Path) -> None:
     """A module that the release's source lacks, as the native one, is found in the installed package."""
     package = source / "bindings/python/src/holdfast"
     installed = find_spec("holdfast")
-    assert installed and installed.submodule_search_locations, "run this under scripts/with-wheel"
+    assert installed and installed.submodule_search_locations, "run this under scripts/tools/with-wheel"
     folders = [str(package), *installed.submodule_search_locations]
     spec = spec_from_file_location("holdfast", package / "__init__.py", submodule_search_locations=folders)
     assert spec and spec.loader
