@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Measures how soon `holdfast wait` returns after the last mark, and how `holdfast jobs` grows with the jobs.
 
-    times.py BUILD URL [JOBS]
+    jobs.py BUILD URL [JOBS]
 
 The server of the URL must be on 127.0.0.1. The distant waiter has a round trip of 150 ms to it.
 """
@@ -15,7 +15,7 @@ from pathlib import Path
 
 from harness.link import distant
 
-sys.path.append(str(Path(__file__).parents[2] / "faults/sweep"))
+sys.path.append(str(Path(__file__).parents[2] / "tests/faults/sweep"))
 from library import Client, Library  # noqa: E402
 
 BUILD, URL, JOBS = Path(sys.argv[1]), sys.argv[2], int(sys.argv[3]) if len(sys.argv) > 3 else 10_000

@@ -9,7 +9,9 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/cli"))
 from many_marks import TEMPLATE, name_of, store_at
 
 STORES = ("sqlite", "redis", "mysql", "postgresql", "etcd", "zookeeper")

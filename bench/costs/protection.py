@@ -5,10 +5,13 @@ import argparse
 import ctypes
 import statistics
 import subprocess
+import sys
 import time
 from pathlib import Path
 
 import holdfast
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/faults/bank"))
 from servers import BUILD, connect, execute, server, unguarded
 
 FORMS = ("unprotected", "any lock", "own lock")

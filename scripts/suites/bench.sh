@@ -26,12 +26,12 @@ bench_release() {
 # The views of each store with a million marks, against a thousand.
 bench_marks() {
     need tests
-    python3 -B tests/cli/measure_marks.py "$build" "$@"
+    python3 -B bench/costs/marks.py "$build" "$@"
 }
 
 # `holdfast wait` and `holdfast jobs` on each store.
 bench_jobs() {
-    local store measure=(python3 -B "$PWD/tests/cli/jobs/times.py" "$build")
+    local store measure=(python3 -B "$PWD/bench/costs/jobs.py" "$build")
     need tests
     cd "$build" || exit
     rm -f jobs.db*
@@ -52,7 +52,7 @@ bench_guards() {
 
 # What a protected table costs the server.
 bench_protection() {
-    with_wheel tests/faults/bank/protection_cost.py "$@"
+    with_wheel bench/costs/protection.py "$@"
 }
 
 # ---- Beside what a user would take instead ----

@@ -107,7 +107,7 @@ check_bank() {
     with_wheel tests/faults/bank/web.py --databases postgresql --rounds 3
     with_wheel tests/faults/bank/cancel.py --databases postgresql mysql sqlite --transactions 50
     with_wheel tests/faults/bank/once_cost.py --databases postgresql mysql --rounds 20
-    with_wheel tests/faults/bank/protection_cost.py --rounds 1
+    with_wheel bench/costs/protection.py --rounds 1
 }
 
 # ---- Compatibility ----
