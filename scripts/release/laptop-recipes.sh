@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 #
-# The recipes of scripts/release/static-libraries that differ for macOS and Windows. That script reads this file after its own
-# recipes, so these replace them.
+# The recipes of scripts/release/static-libraries that differ for macOS and Windows. That script reads this file after
+# its own recipes, so these replace them.
 # shellcheck shell=bash disable=SC2154 # the variables are those of scripts/release/static-libraries
 
 # macOS keeps its public CAs in /etc/ssl/cert.pem. On Windows any user could create a folder \etc\ssl, so OpenSSL gets
