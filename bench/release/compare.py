@@ -35,7 +35,8 @@ def parse_options() -> argparse.Namespace:
         nargs="*",
         default=["go/sql"],
         metavar="LANGUAGE/LIBRARY",
-        help="of tests/clients/transactions; name none for a release before 0.5.0. Python's need scripts/tools/with-wheel",
+        help="of tests/clients/transactions; name none for a release before 0.5.0. "
+        "Python's need scripts/tools/with-wheel",
     )
     parser.add_argument("--built", action="store_true", help="use the workers that an earlier run has built")
     parser.add_argument("--rounds", type=int, default=9, help="for each row")
@@ -44,7 +45,8 @@ def parse_options() -> argparse.Namespace:
 
 
 def build_versions(options: argparse.Namespace) -> list[Version]:
-    source = Path(subprocess.check_output([ROOT / "tests/compat/released/build-release", options.release], text=True).strip())
+    build_release = ROOT / "tests/compat/released/build-release"
+    source = Path(subprocess.check_output([build_release, options.release], text=True).strip())
     today = Version(options.build, options.build / "transactions")
     release = Version(source.resolve() / "build", options.build / f"transactions-{options.release}")
     for language in () if options.built else {worker.partition("/")[0] for worker in options.workers}:

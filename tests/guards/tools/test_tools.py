@@ -39,7 +39,8 @@ def drizzle(url, settings):
     Path("models.js").write_text(f"const core = require('drizzle-orm/{core}-core');"
                                  f"exports.charge = core.{core}Table('charge', {{ id: core.text() }});")
     Path("drizzle.config.ts").write_text(
-        f"export default {{ dialect: '{dialect}', schema: 'models.js', dbCredentials: {{ url: '{url}' }}, {settings} }}")
+        f"export default {{ dialect: '{dialect}', schema: 'models.js', "
+        f"dbCredentials: {{ url: '{url}' }}, {settings} }}")
     output("node_modules/.bin/drizzle-kit", "push", "--force", input="")
 
 
