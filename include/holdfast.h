@@ -428,7 +428,7 @@ HF_API int64_t hf_fence(hf_lock *lock);
 /*
  * A store's fences fall when it is restored from a backup or replaced. The option "epoch=N" of any store URL adds N
  * times HF_EPOCH_FENCES to each fence that the client reports. Raise it for all clients after such an event; see
- * docs/restore.md.
+ * docs/operation/restore.md.
  */
 #define HF_EPOCH_MAX 899
 #define HF_EPOCH_FENCES INT64_C(10000000000000000)
@@ -622,8 +622,9 @@ HF_API int hf_forget_stoppable(hf_lock *lock, int64_t wait_ms, const hf_stop *st
 HF_API int hf_force(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_error *err);
 
 /*
- * With `every`, the work is a job that is done once in each period. `every` is a cron expression (docs/cron.md), or a
- * length: "minute", "hour", "day", "week", "month", "quarter", "year", or one from "100ms" to "360d".
+ * With `every`, the work is a job that is done once in each period. `every` is a cron expression
+ * (docs/reference/cron.md), or a length: "minute", "hour", "day", "week", "month", "quarter", "year", or one from
+ * "100ms" to "360d".
  *
  *  - The period of a cron expression lasts from one scheduled time to the next. Its label is the first of them in UTC,
  *    such as "2026-03-29T01:00:00Z". `period` also takes that time on the zone's clock, as in "2026-03-29T03:00".

@@ -3,7 +3,7 @@
 """Measures a flash sale on each store: Holdfast beside the locks that a user would take instead.
 
 Four processes with 50 threads each want one name, or 100 names of unequal demand, and work for 1 ms under it. A proxy
-delays each direction. The benchmark starts its own servers, and prints grants per second. See docs/bench.md.
+delays each direction. The benchmark starts its own servers, and prints grants per second. See docs/reference/bench.md.
 
 Servers, proxy and libraries are those of service.py, and Holdfast has its default lease. Grants are counted for 3 s,
 after a second of warming up. The nth name has 1/n of the first one's demand (Zipf). The most popular name limits the

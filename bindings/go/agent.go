@@ -18,8 +18,9 @@ const helloPatience = time.Minute
 // pipeRoom is how many bytes an empty pipe takes without blocking, on any system.
 const pipeRoom = 512
 
-// An agent is one process of "holdfast serve", which docs/protocol.md describes. It has a goroutine that writes the
-// requests, one that reads the replies, and the timer of heartbeat.go. None of them runs the application's code.
+// An agent is one process of "holdfast serve", which docs/internals/protocol.md describes. It has a goroutine that
+// writes the requests, one that reads the replies, and the timer of heartbeat.go. None of them runs the application's
+// code.
 type agent struct {
 	path    string
 	process *os.Process

@@ -12,7 +12,7 @@
 
 #define DAY_MS INT64_C(86400000)
 
-/* A result with this tag is an error in the clients of every release; see docs/formats.md. */
+/* A result with this tag is an error in the clients of every release; see docs/internals/formats.md. */
 static const char cut_result[] = "\x1eholdfast:lost\nit was cut at 64 KiB";
 
 static int open_member(hf_lock **lock, hf_client *client, const char *name, const struct serve_request *request,

@@ -152,8 +152,8 @@ HF_API int hf_list_runs(hf_client *client, const char *name, hf_run_fn *each, vo
 typedef struct hf_timetable hf_timetable;
 
 /*
- * `cron` is a cron expression of Debian, Kubernetes or Spring, such as "0 3 * * 1-5" or "@monthly"; docs/cron.md has
- * the rules. `zone` is as in hf_once_options.
+ * `cron` is a cron expression of Debian, Kubernetes or Spring, such as "0 3 * * 1-5" or "@monthly";
+ * docs/reference/cron.md has the rules. `zone` is as in hf_once_options.
  * `since` is a time in that zone, "2026-03-29" or "2026-03-29T14:30", before which nothing counts; it may be NULL.
  *
  * Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. hf_timetable_free() accepts NULL.

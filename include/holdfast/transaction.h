@@ -25,7 +25,7 @@
  *  - The work must return. Do not leave it by longjmp() or an exception; C++ has <holdfast/transaction.hpp>.
  *  - The call blocks its thread, which can have only one such call at a time. An event loop makes it on another thread.
  *  - Only your driver can limit the wait for a database that is silent. Set its timeouts or keepalives.
- *  - An effect outside the transaction, such as a mail, is not rolled back. See docs/transactions/README.md.
+ *  - An effect outside the transaction, such as a mail, is not rolled back. See docs/guide/transactions.md.
  *
  *
  * EXAMPLE
@@ -147,8 +147,8 @@ HF_API void hf_outcome_free(hf_outcome *outcome);
  * The first creates or upgrades Holdfast's tables and routines; call it at each start. The second deletes their
  * expired rows; call it daily. SQLite does that by itself.
  *
- * They return HF_OK; HF_ETRANSACTION (a transaction is open, or the schema needs a repair: see docs/schema.md);
- * HF_EDATABASE; HF_BUSY; HF_RETRY; HF_EINVALID.
+ * They return HF_OK; HF_ETRANSACTION (a transaction is open, or the schema needs a repair: see
+ * docs/operation/schema.md); HF_EDATABASE; HF_BUSY; HF_RETRY; HF_EINVALID.
  */
 HF_API int hf_install_guards(hf_db db, hf_error *err);
 HF_API int hf_prune_guards(hf_db db, hf_error *err);

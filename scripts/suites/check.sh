@@ -164,10 +164,11 @@ check_layers() {
     scripts/lint/check-clean
 }
 
-# The man pages.
+# The man pages, and the manual's links.
 check_man() {
     need tools
     scripts/lint/check-man
+    scripts/lint/check-links
 }
 
 # That each public header compiles alone.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Assertions of the rules in ARCHITECTURE.md and docs/threads.md. Debug and sanitizer builds define HF_ASSERTS. Other
- * builds compile each condition, but do not evaluate it.
+ * Assertions of the rules in ARCHITECTURE.md and docs/internals/threads.md. Debug and sanitizer builds define
+ * HF_ASSERTS. Other builds compile each condition, but do not evaluate it.
  */
 #ifndef HF_BASE_ASSERT_H
 #define HF_BASE_ASSERT_H

@@ -35,7 +35,7 @@ def test_go_examples(run, module):
     run("go", "test", "-count=1", *RACE, "./...", cwd=CLIENT / module)
 
 
-@pytest.mark.parametrize("page", ["docs/go.md", "bindings/go/README.md"])
+@pytest.mark.parametrize("page", ["docs/guide/go.md", "bindings/go/README.md"])
 def test_go_manual_quotes_tested_code(page):
     sources = [*CLIENT.glob("examples/*/*.go"), ROOT / "tests/clients/transactions/go/manual_test.go"]
     blocks = re.findall(r"```go\n(.*?)```", (ROOT / page).read_text(), re.S)

@@ -45,7 +45,7 @@ def test_java_examples_are_compiled():
                ROOT / "tests/clients/transactions/java/tests/ManualTest.java",
                ROOT / "bindings/java/core/src/test/java/holdfast/ManualTest.java"]
     compiled = "".join("".join(source.read_text().split()) for source in sources)
-    for page in ["docs/java.md", "bindings/java/README.md"]:
+    for page in ["docs/guide/java.md", "bindings/java/README.md"]:
         for example in re.findall(r"```java\n(.*?)```", (ROOT / page).read_text(), re.S):
             assert "".join(example.split()) in compiled, example
 

@@ -29,7 +29,7 @@ def test_node_has_one_description():
         assert at_root[member] == own[member]
 
 
-@pytest.mark.parametrize("page", ["docs/node.md", "bindings/node/README.md"])
+@pytest.mark.parametrize("page", ["docs/guide/node.md", "bindings/node/README.md"])
 def test_node_manual_shows_programs_that_are_run(page):
     programs = [path.read_text() for path in [*ROOT.glob("bindings/node/examples/*"), TOOLS / "orders.test.mjs"]]
     blocks = re.findall(r"```js\n(.*?)```", (ROOT / page).read_text(), re.S)

@@ -55,14 +55,14 @@ if(TARGET holdfast_cli AND HF_TEST_REDIS)
                           ${PROJECT_SOURCE_DIR} @URL@)
 endif()
 
-# --- docs/c.md: its programs are compiled by its own commands, which know no sanitizer ---
+# --- docs/guide/c.md: its programs are compiled by its own commands, which know no sanitizer ---
 if(TARGET holdfast_cli AND SQLITE_FOUND AND HF_HAS_CXX AND NOT HF_SANITIZE)
   hf_test_command(NAME guide-c TIMEOUT 240 ENV CC=${CMAKE_C_COMPILER} CXX=${CMAKE_CXX_COMPILER}
                   COMMAND ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/run_guide.py $<TARGET_FILE:holdfast_cli>
                           ${PROJECT_SOURCE_DIR} sqlite: c $<TARGET_FILE:Holdfast::holdfast>)
 endif()
 
-# --- docs/recipes.md on each other store, if the variable `needs` is set. The gate runs it on PostgreSQL. ---
+# --- docs/guide/recipes.md on each other store, if the variable `needs` is set. The gate runs it on PostgreSQL. ---
 function(recipes_test store needs url)
   if(NOT TARGET holdfast_cli OR NOT ${needs})
     return()

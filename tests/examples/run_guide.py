@@ -47,8 +47,9 @@ ONLY_RECIPES = sys.argv[4:] == ["recipes"]
 LIBRARY = sys.argv[5] if sys.argv[4:5] == ["c"] else None
 SCHEME = URL.partition(":")[0]
 DOCS = os.path.join(ROOT, "docs")
-PAGES = ["tutorial.md", "shell.md", "recipes.md", "migration.md", "jobs.md", "operation.md", "troubleshooting.md"]
-PROSE_PAGES = ["concepts.md", "guards.md", "c.md"]  # the first two forms check only their text
+PAGES = ["guide/tutorial.md", "guide/shell.md", "guide/recipes.md", "guide/migration.md", "guide/jobs.md",
+         "operation/README.md", "operation/troubleshooting.md"]
+PROSE_PAGES = ["guide/concepts.md", "reference/guards.md", "guide/c.md"]  # the first two forms check only their text
 STORE_PAGES = {"mysql": "databases", "postgresql": "databases", "redis-sentinel": None, "redis-cluster": None}
 HERE = os.environ.get("HF_TEST_DIR", os.getcwd())
 CASE = os.environ.get("HF_CASE", "")
@@ -335,7 +336,8 @@ def leave_out_unserved(blocks):
 
 
 def case_name(page, on_url):
-    return f"{page.removesuffix('.md')}-{SCHEME if on_url else 'embedded'}"
+    topic = os.path.basename(page.removesuffix(".md").removesuffix("/README"))
+    return f"{topic}-{SCHEME if on_url else 'embedded'}"
 
 
 def run_page(page, blocks, number, on_url):
@@ -349,7 +351,7 @@ def run_page(page, blocks, number, on_url):
             if block.language not in RUNNERS:
                 raise Failure(f"{block.where}: '{block.language}' is not run, and no reason is given")
             sandbox.forget_programs()
-            if page != "tutorial.md":
+            if page != "guide/tutorial.md":
                 sandbox.empty_store()
             sandbox.has_jobs = "--every" in block.text
             RUNNERS[block.language](sandbox, block)
@@ -414,7 +416,7 @@ def check_text(page, text, manual, header):
         if not re.search(rf"\b{word}\b", header):
             yield f"{page}: no public header declares {word}"
     for link in re.findall(r"\]\(([^)#]+)", prose):
-        if "://" not in link and not os.path.exists(os.path.join(DOCS, link)):
+        if "://" not in link and not os.path.exists(os.path.join(DOCS, os.path.dirname(page), link)):
             yield f"{page}: broken link to {link}"
 
 
@@ -432,24 +434,24 @@ def check_texts(pages):
         if not re.search(rf"[ (]{re.escape(scheme)}[ )\n]", known):
             yield f"the manual mentions {scheme}:, which holdfast --version does not list"
     for status in re.findall(r"(?m)^    (HF_\w+) = -?\d+,? +/\*", header[:header.index("hf_status_name")]):
-        if f"`{status}`" not in texts["troubleshooting.md"]:
-            yield f"troubleshooting.md: {status} is not documented"
-    for field in re.findall(r"(?m)^\| `(\w+)`", texts["operation.md"]):
+        if f"`{status}`" not in texts["operation/troubleshooting.md"]:
+            yield f"operation/troubleshooting.md: {status} is not documented"
+    for field in re.findall(r"(?m)^\| `(\w+)`", texts["operation/README.md"]):
         if not field.startswith("HF_") and not re.search(rf" {field};", header):
-            yield f"operation.md: admin.h has no field {field}"
+            yield f"operation/README.md: admin.h has no field {field}"
 
 
 def main():
     if LIBRARY:
-        failures = run_c_page(blocks_of("c.md"))
+        failures = run_c_page(blocks_of("guide/c.md"))
         sys.exit("\n".join(f"FAILED: {failure}" for failure in failures) or 0)
     blocks = {page: blocks_of(page) for page in PAGES}
     failures = list(check_texts(PAGES + PROSE_PAGES))
     jobs = [(page, on_url) for page in PAGES for on_url in (False, True) if CASE in case_name(page, on_url)]
     if ONLY_RECIPES:
-        jobs = [("recipes.md", True)]
-        blocks["recipes.md"] += blocks["jobs.md"]
-        leave_out_unserved(blocks["recipes.md"])
+        jobs = [("guide/recipes.md", True)]
+        blocks["guide/recipes.md"] += blocks["guide/jobs.md"]
+        leave_out_unserved(blocks["guide/recipes.md"])
     with concurrent.futures.ThreadPoolExecutor(2 * len(PAGES)) as pool:
         running = [pool.submit(run_page, page, blocks[page], number, on_url)
                    for number, (page, on_url) in enumerate(jobs)]

@@ -63,7 +63,7 @@ def test_a_program_builds_with_the_archive_of_the_library(tmp_path):
     (library,) = DIST.glob(f"libholdfast-*-linux-{NATIVE}.tar.gz")
     output("tar", "-xf", library, "--strip-components=1", "-C", tmp_path)
     source, program = tmp_path / "order.c", tmp_path / "order"
-    source.write_text((ROOT / "docs/c.md").read_text().partition("```c\n")[2].partition("```")[0])
+    source.write_text((ROOT / "docs/guide/c.md").read_text().partition("```c\n")[2].partition("```")[0])
     link = [f"-L{tmp_path}/lib", "-lholdfast", f"-Wl,-rpath,{tmp_path}/lib"]
     output("cc", source, f"-I{tmp_path}/include", *link, "-o", program)
     assert output("env", f"HOLDFAST_STORE=sqlite://{tmp_path}/locks.db", program) == "one at a time"

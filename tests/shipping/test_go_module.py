@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: MIT
-"""The Go client installs outside the checkout as docs/go.md says, and can be published. Nothing here needs make dist.
+"""The Go client installs outside the checkout as docs/guide/go.md says, and can be published.
+
+Nothing here needs make dist.
 
 The tests use the last commit. Their git server is a folder, to which git's configuration leads the host's name.
 """
@@ -23,8 +25,8 @@ def block(page, language, word):
     return next(text for text in blocks if word in text)
 
 
-FIRST_LOCK = block("docs/go.md", "go", "package main")
-REPLACE = block("docs/go.md", "sh", "go mod edit")
+FIRST_LOCK = block("docs/guide/go.md", "go", "package main")
+REPLACE = block("docs/guide/go.md", "sh", "go mod edit")
 
 
 class Machine:
@@ -66,7 +68,7 @@ def machine(tmp_path_factory):
         closed.bind(("127.0.0.1", 0))
         machine = Machine(tmp_path_factory.mktemp("home"), closed.getsockname()[1])
         began = time.monotonic()
-        machine.run(block("docs/go.md", "sh", "build-agent"), machine.home)
+        machine.run(block("docs/guide/go.md", "sh", "build-agent"), machine.home)
         print(f"\nThe agent took {time.monotonic() - began:.0f} s to build.")
         yield machine
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The Java client installs outside the checkout in each way that docs/java.md describes, and runs its first example."""
+"""The Java client installs outside the checkout in each way of docs/guide/java.md, and runs its first example."""
 
 import os
 import re
@@ -40,7 +40,7 @@ def block(page, language, word=""):
 
 def write_program(folder):
     folder.mkdir(parents=True, exist_ok=True)
-    (folder / "Order.java").write_text(block("docs/java.md", "java", "class Order"))
+    (folder / "Order.java").write_text(block("docs/guide/java.md", "java", "class Order"))
 
 
 @pytest.fixture
@@ -70,7 +70,7 @@ def run(tmp_path, repository):
 
 def test_the_two_jars_suffice(run, tmp_path):
     write_program(tmp_path)
-    run(block("docs/java.md", "sh", "java -cp"))
+    run(block("docs/guide/java.md", "sh", "java -cp"))
 
 
 @pytest.mark.parametrize("module", MODULES)
@@ -82,7 +82,7 @@ def test_each_module_has_sources_and_javadoc(module):
 
 def test_a_fat_jar_from_the_repository_has_its_agent_and_nothing_else(run, tmp_path):
     write_program(tmp_path / "src/main/java")
-    (tmp_path / "pom.xml").write_text(POM.format(block("docs/java.md", "xml")))
+    (tmp_path / "pom.xml").write_text(POM.format(block("docs/guide/java.md", "xml")))
     run("mvn -q -B package; java -jar target/order-1.jar")
     with zipfile.ZipFile(tmp_path / "target/order-1.jar") as jar:
         libraries = [Path(name).name for name in jar.namelist() if name.endswith(".jar") and "jarmode" not in name]
@@ -92,7 +92,7 @@ def test_a_fat_jar_from_the_repository_has_its_agent_and_nothing_else(run, tmp_p
 def test_maven_takes_the_jar_with_all_agents(run, tmp_path):
     write_program(tmp_path / "src/main/java")
     for_linux = re.compile("<dependency> <!-- the agent.*?</dependency>", re.S)
-    dependencies, count = for_linux.subn(block("docs/laptops.md", "xml"), block("docs/java.md", "xml"))
+    dependencies, count = for_linux.subn(block("docs/operation/laptops.md", "xml"), block("docs/guide/java.md", "xml"))
     assert count == 1
     (tmp_path / "pom.xml").write_text(POM.format(dependencies))
     run("mvn -q -B package; java -jar target/order-1.jar")
@@ -101,7 +101,7 @@ def test_maven_takes_the_jar_with_all_agents(run, tmp_path):
 def test_gradle_takes_the_jar_with_all_agents(run, tmp_path):
     write_program(tmp_path / "src/main/java")
     application = 'plugins { application }\napplication { mainClass = "Order" }\n'
-    (tmp_path / "build.gradle.kts").write_text(application + block("docs/laptops.md", "kotlin"))
+    (tmp_path / "build.gradle.kts").write_text(application + block("docs/operation/laptops.md", "kotlin"))
     gradle = conda("--no-deps", "gradle=9.3.1") / "bin/gradle"
     run(f"'{gradle}' --quiet --offline --no-daemon run", GRADLE_USER_HOME=str(tmp_path / "gradle"))
 
@@ -113,7 +113,7 @@ def test_mvn_install_gives_all_modules_and_they_use_the_agent_on_the_path(run, t
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin/holdfast").symlink_to(next(DIST.glob(f"holdfast-*-linux-{NATIVE}")))
     write_program(tmp_path)
-    install = block("docs/java.md", "sh", "mvn").splitlines()[0]
+    install = block("docs/guide/java.md", "sh", "mvn").splitlines()[0]
     jar = "repository/holdfast/holdfast/*/holdfast-*[0-9].jar"
     run(f"{install} -q -B; PATH=$PWD/bin:$PATH java -cp {jar} Order.java", SOURCE=str(source))
     for module in MODULES:
@@ -150,5 +150,6 @@ STARTERS = """<dependencies>
 def test_the_starter_works_in_a_fat_jar(run, tmp_path):
     (tmp_path / "src/main/java/shop").mkdir(parents=True)
     (tmp_path / "src/main/java/shop/Shop.java").write_text(APPLICATION)
-    (tmp_path / "pom.xml").write_text(POM.format(block("docs/java.md", "xml").replace("<dependencies>", STARTERS)))
+    dependencies = block("docs/guide/java.md", "xml").replace("<dependencies>", STARTERS)
+    (tmp_path / "pom.xml").write_text(POM.format(dependencies))
     run("mvn -q -B -Dmaven.compiler.parameters package; java -jar target/order-1.jar --holdfast.url=memory:")

@@ -9,7 +9,7 @@ import time
 import pytest
 from support import BUILD, NATIVE, ROOT, output
 
-MANUAL = (ROOT / "docs/node.md").read_text() + (ROOT / "docs/install.md").read_text()
+MANUAL = (ROOT / "docs/guide/node.md").read_text() + (ROOT / "docs/operation/install.md").read_text()
 
 
 def command(beginning):

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-/** The messages of docs/protocol.md. */
+/** The messages of docs/internals/protocol.md. */
 import { HoldfastError, type ErrorCode } from './error';
 
 /** What an agent can do beyond the first version of the protocol. */

@@ -15,11 +15,11 @@ import pytest
 import holdfast
 from support import PATIENCE, ROOT
 
-PAGES = ("docs/python.md", "docs/transactions/python.md", "docs/tutorial.md")
+PAGES = ("docs/guide/python.md", "docs/reference/transactions/python.md", "docs/guide/tutorial.md")
 
 
 def examples_of(page):
-    """Yield each block of Python with an id that names its page and its heading, as in docs/python.md#tests."""
+    """Yield each block of Python with an id that names its page and its heading, as in docs/guide/python.md#tests."""
     heading = ""
     blocks_and_headings = r"^```(\w*)\n(.*?)^```|^#+ ([^\n]*)"
     for language, code, title in re.findall(blocks_and_headings, (ROOT / page).read_text("utf-8"), re.M | re.S):

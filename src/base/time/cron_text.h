@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Cron expressions as text, in the dialects of Debian, Kubernetes and Spring. docs/cron.md has their rules. */
+/* Cron expressions as text, in the dialects of Debian, Kubernetes and Spring. See docs/reference/cron.md. */
 #ifndef HF_BASE_CRON_TEXT_H
 #define HF_BASE_CRON_TEXT_H
 

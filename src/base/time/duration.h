@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Lengths of time as text. URLs, the command and Python all use this parser. docs/urls.md has the forms. */
+/* Lengths of time as text. URLs, the command and Python all use this parser. docs/reference/urls.md has the forms. */
 #ifndef HF_BASE_DURATION_H
 #define HF_BASE_DURATION_H
 

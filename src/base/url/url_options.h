@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The options of a store URL. A store lists its options in tables, and this parser checks each value and writes it
- * into the store's struct. docs/urls.md is the reference for users.
+ * into the store's struct. docs/reference/urls.md is the reference for users.
  *
  * Names match whatever their case, '-' and '_'. So "ssl-mode" also stands for "sslmode", "sslMode" and "ssl_mode".
  */

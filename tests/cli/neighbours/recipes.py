@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The code blocks of docs/recipes.md, and a small site for its web servers."""
+"""The code blocks of docs/guide/recipes.md, and a small site for its web servers."""
 
 import re
 import urllib.request
@@ -7,7 +7,7 @@ from pathlib import Path
 
 from job import TIMEOUT
 
-PAGE = (Path(__file__).parents[3] / "docs/recipes.md").read_text()
+PAGE = (Path(__file__).parents[3] / "docs/guide/recipes.md").read_text()
 BLOCKS = re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", PAGE)
 CRONTABS = [text for language, text in BLOCKS if language == "crontab"]
 

@@ -16,8 +16,8 @@ import (
 	"holdfast"
 )
 
-// A service leads, waits for a lock that stays busy, and does one job after the other. It is written as docs/go.md
-// teaches, and the tests run it as the first process of a container:
+// A service leads, waits for a lock that stays busy, and does one job after the other. It is written as
+// docs/guide/go.md teaches, and the tests run it as the first process of a container:
 //
 //	worker service STORE_URL PREFIX LOG
 type service struct {

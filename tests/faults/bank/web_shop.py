@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""The shop of web.py: the code of docs/frameworks.md with default settings, whose workers are paused and killed."""
+"""The shop of web.py: the code of docs/guide/frameworks.md with default settings.
+
+Its workers are paused and killed.
+"""
 
 import itertools
 import json
@@ -27,7 +30,7 @@ from harness import until
 from servers import PATIENCE, connect, execute, unguarded
 
 ROOT = Path(__file__).resolve().parents[3]
-PAGE = (ROOT / "docs/frameworks.md").read_text("utf-8")
+PAGE = (ROOT / "docs/guide/frameworks.md").read_text("utf-8")
 COMMANDS = {
     "Django": "gunicorn --no-control-socket --bind fd://{fd} django.core.wsgi:get_wsgi_application()",
     "FastAPI": "uvicorn --fd {fd} api:app",

@@ -38,7 +38,7 @@ def options_in_tables(page: Path, heading: str, store: str) -> set[str]:
 
 
 def options_in_docs(docs: Path, store: str) -> set[str]:
-    shared = docs / "urls.md"
+    shared = docs / "reference" / "urls.md"
     page = docs / "stores" / f"{SHARED_PAGES.get(store, store)}.md"
     options = options_in_tables(page, "URL", store)
     if store == "redis-sentinel":

@@ -11,7 +11,7 @@ from database import Session, apply_schema
 from protection import DEPOSIT, IS_MYSQL, guarded
 from support import HOLDFAST, RESOURCE, ROOT, output, refused
 
-PAGE = (ROOT / "docs/transactions/protect.md").read_text()
+PAGE = (ROOT / "docs/guide/protect.md").read_text()
 
 
 def blocks(text, language):
@@ -53,6 +53,6 @@ def test_the_page(shop):
 if not IS_MYSQL:
 
     def test_the_tutorial():
-        step = (ROOT / "docs/tutorial.md").read_text().split("Protect the balance")[1]
+        step = (ROOT / "docs/guide/tutorial.md").read_text().split("Protect the balance")[1]
         pattern = re.escape(blocks(step, "output")).replace(re.escape("..."), ".*")
         assert re.fullmatch(pattern, shell(blocks(step, "sh")).lstrip(), re.S)

@@ -13,7 +13,7 @@ import pytest
 from harness import server, until
 from support import HOLDFAST, ROOT, output, refused, run, schema
 
-MANUAL = (ROOT / "docs/schema.md").read_text()
+MANUAL = (ROOT / "docs/operation/schema.md").read_text()
 
 
 def send(url, script):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""A release's npm packages and jars install under Wine as docs/laptops.md says, and take their first lock."""
+"""A release's npm packages and jars install under Wine as docs/operation/laptops.md says, and take their first lock."""
 import contextlib
 import json
 import re
@@ -11,7 +11,7 @@ from wine_clients import AGENT, WindowsWorker, built, java_command, node, path_w
 from workers import HOLDFAST, ROOT
 
 VERSION = json.loads((ROOT / "package.json").read_text())["version"]
-MANUAL = (ROOT / "docs/laptops.md").read_text()
+MANUAL = (ROOT / "docs/operation/laptops.md").read_text()
 PROGRAM = "require('holdfast-locks').open().then((store) => store.withLock('a', () => console.log('one at a time')));"
 
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_etcd-restore HOLDFAST: follows the recipes of docs/restore.md with the command. */
+/* test_etcd-restore HOLDFAST: follows the recipes of docs/operation/restore.md with the command. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>

@@ -4,7 +4,7 @@
     with holdfast.lock("order:1001").transaction(session, within=10):
         charge(session, order)
 
-These docstrings are the reference. The guide is docs/python.md in Holdfast's repository.
+These docstrings are the reference. The guide is docs/guide/python.md in Holdfast's repository.
 
 - `lock()` returns a mutex, and describes the options of every kind of lock. The other kinds come from `fair()`,
   `reader()`, `writer()`, `semaphore()` and `all()`.

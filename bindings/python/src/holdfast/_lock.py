@@ -377,7 +377,7 @@ class Lock(Stamped):
 
         If the block raises, the transaction is rolled back. If the with statement ends without an exception, the work
         has committed, and a loss of the lock is only logged. Do not commit or roll back inside the block.
-        docs/transactions/python.md has notes on each database library.
+        docs/reference/transactions/python.md has notes on each database library.
 
         Args:
             db: A connection or session with no open transaction. It is a connection of Django, sqlite3, psycopg 2 or 3,

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The recipes of docs/frameworks.md for Flask, peewee and Tortoise, on a protected table."""
+"""The recipes of docs/guide/frameworks.md for Flask, peewee and Tortoise, on a protected table."""
 
 import asyncio
 import sys

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The code of docs/frameworks.md, and the traps that it avoids."""
+"""The code of docs/guide/frameworks.md, and the traps that it avoids."""
 
 import os
 import signal

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// The example of docs/node.md.
+// The example of docs/guide/node.md.
 import { open } from 'holdfast-locks';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 

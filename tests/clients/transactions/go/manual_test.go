@@ -19,7 +19,7 @@ import (
 	"holdfast"
 )
 
-// The examples of docs/transactions/go.md come first, and then the tests that run them.
+// The examples of docs/reference/transactions/go.md come first, and then the tests that run them.
 
 func deposit(ctx context.Context, store *holdfast.Store, pool *sql.DB, id string, cents int) error {
 	db := holdfast.FromSQL(pool, holdfast.PostgresDialect)
@@ -89,7 +89,7 @@ func payBonus(ctx context.Context, grant *holdfast.Grant, tx *sql.Tx, id string)
 }
 
 func TestTheManualHasOnlyTheseExamples(t *testing.T) {
-	manual := string(must(os.ReadFile("../../../../docs/transactions/go.md")))
+	manual := string(must(os.ReadFile("../../../../docs/reference/transactions/go.md")))
 	source := string(must(os.ReadFile("manual_test.go")))
 	examples := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(manual, -1)
 	if len(examples) == 0 {

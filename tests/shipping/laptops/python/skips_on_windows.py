@@ -60,7 +60,10 @@ SKIPS = {
         "test_a_cancelled_scope_does_not_spin",
         "test_trio_raises_where_it_would_hang",
     ],
-    "Windows has no guard for files": ["test_a_file", "test_example_of_the_manual[docs/python.md#files-and-redis]"],
+    "Windows has no guard for files": [
+        "test_a_file",
+        "test_example_of_the_manual[docs/guide/python.md#files-and-redis]",
+    ],
     "it starts a server of Linux: gunicorn, Celery's prefork, PgBouncer, a second database or Redlock's nodes": [
         "test_a_writable_server_that_replicates_counts_as_a_replica",
         "test_behind_pgbouncer",

@@ -33,7 +33,7 @@ import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Transactional;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The examples of docs/transactions/java.md and the transaction of docs/java.md, word for word. */
+/** The examples of docs/reference/transactions/java.md and the transaction of docs/guide/java.md, word for word. */
 class ManualTest extends Bank {
     private static final SpringJpa JPA = new SpringJpa(POOL, false);
     private static final AnnotationConfigApplicationContext APPLICATION = startApplication();
@@ -184,7 +184,7 @@ class ManualTest extends Bank {
 
     @Test
     void theManualHasNoOtherExamples() throws Exception {
-        String manual = Files.readString(Path.of("../../../../docs/transactions/java.md"));
+        String manual = Files.readString(Path.of("../../../../docs/reference/transactions/java.md"));
         String source = Files.readString(Path.of("tests/ManualTest.java")).replaceAll("\\s+", " ");
         List<MatchResult> examples = Pattern.compile("(?s)```java\n(.*?)```").matcher(manual).results().toList();
         assertFalse(examples.isEmpty());

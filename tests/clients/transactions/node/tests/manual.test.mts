@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-/** Runs each example of docs/transactions/node.md and examples/guards/node.md as a program, twice. */
+/** Runs each example of docs/reference/transactions/node.md and examples/guards/node.md as a program, twice. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';

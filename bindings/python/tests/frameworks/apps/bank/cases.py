@@ -17,7 +17,7 @@ import holdfast
 pytestmark = pytest.mark.usefixtures("holdfast_store", "holdfast_check_saves")
 
 if not admin.site.is_registered(Account):
-    runpy.run_path("admin.py")  # of docs/frameworks.md
+    runpy.run_path("admin.py")  # of docs/guide/frameworks.md
 
 
 @transaction.non_atomic_requests

@@ -28,7 +28,7 @@ import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.test.context.TestPropertySource;
 import org.springframework.transaction.annotation.Transactional;
 
-/** The examples of docs/spring.md, word for word. */
+/** The examples of docs/guide/spring.md, word for word. */
 @TestPropertySource(properties = {"spring.datasource.url=jdbc:h2:mem:manual", "holdfast.strict=true"})
 @Import(ManualTest.Shop.class)
 @SpringBootTest(properties = "holdfast.url=memory:")
@@ -134,7 +134,7 @@ class ManualTest {
     @Test
     void theManualHasNoOtherExamples() throws IOException {
         String source = read("tests/clients/spring/starter/src/bank/ManualTest.java");
-        assertThat(Pattern.compile("```java (.*?)```").matcher(read("docs/spring.md")).results())
+        assertThat(Pattern.compile("```java (.*?)```").matcher(read("docs/guide/spring.md")).results())
                 .isNotEmpty()
                 .allMatch(example -> source.contains(example.group(1)));
     }

@@ -79,7 +79,8 @@ class MigrationTest {
     @ParameterizedTest
     @ValueSource(classes = {FlywayAutoConfiguration.class, LiquibaseAutoConfiguration.class})
     void theToolAppliesThePrintedSchema(Class<?> tool) throws Exception {
-        String manual = Files.readString(Path.of(System.getProperty("source"), "docs/transactions/spring.md"));
+        String manual =
+                Files.readString(Path.of(System.getProperty("source"), "docs/reference/transactions/spring.md"));
         Matcher block = Pattern.compile("```sh\n(holdfast schema --guards " + dialect + "[^`]*)").matcher(manual);
         assertTrue(block.find());
         String script = "holdfast() { \"$HOLDFAST_AGENT\" \"$@\"; }\n" + block.group(1);

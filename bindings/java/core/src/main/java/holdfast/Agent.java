@@ -21,8 +21,8 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.function.Consumer;
 
 /**
- * The conversation with one agent, which docs/protocol.md describes: its requests, its leases and their pings. A thread
- * takes this object's monitor before that of a {@link Lease} or of the {@link AgentProcess}.
+ * The conversation with one agent, which docs/internals/protocol.md describes: its requests, its leases and their
+ * pings. A thread takes this object's monitor before that of a {@link Lease} or of the {@link AgentProcess}.
  */
 final class Agent {
     private static final long HELLO_PATIENCE = 60_000;

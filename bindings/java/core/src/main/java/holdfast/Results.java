@@ -7,8 +7,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.util.Arrays;
 
 /**
- * The stored form of a result, which all languages share; see docs/formats.md. A value that cannot be stored or read
- * gives an IllegalArgumentException, which {@link Codec} reports.
+ * The stored form of a result, which all languages share; see docs/internals/formats.md. A value that cannot be stored
+ * or read gives an IllegalArgumentException, which {@link Codec} reports.
  */
 final class Results {
     /** The most bytes that a store keeps. A database has no such limit. */

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The examples of docs/java.md that need no database and no process of their own, word for word. */
+/** The examples of docs/guide/java.md that need no database and no process of their own, word for word. */
 @Timeout(120)
 class ManualTest {
     @AutoClose
