@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>holdfast</groupId>
   <artifactId>holdfast-parent</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <packaging>pom</packaging>
   <description>The settings that Holdfast's Java modules share</description>
   <licenses><license><name>MIT</name></license></licenses>

@@ -142,7 +142,7 @@ STARTERS = """<dependencies>
     <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter</artifactId><version>3.5.16</version>
   </dependency>
   <dependency>
-    <groupId>holdfast</groupId><artifactId>holdfast-spring-boot-starter</artifactId><version>0.5.0</version>
+    <groupId>holdfast</groupId><artifactId>holdfast-spring-boot-starter</artifactId><version>0.6.0</version>
   </dependency>
 """
 

@@ -5,7 +5,7 @@
   <parent>
     <groupId>holdfast</groupId>
     <artifactId>holdfast-parent</artifactId>
-    <version>0.5.0</version>
+    <version>0.6.0</version>
   </parent>
   <artifactId>holdfast</artifactId>
   <description>Locks that hold across machines, and guards that keep your data right when a lock fails</description>

@@ -5,13 +5,13 @@
   <parent>
     <groupId>holdfast</groupId>
     <artifactId>holdfast-parent</artifactId>
-    <version>0.5.0</version>
+    <version>0.6.0</version>
   </parent>
   <artifactId>holdfast-shedlock</artifactId>
   <description>A LockProvider for ShedLock</description>
   <dependencies>
     <dependency>
-      <groupId>holdfast</groupId><artifactId>holdfast</artifactId><version>0.5.0</version>
+      <groupId>holdfast</groupId><artifactId>holdfast</artifactId><version>0.6.0</version>
     </dependency>
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId><artifactId>shedlock-core</artifactId><version>6.6.1</version>

@@ -5,7 +5,7 @@
   <parent>
     <groupId>holdfast</groupId>
     <artifactId>holdfast-parent</artifactId>
-    <version>0.5.0</version>
+    <version>0.6.0</version>
   </parent>
   <artifactId>holdfast-spring-boot-starter</artifactId>
   <description>Holdfast for Spring Boot 3 and 4: the annotations Locked and Once, and a store from holdfast.url</description>
@@ -16,13 +16,13 @@
   </properties>
   <dependencies>
     <dependency>
-      <groupId>holdfast</groupId><artifactId>holdfast</artifactId><version>0.5.0</version>
+      <groupId>holdfast</groupId><artifactId>holdfast</artifactId><version>0.6.0</version>
     </dependency>
     <dependency>
-      <groupId>holdfast</groupId><artifactId>holdfast-shedlock</artifactId><version>0.5.0</version>
+      <groupId>holdfast</groupId><artifactId>holdfast-shedlock</artifactId><version>0.6.0</version>
     </dependency>
     <dependency>
-      <groupId>holdfast</groupId><artifactId>holdfast-spring-integration</artifactId><version>0.5.0</version>
+      <groupId>holdfast</groupId><artifactId>holdfast-spring-integration</artifactId><version>0.6.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId><artifactId>spring-boot-autoconfigure</artifactId>

@@ -5,13 +5,13 @@
   <parent>
     <groupId>holdfast</groupId>
     <artifactId>holdfast-parent</artifactId>
-    <version>0.5.0</version>
+    <version>0.6.0</version>
   </parent>
   <artifactId>holdfast-spring-integration</artifactId>
   <description>A LockRegistry for Spring Integration</description>
   <dependencies>
     <dependency>
-      <groupId>holdfast</groupId><artifactId>holdfast</artifactId><version>0.5.0</version>
+      <groupId>holdfast</groupId><artifactId>holdfast</artifactId><version>0.6.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.integration</groupId><artifactId>spring-integration-core</artifactId>

@@ -14,7 +14,7 @@
   <version>1</version>
   <dependencies>
     <dependency>
-      <groupId>holdfast</groupId><artifactId>holdfast-spring-boot-starter</artifactId><version>0.5.0</version>
+      <groupId>holdfast</groupId><artifactId>holdfast-spring-boot-starter</artifactId><version>0.6.0</version>
     </dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-data-jpa</artifactId></dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-json</artifactId></dependency>
