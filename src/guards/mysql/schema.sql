@@ -26,6 +26,7 @@ BEGIN
         -- The catalog also lacks the tables that this account may not use. For those, this gives another error.
         SELECT COUNT(*) INTO has_tables FROM holdfast_guards, holdfast_done WHERE FALSE;
     END IF;
+    COMMIT; -- as the schema's other statements do, if autocommit is off
 END
 ----
 CALL holdfast_check_marks()
@@ -582,7 +583,7 @@ CREATE PROCEDURE IF NOT EXISTS holdfast_check_definer()
 SQL SECURITY INVOKER
 BEGIN
     DECLARE message VARCHAR(128) CHARACTER SET utf8mb4;
-    DECLARE EXIT HANDLER FOR 31003, 1370 BEGIN END; -- the call has run, or is not granted
+    DECLARE EXIT HANDLER FOR 31003, 1370 COMMIT; -- the call has run, or is not granted
     DECLARE EXIT HANDLER FOR 1045, 1449 BEGIN
         SELECT LEFT(CONCAT('holdfast LK015: the DEFINER is missing; CREATE USER, and GRANT it rights on this database: ', r.definer), 128)
         INTO message FROM information_schema.routines r WHERE routine_schema = DATABASE() AND routine_name = 'holdfast_refuse';

@@ -28,10 +28,11 @@ IF missing = '{}' AND NOT is_afresh AND receipt[1]::int >= revision THEN
     END IF;
 END IF;
 
--- New tables must not take the place of others.
+-- New tables must not take the place of others, unless the database already keeps them in a schema for each tenant.
 IF missing <> '{}' AND NOT is_afresh THEN
     FOR other IN SELECT oid, format('%s.%I', relnamespace::regnamespace, relname) AS name FROM pg_class
-        WHERE relname = ANY (missing) AND relnamespace <> here AND pg_table_is_visible(oid) ORDER BY relname
+        WHERE relname = ANY (missing) AND relnamespace <> here AND pg_table_is_visible(oid)
+            AND (SELECT count(*) FROM pg_class WHERE relname = 'holdfast_done' AND relnamespace <> here) < 2 ORDER BY relname
     LOOP
         has_rows := true;
         IF has_table_privilege(other.oid, 'SELECT') THEN
