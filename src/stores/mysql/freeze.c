@@ -18,8 +18,11 @@
  * its error. */
 #define CHECK "SET @holdfast_frozen=~0+" IS_FROZEN("transaction_read_only")
 
-/* MariaDB before 11.1 has numbers, and adds them in half the time. A word would pass this without an error. */
-#define NUMERIC_CHECK "SET @holdfast_frozen=~0+@@global.read_only+@@global.tx_read_only"
+/* MariaDB before 11.1 has numbers, and adds them in half the time. A word would add nothing. So a later server, to
+ * which a proxy may move the connection, also runs the comment. */
+#define NUMERIC_CHECK                                                                                                  \
+    "SET @holdfast_frozen=~0+@@global.read_only+@@global.tx_read_only"                                                 \
+    "/*M!110100 +(CONCAT(@@global.read_only) NOT IN ('0','OFF')) */"
 
 /* No account overrides ALTER DATABASE ... READ ONLY, so a write need not ask for it. MariaDB skips this comment. */
 #define OR_SCHEMA_IS_FROZEN                                                                                            \
