@@ -47,7 +47,7 @@ set(scripts
     attempt_mutex attempt_fair attempt_rw attempt_permits attempt_plain attempt_once
     release_mutex release_rw release_permits release_plain release_once undo_mutex undo_rw undo_plain
     renew_mutex renew_rw renew_permits renew_plain detach
-    fair_entries raise_fence list list_marks scan_locks break check)
+    fair_entries fair_places raise_fence list list_marks scan_locks break check)
 file(GLOB lua CONFIGURE_DEPENDS lua/*.lua)
 list(JOIN scripts "," scripts_joined)
 add_custom_command(

@@ -101,12 +101,14 @@ static int64_t poll_ms(int polls)
     return POLL_MIN_MS + hf__random_below(max_ms - POLL_MIN_MS + 1);
 }
 
-/* Whether fair_entries.c keeps the claim's place. Other fair claims keep it by their own attempts. */
+/* Whether fair_entries.c keeps the claim's place. Other fair claims keep it by their own attempts. That includes the
+ * first waiter of a read-write lock or a semaphore, which each refresh would wake anyway. */
 static bool is_refreshed(const hf__operation *op)
 {
     const hf_claim *claim = op->request->claim;
 
-    return claim->kind == HF_KIND_MUTEX && claim->lease_ms >= op->store->config.fair_wait_ms;
+    return (claim->kind == HF_KIND_MUTEX || op->request->verdict.place > 1) &&
+           claim->lease_ms >= op->store->config.fair_wait_ms;
 }
 
 /* Sets when the waiter retries, and which channels it listens on until then. `listen_on` comes from the script. */

@@ -2,7 +2,9 @@
 /* Refreshes fair queue entries: one batch per period, one command per lock. See fair_entries.h. */
 #include "stores/redis/locks/fair_entries.h"
 
+#include <inttypes.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,12 +18,15 @@
 #include "stores/redis/routing/routed_command.h"
 
 #define CHUNK 128
-#define PERIODS 3 /* refreshes per entry lifetime */
+#define PERIODS 3     /* refreshes per entry lifetime */
+#define SUFFIX_MAX 21 /* a colon and a number */
 
 struct hf__fair_entry {
     UT_hash_handle hh; /* keyed by id */
     hf_id          id;
     int64_t        until_us; /* one lease after the claim's last attempt */
+    int            kind;
+    char           member[HF__OWNER_TEXT + SUFFIX_MAX]; /* as the attempt's script stores it */
     size_t         name_len;
     char           name[]; /* the lock's key, with the URL's prefix */
 };
@@ -30,6 +35,7 @@ struct hf__fair_entry {
 typedef struct item {
     hf__routed_command routed;
     hf__refresh       *refresh;
+    const hf__script  *script;
     size_t             from, len;
     hf__buffer         eval;
 } item;
@@ -48,6 +54,17 @@ static int64_t period_us(const hf__fair_entries *entries)
     return entries->store->config.fair_wait_ms * HF_US_PER_MS / PERIODS;
 }
 
+static void write_member(hf__fair_entry *entry, const hf__redis *store, const hf_claim *claim)
+{
+    char *suffix = entry->member + HF__OWNER_TEXT - 1;
+
+    hf__layout_owner(&store->base.env->client, claim, entry->member);
+    if (claim->kind == HF_KIND_SEMAPHORE)
+        snprintf(suffix, SUFFIX_MAX + 1, ":%" PRId64, claim->weight);
+    else if (claim->kind == HF_KIND_RW && claim->mode == HF_MODE_EXCLUSIVE)
+        snprintf(suffix, SUFFIX_MAX + 1, ":write");
+}
+
 static hf__fair_entry *entry_new(const hf__redis *store, const hf_claim *claim)
 {
     hf__buffer      key = {.bytes = NULL};
@@ -56,6 +73,8 @@ static hf__fair_entry *entry_new(const hf__redis *store, const hf_claim *claim)
 
     if (entry != NULL) {
         entry->id = claim->id;
+        entry->kind = claim->kind;
+        write_member(entry, store, claim);
         entry->name_len = key.len;
         memcpy(entry->name, key.bytes, key.len);
     }
@@ -136,7 +155,7 @@ static bool resend_item(item *it)
 
     if (it->eval.len > 0)
         return false;
-    hf__resp_eval(&it->eval, &own, &hf__script_fair_entries);
+    hf__resp_eval(&it->eval, &own, it->script);
     if (it->eval.failed)
         return false;
     item_command(it, it->eval.bytes, it->eval.len);
@@ -169,12 +188,39 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
         refresh_free(refresh);
 }
 
-static int by_name(hf__fair_entry *a, hf__fair_entry *b)
+static int by_lock(hf__fair_entry *a, hf__fair_entry *b)
 {
     size_t min = a->name_len < b->name_len ? a->name_len : b->name_len;
     int    order = memcmp(a->name, b->name, min);
 
+    if (a->kind != b->kind)
+        return a->kind - b->kind;
     return order != 0 ? order : (a->name_len > b->name_len) - (a->name_len < b->name_len);
+}
+
+static void begin_entries(item *it, const hf__redis_config *config, const hf__fair_entry *entry, size_t count)
+{
+    hf__buffer *text = &it->refresh->text;
+
+    it->script = &hf__script_fair_entries;
+    hf__resp_script(text, it->script, 3, 2 + count);
+    hf__resp_prefix(text, HF__QUEUE, entry->name, entry->name_len);
+    hf__resp_prefix(text, HF__SCORES, entry->name, entry->name_len);
+    hf__resp_bytes(text, entry->name, entry->name_len);
+    hf__resp_number(text, config->fair_wait_ms);
+    hf__resp_text(text, config->cluster ? "+" : "");
+}
+
+static void begin_places(item *it, const hf__redis_config *config, const hf__fair_entry *entry, size_t count)
+{
+    hf__buffer *text = &it->refresh->text;
+    bool        is_semaphore = entry->kind == HF_KIND_SEMAPHORE;
+
+    it->script = &hf__script_fair_places;
+    hf__resp_script(text, it->script, 2, 1 + count);
+    hf__resp_prefix(text, is_semaphore ? HF__SCORES : HF__WAKE, entry->name, entry->name_len);
+    hf__resp_prefix(text, is_semaphore ? HF__WAKE : HF__SCORES, entry->name, entry->name_len);
+    hf__resp_number(text, config->fair_wait_ms);
 }
 
 /* Adds a command for `count` consecutive entries of the same lock. The caller holds the mutex. */
@@ -182,22 +228,16 @@ static void add_item(hf__refresh *refresh, hf__fair_entry *entry, size_t count)
 {
     hf__redis *store = refresh->entries->store;
     item      *it = &refresh->items[refresh->count++];
-    char       owner[HF__OWNER_TEXT];
 
     it->refresh = refresh;
     hf__routed_init(&it->routed, store->router, entry->name, entry->name_len);
     it->from = refresh->text.len;
-    hf__resp_script(&refresh->text, &hf__script_fair_entries, 3, 2 + count);
-    hf__resp_prefix(&refresh->text, HF__QUEUE, entry->name, entry->name_len);
-    hf__resp_prefix(&refresh->text, HF__SCORES, entry->name, entry->name_len);
-    hf__resp_bytes(&refresh->text, entry->name, entry->name_len);
-    hf__resp_number(&refresh->text, store->config.fair_wait_ms);
-    hf__resp_text(&refresh->text, store->config.cluster ? "+" : "");
-    for (; count > 0; count--, entry = entry->hh.next) {
-        hf_claim claim = {.id = entry->id};
-        hf__layout_owner(&store->base.env->client, &claim, owner);
-        hf__resp_bytes(&refresh->text, owner, HF__OWNER_TEXT - 1);
-    }
+    if (entry->kind == HF_KIND_MUTEX)
+        begin_entries(it, &store->config, entry, count);
+    else
+        begin_places(it, &store->config, entry, count);
+    for (; count > 0; count--, entry = entry->hh.next)
+        hf__resp_text(&refresh->text, entry->member);
     it->len = refresh->text.len - it->from;
 }
 
@@ -221,11 +261,11 @@ static hf__refresh *refresh_new(hf__fair_entries *entries)
     if (refresh == NULL)
         return NULL;
     refresh->entries = entries;
-    HASH_SORT(entries->table, by_name);
+    HASH_SORT(entries->table, by_lock);
     for (hf__fair_entry *entry = entries->table; entry != NULL;) {
         hf__fair_entry *first = entry;
         size_t          count = 0;
-        for (; entry != NULL && by_name(entry, first) == 0; entry = entry->hh.next)
+        for (; entry != NULL && by_lock(entry, first) == 0; entry = entry->hh.next)
             count++;
         add_item(refresh, first, count);
     }

@@ -3,7 +3,8 @@
  * Keeps this client's entries in fair queues alive. Redisson treats a waiter as dead at a time stored in the queue,
  * and its scripts lower the times of later waiters. The event loop therefore refreshes all entries in one batch,
  * three times per entry lifetime. An entry is refreshed for one lease after its claim's last attempt. A live waiter
- * retries before that (store.h, contract 5).
+ * retries before that (store.h, contract 5). The batch also keeps the places of fair readers, writers and semaphore
+ * claims, for a fraction of what their attempts would cost.
  *
  * Locks: the mutex is held briefly, never during a system call or together with a multiplexer's mutex.
  */

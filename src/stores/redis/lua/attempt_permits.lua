@@ -20,7 +20,7 @@
 --          8 limit
 --          9 Redisson's channel
 --         10 the claim's id (16 bytes), which is also the id of its first permit
---         11 for a fair claim: how long its place lasts without another attempt (ms)
+--         11 for a fair claim: how long its place lasts without a refresh (ms)
 -- Writes   The fence, the permits and the counter. Keys that Holdfast creates get the fence's TTL, capped at a day, or
 --          the lease if that is longer. A counter without a TTL (Redisson's trySetPermits) gets none, and fixes the
 --          limit.

@@ -18,7 +18,7 @@
 --          5 TTL of the fence (ms), or '0' for Redisson's counter
 --          6 the claim's note, or ''
 --          7 '1' for a writer
---          8 for a fair claim: how long its place lasts without another attempt (ms)
+--          8 for a fair claim: how long its place lasts without a refresh (ms)
 --          9 for a fair claim: Redisson's channel
 -- Writes   The fence, a reader's lease key (whose value is its fence), and the lock, whose TTL is never shortened. A
 --          repeated attempt renews its own grant.

@@ -4,7 +4,8 @@
 --
 -- Such a waiter is a member of both the wake list and the scores of the fair queue. One of them has its arrival and the
 -- other its expiry (us). The wake list keeps its usual meaning: expiries for a semaphore, and arrivals otherwise. Each
--- attempt moves the expiry. Only the first waiter listens on Redisson's channel, and it wakes the next when it leaves.
+-- attempt moves the expiry, as does fair_places.lua. Only the first waiter listens on Redisson's channel, and it wakes
+-- the next when it leaves.
 local function fair_order(wake, scores, is_semaphore)
   return {wake = wake, scores = scores, arrivals = is_semaphore and scores or wake,
           expiries = is_semaphore and wake or scores}

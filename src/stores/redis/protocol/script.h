@@ -30,6 +30,7 @@ extern const hf__script hf__script_undo_mutex, hf__script_undo_rw, hf__script_un
 extern const hf__script hf__script_renew_mutex, hf__script_renew_rw, hf__script_renew_permits, hf__script_renew_plain;
 extern const hf__script hf__script_attempt_once, hf__script_release_once, hf__script_list_marks, hf__script_detach;
 extern const hf__script hf__script_fair_entries;
+extern const hf__script hf__script_fair_places;
 extern const hf__script hf__script_list, hf__script_scan_locks, hf__script_break, hf__script_check,
     hf__script_raise_fence;
 

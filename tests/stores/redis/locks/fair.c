@@ -130,6 +130,51 @@ static void a_silent_waiter_is_passed_after_fair_wait(void **state)
     must_close(silent);
 }
 
+/* The release wakes only the silent waiter, and the other one's own timer is minutes away. */
+static void the_waiter_behind_a_silent_one_is_woken(void **state)
+{
+    hf_client *client = open_with(test_url, "fair-wait=1s"), *silent = open_with(proxied_url(), "fair-wait=1s");
+    hf_lock   *holder = new_lock(client, true, true);
+    acquirer   first, second;
+
+    (void)state;
+    must_acquire(holder, HF_NOWAIT);
+    start_waiting(&first, new_lock(silent, true, true), 1);
+    start_waiting(&second, new_lock(client, true, true), 2);
+    int rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "EVAL"});
+    assert_true(proxy_await(server_proxy, rule, 1, SOON_MS));
+    hf_free(holder);
+    must_end(&second, HF_OK);
+    proxy_remove(server_proxy, rule);
+    proxy_release(server_proxy);
+    must_end(&first, HF_OK);
+    must_close(client);
+    must_close(silent);
+}
+
+/* Without the client's refreshes, each waiter would make eight attempts. */
+static void later_waiters_keep_their_places_without_attempts(void **state)
+{
+    hf_client  *front = open_with(test_url, "fair-wait=10m"), *back = open_with(test_url, "fair-wait=1s");
+    hf_lock    *holder = new_lock(front, true, true);
+    hf_snapshot before = {.size = sizeof before}, after = {.size = sizeof after};
+    acquirer    waiters[WAITERS];
+
+    (void)state;
+    must_acquire(holder, HF_NOWAIT);
+    for (int i = 0; i < WAITERS; i++)
+        start_waiting(&waiters[i], new_lock(i == 0 ? front : back, i % 2 == 0, true), i + 1);
+    hf_stats(back, &before);
+    sleep_ms(2700);
+    hf_stats(back, &after);
+    assert_in_range(after.attempts - before.attempts, 0, 2 * WAITERS);
+    hf_free(holder);
+    for (int i = 0; i < WAITERS; i++)
+        must_end(&waiters[i], HF_OK);
+    must_close(front);
+    must_close(back);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -138,6 +183,8 @@ int main(void)
         fixture_test(a_live_waiter_keeps_its_place_beyond_fair_wait),
         fixture_test(no_claim_overtakes_until_the_first_waiter_leaves),
         fixture_test(a_silent_waiter_is_passed_after_fair_wait),
+        fixture_test(the_waiter_behind_a_silent_one_is_woken),
+        fixture_test(later_waiters_keep_their_places_without_attempts),
     };
     int failed;
 

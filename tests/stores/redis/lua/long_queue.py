@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Counts what the scripts of a fair mutex read in a short and in a long queue, and checks their shortcuts.
+"""Counts what the scripts of fair locks read in a short and in a long queue, and checks their shortcuts.
 
 long_queue.py redis://HOST:PORT FOLDER-OF-SCRIPTS
 """
@@ -8,7 +8,7 @@ import sys
 from urllib.parse import urlsplit
 
 import scripts
-from scripts import NAME, QUEUE, SCORES
+from scripts import NAME, QUEUE, SCORES, WAKE
 
 WAIT_MS = 200000  # no entry expires during the test
 LEASE_MS = 2 * WAIT_MS
@@ -126,6 +126,39 @@ def waiters_restore_an_evicted_key(server):
         assert server("ZCARD", SCORES) == 100
 
 
+def line_up(server: Server, kind: str, waiters: int) -> None:
+    server("FLUSHALL")
+    scripts.attempt(server, kind, owner(0)[:-1] + "h", LEASE_MS)  # the last character makes the id of a permit
+    for number in range(1, waiters + 1):
+        assert scripts.attempt_fairly(server, kind, owner(number))[POSITION] == number
+
+
+def a_refresh_costs_less_than_an_attempt(server: Server, kind: str) -> None:
+    found = []
+    for waiters in (100, 1000):
+        line_up(server, kind, waiters)
+        attempt = server.cost
+        assert scripts.refresh_places(server, kind, owner(waiters)) == 1
+        found.append((attempt, server.cost))
+        assert server.cost < attempt / 2
+    print(f"{kind}, attempt and refresh among 100 and 1,000: {found}")
+    assert found[0][1] == found[1][1]
+
+
+def a_refresh_wakes_only_who_must_attempt(server: Server, kind: str) -> None:
+    def wakes(number: int) -> bool:
+        server("CONFIG", "RESETSTAT")
+        scripts.refresh_places(server, kind, owner(number))
+        return b"cmdstat_publish" in server("INFO", "commandstats")
+
+    for evicted in (WAKE, SCORES):
+        line_up(server, kind, 3)
+        assert [wakes(number) for number in (1, 2, 3)] == [True, False, False]
+        server("DEL", evicted)
+        assert wakes(3)
+        assert not server("EXISTS", evicted)
+
+
 def main():
     url = urlsplit(sys.argv[1])
     server, listener = Server(url.hostname, url.port), Server(url.hostname, url.port)
@@ -134,6 +167,9 @@ def main():
     a_repeated_attempt_keeps_its_place(server)
     a_redisson_waiter_far_back_is_accounted_for(server)
     waiters_restore_an_evicted_key(server)
+    for kind in ("writer", "permits"):
+        a_refresh_costs_less_than_an_attempt(server, kind)
+        a_refresh_wakes_only_who_must_attempt(server, kind)
 
 
 if __name__ == "__main__":

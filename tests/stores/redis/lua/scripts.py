@@ -156,6 +156,11 @@ def refresh_entries(conn, kind, owner):
     return conn.run("fair_entries", [QUEUE, SCORES, NAME], [5000, "", owner])
 
 
+def refresh_places(conn, kind, owner):
+    member = owner + {"reader": "", "writer": ":write", "permits": ":2"}[kind]
+    return conn.run("fair_places", [SCORES, WAKE] if kind == "permits" else [WAKE, SCORES], [5000, member])
+
+
 def attempt_briefly(conn, kind, owner):
     return attempt(Brief(conn), kind, owner)
 
@@ -217,6 +222,7 @@ FAIR_WAITERS = [(attempt, TWO, {}), (attempt_fairly, ONE, {}), (attempt_fairly, 
 FAIR_STEPS = {
     "waits, fair": ([(attempt, TWO, {})], attempt_fairly, {}),
     "granted, fair": ([*FAIR_WAITERS, (release, TWO, {})], attempt_fairly, {}),
+    "places refreshed": (FAIR_WAITERS, refresh_places, {}),
     "gives up, fair": (FAIR_WAITERS, release_fairly, {}),
 }
 STEPS.update(**BRIEF_STEPS, **FAIR_STEPS)
