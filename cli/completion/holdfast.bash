@@ -52,7 +52,7 @@ _holdfast_takes_value()
             --seconds | --queue | --keep | --tries | --request | --request-file | --request-text | --metrics-dir | \
             --sort | --interval | --output | --top | --depth | --separators | --label | --every | --zone | --offset | \
             --server-timeout | --period | --reload-signal | --reload-master | --probe-file | --sequence | --after | \
-            --count | --schedule | --protect | --lock | --column | --operations | --mode) ;;
+            --count | --schedule | --except | --protect | --lock | --column | --operations | --mode) ;;
         --stamp) [[ $subcommand == guard ]] ;;
         *) return 1 ;;
     esac
@@ -141,7 +141,7 @@ _holdfast()
         unlock) options+=' --wait --conflict-exit-code --timeout' ;;
         guard) options='--help --stamp' ;;
         serve | self-test) options='--help' ;;
-        schema) options='--help --guards --protect --lock --column --operations --mode' ;;
+        schema) options='--help --guards --except --protect --lock --column --operations --mode' ;;
         ls) options+=' --json --marks --no-marks --names --null --timeout' ;;
         top) options+=' --once --sort --reverse --interval --marks --timeout' ;;
         metrics) options+=' --output --top --depth --separators --label --marks --schedule --no-jobs --timeout' ;;
