@@ -10,6 +10,7 @@
 --          2 and following: the client's members
 -- Writes   The expiry of each member that has one.
 -- Returns  The number of places found.
+-- luacheck: read globals now notify
 --#include part_clock.lua
 --#include part_wake_list.lua
 local wait_us = ARGV[1] * 1000
