@@ -82,7 +82,22 @@ end
 if writer and redis.pcall('HEXISTS', KEYS[1], ARGV[1]) == 1 then
   return {4} -- the claim was downgraded to a reader after this request was sent
 end
-local kind, detail = occupant(KEYS[1], KEYS[6], KEYS[7], ms)
+
+-- A reader may join other readers whether or not they are alive. So among many, it looks for expired ones only when
+-- their number has doubled. The fence shows that the key is a lock.
+local function joins_many_readers()
+  local fields = not writer and redis.pcall('HLEN', KEYS[1])
+  if type(fields) ~= 'number' or fields <= 64 then
+    return false
+  end
+  local is_power_of_two = 2 ^ 32 % fields == 0
+  return not is_power_of_two and redis.call('HGET', KEYS[1], 'mode') == 'read' and redis.call('EXISTS', KEYS[2]) == 1
+end
+
+local kind, detail = 'rw', 'read'
+if not joins_many_readers() then
+  kind, detail = occupant(KEYS[1], KEYS[6], KEYS[7], ms)
+end
 if kind and kind ~= 'rw' then
   return {2, kind, detail}
 end

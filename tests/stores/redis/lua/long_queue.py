@@ -159,6 +159,24 @@ def a_refresh_wakes_only_who_must_attempt(server: Server, kind: str) -> None:
         assert not server("EXISTS", evicted)
 
 
+def a_reader_does_not_read_the_other_readers(server: Server) -> None:
+    def attempt(kind: str, number: int) -> None:
+        scripts.attempt(server, kind, owner(number), LEASE_MS, "")
+
+    server("FLUSHALL")
+    found = []
+    for number in range(1000):
+        attempt("reader", number)
+        found.append(server.cost)
+    print(f"a reader among 100 and 1,000: {found[99]}, {found[999]}")
+    assert found[999] <= found[99] + 1  # the lock is extended only if the clock has moved
+    attempt("writer", 1000)
+    assert server("HLEN", NAME) == 1001
+    server("DEL", *(scripts.reader(owner(number)) for number in range(1000)))
+    attempt("writer", 1000)
+    assert server("HGET", NAME, "mode") == b"write"
+
+
 def main():
     url = urlsplit(sys.argv[1])
     server, listener = Server(url.hostname, url.port), Server(url.hostname, url.port)
@@ -167,6 +185,7 @@ def main():
     a_repeated_attempt_keeps_its_place(server)
     a_redisson_waiter_far_back_is_accounted_for(server)
     waiters_restore_an_evicted_key(server)
+    a_reader_does_not_read_the_other_readers(server)
     for kind in ("writer", "permits"):
         a_refresh_costs_less_than_an_attempt(server, kind)
         a_refresh_wakes_only_who_must_attempt(server, kind)
