@@ -21,7 +21,8 @@ BUILD = Path(sys.argv[1]).resolve()
 ONLY = "".join(sys.argv[2:])
 RELEASES = ("96a061a", "34bf0e5", "a66eb3ff", "631dbfbf", "58983fb7", "0af40c44")
 WITH_REDIS = [BUILD / "tests/lib/with_store", "redis"]
-NEED_A_SERVER = {"test_refusals.py"}
+SKIP_CASE = BUILD / "tests/libskip_case.so"
+NEED_A_SERVER = {"test_driver_urls.py", "test_refusals.py"}
 PYTEST = ["-q", "-rfE", "-p", "no:cacheprovider", "--basetemp=tmp"]
 if os.geteuid() == 0:  # this test of a66eb3ff would use root's default store, which no variable moves
     PYTEST += ["-k", "not test_an_empty_variable_warns"]
@@ -54,14 +55,15 @@ def runs_of(release):
     if built.returncode != 0:
         sys.exit(built.returncode)
     folder = Path(built.stdout.strip())
-    api, library = folder / "build/tests/api/test_api", {"LD_LIBRARY_PATH": str(BUILD / "src")}
+    api, library = folder / "build/tests/api/test_api", {"LD_LIBRARY_PATH": f"{BUILD}/src:{SKIP_CASE.parent}"}
     assert f"{BUILD}/src/libholdfast" in subprocess.check_output(["ldd", api], env=os.environ | library, text=True)
     if (folder / "bindings/python").exists():
         env = {"HF_BUILD": str(BUILD), "HF_STORES": "sqlite redis", "PYTHONDONTWRITEBYTECODE": "1"}
         argv = [ROOT / "scripts/tools/with-wheel", BUILD, "pytest", *PYTEST, folder / "bindings/python"]
         yield Run(release, "Python", "python", argv, env)
-    yield Run(release, "API", "api-sqlite", [api, "sqlite:"], library)
-    yield Run(release, "API", "api-redis", [*WITH_REDIS, api, "@URL@"], library)
+    api = ["env", f"LD_PRELOAD={SKIP_CASE.name}", api]
+    yield Run(release, "API", "api-sqlite", [*api, "sqlite:"], library)
+    yield Run(release, "API", "api-redis", [*WITH_REDIS, *api, "@URL@"], library)
     for file in sorted(folder.glob("tests/cli/test_*.py")):
         yield command_run(release, file)
 
@@ -72,6 +74,7 @@ def command_run(release, file):
         argv = [*WITH_REDIS, "env", "HF_STORE=@URL@", *argv]
     env = {
         "HOLDFAST": str(BUILD / "cli/holdfast"),
+        "HF_LIBRARY": str(BUILD / "src/libholdfast.so.0"),
         "HF_TEST_PYTHON": sys.executable,
         "HF_SKEW_LIBRARY": str(BUILD / "tests/lib/libtest_skew.so"),
     }
@@ -108,6 +111,8 @@ def judge(run):
 
 
 def main():
+    source = Path(__file__).with_name("skip_case.c")
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", SKIP_CASE, source, "-lcmocka"], check=True)
     runs = [run for release in RELEASES for run in runs_of(release) if ONLY in f"{release} {run.title}"]
     runs.sort(key=lambda run: run.part == "command")  # the long ones begin first
     with ThreadPoolExecutor(3 * len(os.sched_getaffinity(0))) as pool:
