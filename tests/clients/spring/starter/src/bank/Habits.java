@@ -16,6 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.slf4j.bridge.SLF4JBridgeHandler;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ApplicationContext;
@@ -96,6 +97,12 @@ abstract class Habits {
     @Autowired private EntityManager entities;
     @Autowired private EntityManagerFactory factory;
     @Autowired private Bank.CachedAccounts mapper;
+
+    /** Boot stops forwarding the JDK's log when any application closes, although this one stays in the tests' cache. */
+    @BeforeEach
+    void forwardTheLog() {
+        if (!SLF4JBridgeHandler.isInstalled()) SLF4JBridgeHandler.install();
+    }
 
     @BeforeEach
     void createAccount() {
