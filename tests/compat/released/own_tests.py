@@ -24,8 +24,10 @@ WITH_REDIS = [BUILD / "tests/lib/with_store", "redis"]
 SKIP_CASE = BUILD / "tests/libskip_case.so"
 NEED_A_SERVER = {"test_driver_urls.py", "test_refusals.py"}
 PYTEST = ["-q", "-rfE", "-p", "no:cacheprovider", "--basetemp=tmp"]
+LEFT_OUT = ["test_the_migration_and_a_silent_rollback_of_django"]  # later tests would lack the table that it drops
 if os.geteuid() == 0:  # this test of a66eb3ff would use root's default store, which no variable moves
-    PYTEST += ["-k", "not test_an_empty_variable_warns"]
+    LEFT_OUT += ["test_an_empty_variable_warns"]
+PYTEST += ["-k", " and ".join(f"not {test}" for test in LEFT_OUT)]
 README = Path(__file__).with_name("README.md").read_text()
 LISTED = {
     (release, test)
