@@ -234,11 +234,123 @@ static void each_queued_waiter_sends_one_attempt(void **state)
     must_close(holder);
 }
 
+#define MANY_READERS 24
+#define PASSING_WRITERS 10
+
+/* Readers of one client that wait behind a writer of another. On a store that keeps an order, they have all been served
+ * before that writer. */
+typedef struct parted_readers {
+    hf_client *client, *other;
+    hf_lock   *held;
+    acquirer   readers[MANY_READERS], writer;
+} parted_readers;
+
+/* On Redis, readers pass a writer until it has subscribed to notifications. The cases then prove less, but pass. */
+static void start_writer(acquirer *a, hf_client *client)
+{
+    acquirer_start(a, must_writer(client, "parted", NULL), 60000, 0);
+    WAIT_UNTIL(hf_wait_status(a->lock, NULL) == HF_BUSY);
+    sleep_ms(200);
+}
+
+static void start_reader(acquirer *a, hf_client *client)
+{
+    uint64_t acquired = stats_of(client).acquired;
+
+    acquirer_start(a, must_reader(client, "parted", NULL), 60000, 0);
+    WAIT_UNTIL(hf_wait_status(a->lock, NULL) == HF_BUSY || stats_of(client).acquired > acquired);
+}
+
+static int join_and_free(acquirer *a)
+{
+    acquirer_join(a);
+    hf_free(a->lock);
+    return a->status;
+}
+
+static int cancel_and_free(acquirer *a)
+{
+    hf_cancel(a->lock);
+    return join_and_free(a);
+}
+
+/* Only the first reader has a place before the writer. Its grant makes the others send attempts, which are refused. */
+static void part_readers(parted_readers *p)
+{
+    hf_client *first_writers = open_client();
+    acquirer   first_writer;
+
+    p->client = open_client();
+    p->other = open_client();
+    p->held = must_reader(p->other, "parted", NULL);
+    must_acquire(p->held, HF_NOWAIT);
+    start_writer(&first_writer, first_writers);
+    for (int i = 0; i < MANY_READERS; i++)
+        start_reader(&p->readers[i], p->client);
+    start_writer(&p->writer, p->other);
+    assert_status(HF_CANCELLED, cancel_and_free(&first_writer));
+    must_close(first_writers);
+    WAIT_UNTIL(stats_of(p->client).waiting < MANY_READERS &&
+               must_list(p->other, "parted")->waiting >= (int)stats_of(p->client).waiting);
+}
+
+static void close_parted(parted_readers *p)
+{
+    must_release(p->held);
+    hf_free(p->held);
+    must_reach(p->other, "parted", 0, 0);
+    must_close(p->client);
+    must_close(p->other);
+}
+
+/* A writer that gives up notifies the name's waiters, as a release does. */
+static void a_notification_wakes_one_of_the_refused_readers(void **state)
+{
+    (void)state;
+    parted_readers p;
+    hf_client     *passing = open_client();
+    hf_lock       *writer = must_writer(passing, "parted", NULL);
+
+    part_readers(&p);
+    uint64_t before = stats_of(p.client).attempts;
+    for (int i = 0; i < PASSING_WRITERS; i++)
+        assert_status(HF_BUSY, hf_acquire(writer, 50, NULL, NULL));
+    assert_in_range(stats_of(p.client).attempts - before, 0, MANY_READERS * PASSING_WRITERS / 3);
+    int64_t freed_us = now_us();
+    assert_status(HF_CANCELLED, cancel_and_free(&p.writer));
+    for (int i = 0; i < MANY_READERS; i++)
+        assert_status(HF_OK, join_and_free(&p.readers[i]));
+    assert_true(now_us() - freed_us < PROMPT_US);
+    hf_free(writer);
+    must_close(passing);
+    close_parted(&p);
+}
+
+static void a_refused_reader_outlasts_those_before_it(void **state)
+{
+    (void)state;
+    parted_readers p;
+
+    part_readers(&p);
+    for (int i = 0; i < MANY_READERS - 1; i++)
+        cancel_and_free(&p.readers[i]);
+    int64_t freed_us = now_us();
+    assert_status(HF_CANCELLED, cancel_and_free(&p.writer));
+    assert_status(HF_OK, join_and_free(&p.readers[MANY_READERS - 1]));
+    assert_true(now_us() - freed_us < PROMPT_US);
+    close_parted(&p);
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_mutex_yields_to_other_clients),       QUEUE_CASE(a_semaphore_yields_to_other_clients),
-    cmocka_unit_test(a_writer_yields_to_other_clients),      cmocka_unit_test(busy_names_a_holder_of_the_same_client),
-    cmocka_unit_test(each_queued_waiter_sends_one_attempt),  cmocka_unit_test(timeouts_do_not_affect_other_waiters),
+    cmocka_unit_test(a_mutex_yields_to_other_clients),
+    QUEUE_CASE(a_semaphore_yields_to_other_clients),
+    cmocka_unit_test(a_writer_yields_to_other_clients),
+    cmocka_unit_test(busy_names_a_holder_of_the_same_client),
+    cmocka_unit_test(each_queued_waiter_sends_one_attempt),
+    cmocka_unit_test(timeouts_do_not_affect_other_waiters),
     cmocka_unit_test(a_lost_grant_does_not_block_the_queue),
+    cmocka_unit_test(a_notification_wakes_one_of_the_refused_readers),
+    cmocka_unit_test(a_refused_reader_outlasts_those_before_it),
 };
 
 API_GROUP(group_local_queue, "local_queue", tests);

@@ -107,6 +107,26 @@ bool hf__local_queue_join(hf__acquire *acquire)
     return true;
 }
 
+static bool is_head(const hf__acquire *acquire)
+{
+    return acquire->queue != NULL && acquire->queue->members == acquire;
+}
+
+void hf__local_queue_rejoin(hf__acquire *acquire)
+{
+    if (acquire->queue != NULL || acquire->held->claim.mode != HF_MODE_SHARED || !hf__local_queue_applies(acquire))
+        return;
+    acquire->waiter.muted = hf__local_queue_join(acquire) && !is_head(acquire);
+}
+
+static void wake_member(hf__acquire *member)
+{
+    if (member->waiter.muted)
+        hf__waiters_unmute(&member->waiter);
+    else
+        member->wake(member);
+}
+
 static void remove_member(hf__local_queue *queue, hf__acquire *acquire)
 {
     DL_DELETE2(queue->members, acquire, queue_prev, queue_next);
@@ -119,7 +139,7 @@ static void dissolve(hf__local_queue *queue)
 
     while ((member = queue->members) != NULL) {
         remove_member(queue, member);
-        member->wake(member);
+        wake_member(member);
     }
 }
 
@@ -165,13 +185,8 @@ void hf__local_queue_leave(hf__acquire *acquire, struct hf__held_grant *held)
     if (held != NULL)
         record_grant(queue, acquire, held);
     if (was_head && queue->members != NULL && queue->holder == NULL)
-        queue->members->wake(queue->members);
+        wake_member(queue->members);
     drop_if_idle(acquire->lock->client, queue);
-}
-
-static bool is_head(const hf__acquire *acquire)
-{
-    return acquire->queue != NULL && acquire->queue->members == acquire;
 }
 
 const hf__acquire *hf__local_queue_head(const hf__acquire *acquire)

@@ -8,6 +8,9 @@
  * once to waiters of other clients. While this client holds the name exclusively, the head sends nothing for a third
  * of the lease.
  *
+ * When a reader is granted, all readers of its queue send their attempts at once. The store refuses them if a writer
+ * has begun to wait meanwhile, and they then form a queue again. Otherwise each release would wake them all.
+ *
  * All functions run under the client's mutex.
  */
 #ifndef HF_CORE_LOCAL_QUEUE_H
@@ -23,6 +26,10 @@ bool hf__local_queue_applies(const hf__acquire *acquire);
 
 /* Appends the acquire to its queue. Returns false if out of memory. */
 bool hf__local_queue_join(hf__acquire *acquire);
+
+/* Call after a refusal. A reader that is in no queue joins one. Unless it is the head, its waiter is muted until it
+ * becomes the head or the queue is emptied. It still renews its place in the store, so no later writer passes it. */
+void hf__local_queue_rejoin(hf__acquire *acquire);
 
 /* Removes the acquire from its queue, if it is in one. `held` is the grant that it got, or NULL. Wakes the new head,
  * unless this client holds the name exclusively. */

@@ -79,12 +79,20 @@ static void notify(hf__waiter *waiter)
     waiter->wake(waiter);
 }
 
+void hf__waiters_unmute(hf__waiter *waiter)
+{
+    waiter->muted = false;
+    notify(waiter);
+}
+
 static void notify_all_of(hf__waiters_of_name *of_name)
 {
     hf__waiter *waiter;
 
-    DL_FOREACH (of_name->list, waiter)
-        notify(waiter);
+    DL_FOREACH (of_name->list, waiter) {
+        if (!waiter->muted)
+            notify(waiter);
+    }
 }
 
 void hf__waiters_post(hf__waiters *waiters, const char *name, size_t name_len)

@@ -24,6 +24,7 @@ struct hf__waiter {
     UT_hash_handle              hh;          /* by claim */
     struct hf__waiters_of_name *of_name;     /* NULL: not registered */
     uint32_t                    count;       /* notifications received */
+    bool                        muted;       /* it gets only the notifications that name its claim */
     hf_id                       claim;
     void (*wake)(hf__waiter *waiter); /* under the client's mutex */
 };
@@ -46,6 +47,9 @@ void hf__waiters_remove(hf__waiters *waiters, hf__waiter *waiter);
 
 /* Returns NULL if the waiter is not registered. */
 hf__queue_view *hf__waiters_view(const hf__waiter *waiter);
+
+/* Also notifies the waiter, since it may have missed a notification. */
+void hf__waiters_unmute(hf__waiter *waiter);
 
 /* Notifies the waiters for a name, or all waiters if name is NULL. */
 void hf__waiters_post(hf__waiters *waiters, const char *name, size_t name_len);

@@ -566,6 +566,9 @@ static int on_refused(hf__acquire *a, int64_t now_us)
         return give_up(a, now_us);
     if (!may_queue(a))
         return queue_with_short_lease(a, now_us);
+    hf__local_queue_rejoin(a);
+    if (a->waiter.muted)
+        wake_us = renew_us;
     if (a->held->derived && verdict->again_ms > HF_JOB_LOOK_MS)
         wake_us = hf__after_ms(now_us, HF_JOB_LOOK_MS);
     if (a->request.yield && a->sent_us >= a->yields_until_us)
@@ -764,6 +767,13 @@ static void begin_watch(hf__acquire *a)
     store->ops->watch(store, &a->held->claim, a->polls_store);
 }
 
+/* A muted waiter needs no watch. The store may have prepared one with its refusal, and may post the claim for that. */
+static void decline_watch(hf__acquire *a)
+{
+    a->watching = a->lock->client->store->ops->watch != NULL;
+    end_watch(a);
+}
+
 /* Ends the watch before an undo. An undo whose deadline has already passed becomes a pending release. */
 static int check_undo(hf__acquire *a, int next)
 {
@@ -787,6 +797,7 @@ int hf__acquire_on_reply(hf__acquire *a)
     hf_client *client = a->lock->client;
     bool       refusal =
         a->phase == HF__PHASE_ATTEMPT && a->request.status == HF_OK && a->request.verdict.answer == HF_REFUSED;
+    bool    muted;
     int64_t now_us;
     int     next;
 
@@ -801,8 +812,11 @@ int hf__acquire_on_reply(hf__acquire *a)
         next = on_job_reply(a, now_us);
     else
         next = on_attempt_reply(a, now_us);
+    muted = a->waiter.muted;
     hf__client_unlock(client);
-    if (refusal && next == HF__NEXT_SLEEP)
+    if (refusal && next == HF__NEXT_SLEEP && muted)
+        decline_watch(a);
+    else if (refusal && next == HF__NEXT_SLEEP)
         begin_watch(a);
     return check_undo(a, next);
 }
