@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Measures the views of a store with a thousand marks and with many: `make bench-marks`. Exits with 1 if a view fails.
+"""Measures the views of a store with a thousand marks and with many. Exits with 1 if a view fails.
 
 Times are the best of a few runs. Memory is the command's largest resident size.
 """

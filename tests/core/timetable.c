@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Cron expressions, and their times at a change of the clock. `make cron-times` compares many more. */
+/* Cron expressions, and their times at a change of the clock. The suite cron-times compares many more. */
 #include "core/values/timetable.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * A year of a daily job on three hosts in Berlin, with the real core and the memory store on a virtual clock. Some runs
- * take 14 or 30 hours, and some fail. The C library says which day it is. `make year` prints the table.
+ * take 14 or 30 hours, and some fail. The C library says which day it is. `make faults T=year` prints the table.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -27,7 +27,7 @@ LEFT_OUT = {"Redis": {"Redisson", "node-redlock", "redsync", "bsm/redislock", "r
 def main():
     folder = os.path.join(os.environ["HF_TEST_DIR"], "peers")
     table = os.path.join(os.environ["HF_TEST_DIR"], "peers.json")
-    # The --json path is relative to the caller, as in `make bench-peers`.
+    # The --json path is relative to the caller, as in `make bench T=peers`.
     printed = subprocess.run([sys.argv[1], sys.argv[2], "--debian", "--quick", "--quiet", "--json", "peers.json"],
                              check=True, stdout=subprocess.PIPE, text=True, cwd=os.path.dirname(table),
                              env={**os.environ, "HF_TEST_DIR": folder}).stdout

@@ -1,4 +1,4 @@
-# The matrix of options, stores and distances. See README.md; `make matrix` runs all of it.
+# The matrix of options, stores and distances. See README.md; `make faults T=matrix` runs all of it.
 if(NOT TARGET holdfast_cli)
   return()
 endif()

@@ -60,7 +60,7 @@ def parse_arguments() -> argparse.Namespace:
         parser.error(str(error))
     for program in [] if args.list else [args.holdfast, args.build / "tests/lib/with_store"]:
         if not program.exists():
-            parser.error(f"{program} is missing; 'make matrix' builds it")
+            parser.error(f"{program} is missing; 'make test-build' builds it")
     return args
 
 

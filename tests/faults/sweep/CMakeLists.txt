@@ -1,4 +1,4 @@
-# A fault in each message of each operation. See README.md; `make sweep` runs all of it.
+# A fault in each message of each operation. See README.md; `make faults T=sweep` runs all of it.
 if(NOT TARGET holdfast_cli)
   return()
 endif()

@@ -48,7 +48,8 @@ endforeach()
 list(JOIN FIXTURES "" FIXTURES)
 file(CONFIGURE OUTPUT fixtures_built.h CONTENT "@FIXTURES@" @ONLY)
 
-# Short runs; `make torture` does the long ones. They share the machine with other tests, so they get a wide slack.
+# Short runs; `make faults T=torture` does the long ones. These share the machine with other tests, so they get a wide
+# slack.
 #   torture_test(<name> <seconds> <options of torture> [GUARDS <source folders>])
 function(torture_test name seconds)
   hf_test_command(NAME torture-${name} COMMAND torture --seconds ${seconds} --told 2000 --min-validity 50 ${ARGN}
