@@ -102,6 +102,16 @@ static void transfer(hf_lock *lock, int status, const hf_grant *grant, const hf_
     assert_status(HF_OK, hf_release_start(lock, record, arg));
 }
 
+static int count_finished(const pair *pairs)
+{
+    int count = 0;
+
+    for (int i = 0; i < TRANSFERS; i++)
+        count += pairs[i].calls;
+    return count;
+}
+
+/* The transfers finish in any order, so the limit applies to the time from one to the next. */
 static void transfers_in_opposite_orders_all_succeed(void **state)
 {
     (void)state;
@@ -113,8 +123,10 @@ static void transfers_in_opposite_orders_all_succeed(void **state)
         pairs[i] = pair_of(clients[i % 2], accounts[i % 3], clients[i % 2], accounts[(i + 1 + i % 2) % 3]);
         assert_status(HF_OK, hf_acquire_start(pairs[i].all, HF_FOREVER, transfer, &pairs[i]));
     }
+    for (int i = 0; i < TRANSFERS; i++)
+        WAIT_UNTIL(hf_dispatch(clients[0]) >= 0 && hf_dispatch(clients[1]) >= 0 && count_finished(pairs) > i);
     for (int i = 0; i < TRANSFERS; i++) {
-        WAIT_UNTIL(hf_dispatch(clients[0]) >= 0 && hf_dispatch(clients[1]) >= 0 && pairs[i].calls == 1);
+        assert_int_equal(pairs[i].calls, 1);
         assert_status(HF_OK, pairs[i].status);
         pair_free(&pairs[i]);
     }
