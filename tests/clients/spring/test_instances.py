@@ -83,7 +83,8 @@ class Instance(Worker):
         self.port = None
         self.logs.append(FOLDER / f"cabinets-{next(numbers)}.log")
         with self.logs[-1].open("w") as log:
-            self.process = subprocess.Popen(self.command, stdout=log, stderr=subprocess.STDOUT)
+            # A session has its own share of the processors, so an instance that starts does not stall the others.
+            self.process = subprocess.Popen(self.command, stdout=log, stderr=subprocess.STDOUT, start_new_session=True)
 
     def wait_until_ready(self):
         def port_in_log():

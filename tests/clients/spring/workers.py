@@ -45,7 +45,7 @@ def wait_for(condition: Callable[[], Any]) -> Any:
 
 
 def server(kind: str) -> AbstractContextManager[str]:
-    return harness.server(kind, build=BUILD, cwd=FOLDER)
+    return harness.server(kind, build=BUILD, cwd=FOLDER, start_new_session=True)
 
 
 class Database:
