@@ -86,10 +86,21 @@ check_clients() {
     tests/clients/run "$build" "$@"
 }
 
-# The Spring Boot starter, and examples/spring beside workers in C.
+# The two suites for Spring that follow.
 check_spring() {
+    [ "${1:-}" = --quick ] || check_spring_examples
+    check_spring_starter "$@"
+}
+
+# examples/spring under faults, and beside workers in C.
+check_spring_examples() {
     need spring tests
-    [ "${1:-}" = --quick ] || tests/clients/spring/run "$build"
+    tests/clients/spring/run "$build"
+}
+
+# The Spring Boot starter. ARGS=--newest or --older selects the versions of Boot.
+check_spring_starter() {
+    need spring tests
     tests/clients/spring/starter/run "$build" "$@"
 }
 
