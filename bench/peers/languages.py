@@ -33,7 +33,7 @@ class Commands(NamedTuple):
 
 
 def libraries(build: Path) -> dict[str, Commands]:
-    clients, peers = build / "clients", build / "interop"
+    clients, peers = build / "bench/clients", build / "interop"
     node = ["env", f"NODE_PATH={peers}/node-redlock/node_modules", "node", f"{Path(__file__).parent}/node/agent.js"]
     classes = f"{clients}/java/classes:{clients}/bench:{peers}/redisson/jars/*"
     java = ["java", "-Xmx256m", "-XX:+UseSerialGC", "-cp", classes]
@@ -160,7 +160,7 @@ def main() -> None:
     parser.add_argument("--only", default="", help="Go, Node or Java")
     options = parser.parse_args()
     build, lines = options.build, [["", *COLUMNS, "server's limit, pairs/s"]]
-    options.log = build / "clients/bench/log"
+    options.log = build / "bench/clients/bench/log"
     with ExitStack() as stack:
         url = stack.enter_context(servers.private(build, "redis", False, options.log.parent))
         proxy = servers.delayed(f"{build}/bench/peers/peers_delay_proxy", urlsplit(url).port or 0, 1000, sleep=True)
