@@ -4,7 +4,9 @@
 
 #include "suite.h"
 
-#define TRANSFERS 60
+#define CROWD 400 /* so many that the pauses between their rounds cannot keep them apart */
+#define CROWD_ON_A_SERVER 30
+#define CROWD_WAIT_MS 90000
 
 typedef struct pair {
     hf_lock *members[2], *all;
@@ -102,31 +104,21 @@ static void transfer(hf_lock *lock, int status, const hf_grant *grant, const hf_
     assert_status(HF_OK, hf_release_start(lock, record, arg));
 }
 
-static int count_finished(const pair *pairs)
-{
-    int count = 0;
-
-    for (int i = 0; i < TRANSFERS; i++)
-        count += pairs[i].calls;
-    return count;
-}
-
-/* The transfers finish in any order, so the limit applies to the time from one to the next. */
 static void transfers_in_opposite_orders_all_succeed(void **state)
 {
     (void)state;
     static const char *const accounts[] = {"transfer/a", "transfer/b", "transfer/c"};
     hf_client               *clients[] = {open_client(), open_client()};
-    pair                     pairs[TRANSFERS];
+    pair                     pairs[CROWD];
+    int                      count = store_is("sqlite:") ? CROWD : CROWD_ON_A_SERVER;
 
-    for (int i = 0; i < TRANSFERS; i++) {
+    for (int i = 0; i < count; i++) {
         pairs[i] = pair_of(clients[i % 2], accounts[i % 3], clients[i % 2], accounts[(i + 1 + i % 2) % 3]);
-        assert_status(HF_OK, hf_acquire_start(pairs[i].all, HF_FOREVER, transfer, &pairs[i]));
+        assert_status(HF_OK, hf_acquire_start(pairs[i].all, CROWD_WAIT_MS, transfer, &pairs[i]));
     }
-    for (int i = 0; i < TRANSFERS; i++)
-        WAIT_UNTIL(hf_dispatch(clients[0]) >= 0 && hf_dispatch(clients[1]) >= 0 && count_finished(pairs) > i);
-    for (int i = 0; i < TRANSFERS; i++) {
-        assert_int_equal(pairs[i].calls, 1);
+    for (int i = 0; i < count; i++) {
+        for (; pairs[i].calls == 0; sleep_ms(2))
+            assert_true(hf_dispatch(clients[0]) >= 0 && hf_dispatch(clients[1]) >= 0);
         assert_status(HF_OK, pairs[i].status);
         pair_free(&pairs[i]);
     }

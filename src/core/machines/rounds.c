@@ -30,10 +30,21 @@ static void acquire_next(hf__rounds *r, int64_t wait_ms)
     r->wait_ms = wait_ms;
 }
 
+/* True for 0, 1, 3, 6, 10 and so on. */
+static bool is_triangular(unsigned number)
+{
+    for (unsigned step = 1; number >= step; step++)
+        number -= step;
+    return number == 0;
+}
+
+/* A member that has a queue refuses each caller who does not wait. If every round queued for the member that was
+ * refused, a crowd would keep all queues filled, and nobody would get a second member. So only the rounds 2, 4, 7, 11
+ * and so on do that. The others wait for the lowest name, which lets the queues of the higher names run empty. */
 static void begin_round(hf__rounds *r)
 {
+    r->first = is_triangular(r->round) ? r->refused : 0;
     r->round++;
-    r->first = r->refused;
     acquire_next(r, r->until_us == HF_NEVER_US ? HF_FOREVER : hf__ms_until(r->until_us, hf__now_us()));
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Acquiring the members of an hf_all, as a state machine that never blocks. A round waits for the member that was
- * refused last, and then tries the others without waiting. If one is refused, it releases the rest. So it waits only
- * while it holds no member, and two callers with opposite orders cannot deadlock.
+ * Acquiring the members of an hf_all, as a state machine that never blocks. A round waits for one member, and then
+ * tries the others without waiting. If one is refused, it releases the rest. So it waits only while it holds no member,
+ * and two callers with opposite orders cannot deadlock.
  */
 #ifndef HF_CORE_ROUNDS_H
 #define HF_CORE_ROUNDS_H
@@ -18,7 +18,7 @@ enum hf__rounds_step {
 
 typedef struct hf__rounds {
     /* The driver sets these, and zeroes the rest. */
-    hf_lock *const *members;
+    hf_lock *const *members; /* sorted by name */
     size_t          count;
     int64_t         begun_us, until_us;
     hf__bounds      bounds;
@@ -32,7 +32,7 @@ typedef struct hf__rounds {
 
     unsigned round;        /* from 1 */
     size_t   first, taken; /* the round holds `taken` members, from the index `first` on */
-    size_t   refused;      /* the index with which the next round begins */
+    size_t   refused;      /* the index of the member that was refused last */
     int64_t  granted_us;   /* when the round's wait ended */
     int64_t  pause_end_us;
     bool     has_waited;
