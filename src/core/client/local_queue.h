@@ -28,7 +28,7 @@ bool hf__local_queue_applies(const hf__acquire *acquire);
 bool hf__local_queue_join(hf__acquire *acquire);
 
 /* Call after a refusal. A reader that is in no queue joins one. Unless it is the head, its waiter is muted until it
- * becomes the head or the queue is emptied. It still renews its place in the store, so no later writer passes it. */
+ * becomes the head or the queue is emptied. It keeps its place in the store, and need not yield to later writers. */
 void hf__local_queue_rejoin(hf__acquire *acquire);
 
 /* Removes the acquire from its queue, if it is in one. `held` is the grant that it got, or NULL. Wakes the new head,
