@@ -43,7 +43,9 @@ static bool is_triangular(unsigned number)
  * and so on do that. The others wait for the lowest name, which lets the queues of the higher names run empty. */
 static void begin_round(hf__rounds *r)
 {
-    r->first = is_triangular(r->round) ? r->refused : 0;
+    bool wait_has_failed = r->refused == r->first;
+
+    r->first = wait_has_failed || is_triangular(r->round) ? r->refused : 0;
     r->round++;
     acquire_next(r, r->until_us == HF_NEVER_US ? HF_FOREVER : hf__ms_until(r->until_us, hf__now_us()));
 }
