@@ -40,7 +40,8 @@ static bool is_triangular(unsigned number)
 
 /* A member that has a queue refuses each caller who does not wait. If every round queued for the member that was
  * refused, a crowd would keep all queues filled, and nobody would get a second member. So only the rounds 2, 4, 7, 11
- * and so on do that. The others wait for the lowest name, which lets the queues of the higher names run empty. */
+ * and so on do that. The others wait for the lowest name, which lets the queues of the higher names run empty.
+ * If the last round never got the member that it waited for, the next one waits for the same member. */
 static void begin_round(hf__rounds *r)
 {
     bool wait_has_failed = r->refused == r->first;
