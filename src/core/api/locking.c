@@ -15,6 +15,7 @@
 #include "core/grants/unconfirmed.h"
 #include "core/machines/acquire.h"
 #include "core/machines/release.h"
+#include "core/machines/wait_status.h"
 
 static int check_wait(const hf_lock *lock, int64_t wait_ms, hf_error *err)
 {

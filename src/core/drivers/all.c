@@ -19,6 +19,7 @@
 #include "core/machines/acquire.h"
 #include "core/machines/release.h"
 #include "core/machines/rounds.h"
+#include "core/machines/wait_status.h"
 
 typedef struct hf__all {
     pthread_mutex_t mutex;             /* guards the next three fields; not held in calls on members */

@@ -10,9 +10,7 @@
  */
 #include "core/machines/acquire.h"
 
-#include <inttypes.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
@@ -36,7 +34,7 @@
 #include "core/grants/pending_release.h"
 #include "core/grants/reentry.h"
 #include "core/machines/job_acquire.h"
-#include "core/values/holder.h"
+#include "core/machines/wait_status.h"
 #include "core/values/stats.h"
 
 #define SHOWN_NAME 100
@@ -51,22 +49,7 @@
 
 #define JOB_ROUND_TRIPS 8 /* the most that a store needs for a job's record and its confirmation */
 
-#define SILENT_MS 100 /* a first attempt without a reply says something about the store after this time */
-
 #define YIELD_MS 100 /* a waiter keeps yielding this long, because it gets the same notifications as its rivals */
-
-static int fail_busy(const hf_lock *lock, const hf_holder *holder, int64_t place, hf_error *err)
-{
-    char name[SHOWN_NAME], holder_text[HF_SHOWN_HOLDER], queue[48] = "";
-
-    hf__name_show(lock->name, lock->name_len, name, sizeof name);
-    hf__holder_show(holder, "since", holder_text);
-    if (place > 0)
-        snprintf(queue, sizeof queue, "; place %" PRId64 " in the queue", place);
-    hf__fail(err, HF_BUSY, "\"%s\" is held by %s%s", name, holder_text, queue);
-    err->holder = *holder;
-    return HF_BUSY;
-}
 
 static int fail_removed(const hf_lock *lock, hf_error *err)
 {
@@ -124,7 +107,7 @@ static int finish(hf__acquire *a, int status)
     a->phase = HF__PHASE_DONE;
     a->status = status;
     if (status == HF_BUSY)
-        fail_busy(a->lock, &a->holder, a->place, &a->err);
+        hf__fail_busy(a->lock, &a->holder, a->place, &a->err);
     if (a->cancelled && status != HF_OK && status != HF_CANCELLED)
         a->lock->cancel_next = true; /* the cancel came too late, so it applies to the next acquire */
     DL_DELETE(a->lock->acquires, a);
@@ -743,16 +726,20 @@ void hf__acquire_refresh(hf__acquire *a)
     hf__client_unlock(a->lock->client);
 }
 
-/* Call without the mutex before the claim is dropped, so that the store keeps no pointer to it. */
-static void end_watch(hf__acquire *a)
+static void unwatch(hf__acquire *a)
 {
     hf_store *store = a->lock->client->store;
 
-    if (!a->watching)
-        return;
     a->watching = false;
     HF_ASSERT_UNLOCKED("the core holds no lock when it calls unwatch()");
     store->ops->unwatch(store, &a->held->claim);
+}
+
+/* Call without the mutex before the claim is dropped, so that the store keeps no pointer to it. */
+static void end_watch(hf__acquire *a)
+{
+    if (a->watching)
+        unwatch(a);
 }
 
 /* Call without the mutex, because the store may post at once. */
@@ -770,8 +757,8 @@ static void begin_watch(hf__acquire *a)
 /* A muted waiter needs no watch. The store may have prepared one with its refusal, and may post the claim for that. */
 static void decline_watch(hf__acquire *a)
 {
-    a->watching = a->lock->client->store->ops->watch != NULL;
-    end_watch(a);
+    if (a->lock->client->store->ops->watch != NULL)
+        unwatch(a);
 }
 
 /* Ends the watch before an undo. An undo whose deadline has already passed becomes a pending release. */
@@ -961,45 +948,4 @@ void hf__acquires_notice_stops(hf_client *client)
         a->stopped = true;
         cut_short(a);
     }
-}
-
-/* A refusal counts until the request after it has had half of its time. */
-static bool store_is_silent(const hf__acquire *a, int64_t now_us)
-{
-    int64_t patience_ms = a->status == HF_OK ? SILENT_MS : a->lock->client->server_timeout_ms / 2;
-
-    if (a->phase == HF__PHASE_WINDOW)
-        return a->status == HF_OK && now_us >= hf__after_ms(a->begun_us, patience_ms);
-    return (a->phase == HF__PHASE_ATTEMPT || a->phase == HF__PHASE_JOB) &&
-           now_us >= hf__after_ms(a->sent_us, patience_ms);
-}
-
-/* Under the mutex. `a` is the acquire that talks to the store. */
-static int describe_wait(const hf__acquire *a, hf_error *err)
-{
-    const hf_client *client = a->lock->client;
-
-    if (a->phase == HF__PHASE_LOCAL_QUEUE || a->phase == HF__PHASE_HANDLE_QUEUE)
-        return fail_busy(a->lock, &client->info, 0, err);
-    if (a->status < 0) {
-        *err = a->err;
-        return a->status;
-    }
-    if (store_is_silent(a, hf__now_us()))
-        return hf__fail(err, HF_EUNREACHABLE, "the store %s has not answered yet", client->url);
-    return a->status == HF_BUSY ? fail_busy(a->lock, &a->holder, a->place, err) : HF_OK;
-}
-
-int hf__acquire_wait_status(hf_lock *lock, hf_error *err)
-{
-    hf_error found;
-    int      status = HF_OK;
-
-    hf__client_lock(lock->client);
-    if (lock->acquires != NULL)
-        status = describe_wait(hf__local_queue_head(lock->acquires), &found);
-    hf__client_unlock(lock->client);
-    if (status != HF_OK && err != NULL)
-        *err = found;
-    return status;
 }

@@ -42,9 +42,6 @@ void hf__acquire_cancel(hf__acquire *acquire);
 /* Under the mutex. The same for each acquire of the client whose stop is requested. */
 void hf__acquires_notice_stops(hf_client *client);
 
-/* Implements hf_wait_status() for a single lock. */
-int hf__acquire_wait_status(hf_lock *lock, hf_error *err);
-
 /* Whether the bounds cancel their acquire. */
 bool hf__bounds_cancel(const hf__bounds *bounds);
 
