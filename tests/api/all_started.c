@@ -5,7 +5,7 @@
 #include "suite.h"
 
 #define CROWD 400 /* so many that the pauses between their rounds cannot keep them apart */
-#define CROWD_ON_A_SERVER 30
+#define CROWD_ON_A_SERVER 60
 #define CROWD_WAIT_MS 90000
 
 typedef struct pair {
@@ -93,6 +93,29 @@ static void a_release_reports_a_lost_member(void **state)
     assert_status(HF_OK, hf_release_start(p.all, record, &p));
     assert_status(HF_LOST, outcome_of(client, &p));
     assert_claims(client, NULL, 0, 0);
+    pair_free(&p);
+    must_close(client);
+}
+
+static void a_failed_round_keeps_no_member_for_its_min_hold(void **state)
+{
+    (void)state;
+    hf_client *client = open_client();
+    hf_lock   *taken = take(client, "kept/2");
+    pair       p = {.members = {must_mutex(client, "kept/1", HF_OPTIONS(.min_hold_ms = 10000)),
+                                must_mutex(client, "kept/2", NULL)}};
+
+    assert_status(HF_OK, hf_all(&p.all, p.members, 2, NULL, NULL));
+    assert_status(HF_BUSY, hf_acquire(p.all, HF_NOWAIT, NULL, NULL));
+    assert_claims(client, "kept/1", 0, 0);
+    assert_status(HF_OK, hf_acquire_start(p.all, HF_NOWAIT, record, &p));
+    assert_status(HF_BUSY, outcome_of(client, &p));
+    assert_claims(client, "kept/1", 0, 0);
+    hf_free(taken);
+    must_acquire(p.all, WAIT_MS);
+    assert_status(HF_OK, hf_release(p.all, NULL));
+    assert_claims(client, "kept/1", 1, 0);
+    assert_status(HF_OK, hf_break(client, "kept/1", NULL, NULL, NULL));
     pair_free(&p);
     must_close(client);
 }
@@ -189,6 +212,7 @@ static void a_member_that_is_listed_twice_is_refused(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(it_waits_without_a_member_and_then_holds_all),
     cmocka_unit_test(a_release_reports_a_lost_member),
+    cmocka_unit_test(a_failed_round_keeps_no_member_for_its_min_hold),
     cmocka_unit_test(transfers_in_opposite_orders_all_succeed),
     cmocka_unit_test(a_timeout_a_cancel_a_stop_and_a_free_end_the_rounds),
     cmocka_unit_test(closing_either_client_ends_the_wait),

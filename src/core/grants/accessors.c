@@ -45,6 +45,18 @@ int64_t hf__caller_left_ms(hf_lock *lock, hf__left_fn *left)
     return left_ms;
 }
 
+void hf__caller_waive_min_hold(hf_lock *lock)
+{
+    hf__held_grant *held;
+
+    hf__client_lock(lock->client);
+    held = hf__caller_grant(lock);
+    if (held != NULL &&
+        hf__held_grant_levels(held, HF_MODE_EXCLUSIVE) + hf__held_grant_levels(held, HF_MODE_SHARED) == 1)
+        held->min_hold_ms = 0;
+    hf__client_unlock(lock->client);
+}
+
 /* A job renews its period too. */
 typedef struct renew_call {
     hf__held_grant *grants[2]; /* references */

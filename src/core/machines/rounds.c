@@ -90,6 +90,7 @@ static void undo_round(hf__rounds *r)
         r->taken--;
         r->step = HF__ROUNDS_RELEASE;
         r->member = r->members[first_not_held(r)];
+        hf__caller_waive_min_hold(r->member);
     } else if (!is_worth_another_round(r) || hf__now_us() >= r->until_us) {
         r->step = HF__ROUNDS_DONE;
     } else if (r->round == 1) {
