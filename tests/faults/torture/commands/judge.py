@@ -23,6 +23,11 @@ class Call:
     def last_alive(self):
         return self.line.get("alive", self.line["start"])
 
+    @property
+    def forces_until(self):
+        """A force has had its effect when its own job starts."""
+        return self.line.get("start", self.line.get("exit", math.inf))
+
 
 def read(lines):
     calls = {}
@@ -50,12 +55,11 @@ def reversals(runs):
 
 def lost_marks(runs, forces):
     """Each run that follows a success uses up one force that was under way between the two."""
-    unused = sorted(forces, key=lambda force: force.line.get("exit", math.inf))
+    unused = sorted(forces, key=lambda force: force.forces_until)
     for a, b in zip(runs, runs[1:]):
         if a.code != 0:
             continue
-        fitting = [f for f in unused if f is not a and f.line["call"] < b.line["start"]
-                   and f.line.get("exit", math.inf) > a.last_alive]
+        fitting = [f for f in unused if f.line["call"] < b.line["start"] and f.forces_until > a.last_alive]
         if fitting:
             unused.remove(fitting[0])
         else:

@@ -24,6 +24,7 @@ def overtaken(version):
     (job("a", "once", "released") + job("b", "once"), ["inside: mark lost"]),
     ("f call n force current 0," + job("a", "once") + job("b", "once") + job("c", "once") + "f exit 0",
      ["inside: mark lost"]),
+    (job("a", "once") + "b call n force current 0,c call n force current 0,b start,c start,c exit 0,b exit 0", []),
     (job("a", "once") + "f call n force current 0,f exit 0", ["inside: force ignored"]),
     (job("a", "supersede") + job("b", "supersede") + "a alive", ["inside: overlap"]),
     (job("a", "supersede", sequence=2) + job("b", "supersede", sequence=1), ["inside: older after newer"]),
