@@ -213,7 +213,6 @@ static void a_cancel_leaves_no_member_behind(void **state)
                              must_mutex(client, "cancel/3", NULL)};
     hf_lock   *taken = must_mutex(other, "cancel/3", NULL);
     uint64_t   rng = 50;
-    int        cancelled = 0;
 
     must_acquire(taken, HF_NOWAIT);
     for (int i = 0; i < 60; i++) {
@@ -224,7 +223,6 @@ static void a_cancel_leaves_no_member_behind(void **state)
         assert_status(HF_OK, hf_cancel(all));
         acquirer_join(&a);
         assert_status(HF_CANCELLED, a.status);
-        cancelled++;
         must_reach(other, NULL, 1, 0);
         hf_free(all);
     }

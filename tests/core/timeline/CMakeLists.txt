@@ -4,8 +4,8 @@
 #   schedule  random schedules with faults, by seed
 #   mutant_*  schedule built on a copy of one source with one rule broken; it must fail
 add_library(timeline_sim OBJECT sim.c net.c)
-target_include_directories(timeline_sim PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src
-                                               ${PROJECT_SOURCE_DIR}/include)
+target_include_directories(timeline_sim PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
+target_link_libraries(timeline_sim PUBLIC holdfast_objects) # for its headers; an object library passes no objects on
 add_library(timeline_schedule_main OBJECT schedule.c)
 target_link_libraries(timeline_schedule_main PRIVATE timeline_sim)
 
