@@ -292,11 +292,22 @@ static bool copy_tree(const char *from, const char *to)
     return succeeds(program_start((char *const *)argv));
 }
 
+/* MySQL keeps its UUID in auto.cnf, and a replica refuses a source with its own UUID. Without the file, each server
+ * makes a new one. */
+static void forget_uuid(const char *data)
+{
+    char path[PATH_MAX + 32];
+
+    snprintf(path, sizeof path, "%s/auto.cnf", data);
+    unlink(path);
+}
+
 /* Several tests may do this at once. The first rename wins. */
 static void keep_prepared(const char *data, const char *prepared)
 {
     char copy[PATH_MAX + 32];
 
+    forget_uuid(data);
     snprintf(copy, sizeof copy, "%s-%d", prepared, (int)getpid());
     if (!copy_tree(data, copy) || rename(copy, prepared) != 0)
         remove_tree(copy);
