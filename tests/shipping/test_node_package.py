@@ -58,7 +58,7 @@ def test_source_folder(install, clone):
 
 
 def test_tarball(install, clone):
-    install(command("npm pack"), command("npm install ./"), SOURCE=str(clone))
+    install(command('npm pack "$SOURCE'), command("npm install ./"), SOURCE=str(clone))
 
 
 def test_git_url(install, clone):
