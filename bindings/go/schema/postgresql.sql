@@ -1,7 +1,7 @@
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
-    revision CONSTANT int := 1; -- rises with each change of this file
+    revision CONSTANT int := 2; -- rises with each change of this file
     here     CONSTANT oid := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
     go_on    CONSTANT text := format('start afresh: CREATE TABLE %s.holdfast_afresh (id int)', here::regnamespace);
     receipt        text[];
@@ -484,7 +484,7 @@ END $$;
 CREATE OR REPLACE FUNCTION holdfast_lock_of(lock text, row_name text) RETURNS text LANGUAGE sql STRICT AS $$
     SELECT '(' || string_agg(CASE lower(token[1]) WHEN 'row.' THEN row_name || '.' ELSE token[1] END, '' ORDER BY place)
            || ')::text COLLATE "C"'
-    FROM regexp_matches(lock, $r$'[^']*'|"[^"]*"|\w+\.?|.$r$, 'g') WITH ORDINALITY AS tokens (token, place)
+    FROM regexp_matches(lock, $r$'[^']*'|"[^"]*"|\w+\.|\w+|.$r$, 'g') WITH ORDINALITY AS tokens (token, place)
 $$;
 
 -- SQL for the array of locks that an operation needs. No transaction can hold the lock NULL.

@@ -200,4 +200,11 @@ def test_a_changed_schema_is_not_current(shop):
 def test_the_revision_rises_with_each_change():
     text = schema(DIALECT)
     found = re.search(r"revision CONSTANT int := (\d+)", text)[1], hashlib.sha256(text.encode()).hexdigest()[:8]
-    assert found == ("1", "a16a82bf"), "raise the revision in schema.sql, or no database gets your change"
+    assert found == ("2", "5e47f4f1"), "raise the revision in schema.sql, or no database gets your change"
+
+
+@only("postgresql")
+def test_the_schema_has_no_question_mark():
+    """Knex would replace it with a parameter, even inside a string. An escape does not help, because MikroORM changes
+    Knex so that it keeps the backslash."""
+    assert "?" not in schema(DIALECT)

@@ -133,15 +133,13 @@ function postgresJsSession(postgres: PostgresJs): Session {
 }
 
 function knexSession(knex: Knex): Session {
-  const dialect = dialectOf('Knex', knex.client.dialect);
   return {
     kind: 'library',
-    dialect,
+    dialect: dialectOf('Knex', knex.client.dialect),
     role: roleOf(knex.isTransaction === true, isKnexSavepoint(knex)),
     identity: knex,
     origin: knex.client.config,
-    // On PostgreSQL, Knex takes each plain question mark for a parameter, even inside a string.
-    send: (sql) => knex.raw(dialect === 'postgresql' ? sql.replaceAll('?', '\\?') : sql),
+    send: (sql) => knex.raw(sql),
     isIdle: () => knex.isCompleted?.(),
     client: () => knex.client.acquireConnection(), // a transaction gives its own, which needs no release
   };
