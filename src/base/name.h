@@ -5,6 +5,8 @@
 
 #include <holdfast.h>
 
+#define HF_SHOWN_NAME 100 /* the room for a name in a message */
+
 /* Returns HF_EINVALID unless the name has 1 to HF_NAME_MAX bytes and no NUL. */
 int hf__name_check(const char *name, size_t len, hf_error *err);
 

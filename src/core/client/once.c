@@ -12,8 +12,6 @@
 #include "core/client/lock.h"
 #include "core/values/holder.h"
 
-#define SHOWN_NAME 100
-
 hf__result *hf__result_new(const void *bytes, size_t len)
 {
     hf__result *result = malloc(sizeof *result + len);
@@ -80,7 +78,7 @@ void hf__mark_copy(hf__mark *copy, const hf_once_terms *terms, const hf_mark *ma
 
 static void explain(const hf__mark *mark, const hf_lock *lock, hf_error *err)
 {
-    char name[SHOWN_NAME], holder[HF_SHOWN_HOLDER], period[48] = "";
+    char name[HF_SHOWN_NAME], holder[HF_SHOWN_HOLDER], period[48] = "";
 
     hf__name_show(lock->name, lock->name_len, name, sizeof name);
     hf__holder_show(&mark->holder, "at", holder);

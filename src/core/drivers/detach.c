@@ -12,11 +12,9 @@
 #include "core/grants/held_grant.h"
 #include "core/machines/release.h"
 
-#define SHOWN_NAME 100
-
 static int fail_lost(const hf_lock *lock, hf_error *err)
 {
-    char name[SHOWN_NAME];
+    char name[HF_SHOWN_NAME];
 
     return hf__fail(err, HF_LOST,
                     "the grant of \"%s\" has ended: it expired, or was released or broken, or is not in the store %s",
@@ -45,7 +43,7 @@ static int check_detachable(hf__held_grant *held, hf_error *err)
 {
     if (hf__held_grant_is_lost(held, hf__now_us()))
         return hf__fail(err, HF_LOST, "the grant has ended");
-    if (hf__held_grant_levels(held, HF_MODE_EXCLUSIVE) + hf__held_grant_levels(held, HF_MODE_SHARED) > 1)
+    if (hf__held_grant_all_levels(held) > 1)
         return hf__fail(err, HF_EINVALID, "a re-entered grant cannot become a token; release its inner levels first");
     if (held->min_hold_ms > 0 || held->hold_until_us != HF_NEVER_US)
         return hf__fail(err, HF_EUNSUPPORTED,

@@ -51,8 +51,7 @@ void hf__caller_waive_min_hold(hf_lock *lock)
 
     hf__client_lock(lock->client);
     held = hf__caller_grant(lock);
-    if (held != NULL &&
-        hf__held_grant_levels(held, HF_MODE_EXCLUSIVE) + hf__held_grant_levels(held, HF_MODE_SHARED) == 1)
+    if (held != NULL && hf__held_grant_all_levels(held) == 1)
         held->min_hold_ms = 0;
     hf__client_unlock(lock->client);
 }

@@ -380,6 +380,11 @@ unsigned hf__held_grant_levels(const hf__held_grant *held, int mode)
     return count;
 }
 
+unsigned hf__held_grant_all_levels(const hf__held_grant *held)
+{
+    return hf__held_grant_levels(held, HF_MODE_EXCLUSIVE) + hf__held_grant_levels(held, HF_MODE_SHARED);
+}
+
 /* Detaches a record of levels from its handle. */
 static void unlink_levels(hf__levels *levels)
 {
@@ -580,6 +585,6 @@ void hf__held_grant_describe(hf__held_grant *held, int64_t now_us, hf_grant *gra
     grant->fence = hf__fence_in_epoch(held->claim.fence, held->issue.epoch);
     grant->lease_ms = held->claim.lease_ms;
     grant->left_ms = hf__held_grant_left_ms(held, now_us);
-    grant->level = (int)(hf__held_grant_levels(held, HF_MODE_EXCLUSIVE) + hf__held_grant_levels(held, HF_MODE_SHARED));
+    grant->level = (int)hf__held_grant_all_levels(held);
     grant->votes = held->votes;
 }

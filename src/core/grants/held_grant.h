@@ -60,6 +60,7 @@ void hf__held_grant_unlink(hf__held_grant *held, const struct hf_lock *lock);
 
 bool     hf__held_grant_has_level(const hf__held_grant *held, const struct hf_lock *lock);
 unsigned hf__held_grant_levels(const hf__held_grant *held, int mode);
+unsigned hf__held_grant_all_levels(const hf__held_grant *held);
 
 /* Sets the grant to lost if its deadline has passed. Returns true if the grant is lost. */
 bool hf__held_grant_is_lost(hf__held_grant *held, int64_t now_us);

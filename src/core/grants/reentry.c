@@ -8,8 +8,6 @@
 #include "core/client/lock.h"
 #include "core/grants/held_grant.h"
 
-#define SHOWN_NAME 100
-
 /* Returns HF_OK if the owner may re-enter. Otherwise sets *reason. */
 static int check_reentry(hf__held_grant *held, const hf_lock *lock, int64_t now_us, const char **reason)
 {
@@ -34,7 +32,7 @@ static int check_reentry(hf__held_grant *held, const hf_lock *lock, int64_t now_
 
 int hf__reenter(hf__held_grant *held, hf_lock *lock, int64_t now_us, hf_grant *grant, hf_error *err)
 {
-    char        name[SHOWN_NAME];
+    char        name[HF_SHOWN_NAME];
     const char *reason = "out of memory for another level";
     int         status = check_reentry(held, lock, now_us, &reason);
 

@@ -37,8 +37,6 @@
 #include "core/machines/wait_status.h"
 #include "core/values/stats.h"
 
-#define SHOWN_NAME 100
-
 #define BACKOFF_MIN_MS 50
 #define BACKOFF_MAX_MS 1000
 #define RENEWALS_PER_LEASE 3 /* of a place in the store's queue */
@@ -53,7 +51,7 @@
 
 static int fail_removed(const hf_lock *lock, hf_error *err)
 {
-    char name[SHOWN_NAME];
+    char name[HF_SHOWN_NAME];
 
     return hf__fail(err, HF_CANCELLED, "the waiter for \"%s\" was removed by force (holdfast break, hf_break)",
                     hf__name_show(lock->name, lock->name_len, name, sizeof name));

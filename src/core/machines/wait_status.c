@@ -14,13 +14,11 @@
 #include "core/client/lock.h"
 #include "core/values/holder.h"
 
-#define SHOWN_NAME 100
-
 #define SILENT_MS 100 /* a first attempt without a reply says something about the store after this time */
 
 int hf__fail_busy(const hf_lock *lock, const hf_holder *holder, int64_t place, hf_error *err)
 {
-    char name[SHOWN_NAME], holder_text[HF_SHOWN_HOLDER], queue[48] = "";
+    char name[HF_SHOWN_NAME], holder_text[HF_SHOWN_HOLDER], queue[48] = "";
 
     hf__name_show(lock->name, lock->name_len, name, sizeof name);
     hf__holder_show(holder, "since", holder_text);
