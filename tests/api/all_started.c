@@ -120,6 +120,25 @@ static void a_failed_round_keeps_no_member_for_its_min_hold(void **state)
     must_close(client);
 }
 
+static void a_member_that_was_held_before_a_failed_round_keeps_its_min_hold(void **state)
+{
+    (void)state;
+    hf_client *client = open_client();
+    hf_lock   *taken = take(client, "before/2");
+    pair       p = {.members = {must_mutex(client, "before/1", HF_OPTIONS(.min_hold_ms = 10000)),
+                                must_mutex(client, "before/2", NULL)}};
+
+    assert_status(HF_OK, hf_all(&p.all, p.members, 2, NULL, NULL));
+    must_acquire(p.members[0], WAIT_MS);
+    assert_status(HF_BUSY, hf_acquire(p.all, HF_NOWAIT, NULL, NULL));
+    assert_status(HF_OK, hf_release(p.members[0], NULL));
+    assert_claims(client, "before/1", 1, 0);
+    assert_status(HF_OK, hf_break(client, "before/1", NULL, NULL, NULL));
+    hf_free(taken);
+    pair_free(&p);
+    must_close(client);
+}
+
 static void transfer(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
     (void)grant;
@@ -213,6 +232,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(it_waits_without_a_member_and_then_holds_all),
     cmocka_unit_test(a_release_reports_a_lost_member),
     cmocka_unit_test(a_failed_round_keeps_no_member_for_its_min_hold),
+    cmocka_unit_test(a_member_that_was_held_before_a_failed_round_keeps_its_min_hold),
     cmocka_unit_test(transfers_in_opposite_orders_all_succeed),
     cmocka_unit_test(a_timeout_a_cancel_a_stop_and_a_free_end_the_rounds),
     cmocka_unit_test(closing_either_client_ends_the_wait),
