@@ -89,6 +89,12 @@ class Database:
     def balance(self, account):
         return self(f"SELECT balance FROM account WHERE id = '{account}'")[0][0]
 
+    def routines(self):
+        """Returns the name and the body of each routine."""
+        here = "current_schema()" if self.dialect == "postgresql" else "DATABASE()"
+        columns = "routine_name, routine_definition"
+        return set(self(f"SELECT {columns} FROM information_schema.routines WHERE routine_schema = {here}"))
+
     def count_waiters(self):
         """Returns how many statements wait for another transaction's row."""
         if self.dialect == "postgresql":

@@ -5,6 +5,7 @@ import itertools
 import json
 import re
 
+from database import Database
 from mistakes import CLOSING, COMMIT, OPENING
 from trial import Wrong
 from worker import Refused
@@ -62,6 +63,15 @@ def prune(trial):
         raise Wrong("an expired mark is left")
 
 
+def install_unchanged(trial):
+    """A library may take a part of the schema for a parameter or an escape, and rewrite it without an error."""
+    by_library, by_judge = Database(trial.database.url), Database(trial.database.url)
+    trial.bench.new_worker(by_library)(command="install").require_ok()
+    by_judge.install()
+    if changed := {name for name, _ in by_library.routines() ^ by_judge.routines()}:
+        raise Wrong(f"the library has changed these routines: {sorted(changed)}")
+
+
 def install_beside_a_job(trial):
     """The job is on a new connection, because MySQL locks a procedure when a connection first calls it."""
     job = trial.bench.new_worker()
@@ -84,5 +94,5 @@ def install_after_a_drop(trial):
 
 
 FEATURES = {"round-trips": round_trips, "period": period, "prune": prune,
-            "period-cron": functools.partial(period, every="0 0 2 29 2 ?"),
+            "period-cron": functools.partial(period, every="0 0 2 29 2 ?"), "install-unchanged": install_unchanged,
             "install-beside-a-job": install_beside_a_job, "install-after-a-drop": install_after_a_drop}
