@@ -88,6 +88,7 @@ func openAt(t *testing.T, url string, options ...Option) *Store {
 	t.Cleanup(func() {
 		s.Close()
 		_ = s.agent.process.Kill() // go test would wait while the agent sends releases to a server that is gone
+		receive(t, s.agent.exited) // it might still write to a folder that the test is about to remove
 	})
 	return s
 }

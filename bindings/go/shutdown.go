@@ -56,10 +56,15 @@ func (s *Store) Close() error {
 		a.close()
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), closePatience)
+	s.shutDownBriefly(context.Background())
+	return nil
+}
+
+// shutDownBriefly ends a store that holds nothing, and waits at most closePatience for its agent to exit.
+func (s *Store) shutDownBriefly(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, closePatience)
 	defer cancel()
 	_ = s.Shutdown(ctx)
-	return nil
 }
 
 // refuseCalls ends all waits, and returns the store's last agent.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"syscall"
@@ -81,5 +82,19 @@ func TestCloseReapsAnAgentThatHoldsNothing(t *testing.T) {
 	expect(s.Close(), nil)
 	if time.Since(began) < closePatience {
 		expectReaped(t, s)
+	}
+}
+
+// An agent that has opened SQLite renames files as it exits, so the caller could not yet remove the store's folder.
+func TestAFailedOpenWaitsForItsAgent(t *testing.T) {
+	skipOnWindows(t, "Windows has no sh")
+	script := filepath.Join(t.TempDir(), "agent")
+	slowExit := "'" + strings.Join(agentCommand(), "' '") + `'; sleep 0.2; rm "$0"`
+	expect(t, os.WriteFile(script, []byte(slowExit), 0o600), nil)
+	t.Setenv("HOLDFAST_AGENT", "sh "+script)
+	began := time.Now()
+	expect(t, errOf(Open(ctx, "memory:", RequireShared())), ErrUnsupported)
+	if time.Since(began) < closePatience {
+		expect(t, errOf(os.Stat(script)), os.ErrNotExist)
 	}
 }

@@ -44,7 +44,7 @@ func Open(ctx context.Context, url string, options ...Option) (*Store, error) {
 	}
 	s.closing, s.beginClosing = context.WithCancelCause(context.Background())
 	if err := s.awaitGreeting(ctx, s.agent); err != nil {
-		s.refuseCalls().close()
+		s.shutDownBriefly(ctx) // the caller gets no store, so it could not wait for the agent itself
 		return nil, err
 	}
 	s.greeting = s.agent.greeting

@@ -171,6 +171,11 @@ export class Agent {
     if (exitCode !== 0) throw undelivered('HF_EUNREACHABLE', 'has ended with a failure');
   }
 
+  /** Resolves once the agent has exited, or after `EXIT_PATIENCE`. */
+  async awaitExitBriefly(): Promise<void> {
+    await within(EXIT_PATIENCE, this.#channel.exited);
+  }
+
   #isInUse(): boolean {
     return !this.#channel.isIdle || this.#liveLeases().length > 0;
   }
@@ -185,7 +190,7 @@ export class Agent {
     for (const lease of this.#leases.values()) lastDeadline = Math.max(lastDeadline, lease.untilDeadline);
     const pin = this.#pin;
     if (pin !== undefined) startTimer(Math.max(lastDeadline, this.#watchdog), () => closeSync(pin)).unref();
-    if (this.#leases.size === 0) void within(EXIT_PATIENCE, this.#channel.exited);
+    if (this.#leases.size === 0) void this.awaitExitBriefly();
   }
 
   get #tickInterval(): number {

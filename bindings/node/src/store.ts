@@ -45,8 +45,9 @@ export async function open(url?: string, options: StoreOptions = {}): Promise<St
   const launch = prepareLaunch(url, options);
   const agent = new Agent(launch);
   const hello = await agent.ready;
-  if (hello.status !== 'HF_OK') throw errorOf(hello);
-  return new Store(launch, agent, hello);
+  if (hello.status === 'HF_OK') return new Store(launch, agent, hello);
+  await agent.awaitExitBriefly(); // the caller gets no store, so it could not wait for the agent itself
+  throw errorOf(hello);
 }
 
 /**

@@ -2,11 +2,22 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { open } from 'holdfast-locks';
-import { askAgent, newStoreUrl, PATIENCE, processExists, until, untilAborted } from './support.mjs';
+import {
+  AGENT,
+  askAgent,
+  newStoreUrl,
+  notOnWindows,
+  openThrough,
+  PATIENCE,
+  processExists,
+  until,
+  untilAborted,
+} from './support.mjs';
 
 const patient = { timeout: PATIENCE };
 
@@ -78,6 +89,15 @@ for (const ending of ['close()', `shutdown({ timeout: ${PATIENCE} })`]) {
     assert.equal(processExists(pid), false);
   });
 }
+
+test('a failed open() waits up to 2 s for its agent', notOnWindows('Windows has no sh'), async () => {
+  const url = newStoreUrl();
+  const exited = `${url.replace('sqlite://', '')}.exited`;
+  const slowExit = `'${AGENT}' serve; sleep 0.2; touch '${exited}'`;
+  const began = performance.now();
+  await assert.rejects(openThrough(slowExit, url, { shared: true }), { code: 'HF_EUNSUPPORTED' });
+  assert.ok(existsSync(exited) || performance.now() - began >= 2000);
+});
 
 test('interrupted work keeps its lock until it returns, and is not marked done', async () => {
   const store = await open('memory:');
