@@ -65,6 +65,13 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  "clear"                                      instead of "end", before a rollback
  *  "confirm"   nonce                            fails unless the transaction that left this witness has committed
  *
+ * On MySQL, take-over (docs/operation/take-over.md) needs these:
+ *
+ *  "begin_v2"    those of "begin"               like "begin", with at least one stamp; after LK008, begin again
+ *  "join_v2"     stamp, wait_ms, yields         like "join", but a later holder can end this transaction
+ *  "end_silent"  stamps                         outside a transaction: ends those of earlier holders that are silent
+ *  "ended"                                      a query for what "end_silent" has ended, or NULL
+ *
  * The dialect "redis" has only "guard", a script: EVAL script 1 KEY STAMP COMMAND ARGUMENT...
  *
  * A refusal is an error whose message contains "holdfast " and a code:

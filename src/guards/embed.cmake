@@ -15,7 +15,7 @@ foreach(file IN LISTS files)
   endif()
   string(REPLACE "\n----\n" "\n---- ${name}\n" text "\n${text}")
   string(REGEX REPLACE "([\\\"?])" "\\\\\\1" text "${text}") # "??-" would be a trigraph
-  string(REGEX REPLACE "\n---- ([a-z_]+)\n" "\"}, {\"${dialect}\", \"\\1\", \"" text "${text}")
+  string(REGEX REPLACE "\n---- ([a-z0-9_]+)\n" "\"}, {\"${dialect}\", \"\\1\", \"" text "${text}")
   string(REPLACE "\n" "\\n\"\n    \"" text "${text}")
   string(SUBSTRING "${text}" 4 -1 text) # the first row has no row before it to end
   string(APPEND code "${text}\"},\n")

@@ -27,6 +27,7 @@ endif()
 if(MARIADB_FOUND)
   hf_guard_test(mysql mysql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_mysql
                 sql/test_begin_end sql/test_protect)
+  hf_guard_test(mysql-take-over mysql sql/test_take_over)
   hf_guard_test(mysql-copies mysql sql/test_protected_copies sql/test_protect_manual sql/test_install)
 endif()
 if(TARGET example_deposit)
@@ -34,7 +35,9 @@ if(TARGET example_deposit)
   hf_guard_test(postgresql postgresql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_postgresql
                 sql/test_protect)
   hf_guard_test(postgresql-copies postgresql sql/test_protected_copies sql/test_protect_manual sql/test_install)
+  hf_guard_test(postgresql-take-over postgresql sql/test_take_over)
   list(APPEND env HF_PGBOUNCER=yes)
+  hf_guard_test(pgbouncer-take-over postgresql sql/test_take_over)
   hf_guard_test(pgbouncer postgresql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_postgresql
                 sql/test_protect)
 endif()

@@ -517,6 +517,265 @@ BEGIN
     END IF;
 END
 ----
+-- The setting of take-over, or 0 if that is off.
+CREATE PROCEDURE IF NOT EXISTS holdfast_silence(OUT silence_s INT)
+BEGIN
+    DECLARE EXIT HANDLER FOR 1142, 1146 SET silence_s = 0;
+    SELECT COALESCE(MAX(seconds), 0) INTO silence_s FROM holdfast_take_over;
+END
+----
+-- Whether the table of take-over exists. Unlike holdfast_silence, it reads no row, and so does not fix the transaction's snapshot.
+CREATE PROCEDURE IF NOT EXISTS holdfast_takes_over(OUT is_on BOOLEAN)
+BEGIN
+    DECLARE EXIT HANDLER FOR 1142, 1146 SET is_on = FALSE;
+    SELECT COUNT(*) = 0 INTO is_on FROM holdfast_take_over WHERE FALSE;
+END
+----
+-- Lets a later holder end a transaction that has been silent for this many seconds. 0 turns that off.
+CREATE PROCEDURE IF NOT EXISTS holdfast_take_over(silence_s DOUBLE)
+SQL SECURITY INVOKER
+BEGIN
+    DECLARE present_s INT;
+    DECLARE own_wait BIGINT DEFAULT @@lock_wait_timeout;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET lock_wait_timeout = own_wait; RESIGNAL; END;
+
+    IF (silence_s BETWEEN 0 AND 86400 AND silence_s = ROUND(silence_s)) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass the silence in whole seconds, from 1 to 86400, or 0 to turn take-over off');
+    END IF;
+    CALL holdfast_silence(present_s);
+    IF silence_s = 0 AND present_s > 0 THEN
+        DELETE FROM holdfast_take_over;
+        BEGIN
+            DECLARE CONTINUE HANDLER FOR 1205 BEGIN END; -- a transaction has the table in use, but an empty one ends nothing
+            SET lock_wait_timeout = 2;
+            DROP TABLE IF EXISTS holdfast_take_over;
+            SET lock_wait_timeout = own_wait;
+        END;
+    ELSEIF silence_s <> present_s THEN
+        IF present_s = 0 THEN
+            CREATE TABLE IF NOT EXISTS holdfast_take_over (id INT PRIMARY KEY, seconds INT NOT NULL) ENGINE = InnoDB;
+        END IF;
+        INSERT INTO holdfast_take_over VALUES (1, silence_s) ON DUPLICATE KEY UPDATE seconds = silence_s;
+        CALL holdfast_silence(present_s);
+    END IF;
+    COMMIT;
+    IF silence_s > 0 AND present_s = 0 THEN
+        CALL holdfast_refuse('LK003', 'grant SELECT on the table holdfast_take_over to the account that has created the procedures');
+    END IF;
+END
+----
+-- Locks the name's row for holdfast_join_v2, which restores the session's timeout.
+CREATE PROCEDURE IF NOT EXISTS holdfast_await_row(digest VARBINARY(128), wait_s BIGINT, waited_s INT, yields BOOLEAN)
+BEGIN
+    DECLARE is_on BOOLEAN;
+    DECLARE left_s BIGINT;
+    DECLARE has_row BOOLEAN DEFAULT FALSE;
+
+    CALL holdfast_takes_over(is_on);
+    SET left_s = IF(is_on AND yields, LEAST(wait_s, 1), wait_s) - waited_s;
+    IF left_s > 0 OR waited_s = 0 THEN
+        BEGIN
+            DECLARE EXIT HANDLER FOR 1205 BEGIN END;
+            SET innodb_lock_wait_timeout = left_s;
+            INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+            SET has_row = TRUE;
+        END;
+    END IF;
+    IF NOT has_row AND is_on THEN
+        SIGNAL SQLSTATE '45205' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT =
+            'Lock wait timeout exceeded; take-over is on, but needs CALL holdfast_end_silent(stamp) outside this transaction';
+    ELSEIF NOT has_row THEN
+        SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = 'Lock wait timeout exceeded; try restarting transaction';
+    END IF;
+END
+----
+-- Like holdfast_join, but it signs the row with its connection, so that a later holder can end the transaction. If it
+-- `yields` and take-over is on, it waits at most a second, so that its caller can look at the blocker.
+--
+-- The signature is in `uses`, because a new column would have to wait for all guarded transactions. From the highest bit
+-- down, 5 bits count the signatures, 32 are the connection, and 26 count the guards. The older routines only add 1. The
+-- server's name is mixed in, so that a row which is being replicated names no connection here.
+CREATE PROCEDURE IF NOT EXISTS holdfast_join_v2(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT, yields BOOLEAN)
+BEGIN
+    DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
+    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
+    DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000);
+    DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
+    DECLARE seen BIGINT;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
+
+    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+        CALL holdfast_need_transaction();
+    END IF;
+    IF (LENGTH(mine) = 87 AND mine REGEXP '^hs1-[0-9a-f]{32}-(?!0{19})[0-9]{19}-[0-9]{13}-[0-9a-f]{16}') IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
+    END IF;
+
+    -- Only a guard that has waited for a second reads the setting, unless that timeout would end the transaction.
+    IF @@innodb_rollback_on_timeout THEN
+        CALL holdfast_await_row(digest, wait_s, 0, yields);
+    ELSE
+        BEGIN
+            DECLARE EXIT HANDLER FOR 1205 CALL holdfast_await_row(digest, wait_s, 1, yields);
+            SET innodb_lock_wait_timeout = LEAST(wait_s, 1);
+            INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+        END;
+    END IF;
+    SET innodb_lock_wait_timeout = own_wait;
+    SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
+    UPDATE holdfast_guards
+    SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + 1) & 33554431)
+    WHERE name = digest AND uses = seen
+      AND (stamp = mine OR stamp < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
+    IF ROW_COUNT() <> 1 THEN
+        CALL holdfast_refuse_stamp(mine);
+    END IF;
+END
+----
+-- Like holdfast_open, but it signs the guards as holdfast_join_v2 does.
+CREATE PROCEDURE IF NOT EXISTS holdfast_open_v2(nonce LONGTEXT CHARACTER SET ascii, stamps LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin,
+    hex_key LONGTEXT CHARACTER SET ascii, digest LONGTEXT CHARACTER SET ascii, span_ms BIGINT, wait_ms BIGINT)
+BEGIN
+    DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
+    DECLARE next_stamp INT DEFAULT 1;
+
+    CALL holdfast_open(nonce, stamps, hex_key, digest, span_ms, wait_ms);
+    WHILE next_stamp < LENGTH(stamps) DO
+        UPDATE holdfast_guards SET uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | (uses & 33554431)
+        WHERE name = CAST(SUBSTR(stamps, next_stamp + 4, 32) AS BINARY);
+        SET next_stamp = next_stamp + 88;
+    END WHILE;
+END
+----
+-- The connection whose open transaction has signed this name's row with a lower fence, or NULL. It reads the committed
+-- row twice, because a commit between two reads would look like an open transaction.
+CREATE PROCEDURE IF NOT EXISTS holdfast_earlier_holder(mine VARBINARY(87), OUT blocker BIGINT)
+BEGIN
+    DECLARE digest VARBINARY(32) DEFAULT SUBSTR(mine, 5, 32);
+    DECLARE first_read, pending, second_read BIGINT;
+
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    START TRANSACTION;
+    SELECT COALESCE(MAX(uses), 0) INTO first_read FROM holdfast_guards WHERE name = digest;
+    ROLLBACK AND NO CHAIN NO RELEASE;
+    SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;
+    START TRANSACTION;
+    SELECT MAX(uses) INTO pending FROM holdfast_guards WHERE name = digest AND LEFT(stamp, 56) < LEFT(mine, 56);
+    ROLLBACK AND NO CHAIN NO RELEASE;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    START TRANSACTION;
+    SELECT COALESCE(MAX(uses), 0) INTO second_read FROM holdfast_guards WHERE name = digest;
+    ROLLBACK AND NO CHAIN NO RELEASE;
+    SET blocker = IF(first_read = second_read AND (pending >> 58) <> (first_read >> 58),
+                     ((pending >> 26) ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295, NULL);
+END
+----
+-- Ends the silent transactions of earlier holders of these stamps, with the rights of its caller. @holdfast_ended then
+-- says what it has ended, or is NULL. @holdfast_obstacle says why it has spared a transaction.
+CREATE PROCEDURE IF NOT EXISTS holdfast_end_silent(stamps LONGBLOB)
+SQL SECURITY INVOKER
+BEGIN
+    DECLARE next_stamp INT DEFAULT 1;
+    DECLARE silence_s, silent_s, blocker BIGINT;
+    DECLARE address VARCHAR(40) CHARACTER SET utf8mb4;
+    DECLARE EXIT HANDLER FOR 1568 CALL holdfast_refuse('LK003', 'call holdfast_end_silent outside a transaction');
+
+    IF (LENGTH(stamps) MOD 88 = 87 AND LEFT(stamps, 4) = 'hs1-') IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
+    END IF;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    START TRANSACTION;
+    CALL holdfast_silence(silence_s);
+    ROLLBACK AND NO CHAIN NO RELEASE;
+    SET @holdfast_ended = NULL, @holdfast_obstacle = 'it has found no earlier holder that has signed its guard';
+    WHILE silence_s > 0 AND next_stamp < LENGTH(stamps) DO
+        CALL holdfast_earlier_holder(SUBSTR(stamps, next_stamp, 87), blocker);
+        SET next_stamp = next_stamp + 88;
+        IF blocker IS NOT NULL THEN
+            BEGIN
+                DECLARE EXIT HANDLER FOR 1094 BEGIN END; -- it has just ended
+                DECLARE EXIT HANDLER FOR NOT FOUND, 1095, 1227
+                    SET @holdfast_obstacle = CONCAT('connection ', blocker, ' belongs to an account whose sessions this one may not end');
+                SELECT IF(p.command = 'Sleep' OR p.state IN ('Sending to client', 'Writing to net'), p.time, 0), LEFT(p.host, 40)
+                INTO silent_s, address FROM information_schema.processlist p WHERE p.id = blocker;
+                IF silent_s > silence_s THEN -- the clock counts whole seconds
+                    KILL CONNECTION blocker;
+                    SET @holdfast_ended = CONCAT('take-over has ended connection ', blocker, ' (', address, '), an earlier holder that was silent for ', silent_s, ' s');
+                ELSE
+                    SET @holdfast_obstacle = CONCAT('connection ', blocker, ' has not yet been silent for ', silence_s, ' s');
+                END IF;
+            END;
+            ROLLBACK AND NO CHAIN NO RELEASE;
+        END IF;
+    END WHILE;
+END
+----
+-- Waits for the guard of `blocked`, which is one of the stamps, and ends silent holders meanwhile. A transaction cannot
+-- see who blocks it, so this rolls back first. It always fails: with LK008 once the guard is free, or with a timeout.
+CREATE PROCEDURE IF NOT EXISTS holdfast_await_outside(stamps LONGBLOB, blocked VARBINARY(88), began DATETIME(3), wait_ms BIGINT)
+SQL SECURITY INVOKER
+BEGIN
+    DECLARE ended, message VARCHAR(255) CHARACTER SET utf8mb4;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK AND NO CHAIN NO RELEASE; START TRANSACTION READ ONLY; RESIGNAL; END;
+
+    LOOP
+        ROLLBACK AND NO CHAIN NO RELEASE;
+        CALL holdfast_end_silent(stamps);
+        SET ended = COALESCE(ended, @holdfast_ended);
+        IF @holdfast_ended IS NULL AND TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000 >= wait_ms THEN
+            SET message = LEFT(CONCAT('Lock wait timeout; ', COALESCE(ended, CONCAT('take-over is on, but ', @holdfast_obstacle))), 128);
+            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = message;
+        END IF;
+        BEGIN
+            DECLARE EXIT HANDLER FOR 1205 BEGIN END;
+            START TRANSACTION READ WRITE;
+            CALL holdfast_join_v2(blocked, 1000, FALSE);
+            SET message = LEFT(CONCAT('holdfast LK008: ', COALESCE(ended, 'this transaction has waited for another; begin it again')), 128);
+            SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 31008, MESSAGE_TEXT = message;
+        END;
+    END LOOP;
+END
+----
+-- holdfast_begin with take-over. It runs with the rights of its caller, because those decide whom it may end.
+CREATE PROCEDURE IF NOT EXISTS holdfast_begin_v2(nonce VARBINARY(255), stamps LONGBLOB, hex_key LONGBLOB, digest VARBINARY(255),
+                                                 span_ms BIGINT, wait_ms BIGINT, raises BOOLEAN)
+SQL SECURITY INVOKER
+BEGIN
+    DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+    DECLARE left_ms BIGINT DEFAULT wait_ms;
+    DECLARE next_stamp INT DEFAULT 1;
+    DECLARE EXIT HANDLER FOR SQLSTATE '45205' CALL holdfast_await_outside(stamps, SUBSTR(stamps, next_stamp, 87), began, wait_ms);
+    -- A refused guard has locked its row without signing it, so nobody could take over if the caller died now.
+    DECLARE EXIT HANDLER FOR 31001, 31002, 31005, 31008 BEGIN
+        DECLARE silence_s INT;
+        CALL holdfast_silence(silence_s);
+        IF silence_s > 0 THEN
+            ROLLBACK AND NO CHAIN NO RELEASE;
+            START TRANSACTION READ ONLY;
+        END IF;
+        RESIGNAL;
+    END;
+
+    SET @holdfast_passed = NULL, @holdfast_answer = NULL;
+    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(hex_key) > 0 AND wait_ms >= 0) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a nonce, stamps, a key or - for none, a request, keep_ms, and wait_ms');
+    END IF;
+    REPEAT
+        CALL holdfast_join_v2(SUBSTRING_INDEX(SUBSTR(stamps, next_stamp, 88), ',', 1), left_ms, TRUE);
+        SET next_stamp = next_stamp + 88;
+        SET left_ms = GREATEST(wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000, 0);
+    UNTIL next_stamp > LENGTH(stamps) END REPEAT;
+
+    IF hex_key = '-' THEN
+        SAVEPOINT holdfast_begun;
+        SET @holdfast_answer = CONCAT(_ascii'hf1:', CONVERT(nonce USING ascii), _ascii':run'),
+            @holdfast_passed = CONCAT(nonce, stamps), @holdfast_mark = NULL, @holdfast_scopes = LEFT(X'00', 0);
+    ELSE
+        CALL holdfast_begin(nonce, '-', hex_key, digest, span_ms, left_ms, raises);
+        SET @holdfast_passed = IF(@holdfast_passed IS NULL, NULL, CONCAT(nonce, stamps));
+    END IF;
+END
+----
 -- The script that protects a table calls this first. The names of its triggers have 16 characters, and then the suffix.
 CREATE PROCEDURE IF NOT EXISTS holdfast_check_table(target VARCHAR(64) CHARACTER SET utf8mb4, suffix VARCHAR(64) CHARACTER SET utf8mb4)
 SQL SECURITY INVOKER

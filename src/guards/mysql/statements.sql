@@ -33,3 +33,11 @@ CALL holdfast_end(?, ?, ?)
 SET @holdfast_passed = NULL
 ---- confirm
 CALL holdfast_confirm(?)
+---- join_v2
+CALL holdfast_join_v2(?, ?, ?)
+---- begin_v2
+CALL holdfast_begin_v2(?, ?, ?, ?, ?, ?, ?)
+---- end_silent
+CALL holdfast_end_silent(?)
+---- ended
+SELECT @holdfast_ended

@@ -9,6 +9,7 @@ from database import DIALECT, Session, apply_schema
 from support import output, refused, stamp
 from test_install import new_database, start_afresh
 from test_scopes import Scope, done
+from test_take_over import enter, take_over
 
 WAIT = [] if DIALECT == "sqlite" else [1000]
 
@@ -63,3 +64,26 @@ def test_the_loss_of_the_releases_tables_is_noticed(tmp_path: Path) -> None:
     apply_schema(session.url, output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT))
     session("DROP TABLE holdfast_done")
     start_afresh(session, "was dropped")
+
+
+def test_take_over_in_the_releases_database(tmp_path: Path) -> None:
+    if DIALECT == "sqlite":
+        return
+    old = new_database(tmp_path)
+    released = output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT)
+    apply_schema(old.url, released)
+    old.guard(stamp(2))
+    apply_schema(old.url)
+    take_over(old, 1)
+    apply_schema(old.url, released)  # an old program starts
+    if DIALECT == "postgresql" and "revision" not in released:
+        with refused("install the schema of the guards again"):
+            take_over(old, 1)
+        apply_schema(old.url)
+    silent, later = Session(old.url), Session(old.url)
+    enter(silent, stamp(3))
+    assert "take-over has ended" in enter(later, stamp(4))
+    later("COMMIT")
+    with refused("LK001"):
+        old.guard(stamp(3))
+    old.guard(stamp(5))

@@ -1,0 +1,339 @@
+# SPDX-License-Identifier: MIT
+"""A later holder ends the transaction of a silent one, and no other transaction."""
+
+import os
+import secrets
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+
+import pytest
+from database import DIALECT, LEVELS, Session, apply_schema, blocked, dump
+from support import check_age, check_order, refused, stamp
+from test_install import new_database, only, with_path
+
+VERB = "CALL" if DIALECT == "mysql" else "SELECT"
+LONG_MS = 60_000
+PAST_SILENCE_MS = 3000 if DIALECT == "mysql" else 1500  # MySQL's clock counts whole seconds
+TIMEOUT = "(?i)lock (wait )?timeout"
+
+
+def without_pooler(test):
+    """The tests' pooler has one account, and takes no options."""
+    return None if "HF_PGBOUNCER" in os.environ else test
+
+
+def take_over(session, seconds):
+    session(f"{VERB} holdfast_take_over({seconds})")
+
+
+def enter(session, *stamps, wait_ms=LONG_MS, level=""):
+    """Begins and guards, and after a conflict begins again, as the clients do. Returns what the server has said."""
+    said, nonce = [], secrets.token_hex(16)
+    while True:
+        session.begin(level)
+        try:
+            if DIALECT == "mysql":
+                session("begin_v2", nonce, ",".join(stamps), "-", "-", 1, wait_ms, True)
+                return " ".join(said)
+            session("open", nonce, ",".join(stamps), "-", "-", 1, wait_ms)
+            session("close", nonce, "-", "-")
+            return " ".join(session.connection.notices)
+        except Exception as error:
+            session.rollback()
+            if "LK008" not in str(error) or said:
+                raise
+            said.append(str(error))
+
+
+def hold(session, *stamps):
+    enter(session, *stamps)
+    session.deposit()
+
+
+def check_ended(old, new):
+    new.deposit()
+    new("COMMIT")
+    with refused("(?i)connection|server"):
+        old("COMMIT")
+    assert new.balance() == 10
+
+
+def check_spared(old, new, mine, reason=""):
+    with refused(f"{TIMEOUT}.*{reason}"):
+        enter(new, mine, wait_ms=PAST_SILENCE_MS)
+    old("COMMIT")
+    assert old.balance() == 10
+
+
+def new_account(owner):
+    """Returns the URL of an account that has only the manual's rights."""
+    name = f"user_{secrets.token_hex(4)}"
+    owner(f"CREATE USER {name}")
+    owner(f"GRANT SELECT, UPDATE ON account TO {name}")
+    if DIALECT == "postgresql":
+        owner(f"GRANT SELECT, INSERT, UPDATE ON holdfast_guards, holdfast_done TO {name}")
+    else:
+        for routine in "begin_v2", "join_v2", "await_outside", "end_silent", "earlier_holder", "silence":
+            owner(f"GRANT EXECUTE ON PROCEDURE holdfast_{routine} TO {name}")
+    return owner.url.replace("app@", f"{name}@")
+
+
+@pytest.fixture(autouse=True)
+def turned_on(new):
+    take_over(new, 1)
+
+
+@pytest.mark.parametrize("level", LEVELS)
+def test_a_silent_holder_is_ended(old, new, level):
+    if level in LEVELS[::2]:  # the name has a committed row
+        new.guard(stamp(1))
+    hold(old, stamp(9_999_999_999))
+    assert "take-over has ended" in enter(new, stamp(10_000_000_000), level=level)
+    check_ended(old, new)
+
+
+def test_a_caller_that_does_not_wait_takes_over_too(old, new):
+    hold(old, stamp(1))
+    time.sleep(PAST_SILENCE_MS / 1000)
+    with suppress(Exception):  # on a busy machine, the rollback may outlast the wait
+        enter(new, stamp(2), wait_ms=0)
+    with refused("(?i)connection|server"):
+        old("COMMIT")
+
+
+def test_each_of_several_names_is_taken_over(url, old, new):
+    other = Session(url)
+    hold(old, stamp(1, name="a"), stamp(900, name="b"))
+    enter(other, stamp(5, name="c"))
+    enter(new, stamp(2, name="a"), stamp(6, name="c"))
+    check_ended(old, new)
+
+
+@pytest.mark.parametrize("fence", [9_999_999_999, 10_000_000_001])
+def test_only_a_later_holder_ends_a_transaction(old, new, fence):
+    hold(old, stamp(10_000_000_001), stamp(1, name="other"))
+    check_spared(old, new, stamp(fence), "no earlier holder")
+
+
+def test_nothing_is_ended_after_it_is_turned_off(old, new):
+    hold(old, stamp(1))
+    take_over(new, 0)  # it does not wait for that transaction
+    check_spared(old, new, stamp(2))
+
+
+def test_the_whole_silence_must_pass(old, new):
+    hold(old, stamp(1))
+    take_over(new, 3600)
+    check_spared(old, new, stamp(2), "not yet been silent for 3600 s")
+
+
+def test_a_holder_that_still_works_commits(old, new):
+    hold(old, stamp(1))
+    work = blocked(lambda: old("SELECT pg_sleep(4); COMMIT" if DIALECT == "postgresql" else "SELECT SLEEP(4)"))
+    later = blocked(lambda: enter(new, stamp(2)))
+    work.result(60)
+    old("COMMIT")
+    assert "has ended" not in later.result(60)
+    assert new.balance() == 10
+
+
+def test_a_connection_that_has_moved_on_is_spared(url, old, new):
+    enter(old, stamp(1))
+    old("COMMIT")
+    hold(old, stamp(1, name="other"))
+    blocker = Session(url)
+    blocker.begin()
+    if DIALECT == "mysql":
+        blocker("guard", stamp(2))  # it leaves the signature of `old` in the row
+    else:
+        blocker("SELECT FROM holdfast_guards FOR UPDATE")
+    check_spared(old, new, stamp(3))
+    blocker("COMMIT")
+
+
+def test_stamps_are_judged_as_before(new):
+    def guard(mine):
+        enter(new, mine)
+        new("COMMIT")
+
+    check_age(guard)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("support.NOT_STAMPS", ["17", stamp(0), stamp(1) + "0"])
+        check_order(guard)
+
+
+@pytest.mark.parametrize("seconds", ["-1", "0.4", "NULL", "86401"])
+def test_a_wrong_silence_is_refused(new, seconds):
+    with refused("LK003.*whole seconds"):
+        take_over(new, seconds)
+
+
+def test_several_programs_turn_it_on_at_once(url, new):
+    take_over(new, 0)
+    list(ThreadPoolExecutor(6).map(lambda session: take_over(session, 30), [Session(url) for _ in range(6)]))
+
+
+@without_pooler
+def test_an_ordinary_account_ends_only_its_own_sessions(new):
+    own, foreign = new_account(new), new_account(new)
+    old, later = Session(own), Session(own)
+    hold(old, stamp(1))
+    with refused(f"{TIMEOUT}.*may not end"):
+        enter(Session(foreign), stamp(2), wait_ms=PAST_SILENCE_MS)
+    assert old.balance() == 10
+    with refused("denied|must be owner"):
+        take_over(later, 2)
+    enter(later, stamp(3))
+    check_ended(old, later)
+
+
+@without_pooler
+def test_another_tenant_is_spared(old, new, tmp_path):
+    tenant = with_path(new, "tenant") if DIALECT == "postgresql" else new_database(tmp_path)
+    apply_schema(tenant.url)
+    take_over(tenant, 1)
+    hold(old, stamp(1))
+    enter(tenant, stamp(1))
+    assert "take-over has ended" in enter(Session(tenant.url), stamp(2))
+    old("COMMIT")
+    assert new.balance() == 10
+
+
+@without_pooler
+def test_the_setting_survives_a_dump_and_an_installation(new, tmp_path):
+    old = new_database(tmp_path)
+    apply_schema(old.url, dump(new))
+    old("DROP FUNCTION holdfast_once" if DIALECT == "postgresql" else "DO 0")  # so that the schema is not current
+    apply_schema(old.url)
+    later = Session(old.url)
+    hold(old, stamp(1))
+    enter(later, stamp(2))
+    check_ended(old, later)
+
+
+@only("postgresql")
+@pytest.mark.parametrize("guard", [["guard"], ["join", LONG_MS]])
+def test_the_simple_guards_take_over(old, new, guard):
+    for fence, session in enumerate([old, new], 1):
+        session.begin()
+        session(guard[0], stamp(fence), *guard[1:])
+    check_ended(old, new)
+
+
+@only("postgresql")
+@without_pooler
+def test_a_role_takes_over_with_the_rights_of_its_login(new):
+    url = new_account(new)
+    old, later = Session(url), Session(url)
+    new(f"CREATE ROLE clerk ROLE {old('SELECT user')[0][0]}; GRANT ALL ON ALL TABLES IN SCHEMA public TO clerk")
+    later("SET ROLE clerk")
+    hold(old, stamp(1))
+    enter(later, stamp(2))
+    assert later("SELECT user") == [("clerk",)]
+    check_ended(old, later)
+
+
+@only("postgresql")
+def test_a_deadlock_between_guards_is_noticed(old, new):
+    take_over(new, 3600)
+    enter(old, stamp(1, name="a"))
+    enter(new, stamp(1, name="b"))
+    first = blocked(lambda: old("join", stamp(2, name="b"), LONG_MS))
+    with refused("deadlock"):
+        new("join", stamp(2, name="a"), LONG_MS)
+        first.result(60)
+
+
+@only("postgresql")
+def test_many_names_do_not_fill_the_table_of_locks(old, new):
+    hold(old, stamp(1))
+    new.begin()
+    new("SELECT holdfast_guard(overlay(? PLACING md5(n::text) FROM 5)) FROM generate_series(1, 6000) n", stamp(2))
+    new("join", stamp(2), LONG_MS)
+    assert new("SELECT count(*) <= 32 * current_setting('max_connections')::int FROM pg_locks") == [(True,)]
+    check_ended(old, new)
+
+
+@only("postgresql")
+def test_only_a_key_without_a_lock_gets_the_keepalive(new):
+    usual = new("SHOW tcp_user_timeout")
+    for stamps, expected in ("-", [("1000",)]), (stamp(1), usual):
+        new.begin()
+        new("open", "0" * 32, stamps, "aa", "-", 1, 0)
+        assert new("SHOW tcp_user_timeout") == expected
+        new.rollback()
+
+
+@only("postgresql")
+def test_the_setting_leaves_the_schema_current(new):
+    digests = set()
+    for seconds in 0, 30:
+        take_over(new, seconds)
+        digests.update(new("SELECT holdfast_schema_digest('public'::regnamespace)"))
+    assert len(digests) == 1
+
+
+@only("mysql")
+def test_it_can_be_turned_on_while_a_name_is_blocked(url, old, new):
+    take_over(new, 0)
+    hold(old, stamp(1))
+    waiter = Session(url)
+    waiter.begin()
+    with refused(TIMEOUT):
+        waiter("join_v2", stamp(2), 0, False)
+    take_over(new, 1)
+    enter(new, stamp(3))
+    check_ended(old, new)
+
+
+@only("mysql")
+@pytest.mark.parametrize("seconds", [0, 3600])
+def test_a_long_wait_fixes_no_snapshot(old, new, seconds):
+    take_over(new, seconds)
+    hold(old, stamp(1))
+    new.begin("REPEATABLE READ")
+    later = blocked(lambda: new("join_v2", stamp(2), LONG_MS, False))
+    time.sleep(2.5)
+    old("COMMIT")
+    later.result(60)
+    assert new.balance() == 10
+
+
+@only("mysql")
+@pytest.mark.parametrize("join", ["CALL holdfast_join(?, 0)", "CALL holdfast_join_v2(?, 0, FALSE)"])
+def test_a_signature_hides_no_old_snapshot(old, new, join):
+    for fence in range(1, 33):  # the count of signatures comes full circle
+        old.transact("join_v2", stamp(fence), 0, False)
+        if fence == 1:
+            new.begin("REPEATABLE READ")
+            new.balance()
+    with refused("LK008|Record has changed"):
+        new(join, stamp(40))
+
+
+@only("mysql")
+def test_a_join_keeps_its_transaction_and_takes_over_outside(old, new):
+    old.begin()
+    old("CALL holdfast_open_v2(?, ?, '-', '-', 1, 0)", "0" * 32, stamp(1))
+    new.begin()
+    new.deposit()
+    with refused("needs CALL holdfast_end_silent"):
+        new("join_v2", stamp(2), PAST_SILENCE_MS, False)
+    with refused("LK003.*outside a transaction"):
+        new("end_silent", stamp(2))
+    assert new.balance() == 10
+    new.rollback()
+    new("end_silent", stamp(2))
+    assert "take-over has ended" in new("ended")[0][0]
+    enter(new, stamp(2))
+    check_ended(old, new)
+
+
+@only("mysql")
+def test_a_refused_caller_that_dies_blocks_nobody(old, new):
+    new.guard(stamp(2))
+    old.begin()
+    with refused("LK001"):
+        old("begin_v2", "0" * 32, stamp(1), "-", "-", 1, 0, True)
+    enter(new, stamp(3), wait_ms=0)
