@@ -23,17 +23,17 @@ const databaseWait = 10 * time.Second
 // Guard cannot notice if the transaction ends early and the work goes on without it. [Transact] notices that mistake,
 // so prefer Transact where you can begin the transaction yourself.
 func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
-	query, stamps := "SELECT holdfast_join('%s', %d)", g.Stamps()
-	if tx.mysql {
-		query = "CALL holdfast_join('%s', %d)"
-	}
+	stamps := g.Stamps()
 	err = tx.check()
 	if err == nil && len(stamps) == 0 {
 		err = fail("HF_EUNSUPPORTED", "readers, semaphores and grants without a fence cannot be guarded")
 	}
 	slices.Sort(stamps)
 	for i := 0; i < len(stamps) && err == nil; i++ {
-		err = tx.exec(ctx, fmt.Sprintf(query, stamps[i], databaseWait.Milliseconds()))
+		err = tx.join(ctx, stamps[i])
+	}
+	if asksToEndSilent(err) {
+		tx.endSilent(ctx, stamps)
 	}
 	if err != nil && tx.rollback != nil {
 		_ = tx.rollback()
@@ -42,5 +42,17 @@ func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
 		g.stale.Store(true)
 	}
 	g.guarded.Store(err == nil)
+	return err
+}
+
+func (tx Tx) join(ctx context.Context, stamp string) error {
+	arguments := fmt.Sprintf("'%s', %d", stamp, databaseWait.Milliseconds())
+	if !tx.mysql {
+		return tx.exec(ctx, "SELECT holdfast_join("+arguments+")")
+	}
+	err := tx.exec(ctx, "CALL holdfast_join_v2("+arguments+", false)")
+	if isMissingRoutine(err) {
+		return tx.exec(ctx, "CALL holdfast_join("+arguments+")")
+	}
 	return err
 }

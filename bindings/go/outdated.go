@@ -23,23 +23,31 @@ var warnOfOutdated = sync.OnceFunc(func() {
 		"write to protected tables; call InstallGuards, and grant the rights that docs/guards.md lists")
 })
 
-// outdatedPools has each *sql.DB that could not call holdfast_begin within the last minute.
-var outdatedPools sync.Map
+// A poolRoutine is a routine as one pool sees it. The pool is nil if it is unknown.
+type poolRoutine struct {
+	pool *sql.DB
+	name string
+}
 
-func isOutdated(pool *sql.DB) bool {
-	_, isNoted := outdatedPools.Load(pool)
+// missingRoutines has each poolRoutine that could not be called within the last minute.
+var missingRoutines sync.Map
+
+func (r poolRoutine) wasMissing() bool {
+	_, isNoted := missingRoutines.Load(r)
 	return isNoted
 }
 
-func noteOutdated(pool *sql.DB) {
-	outdatedPools.Store(pool, true)
-	time.AfterFunc(time.Minute, func() { outdatedPools.Delete(pool) })
+func (r poolRoutine) noteMissing() {
+	if r.pool != nil {
+		missingRoutines.Store(r, true)
+		time.AfterFunc(time.Minute, func() { missingRoutines.Delete(r) })
+	}
 }
 
 // forgetOutdated forgets all pools, because a schema is often installed through a pool with more rights.
 func forgetOutdated() {
-	outdatedPools.Range(func(pool, _ any) bool {
-		outdatedPools.Delete(pool)
+	missingRoutines.Range(func(routine, _ any) bool {
+		missingRoutines.Delete(routine)
 		return true
 	})
 }

@@ -17,6 +17,8 @@ var needsRepair = regexp.MustCompile(`holdfast LK01[45]`)
 // rolledBack matches what pgx and lib/pq say of the commit of a transaction that has failed.
 var rolledBack = regexp.MustCompile(`commit unexpectedly resulted in rollback|operation in a failed transaction`)
 
+const nameInUse = "; another transaction uses this name, and is slow or frozen"
+
 // refusals gives the code for an error of one of Holdfast's own statements. The first pattern that matches counts.
 // It is matched against the server's code, if the driver has one, followed by the error's text.
 var refusals = []struct {
@@ -25,8 +27,9 @@ var refusals = []struct {
 }{
 	{regexp.MustCompile(`holdfast LK00[125]`), "HF_STALE", ""},
 	{conflict, "HF_RETRY", "; roll back and repeat the transaction"},
+	{regexp.MustCompile(`^(55P03|Error 1205).*take-over`), "HF_BUSY", nameInUse},
 	{regexp.MustCompile(`^(55P03|Error 1205)`), "HF_BUSY",
-		"; another transaction uses this name, and is slow or frozen"},
+		nameInUse + "; holdfast_take_over() lets the next holder end a silent one: see docs/operation/take-over.md"},
 	{regexp.MustCompile(`holdfast LK01[01]`), "HF_ETRANSACTION", ""},
 	{regexp.MustCompile(`LK004|no open mark|^25P0|^3B001|SAVEPOINT holdfast_`), "HF_ETRANSACTION",
 		"; the transaction has ended or failed"},

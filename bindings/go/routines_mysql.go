@@ -26,7 +26,7 @@ type mysqlRoutines struct {
 func newMySQLRoutines(s scope, session Session) *mysqlRoutines {
 	r := &mysqlRoutines{scope: s, session: session}
 	if reserved, ok := session.(*reservedSession); ok {
-		r.pool, r.isOutdated = reserved.pool, isOutdated(reserved.pool)
+		r.pool, r.isOutdated = reserved.pool, poolRoutine{reserved.pool, "holdfast_begin"}.wasMissing()
 		r.isPlain = reserved.isPlainMySQL
 	}
 	return r
@@ -38,7 +38,7 @@ func (r *mysqlRoutines) open(ctx context.Context, p plan) (outcome, error) {
 	}
 	// If a repeat raises an error, a first call need not read its answer. But a tracer or an adapter may log errors.
 	raises := r.isPlain
-	err := r.session.Exec(ctx, fmt.Sprintf("CALL holdfast_begin(%s, %t)", r.openingArguments(p), raises))
+	err := r.begin(ctx, p, raises)
 	switch {
 	case err == nil && raises:
 		return outcome{}, nil
@@ -50,6 +50,24 @@ func (r *mysqlRoutines) open(ctx context.Context, p plan) (outcome, error) {
 	return outcome{}, translateRoutine(ctx, err)
 }
 
+// begin prefers the routine that can take over from a silent holder of a lock.
+func (r *mysqlRoutines) begin(ctx context.Context, p plan, raises bool) error {
+	arguments := fmt.Sprintf("(%s, %t)", r.openingArguments(p), raises)
+	newer := poolRoutine{r.pool, "holdfast_begin_v2"}
+	if len(p.stamps()) > 0 && !newer.wasMissing() {
+		err := r.session.Exec(ctx, "CALL "+newer.name+arguments)
+		if err == nil {
+			return nil
+		}
+		if !isMissingRoutine(err) {
+			warnOfTakeOver(err.Error())
+			return err
+		}
+		newer.noteMissing()
+	}
+	return r.session.Exec(ctx, "CALL holdfast_begin"+arguments)
+}
+
 func (r *mysqlRoutines) fallBack(ctx context.Context, p plan) (outcome, error) {
 	r.isOutdated = true
 	out, err := r.openOutdated(ctx, p)
@@ -57,9 +75,7 @@ func (r *mysqlRoutines) fallBack(ctx context.Context, p plan) (outcome, error) {
 		return outcome{}, err
 	}
 	warnOfOutdated()
-	if r.pool != nil {
-		noteOutdated(r.pool)
-	}
+	poolRoutine{r.pool, "holdfast_begin"}.noteMissing()
 	return out, nil
 }
 

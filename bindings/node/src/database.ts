@@ -5,9 +5,10 @@ import { HoldfastError } from './error';
 import { decodeResult, encodeLoosely } from './result';
 import { checkSignal } from './signals';
 import { checkKey, DEFAULT_KEEP, DEFAULT_WAIT, digestOf, KEEP_MAX, wholeWait, type Mark } from './sql/mark';
+import { preferring } from './sql/missing';
 import { runMarkedPart, runPart, undo, type Part } from './sql/part';
 import { transactionOf } from './sql/recognise';
-import { Scope } from './sql/scope';
+import { GuardScope } from './sql/scope';
 import type { Session } from './sql/session';
 import { run } from './sql/statements';
 
@@ -45,7 +46,7 @@ export async function guard(transaction: object, stamps: string[]): Promise<void
   const session = transactionOf(transaction);
   checkStamps(stamps);
   if (session.kind === 'driver') return join(session, stamps);
-  const scope = new Scope(session, { stamps, wait: DEFAULT_WAIT });
+  const scope = new GuardScope(session, { stamps, wait: DEFAULT_WAIT });
   await runPart(session, scope, () => scope.close());
   await session.flush?.(); // the clear would drop pending writes
   await session.clear?.();
@@ -61,16 +62,25 @@ export function checkStamps(stamps: string[]): void {
  * a COMMIT after a refusal with a silent rollback.
  */
 async function join(session: Session, stamps: string[]): Promise<void> {
+  if (session.dialect === 'mysql') return joinOnMysql(session, stamps);
   const calls = stamps.toSorted().map((stamp) => `holdfast_join('${stamp}', ${DEFAULT_WAIT})`);
-  if (session.dialect === 'mysql') {
-    for (const call of calls) await run(session, `CALL ${call}`);
-    return;
-  }
   try {
     await run(session, `SAVEPOINT holdfast_guard; SELECT ${calls.join('; SELECT ')}; RELEASE holdfast_guard`);
   } catch (error) {
     await undo(session, 'SAVEPOINT holdfast_guard');
     throw error;
+  }
+}
+
+/** Only the newer routine lets a later holder end this transaction. */
+async function joinOnMysql(session: Session, stamps: string[]): Promise<void> {
+  for (const stamp of stamps.toSorted()) {
+    await preferring(
+      session.origin ?? session.identity,
+      'holdfast_join_v2',
+      () => run(session, `CALL holdfast_join_v2('${stamp}', ${DEFAULT_WAIT}, false)`),
+      () => run(session, `CALL holdfast_join('${stamp}', ${DEFAULT_WAIT})`),
+    );
   }
 }
 

@@ -16,7 +16,7 @@ from support import PATIENCE, in_loop
 # Each statement takes the schema one release back.
 DROPS = {
     "postgresql": ["DROP FUNCTION holdfast_open"],
-    "mysql": ["DROP PROCEDURE holdfast_begin", "DROP PROCEDURE holdfast_open"],
+    "mysql": ["DROP PROCEDURE holdfast_begin_v2", "DROP PROCEDURE holdfast_begin", "DROP PROCEDURE holdfast_open"],
 }
 
 

@@ -2,6 +2,7 @@
 /*
  * The steps of a transaction on MySQL and MariaDB. It uses holdfast_begin and holdfast_end, which a protected table
  * demands. Where those are missing or not granted, it uses the older pair, holdfast_open and holdfast_close.
+ * With a lock, it first tries holdfast_begin_v2, which can take over from a silent holder.
  */
 #include <stdatomic.h>
 #include <stdio.h>
@@ -19,8 +20,8 @@
 /* Otherwise the setting completion_type could begin another transaction, or close the connection. */
 #define AND_NOTHING_ELSE " AND NO CHAIN NO RELEASE"
 
-/* The fingerprints of the databases that have only the older pair. */
-static atomic_size_t older_databases[SLOTS];
+/* The fingerprints of the databases that lack holdfast_begin_v2, and of those that have only the older pair. */
+static atomic_size_t without_v2[SLOTS], older_databases[SLOTS];
 
 /* A hash of the database's name and the current minute, so that an entry expires by itself. 0 stands for none. */
 static size_t fingerprint_of(const hf__session *session)
@@ -68,28 +69,56 @@ static int call_open(hf__scope *scope, hf__send_fn *send)
     return status == HF_OK && scope->mark.key != NULL ? read_answer(scope) : status;
 }
 
-static int call_begin(hf__scope *scope)
+static int call_begin(hf__scope *scope, const char *call, hf__send_fn *send)
 {
     scope->uses_older_pair = false;
-    hf__routine_begin(scope, "CALL holdfast_begin");
+    hf__routine_begin(scope, call);
     hf__routine_add_opening(scope);
     hf__routine_add_flag(scope, true); /* each answer but "run" raises an error */
-    int status = hf__routine_send(scope, begin_and_run);
+    int status = hf__routine_send(scope, send);
     return status != HF_OK && scope->session->err.sys == KEY_HAS_MARK ? read_answer(scope) : status;
+}
+
+static bool is_listed(atomic_size_t list[SLOTS], size_t fingerprint)
+{
+    return fingerprint != 0 && atomic_load(&list[fingerprint % SLOTS]) == fingerprint;
+}
+
+static bool lacks_routine(const hf__scope *scope, int status)
+{
+    return status == HF_ETRANSACTION && hf__sql_error_is_missing_schema(&scope->session->reply.error);
+}
+
+static int open_without_take_over(hf__scope *scope, size_t fingerprint, hf__send_fn *send)
+{
+    if (is_listed(older_databases, fingerprint))
+        return call_open(scope, send);
+    int status = call_begin(scope, "CALL holdfast_begin", send);
+    if (lacks_routine(scope, status) && (status = call_open(scope, hf__session_run)) == HF_OK)
+        atomic_store(&older_databases[fingerprint % SLOTS], fingerprint);
+    return status;
+}
+
+/* The server does not log whom it has ended. So this goes where libpq prints the same warning of PostgreSQL. */
+static void warn_of_take_over(const hf__sql_error *error)
+{
+    const char *report = strstr(error->message, "take-over has ended");
+
+    if (report != NULL)
+        fprintf(stderr, "holdfast: %s\n", report);
 }
 
 static int open_scope(hf__scope *scope)
 {
-    size_t         fingerprint = fingerprint_of(scope->session);
-    atomic_size_t *slot = &older_databases[fingerprint % SLOTS];
+    size_t fingerprint = fingerprint_of(scope->session);
 
-    if (fingerprint != 0 && atomic_load(slot) == fingerprint)
-        return call_open(scope, begin_and_run);
-    int status = call_begin(scope);
-    if (status != HF_ETRANSACTION || !hf__sql_error_is_missing_schema(&scope->session->reply.error))
-        return status;
-    if ((status = call_open(scope, hf__session_run)) == HF_OK)
-        atomic_store(slot, fingerprint);
+    if (scope->stamps.count == 0 || is_listed(without_v2, fingerprint))
+        return open_without_take_over(scope, fingerprint, begin_and_run);
+    int status = call_begin(scope, "CALL holdfast_begin_v2", begin_and_run);
+    if (status == HF_RETRY || status == HF_BUSY)
+        warn_of_take_over(&scope->session->reply.error);
+    if (lacks_routine(scope, status) && (status = open_without_take_over(scope, fingerprint, hf__session_run)) == HF_OK)
+        atomic_store(&without_v2[fingerprint % SLOTS], fingerprint);
     return status;
 }
 
@@ -137,8 +166,10 @@ static int install(hf__session *session)
             status = hf__session_run(session, sql);
     if (session->adapter.in_transaction(session->connection)) /* without autocommit, the checks have begun one */
         hf__session_clean_up(session, "ROLLBACK" AND_NOTHING_ELSE);
-    for (size_t i = 0; i < SLOTS; i++)
+    for (size_t i = 0; i < SLOTS; i++) {
+        atomic_store(&without_v2[i], 0);
         atomic_store(&older_databases[i], 0);
+    }
     return status;
 }
 

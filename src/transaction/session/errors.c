@@ -81,6 +81,17 @@ static int report(const hf__sql_error *error, int status, const char *summary, h
     return status;
 }
 
+/* If take-over is on, the server's message says why it has not helped. */
+static int report_timeout(const hf__sql_error *error, hf_error *err)
+{
+    report(error, HF_BUSY, "the wait for another transaction has timed out", err);
+    size_t len = strlen(err->text);
+    if (!is_sqlite(error, SQLITE_BUSY) && !says(error, "take-over"))
+        snprintf(err->text + len, sizeof err->text - len,
+                 "; holdfast_take_over() lets the next holder end a silent one: see docs/operation/take-over.md");
+    return HF_BUSY;
+}
+
 int hf__sql_error_of_work(const hf__sql_error *error, hf_error *err)
 {
     if (is_conflict(error))
@@ -97,7 +108,7 @@ int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
     if (says(error, "holdfast LK001") || says(error, "holdfast LK002") || says(error, "holdfast LK005"))
         return report(error, HF_STALE, "the guard has refused this holder", err);
     if (is_timeout(error))
-        return report(error, HF_BUSY, "the wait for another transaction has timed out", err);
+        return report_timeout(error, err);
     if (hf__sql_error_is_missing_schema(error))
         return report(error, HF_ETRANSACTION, "the schema is missing, old or not granted; see hf_install_guards()",
                       err);

@@ -12,12 +12,14 @@ interface ServerError {
 
 const CONFLICT = /^(40001|40P01|1213|1020|LK008)$/;
 const NO_TRANSACTION = 'no transaction is open, or the work has ended it';
+const NAME_IN_USE = 'another transaction uses this name, and is slow or frozen';
+const TAKE_OVER = 'holdfast_take_over() lets the next holder end a silent one: see docs/operation/take-over.md';
 export const UPGRADE = "call installGuards(), or apply the output of 'holdfast schema --guards' to this database";
 
 const REFUSALS: [codes: RegExp, code: string, remedy?: string][] = [
   [/^LK00[125]$/, 'HF_STALE'],
   [CONFLICT, 'HF_RETRY', 'roll back and repeat the transaction'],
-  [/^(55P03|1205)$/, 'HF_BUSY', 'another transaction uses this name, and is slow or frozen'],
+  [/^(55P03|1205)$/, 'HF_BUSY', `${NAME_IN_USE}; ${TAKE_OVER}`],
   [/^LK003$/, 'HF_EINVALID'],
   [/^22P05$/, 'HF_EINVALID', 'use a key that the encoding of this database can hold'],
   [/^(LK004|LK010|LK011|LK013|LK014|LK015)$/, 'HF_ETRANSACTION'],
@@ -39,6 +41,7 @@ export function translateRefusal(error: unknown): unknown {
   if (!refusal) return error;
   if (ENDED.test(refusal.message)) return explain('HF_ETRANSACTION', refusal, NO_TRANSACTION, error);
   const [, code, remedy] = REFUSALS.find(([codes]) => codes.test(refusal.code)) ?? [];
+  if (code === 'HF_BUSY' && refusal.message.includes('take-over')) return explain(code, refusal, NAME_IN_USE, error);
   return code ? explain(code, refusal, remedy, error) : error;
 }
 

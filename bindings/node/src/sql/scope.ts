@@ -2,6 +2,7 @@
 /** The routines holdfast_open and holdfast_close, between which the server enforces a guard and a mark. */
 import { HoldfastError } from '../error';
 import { DEFAULT_KEEP, hexOf, resultIn, type Mark } from './mark';
+import { preferring } from './missing';
 import type { Session } from './session';
 import { findAnswer, newNonce, run, tryToRun, unknownAnswer } from './statements';
 
@@ -83,6 +84,16 @@ export class Scope {
     const { stamps, mark, wait } = this.terms;
     const texts = [this.nonce, stamps.toSorted().join(','), this.#key, mark?.digest];
     return [...texts.map((text) => `'${text || '-'}'`), mark?.keep ?? DEFAULT_KEEP, wait].join(', ');
+  }
+}
+
+/** The scope of a guard in the application's transaction. On MySQL, only the newer routine lets a later holder end it. */
+export class GuardScope extends Scope {
+  protected override sendOpen(literals: string): Promise<Answer> {
+    const { dialect, origin, identity } = this.session;
+    const newer = (): Promise<Answer> => this.call(`holdfast_open_v2(${literals})`, 'run');
+    const older = (): Promise<Answer> => super.sendOpen(literals);
+    return dialect === 'mysql' ? preferring(origin ?? identity, 'holdfast_open_v2', newer, older) : older();
   }
 }
 

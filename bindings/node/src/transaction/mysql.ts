@@ -3,9 +3,9 @@
  * The scope of a whole transaction on MySQL. From holdfast_begin to holdfast_end, the connection may write to protected
  * tables. A database without those routines gets holdfast_open and holdfast_close.
  */
-import { isMissing, noteMissing } from '../sql/missing';
+import { preferring } from '../sql/missing';
 import { findSession } from '../sql/recognise';
-import { codeOf, lacksRoutine, UPGRADE } from '../sql/refusals';
+import { codeOf, messageOf, UPGRADE } from '../sql/refusals';
 import { Scope, type Answer, type Terms } from '../sql/scope';
 import type { Session } from '../sql/session';
 import { tryToRun, unknownAnswer } from '../sql/statements';
@@ -56,15 +56,15 @@ export class MysqlScope extends Scope implements OuterScope {
     }
   }
 
-  protected override async sendOpen(literals: string): Promise<Answer> {
-    if (!isMissing(this.#origin, 'holdfast_begin')) {
-      try {
-        return await this.#begin(literals);
-      } catch (error) {
-        if (!lacksRoutine(error)) throw error;
-        noteMissing(this.#origin, 'holdfast_begin');
-      }
-    }
+  /** With a lock, it prefers the routine that can take over from a silent holder. */
+  protected override sendOpen(literals: string): Promise<Answer> {
+    const begin = (routine: 'holdfast_begin' | 'holdfast_begin_v2', older: () => Promise<Answer>): Promise<Answer> =>
+      preferring(this.#origin, routine, () => this.#begin(routine, literals), older);
+    const withoutTakeOver = (): Promise<Answer> => begin('holdfast_begin', () => this.#fallBack(literals));
+    return this.terms.stamps.length > 0 ? begin('holdfast_begin_v2', withoutTakeOver) : withoutTakeOver();
+  }
+
+  #fallBack(literals: string): Promise<Answer> {
     if (this.#needsWitness) warnOnce('old schema', OLD_SCHEMA);
     this.#isFallback = true;
     return super.sendOpen(literals);
@@ -76,13 +76,14 @@ export class MysqlScope extends Scope implements OuterScope {
   }
 
   /** A driver learns of a done key by an error, which saves a round trip. A library would log that error. */
-  async #begin(literals: string): Promise<Answer> {
+  async #begin(routine: string, literals: string): Promise<Answer> {
     const raises = this.session.kind === 'driver';
     this.#connection = findSession(await this.session.client?.());
     try {
-      return await this.call(`holdfast_begin(${literals}, ${raises})`, raises || !this.terms.mark ? 'run' : undefined);
+      return await this.call(`${routine}(${literals}, ${raises})`, raises || !this.terms.mark ? 'run' : undefined);
     } catch (error) {
       if (codeOf(error) === 'LK006') return this.select('@holdfast_answer');
+      warnOfTakeOver(error);
       throw error;
     }
   }
@@ -94,4 +95,10 @@ export class MysqlScope extends Scope implements OuterScope {
     // The statement may queue behind a slow one of that other call, so it is not awaited.
     if (!isSent && this.#connection) void tryToRun(this.#connection, sql);
   }
+}
+
+/** The server does not log whom it has ended. */
+function warnOfTakeOver(error: unknown): void {
+  const report = /take-over has ended[^;\n]*/.exec(messageOf(error));
+  if (report) process.emitWarning(report[0], 'HoldfastWarning');
 }

@@ -8,7 +8,7 @@ from ._guards.databases import require_dialect
 from ._guards.schema import MYSQL_EXISTING, statements
 
 TABLES = frozenset(
-    f"holdfast_{name}" for name in ("guards", "done", "lock", "claim", "mark", "meta")
+    f"holdfast_{name}" for name in ("guards", "done", "take_over", "lock", "claim", "mark", "meta")
 )  # of the guards, and of a store in the same database
 
 

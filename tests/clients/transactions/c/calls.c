@@ -343,8 +343,9 @@ static void an_older_schema_is_remembered_until_the_install(void **state)
     (void)state;
     if (!dialect_is("mysql"))
         return;
+    assert_null(driver_send(db, "DROP PROCEDURE holdfast_begin_v2"));
     assert_null(driver_send(db, "DROP PROCEDURE holdfast_begin"));
-    assert_in_range(new_pair_calls_in(5), 1, 2); /* a minute may end */
+    assert_in_range(new_pair_calls_in(5), 2, 4); /* a minute may end */
     expect(HF_OK, hf_install_guards(db, &err));
     assert_int_equal(new_pair_calls_in(5), 5);
 }

@@ -75,6 +75,7 @@ func TestAnOlderSchemaIsRememberedForItsPoolUntilAnUpgrade(t *testing.T) {
 	onMySQL(t, func(current trial) {
 		t := current.inNewDatabase("")
 		t.expect(holdfast.InstallGuards(ctx, t.database()), nil)
+		t.run("DROP PROCEDURE holdfast_begin_v2")
 		t.run("DROP PROCEDURE holdfast_begin")
 		t.expectPermission(t.judge, false)
 		t.run("CREATE PROCEDURE holdfast_begin() BEGIN END") // any call of it would fail

@@ -15,11 +15,11 @@ from typing import NoReturn
 
 from .._errors import Done, Mismatch, TransactionError
 from .._result import Outcome
-from . import upgrades
+from . import take_over, upgrades
 from .drivers import Database, Row
 from .flow import Discard, Flow, StartOver
 from .mark import Mark
-from .refusals import is_missing_routine, is_missing_savepoint, refuse_early_end
+from .refusals import is_missing_routine, is_missing_savepoint, refuse_early_end, text_of
 from .statements import to_bytes
 
 _OPEN_PREFIX = "#holdfast-open-"  # begins the request of a mark whose work has not finished
@@ -187,21 +187,35 @@ class _OwnMySQLBracket(_ServerBracket):
         self._flow.database.block_driver.has_permission = False
 
 
-def _server_brackets(database: Database, is_own: bool) -> list[type[_ServerBracket]]:
+class _TakeOverBracket(_OwnMySQLBracket):
+    """Its opening can end the transaction of a silent holder. It rolls its own back for that, and must start over."""
+
+    opening = "begin_v2"
+
+    async def open(self, stamps: Sequence[str]) -> None:
+        try:
+            await super().open(stamps)
+        except Exception as error:
+            take_over.warn_of(text_of(error))
+            raise
+
+
+def _server_brackets(database: Database, is_own: bool, may_take_over: bool) -> list[type[_ServerBracket]]:
     """Return those that suit the block, the best one first."""
     if database.dialect != "mysql":
         return [_ServerBracket] if database.dialect == "postgresql" else []
     depth = database.block_driver.depth
     if is_own and depth == 1:
-        return [_OwnMySQLBracket, _ServerBracket]
+        older = [_OwnMySQLBracket, _ServerBracket]
+        return [_TakeOverBracket, *older] if may_take_over else older
     return [_ServerBracket] if depth <= _MYSQL_DEPTH_MAX else []
 
 
 async def open_bracket(flow: Flow, stamps: Sequence[str], mark: Mark | None, is_own: bool) -> Bracket:
     """Guard the stamps and write the mark. `is_own` says that the block joins no transaction of the application."""
     dialect = flow.database.dialect
-    for kind in _server_brackets(flow.database, is_own):
-        if not await upgrades.may_have_routines(flow, kind.opening):
+    for kind in _server_brackets(flow.database, is_own, may_take_over=bool(stamps) and not flow.is_enclosed):
+        if flow.has_started_over or not await upgrades.may_have_routines(flow.database, flow.call, kind.opening):
             continue
         try:
             return await _opened(kind(flow, mark), stamps)

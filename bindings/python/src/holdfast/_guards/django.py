@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
 from typing import Any
 
 from .._errors import TransactionError
@@ -134,6 +134,9 @@ class Django(Database):
         if is_timeout(error):
             return not any(self.execute(TIMEOUTS_ROLL_BACK) or ())
         return not is_conflict(error)
+
+    def second_connection(self) -> AbstractContextManager[Any]:
+        return closing(self._connection.copy())
 
     def execute_alone(self, sql: str) -> None:
         self.execute(sql)

@@ -162,6 +162,10 @@ class Database(ABC):
         """Run a join's guard. Its refusal leaves the transaction usable."""
         refuse_join()
 
+    def second_connection(self) -> AbstractContextManager[Any]:
+        """Open a connection with the same settings. It does not wait for the pool, which joins may have emptied."""
+        refuse_join()
+
     def send(self, sql: str, parameters: Row) -> Any:
         """Like execute(), for a statement whose rows are of no use."""
         return self.execute(sql, parameters)

@@ -3,8 +3,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from itertools import count
 from typing import Any, NoReturn, Protocol
 from weakref import WeakValueDictionary
@@ -13,7 +13,7 @@ from .._caller import Caller
 from .._errors import Busy, BusyDeadlock, Error, SerializationFailure, TransactionError
 from .._grants import Grant
 from .._options import FOREVER, Deadline
-from . import saves
+from . import saves, take_over, upgrades
 from .databases import database_of, for_async_with
 from .drivers import Row
 from .joins import Held, Joins
@@ -23,6 +23,7 @@ from .refusals import (
     is_aborted,
     is_conflict,
     is_from_hook,
+    is_missing_routine,
     is_outdated,
     is_read_only,
     is_timeout,
@@ -43,7 +44,8 @@ _ADVICE = (
 )
 _QUERIES = ("mark", "try_once", "open", "answer")  # the statements that answer
 _CLOSINGS = ("complete", "close", "end")  # those that only the commit follows
-_BOUNDED = {"join": 1, "try_once": 3, "open": 5, "begin": 5}  # those that take a time limit, and its position
+# The statements that take a time limit, and its position.
+_BOUNDED = {"join": 1, "join_v2": 1, "try_once": 3, "open": 5, "begin": 5, "begin_v2": 5}
 _NO_WAIT = Deadline(0)
 
 Opening = Callable[..., Awaitable[object]]
@@ -75,6 +77,7 @@ class Flow:
     _manager: Any = None  # of the transaction or savepoint that has begun
     _deadline = _NO_WAIT
     _waits_for_itself = False
+    _obstacle: str | None = None  # why a join on MySQL could not take over
     has_started_over = False
     may_have_committed = False  # although the commit has raised
 
@@ -126,6 +129,16 @@ class Flow:
         elif self._wait_ms:
             self._deadline = Deadline(self.limit(self._wait_ms))
 
+    @contextmanager
+    def waiting_at_most(self, wait_ms: int) -> Iterator[None]:
+        """Shorten the waits of the statements in this block."""
+        whole = self._deadline
+        self._deadline = Deadline(min(wait_ms, whole.left_ms()))
+        try:
+            yield
+        finally:
+            self._deadline = whole
+
     # Joins
 
     def holds(self, keys: Iterable[object]) -> dict[object, Any]:
@@ -155,11 +168,39 @@ class Flow:
     async def _guard_inside(self, stamps: Sequence[str]) -> None:
         """A framework's savepoint costs two round trips. It makes several guards one step, and flushes a session."""
         if len(stamps) > 1 or self.database.has_changes():
-            await self.begin_nested(self.guard, stamps)
+            await self.begin_nested(self._join_each, stamps)
             await self.end(None)
         else:
             self._send = self.database.attempt
-            await self._open_inside(self.guard, stamps)
+            await self._open_inside(self._join_each, stamps)
+
+    async def _join_each(self, stamps: Sequence[str]) -> None:
+        database = self.database
+        if database.dialect != "mysql" or not await upgrades.may_have_routines(database, self.call, "join_v2"):
+            return await self.guard(stamps)
+        self.note_own_joins(stamps)
+        try:
+            for stamp in sorted(stamps):
+                while not await self._try_join_on_mysql(stamp):
+                    pass
+        except Exception as error:
+            if not is_missing_routine(error):
+                raise
+            upgrades.note(database, "join_v2", has_routines=False)
+            await self.guard(stamps)
+
+    async def _try_join_on_mysql(self, stamp: str) -> bool:
+        """While take-over is on, the routine yields after each second. Return False if the wait should go on."""
+        try:
+            await self.run("join_v2", stamp, True)
+        except Exception as error:
+            if not take_over.is_asked_for(error):
+                raise
+            self._obstacle = await self.call(take_over.end_silent, self.database, stamp)
+            if (self._obstacle and not self._deadline.left_ms()) or await self._timeouts_roll_back():
+                raise
+            return False
+        return True
 
     # Transactions
 
@@ -232,7 +273,7 @@ class Flow:
         has_time = self._deadline.left_ms() > 0
         if self._wait_ms is not None and is_timeout(error):
             if not has_time or tries >= _TRIES:  # SQLite's BEGIN IMMEDIATE has the connection's own timeout
-                raise self._busy() from error
+                raise self._busy(error) from error
         elif not (is_conflict(error) or isinstance(error, SerializationFailure)) or (tries >= _TRIES and not has_time):
             self._raise_if_conflict(error)
             return False
@@ -253,7 +294,7 @@ class Flow:
             ) from error
         self._raise_if_conflict(error)
         if is_timeout(error) and not (self.database.dialect == "mysql" and await self._timeouts_roll_back()):
-            raise self._busy() from error
+            raise self._busy(error) from error
 
     def _raise_if_conflict(self, error: BaseException) -> None:
         """Programs that pass neither `within` nor `retries` catch the driver's exception."""
@@ -269,12 +310,13 @@ class Flow:
         row = await self.execute(TIMEOUTS_ROLL_BACK)
         return bool(row and row[0])
 
-    def _busy(self) -> Busy:
+    def _busy(self, timeout: Exception) -> Busy:
         if self._waits_for_itself:
             return BusyDeadlock(f"the caller has joined {self._name!r} on another connection; commit there first")
+        advice = "" if self.database.dialect == "sqlite" else f"; {self._obstacle or take_over.advice(timeout)}"
         return Busy(
             f"another transaction still uses {self._name!r} in the database; it may be slow or frozen, or be waiting "
-            "for a row that this one has"
+            f"for a row that this one has{advice}"
         )
 
     def load(self, expire: bool) -> Awaitable[None]:

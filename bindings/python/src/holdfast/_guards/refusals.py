@@ -32,7 +32,7 @@ def _of_driver(error: BaseException) -> BaseException:
     return error.__cause__ or error
 
 
-def _text_of(error: BaseException) -> str:
+def text_of(error: BaseException) -> str:
     return " ".join(map(str, _of_driver(error).args))
 
 
@@ -61,12 +61,12 @@ def raise_if_early_commit(error: BaseException) -> None:
 
 def needed_repair(error: Exception) -> str | None:
     """Return what the schema says if it has refused to be installed."""
-    found = re.search(r"holdfast LK01[45]: .*", _text_of(error))
+    found = re.search(r"holdfast LK01[45]: .*", text_of(error))
     return found[0].rstrip("'") if found else None  # SQLite quotes it
 
 
 def raise_if_refusal(error: Exception, name: str) -> None:
-    text = _text_of(error)
+    text = text_of(error)
     if "holdfast LK012" in text:  # a protected table has refused the work's own write, in a deferred trigger
         return
     if "holdfast LK003: this key has no open mark" in text:
@@ -105,8 +105,8 @@ def is_missing_routine(error: Exception) -> bool:
 
 
 def is_missing_savepoint(error: BaseException) -> bool:
-    is_of_mysql = _has_code(error, (), (1305,)) and "SAVEPOINT" in _text_of(error)
-    return is_of_mysql or _has_code(error, ("3B001", "25P01"), ()) or "no such savepoint" in _text_of(error)
+    is_of_mysql = _has_code(error, (), (1305,)) and "SAVEPOINT" in text_of(error)
+    return is_of_mysql or _has_code(error, ("3B001", "25P01"), ()) or "no such savepoint" in text_of(error)
 
 
 def is_aborted(error: Exception) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, nullcontext, suppress
 from typing import Any, Generic, TypeVar
 from weakref import ref
 
@@ -17,6 +17,7 @@ from .brackets import Bracket, find_row, open_bracket, try_once
 from .drivers import Row
 from .flow import Discard, Flow
 from .mark import Mark
+from .refusals import is_timeout
 from .statements import to_bytes
 from .uncommitted import Work, handled_exception
 
@@ -24,6 +25,7 @@ COMMIT_ADVICE = (
     "With commit=True, lock= or retries=, once_in() needs a transaction of its own. Any read may have begun this one, "
     "even that of an object's attribute in the key"
 )
+_FIRST_WAIT_MS = 1000  # for another run of a periodic job
 
 T = TypeVar("T")
 Job = TypeVar("Job", bound=Outcome)
@@ -224,12 +226,35 @@ class OnceInDatabase(_OfJob[Job]):
             flow.use_pipelines()
             if flow.awaited:
                 flow.database.note_objects()  # the opening may have to start over
-        await (flow.begin_nested if self._is_nested else flow.begin)(self._opening)
+        await self._begin()
         self._has_opened = True
         self._note_start()
         if flow.objects or self._stamps:
             await flow.load(expire=bool(self._stamps))
         return self._job
+
+    async def _begin(self) -> None:
+        flow = self._flow
+        if self._is_nested:
+            return await flow.begin_nested(self._opening)
+        if self._any_run and self._stamps and flow.database.dialect != "sqlite" and not flow.is_enclosed:
+            with suppress(Discard):
+                return await flow.begin(self._opening_unless_blocked, self._any_run)
+            # The other run may be a silent holder's, which only a guard can end. But the work's own guard must follow
+            # the wait for that run, because it fixes MySQL's snapshot.
+            await flow.begin(self._open_bracket, self._stamps)
+            await flow.end(Discard())
+        await flow.begin(self._opening)
+
+    async def _opening_unless_blocked(self, any_run: Mark) -> None:
+        try:
+            with self._flow.waiting_at_most(_FIRST_WAIT_MS):
+                await try_once(self._flow, any_run)
+        except Exception as error:
+            if is_timeout(error):
+                raise Discard from error
+            raise
+        await self._open_mark(self._stamps)
 
     async def _finds_transaction(self) -> bool:
         """Programs that do not pass `within` end the savepoint of an enclosed session themselves."""

@@ -288,6 +288,15 @@ class SQLAlchemyConnection(Database):
                 refuse_sqlalchemy_commit(connection)
             raise
 
+    @contextmanager
+    def second_connection(self) -> Iterator[Any]:
+        pool = self._bind().engine.pool.recreate()
+        try:
+            with closing(pool.connect()) as connection:
+                yield connection
+        finally:
+            pool.dispose()
+
     def execute_alone(self, sql: str) -> None:
         with self._source.begin():
             _wait_for(self._driver().execute_alone(sql))

@@ -30,6 +30,7 @@ _EXPRESSIONS = {
     "complete": {0: _TEXT, 1: _BYTES},
     "open": {5: _WAIT},
     "begin": {5: _WAIT},
+    "begin_v2": {5: _WAIT},
 }
 
 

@@ -7,8 +7,8 @@ from contextlib import suppress
 from weakref import WeakKeyDictionary
 
 from .._options import FOREVER, now_ms
+from .databases import Call
 from .drivers import Database
-from .flow import Flow
 
 _RECHECK_MS = 60_000  # a running program notices an upgrade after this time
 _POSTGRESQL_PROBE = (
@@ -20,18 +20,15 @@ _POSTGRESQL_PROBE = (
 _known: WeakKeyDictionary[object, dict[str, tuple[bool, int]]] = WeakKeyDictionary()
 
 
-async def may_have_routines(flow: Flow, opening: str) -> bool:
+async def may_have_routines(database: Database, call: Call, opening: str) -> bool:
     """A failed call would abort PostgreSQL's transaction, so that server is asked first. On MySQL it does no harm."""
-    database = flow.database
-    if flow.has_started_over:
-        return False
     with suppress(KeyError, TypeError):  # an application's proxy may allow no weak reference
         has_routines, until_ms = _known[database.origin][opening]
         if now_ms() < until_ms:
             return has_routines
     if database.dialect != "postgresql":
         return True
-    has_routines = await flow.execute(_POSTGRESQL_PROBE) is not None
+    has_routines = await call(database.execute, _POSTGRESQL_PROBE, ()) is not None
     note(database, opening, has_routines)
     return has_routines
 

@@ -106,6 +106,7 @@ class JdbcTransactionsTest extends Bank {
             var jdbc = new JdbcTemplate(new SingleConnectionDataSource(transaction.connection(), true));
             return jdbc.queryForObject("SELECT @holdfast_passed IS NOT NULL", Boolean.class);
         });
+        outside("DROP PROCEDURE holdfast_begin_v2");
         outside("DROP PROCEDURE holdfast_begin");
         try {
             assertFalse(hasPermission.call());

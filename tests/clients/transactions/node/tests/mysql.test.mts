@@ -44,11 +44,12 @@ for (const target of targets.filter(({ isMysql }) => isMysql)) {
 
     test('a missing routine is remembered for its database alone, until the upgrade', async (t) => {
       const { db } = await newDatabase(t);
+      await db.raw('DROP PROCEDURE holdfast_begin_v2');
       await db.raw('DROP PROCEDURE holdfast_begin');
       let errors = 0;
       db.on('query-error', () => errors++);
       for (let call = 0; call < 3; call++) assert.equal(await guarded(db, isPermitted), false);
-      assert.equal(errors, 1);
+      assert.equal(errors, 2);
       assert.equal(await guarded(withOneConnection(t, target.url), isPermitted), true);
       await installGuards(db);
       assert.equal(await guarded(db, isPermitted), true);

@@ -38,12 +38,28 @@ public final class Jdbc {
         Database database = Database.single(connection);
         for (String stamp : stamps.stream().sorted().toList()) {
             if (database.isMysql) {
-                database.execute("CALL holdfast_join(?, ?)", stamp, Database.WAIT);
+                guardOnMysql(database, stamp);
             } else if (Savepoint.needsJdbc(database)) {
                 guardUnderSavepoint(database, stamp);
             } else {
                 guardInOneTrip(database, stamp);
             }
+        }
+    }
+
+    /** Only the newer routine lets a later holder end this transaction. A stamp needs no escaping. */
+    private static void guardOnMysql(Database database, String stamp) {
+        String arguments = "'" + stamp + "', " + Database.WAIT;
+        Routine join = new Routine("holdfast_join_v2", null, database.connection);
+        try {
+            join.callOr(
+                    () -> database.send("CALL holdfast_join_v2(" + arguments + ", false)"),
+                    () -> database.send("CALL holdfast_join(" + arguments + ")"));
+        } catch (HoldfastException.Busy e) {
+            if (TakeOver.isAskedFor(e) && Libraries.HAS_SPRING && SpringThread.commits(database.connection)) {
+                SpringThread.afterEnd(() -> TakeOver.endSilent(database, stamp));
+            }
+            throw e;
         }
     }
 

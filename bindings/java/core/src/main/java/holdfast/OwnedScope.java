@@ -34,24 +34,30 @@ final class OwnedScope {
 
     /** Returns the stored result if the work is done, or null if it must run. */
     byte[] open(List<String> stamps, long wait) {
-        Routine begin = new Routine("holdfast_begin", dataSource, database.connection);
-        if (!database.isMysql || begin.wasMissing()) return scope.open(stamps, wait);
+        if (!database.isMysql) return scope.open(stamps, wait);
+        if (stamps.isEmpty()) return openWithoutTakeOver(stamps, wait);
+        Routine begin = new Routine("holdfast_begin_v2", dataSource, database.connection);
         try {
-            return begin(stamps, wait);
+            return begin.callOr(() -> begin(begin, stamps, wait), () -> openWithoutTakeOver(stamps, wait));
         } catch (HoldfastException e) {
-            if (!begin.isMissingIn(e)) throw e;
-            permitted = null;
+            TakeOver.warnOf(e.getMessage());
+            throw e;
         }
-        byte[] done = scope.open(stamps, wait);
-        begin.noteMissing();
-        return done;
+    }
+
+    private byte[] openWithoutTakeOver(List<String> stamps, long wait) {
+        Routine begin = new Routine("holdfast_begin", dataSource, database.connection);
+        return begin.callOr(() -> begin(begin, stamps, wait), () -> {
+            permitted = null;
+            return scope.open(stamps, wait);
+        });
     }
 
     /** MariaDB's driver logs each error, and Druid counts it, so there a repeated call must not raise one. */
-    private byte[] begin(List<String> stamps, long wait) {
+    private byte[] begin(Routine routine, List<String> stamps, long wait) {
         boolean raises = driver != null && Wrappers.isConnectorJ(driver) && !database.isBehindDruid();
         permitted = driver != null ? driver : Wrappers.unwrap(database.connection);
-        byte[] done = scope.begin(stamps, wait, raises);
+        byte[] done = scope.begin(routine.name(), stamps, wait, raises);
         if (done != null) permitted = null;
         return done;
     }

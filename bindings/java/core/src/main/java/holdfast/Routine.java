@@ -5,6 +5,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import javax.sql.DataSource;
 
 /**
@@ -32,6 +33,19 @@ record Routine(String name, DataSource source, Connection connection) {
 
     void noteMissing() {
         MISSING.put(place(), Deadline.in(RECHECK));
+    }
+
+    /** Makes a call of this routine of MySQL, or the older call if the database lacks it. */
+    <T> T callOr(Supplier<T> call, Supplier<T> older) {
+        if (wasMissing()) return older.get();
+        try {
+            return call.get();
+        } catch (HoldfastException e) {
+            if (!isMissingIn(e)) throw e;
+        }
+        T result = older.get();
+        noteMissing();
+        return result;
     }
 
     /** Tells whether a call has failed because this routine does not exist, or is not granted. */

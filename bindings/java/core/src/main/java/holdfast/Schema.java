@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.IOException;
 import java.io.InputStream;
 import java.sql.Connection;
+import java.time.Duration;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -27,6 +28,14 @@ final class Schema {
             }
         });
         Routine.forgetMissing();
+    }
+
+    static void setTakeOver(DataSource dataSource, Duration silence) {
+        if (silence.getNano() != 0) {
+            throw HoldfastException.of("HF_EINVALID", "the silence of take-over must be whole seconds, not " + silence);
+        }
+        String call = "holdfast_take_over(" + silence.toSeconds() + ")";
+        inAutoCommit(dataSource, database -> database.send((database.isMysql ? "CALL " : "SELECT ") + call));
     }
 
     static void prune(DataSource dataSource) {

@@ -41,9 +41,9 @@ final class Scope {
     }
 
     /** MySQL's {@link #open} for a new transaction. If it raises, only a repeated call has to read the answer. */
-    byte[] begin(List<String> stamps, long wait, boolean raises) {
+    byte[] begin(String routine, List<String> stamps, long wait, boolean raises) {
         try {
-            call("holdfast_begin", opening(stamps, wait), Boolean.toString(raises));
+            call(routine, opening(stamps, wait), Boolean.toString(raises));
             if (raises || mark == null) return null;
         } catch (HoldfastException e) {
             if (!SqlErrors.isRefusal(e, "LK006")) throw e;

@@ -92,6 +92,15 @@ final class SpringThread implements OpenTransaction {
         });
     }
 
+    static void afterEnd(Runnable action) {
+        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+            @Override
+            public void afterCompletion(int status) {
+                action.run();
+            }
+        });
+    }
+
     @Override
     public List<Connection> connections() {
         return Libraries.HAS_SPRING_JDBC ? SpringConnections.all() : List.of();

@@ -12,6 +12,9 @@ import java.util.regex.Pattern;
 /** Gives Holdfast's codes to the errors of a database. */
 final class SqlErrors {
     static final String REPEAT = "; roll back and repeat the transaction";
+    private static final String NAME_IN_USE = "; another transaction uses this name, and is slow or frozen";
+    private static final String TAKE_OVER =
+            "; holdfast_take_over() lets the next holder end a silent one: see docs/operation/take-over.md";
 
     /** Its pattern is sought in the error's number or SQLSTATE, a space, and its message. */
     private record Refusal(Pattern pattern, String code, String advice) {
@@ -22,7 +25,8 @@ final class SqlErrors {
 
     private static final List<Refusal> REFUSALS = List.of(
             new Refusal("holdfast LK00[125]", "HF_STALE", ""),
-            new Refusal("^(55P03|1205) ", "HF_BUSY", "; another transaction uses this name, and is slow or frozen"),
+            new Refusal("^(55P03|1205) .*take-over", "HF_BUSY", NAME_IN_USE),
+            new Refusal("^(55P03|1205) ", "HF_BUSY", NAME_IN_USE + TAKE_OVER),
             new Refusal("holdfast LK0(04|10|11|14|15)", "HF_ETRANSACTION", ""),
             new Refusal("^1449 ", "HF_EREFUSED", "; create that account, and grant it rights on this database"),
             new Refusal(

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -154,6 +155,18 @@ public abstract class Transactions<X extends Transaction> {
     public void installGuards() {
         requireNoTransaction("installGuards()");
         Schema.install(dataSource);
+    }
+
+    /**
+     * Lets a later holder of a lock end the transaction of an earlier one that is silent, as when its machine has died.
+     * The setting is stored in the database, and holds for all its clients. Changing it needs the rights of
+     * {@link #installGuards}. It is safe at each start.
+     *
+     * @param silence how long a transaction must have been silent, in whole seconds up to a day. Zero turns this off
+     */
+    public void setTakeOver(Duration silence) {
+        requireNoTransaction("setTakeOver()");
+        Schema.setTakeOver(dataSource, silence);
     }
 
     /**

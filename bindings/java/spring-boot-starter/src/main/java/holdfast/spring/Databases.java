@@ -50,7 +50,7 @@ final class Databases implements DisposableBean {
 
     /** Throws IllegalArgumentException if the manager has no data source. */
     SpringTransactions transactionsOf(PlatformTransactionManager manager) {
-        if (properties.isInstall()) migrate();
+        if (changesSchema()) migrate();
         synchronized (byManager) {
             return byManager.computeIfAbsent(manager, this::prepare);
         }
@@ -91,13 +91,22 @@ final class Databases implements DisposableBean {
     private SpringTransactions prepare(PlatformTransactionManager manager) {
         SpringTransactions transactions = new SpringTransactions(store, manager, dataSourceOf(manager));
         if (isInMemory(manager)) return transactions;
-        if (properties.isInstall()) targetsOf(manager).forEach(each -> new JdbcTransactions(each).installGuards());
+        if (changesSchema()) targetsOf(manager).forEach(each -> changeSchema(new JdbcTransactions(each)));
         long interval = properties.getPruneInterval().toMillis();
         if (interval > 0) {
             long first = ThreadLocalRandom.current().nextLong(interval); // instances that start together prune apart
             pruner.scheduleWithFixedDelay(() -> prune(manager), first, interval, TimeUnit.MILLISECONDS);
         }
         return transactions;
+    }
+
+    private boolean changesSchema() {
+        return properties.isInstall() || properties.getTakeOver() != null;
+    }
+
+    private void changeSchema(JdbcTransactions database) {
+        if (properties.isInstall()) database.installGuards();
+        if (properties.getTakeOver() != null) database.setTakeOver(properties.getTakeOver());
     }
 
     private List<DataSource> targetsOf(PlatformTransactionManager manager) {

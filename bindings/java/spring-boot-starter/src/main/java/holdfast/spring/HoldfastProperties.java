@@ -2,8 +2,10 @@
 package holdfast.spring;
 
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.convert.DurationUnit;
 
 /** The properties that begin with {@code holdfast}. */
 @ConfigurationProperties("holdfast")
@@ -120,6 +122,14 @@ public class HoldfastProperties {
          */
         private boolean install;
 
+        /**
+         * How long the transaction of a holder that has lost its lock must be silent before the next holder ends it,
+         * such as 30s. Zero turns that off. It is stored in the database at start-up, for all clients. By default, the
+         * database keeps its setting.
+         */
+        @DurationUnit(ChronoUnit.SECONDS)
+        private Duration takeOver;
+
         /** Time between two deletions of expired marks and unused guards. Zero turns them off. */
         private Duration pruneInterval = Duration.ofHours(6);
 
@@ -158,6 +168,20 @@ public class HoldfastProperties {
          */
         public void setInstall(boolean install) {
             this.install = install;
+        }
+
+        /** {@return the silence after which the next holder ends a transaction, or null to keep the setting} */
+        public Duration getTakeOver() {
+            return takeOver;
+        }
+
+        /**
+         * Sets {@code holdfast.guards.take-over}.
+         *
+         * @param takeOver the silence after which the next holder ends a transaction, or zero for never
+         */
+        public void setTakeOver(Duration takeOver) {
+            this.takeOver = takeOver;
         }
 
         /** {@return the time between two deletions of expired rows, or zero for none} */

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"log/slog"
+	"strings"
+)
+
+// warnOfTakeOver logs the report of a take-over, if this text of MySQL has one. The server does not log it.
+func warnOfTakeOver(text string) {
+	if at := strings.Index(text, "take-over has ended"); at >= 0 {
+		slog.Warn("holdfast: " + text[at:])
+	}
+}
+
+// asksToEndSilent reports whether a guard on MySQL has waited in vain while take-over is on.
+func asksToEndSilent(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "CALL holdfast_end_silent")
+}
+
+// endSilent rolls back, and ends the transactions of earlier holders that are silent, so that the next call passes.
+func (tx Tx) endSilent(ctx context.Context, stamps []string) {
+	var report sql.NullString
+	err := tx.exec(ctx, "ROLLBACK AND NO CHAIN NO RELEASE")
+	if err == nil {
+		err = tx.exec(ctx, fmt.Sprintf("CALL holdfast_end_silent('%s')", strings.Join(stamps, ",")))
+	}
+	if err == nil {
+		err = tx.queryRow(ctx, "SELECT @holdfast_ended").Scan(&report)
+	}
+	if err != nil {
+		slog.Warn("holdfast: take-over has failed: " + err.Error())
+	}
+	warnOfTakeOver(report.String)
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.lang.System.Logger.Level;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** The client's part of take-over on MySQL, which logs nothing, and shows a blocker only outside a transaction. */
+final class TakeOver {
+    private static final Pattern REPORT = Pattern.compile("take-over has ended[^;]*");
+
+    private TakeOver() {}
+
+    /** Logs the report of a take-over, if this text has one. The text may be null. */
+    static void warnOf(String text) {
+        Matcher report = REPORT.matcher(String.valueOf(text));
+        if (report.find()) System.getLogger("holdfast").log(Level.WARNING, report.group());
+    }
+
+    /** Tells whether a guard that joins a transaction has waited in vain while take-over is on. */
+    static boolean isAskedFor(HoldfastException error) {
+        return error.getMessage().contains("CALL holdfast_end_silent");
+    }
+
+    /** Ends the transaction of an earlier holder that is silent, so that the next call passes. */
+    static void endSilent(Database database, String stamp) {
+        try {
+            database.send("CALL holdfast_end_silent('" + stamp + "')");
+            warnOf(database.send("SELECT @holdfast_ended AS v"));
+        } catch (HoldfastException e) {
+            System.getLogger("holdfast").log(Level.WARNING, "take-over has failed: " + e.getMessage());
+        }
+    }
+}

@@ -1,0 +1,47 @@
+# SPDX-License-Identifier: MIT
+"""The client's part of take-over. MySQL logs nothing about it, and shows a blocker only outside a transaction."""
+
+from __future__ import annotations
+
+import logging
+import re
+
+from .drivers import Database, first_row
+from .refusals import text_of
+from .statements import statement, to_bytes
+
+_HINT = "holdfast_take_over() lets the next holder end a silent one: see docs/operation/take-over.md"
+
+log = logging.getLogger("holdfast")
+
+
+def advice(timeout: Exception) -> str:
+    """If take-over is on, the server's message says why it has not helped."""
+    found = re.search("take-over .*", text_of(timeout))
+    return found[0] if found else _HINT
+
+
+def warn_of(text: str) -> None:
+    """Log the report of a take-over, if this text has one."""
+    if found := re.search(r"take-over has ended.*?(\d s|$)", text):
+        log.warning("%s", found[0])
+
+
+def is_asked_for(error: Exception) -> bool:
+    """Return whether a join has waited in vain while take-over is on."""
+    return "CALL holdfast_end_silent" in text_of(error)
+
+
+def end_silent(database: Database, stamp: str) -> str | None:
+    """End an earlier holder's transaction through a second connection. Return None, or why nothing was ended."""
+    try:
+        (name,) = database.execute("SELECT REPLACE(DATABASE(), '`', '``')")  # the application may have chosen a tenant
+        with database.second_connection() as second:
+            first_row(second.cursor(), f"USE `{to_bytes(name).decode()}`", ())
+            first_row(second.cursor(), "ROLLBACK", ())  # a hook of the application may have begun a transaction
+            first_row(second.cursor(), statement("mysql", "end_silent", "%s"), (stamp,))
+            ended, obstacle = first_row(second.cursor(), "SELECT @holdfast_ended, @holdfast_obstacle", ()) or (None, "")
+    except Exception as error:
+        return f"take-over has failed on its second connection: {text_of(error)}"
+    warn_of(to_bytes(ended).decode())
+    return None if ended else f"take-over is on, but {to_bytes(obstacle).decode()}"
