@@ -55,6 +55,11 @@ bench_protection() {
     with_wheel bench/costs/protection.py "$@"
 }
 
+# What take-over costs the server.
+bench_take_over() {
+    with_wheel bench/costs/take_over.py "$@"
+}
+
 # ---- Beside what a user would take instead ----
 
 # Other lock libraries. Without options, it also runs service, sale and clients.

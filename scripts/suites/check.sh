@@ -119,6 +119,7 @@ check_bank() {
     with_wheel tests/faults/bank/cancel.py --databases postgresql mysql sqlite --transactions 50
     with_wheel tests/faults/bank/once_cost.py --databases postgresql mysql --rounds 20
     with_wheel bench/costs/protection.py --rounds 1
+    with_wheel bench/costs/take_over.py --rounds 1
 }
 
 # ---- Compatibility ----

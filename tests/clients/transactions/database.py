@@ -65,6 +65,9 @@ class Database:
         argv = ["git", "show", f"{release}:{path}"] if release else ["cat", path]
         self(*subprocess.check_output(argv, cwd=ROOT, text=True).split("\n----\n"))
 
+    def take_over(self, seconds):
+        self(f"{'CALL' if self.dialect == 'mysql' else 'SELECT'} holdfast_take_over({seconds})")
+
     def protect(self, holdfast):
         """Each account then needs the lock that is named by its id."""
         self.install()

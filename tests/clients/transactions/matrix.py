@@ -15,14 +15,16 @@ from pathlib import Path
 from typing import NamedTuple
 
 import cases
+import progress
 from database import LAST_RELEASE, SERVERS, Database, serve
 from escapes import ESCAPES
 from features import FEATURES
 from mistakes import LIMITS, MISTAKES
+from silent import pass_silent_holders
 from sqlite_file import IMPOSSIBLE_CELLS, SqliteFile
 from together import settle_together
 from trial import Bench, Remains, Trial, Wrong
-from worker import Refused
+from worker import Refused, Stuck
 
 HERE = Path(__file__).resolve().parent
 LIBRARIES = {
@@ -39,8 +41,9 @@ QUICK_ROWS = ("java/mybatis/mariadb", "node/knex/postgresql", "python/sqlalchemy
               "c/libpq/postgresql")
 # The servers that each language's examples need. With HF_QUICK, its own tests run only the examples of the manual.
 QUICK_MANUALS = {"java": ["mariadb"], "go": ["postgresql", "mariadb"], "node": ["postgresql", "mariadb"]}
-SLOW_CELLS = r"kill-after-(lock|open|write)|cut-in-work"  # each starts a process
-VERDICTS = {Wrong: "wrong", Remains: "remains", Refused: "refused"}
+SLOW_CELLS = r"kill-after-(lock|open|write)|cut-in-work|dead-(after|in)|frozen-in|transfer-"  # each starts a process
+CROWDS = {"together": settle_together, "silent-holders": pass_silent_holders}
+VERDICTS = {Wrong: "wrong", Remains: "remains", Refused: "refused", Stuck: "stuck"}
 PASSING = ("right", "limit")
 
 
@@ -58,6 +61,7 @@ def parse_options():
     parser.add_argument("--quick", action="store_true", help="the slice of the gate: one library of each language")
     parser.add_argument("--release", action="store_true", help="the mistakes, with the last release")
     parser.add_argument("--joined", action="store_true", help="the mistakes, with the forms that join a transaction")
+    parser.add_argument("--take-over", type=int, default=0, metavar="SECONDS", help="turn take-over on in all cells")
     parser.add_argument("--rows", default="", metavar="PATTERN", help="only these rows, such as node/prisma/mariadb")
     parser.add_argument("--cells", default="", metavar="PATTERN", help="only these cells, such as kill-")
     parser.add_argument("--jobs", type=int, default=2 * len(os.sched_getaffinity(0)), help="rows at once")
@@ -91,6 +95,7 @@ def cells_of(bench):
         yield from (("unprotected", name, form, function) for name, function in ESCAPES.items())
     else:
         yield from cases_of(bench)
+        yield from (("progress", *cell) for cell in progress.cells_of(bench))
     # These come last, because the table stays protected. On MySQL, that needs today's clients.
     if not bench.options.release or bench.database.dialect == "postgresql":
         yield from (("protected", name, form, function) for name, function in ESCAPES.items())
@@ -131,6 +136,8 @@ def prepare(bench):
     """The clients install their schema themselves, over that of the last release."""
     bench.database.install(LAST_RELEASE)
     bench.worker(0)(command="install").require_ok()
+    if bench.options.take_over and bench.database.dialect != "sqlite":
+        bench.database.take_over(bench.options.take_over)
 
 
 def run_row(options, urls, row):
@@ -151,7 +158,7 @@ def run_row(options, urls, row):
     return cells
 
 
-def run_together(options, urls, rows, server):
+def run_together(options, urls, rows, server, name):
     """Takes the first library of each language that has a row on this server."""
     libraries = {language: library for language, library, at in reversed(rows) if at == server}
     if len(libraries) < 2:
@@ -159,10 +166,10 @@ def run_together(options, urls, rows, server):
     database = Database(urls[server])
     database.install()
     benches = [Bench(language, library, database, options) for language, library in libraries.items()]
-    cells = [judge(benches[0], "together", server, lambda _: print(f"{server}: {settle_together(benches)}"))]
+    cells = [judge(benches[0], name, server, lambda _: print(f"{server}: {CROWDS[name](benches)}"))]
     for bench in benches:
         bench.end_cell(keeps_workers=False)
-    report_row(f"together/{server}", cells)
+    report_row(f"{name}/{server}", cells)
     return cells
 
 
@@ -213,8 +220,9 @@ def main():
         urls = {server: stack.enter_context(serve(options.build, server, folder)) for server in servers}
         pool = stack.enter_context(ThreadPoolExecutor(options.jobs))
         results = [pool.submit(run_row, options, urls, row) for row in rows]
-        if re.search(options.cells, "together") and not (options.only_counts or options.quick):
-            results += [pool.submit(run_together, options, urls, rows, server) for server in servers]
+        for name in CROWDS:
+            if re.search(options.cells, name) and not (options.only_counts or options.quick):
+                results += [pool.submit(run_together, options, urls, rows, server, name) for server in servers]
         if not (options.only_counts or options.quick or options.cells):
             languages = dict.fromkeys(language for language, _, _ in rows if (HERE / language / "test").exists())
             results += [pool.submit(run_own_tests, options, urls, language) for language in languages]

@@ -1,11 +1,17 @@
 # SPDX-License-Identifier: MIT
 """The network between one worker and its database. It records the round trips, and can hold one message back."""
+import ctypes
 import re
+import socket
+import struct
 import threading
+from contextlib import suppress
 
 from harness import Connection, Relay
 
 PATIENCE = 120  # seconds for anything that must happen
+SO_ATTACH_FILTER, BPF_RET = 26, 6
+DROP_ALL = ctypes.create_string_buffer(struct.pack("HBBI", BPF_RET, 0, 0, 0))
 
 
 class Trap:
@@ -69,6 +75,13 @@ class Proxy(Relay):
     def take_trap(self, data):
         trap = self._trap
         return trap if trap and trap.catches(data) else None
+
+    def drop_packets(self):
+        """From now on, the server does not even get an acknowledgement."""
+        program = struct.pack("HP", 1, ctypes.addressof(DROP_ALL))
+        for connection in self.connections:
+            with suppress(OSError):  # it may be closed
+                connection.server.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, program)
 
     def cut(self):
         super().cut()

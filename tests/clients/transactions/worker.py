@@ -16,6 +16,10 @@ class Refused(Exception):
     """A call that had to succeed has ended with an error."""
 
 
+class Stuck(Exception):
+    """A correct call has not finished within its bound."""
+
+
 class Outcome(NamedTuple):
     code: str  # "ok", "failed", "other", or such as "HF_BUSY"
     text: str  # the result, or the message
@@ -81,6 +85,10 @@ class Worker:
             self.resume()
         return outcome
 
+    def log(self):
+        file = self._errors.fileno()
+        return os.pread(file, os.fstat(file).st_size, 0).decode(errors="replace")
+
     def signal(self, number):
         """Reaches the worker's agent too, if that is in its process group."""
         os.killpg(self._process.pid, number)
@@ -107,8 +115,8 @@ class Worker:
         return Outcome(code, text, self._runs)
 
     def _line(self):
-        assert select.select([self._process.stdout], [], [], PATIENCE)[0], "the worker does not answer"
+        if not select.select([self._process.stdout], [], [], PATIENCE)[0]:
+            raise Stuck(f"the worker has not answered for {PATIENCE} s")
         if not (line := self._process.stdout.readline()):
-            self._errors.seek(0)
-            raise Refused(f"the worker has crashed: {self._errors.read().decode(errors='replace')[-1500:]}")
+            raise Refused(f"the worker has crashed: {self.log()[-1500:]}")
         return line.decode(errors="replace").rstrip("\n")
