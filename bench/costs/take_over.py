@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Measure the server's processor time for a guarded deposit with take-over off and on, beside the schema of 0.6.0."""
+"""Measure the server's processor time for an empty transaction with take-over off and on, beside 0.6.0's schema."""
 
 import argparse
 import itertools
@@ -17,7 +17,7 @@ from servers import connect, execute, server, unguarded  # noqa: E402
 
 RELEASE = "a4a24877"
 FORMS = ("released", "off", "on")
-CALLS = 100
+CALLS = 30
 keys = map(str, itertools.count())
 
 
@@ -32,8 +32,6 @@ def prepare(url, kind, form):
     with unguarded(db):
         for statement in released.split("\n----\n"):
             db.cursor().execute(statement)
-        execute(db, "CREATE TABLE account (id INT PRIMARY KEY, balance BIGINT)")
-        execute(db, "INSERT INTO account VALUES (1, 0)")
     if form != "released":
         holdfast.install_guards(db)
     if form == "on":
@@ -46,8 +44,7 @@ def measure(db, kind, transaction):
     began = server_ms(db, kind)
     for _ in range(CALLS):
         with transaction(db):
-            (balance,) = execute(db, "SELECT balance FROM account WHERE id = 1").fetchone()
-            execute(db, "UPDATE account SET balance = %s WHERE id = 1", balance + 1)
+            pass
     return (server_ms(db, kind) - began) / CALLS
 
 
@@ -61,7 +58,7 @@ def transactions(lock):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=31)
+    parser.add_argument("--rounds", type=int, default=101)
     parser.add_argument("--databases", nargs="+", default=["postgresql", "mysql"])
     options = parser.parse_args()
     print(f"{'':30}{'0.6.0, ms':>10}{'off':>7}{'on':>7}")

@@ -29,7 +29,7 @@ var refusals = []struct {
 	{conflict, "HF_RETRY", "; roll back and repeat the transaction"},
 	{regexp.MustCompile(`^(55P03|Error 1205).*take-over`), "HF_BUSY", nameInUse},
 	{regexp.MustCompile(`^(55P03|Error 1205)`), "HF_BUSY",
-		nameInUse + "; holdfast_take_over() lets the next holder end a silent one: see docs/operation/take-over.md"},
+		nameInUse + "; holdfast_take_over() lets the next holder of a lock end it: see docs/operation/take-over.md"},
 	{regexp.MustCompile(`holdfast LK01[01]`), "HF_ETRANSACTION", ""},
 	{regexp.MustCompile(`LK004|no open mark|^25P0|^3B001|SAVEPOINT holdfast_`), "HF_ETRANSACTION",
 		"; the transaction has ended or failed"},

@@ -696,8 +696,14 @@ BEGIN
                 DECLARE EXIT HANDLER FOR 1094 BEGIN END; -- it has just ended
                 DECLARE EXIT HANDLER FOR NOT FOUND, 1095, 1227
                     SET @holdfast_obstacle = CONCAT('connection ', blocker, ' belongs to an account whose sessions this one may not end');
-                SELECT IF(p.command = 'Sleep' OR p.state IN ('Sending to client', 'Writing to net'), p.time, 0), LEFT(p.host, 40)
+                SELECT IF(p.command = 'Sleep' OR p.command <> 'Killed' AND p.state IN ('Sending to client', 'Writing to net'), p.time, NULL), LEFT(p.host, 40)
                 INTO silent_s, address FROM information_schema.processlist p WHERE p.id = blocker;
+                -- MySQL counts that time from the start of the last statement, however long that has run.
+                IF silent_s IS NULL THEN
+                    SET @holdfast_worker = blocker, @holdfast_worked_s = UNIX_TIMESTAMP() + 1;
+                ELSEIF blocker = @holdfast_worker THEN
+                    SET silent_s = LEAST(silent_s, UNIX_TIMESTAMP() - @holdfast_worked_s);
+                END IF;
                 IF silent_s > silence_s THEN -- the clock counts whole seconds
                     KILL CONNECTION blocker;
                     SET @holdfast_ended = CONCAT('take-over has ended connection ', blocker, ' (', address, '), an earlier holder that was silent for ', silent_s, ' s');

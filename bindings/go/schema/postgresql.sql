@@ -184,8 +184,9 @@ CREATE OR REPLACE FUNCTION holdfast_earlier_holder(name_key bigint, mine text) R
            + max(key - low) FILTER (WHERE key BETWEEN low AND low + 9999999999) < substr(mine, 38, 19)::numeric
 $$;
 
--- Ends the process if it has waited this long for its client. Otherwise it says why not, and when to look again.
-CREATE OR REPLACE FUNCTION holdfast_end_if_silent(blocker int, seconds int, OUT obstacle text, OUT due timestamptz)
+-- Ends the process if it has waited this long for its client. Otherwise it says why not, and when to look again. The
+-- server does not note when a query began to send its result, so worked_at has the last time that it was seen at work.
+CREATE OR REPLACE FUNCTION holdfast_end_if_silent(blocker int, seconds int, INOUT worked_at timestamptz, OUT obstacle text, OUT due timestamptz)
 LANGUAGE plpgsql AS $$
 DECLARE
     own_role text := current_setting('role');
@@ -202,9 +203,10 @@ BEGIN
         RAISE insufficient_privilege;
     ELSIF (other.wait_event_type = 'Client' AND other.state <> 'idle') IS NOT TRUE THEN
         obstacle := 'is running a statement';
-    ELSIF other.state_change + seconds * interval '1 s' > clock_timestamp() THEN
+        worked_at := clock_timestamp();
+    ELSIF greatest(other.state_change, worked_at) + seconds * interval '1 s' > clock_timestamp() THEN
         obstacle := format('has not yet been silent for %s s', seconds);
-        due := other.state_change + seconds * interval '1 s';
+        due := greatest(other.state_change, worked_at) + seconds * interval '1 s';
     ELSIF pg_terminate_backend(blocker) THEN
         RAISE WARNING 'holdfast: take-over has ended process % (% at %), an earlier holder that was silent for % s',
             blocker, other.usename, coalesce(host(other.client_addr), 'a local socket'),
@@ -236,6 +238,7 @@ DECLARE
     ended    int;
     obstacle text;
     due      timestamptz;
+    worked   timestamptz;
 BEGIN
     LOOP
         blocker := holdfast_earlier_holder(name_key, mine);
@@ -243,7 +246,7 @@ BEGIN
         IF blocker IS NULL OR holdfast_silence() = 0 THEN
             obstacle := NULL;
         ELSIF blocker IS DISTINCT FROM ended THEN
-            SELECT * INTO obstacle, due FROM holdfast_end_if_silent(blocker, holdfast_silence());
+            SELECT * INTO worked, obstacle, due FROM holdfast_end_if_silent(blocker, holdfast_silence(), worked);
             IF obstacle IS NULL THEN
                 ended := blocker;
                 obstacle := 'is still ending';
@@ -273,7 +276,9 @@ DECLARE
     name_key  bigint := hashtextextended(substr(mine, 5, 32) COLLATE "C", 'holdfast_guards'::regclass::oid::bigint);
     announced int := coalesce(nullif(current_setting('holdfast.announced', true), '')::int, 0);
 BEGIN
-    IF announced >= 16 AND announced & (announced - 1) = 0 OR announced < 0 THEN
+    IF current_setting('holdfast.announced', true) = '0' THEN -- holdfast_keep_alive came first
+        PERFORM set_config(name, NULL, true) FROM unnest('{tcp_keepalives_idle,tcp_keepalives_interval,tcp_user_timeout}'::text[]) name;
+    ELSIF announced >= 16 AND announced & (announced - 1) = 0 OR announced < 0 THEN
         IF announced < 0 OR NOT holdfast_has_room() THEN
             PERFORM set_config('holdfast.announced', '-1', true), holdfast_pass_unannounced(name_key, mine);
             RETURN false;
@@ -301,7 +306,8 @@ END $$;
 -- A key without a lock has no later holder. So for this transaction, TCP must notice a machine that no longer answers.
 CREATE OR REPLACE FUNCTION holdfast_keep_alive() RETURNS text LANGUAGE sql AS $$
     SELECT CASE WHEN holdfast_silence() > 0 AND coalesce(current_setting('holdfast.announced', true), '') = '' THEN
-        set_config('tcp_keepalives_idle', ((holdfast_silence() + 2) / 3)::text, true)
+        set_config('holdfast.announced', '0', true)
+        || set_config('tcp_keepalives_idle', ((holdfast_silence() + 2) / 3)::text, true)
         || set_config('tcp_keepalives_interval', ((holdfast_silence() + 14) / 15)::text, true)
         || set_config('tcp_user_timeout', (1000 * holdfast_silence())::text, true) END
 $$;

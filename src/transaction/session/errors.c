@@ -88,7 +88,7 @@ static int report_timeout(const hf__sql_error *error, hf_error *err)
     size_t len = strlen(err->text);
     if (!is_sqlite(error, SQLITE_BUSY) && !says(error, "take-over"))
         snprintf(err->text + len, sizeof err->text - len,
-                 "; holdfast_take_over() lets the next holder end a silent one: see docs/operation/take-over.md");
+                 "; holdfast_take_over() lets the next holder of a lock end it: see docs/operation/take-over.md");
     return HF_BUSY;
 }
 

@@ -62,6 +62,8 @@ def holder_freezes(trial, form=None):
     victim.start(trial.lock, LEASE, *trial.first_half, "pause", *trial.second_half, command=form)
     victim.await_pause()
     victim.signal(signal.SIGSTOP)
+    if form == "joined":  # Spring's join takes no lease
+        trial.take_lock_away()
     began, logged = time.monotonic(), len(later.log())
     outcome = finish_in_time(later, trial.lock, *trial.payment, tries=1 if trial.bench.form == "transact" else 2)
     blocked_s = time.monotonic() - began
@@ -119,7 +121,7 @@ def transfer_beside_deposits(trial):
 
 def can_take_over_in_a_join(bench):
     """On MySQL, the client must see the end of the transaction, or be able to open a connection."""
-    is_bare = bench.language == "node" or bench.library in ("datasource", "druid")
+    is_bare = bench.language == "node" or bench.library == "datasource"
     return bench.database.dialect == "postgresql" or not is_bare
 
 

@@ -129,10 +129,11 @@ def test_the_whole_silence_must_pass(old, new):
 
 
 def test_a_holder_that_still_works_commits(old, new):
+    take_over(new, 8)
     hold(old, stamp(1))
-    work = blocked(lambda: old("SELECT pg_sleep(4); COMMIT" if DIALECT == "postgresql" else "SELECT SLEEP(4)"))
     later = blocked(lambda: enter(new, stamp(2)))
-    work.result(60)
+    old("SELECT pg_sleep(9)" if DIALECT == "postgresql" else "SELECT SLEEP(9)")
+    time.sleep(1.5)  # the query does not count as silence
     old("COMMIT")
     assert "has ended" not in later.result(60)
     assert new.balance() == 10
@@ -262,6 +263,8 @@ def test_only_a_key_without_a_lock_gets_the_keepalive(new):
         new.begin()
         new("open", "0" * 32, stamps, "aa", "-", 1, 0)
         assert new("SHOW tcp_user_timeout") == expected
+        new("guard", stamp(1))
+        assert new("SHOW tcp_user_timeout") == usual
         new.rollback()
 
 

@@ -252,7 +252,7 @@ class OnceInDatabase(_OfJob[Job]):
                 await try_once(self._flow, any_run)
         except Exception as error:
             if is_timeout(error):
-                raise Discard from error
+                raise Discard from None  # with its cause, begin() would take it for the timeout
             raise
         await self._open_mark(self._stamps)
 

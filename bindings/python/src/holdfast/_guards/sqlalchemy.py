@@ -290,6 +290,10 @@ class SQLAlchemyConnection(Database):
 
     @contextmanager
     def second_connection(self) -> Iterator[Any]:
+        from sqlalchemy.pool import StaticPool
+
+        if isinstance(self.pool, StaticPool):  # its creator may return the caller's own connection
+            raise TransactionError("a StaticPool has only one connection")
         pool = self._bind().engine.pool.recreate()
         try:
             with closing(pool.connect()) as connection:

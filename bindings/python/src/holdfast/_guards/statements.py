@@ -21,6 +21,8 @@ _WAIT = {
     "nullif(1000 * extract(epoch FROM current_setting('lock_timeout')::interval), 0)::bigint, 2147483647)",
     "mysql": "COALESCE({}, 1000 * @@innodb_lock_wait_timeout)",
 }
+# A join may yield only if its transaction survives a timeout.
+_YIELDS = {"mysql": "{} AND NOT @@innodb_rollback_on_timeout"}
 
 # By statement and position: the expression that a server evaluates in place of a parameter.
 _EXPRESSIONS = {
@@ -28,6 +30,7 @@ _EXPRESSIONS = {
     "try_once": {0: _TEXT},
     "mark": {0: _TEXT},
     "complete": {0: _TEXT, 1: _BYTES},
+    "join_v2": {2: _YIELDS},
     "open": {5: _WAIT},
     "begin": {5: _WAIT},
     "begin_v2": {5: _WAIT},

@@ -10,7 +10,7 @@ from .drivers import Database, first_row
 from .refusals import text_of
 from .statements import statement, to_bytes
 
-_HINT = "holdfast_take_over() lets the next holder end a silent one: see docs/operation/take-over.md"
+_HINT = "holdfast_take_over() lets the next holder of a lock end it: see docs/operation/take-over.md"
 
 log = logging.getLogger("holdfast")
 
