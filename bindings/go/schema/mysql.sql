@@ -742,7 +742,8 @@ BEGIN
     END LOOP;
 END
 ----
--- holdfast_begin with take-over. It runs with the rights of its caller, because those decide whom it may end.
+-- holdfast_begin with take-over. It runs with the rights of its caller, because those decide whom it may end. It
+-- repeats the steps for the key, because a call of holdfast_begin would cost a tenth more.
 CREATE PROCEDURE IF NOT EXISTS holdfast_begin_v2(nonce VARBINARY(255), stamps LONGBLOB, hex_key LONGBLOB, digest VARBINARY(255),
                                                  span_ms BIGINT, wait_ms BIGINT, raises BOOLEAN)
 SQL SECURITY INVOKER
@@ -750,6 +751,8 @@ BEGIN
     DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE left_ms BIGINT DEFAULT wait_ms;
     DECLARE next_stamp INT DEFAULT 1;
+    DECLARE job VARBINARY(2048);
+    DECLARE state LONGTEXT CHARACTER SET ascii DEFAULT 'run';
     DECLARE EXIT HANDLER FOR SQLSTATE '45205' CALL holdfast_await_outside(stamps, SUBSTR(stamps, next_stamp, 87), began, wait_ms);
     -- A refused guard has locked its row without signing it, so nobody could take over if the caller died now.
     DECLARE EXIT HANDLER FOR 31001, 31002, 31005, 31008 BEGIN
@@ -763,22 +766,30 @@ BEGIN
     END;
 
     SET @holdfast_passed = NULL, @holdfast_answer = NULL;
-    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(hex_key) > 0 AND wait_ms >= 0) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass a nonce, stamps, a key or - for none, a request, keep_ms, and wait_ms');
+    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL
+        AND (hex_key = '-' OR LENGTH(hex_key) BETWEEN 2 AND 4096 AND LENGTH(UNHEX(hex_key)) * 2 = LENGTH(hex_key))
+        AND (digest = '-' OR LENGTH(digest) BETWEEN 1 AND 128 AND UNHEX(digest) IS NOT NULL)
+        AND span_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a nonce, stamps, - or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
     END IF;
+
     REPEAT
         CALL holdfast_join_v2(SUBSTRING_INDEX(SUBSTR(stamps, next_stamp, 88), ',', 1), left_ms, TRUE);
         SET next_stamp = next_stamp + 88;
-        SET left_ms = GREATEST(wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000, 0);
+        SET left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
     UNTIL next_stamp > LENGTH(stamps) END REPEAT;
 
-    IF hex_key = '-' THEN
+    IF hex_key <> '-' THEN
+        CALL holdfast_mark_name(hex_key, job);
+        CALL holdfast_open_mark(nonce, job, IF(digest = '-', LEFT(X'00', 0), LOWER(CONVERT(digest USING ascii))), span_ms, left_ms, state);
+    END IF;
+
+    SET @holdfast_answer = CONCAT(_ascii'hf1:', CONVERT(nonce USING ascii), _ascii':', state);
+    IF state = 'run' THEN
         SAVEPOINT holdfast_begun;
-        SET @holdfast_answer = CONCAT(_ascii'hf1:', CONVERT(nonce USING ascii), _ascii':run'),
-            @holdfast_passed = CONCAT(nonce, stamps), @holdfast_mark = NULL, @holdfast_scopes = LEFT(X'00', 0);
-    ELSE
-        CALL holdfast_begin(nonce, '-', hex_key, digest, span_ms, left_ms, raises);
-        SET @holdfast_passed = IF(@holdfast_passed IS NULL, NULL, CONCAT(nonce, stamps));
+        SET @holdfast_passed = CONCAT(nonce, stamps), @holdfast_mark = job, @holdfast_scopes = LEFT(X'00', 0);
+    ELSEIF raises THEN
+        CALL holdfast_refuse('LK006', 'this key has a mark: read @holdfast_answer');
     END IF;
 END
 ----
