@@ -10,6 +10,7 @@ endfunction()
 peers_program(delay_proxy delay_proxy.c)
 peers_program(crowd crowd.c LINK Holdfast::holdfast)
 peers_program(queue queue.c LINK Holdfast::holdfast)
+peers_program(sets sets.c LINK Holdfast::holdfast m)
 
 # The agents of peers.py link agent.c, and those of service.py and sale.py link orders.c.
 peers_program(agent_holdfast agent.c holdfast.c LINK Holdfast::holdfast)

@@ -45,6 +45,12 @@ bench_queues() {
     python3 -B bench/peers/queues.py "$build" "$@"
 }
 
+# Calls for several locks among busy neighbours, beside 0.6.0 and sorted order.
+bench_sets() {
+    need tests
+    python3 -B bench/peers/sets.py "$build" "$@"
+}
+
 # The cost of a guard.
 bench_guards() {
     with_wheel tests/faults/bank/cost.py "$@"
