@@ -2,8 +2,8 @@
 
 /*
  * A transfer needs the locks of two accounts. With nested acquires, a transfer from A to B can deadlock with one
- * from B to A. hf_all() acquires all of its members or none, and waits only while it holds none, so their order does
- * not matter.
+ * from B to A. hf_all() acquires all of its members or none. It releases those that it has if the others do not
+ * follow soon, so their order does not matter.
  */
 #include "example.h"
 

@@ -342,7 +342,9 @@ typedef struct hf_options {
  * hf_all         all of `count` locks or none. The members may be of different clients. The caller still owns them, and
  *                they must outlive this handle. Only the members' options apply, so pass NULL. HF_EUNSUPPORTED
  *                refuses a lost callback, a member made by hf_once(), and a min_hold_ms or weight that no member has.
- *                It waits only while it holds no member. Fences are read per member (hf_fence).
+ *                Fences are read per member (hf_fence). If several members are busy, it may hold some while it waits
+ *                for the others. It releases them after at most one server timeout, or a tenth of a member's lease_ms
+ *                or max_hold_ms if that is less. So it cannot deadlock, and a stuck member keeps no other one held.
  *
  * Returns HF_OK, HF_EINVALID, HF_EUNSUPPORTED (with the reason), HF_EEXHAUSTED, HF_EFORKED, HF_ECLOSED.
  */

@@ -52,8 +52,8 @@ func (s *Store) WithLock(ctx context.Context, name string, work func(context.Con
 }
 
 // LockAll takes the mutexes of all names, or none of them. It takes 1 to 1,000 names, and has the options and errors of
-// [Store.Lock]. It holds none of the names while it waits, so two callers cannot deadlock. If one of the locks is lost,
-// the whole grant is lost.
+// [Store.Lock]. It holds some names for at most one server timeout while it waits for the others, so two callers cannot
+// deadlock. If one of the locks is lost, the whole grant is lost.
 func (s *Store) LockAll(ctx context.Context, names []string, options ...Option) (*Grant, error) {
 	r := s.acquire(ctx, newRequest("mutex", names, options))
 	return r.grant, r.err

@@ -82,7 +82,7 @@ static void one_busy_member_keeps_all_from_being_held(void **state)
 }
 
 /* Other owners can acquire the free members while the set waits for a busy one. */
-static void a_waiting_set_holds_no_member(void **state)
+static void a_stuck_member_blocks_no_other(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
@@ -306,6 +306,99 @@ static void a_set_is_granted_after_many_failed_rounds(void **state)
     }
     must_close(client);
     must_close(other);
+}
+
+#define DEPOSITORS 6 /* on two names */
+#define TURN_WAIT_MS 90000
+
+typedef struct depositor {
+    hf_lock  *lock;
+    pthread_t thread;
+    bool      should_end; /* atomic */
+} depositor;
+
+static void *keep_depositing(void *arg)
+{
+    depositor *d = arg;
+
+    while (!__atomic_load_n(&d->should_end, __ATOMIC_RELAXED)) {
+        if (hf_acquire(d->lock, TURN_WAIT_MS, NULL, NULL) != HF_OK)
+            return thread_error("hf_acquire");
+        sleep_ms(10);
+        if (hf_release(d->lock, NULL) != HF_OK)
+            return thread_error("hf_release");
+    }
+    return NULL;
+}
+
+static void end_depositor(depositor *d)
+{
+    void *failed;
+
+    __atomic_store_n(&d->should_end, true, __ATOMIC_RELAXED);
+    pthread_join(d->thread, &failed);
+    assert_null(failed);
+    hf_free(d->lock);
+}
+
+static void store_status(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+{
+    (void)lock, (void)grant, (void)err;
+    *(int *)arg = status;
+}
+
+/* Acquires and releases it with a blocking call, and then in an event loop. */
+static int take_in_both_ways(hf_client *client, hf_lock *all)
+{
+    int status = hf_acquire(all, TURN_WAIT_MS, NULL, NULL);
+
+    if (status != HF_OK)
+        return status;
+    must_release(all);
+    assert_status(HF_OK, hf_acquire_start(all, TURN_WAIT_MS, store_status, &status));
+    while (hf_dispatch(client) == 0)
+        sleep_ms(2);
+    return status == HF_OK ? hf_release(all, NULL) : status;
+}
+
+typedef hf_lock *lock_maker(hf_client *client, const char *name, const hf_options *options);
+
+static void get_a_turn(const char *const names[2], lock_maker *member, lock_maker *rival)
+{
+    const hf_options *fair = HF_OPTIONS(.fair = true);
+    hf_client        *client = open_client(), *other = open_client();
+    hf_lock          *members[2] = {member(client, names[0], fair), member(client, names[1], fair)};
+    hf_lock          *all = must_all(members, 2);
+    depositor         depositors[DEPOSITORS];
+
+    for (int i = 0; i < DEPOSITORS; i++) {
+        depositors[i] = (depositor){.lock = rival(other, names[i % 2], fair)};
+        assert_int_equal(pthread_create(&depositors[i].thread, NULL, keep_depositing, &depositors[i]), 0);
+    }
+    WAIT_UNTIL(stats_of(other).acquired > DEPOSITORS);
+    int status = take_in_both_ways(client, all);
+    for (int i = 0; i < DEPOSITORS; i++)
+        end_depositor(&depositors[i]);
+    assert_status(HF_OK, status);
+    assert_claims(client, NULL, 0, 0);
+    hf_free(all);
+    hf_free(members[0]);
+    hf_free(members[1]);
+    must_close(client);
+    must_close(other);
+}
+
+static hf_lock *must_sole_permit(hf_client *client, const char *name, const hf_options *options)
+{
+    return must_semaphore(client, name, 1, options);
+}
+
+static void a_set_gets_names_that_always_have_queues(void **state)
+{
+    (void)state;
+    get_a_turn((const char *[]){"turn/mutex/1", "turn/mutex/2"}, must_mutex, must_mutex);
+    get_a_turn((const char *[]){"turn/rw/1", "turn/rw/2"}, must_reader, must_writer);
+    get_a_turn((const char *[]){"turn/permit/1", "turn/permit/2"}, must_sole_permit, must_sole_permit);
 }
 
 static void a_renewal_reaches_every_member(void **state)
@@ -574,13 +667,14 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(only_options_that_would_admit_too_many_are_refused),
     QUEUE_CASE(free_members_are_granted_without_a_wait),
     cmocka_unit_test(one_busy_member_keeps_all_from_being_held),
-    cmocka_unit_test(a_waiting_set_holds_no_member),
+    cmocka_unit_test(a_stuck_member_blocks_no_other),
     cmocka_unit_test(two_orders_do_not_deadlock),
     cmocka_unit_test(every_order_begins_with_the_lowest_name),
     cmocka_unit_test(a_cancel_leaves_no_member_behind),
     cmocka_unit_test(members_may_belong_to_several_clients),
     QUEUE_CASE(a_conflict_in_one_member_leaves_none_held),
     QUEUE_CASE(a_set_is_granted_after_many_failed_rounds),
+    QUEUE_CASE(a_set_gets_names_that_always_have_queues),
     cmocka_unit_test(a_renewal_reaches_every_member),
     cmocka_unit_test(the_loss_of_a_member_is_reported),
     cmocka_unit_test(a_set_may_have_a_single_member),

@@ -7,6 +7,7 @@ hf_test(NAME unit-periods SOURCES periods.c hooked_store.c INTERNAL GUARDS memor
 hf_test(NAME unit-timetable SOURCES timetable.c INTERNAL)
 hf_test(NAME unit-year SOURCES year.c INTERNAL GUARDS memory)
 hf_test(NAME unit-hand-over SOURCES hand_over.c hooked_store.c INTERNAL)
+hf_test(NAME unit-rounds SOURCES rounds.c hooked_store.c INTERNAL)
 hf_test(NAME unit-slow-renewal SOURCES slow_renewal.c hooked_store.c INTERNAL)
 hf_test(NAME unit-overload SOURCES overload.c hooked_store.c INTERNAL)
 hf_test(NAME unit-overload-threads SOURCES overload_threads.c INTERNAL)

@@ -41,6 +41,7 @@ typedef struct hf__bounds {
     const hf_stop     *stop;       /* may be NULL */
     const hf_stop     *closing;    /* of the client that reports a non-blocking hf_all; may be NULL */
     bool              *has_waited; /* the acquire sets it when it has a reason to wait; may be NULL */
+    bool               fair;       /* the claim is fair if the store allows it, whatever the handle's options */
 } hf__bounds;
 
 /* What a job adds to an acquire; see machines/job_acquire.h. */

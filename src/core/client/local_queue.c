@@ -94,7 +94,7 @@ static void drop_if_idle(hf_client *client, hf__local_queue *queue)
  * must look at its period's mark itself, before that expires. */
 bool hf__local_queue_applies(const hf__acquire *acquire)
 {
-    return !acquire->lock->fair && acquire->lock->calendar == NULL &&
+    return !acquire->held->claim.fair && acquire->lock->calendar == NULL &&
            !hf__client_can(acquire->lock->client, HF_CAP_FIFO | HF_CAP_IN_CALL);
 }
 

@@ -348,6 +348,8 @@ static int new_claim(hf__acquire *a, int64_t now_us)
     a->waiter.wake = on_notification;
     if (a->held == NULL)
         return out_of_memory(a, now_us);
+    if (a->bounds.fair && hf__client_can(lock->client, HF_CAP_FAIR))
+        a->held->claim.fair = true;
     defer_count(a);
     a->needs_undo = hf__forced_claim_adopt(lock, a->held);
     if (a->needs_undo || a->until_us <= now_us || !hf__local_queue_applies(a))

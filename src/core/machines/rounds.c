@@ -5,6 +5,8 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "base/time/clock.h"
+#include "core/client/client.h"
+#include "core/client/lock.h"
 #include "core/grants/accessors.h"
 #include "core/grants/held_grant.h"
 #include "core/machines/acquire.h"
@@ -12,6 +14,7 @@
 #define PAUSE_DOUBLINGS 6
 #define PAUSE_MAX_US 2000000
 #define PAUSE_SLICE_US 50000 /* a pause notices a cancel after this time */
+#define LEASE_DIVISOR 10     /* waiting may use up this fraction of a grant that has a fixed end */
 
 static int64_t least(int64_t a, int64_t b)
 {
@@ -23,32 +26,24 @@ static size_t first_not_held(const hf__rounds *r)
     return (r->first + r->taken) % r->count;
 }
 
+/* A round that waits while it holds members must not be overtaken, because others are waiting for it. */
 static void acquire_next(hf__rounds *r, int64_t wait_ms)
 {
     r->step = HF__ROUNDS_ACQUIRE;
     r->member = r->members[first_not_held(r)];
     r->wait_ms = wait_ms;
+    r->bounds.fair = r->taken > 0 && wait_ms != HF_NOWAIT;
 }
 
-/* True for 0, 1, 3, 6, 10 and so on. */
-static bool is_triangular(unsigned number)
-{
-    for (unsigned step = 1; number >= step; step++)
-        number -= step;
-    return number == 0;
-}
-
-/* A member that has a queue refuses each caller who does not wait. If every round queued for the member that was
- * refused, a crowd would keep all queues filled, and nobody would get a second member. So only the rounds 2, 4, 7, 11
- * and so on do that. The others wait for the lowest name, which lets the queues of the higher names run empty.
- * If the last round never got the member that it waited for, the next one waits for the same member. */
+/* Rounds begin in turn with the lowest name, so that rivals take their names in one order, and with the member that has
+ * refused, which may be stuck. If the last round never got its first member, the next one waits for the same. */
 static void begin_round(hf__rounds *r)
 {
-    bool wait_has_failed = r->refused == r->first;
-
-    r->first = wait_has_failed || is_triangular(r->round) ? r->refused : 0;
+    r->first = r->first == 0 || r->refused == r->first ? r->refused : 0;
     r->round++;
-    acquire_next(r, r->until_us == HF_NEVER_US ? HF_FOREVER : hf__ms_until(r->until_us, hf__now_us()));
+    r->patience_ms = 0;
+    r->asked_us = hf__now_us();
+    acquire_next(r, r->until_us == HF_NEVER_US ? HF_FOREVER : hf__ms_until(r->until_us, r->asked_us));
 }
 
 static void continue_pause(hf__rounds *r)
@@ -83,6 +78,12 @@ static bool is_worth_another_round(const hf__rounds *r)
     return r->status < 0 && (r->round > 1 || r->has_waited) && hf_error_is_temporary(&r->err);
 }
 
+/* A pause keeps rivals' tries apart. It would only delay the first patient round, or one that follows a long queue. */
+static bool needs_pause(const hf__rounds *r)
+{
+    return r->status == HF_BUSY ? r->round > 2 && r->patience_ms == 0 : r->round > 1;
+}
+
 /* Releases the members of a failed round in reverse order, like nested locks, and then goes on. */
 static void undo_round(hf__rounds *r)
 {
@@ -93,7 +94,7 @@ static void undo_round(hf__rounds *r)
         hf__caller_waive_min_hold(r->member);
     } else if (!is_worth_another_round(r) || hf__now_us() >= r->until_us) {
         r->step = HF__ROUNDS_DONE;
-    } else if (r->round == 1) {
+    } else if (!needs_pause(r)) {
         begin_round(r);
     } else {
         begin_pause(r);
@@ -108,10 +109,37 @@ static bool has_lost_a_member(const hf__rounds *r)
     return false;
 }
 
+/* Returns how long a round may hold this member while it waits for others. */
+static int64_t idle_limit_ms(const hf_lock *member)
+{
+    int64_t ms = member->client->server_timeout_ms;
+
+    if (member->lease_ms > 0)
+        ms = least(ms, member->lease_ms / LEASE_DIVISOR);
+    return member->max_hold_ms > 0 ? least(ms, member->max_hold_ms / LEASE_DIVISOR) : ms;
+}
+
+static void choose_patience(hf__rounds *r)
+{
+    hf__first_wait wait = {.round = r->round,
+                           .ms = (r->granted_us - r->asked_us) / HF_US_PER_MS,
+                           .is_lowest = r->first == 0,
+                           .is_of_pair = r->count == 2,
+                           .had_refused = r->round > 1 && r->first == r->refused};
+    int64_t        limit_ms = INT64_MAX;
+
+    for (size_t i = 0; i < r->count; i++)
+        limit_ms = least(limit_ms, idle_limit_ms(r->members[i]));
+    r->patience_ms = hf__patience_after(&r->patience, wait);
+    r->patience_end_us = least(hf__after_ms(r->granted_us, limit_ms), r->until_us);
+}
+
 static void on_grant(hf__rounds *r)
 {
+    if (r->taken == 0)
+        choose_patience(r);
     if (++r->taken < r->count) {
-        acquire_next(r, HF_NOWAIT);
+        acquire_next(r, least(r->patience_ms, hf__ms_until(r->patience_end_us, hf__now_us())));
     } else if (has_lost_a_member(r)) {
         r->status = hf__fail(&r->err, HF_BUSY, "a member's lease ended while the other members were being acquired");
         undo_round(r);

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Acquiring the members of an hf_all, as a state machine that never blocks. A round waits for one member, and then
- * tries the others without waiting. If one is refused, it releases the rest. So it waits only while it holds no member,
- * and two callers with opposite orders cannot deadlock.
+ * asks for the others. If it does not get one, it releases the rest.
+ *
+ * The first two rounds only try those others. A later one may queue for them (patience.h), but for at most one server
+ * timeout in all, which one slow reply could cost it too. So callers cannot deadlock, and a stuck member keeps no other
+ * one held.
  */
 #ifndef HF_CORE_ROUNDS_H
 #define HF_CORE_ROUNDS_H
 
 #include "core/client/acquire_state.h"
+#include "core/machines/patience.h"
 
 enum hf__rounds_step {
     HF__ROUNDS_ACQUIRE, /* acquire `member` within wait_ms and `bounds` */
@@ -33,9 +37,14 @@ typedef struct hf__rounds {
     unsigned round;        /* from 1 */
     size_t   first, taken; /* the round holds `taken` members, from the index `first` on */
     size_t   refused;      /* the index of the member that was refused last */
-    int64_t  granted_us;   /* when the round's wait ended */
+    int64_t  asked_us;     /* when the round's wait for its first member began */
+    int64_t  granted_us;   /* when that wait ended */
     int64_t  pause_end_us;
     bool     has_waited;
+
+    hf__patience patience;
+    int64_t      patience_ms;     /* of this round, for each further member */
+    int64_t      patience_end_us; /* for all of them together */
 } hf__rounds;
 
 void hf__rounds_begin(hf__rounds *rounds);

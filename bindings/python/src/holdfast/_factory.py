@@ -181,8 +181,8 @@ class Factory:
     def all(self, *locks: Any, timeout: Seconds | None = None, on_lost: OnLost | None = None) -> MultiLock | PerCall:
         """Return a `MultiLock`, which acquires all of several locks or none of them.
 
-        It holds none of the locks while it waits for one, so two callers cannot deadlock, whatever the order of their
-        names.
+        It holds some of the locks for at most one server timeout while it waits for the others, so two callers cannot
+        deadlock, whatever the order of their names.
 
         Args:
             locks: Names, locks, or iterables of either. A name stands for its mutex in this store. A lock keeps its own

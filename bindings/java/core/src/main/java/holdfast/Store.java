@@ -163,7 +163,8 @@ public final class Store implements AutoCloseable {
     }
 
     /**
-     * Acquires the mutexes of all names, or none. It holds none of them while it waits, so their order does not matter.
+     * Acquires the mutexes of all names, or none. It holds some of them for at most one server timeout while it waits
+     * for the others, so it cannot deadlock, and their order does not matter.
      *
      * @param names 1 to 1,000 names
      * @param options those of {@link #lock}
