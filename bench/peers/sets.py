@@ -13,7 +13,9 @@ clients play these scenes, in which each holder sleeps for the time of the work:
 
 A call waits for at most 500 times the work, or 3,000 times in the burst. Calls that did not get their locks are counted
 in brackets, those of the neighbours too. The three ways run at the same time on one private server, with names of
-their own. Kubernetes runs only if it is named, and needs $HF_KUBE_APISERVER. See docs/reference/bench.md.
+their own, but take turns in the burst and the shop. The release's library is not optimised.
+
+Kubernetes runs only if it is named, and needs $HF_KUBE_APISERVER. See docs/reference/bench.md.
 """
 
 import argparse
@@ -29,6 +31,7 @@ from statistics import median
 
 sys.dont_write_bytecode = True
 
+import queues  # noqa: E402
 import service  # noqa: E402
 
 STORES = ["redis", "postgresql", "etcd", "zookeeper"]
@@ -40,6 +43,7 @@ SCENES = {  # the title of the row, and the count that it shows
     "stuck": ("deposits on `a` while `b` is stuck", "deposits"),
     "nested": ("transfers beside a caller who nests `b`, `a`", "sets"),
 }
+HEAVY_SCENES = ["burst", "shop"]
 
 
 def library_of(release: str) -> Path:
@@ -57,11 +61,18 @@ def measure(options: argparse.Namespace, url: str, scene: str, way: str, library
     return f"{figure:.0f}" + (f" ({unfinished})" if unfinished else "")
 
 
+def new_store(options: argparse.Namespace, store: str) -> contextlib.AbstractContextManager[str]:
+    if store == "memory":
+        return contextlib.nullcontext("memory:")
+    service.speed_up_zookeeper(options.folder)
+    return service.distant_server(options, store, False) if options.delay else queues.new_store(options.build, store)
+
+
 def print_rows(options: argparse.Namespace, store: str, ways: list[tuple[str, Path]]) -> None:
-    server = contextlib.nullcontext("memory:") if store == "memory" else service.distant_server(options, store, False)
-    with server as url, ThreadPoolExecutor(len(ways)) as pool:
+    with new_store(options, store) as url:
         for scene in options.scenes:
-            cells = [pool.submit(measure, options, url, scene, *way) for way in ways]
+            with ThreadPoolExecutor(1 if scene in HEAVY_SCENES else len(ways)) as pool:
+                cells = [pool.submit(measure, options, url, scene, *way) for way in ways]
             print(store, SCENES[scene][0], *(cell.result() for cell in cells), sep=" | ", flush=True)
 
 
@@ -75,7 +86,7 @@ def parse_options() -> argparse.Namespace:
     add("--kind", choices=["mutex", "fair", "writer", "semaphore"], default="mutex")
     add("--work", metavar="MS", type=int, default=20, help="default: 20")
     add("--lease", metavar="MS", type=int, default=0, help="a fixed lease (default: the renewed one)")
-    add("--delay", metavar="MS", type=float, default=0, help="of the proxy, in each direction (default: 0)")
+    add("--delay", metavar="MS", type=float, default=0, help="to the server, in each direction (default: 0)")
     add("--seconds", type=int, default=8, help="of each scene (default: 8)")
     add("--rounds", type=int, default=1, help="a figure is their median, and its brackets have their sum (default: 1)")
     return parser.parse_args()
