@@ -97,7 +97,7 @@ def test_weight_and_conflict(local, name):
             local.semaphore(name, 4).acquire(False)
 
 
-def test_all_holds_nothing_while_it_waits(store, other, name):
+def test_all_holds_nothing_while_one_member_is_stuck(store, other, name):
     both = store.all(name + "a", name + "b")
     with ThreadPoolExecutor() as pool, other.lock(name + "b"):
         assert not both.acquire(False)
