@@ -7,11 +7,13 @@ import re
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-from relay import Fault
+from relay import PACKET, Fault
 from rows import ROWS, VIEWS
 from trial import Trial
 
-FAULTS = "cut cut-behind cut-reply drop drop-held slow late late-held late-own unavailable full unknown".split()
+FAULTS = """
+    cut cut-behind cut-reply drop drop-held slow late late-held late-own unavailable full unknown vanish vanish-within
+""".split()
 
 
 def offered_rows(store):
@@ -64,6 +66,8 @@ class Plan:
             for kind in kinds if self.arguments.message in (None, message) else ():
                 if kind in ("unavailable", "full", "unknown"):
                     yield from (Fault(kind, message, refusal) for refusal in self.refusals(kind, requests))
+                elif kind == "vanish-within" and sum(map(len, requests)) <= PACKET:
+                    continue
                 elif kind != "late-own" or message <= rehearsal.sent_before_job:
                     yield Fault(kind, message)
 

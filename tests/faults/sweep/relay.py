@@ -13,6 +13,7 @@ from harness.link import ANNOUNCED
 from store import LOOPBACK, PORT
 
 SPELL = 0.3  # seconds for which a server refuses
+PACKET = 1200  # bytes that any network delivers whole or not at all
 
 Fault = collections.namedtuple("Fault", "kind message refusal", defaults=("none", 0, None))
 
@@ -44,6 +45,8 @@ class Connection:
     def from_client(self):
         if not (data := receive(self.client)):
             return self.client_has_left()
+        if self.relay.has_vanished:
+            return
         requests = self.protocol.requests(data)
         is_hit = any(map(self.protocol.asks, requests)) and self.relay.count(self.port, requests)
         kind = self.relay.fault.kind if is_hit else ""
@@ -58,6 +61,9 @@ class Connection:
             self.server.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)  # the message leaves with the close
             send(self.server, message)
             self.close()
+        elif kind.startswith("vanish"):
+            self.relay.has_vanished = True
+            send(self.server, message if kind == "vanish" else message[: max(PACKET, len(message) - 1)])
         elif self.held or kind.startswith("late"):
             self.held.append(message)
         else:
@@ -76,14 +82,14 @@ class Connection:
             self.answered.set()
         if not data or (self.cuts_at_reply and is_reply):
             self.close()
-        elif not self.drops_replies:
+        elif not self.drops_replies and not self.relay.has_vanished:
             send(self.client, self.relay.redirect(self.protocol.replies(data)))
 
     def client_has_left(self):
-        """The server learns of it only after a late message."""
+        """The server learns of it only after a late message, and never if the client's machine has vanished."""
         self.client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # frees the port at once
         self.relay.drop(self.client)
-        if not self.held:
+        if not self.held and not self.relay.has_vanished:
             self.close()
 
     def deliver(self):
@@ -109,7 +115,7 @@ class Connection:
 class Relay:
     def __init__(self, store, fault, timeout, on_hit):
         self.store, self.fault, self.timeout, self.on_hit = store, fault, timeout, on_hit
-        self.counting, self.hit_at = True, None
+        self.counting, self.hit_at, self.has_vanished = True, None, False
         self.sent = collections.defaultdict(list)
         self.ports, self.connections = {}, []
         self.selector, self.mutex = selectors.DefaultSelector(), threading.Lock()
@@ -155,7 +161,11 @@ class Relay:
 
     def accept(self, listener, port):
         with contextlib.suppress(OSError):
-            self.connections.append(Connection(self, listener.accept()[0], port))
+            client = listener.accept()[0]
+            if self.has_vanished:
+                client.close()
+            else:
+                self.connections.append(Connection(self, client, port))
 
     def watch(self, source, on_readable):
         self.selector.register(source, selectors.EVENT_READ, on_readable)

@@ -80,14 +80,20 @@ class Trial:
         self.wrongs += [*judge.overlaps(self.lines), *judge.older_releases(self.lines)]
         self.require(["unnumbered", "subject"] not in self.lines, "HOLDFAST_PERMIT is empty")
         if runs := self.scene.runs_per_mark:  # a lease that ends between the work and its mark permits a second run
-            (self.doubts if self.was_slow else self.wrongs).extend(judge.surplus_runs(self.lines, runs))
+            (self.doubts if self.was_slow else self.wrongs).extend(judge.surplus_runs(self.recordable(), runs))
         if self.failure and not self.may_fail():
             self.doubts.append(f"gave up: {self.failure}")
         if not self.fault.message:
             self.doubts += [f"the row does not call {name}" for name in self.row.covers - self.called]
 
+    def recordable(self):
+        """The log, without the end of a job whose machine may have vanished before it could write its mark."""
+        return [line for line in self.lines if not self.relay.has_vanished or line != ["end", "subject"]]
+
     def may_fail(self):
         """A caller with a wait outlasts each fault, except a full server or an unknown refusal before it has begun."""
+        if self.relay.has_vanished:
+            return True
         hit_at = self.relay.hit_at
         has_begun = hit_at and hit_at > (self.settled_at or self.began_at or hit_at)
         return hit_at and (not self.row.persists or (self.fault.kind in ("full", "unknown") and not has_begun))
