@@ -18,6 +18,7 @@
 #include "stores/postgres/pooled.h"
 
 #define BYTEA 17
+#define BINDS_AFTER 4 /* short batches; most commands send fewer, and would prepare twice for nothing */
 #define NO_SUCH_STATEMENT "26000"
 #define DUPLICATE_STATEMENT "42P05"
 #define NO_SUCH_FEATURE "0A000"
@@ -112,39 +113,6 @@ static bool emit_row(hf__pg_conn *conn, const PGresult *result, int row, hf__rep
 
 /* ---- Batches ----------------------------------------------------------------------------------------------------- */
 
-static bool begins_with(const char *text, const char *word)
-{
-    return strncmp(text, word, strlen(word)) == 0;
-}
-
-/*
- * Puts each statement into the pipeline, with a sync after each one that is a transaction by itself. There is no
- * sync from BEGIN until after the statement that follows COMMIT, so the server replies to all of those at once. Behind
- * a pooler, the only sync is at the end, so that it keeps the whole batch in one session. An added statement belongs to
- * the one that follows it.
- */
-static bool send_all(hf__pg_conn *conn, char *text, size_t *syncs)
-{
-    char *save = NULL, *at = strtok_r(text, ";", &save), *next;
-    bool  open = false, after = false;
-
-    *syncs = 0;
-    for (; at != NULL; at = next) {
-        next = strtok_r(NULL, ";", &save);
-        open = (open || begins_with(at, "BEGIN")) && !begins_with(at, "COMMIT");
-        after = begins_with(at, "COMMIT");
-        bool is_added = hf__pg_is_added(at);
-        if (!hf__pg_send_statement(conn->pg, at, conn->binds))
-            return false;
-        if (next != NULL && (open || after || conn->pooled || is_added))
-            continue;
-        if (!PQpipelineSync(conn->pg))
-            return false;
-        ++*syncs;
-    }
-    return true;
-}
-
 /* Reads while it writes, so that neither side waits for the other's buffers. */
 static int flush_all(hf__pg_conn *conn, int64_t deadline_us, hf__reply *reply, hf_error *err)
 {
@@ -160,7 +128,7 @@ static int flush_all(hf__pg_conn *conn, int64_t deadline_us, hf__reply *reply, h
     return left == 0 ? HF_OK : hf__pg_lost(conn, reply, err);
 }
 
-static int next_result(hf__pg_conn *conn, PGresult **result, int64_t deadline_us, hf__reply *reply, hf_error *err)
+static int await_result(hf__pg_conn *conn, PGresult **result, int64_t deadline_us, hf__reply *reply, hf_error *err)
 {
     *result = NULL;
     while (PQisBusy(conn->pg)) {
@@ -170,6 +138,24 @@ static int next_result(hf__pg_conn *conn, PGresult **result, int64_t deadline_us
             return hf__pg_lost(conn, reply, err);
     }
     *result = PQgetResult(conn->pg);
+    return HF_OK;
+}
+
+/* Gives NULL at the end of the batch. In a pipeline, libpq has a NULL after each statement, and a sync at the end. */
+static int next_result(hf__pg_conn *conn, PGresult **result, int64_t deadline_us, hf__reply *reply, hf_error *err)
+{
+    int status = await_result(conn, result, deadline_us, reply, err);
+
+    if (status != HF_OK || PQpipelineStatus(conn->pg) == PQ_PIPELINE_OFF)
+        return status;
+    if (*result == NULL && (status = await_result(conn, result, deadline_us, reply, err)) != HF_OK)
+        return status;
+    if (*result == NULL)
+        return hf__pg_lost(conn, reply, err);
+    if (PQresultStatus(*result) == PGRES_PIPELINE_SYNC) {
+        PQclear(*result);
+        *result = NULL;
+    }
     return HF_OK;
 }
 
@@ -218,129 +204,112 @@ static int handle_result(hf__pg_conn *conn, const PGresult *result, hf__reply *r
                     HF__REPLY_BYTES_MAX >> 20);
 }
 
+/* How far the results of a batch have been read. */
+typedef struct progress {
+    const char *statement; /* the one that the next result belongs to */
+    size_t      committed; /* the caller's statements up to the last COMMIT that has succeeded */
+    size_t      bytes;
+} progress;
+
 /* Whether this is a server error in an optional statement (see hf__reply.required) that preparing would not mend. */
-static bool may_fail(const hf__reply *reply, const PGresult *result)
+static bool may_fail(const hf__reply *reply, const progress *read, const PGresult *result)
 {
     const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
 
-    return reply->required > 0 && reply->count >= reply->required && PQresultStatus(result) == PGRES_FATAL_ERROR &&
+    return reply->required > 0 && read->committed >= reply->required && PQresultStatus(result) == PGRES_FATAL_ERROR &&
            state != NULL && strcmp(state, NO_SUCH_STATEMENT) != 0;
 }
 
-/* Returns the first error, since it causes the later ones in its transaction. Reads all results anyway, so that the
- * connection stays usable. `added` may be NULL; it flags the statements that pooled.c has inserted. */
-static int read_all(hf__pg_conn *conn, size_t expected, const bool *added, int64_t deadline_us, hf__reply *reply,
-                    hf_error *err)
+/* Of a statement that pooled.c has inserted, the caller gets only the error. */
+static int take_result(hf__pg_conn *conn, PGresult *result, progress *read, hf__reply *reply, hf_error *err)
 {
-    hf__reply discarded = {.row = NULL};
-    size_t    syncs = 0, bytes = 0;
-    PGresult *result;
-    bool      ended = false; /* the last result was NULL; two in a row mean that libpq expects no more */
-    int       status = HF_OK, failed = HF_OK;
+    hf__reply  discarded = {.row = NULL};
+    hf__reply *to = hf__pg_is_added(read->statement) ? &discarded : reply;
+    int        status = handle_result(conn, result, to, &read->bytes, err);
 
-    while (syncs < expected) {
-        status = next_result(conn, &result, deadline_us, reply, failed == HF_OK ? err : NULL);
-        if (status != HF_OK)
-            return failed == HF_OK ? status : failed;
-        if (result == NULL && ended) {
-            reply->error_class = HF__ERROR_LOST;
-            return failed != HF_OK ? failed : hf__pg_lost(conn, reply, err);
-        }
-        ended = result == NULL;
-        if (ended) {
-            reply->count += added == NULL || !*added;
-            if (added != NULL)
-                added++;
-            continue;
-        }
-        if (PQresultStatus(result) == PGRES_PIPELINE_SYNC)
-            syncs++;
-        else if (failed == HF_OK && PQresultStatus(result) != PGRES_PIPELINE_ABORTED && !may_fail(reply, result))
-            failed = handle_result(conn, result, added != NULL && *added ? &discarded : reply, &bytes, err);
-        PQclear(result);
-        if (reply->error_class == HF__ERROR_NONE)
-            reply->error_class = discarded.error_class;
-        if (PQstatus(conn->pg) != CONNECTION_OK) {
-            reply->error_class = HF__ERROR_LOST;
-            return failed != HF_OK ? failed : hf__pg_lost(conn, reply, err);
-        }
-    }
-    return failed;
+    to->count++;
+    reply->error_class = to->error_class;
+    if (strcmp(PQcmdStatus(result), "COMMIT") == 0)
+        read->committed = reply->count;
+    read->statement += strcspn(read->statement, ";");
+    read->statement += read->statement[0] == ';';
+    return status;
 }
 
-/* As read_all(), for the results of a simple query. */
-static int read_simple(hf__pg_conn *conn, const bool *added, int64_t deadline_us, hf__reply *reply, hf_error *err)
+/* Returns the first error. Reads all results anyway, so that the connection stays usable. */
+static int read_all(hf__pg_conn *conn, const char *text, int64_t deadline_us, hf__reply *reply, hf_error *err)
 {
-    hf__reply discarded = {.row = NULL};
-    size_t    bytes = 0;
+    progress  read = {.statement = text};
     PGresult *result;
     int       status, failed = HF_OK;
 
     while ((status = next_result(conn, &result, deadline_us, reply, failed == HF_OK ? err : NULL)) == HF_OK &&
            result != NULL) {
-        bool is_added = added != NULL && failed == HF_OK && *added++;
-        if (failed == HF_OK)
-            failed = handle_result(conn, result, is_added ? &discarded : reply, &bytes, err);
-        reply->count += !is_added;
+        if (failed == HF_OK && PQresultStatus(result) != PGRES_PIPELINE_ABORTED && !may_fail(reply, &read, result))
+            failed = take_result(conn, result, &read, reply, err);
         PQclear(result);
+        if (PQstatus(conn->pg) != CONNECTION_OK)
+            break;
     }
-    if (reply->error_class == HF__ERROR_NONE)
-        reply->error_class = discarded.error_class;
-    if (status == HF_OK && (PQstatus(conn->pg) != CONNECTION_OK || !PQenterPipelineMode(conn->pg)))
+    if (status == HF_OK && PQstatus(conn->pg) != CONNECTION_OK)
         status = hf__pg_lost(conn, reply, failed == HF_OK ? err : NULL);
     if (status != HF_OK)
         reply->error_class = HF__ERROR_LOST;
     return failed != HF_OK ? failed : status;
 }
 
-/* The server runs a pipeline as it arrives, and libpq sends a long one in pieces. A client that stalled between two
- * of them would keep rows locked. A simple query is one message, but pipeline mode does not allow it. */
-static bool send_simple(hf__pg_conn *conn, const char *text)
+static int flush_and_read(hf__pg_conn *conn, bool sent, const char *text, int64_t deadline_us, hf__reply *reply,
+                          hf_error *err)
 {
-    return PQexitPipelineMode(conn->pg) && hf__pg_send_simple(conn->pg, text);
+    int status = sent ? flush_all(conn, deadline_us, reply, err) : hf__pg_lost(conn, reply, err);
+
+    return status == HF_OK ? read_all(conn, text, deadline_us, reply, err) : status;
 }
 
-/* Frees `text`. For `added`, see read_all(). */
-static int send_and_read(hf__pg_conn *conn, char *text, const bool *added, int64_t deadline_us, hf__reply *reply,
-                         hf_error *err)
+/* Prepares the statements for pipelines, in the round trip of a short batch. They go behind its commit, because they
+ * take several packets. If the server refuses them, the connection stays with simple queries. */
+static int send_with_parses(hf__pg_conn *conn, const char *text, int64_t deadline_us, hf__reply *reply, hf_error *err)
 {
-    size_t syncs = 0;
-    bool   sent;
-    int    status;
+    char     *parses = hf__pg_rewritten("", 0, &(hf__pg_rewrite){.prepares = true, .sight = &conn->sight});
+    hf__reply parsed = {.row = NULL};
+    hf_error  failure = {0};
 
-    if (text == NULL)
+    if (parses == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for the statements of a request");
-    sent = reply->one_message ? send_simple(conn, text) : send_all(conn, text, &syncs);
-    free(text);
-    status = sent ? flush_all(conn, deadline_us, reply, err) : hf__pg_lost(conn, reply, err);
-    if (status == HF_OK)
-        status = reply->one_message ? read_simple(conn, added, deadline_us, reply, err)
-                                    : read_all(conn, syncs, added, deadline_us, reply, err);
+    bool sent = hf__pg_send_pipeline(conn->pg, text, false) && hf__pg_send_pipeline(conn->pg, parses, true);
+    int  status = flush_and_read(conn, sent, text, deadline_us, reply, err);
+    if (reply->error_class != HF__ERROR_LOST)
+        conn->binds = read_all(conn, parses, deadline_us, &parsed, &failure) == HF_OK;
+    free(parses);
+    if (status != HF_OK && PQtransactionStatus(conn->pg) == PQTRANS_INERROR) {
+        conn->short_batches = 0; /* the batch's failed transaction has refused them all */
+    } else if (parsed.error_class == HF__ERROR_LOST) {
+        reply->error_class = HF__ERROR_LOST;
+        status = hf__fail(err, HF_EUNREACHABLE, "%s", failure.text);
+    }
+    return status;
+}
+
+static int send_and_read(hf__pg_conn *conn, const char *text, int64_t deadline_us, hf__reply *reply, hf_error *err)
+{
+    bool is_short = conn->prepared && !conn->pooled && hf__pg_fits_one_packet(text);
+    int  status;
+
+    if (is_short && conn->binds)
+        status = flush_and_read(conn, hf__pg_send_pipeline(conn->pg, text, true), text, deadline_us, reply, err);
+    else if (is_short && conn->short_batches < BINDS_AFTER && ++conn->short_batches == BINDS_AFTER)
+        status = send_with_parses(conn, text, deadline_us, reply, err);
+    else
+        status = flush_and_read(conn, hf__pg_send_simple(conn->pg, text), text, deadline_us, reply, err);
     conn->failed = conn->failed || reply->error_class == HF__ERROR_LOST;
     return status;
 }
 
-/* Frees `text`, which is a batch with added statements (pooled.h). */
-static int exchange_added(hf__pg_conn *conn, char *text, int64_t deadline_us, hf__reply *reply, hf_error *err)
+/* If this fails, so does the connection's next batch. */
+static void end_failed_transaction(hf__pg_conn *conn, int64_t deadline_us)
 {
-    size_t count = 1;
-    bool  *added;
-    int    status;
-
-    for (const char *at = text; at != NULL && (at = strchr(at, ';')) != NULL; at++)
-        count++;
-    added = calloc(count, sizeof *added);
-    if (text == NULL || added == NULL) {
-        free(text);
-        free(added);
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for the statements of a request");
-    }
-    count = 0;
-    for (const char *at = text; *at != '\0'; at += strcspn(at, ";") + 1)
-        added[count++] = hf__pg_is_added(at);
-    status = send_and_read(conn, text, added, deadline_us, reply, err);
-    free(added);
-    return status;
+    if (PQtransactionStatus(conn->pg) == PQTRANS_INERROR)
+        send_and_read(conn, "ROLLBACK;", deadline_us, &(hf__reply){.row = NULL}, NULL);
 }
 
 /* The first batch that needs the prepared statements brings them along. */
@@ -354,19 +323,20 @@ static int exchange_once(hf__pg_conn *conn, const char *text, size_t len, int64_
         how.prepares = !conn->prepared && memmem(text, len, HF__PG_EXECUTE, strlen(HF__PG_EXECUTE)) != NULL;
         how.prepared = conn->prepared || how.prepares;
     }
-    if (how.prepares)
-        conn->binds = !reply->one_message;
     all = hf__pg_rewritten(text, len, &how);
-    if (all != NULL)
-        conn->prepared = how.prepared;
-    return exchange_added(conn, all, deadline_us, reply, err);
+    if (all == NULL)
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for the statements of a request");
+    conn->prepared = how.prepared;
+    int status = send_and_read(conn, all, deadline_us, reply, err);
+    free(all);
+    if (status == HF_OK) /* an optional statement may have failed */
+        end_failed_transaction(conn, deadline_us);
+    return status;
 }
 
 static void start_over(hf__pg_conn *conn, int64_t deadline_us, hf__reply *reply)
 {
-    hf__reply none = {.row = NULL};
-
-    send_and_read(conn, strdup("ROLLBACK"), NULL, deadline_us, &none, NULL);
+    end_failed_transaction(conn, deadline_us);
     reply->count = 0;
     reply->error_class = HF__ERROR_NONE;
     if (reply->restart != NULL)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One connection to PostgreSQL, through libpq's non-blocking calls. Every wait has a deadline. A batch is sent as a
- * pipeline, in which each statement outside BEGIN and COMMIT is a transaction by itself.
+ * One connection to PostgreSQL, through libpq's non-blocking calls. Every wait has a deadline.
+ * messages.h says in which form a batch is sent.
  */
 #ifndef HF_STORES_POSTGRES_CONN_H
 #define HF_STORES_POSTGRES_CONN_H
@@ -18,12 +18,13 @@ typedef struct hf__pg_conn {
     int                  stop_fd; /* becomes readable to cancel a wait; 0: none */
     unsigned char       *scratch; /* the decoded bytea columns of one row */
     size_t               scratch_size;
-    bool                 unprepared; /* the last batch could not use the prepared statements */
-    bool                 prepared;   /* this connection has prepared the statements */
-    bool                 binds;      /* it has done so in a pipeline; see messages.h */
-    bool                 pooled;     /* a pooler may give each transaction a different session */
-    bool                 standby;    /* the server was in recovery when the session began */
-    bool                 failed;     /* an exchange ended with HF__ERROR_LOST, so replies may be unread */
+    bool                 unprepared;    /* the last batch could not use the prepared statements */
+    bool                 prepared;      /* this connection has prepared the statements */
+    int                  short_batches; /* sent since then; counted only until it asks for `binds` */
+    bool                 binds;         /* it has prepared them for pipelines too */
+    bool                 pooled;        /* a pooler may give each transaction a different session */
+    bool                 standby;       /* the server was in recovery when the session began */
+    bool                 failed;        /* an exchange ended with HF__ERROR_LOST, so replies may be unread */
     hf__pg_sight         sight;
 } hf__pg_conn;
 

@@ -57,7 +57,7 @@ static bool on_session_row(void *arg, const hf__sql_value *columns, int count)
 static int start_session(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
 {
     char     *settings = hf__pg_session_settings(conn->target->search_path), *sql;
-    hf__reply reply = {.row = on_session_row, .arg = conn, .one_message = true};
+    hf__reply reply = {.row = on_session_row, .arg = conn};
     int       len = -1, status;
 
     if (settings != NULL)
@@ -110,7 +110,8 @@ void hf__pg_close(void *arg)
     conn->pg = NULL;
     conn->scratch = NULL;
     conn->scratch_size = 0;
-    conn->prepared = conn->pooled = conn->standby = conn->failed = false;
+    conn->short_batches = 0;
+    conn->prepared = conn->binds = conn->pooled = conn->standby = conn->failed = false;
 }
 
 static void ignore_notice(void *arg, const PGresult *result)
@@ -161,7 +162,7 @@ static int connect_to(void *arg, void *target, int host, const char *address, hf
     PQsetErrorVerbosity(conn->pg, PQERRORS_VERBOSE); /* puts the SQLSTATE into login errors */
     status = PQstatus(conn->pg) != CONNECTION_BAD ? connect_by(conn, of_login, err) : hf__pg_not_connected(conn, err);
     PQsetErrorVerbosity(conn->pg, PQERRORS_DEFAULT);
-    if (status == HF_OK && (PQsetnonblocking(conn->pg, 1) != 0 || PQenterPipelineMode(conn->pg) != 1))
+    if (status == HF_OK && PQsetnonblocking(conn->pg, 1) != 0)
         status = hf__pg_lost(conn, NULL, err);
     hf__patience_note_reply(patience);
     if (status == HF_OK)

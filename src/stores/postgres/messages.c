@@ -12,19 +12,24 @@
 #define EXECUTE "EXECUTE "
 #define AS " AS "
 #define ITEMS_MAX 16
+#define NAME_SIZE 32
+
+#define PACKET_BYTES 1100 /* IPv6 promises 1,280 on any path, and the headers of IP, TCP and TLS take the rest */
+#define FRAMING_BYTES 60  /* the most that a pipeline adds to the text of a statement */
 
 /* "hf_x(a,b)" in pieces. The items are types after PREPARE, and literals after EXECUTE. */
 typedef struct call {
-    char *name, *items[ITEMS_MAX];
-    int   count;
+    char name[NAME_SIZE], *items[ITEMS_MAX];
+    int  count;
 } call;
 
 /* Overwrites `text`. No literal of a batch contains a comma, a parenthesis or a quote (driver/batch.c). */
 static call split_call(char *text)
 {
     char *save = NULL, *item;
-    call  split = {.name = strtok_r(text, "(", &save)};
+    call  split = {.count = 0};
 
+    snprintf(split.name, sizeof split.name, "%s_bound", strtok_r(text, "(", &save));
     while (split.count < ITEMS_MAX && (item = strtok_r(NULL, ",)", &save)) != NULL)
         split.items[split.count++] = item;
     return split;
@@ -104,13 +109,14 @@ static bool send_text(PGconn *pg, const char *sql)
 bool hf__pg_send_simple(PGconn *pg, const char *sql)
 {
     char *message = for_primary(sql);
-    bool  sent = message != NULL && PQsendQuery(pg, message);
+    bool  sent = message != NULL && PQexitPipelineMode(pg) && PQsendQuery(pg, message);
 
     free(message);
     return sent;
 }
 
-bool hf__pg_send_statement(PGconn *pg, char *sql, bool binds)
+/* Overwrites `sql`. */
+static bool send_statement(PGconn *pg, char *sql, bool binds)
 {
     char *start = sql + strspn(sql, " ");
 
@@ -119,4 +125,24 @@ bool hf__pg_send_statement(PGconn *pg, char *sql, bool binds)
     if (binds && strncmp(start, EXECUTE, strlen(EXECUTE)) == 0 && has_only_literals(start))
         return send_bind(pg, start + strlen(EXECUTE));
     return send_text(pg, sql);
+}
+
+bool hf__pg_send_pipeline(PGconn *pg, const char *sql, bool binds)
+{
+    char *copy = strdup(sql), *save = NULL;
+    bool  sent = copy != NULL && PQenterPipelineMode(pg);
+
+    for (char *from = copy, *at; sent && (at = strtok_r(from, ";", &save)) != NULL; from = NULL)
+        sent = send_statement(pg, at, binds);
+    free(copy);
+    return sent && PQpipelineSync(pg);
+}
+
+bool hf__pg_fits_one_packet(const char *sql)
+{
+    size_t bytes = strlen(sql);
+
+    for (const char *at = sql; (at = strchr(at, ';')) != NULL; at++)
+        bytes += FRAMING_BYTES;
+    return bytes <= PACKET_BYTES;
 }

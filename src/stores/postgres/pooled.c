@@ -21,13 +21,19 @@
     "),set_config('plan_cache_mode','force_generic_plan'," local                                                       \
     "),set_config('standard_conforming_strings','on'," local ")"
 
+/* The server ends the session of a dead machine after a minute, where Linux would take two hours. Such sessions would
+ * use up max_connections, and one that is stuck in a long reply would keep a snapshot that stops vacuum. */
+#define KEEPALIVE                                                                                                      \
+    ",set_config('tcp_keepalives_idle','30',false),set_config('tcp_keepalives_interval','10',false)"                   \
+    ",set_config('tcp_keepalives_count','3',false),set_config('tcp_user_timeout','60000',false)"
+
 #define ADDED " " /* prefix of inserted statements; no statement of a batch has it */
 #define BEGIN "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE;"
 
 /* A pooler does not pass on a search_path in the options of a connection, so schema= is a setting like the others. */
 static char *settings(bool local, const char *search_path)
 {
-    const char *fixed = local ? SETTINGS("true") : SETTINGS("false");
+    const char *fixed = local ? SETTINGS("true") : SETTINGS("false") KEEPALIVE;
     char       *text;
 
     if (search_path == NULL)
@@ -160,19 +166,24 @@ static void put_begin(const writer *w, const char *statement)
     put_check(w);
 }
 
-/* For a statement that is a transaction by itself. */
-static void put_alone(const writer *w, const char *statement)
+/* For a statement outside BEGIN and COMMIT. The server would make one transaction of it and all that follow, so a write
+ * gets its own unless it is the last. */
+static void put_alone(const writer *w, const char *statement, bool is_last)
 {
+    bool writes = !only_reads(statement), enclosed = w->how->pooled || (writes && !is_last);
+
+    if (enclosed)
+        hf__buffer_print(w->to, ADDED "%s", w->how->pooled ? BEGIN : "BEGIN;");
     if (w->how->pooled)
-        hf__buffer_print(w->to, ADDED BEGIN ADDED "%s;", w->set_local);
-    if (!only_reads(statement))
+        hf__buffer_print(w->to, ADDED "%s;", w->set_local);
+    if (writes)
         put_check(w);
     put_plain(w, statement);
-    if (w->how->pooled)
+    if (enclosed)
         hf__buffer_print(w->to, ADDED "COMMIT;");
 }
 
-static void put(writer *w, const char *statement)
+static void put(writer *w, const char *statement, bool is_last)
 {
     bool begins = begins_with(statement, "BEGIN");
     bool ends = begins_with(statement, "COMMIT") || begins_with(statement, "ROLLBACK");
@@ -182,20 +193,22 @@ static void put(writer *w, const char *statement)
     else if (ends || w->open)
         put_plain(w, statement);
     else
-        put_alone(w, statement);
+        put_alone(w, statement, is_last);
     w->open = begins || (w->open && !ends);
 }
 
 static void put_all(writer *w, char *text)
 {
-    char *save = NULL;
+    char *save = NULL, *next;
 
     if (!w->how->sight->known)
         hf__buffer_print(w->to, ADDED "%s;", hf__pg_sight_query);
     if (w->how->prepares)
         put_prepare(w);
-    for (char *at = strtok_r(text, ";", &save); at != NULL; at = strtok_r(NULL, ";", &save))
-        put(w, at);
+    for (char *at = strtok_r(text, ";", &save); at != NULL; at = next) {
+        next = strtok_r(NULL, ";", &save);
+        put(w, at, next == NULL);
+    }
 }
 
 char *hf__pg_rewritten(const char *text, size_t len, const hf__pg_rewrite *how)

@@ -55,7 +55,7 @@ static int trips_of_once(hf_client *client, const char *name, const hf_once_opti
     return trips - before;
 }
 
-/* The delay lets a whole pipeline pass before its first reply. A sweep or a stall adds trips, so the test takes new
+/* The delay lets a whole batch pass before its first reply. A sweep or a stall adds trips, so the test takes new
  * names until one is undisturbed. */
 static void expect_trips(const char *prefix, const hf_once_options *options, int expected)
 {

@@ -27,11 +27,10 @@ typedef struct hf__reply {
     void (*restart)(void *arg); /* discards the rows so far, before a retry; may be NULL */
     int64_t        *changed;    /* rows that each statement matched for writing; `capacity` entries */
     size_t          capacity;
-    size_t          count;       /* number of results read */
-    size_t          read_limit;  /* the driver may return after this many results; 0: read all */
-    size_t          required;    /* errors after this many statements are ignored; 0: none is */
-    bool            one_message; /* the server must have the whole batch before it starts; it stops at an error */
-    bool            no_retry;    /* HF__ERROR_RETRY is final */
+    size_t          count;      /* number of results read */
+    size_t          read_limit; /* the driver may return after this many results; 0: read all */
+    size_t          required;   /* errors after this many statements are ignored; 0: none is */
+    bool            no_retry;   /* HF__ERROR_RETRY is final */
     hf__error_class error_class;
     bool            in_doubt; /* resent after a lost connection: the first copy may have run */
 } hf__reply;
@@ -57,7 +56,8 @@ typedef struct hf__driver {
     /* Whether the server has closed an idle connection, or the unread rest of a reply did not arrive in time. */
     bool (*ended)(void *conn, int64_t deadline_us);
 
-    /* Sends the batch and reads its results. After HF__ERROR_LOST the caller must close the connection. */
+    /* Sends the batch and reads its results. The server must have the whole batch before it starts, and stops at an
+     * error. After HF__ERROR_LOST the caller must close the connection. */
     int (*exchange)(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err);
 
     /* Writes a query whose result is 1 if the server of this open connection is read-only. */

@@ -84,7 +84,7 @@ bool hf__group_round_trip(hf__db_group *group, hf__reply *reply)
     hf_error err = {0};
     int      status;
 
-    reply->one_message = reply->no_retry = true;
+    reply->no_retry = true;
     status = hf__db_round_trip(group->db, group->conn, &group->batch, group->deadline_us, reply, &err);
     if (status == HF_OK)
         return true;

@@ -154,7 +154,6 @@ static int send_batch(renew_state *op, chunk_try *try, int64_t deadline_us)
                        .restart = discard_rows,
                        .changed = try->changed,
                        .capacity = CHUNK + 3,
-                       .one_message = op->count > 1,
                        .no_retry = try->repeats};
 
     build_batch(op, try);
