@@ -8,9 +8,14 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "stores/mysql/dialect.h"
 #include "stores/mysql/errors.h"
 #include "stores/mysql/freeze.h"
 #include "stores/mysql/io.h"
+
+#define BEGIN "START TRANSACTION"
+#define SHORT_IDLE "SESSION wait_timeout=" HF__MY_IDLE_IN_TRANSACTION_S
+#define LONG_IDLE "SESSION wait_timeout=" HF__MY_IDLE_S
 
 static int64_t number_of(const char *text, size_t len)
 {
@@ -149,6 +154,18 @@ static int run_between(hf__my_conn *conn, const char *first, const char *text, s
     return status == HF_OK ? read_results(conn, deadline_us, reply, err) : status;
 }
 
+/* Shortens the idle limit for the time of the batch (dialect.h). Each check is a SET, so it carries the setting too. */
+static int run_with_short_idle(hf__my_conn *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply,
+                               hf_error *err)
+{
+    char first[HF__MY_FREEZE_CHECK_SIZE + sizeof SHORT_IDLE], last[HF__MY_FREEZE_CHECK_SIZE + sizeof LONG_IDLE];
+
+    snprintf(first, sizeof first, "%s," SHORT_IDLE, hf__my_freeze_check(conn));
+    snprintf(last, sizeof last, "%s," LONG_IDLE, hf__my_freeze_check(conn));
+    return run_between(conn, first, text, len, reply->read_limit == 0 ? last : "SET " LONG_IDLE, deadline_us, reply,
+                       err);
+}
+
 /*
  * The first check keeps the batch off a frozen server. But the server may be frozen while the batch runs, and a copy
  * that is taken then lacks its commit. So the reply counts only if the last check passes too. A batch with a read_limit
@@ -158,8 +175,12 @@ static int run_unless_frozen(hf__my_conn *conn, const char *text, size_t len, in
                              hf_error *err)
 {
     const char *check = hf__my_freeze_check(conn);
-    int status = run_between(conn, check, text, len, reply->read_limit == 0 ? check : NULL, deadline_us, reply, err);
+    int         status;
 
+    if (!conn->ends_idle_transactions && memmem(text, len, BEGIN, strlen(BEGIN)) != NULL)
+        status = run_with_short_idle(conn, text, len, deadline_us, reply, err);
+    else
+        status = run_between(conn, check, text, len, reply->read_limit == 0 ? check : NULL, deadline_us, reply, err);
     return status != HF_OK && hf__my_has_met_freeze(conn) ? hf__my_fail_frozen(conn, reply, err) : status;
 }
 
@@ -184,7 +205,7 @@ int hf__my_exchange(void *arg, const char *text, size_t len, int64_t deadline_us
 
     hf__my_io_begin(&guard);
     if (begins_with(text, "SELECT"))
-        status = run_between(arg, "START TRANSACTION", text, len, "COMMIT", deadline_us, reply, err);
+        status = run_between(arg, BEGIN, text, len, "COMMIT", deadline_us, reply, err);
     else if (begins_with(text, "ROLLBACK"))
         status = hf__my_exchange_plain(arg, text, deadline_us, reply, err);
     else

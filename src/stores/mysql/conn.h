@@ -14,10 +14,11 @@
 typedef struct hf__my_conn {
     MYSQL               *mysql;
     const hf__my_target *target;
-    bool                 has_unread; /* the previous batch has unread results */
-    bool                 in_step;    /* it has logged in, and has abandoned no reply since */
-    bool                 says_tx;    /* the server's transaction_read_only is still named tx_read_only */
-    int                  stop_fd;    /* becomes readable to cancel a wait; 0: none */
+    bool                 has_unread;             /* the previous batch has unread results */
+    bool                 in_step;                /* it has logged in, and has abandoned no reply since */
+    bool                 says_tx;                /* the server's transaction_read_only is still named tx_read_only */
+    bool                 ends_idle_transactions; /* the session has MariaDB's idle_transaction_timeout */
+    int                  stop_fd;                /* becomes readable to cancel a wait; 0: none */
 
     /* Takes the place of hf__my_wait() within the library's calls; may be NULL. */
     int (*wait)(struct hf__my_conn *conn, int wanted, int64_t deadline_us);

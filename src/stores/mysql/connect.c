@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -29,6 +30,8 @@
 #define STACK_SIZE ((size_t)256 << 10)
 
 #define HOST_SIZE 1025
+
+#define WRITE_TIMEOUT_MOST_S 60 /* the server's default */
 
 #define KEEP_IDLE_S 15 /* as on Redis */
 #define KEEP_INTERVAL_S 5
@@ -110,6 +113,9 @@ static int wait_in_handshake(my_socket fd, my_bool reads, int timeout_ms)
  * Overrides the server's defaults and init_connect. A lock wait times out after a second and is retried, so a
  * statement overruns its deadline by a second at most. Idle connections do not time out.
  *
+ * The server sends each result at once, and keeps its row locks while a stopped client has no room for one. It gives up
+ * (net_write_timeout) when the client itself would have.
+ *
  * The last statement makes a Galera node apply the cluster's earlier commits before each transaction. A server
  * without Galera may refuse it.
  */
@@ -118,30 +124,36 @@ static const char set_up[] =
     "SET SESSION TRANSACTION READ WRITE;"
     "SET SESSION autocommit=1,completion_type=0,time_zone='+00:00',sql_mode='STRICT_ALL_TABLES',sql_safe_updates=0,"
     "sql_select_limit=18446744073709551615,innodb_lock_wait_timeout=1,lock_wait_timeout=1,"
-    "wait_timeout=" HF__MY_IDLE_S ",interactive_timeout=" HF__MY_IDLE_S
+    "net_write_timeout=%d,wait_timeout=" HF__MY_IDLE_S ",interactive_timeout=" HF__MY_IDLE_S
     " /*M!100300 ,idle_transaction_timeout=" HF__MY_IDLE_IN_TRANSACTION_S " */;"
-    "SELECT @@autocommit," HF__MY_SAYS_TX ";"
+    "SELECT @@autocommit," HF__MY_SAYS_TX ",0 /*M!100300 +1 */;"
     "SET SESSION wsrep_sync_wait=7";
 
 typedef struct session {
-    bool autocommit, says_tx;
+    bool autocommit, says_tx, ends_idle_transactions;
 } session;
 
 static bool on_session_row(void *arg, const hf__sql_value *columns, int count)
 {
-    if (count == 2)
-        *(session *)arg = (session){.autocommit = columns[0].number == 1, .says_tx = columns[1].number == 1};
+    if (count == 3)
+        *(session *)arg = (session){.autocommit = columns[0].number == 1,
+                                    .says_tx = columns[1].number == 1,
+                                    .ends_idle_transactions = columns[2].number == 1};
     return true;
 }
 
-static int start_session(hf__my_conn *conn, int64_t deadline_us, hf_error *err)
+static int start_session(hf__my_conn *conn, const hf__patience *patience, hf_error *err)
 {
     session   found = {.autocommit = false};
     hf__reply reply = {.row = on_session_row, .arg = &found};
     hf_error  failure;
-    int       status = hf__my_exchange_plain(conn, set_up, deadline_us, &reply, &failure);
+    char      sql[sizeof set_up + sizeof "-2147483648"];
+    int       status;
 
+    snprintf(sql, sizeof sql, set_up, (int)MIN(patience->timeout_ms / 1000 + 1, WRITE_TIMEOUT_MOST_S));
+    status = hf__my_exchange_plain(conn, sql, patience->deadline_us, &reply, &failure);
     conn->says_tx = found.says_tx;
+    conn->ends_idle_transactions = found.ends_idle_transactions;
     if (found.autocommit && (status == HF_OK || reply.error_class == HF__ERROR_REFUSED))
         return HF_OK;
     if (status == HF_OK)
@@ -337,7 +349,7 @@ static int log_in(hf__my_conn *conn, const char *password, const char *address, 
     conn->in_step = status == HF_OK;
     if (status == HF_OK)
         keep_alive(conn);
-    return status == HF_OK ? start_session(conn, patience->deadline_us, err) : status;
+    return status == HF_OK ? start_session(conn, patience, err) : status;
 }
 
 /* Whether the library may have verified the certificate against the address, by copying the buffer too early. */

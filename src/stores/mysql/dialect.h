@@ -9,7 +9,8 @@
 /*
  * The seconds after which the server closes an idle connection. A failed statement leaves its transaction open, with
  * its row locks, until the client's ROLLBACK. The short limit ends it if the client has been stopped or cut off.
- * MariaDB has a setting for that. For MySQL, each group shortens the connection's own limit until its end.
+ * MariaDB has a setting for that. On MySQL, each batch with a transaction shortens the connection's own limit until
+ * its end.
  */
 #define HF__MY_IDLE_S "31536000"
 #define HF__MY_IDLE_IN_TRANSACTION_S "2"

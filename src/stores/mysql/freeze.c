@@ -24,6 +24,9 @@
     "SET @holdfast_frozen=~0+@@global.read_only+@@global.tx_read_only"                                                 \
     "/*M!110100 +(CONCAT(@@global.read_only) NOT IN ('0','OFF')) */"
 
+_Static_assert(sizeof CHECK <= HF__MY_FREEZE_CHECK_SIZE && sizeof NUMERIC_CHECK <= HF__MY_FREEZE_CHECK_SIZE,
+               "each check fits");
+
 /* No account overrides ALTER DATABASE ... READ ONLY, so a write need not ask for it. MariaDB skips this comment. */
 #define OR_SCHEMA_IS_FROZEN                                                                                            \
     " /*!80022 OR EXISTS(SELECT 1 FROM information_schema.schemata_extensions"                                         \

@@ -15,7 +15,9 @@
 /* The driver's read_only_query(). */
 void hf__my_read_only_query(const void *conn, char sql[HF__READ_ONLY_SQL_SIZE]);
 
-/* A statement without rows that fails if the server is frozen, and so ends its batch. */
+#define HF__MY_FREEZE_CHECK_SIZE 192
+
+/* A SET statement that fails if the server is frozen, and so ends its batch. */
 const char *hf__my_freeze_check(const hf__my_conn *conn);
 
 /* Whether the connection's last error comes from that statement. */

@@ -296,7 +296,6 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_COUNT_TRY] = WRITE_MARK("holdfast_claim c WHERE " JUST_ENTERED NO_MARK(
         "m.done=1 OR m.digest<>?3 OR m.id=?2 OR (?7>0 AND m.tries>=?7)")),
     [HF__DB_FIRST_TRY] = WRITE_MARK("holdfast_claim c WHERE " JUST_ENTERED NO_MARK("TRUE")),
-    /* The server runs a pipeline as it arrives. One statement locks no row before the whole result is there. */
     [HF__DB_MARK_DONE] =
         "WITH c AS (DELETE FROM holdfast_claim WHERE name=?1 AND id=?2 AND mode<>0 RETURNING *) " WRITE_MARK(
             "c WHERE " IS_LIVE " AND " IS_FIRST),
@@ -325,7 +324,6 @@ static const char *const statements[HF__DB_STATEMENTS] = {
                             " FROM pg_class WHERE oid='holdfast_lock'::regclass;" MARK_TABLE ";COMMIT",
 
     [HF__DB_BEGIN_GROUP] = "BEGIN;SELECT " NOW ",set_config('lock_timeout','200ms',true),0",
-    [HF__DB_COMMIT_GROUP] = "COMMIT",
     [HF__DB_SET_CREATE_ROWS] = SET_CREATE_ROWS(KEYS, ""),
     [HF__DB_SET_CREATE_ROWS_ONCE] = SET_CREATE_ROWS(TRIES, SET_UNMARKED),
     [HF__DB_SET_TICKETS] = SET_TICKETS(KEYS, ""),

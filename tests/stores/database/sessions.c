@@ -92,6 +92,29 @@ static void locks_survive_idle_session_timeouts(void **state)
         db_do("SET GLOBAL wait_timeout=28800");
 }
 
+/* A trigger records the settings of the session, because the limits themselves take too long for a test. On MySQL, the
+ * short idle limit of the acquire's transaction must be over by the release. */
+static void the_server_does_not_wait_long_for_a_silent_client(void **state)
+{
+    hf_client *client = db_open(server.url);
+    hf_lock   *lock = must_mutex(client, "limits", NULL);
+
+    (void)state;
+    db_do("CREATE TABLE limits (seen TEXT)");
+    db_do(server.postgres ? "CREATE FUNCTION limits() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN INSERT INTO limits"
+                            " SELECT string_agg(setting,' ' ORDER BY name) FROM pg_settings WHERE name LIKE 'tcp%';"
+                            " RETURN NULL; END$$;"
+                            "CREATE TRIGGER limits AFTER DELETE ON holdfast_claim EXECUTE FUNCTION limits()"
+                          : "CREATE TRIGGER limits AFTER DELETE ON holdfast_claim FOR EACH ROW"
+                            " INSERT INTO limits VALUES (CONCAT(@@net_write_timeout,' ',@@wait_timeout))");
+    must_acquire(lock, 0);
+    must_release(lock);
+    hf_free(lock);
+    must_close(client);
+    db_do(server.postgres ? "DROP FUNCTION limits CASCADE" : "DROP TRIGGER limits");
+    assert_string_equal(db_query("SELECT seen FROM limits"), server.postgres ? "3 30 10 60000" : "11 31536000");
+}
+
 /* A waiter whose blocking query is killed retries. It must not take that for a grant. */
 static void a_killed_query_grants_nothing(void **state)
 {
@@ -412,6 +435,7 @@ int db_sessions_group(void)
         cmocka_unit_test(defaults_of_the_server_do_not_matter),
         cmocka_unit_test(the_encoding_of_the_environment_does_not_matter),
         cmocka_unit_test(locks_survive_idle_session_timeouts),
+        cmocka_unit_test(the_server_does_not_wait_long_for_a_silent_client),
         cmocka_unit_test(a_killed_query_grants_nothing),
         cmocka_unit_test(many_names_and_refusals_leak_no_session),
         cmocka_unit_test(a_program_that_is_started_has_no_session),

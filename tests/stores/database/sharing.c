@@ -749,8 +749,7 @@ static void a_failed_transaction_does_not_wait_for_its_client(void **state)
 {
     (void)state;
     fail_unnoticed("unnoticed/group", CALLS);
-    if (getenv("HF_MYSQLD") == NULL) /* MySQL has the limit for groups only */
-        fail_unnoticed("unnoticed/alone", 1);
+    fail_unnoticed("unnoticed/alone", 1);
 }
 
 /* The proxy delivers both groups at once. */

@@ -84,7 +84,6 @@ enum hf__db_statement {
      * holdfast_lock and holdfast_claim.
      */
     HF__DB_BEGIN_GROUP,          /* -> now, and two unused columns */
-    HF__DB_COMMIT_GROUP,         /* ends what BEGIN_GROUP has begun */
     HF__DB_SET_CREATE_ROWS,      /* [key]: creates the missing rows, in the order of the names */
     HF__DB_SET_CREATE_ROWS_ONCE, /* [try]: as CREATE_ROW_ONCE */
     HF__DB_SET_TICKETS,          /* [key], with distinct names */

@@ -196,7 +196,7 @@ static void add_statements(hf__db_group *group, const group_reply *read)
     if (has_once(group))
         hf__batch_add(&group->batch, HF__DB_PROVE_RIGHTS, NULL, 0);
     add_spans(group, read);
-    hf__batch_add(&group->batch, HF__DB_COMMIT_GROUP, NULL, 0);
+    hf__batch_add(&group->batch, HF__DB_COMMIT, NULL, 0);
     hf__group_add(group, HF__DB_SET_ENTERED, may_be_awaited, hf__group_key_row);
     hf__group_add(group, HF__DB_SET_QUEUES, first_of_each_name(read, reading), hf__group_key_row);
     hf__group_add(group, HF__DB_SET_MARKS, has_once(group) ? all : 0, hf__group_key_row);

@@ -72,7 +72,7 @@ static void add_set_delete(hf__db_group *group)
         hf__group_add(group, HF__DB_SET_COMPLETE, all, hf__group_outcome_row);
     else
         hf__group_add(group, HF__DB_SET_DELETE, all, hf__group_key_row);
-    hf__batch_add(&group->batch, HF__DB_COMMIT_GROUP, NULL, 0);
+    hf__batch_add(&group->batch, HF__DB_COMMIT, NULL, 0);
 }
 
 static void add_statements(hf__db_group *group)
