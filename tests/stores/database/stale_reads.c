@@ -86,11 +86,19 @@ static int start_standby(void **state)
     return 0;
 }
 
-static int stop_standby(void **state)
+static int stop_pgpool(void **state)
 {
     (void)state;
     if (pgpool > 0 && kill(pgpool, SIGINT) == 0) /* it ends its children */
         waitpid(pgpool, NULL, 0);
+    pgpool = 0;
+    db_do("DELETE FROM holdfast_mark");
+    return 0;
+}
+
+static int stop_standby(void **state)
+{
+    (void)state;
     dbserver_end(&behind);
     return 0;
 }
@@ -109,7 +117,7 @@ static bool enter_folder(const void *folder)
 }
 
 /* All reads go to the standby. With a write_function_list, even those with volatile functions do. */
-static void start_pgpool(void)
+static void start_pgpool(int first_port, int last_port)
 {
     const char *const argv[] = {"/usr/sbin/pgpool", "-n", "-f", "pgpool.conf", "-F", "pcp.conf", NULL};
     char              text[1024];
@@ -122,9 +130,9 @@ static void start_pgpool(void)
              "pcp_listen_addresses='127.0.0.1'\npcp_port=%d\nsocket_dir='.'\nunix_socket_directories='.'\n"
              "pcp_socket_dir='.'\npid_file_name='pgpool.pid'\nlogdir='.'\npool_passwd=''\nnum_init_children=16\n"
              "sr_check_user='app'\nsr_check_period=0\nload_balance_mode=on\nwrite_function_list='nextval,setval'\n"
-             "backend_hostname0='127.0.0.1'\nbackend_port0=%d\nbackend_weight0=0\n"
-             "backend_hostname1='127.0.0.1'\nbackend_port1=%d\nbackend_weight1=1\n",
-             pgpool_port, server_port(), server.port, behind.port);
+             "backend_hostname0='127.0.0.1'\nbackend_port0=%d\nbackend_weight0=%d\n"
+             "backend_hostname1='127.0.0.1'\nbackend_port1=%d\nbackend_weight1=%d\n",
+             pgpool_port, server_port(), first_port, first_port == behind.port, last_port, last_port == behind.port);
     assert_true(server_write_file(behind.folder, "pgpool.conf", text) &&
                 server_write_file(behind.folder, "pcp.conf", ""));
     pgpool = server_spawn(&(server_process){.argv = argv,
@@ -138,11 +146,41 @@ static void start_pgpool(void)
     }
 }
 
+/* Pgpool-II closes a connection at a Bind whose Parse it has not seen. The client would hide that by reconnecting. */
+static void bind_through_pgpool(void)
+{
+    char to[32];
+
+    snprintf(to, sizeof to, "127.0.0.1:%d", pgpool_port);
+    proxy     *relay = proxy_start(to);
+    int        binds = proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "_bound"});
+    hf_client *client = db_open(url_at(proxy_port(relay)));
+    hf_lock   *lock = must_mutex(client, "bound", NULL);
+    for (int i = 0; i < 50; i++) {
+        must_acquire(lock, 0);
+        must_release(lock);
+    }
+    assert_true(proxy_hits(relay, binds) >= 50);
+    assert_in_range(proxy_get_stats(relay).accepted, 1, 4);
+    hf_free(lock);
+    must_close(client);
+    proxy_end(relay);
+}
+
 static void pgpool_sends_no_decision_to_a_standby(void **state)
 {
     (void)state;
-    start_pgpool();
+    start_pgpool(server.port, behind.port);
     decide_everything(url_at(pgpool_port));
+}
+
+/* Pgpool-II announces the process id of its last server. If that is the primary, the client sees no pooler. */
+static void pgpool_may_pass_for_the_server(void **state)
+{
+    (void)state;
+    start_pgpool(behind.port, server.port);
+    decide_everything(url_at(pgpool_port));
+    bind_through_pgpool();
 }
 
 /* The standby can still be listed. */
@@ -270,7 +308,8 @@ static int stop_cluster(void **state)
 
 static int run_cases(void)
 {
-    const struct CMUnitTest postgres[] = {cmocka_unit_test(pgpool_sends_no_decision_to_a_standby),
+    const struct CMUnitTest postgres[] = {cmocka_unit_test_teardown(pgpool_sends_no_decision_to_a_standby, stop_pgpool),
+                                          cmocka_unit_test_teardown(pgpool_may_pass_for_the_server, stop_pgpool),
                                           cmocka_unit_test(a_standby_does_not_call_a_token_lost)};
     const struct CMUnitTest mysql[] = {cmocka_unit_test(no_packet_begins_with_a_read),
                                        cmocka_unit_test(a_galera_node_catches_up_before_it_reads)};
