@@ -71,7 +71,7 @@ faults_model() {
     model/check-model
 }
 
-# Stops holders in the middle of a deposit, on all stores and resources.
+# Stops holders in the middle of a deposit, or lets their machines die, on all stores and resources.
 faults_bank() {
     with_wheel tests/faults/bank/stops.py "$@"
 }

@@ -39,6 +39,8 @@ class Account:
 class SqlAccount(Account):
     def open(self, url):
         self.db = connect(url + self.name if url.startswith("sqlite") else url)  # a stopped writer blocks its file
+        if url.startswith("postgresql"):
+            self.db.prepare_threshold = None  # PgBouncer may change the session
 
     def create(self):
         holdfast.install_guards(self.db)

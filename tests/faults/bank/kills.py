@@ -9,7 +9,7 @@ import sys
 import time
 
 import holdfast
-from servers import DATABASES, PATIENCE, connect, execute, processes, server, unguarded
+from servers import BOUND, DATABASES, PATIENCE, connect, execute, processes, server, unguarded
 
 
 def effect(db, name):
@@ -18,14 +18,14 @@ def effect(db, name):
 
 
 def mark_in_transaction(store, db, name):
-    with store.once(name, timeout=PATIENCE).transaction(db) as job:
+    with store.once(name, timeout=BOUND).transaction(db) as job:
         if not job.done:
             job.result = effect(db, name)
     return job.result
 
 
 def mark_in_store(store, db, name):
-    with store.once(name, timeout=PATIENCE) as job:
+    with store.once(name, timeout=BOUND) as job:
         if not job.done:
             with unguarded(db):
                 job.result = effect(db, name)
@@ -49,8 +49,8 @@ def effects(db, name):
 
 
 def run(work, store_url, db_url, jobs):
-    """Return how many killed jobs had committed, their effects in the end, and how many jobs went wrong."""
-    db, killed, committed, total, wrong = connect(db_url), 0, 0, 0, 0
+    """Return how many killed jobs had committed, their effects in the end, and how many went wrong or stayed busy."""
+    db, killed, committed, total, wrong, unfinished = connect(db_url), 0, 0, 0, 0, 0
     with holdfast.Store(store_url, server_timeout=10) as store:
         while killed < jobs:
             name = os.urandom(8).hex()
@@ -62,13 +62,17 @@ def run(work, store_url, db_url, jobs):
             if process.exitcode == 0:
                 continue  # the job was faster than the timer
             assert process.exitcode == -signal.SIGALRM
-            result = work(store, db, name)
-            found = effects(db, name)
             killed += 1
+            try:
+                result = work(store, db, name)
+            except holdfast.Busy:
+                unfinished += 1
+                continue
+            found = effects(db, name)
             committed += str(process.pid).encode() in found
             total += len(found)
             wrong += found != [result]
-    return committed, total, wrong
+    return committed, total, wrong, unfinished
 
 
 def main():
@@ -76,8 +80,8 @@ def main():
     parser.add_argument("--jobs", type=int, default=1000, help="killed jobs on each database")
     parser.add_argument("--controls", type=int, default=200, help="the same, with the mark only in the lock's store")
     options = parser.parse_args()
-    wrong = {mark_in_transaction: 0, mark_in_store: 0}
-    print(f"{'':32}{'killed':>14}{'after commit':>14}{'effects':>14}{'wrong':>14}", flush=True)
+    wrong, unfinished = {mark_in_transaction: 0, mark_in_store: 0}, 0
+    print(f"{'':32}{'killed':>14}{'after commit':>14}{'effects':>14}{'wrong':>14}{'unfinished':>14}", flush=True)
     for kind in DATABASES:
         with server("sqlite") as store_url, server(kind) as db_url:
             db = connect(db_url)
@@ -87,11 +91,14 @@ def main():
                 execute(db, "CREATE INDEX effects_by_name ON effects (name)")
             for work, jobs in (mark_in_transaction, options.jobs), (mark_in_store, options.controls):
                 row = run(work, store_url, db_url, jobs)
-                wrong[work] += row[-1]
+                wrong[work] += row[-2]
+                unfinished += row[-1]
                 cells = "".join(f"{cell:14}" for cell in (jobs, *row))
                 print(f"{kind:12}{work.__name__.replace('_', ' '):20}{cells}", flush=True)
     if wrong[mark_in_transaction] > 0:
         sys.exit("kills: a job has no effect, two effects, or the result of another run")
+    if unfinished:
+        sys.exit(f"kills: a job was still busy {BOUND} s after its runner was killed")
     if wrong[mark_in_store] == 0:
         sys.exit("kills: the control repeated nothing, so this run proves nothing")
 

@@ -17,6 +17,7 @@ import harness
 
 DATABASES = ["postgresql", "mysql", "sqlite"]
 PATIENCE = 60  # seconds for anything that must happen
+BOUND = 30  # seconds in which a correct call must finish after a fault; the leases take at most 5 of them
 BUILD = Path(os.environ.get("HF_BUILD", "build")).resolve()
 
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""The bank test: holders are stopped in the middle of a deposit, and continue beside their successors."""
+"""The bank test: holders are stopped in the middle of a deposit, and continue beside their successors. Then the
+machines of other holders die (deaths.py). No guarded deposit may be lost, and each call must finish within a bound."""
 
 import argparse
 import itertools
@@ -9,11 +10,12 @@ import signal
 import sys
 import time
 from collections import Counter, defaultdict
-from contextlib import ExitStack, nullcontext, suppress
+from contextlib import ExitStack, nullcontext
 
-import holdfast
-from accounts import ALONE, FENCE, GUARD, PROTECTIONS, LowFence, open_account
-from servers import DATABASES, PATIENCE, lost_in_a_failover, processes, server
+import deaths
+from accounts import ALONE, FENCE, GUARD, PROTECTIONS, open_account
+from servers import BOUND, DATABASES, PATIENCE, lost_in_a_failover, server
+from tellers import ACQUIRED, ENDED, LEASE, READ, WRITTEN, Teller, arrive, finish, names
 
 RESOURCES = [*DATABASES, "redis", "file"]
 STORES = {
@@ -27,86 +29,7 @@ STORES = {
     "mysql": "",
     "postgresql": "",
 }
-LEASE = 1
 BLOCKED = 0.2  # seconds after which a teller is taken to wait for the other one's row lock
-ACQUIRED, READ, WRITTEN, ENDED = range(4)
-numbers = itertools.count()
-
-
-def deposit(account, lock, one_transaction, reach):
-    if one_transaction:
-        with account.transaction(lock):
-            balance = account.read(lock)
-            reach(READ)
-            account.write(lock, balance + 1)
-            reach(WRITTEN)
-        return
-    with account.transaction(lock):
-        balance = account.read(lock)
-    reach(READ)
-    with account.transaction(lock):
-        account.write(lock, balance + 1)
-        reach(WRITTEN)
-
-
-def serve(pipe, store_url, *account_arguments):
-    """Make a deposit for each order. Report each step, and wait there if the test has allowed no further step."""
-
-    def reach(step):
-        nonlocal allowed
-        pipe.send((step, None))
-        while allowed <= step:
-            allowed = pipe.recv()
-
-    account = open_account(*account_arguments)
-    with holdfast.Store(store_url, server_timeout=10) as store:
-        pipe.send((ENDED, None))
-        while True:
-            if not isinstance(order := pipe.recv(), tuple):
-                continue  # a permission for a deposit that was refused meanwhile
-            lease, one_transaction, allowed = order
-            lock = store.lock(account.name, lease=lease)
-            lock.acquire()
-            reach(ACQUIRED)
-            try:
-                deposit(account, lock, one_transaction, reach)
-                outcome = "confirmed"
-            except (holdfast.Stale, LowFence):
-                outcome = "refused"
-            with suppress(holdfast.LockLost, holdfast.Unreachable):
-                lock.release()
-            pipe.send((ENDED, outcome))
-
-
-class Teller:
-    """The test's side of a process that runs serve()."""
-
-    def __init__(self, stack, counts, *arguments):
-        self.pipe, theirs = processes().Pipe()
-        self.process = processes().Process(target=serve, args=(theirs, *arguments))
-        self.process.start()
-        stack.callback(self.process.join)
-        stack.callback(self.process.kill)
-        self.counts, self.step, self.allowed = counts, -1, ENDED
-
-    def begin(self, lease, step):
-        self.step, self.allowed = -1, step
-        self.pipe.send((lease, random.random() < 0.5, step))
-
-    def allow(self, step):
-        self.allowed = step
-        self.pipe.send(step)
-
-    def arrives(self, deadline):
-        while self.step < self.allowed and self.pipe.poll(max(0, deadline - time.monotonic())):
-            self.step, outcome = self.pipe.recv()
-            self.counts[outcome] += 1
-        return self.step >= self.allowed
-
-
-def arrive(tellers, seconds=PATIENCE):
-    deadline = time.monotonic() + seconds
-    return all([teller.arrives(deadline) for teller in tellers])
 
 
 def stop_holders(holders, lease):
@@ -120,11 +43,17 @@ def stop_holders(holders, lease):
         os.kill(teller.process.pid, signal.SIGSTOP)
 
 
-def overtake(holders, successors, seconds):
-    """Let the successors read, the old holders finish, and the successors finish. Only an overtaken stop counts."""
+def overtake(holders, successors, may_block, seconds):
+    """Let the successors read, the old holders finish, and the successors finish. Only an overtaken stop counts.
+
+    With `may_block`, a holder that is stopped within a write may block the store. Return whether all have finished.
+    """
     for teller in successors:
         teller.begin(LEASE, ACQUIRED)
-    overtaken = arrive(successors, seconds)
+    if may_block:
+        arrive(successors, 10)
+    else:
+        finish(successors, seconds)
     for teller in successors:
         teller.counts["stops"] += teller.step == ACQUIRED
         teller.allow(random.choice([READ, READ, READ, ENDED]))
@@ -135,8 +64,7 @@ def overtake(holders, successors, seconds):
     arrive(holders, BLOCKED)
     for teller in successors:
         teller.allow(ENDED)
-    assert arrive(holders + successors)
-    return overtaken
+    return finish(holders + successors)
 
 
 def run(kind, query, resources, rounds, failover=False):
@@ -144,7 +72,7 @@ def run(kind, query, resources, rounds, failover=False):
     counts, accounts, first, second = defaultdict(Counter), {}, [], []
     with server(kind) as url, ExitStack() as stack:
         for key in itertools.product(resources, PROTECTIONS):
-            arguments = resources[key[0]], f"account{next(numbers)}", key[1]
+            arguments = resources[key[0]], next(names), key[1]
             accounts[key] = open_account(*arguments)
             accounts[key].create()
             for tellers in first, second:
@@ -154,8 +82,8 @@ def run(kind, query, resources, rounds, failover=False):
             fails_over = failover and turn == 1
             with lost_in_a_failover(url) if fails_over else nullcontext():
                 stop_holders(first, 10 * PATIENCE if fails_over else LEASE)
-            overtaken = overtake(first, second, PATIENCE if fails_over else 10)
-            assert overtaken or not fails_over, "the failover kept a lock"
+            if not overtake(first, second, kind == "sqlite", BOUND + PATIENCE * fails_over):
+                break
             first, second = second, first
     for key, account in accounts.items():
         with account.transaction():
@@ -171,18 +99,15 @@ def show(title, results, resource=None):
             if resource in (None, kind):
                 sums[protection].update(count)
     cells = [f"{sums[protection][key]:10}" for protection in PROTECTIONS for key in ("stops", "confirmed", "lost")]
-    print(f"{title:26}{''.join(cells)}", flush=True)
+    unfinished = sum(count["unfinished"] for count in sums.values())
+    print(f"{title:26}{''.join(cells)}{unfinished:12}", flush=True)
     return sums
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=22, help="stops for each store, resource and protection")
-    parser.add_argument("--failovers", type=int, default=6, help="every second one repeats the fences")
-    parser.add_argument("--stores", nargs="*", choices=STORES, default=list(STORES))
-    options = parser.parse_args()
+def run_all(options):
+    """Print the table, and yield what went wrong."""
     print(" " * 26 + "".join(f"{protection:>30}" for protection in PROTECTIONS))
-    print(" " * 26 + "     stops confirmed      lost" * 3, flush=True)
+    print(" " * 26 + "     stops confirmed      lost" * 3 + "  unfinished", flush=True)
     results = []
     with ExitStack() as stack:
         resources = {kind: stack.enter_context(server(kind)) for kind in RESOURCES}
@@ -197,9 +122,25 @@ def main():
     total = show("all", results)
     guarded = [counts[kind, GUARD] for counts in results for kind in RESOURCES]
     if any(count["lost"] != 0 or count["confirmed"] == 0 for count in guarded):
-        sys.exit("bank: a guarded balance is wrong, or took no deposit")
+        yield "bank: a guarded balance is wrong, or took no deposit"
     if total[ALONE]["lost"] <= 0 or total[FENCE]["lost"] <= 0:
-        sys.exit("bank: a control lost nothing, so this run proves nothing")
+        yield "bank: a control lost nothing, so this run proves nothing"
+    if any(count["unfinished"] for count in total.values()):
+        yield f"bank: a call did not finish within {BOUND} s after a stop"
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--rounds", type=int, default=22, help="stops for each store, resource and protection")
+    parser.add_argument("--failovers", type=int, default=6, help="every second one repeats the fences")
+    parser.add_argument("--deaths", type=int, default=8, help="dead machines for each store and resource")
+    parser.add_argument("--silence", type=int, default=2, help="seconds for holdfast_take_over(); 0 must fail")
+    parser.add_argument("--stores", nargs="*", choices=STORES, default=list(STORES))
+    options = parser.parse_args()
+    faults = list(run_all(options)) if options.rounds else []
+    if options.deaths:
+        faults += deaths.run_all({kind: STORES[kind] for kind in options.stores}, options.deaths, options.silence)
+    sys.exit("\n".join(faults) or None)
 
 
 if __name__ == "__main__":

@@ -17,11 +17,11 @@ from itertools import product
 import holdfast
 import web_shop
 from harness import Relay
-from servers import PATIENCE, connect, execute, processes, server, unguarded
+from servers import BOUND, PATIENCE, connect, execute, processes, server, unguarded
 from web_apps import CONFIRMED, FORMS, REFUSED, serve
 
 DATABASES = ["postgresql", "pgbouncer", "mysql"]
-COLUMNS = ["stops", "confirmed", "refused", "lost"]
+COLUMNS = ["stops", "confirmed", "refused", "lost", "unfinished"]
 PRELOADED = ["fastapi", "uvicorn", "sqlalchemy.ext.asyncio", "sqlalchemy.dialects.postgresql", "django.core.asgi"]
 BLOCKED = 0.3  # seconds after which a successor is taken to wait for the stopped worker's guard
 ACQUIRED = re.compile(rb"hs1-|WHERE .?account.?\..?id")  # the guard's stamp, or the control's second read
@@ -78,7 +78,8 @@ def overtake(holder: Worker, successor: Worker, aim: re.Pattern[bytes]) -> list[
     wait([second], BLOCKED)
     os.kill(holder.process.pid, signal.SIGCONT)
     holder.may_go.set()
-    return ["stops", first.result(), second.result()]
+    unfinished = ["unfinished" for _ in wait([first, second], BOUND).not_done]
+    return ["stops", first.result(), second.result(), *unfinished]
 
 
 def run(workers: list[Worker], rounds: int) -> Counter[str]:
@@ -129,13 +130,15 @@ def main() -> None:
     options = parser.parse_args()
     if options.shop:
         sys.exit("\n".join(run_shops(options)) or None)
-    print(" " * 36 + "".join(f"{column:>10}" for column in COLUMNS), flush=True)
+    print(" " * 36 + "".join(f"{column:>11}" for column in COLUMNS), flush=True)
     faults = []
     for kind in options.databases or DATABASES:
         with server(kind) as url, server("redis") as store_url:
             results = run_all(url, store_url, options.rounds)
         for form, counts in results.items():
-            print(f"{kind:12}{form:24}" + "".join(f"{counts[column]:10}" for column in COLUMNS), flush=True)
+            print(f"{kind:12}{form:24}" + "".join(f"{counts[column]:11}" for column in COLUMNS), flush=True)
+            if counts["unfinished"]:
+                faults.append(f"bank-web: {form} did not answer within {BOUND} s after a stop on {kind}")
             if form.endswith("control"):
                 if counts["lost"] <= 0:
                     faults.append(f"bank-web: {form} lost nothing on {kind}, so this run proves nothing")
