@@ -21,7 +21,7 @@ def behind_a_silent_holder(usual, local, name, form=lambda db, lock: lock.transa
         silent.deposit()
         local.break_lock(name)
         yield bank
-        with pytest.raises(Exception, match="(?i)connection|server|ended"):
+        with pytest.raises(Exception, match=r"(?i)connection|server|ended"):
             transaction.__exit__(None, None, None)
         assert bank.balance == 1
 
