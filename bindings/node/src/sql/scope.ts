@@ -87,7 +87,7 @@ export class Scope {
   }
 }
 
-/** The scope of a guard in the application's transaction. On MySQL, only the newer routine lets a later holder end it. */
+/** A guard's scope in the application's transaction. On MySQL, only the newer routine lets a later holder end it. */
 export class GuardScope extends Scope {
   protected override sendOpen(literals: string): Promise<Answer> {
     const { dialect, origin, identity } = this.session;

@@ -73,7 +73,8 @@ class TakeOverTest {
         String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
         String path = System.getProperty("java.class.path");
         String store = "-Dstore=" + Support.SHARED_STORE;
-        Process frozen = new ProcessBuilder(java, store, "-cp", path, getClass().getName(), database.getUrl(), form, name)
+        String main = getClass().getName();
+        Process frozen = new ProcessBuilder(java, store, "-cp", path, main, database.getUrl(), form, name)
                 .redirectErrorStream(true)
                 .start();
         try {
