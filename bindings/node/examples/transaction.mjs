@@ -7,6 +7,7 @@ import pg from 'pg';
 const store = await open();
 const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL });
 await installGuards(pool); // once, when you deploy
+await pool.query('SELECT holdfast_take_over(30)'); // lets the next holder end a dead machine's transaction
 
 async function charge(db) {
   const { rows } = await db.query("UPDATE account SET balance = balance - 10 WHERE id = '7' RETURNING balance");
