@@ -64,6 +64,7 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  "end"       nonce, result, leaves_witness    like "close"
  *  "clear"                                      instead of "end", before a rollback
  *  "confirm"   nonce                            fails unless the transaction that left this witness has committed
+ *  "recheck"   nonce                            after LK013 of "confirm", since that may have asked a server that lags
  *
  * On MySQL, take-over (docs/operation/take-over.md) needs these:
  *

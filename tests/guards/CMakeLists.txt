@@ -25,6 +25,7 @@ if(HF_TEST_REDIS)
   hf_guard_test(redis-cluster redis-cluster test_redis_cluster)
 endif()
 if(MARIADB_FOUND)
+  hf_guard_test(mysql-lagging mysql sql/test_lagging)
   hf_guard_test(mysql mysql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_mysql
                 sql/test_begin_end sql/test_protect)
   hf_guard_test(mysql-take-over mysql sql/test_take_over)

@@ -432,6 +432,36 @@ BEGIN
     SET @holdfast_answer = CONCAT(_ascii'hf1:', CONVERT(nonce USING ascii), _ascii':committed');
 END
 ----
+-- holdfast_confirm may have asked another server than the one that has committed, and that server may lag. This routine
+-- asks again, and gives LK013 only if that is certain. The session that has left the witness needs no proof.
+CREATE PROCEDURE IF NOT EXISTS holdfast_recheck(nonce VARBINARY(255))
+BEGIN
+    DECLARE sources INT DEFAULT 0;
+
+    IF (@holdfast_answer = CONCAT(_binary'hf1:', nonce, _binary':closed')) IS NOT TRUE THEN
+        BEGIN
+            DECLARE CONTINUE HANDLER FOR 1142, 1146 SET sources = 0; -- the table is not granted, or does not exist
+            SELECT COUNT(*) INTO sources FROM performance_schema.replication_connection_configuration
+            WHERE channel_name NOT LIKE 'group_replication%';
+        END;
+        IF @@global.read_only OR @@global.innodb_read_only OR sources > 0 /*M! OR LENGTH(@@global.gtid_slave_pos) > 0 AND NOT EXISTS (
+            SELECT 1 FROM information_schema.global_variables WHERE variable_name = 'WSREP_ON' AND variable_value = 'ON') */ THEN
+            SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'holdfast: this server is or was a replica, so it may not know of the commit';
+        END IF;
+        -- A node of Galera commits a write only after all earlier ones of its cluster.
+        ROLLBACK AND NO CHAIN NO RELEASE;
+        START TRANSACTION READ WRITE;
+        INSERT INTO holdfast_done VALUES (CONCAT(_binary'#holdfast-recheck-', nonce), '-', '-', 0, UTC_TIMESTAMP(3));
+        DELETE FROM holdfast_done WHERE name = CONCAT(_binary'#holdfast-recheck-', nonce);
+        COMMIT AND CHAIN NO RELEASE;
+        -- Group Replication has no such order, but it refuses a write of a row that is still on its way.
+        INSERT IGNORE INTO holdfast_done VALUES (CONCAT(_binary'#holdfast-witness-', nonce), '-', '-', 1, UTC_TIMESTAMP(3));
+        DELETE FROM holdfast_done WHERE name = CONCAT(_binary'#holdfast-witness-', nonce) AND keep_ms = 1;
+        COMMIT AND CHAIN NO RELEASE;
+    END IF;
+    CALL holdfast_confirm(nonce);
+END
+----
 -- The close for holdfast_begin. A witness is a row by which holdfast_confirm can tell that the commit has succeeded.
 CREATE PROCEDURE IF NOT EXISTS holdfast_end(nonce VARBINARY(255), hex_result LONGBLOB, leaves_witness BOOLEAN)
 BEGIN

@@ -24,15 +24,17 @@ CALL holdfast_close(?, ?, ?)
 ---- undo
 CALL holdfast_undo(?, ?)
 ---- forget
-SET @holdfast_scopes = SUBSTR(@holdfast_scopes, 66)
+SELECT SUBSTR(@holdfast_scopes, 66) INTO @holdfast_scopes
 ---- begin
 CALL holdfast_begin(?, ?, ?, ?, ?, ?, ?)
 ---- end
 CALL holdfast_end(?, ?, ?)
 ---- clear
-SET @holdfast_passed = NULL
+SELECT NULL INTO @holdfast_passed
 ---- confirm
 CALL holdfast_confirm(?)
+---- recheck
+CALL holdfast_recheck(?)
 ---- join_v2
 CALL holdfast_join_v2(?, ?, ?)
 ---- begin_v2
