@@ -10,6 +10,9 @@
 #include <libpq-fe.h>
 #include <stdio.h>
 #include <stdlib.h>
+#ifndef _WIN32
+#include <sys/socket.h>
+#endif
 
 #ifdef __cplusplus
 extern "C" {
@@ -40,7 +43,7 @@ static inline void hf__libpq_report(PGconn *conn, PGresult *result, hf_reply *re
     PQclear(result);
 }
 
-enum { HF__LIBPQ_DIGITS = 24, HF__LIBPQ_BYTEA = 17 };
+enum { HF__LIBPQ_DIGITS = 24, HF__LIBPQ_BYTEA = 17, HF__LIBPQ_LAST_READS = 10000 };
 
 /* `memory` is zeroed, and has room for the five arrays. The server infers the type of each parameter but a blob. */
 static inline PGresult *hf__libpq_send(PGconn *conn, const char *sql, const hf_param params[], size_t count,
@@ -87,52 +90,88 @@ static inline bool hf__libpq_in_transaction(void *connection)
     return status != PQTRANS_IDLE && status != PQTRANS_UNKNOWN;
 }
 
-#ifdef LIBPQ_HAS_PIPELINING
-/* In a pipeline, NULL follows the result of each statement. */
-static inline PGresult *hf__libpq_next_result(PGconn *conn)
+/* PQstatus() is CONNECTION_BAD afterwards. On Windows, shutdown() would make the program need a further library. */
+static inline void hf__libpq_disconnect(void *connection)
 {
-    PGresult *result = PQgetResult(conn);
+#ifndef _WIN32
+    PGconn *conn = (PGconn *)connection;
 
-    PQclear(PQgetResult(conn));
-    return result;
+    shutdown(PQsocket(conn), SHUT_RDWR);
+    for (int reads = 0; reads < HF__LIBPQ_LAST_READS && PQconsumeInput(conn); reads++)
+        continue;
+#else
+    (void)connection;
+#endif
 }
 
-static inline void hf__libpq_report_both(PGconn *conn, hf_reply *reply)
+#ifdef LIBPQ_HAS_PIPELINING
+/*
+ * Reads up to the sync, and returns the first error, or else the second result. One NULL follows each statement. If the
+ * session ends, the server and a pooler may each add an error, and no sync comes.
+ */
+static inline PGresult *hf__libpq_read_pipeline(PGconn *conn)
 {
-    PGresult *first = hf__libpq_next_result(conn), *second = hf__libpq_next_result(conn);
-    bool      has_first_failed = PQresultStatus(first) == PGRES_FATAL_ERROR;
+    PGresult *kept = NULL;
 
-    PQclear(PQgetResult(conn)); /* that of the sync */
-    PQclear(has_first_failed ? second : first);
-    hf__libpq_report(conn, has_first_failed ? first : second, reply);
+    for (int nulls = 0, results = 0; nulls < 2 && PQstatus(conn) == CONNECTION_OK;) {
+        PGresult *result = PQgetResult(conn);
+        bool      is_sync = PQresultStatus(result) == PGRES_PIPELINE_SYNC;
+
+        nulls = result == NULL ? nulls + 1 : 0;
+        if (kept == NULL && result != NULL && (++results == 2 || PQresultStatus(result) == PGRES_FATAL_ERROR))
+            kept = result;
+        else
+            PQclear(result);
+        if (is_sync)
+            break;
+    }
+    return kept;
+}
+
+static inline void hf__libpq_run_pipeline(PGconn *conn, const char *first, const char *second, hf_reply *reply)
+{
+    if (PQsendQueryParams(conn, first, 0, NULL, NULL, NULL, NULL, 0) &&
+        PQsendQueryParams(conn, second, 0, NULL, NULL, NULL, NULL, 0) && PQpipelineSync(conn))
+        hf__libpq_report(conn, hf__libpq_read_pipeline(conn), reply);
+    else
+        hf_reply_error(reply, NULL, 0, PQerrorMessage(conn));
+    if (!PQexitPipelineMode(conn) && PQstatus(conn) == CONNECTION_OK)
+        hf__libpq_disconnect(conn);
+}
+
+/* PQexec() first discards the results that the work has left unread. */
+static inline void hf__libpq_run_in_turn(PGconn *conn, const char *first, const char *second, hf_reply *reply)
+{
+    PGresult *result = PQexec(conn, first);
+
+    if (PQresultStatus(result) == PGRES_COMMAND_OK || PQresultStatus(result) == PGRES_TUPLES_OK) {
+        PQclear(result);
+        result = PQexec(conn, second);
+    }
+    hf__libpq_report(conn, result, reply);
 }
 
 static inline void hf__libpq_execute_both(void *connection, const char *first, const char *second, hf_reply *reply)
 {
     PGconn *conn = (PGconn *)connection;
 
-    if (PQpipelineStatus(conn) != PQ_PIPELINE_OFF) {
-        hf_reply_error(reply, NULL, 0, "the connection is in pipeline mode; leave that before this call");
-        return;
-    }
-    if (PQenterPipelineMode(conn) && PQsendQueryParams(conn, first, 0, NULL, NULL, NULL, NULL, 0) &&
-        PQsendQueryParams(conn, second, 0, NULL, NULL, NULL, NULL, 0) && PQpipelineSync(conn))
-        hf__libpq_report_both(conn, reply);
+    if (PQpipelineStatus(conn) != PQ_PIPELINE_OFF && PQstatus(conn) == CONNECTION_OK)
+        hf_reply_error(reply, "25001", 0, "the connection is in pipeline mode; leave that first");
+    else if (PQstatus(conn) == CONNECTION_OK && PQenterPipelineMode(conn))
+        hf__libpq_run_pipeline(conn, first, second, reply);
     else
-        hf_reply_error(reply, NULL, 0, PQerrorMessage(conn));
-    PQexitPipelineMode(conn);
+        hf__libpq_run_in_turn(conn, first, second, reply);
 }
 #else
 #define hf__libpq_execute_both NULL /* before libpq 14 */
 #endif
 
-/* The connection must not be in pipeline mode. */
+/* The connection must not be in pipeline mode. After a call, it is idle, or its PQstatus() is CONNECTION_BAD. */
 static inline hf_db hf_libpq(PGconn *conn)
 {
-    static const hf_db_adapter adapter = {
-        sizeof adapter, "postgresql", hf__libpq_execute,     hf__libpq_in_transaction, NULL,
-        NULL,           NULL,         hf__libpq_execute_both};
-    hf_db db = {&adapter, conn};
+    static const hf_db_adapter adapter = {sizeof adapter, "postgresql", hf__libpq_execute,    hf__libpq_in_transaction,
+                                          NULL,           NULL,         hf__libpq_disconnect, hf__libpq_execute_both};
+    hf_db                      db = {&adapter, conn};
 
     return db;
 }

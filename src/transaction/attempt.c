@@ -85,8 +85,10 @@ static int work_and_commit(const hf__plan *plan, hf__scope *scope)
 int hf__tx_attempt(const hf__plan *plan, hf__stamps stamps, hf__buffer *result)
 {
     hf__scope scope = {.session = plan->session, .stamps = stamps, .mark = plan->mark};
-    int       status = open_scope(plan, &scope);
+    int       status = hf__session_require_idle(plan->session); /* the wait for the locks may have been long */
 
+    if (status == HF_OK)
+        status = open_scope(plan, &scope);
     if (status == HF_OK) {
         status = scope.is_done ? set_outcome(plan, &scope) : work_and_commit(plan, &scope);
         if (status != HF_OK || scope.is_done)

@@ -13,7 +13,8 @@
 #include "base/time/clock.h"
 #include "transaction/dialects/scope.h"
 
-#define KEY_HAS_MARK 31006 /* LK006 */
+#define KEY_HAS_MARK 31006       /* LK006 */
+#define TABLE_IS_PROTECTED 31012 /* LK012 */
 #define MINUTE_US (60000 * HF_US_PER_MS)
 #define SLOTS 256
 
@@ -136,9 +137,19 @@ static int commit(hf__scope *scope)
     return hf__routine_send(scope, run_and_commit);
 }
 
+static void forget_older_schemas(void)
+{
+    for (size_t i = 0; i < SLOTS; i++) {
+        atomic_store(&without_v2[i], 0);
+        atomic_store(&older_databases[i], 0);
+    }
+}
+
 /* No rollback resets the variable that lets this connection write to protected tables. */
 static void roll_back(hf__session *session)
 {
+    if (session->err.sys == TABLE_IS_PROTECTED) /* so the schema has been upgraded */
+        forget_older_schemas();
     hf__session_clean_up(session, hf_guard_statement("mysql", "clear"));
     hf__session_clean_up(session, "ROLLBACK" AND_NOTHING_ELSE);
 }
@@ -166,10 +177,7 @@ static int install(hf__session *session)
             status = hf__session_run(session, sql);
     if (session->adapter.in_transaction(session->connection)) /* without autocommit, the checks have begun one */
         hf__session_clean_up(session, "ROLLBACK" AND_NOTHING_ELSE);
-    for (size_t i = 0; i < SLOTS; i++) {
-        atomic_store(&without_v2[i], 0);
-        atomic_store(&older_databases[i], 0);
-    }
+    forget_older_schemas();
     return status;
 }
 

@@ -32,15 +32,41 @@ static int send_until_free(hf__session *session, hf__send_fn *send, const char *
     return status;
 }
 
-static int begin_writing(hf__session *session, int64_t wait_ms)
+static void vacate(hf__session *session)
 {
-    return send_until_free(session, hf__session_run, "BEGIN IMMEDIATE", wait_ms);
+    hf__occupancy_end(session->occupancy);
+    session->occupancy = NULL;
+}
+
+/* A BEGIN alone does not keep other threads out, because an error in the work can end the transaction early. */
+static int begin(hf__session *session, const char *sql, int64_t wait_ms)
+{
+    if ((session->occupancy = hf__occupancy_begin(session->connection)) == NULL)
+        return hf__session_refuse_occupied(session);
+    int status = send_until_free(session, hf__session_run, sql, wait_ms);
+    if (status == HF_OK)
+        return HF_OK;
+    vacate(session);
+    bool is_nested = strstr(session->reply.error.message, "within a transaction") != NULL;
+    return is_nested ? hf__session_refuse_occupied(session) : status;
+}
+
+static void roll_back(hf__session *session)
+{
+    if (session->occupancy == NULL)
+        return;
+    hf__session_roll_back(session);
+    vacate(session);
 }
 
 /* Without a write-ahead log, a commit must wait for the readers. */
 static int end_writing(hf__session *session)
 {
-    return send_until_free(session, hf__session_run_commit, "COMMIT", HF_DATABASE_WAIT_MS);
+    int status = send_until_free(session, hf__session_run_commit, "COMMIT", HF_DATABASE_WAIT_MS);
+
+    if (status == HF_OK)
+        vacate(session);
+    return status;
 }
 
 static int run_named(hf__scope *scope, const char *statement, const hf_param params[], size_t count)
@@ -84,7 +110,7 @@ static int close_mark(hf__scope *scope)
 
 static int open_scope(hf__scope *scope)
 {
-    int status = begin_writing(scope->session, scope->wait_ms);
+    int status = begin(scope->session, "BEGIN IMMEDIATE", scope->wait_ms);
 
     for (size_t i = 0; i < scope->stamps.count && status == HF_OK; i++)
         status = run_named(scope, "join", HF_PARAMS(hf_text(scope->stamps.each[i])));
@@ -102,15 +128,15 @@ static int commit(hf__scope *scope)
     return status == HF_OK ? end_writing(scope->session) : status;
 }
 
-static int run_schema_after(hf__session *session, const char *begin)
+static int run_schema_after(hf__session *session, const char *opening)
 {
-    int status = send_until_free(session, hf__session_run, begin, HF_DATABASE_WAIT_MS);
+    int status = begin(session, opening, HF_DATABASE_WAIT_MS);
 
     if (status == HF_OK)
         status = hf__session_run_schema(session);
     if (status == HF_OK)
         status = end_writing(session);
-    hf__session_roll_back(session);
+    roll_back(session);
     return status;
 }
 
@@ -126,6 +152,6 @@ const hf__scope_dialect hf__scope_sqlite = {
     .name = "sqlite",
     .open = open_scope,
     .commit = commit,
-    .roll_back = hf__session_roll_back,
+    .roll_back = roll_back,
     .install = install,
 };

@@ -16,10 +16,19 @@ int hf__session_init(hf__session *session, hf_db db)
     if (db.connection == NULL || adapter->dialect == NULL || adapter->execute == NULL ||
         adapter->in_transaction == NULL)
         return hf__fail(&session->err, HF_EINVALID, "`db` needs a connection and an adapter, as from hf_libpq(conn)");
-    if (adapter->in_transaction(db.connection))
-        return hf__fail(&session->err, HF_ETRANSACTION,
-                        "the connection is inside a transaction; commit or roll back before this call");
-    return HF_OK;
+    return hf__session_require_idle(session);
+}
+
+int hf__session_require_idle(hf__session *session)
+{
+    return session->adapter.in_transaction(session->connection) ? hf__session_refuse_occupied(session) : HF_OK;
+}
+
+int hf__session_refuse_occupied(hf__session *session)
+{
+    return hf__fail(&session->err, HF_ETRANSACTION,
+                    "the connection is inside a transaction; commit or roll back before this call, and give each "
+                    "thread its own connection");
 }
 
 int hf__session_end(hf__session *session, int status, hf_error *err)

@@ -3,17 +3,25 @@
 #ifndef HF_TRANSACTION_SESSION_H
 #define HF_TRANSACTION_SESSION_H
 
+#include "transaction/session/occupancy.h"
 #include "transaction/session/reply.h"
 
 typedef struct hf__session {
-    hf_db_adapter adapter;
-    void         *connection;
-    hf_reply      reply; /* of the last statement */
-    hf_error      err;
+    hf_db_adapter  adapter;
+    void          *connection;
+    hf_reply       reply; /* of the last statement */
+    hf_error       err;
+    hf__occupancy *occupancy; /* on SQLite, while the open transaction is this call's own */
 } hf__session;
 
 /* Refuses a connection that is inside a transaction. Call hf__session_end() in any case. */
 int hf__session_init(hf__session *session, hf_db db);
+
+/* Fails if the connection is inside a transaction. */
+int hf__session_require_idle(hf__session *session);
+
+/* Returns the failure for a connection that has the transaction of other code. */
+int hf__session_refuse_occupied(hf__session *session);
 
 /* Returns `status`, after it has copied a failure to the caller's `err`. */
 int hf__session_end(hf__session *session, int status, hf_error *err);

@@ -14,6 +14,13 @@ hf_transact_test(unit-transact-sqlite sqlite3 PkgConfig::SQLITE)
 hf_transact_test(api-transact-postgresql libpq PkgConfig::POSTGRES DB postgresql GUARDS repetition)
 hf_transact_test(api-transact-mysql mysql PkgConfig::MARIADB DB mysql)
 
+if(TARGET test_unit-transact-sqlite)
+  hf_test(NAME unit-transact-shared-sqlite SOURCES shared_sqlite.c INTERNAL LIBS PkgConfig::SQLITE GUARDS transaction)
+endif()
+if(TARGET test_api-transact-postgresql AND POSTGRES_VERSION VERSION_GREATER_EQUAL 14)
+  hf_test(NAME api-transact-libpq SOURCES libpq.c INTERNAL LIBS PkgConfig::POSTGRES GUARDS transaction DB pgbouncer)
+endif()
+
 pkg_check_modules(VECTORS_JSON IMPORTED_TARGET jansson)
 if(VECTORS_JSON_FOUND)
   hf_test(NAME unit-transact-results SOURCES results.c INTERNAL LIBS PkgConfig::VECTORS_JSON GUARDS transaction
