@@ -88,7 +88,8 @@ func (m *mark) reopenAsOld(ctx context.Context) error {
 // abandon takes a scope that was not closed off MySQL's list, which no rollback resets. A Transact around this call
 // could not close otherwise. holdfast_undo would need a right that no other call of this package needs.
 func (m *mark) abandon(ctx context.Context) {
-	const pop = "SET @holdfast_scopes = SUBSTR(@holdfast_scopes, IF(SUBSTR(@holdfast_scopes, 2, 64) = '%x', 66, 1))"
+	const pop = "SELECT SUBSTR(@holdfast_scopes, IF(SUBSTR(@holdfast_scopes, 2, 64) = '%x', 66, 1)) " +
+		"INTO @holdfast_scopes"
 	if !m.isOpen {
 		return
 	}

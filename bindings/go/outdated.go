@@ -4,8 +4,10 @@ package holdfast
 
 import (
 	"database/sql"
+	"fmt"
 	"log/slog"
 	"regexp"
+	"strings"
 	"sync"
 	"time"
 )
@@ -41,6 +43,13 @@ func (r poolRoutine) noteMissing() {
 	if r.pool != nil {
 		missingRoutines.Store(r, true)
 		time.AfterFunc(time.Minute, func() { missingRoutines.Delete(r) })
+	}
+}
+
+// noticeUpgrade takes the refusal of a protected table for the sign of a newer schema.
+func noticeUpgrade(errOfWork error) {
+	if strings.Contains(fmt.Sprint(errOfWork), "holdfast LK012") {
+		forgetOutdated()
 	}
 }
 

@@ -14,8 +14,11 @@ import (
 func FromPgx[T pgxTx[Tag, Row], Options, Tag any, Row row](db pgxDB[T, Options, Tag], options ...Options) Database[T] {
 	return Database[T]{
 		Dialect: PostgresDialect,
-		Begin: func(ctx context.Context) (T, Session, error) {
-			tx, err := db.BeginTx(ctx, firstOrZero(options))
+		Begin: func(ctx context.Context) (tx T, _ Session, err error) {
+			if isInPgxTransaction(db) { // other code has begun it during the wait for the locks
+				return tx, nil, errPgxInTransaction
+			}
+			tx, err = db.BeginTx(ctx, firstOrZero(options))
 			if err != nil {
 				return tx, nil, err
 			}
@@ -27,13 +30,15 @@ func FromPgx[T pgxTx[Tag, Row], Options, Tag any, Row row](db pgxDB[T, Options, 
 		},
 		checkHandle: func() error {
 			if isInPgxTransaction(db) {
-				return fail("HF_ETRANSACTION", "the connection is inside a transaction; "+
-					"end that one first, or use Guard and OnceIn in it")
+				return errPgxInTransaction
 			}
 			return checkTxOptions(len(options))
 		},
 	}
 }
+
+var errPgxInTransaction = fail("HF_ETRANSACTION",
+	"the connection is inside a transaction; end that one first, or use Guard and OnceIn in it")
 
 type pgxDB[T, Options, Tag any] interface {
 	BeginTx(context.Context, Options) (T, error)

@@ -26,6 +26,8 @@ type plan struct {
 	retries int
 	asJSON  bool
 	grants  []*Grant // those that the attempt holds
+
+	lockedAt time.Time // when the attempt got the last of them
 }
 
 func newPlan(store *Store, names []string, options []Option) (plan, error) {

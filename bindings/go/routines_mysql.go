@@ -12,7 +12,7 @@ import (
 )
 
 // revokeWrites ends the permission to write to protected tables, which holdfast_begin gives and no rollback ends.
-const revokeWrites = "SET @holdfast_passed = NULL"
+const revokeWrites = "SELECT NULL INTO @holdfast_passed"
 
 // mysqlRoutines calls holdfast_begin and one of its two ends, or else the older holdfast_open and holdfast_close.
 type mysqlRoutines struct {
@@ -124,13 +124,16 @@ func (r *mysqlRoutines) closeAndCommit(ctx context.Context, stored []byte) error
 	return fmt.Errorf("%w: %w", ErrCommitUnknown, err)
 }
 
-// confirm deletes the witness that holdfast_end has left, so it must not be repeated.
+// confirm deletes the witness that holdfast_end has left, so it must not be repeated after a success. Only
+// holdfast_recheck can tell a missing witness from a server that lags.
 func (r *mysqlRoutines) confirm(ctx context.Context, server sender) error {
-	err := server.Exec(ctx, fmt.Sprintf("CALL holdfast_confirm('%s')", r.nonce))
-	if err != nil && strings.Contains(err.Error(), "holdfast LK013") {
-		return errNotCommitted
+	for _, routine := range []string{"holdfast_confirm", "holdfast_recheck"} {
+		err := server.Exec(ctx, fmt.Sprintf("CALL %s('%s')", routine, r.nonce))
+		if err == nil || !strings.Contains(err.Error(), "holdfast LK013") {
+			return err
+		}
 	}
-	return err
+	return errNotCommitted
 }
 
 func (r *mysqlRoutines) abandon(ctx context.Context) {

@@ -113,7 +113,7 @@ func transact[T any](ctx context.Context, p plan, db Database[T], work storedWor
 	for retries := 0; ; retries++ {
 		out, err := attempt(ctx, p, db, work)
 		canRetry := errors.Is(err, ErrStale) || errors.Is(err, ErrRetry)
-		if !canRetry || retries == p.retries {
+		if !canRetry || errors.Is(err, errOutOfTime) || retries == p.retries {
 			return out, err
 		}
 		if pause(ctx, retries) != nil {
@@ -194,6 +194,7 @@ func runLocked[T any](ctx context.Context, p plan, db Database[T], work storedWo
 		return outcome{}, fail("HF_EUNSUPPORTED", "this store's grants have no fence, so they cannot be guarded; "+
 			"use a store that has fences, or a Key without names")
 	}
+	p.lockedAt = time.Now()
 	ctx, endWork := workContext(ctx, p.grants)
 	defer endWork()
 	return runTransaction(ctx, p, db, work)

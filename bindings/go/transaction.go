@@ -99,21 +99,22 @@ func (t *transaction[T]) runWork(ctx context.Context, work storedWork[T]) (store
 			return err
 		})
 	}
+	began := time.Now()
 	if t.db.wrapWork != nil {
 		err = t.db.wrapWork(ctx, t.tx, call)
 	} else {
 		err = call(t.tx)
 	}
 	if err != nil {
+		noticeUpgrade(err)
 		return nil, translateConflict(err)
 	}
 	if t.plan.once != nil && len(stored) > resultMax {
 		return nil, fail("HF_EINVALID", "with Every a result has at most 64 KiB, but this one has %d bytes; "+
 			"the work was rolled back", len(stored))
 	}
-	if ctx.Err() == nil && mayHaveGivenUp(ctx) {
-		return nil, fail("HF_RETRY", "a lock was lost, and the work may have stopped early, since it watches Lost; "+
-			"the transaction was rolled back, so repeat it, or pass Retries")
+	if ctx.Err() == nil && mayHaveGivenUp(ctx) && !commitsAfterLoss() {
+		return nil, errAfterLoss(t.plan, began)
 	}
 	return stored, ctx.Err()
 }

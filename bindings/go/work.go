@@ -14,8 +14,9 @@ import (
 // Lost returns a channel that is closed if a lock of [Transact] is lost. Pass the context of the work.
 //
 // Use the channel to stop early, or to stop effects outside the database. Holdfast cannot see whether the work has
-// stopped. So after a loss, work that has called Lost is always rolled back, and if it returns nil, Transact reports
+// stopped. So after a loss, work that has called Lost is rolled back, and if it returns nil, Transact reports
 // [ErrRetry]. Work that has never called Lost can still commit, because the guard makes later holders wait for it.
+// With HOLDFAST_COMMIT_AFTER_LOSS=1 in the environment, all work that returns nil can commit.
 //
 // The channel is nil, and so never ready, for any other context.
 func Lost(ctx context.Context) <-chan struct{} {

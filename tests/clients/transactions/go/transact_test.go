@@ -130,6 +130,43 @@ func TestWorkThatHasSeenALossIsRolledBack(t *testing.T) {
 	})
 }
 
+func TestWorkThatOutlastsItsLimitRunsOnceAndCommitsOnlyByTheOlderRule(t *testing.T) {
+	onPostgres(t, func(t trial) {
+		runs, db := 0, t.database()
+		call := func(limit holdfast.Option) error {
+			return holdfast.Transact(ctx, t.store, db, t.names, func(ctx context.Context, tx *sql.Tx) error {
+				runs++
+				time.Sleep(time.Second)
+				<-holdfast.Lost(ctx)
+				return errOf(tx.Exec(t.deposit()))
+			}, limit, holdfast.Retries(2))
+		}
+		t.expect(call(holdfast.MaxHold(time.Second)), holdfast.ErrRetry)
+		t.expect(call(holdfast.Lease(time.Second)), holdfast.ErrRetry)
+		t.Setenv("HOLDFAST_COMMIT_AFTER_LOSS", "1")
+		t.expect(call(holdfast.MaxHold(time.Second)), nil)
+		t.expectBalance(1)
+		if runs != 3 {
+			t.Fatalf("three calls have run the work %d times", runs)
+		}
+	})
+}
+
+func TestATransactionThatBeginsDuringTheWaitIsLeftAlone(t *testing.T) {
+	onPostgres(t, func(t trial) {
+		conn := t.openPgx()
+		db := watch(hideType(holdfast.FromPgx(conn), pgxLibrary{}), func(step string) {
+			if step == "begin" {
+				must(conn.Exec(ctx, "BEGIN; "+t.deposit()))
+			}
+		})
+		t.expect(t.pay(ctx, db), holdfast.ErrTransaction)
+		t.expectBalance(0)
+		must(conn.Exec(ctx, "COMMIT"))
+		t.expectBalance(1)
+	})
+}
+
 func TestANestedCallIsRefused(t *testing.T) {
 	forEachServer(t, func(t trial) {
 		db := t.database()
