@@ -303,7 +303,7 @@ class CommitTest extends Bank {
         assumeFalse(SERVER.isPostgresql());
         try (DruidDataSource pool = (DruidDataSource) Pools.druid(SERVER)) {
             pool.init();
-            pool.unwrap(WallFilter.class).getConfig().setSetAllow(false);
+            pool.unwrap(WallFilter.class).getConfig().setSelectIntoAllow(false);
             for (Transactions<?> each : List.of(new JdbcTransactions(STORE, pool), of(new SpringJdbc(pool)))) {
                 assertThrows(IllegalStateException.class, () -> each.run(id, transaction -> {
                     throw new IllegalStateException(pay(transaction));

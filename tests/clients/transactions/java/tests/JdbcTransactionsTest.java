@@ -24,6 +24,7 @@ import java.time.Duration;
 import java.time.ZoneOffset;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
@@ -166,6 +167,51 @@ class JdbcTransactionsTest extends Bank {
             transaction.lost().get(2, TimeUnit.MINUTES);
             return "stopped early";
         }, Option.retries(1)));
+        assertEquals(1, balance(id));
+    }
+
+    @Test
+    void workThatOutlastsItsLimitIsNotRepeated() {
+        AtomicInteger runs = new AtomicInteger();
+        assertCode("HF_RETRY", () -> outlastLimit(runs));
+        assertEquals(1, runs.get());
+        assertEquals(0, balance(id));
+    }
+
+    private void outlastLimit(AtomicInteger runs) throws Exception {
+        transactions.run(id, transaction -> {
+            runs.incrementAndGet();
+            Thread.sleep(1000);
+            transaction.lost().get(2, TimeUnit.MINUTES);
+            return pay(transaction);
+        }, Option.maxHold(Duration.ofSeconds(1)), Option.retries(2));
+    }
+
+    /** Only a new process can have another environment. */
+    public static void main(String[] arguments) throws Exception {
+        JdbcTransactionsTest test = new JdbcTransactionsTest();
+        test.outlastLimit(new AtomicInteger());
+        System.exit(balance(test.id) == 1 ? 0 : 1);
+    }
+
+    @Test
+    void theOlderRuleCommitsAfterALoss() throws Exception {
+        var child = new ProcessBuilder("java", "-Durl=" + System.getProperty("url"),
+                "-cp", System.getProperty("java.class.path"), getClass().getName());
+        child.environment().put("HOLDFAST_COMMIT_AFTER_LOSS", "1");
+        assertEquals(0, child.inheritIO().start().waitFor());
+    }
+
+    @Test
+    void aSecondThreadLeavesASharedConnectionAlone() throws Exception {
+        try (Connection connection = POOL.getConnection()) {
+            var shared = new JdbcTransactions(STORE, new SingleConnectionDataSource(connection, true));
+            shared.run(id, transaction -> {
+                pay(transaction);
+                Runnable second = () -> assertCode("HF_ETRANSACTION", () -> shared.run(id + "-other", this::pay));
+                return CompletableFuture.runAsync(second).get(2, TimeUnit.MINUTES);
+            });
+        }
         assertEquals(1, balance(id));
     }
 

@@ -16,6 +16,7 @@ final class Attempt<X extends Transaction, T> {
     private final Terms terms;
     private final Codec<T> codec;
     private final Locks locks;
+    private Lease.Moment locked;
     private X transaction;
     private OwnedScope scope;
 
@@ -30,6 +31,7 @@ final class Attempt<X extends Transaction, T> {
     <E extends Exception> T run(Store store, Function<Locks, X> begin, Transactions.Work<X, T, E> work) throws E {
         try (locks) {
             byte[] done = locks.acquire(store);
+            locked = Lease.Moment.now();
             if (locks.needsConfirmation()) done = confirm(begin);
             if (done == null) done = open(begin);
             if (done == null) return workAndCommit(work);
@@ -98,9 +100,10 @@ final class Attempt<X extends Transaction, T> {
     private <E extends Exception> T workAndCommit(Transactions.Work<X, T, E> work) throws E {
         try {
             transaction.prepare();
+            Lease.Moment began = Lease.Moment.now();
             T result = work.run(transaction);
             if (terms.mark != null) Interrupts.requireNone(terms.mark.key());
-            if (locks.hasShownLoss()) throw mayHaveStopped();
+            if (locks.hasShownLoss()) LossRule.apply(terms, locked, began);
             Codec.Encoded<T> encoded = encode(result);
             transaction.commit(scope, encoded.stored());
             locks.complete(encoded.stored());
@@ -114,12 +117,6 @@ final class Attempt<X extends Transaction, T> {
             reportConflict(error);
             throw error;
         }
-    }
-
-    private static HoldfastException mayHaveStopped() {
-        String text = "rolled back, because the work has seen the loss of its lock, and may have stopped early; "
-                + "repeat the call or give it the option retries";
-        return HoldfastException.of("HF_RETRY", text);
     }
 
     private Codec.Encoded<T> encode(T result) {

@@ -4,13 +4,20 @@ package holdfast;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
 
 /** A transaction of {@link JdbcTransactions}. It owns its connection. */
 final class JdbcTransaction extends Transaction implements OpenTransaction {
     /** The transaction whose work runs on this thread. */
     static final ThreadLocal<JdbcTransaction> CURRENT = new ThreadLocal<>();
+
+    /** A data source may give one connection to several threads, whose transactions would end each other. */
+    private static final Set<Connection> IN_USE =
+            Collections.synchronizedSet(Collections.newSetFromMap(new IdentityHashMap<>()));
 
     private final Connection connection;
     private final List<Consumer<Boolean>> endActions = new ArrayList<>();
@@ -23,8 +30,21 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
         this.connection = connection;
     }
 
-    /** The isolation level may be null. */
-    void begin(Integer isolation) throws SQLException {
+    /** The isolation level may be null. A failure rolls nothing back, because an open transaction is not ours. */
+    void begin(Integer isolation) {
+        if (!IN_USE.add(connection)) {
+            throw HoldfastException.of(
+                    "HF_ETRANSACTION", "another thread has a transaction on this connection; use a pool");
+        }
+        try {
+            Database.perform(() -> configure(isolation));
+        } catch (RuntimeException e) {
+            end();
+            throw e;
+        }
+    }
+
+    private void configure(Integer isolation) throws SQLException {
         if (isolation != null) {
             formerIsolation = connection.getTransactionIsolation();
             connection.setTransactionIsolation(isolation);
@@ -98,6 +118,7 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
         CURRENT.remove();
         if (wasAutoCommit) quietly(() -> connection.setAutoCommit(true));
         if (formerIsolation != null) quietly(() -> connection.setTransactionIsolation(formerIsolation));
+        IN_USE.remove(connection);
         quietly(connection::close);
         endActions.forEach(action -> action.accept(isCommitted));
     }

@@ -57,12 +57,7 @@ public final class JdbcTransactions extends Transactions<Transaction> {
 
     private Transaction begin(Locks locks) {
         JdbcTransaction transaction = new JdbcTransaction(locks, Database.call(dataSource::getConnection));
-        try {
-            Database.perform(() -> transaction.begin(isolation));
-            return transaction;
-        } catch (RuntimeException e) {
-            transaction.cancel();
-            throw e;
-        }
+        transaction.begin(isolation);
+        return transaction;
     }
 }

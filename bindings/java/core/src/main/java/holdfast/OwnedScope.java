@@ -94,14 +94,14 @@ final class OwnedScope {
     static void permit(Database database, List<String> stamps) {
         if (!database.isMysql) return;
         String extended = "CONCAT(@holdfast_passed, '," + String.join(",", stamps) + "')";
-        database.send("SET @holdfast_passed = IF(@holdfast_passed IS NULL, NULL, " + extended + ")");
+        database.send("SELECT IF(@holdfast_passed IS NULL, NULL, " + extended + ") INTO @holdfast_passed");
     }
 
     /** Takes the permission back after a failure, because no rollback does that. It may be repeated. */
     void abandon() {
         if (permitted == null) return;
         try {
-            database.send("SET @holdfast_passed = NULL");
+            database.send("SELECT NULL INTO @holdfast_passed");
         } catch (RuntimeException e) {
             discard(permitted);
         }

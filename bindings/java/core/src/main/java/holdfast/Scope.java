@@ -84,7 +84,7 @@ final class Scope {
     /** Replaces the close after a failed work. MySQL lists its scopes in a variable that no rollback resets. */
     void forget(Throwable reason) {
         try {
-            if (database.isMysql) database.send("SET @holdfast_scopes = SUBSTR(@holdfast_scopes, 66)");
+            if (database.isMysql) database.send("SELECT SUBSTR(@holdfast_scopes, 66) INTO @holdfast_scopes");
         } catch (HoldfastException e) {
             reason.addSuppressed(e); // an outer scope then fails to close
         }

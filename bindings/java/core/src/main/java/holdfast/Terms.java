@@ -67,6 +67,15 @@ final class Terms {
         return (Integer) options.getOrDefault("retries", 0);
     }
 
+    /** Returns the shorter of a fixed lease and maxHold, or Long.MAX_VALUE without either. */
+    long timeLimit() {
+        return Math.min(limitOf("lease"), limitOf("maxHold"));
+    }
+
+    private long limitOf(String option) {
+        return options.get(option) instanceof Long limit && limit > 0 ? limit : Long.MAX_VALUE;
+    }
+
     long databaseWait() {
         return (Long) options.getOrDefault("wait", Database.WAIT);
     }

@@ -44,9 +44,14 @@ record Witness(String id, String catalog) {
         }
     }
 
+    /** Only the second routine can tell a missing row from a server that lags. */
     private boolean askMysql(Database database) {
+        return isFoundBy("holdfast_confirm", database) || isFoundBy("holdfast_recheck", database);
+    }
+
+    private boolean isFoundBy(String routine, Database database) {
         try {
-            database.inCatalog(catalog, () -> database.send("CALL holdfast_confirm('" + id + "')"));
+            database.inCatalog(catalog, () -> database.send("CALL " + routine + "('" + id + "')"));
             return true;
         } catch (HoldfastException e) {
             if (SqlErrors.isRefusal(e, "LK013")) return false;
@@ -54,10 +59,12 @@ record Witness(String id, String catalog) {
         }
     }
 
+    /** A replica may lag, so only its yes counts. FOR UPDATE locks nothing, but tells a proxy to choose the primary. */
     private boolean askPostgresql(Database database) {
-        String status = database.send("SELECT txid_status(" + id + ") AS v");
+        String place = "CASE WHEN pg_is_in_recovery() THEN ' on a replica' END";
+        String status = database.send("SELECT concat(txid_status(" + id + "), " + place + ") AS v FOR UPDATE");
         return switch (String.valueOf(status)) {
-            case "committed" -> true;
+            case "committed", "committed on a replica" -> true;
             case "aborted", "in progress" -> false;
             default -> throw Scope.unknown(status);
         };
