@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** Listens to the application's abort signals. */
 import { HoldfastError } from './error';
+import { warnOnce } from './warning';
 
 type Callback = (reason: unknown) => void;
 
@@ -40,4 +41,14 @@ export function onAbort(signal: AbortSignal | undefined, callback: Callback): ()
 export function checkSignal(option: string, signal: AbortSignal | undefined): void {
   if (signal === undefined || typeof signal?.throwIfAborted === 'function') return;
   throw new HoldfastError('HF_EINVALID', `${option} must be an AbortSignal`);
+}
+
+/** Follows work that counts as done. A program may have passed its shutdown signal as the option `signal`. */
+export function warnIfAborted(signal: AbortSignal | undefined, name: string): void {
+  if (!signal?.aborted) return;
+  warnOnce(
+    'aborted signal',
+    `the work of ${name} counts as done, although its option signal has aborted, because that option ends only the ` +
+      'wait; if the work may stop early at that signal, pass it as the option interrupt',
+  );
 }

@@ -20,7 +20,7 @@ import {
 } from './options';
 import { agentTooOld, errorOf, periodMarkOf, type Reply } from './protocol';
 import { decodeResult, encodeLoosely, fitIntoStore, isChangedByJson } from './result';
-import { checkSignal } from './signals';
+import { checkSignal, warnIfAborted } from './signals';
 import { requestBytes } from './sql/mark';
 import { runTransaction } from './transaction';
 import type { Done, Locker } from './transaction/locks';
@@ -258,6 +258,7 @@ export class Store {
     const stored = fitIntoStore(encodeLoosely(value, json));
     const { status, text } = await grant.end(stored.toString('hex'));
     if (status !== 'HF_OK') throw new HoldfastError(status, `${text}; the work of ${name} has run, but may run again`);
+    warnIfAborted(options.signal, name);
     return !json && isChangedByJson(value) ? value : decodeResult(stored);
   }
 

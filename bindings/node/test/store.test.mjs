@@ -120,3 +120,14 @@ test('semaphore() and once() refuse what is not an object of options', async () 
   await store.semaphore('misplaced permits', 3, null);
   assert.equal(await store.once('misplaced job', () => 1, false), 1);
 });
+
+test('once warns one time of work that counts as done after its signal has aborted', async (t) => {
+  const warn = t.mock.method(process, 'emitWarning', () => {});
+  await store.once('whole job', () => {}, { signal: new AbortController().signal });
+  for (const name of ['half a job', 'another half']) {
+    const stopping = new AbortController();
+    await store.once(name, () => stopping.abort(), { signal: stopping.signal });
+  }
+  assert.equal(warn.mock.callCount(), 1);
+  assert.match(warn.mock.calls[0].arguments[0], /half a job .* interrupt/);
+});

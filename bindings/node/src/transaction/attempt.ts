@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 /** One call of `begin`, which is the application's code, and so is not trusted. */
-import { HoldfastError } from '../error';
+import { hasCode, HoldfastError } from '../error';
+import { forgetMissing } from '../sql/missing';
 import { transactionOf } from '../sql/recognise';
-import { findServerError, translateConflict, translateRefusal } from '../sql/refusals';
+import { codeOf, findServerError, translateConflict, translateRefusal } from '../sql/refusals';
 import { nested, type Terms } from '../sql/scope';
 import type { Hooks, Session } from '../sql/session';
 import type { Transactor } from './begin';
@@ -21,6 +22,7 @@ import { PostgresqlScope } from './postgresql';
 
 const EXAMPLE = 'write it like (fn) => db.transaction(fn)';
 const LEFT_OPEN = 'begin has left its transaction open, and the work is still part of it';
+const FAILED_LATER = 'the work has committed, but begin has failed after that; do not repeat the work';
 const NO_RECEIPT = 'has not returned the result of its function, so it is unknown how much of the work has committed';
 
 /** What a transaction has given. It has `stored` if it has a key, and `value` if its work has run. */
@@ -46,6 +48,7 @@ export class Attempt {
   #session?: Session;
   #pipeline?: Pipeline;
   #scope?: OuterScope;
+  #isClosed = false;
   #hasLostConnection = false;
   /** An error of the body that says more than whatever `begin` has made of it. */
   #failure?: { error: unknown };
@@ -62,15 +65,24 @@ export class Attempt {
     this.#stage = 'over';
     this.#hasLostConnection = ending.status === 'rejected' && isClosedConnection(ending.reason);
     const [body] = await Promise.allSettled([this.#body]);
-    const seen = this.#scope?.leave();
+    const seen = this.#scope?.leave(ending.status === 'fulfilled' ? 'committed' : 'rolled back');
 
     if (this.#failure) throw this.#failure.error;
-    if (ending.status === 'rejected') throw translateEnding(ending.reason);
+    if (ending.status === 'rejected') throw await this.#explainEnding(ending.reason, seen);
     if (!this.#body) throw misuse('has ended without calling its function');
     if (body.status === 'rejected') throw misuse(NO_RECEIPT, { cause: body.reason });
     if (ending.value !== this.#receipt) throw misuse(NO_RECEIPT);
     await this.#checkCommit(this.#scope as OuterScope, this.#session as Session, seen);
     return body.value as Outcome;
+  }
+
+  /** A conflict may also come after the commit, from a hook. A retry would then commit the work twice. */
+  async #explainEnding(cause: unknown, seen: Ending | undefined): Promise<unknown> {
+    const error = translateEnding(cause);
+    if (!hasCode(error, 'HF_RETRY') || !this.#isClosed) return error;
+    const ask = () => askServer(this.#scope as OuterScope, this.#session as Session, this.#transactor.transact);
+    const ending = seen ?? (await ask().catch(() => undefined));
+    return ending === 'committed' ? new HoldfastError('HF_ETRANSACTION', FAILED_LATER, { cause }) : error;
   }
 
   async #checkCommit(scope: OuterScope, session: Session, seen: Ending | undefined): Promise<void> {
@@ -137,11 +149,13 @@ export class Attempt {
       outcome = await this.#work(transaction, session);
     } catch (error) {
       this.#checkNotOver();
+      if (codeOf(error) === 'LK012') forgetMissing(); // a protected table shows that the schema has been upgraded
       this.#failure = { error: translateConflict(error) };
       throw error;
     }
     this.#checkNotOver();
     await scope.close(outcome.stored);
+    this.#isClosed = true;
     return outcome;
   }
 

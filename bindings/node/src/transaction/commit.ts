@@ -22,10 +22,10 @@ export type Ending = 'committed' | 'rolled back' | 'open';
 export interface OuterScope extends Scope {
   /** Follows any failure, before the library's rollback. It never fails. */
   abandon(hasWorkToUndo: boolean): Promise<void>;
-  /** Follows the end of `begin`. If that has succeeded, it gives the ending, or nothing if the server must be asked. */
-  leave(): Ending | undefined;
-  /** Asks the server in another transaction. MySQL says `committed` only once. */
-  ask(session: Session): Promise<Ending>;
+  /** Follows the end of `begin`. It gives the true ending, or nothing if the server must be asked. */
+  leave(reported: Ending): Ending | undefined;
+  /** Asks the server in another transaction. MySQL says `committed` only once. Only a final no is certain. */
+  ask(session: Session, isFinal: boolean): Promise<Ending>;
 }
 
 /** Makes the library roll the question's transaction back, with all that `begin` has written in it. */
@@ -54,20 +54,20 @@ export async function askServer(scope: OuterScope, session: Session, begin: Tran
 /** The pool spares the application a call of `begin`. But only its yes counts: `begin` may choose another database. */
 async function askPoolOrBegin(scope: OuterScope, { transactAnew }: Session, begin: Transact): Promise<Ending> {
   try {
-    if (transactAnew && (await askThrough(scope, transactAnew)) === 'committed') return 'committed';
+    if (transactAnew && (await askThrough(scope, transactAnew, false)) === 'committed') return 'committed';
   } catch (error) {
     if (!lacksRoutine(error) && codeOf(error) !== NO_DATABASE) throw error;
   }
-  return askThrough(scope, begin);
+  return askThrough(scope, begin, true);
 }
 
 /** It tries again only if the question was not sent, as when a crowded pool has timed out. */
-async function askThrough(scope: OuterScope, transact: Transact): Promise<Ending> {
+async function askThrough(scope: OuterScope, transact: Transact, isFinal: boolean): Promise<Ending> {
   let answer: Promise<Ending> | undefined;
   let failure: unknown = new Error('begin has ended without calling its function');
   const askAndRollBack = async (transaction: unknown) => {
     const session = sessionOf(transaction);
-    answer ??= scope.ask(session);
+    answer ??= scope.ask(session, isFinal);
     await answer.catch(async (error) => {
       if (session.usesPostgresJs && withCauses(error).some(isClosedConnection)) await stayPending();
     });

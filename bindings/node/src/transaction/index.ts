@@ -5,6 +5,7 @@ import type { JsonOption, Result } from '../as-json';
 import { hasCode, HoldfastError } from '../error';
 import type { PeriodMark } from '../protocol';
 import { decodeResult, encodeAsJson, encodeExactly, RESULT_MAX } from '../result';
+import { warnIfAborted } from '../signals';
 import { DEFAULT_KEEP, DEFAULT_WAIT, digestOf, wholeWait } from '../sql/mark';
 import { nested, type Terms } from '../sql/scope';
 import type { Hooks } from '../sql/session';
@@ -83,18 +84,18 @@ async function withRetries(call: Call): Promise<Outcome> {
   for (let retry = 0; ; retry++) {
     signal?.throwIfAborted();
     interrupt?.throwIfAborted();
+    const locks = new Locks();
     try {
-      return await withLocks(call);
+      return await withLocks(call, locks);
     } catch (error) {
-      const isCurable = hasCode(error, 'HF_STALE', 'HF_RETRY');
+      const isCurable = hasCode(error, 'HF_STALE', 'HF_RETRY') && !locks.isOutOfTime;
       if (!isCurable || retry === retries) throw error;
     }
     await sleep(Math.random() * Math.min(FIRST_PAUSE * 2 ** retry, PAUSE_MAX));
   }
 }
 
-async function withLocks(call: Call): Promise<Outcome> {
-  const locks = new Locks();
+async function withLocks(call: Call, locks: Locks): Promise<Outcome> {
   let outcome: Outcome | undefined;
   try {
     const done = await (call.locker && locks.acquire(call.locker, call.names, call.options));
@@ -155,6 +156,7 @@ async function perform({ work, options }: Call, locks: Locks, tx: unknown, hooks
   };
   try {
     const value = await enclosingWork.run(state, () => locks.perform(workWithHooks, options));
+    warnIfAborted(options.signal, options.key ?? 'a transaction');
     if (options.key !== undefined) return { stored: encode(value, options) };
     return { value: options.json ? decodeResult(encodeAsJson(value)) : value };
   } finally {

@@ -25,9 +25,12 @@ export interface Locker {
 }
 
 export class Locks {
+  /** The work has lost its lock through its own time limit, as it would in a retry. */
+  isOutOfTime = false;
   #ofPeriod?: Grant;
   #ofNames?: Grant;
   #holdings?: Holdings;
+  #lockedAt = 0;
 
   /** Returns the store's result if the period's work is done. `release()` must follow, even after an error. */
   async acquire(locker: Locker, names: string[], options: TransactionOptions): Promise<Done | undefined> {
@@ -46,6 +49,7 @@ export class Locks {
       ofMutex.wait = Math.max(wait - (monotonicNow() - began), 0);
     }
     if (others.length > 0) this.#ofNames = await locker.lock(others, ofMutex);
+    this.#lockedAt = monotonicNow();
     for (const grant of this.#grants) checkStamps(grant.stamps);
     return undefined;
   }
@@ -76,10 +80,17 @@ export class Locks {
       },
     };
     interrupt?.throwIfAborted();
+    const began = monotonicNow();
     const value = await this.#inHoldings(grants, () => work(context));
     interrupt?.throwIfAborted();
-    if (signal?.aborted) throw cutShort(signal.reason);
-    return value;
+    if (!signal?.aborted) return value;
+    this.isOutOfTime = [options.lease, options.maxHold].some((limit) => limit && this.#hasUsedUp(limit, began));
+    throw cutShort(signal.reason, this.isOutOfTime);
+  }
+
+  /** A loss is signalled before the limit. Work that has mostly waited for its guard deserves another try. */
+  #hasUsedUp(limit: number, workBegan: number): boolean {
+    return monotonicNow() - this.#lockedAt >= 0.8 * limit && monotonicNow() - workBegan >= limit / 2;
   }
 
   #inHoldings([grant, ...others]: Grant[], work: () => unknown): unknown {
@@ -103,9 +114,10 @@ function signalOf(grants: Grant[], interrupt: AbortSignal | undefined): AbortSig
   return AbortSignal.any(grants.map((grant) => grant.signal));
 }
 
-function cutShort(cause: unknown): HoldfastError {
+function cutShort(cause: unknown, isOutOfTime: boolean): HoldfastError {
   const finding = 'a lock was lost during the work of a transaction, which may have stopped early';
-  return new HoldfastError('HF_RETRY', `${finding}; it was rolled back, so start over`, { cause });
+  const advice = isOutOfTime ? 'and retries does not repeat it; give it a longer lease or maxHold' : 'so start over';
+  return new HoldfastError('HF_RETRY', `${finding}; it was rolled back, ${advice}`, { cause });
 }
 
 function checkPeriod(grant: Grant): void {

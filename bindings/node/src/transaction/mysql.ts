@@ -41,14 +41,20 @@ export class MysqlScope extends Scope implements OuterScope {
     return this.#isFallback ? super.undo() : tryToRun(this.session, 'ROLLBACK AND CHAIN');
   }
 
-  leave(): Ending | undefined {
-    return this.#needsWitness && !this.#isFallback ? undefined : 'committed';
+  leave(reported: Ending): Ending | undefined {
+    return this.#needsWitness && !this.#isFallback ? undefined : reported;
   }
 
-  async ask(session: Session): Promise<Ending> {
+  /** Only the second routine can tell a missing witness from a server that lags. */
+  async ask(session: Session, isFinal: boolean): Promise<Ending> {
+    const ending = await this.#findWitness('holdfast_confirm', session);
+    return ending === 'committed' || !isFinal ? ending : this.#findWitness('holdfast_recheck', session);
+  }
+
+  async #findWitness(routine: string, session: Session): Promise<Ending> {
     try {
-      const answer = await this.call(`holdfast_confirm('${this.nonce}')`, 'committed', session);
-      if (answer !== 'committed') throw unknownAnswer('holdfast_confirm', answer);
+      const answer = await this.call(`${routine}('${this.nonce}')`, 'committed', session);
+      if (answer !== 'committed') throw unknownAnswer(routine, answer);
       return answer;
     } catch (error) {
       if (codeOf(error) === 'LK013') return 'rolled back';
@@ -90,7 +96,7 @@ export class MysqlScope extends Scope implements OuterScope {
 
   /** The connection may already serve another call, whose permission must stay. */
   async #endPermission(): Promise<void> {
-    const sql = `SET @holdfast_passed = IF(LEFT(@holdfast_passed, 32) = '${this.nonce}', NULL, @holdfast_passed)`;
+    const sql = `SELECT IF(LEFT(@holdfast_passed, 32) = '${this.nonce}', NULL, @holdfast_passed) INTO @holdfast_passed`;
     const isSent = await tryToRun(this.session, sql);
     // The statement may queue behind a slow one of that other call, so it is not awaited.
     if (!isSent && this.#connection) void tryToRun(this.#connection, sql);

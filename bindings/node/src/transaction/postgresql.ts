@@ -2,15 +2,17 @@
 /** The scope of a whole transaction on PostgreSQL, which can tell the outcome of a transaction by its id. */
 import { nested, Scope, type Answer, type Terms } from '../sql/scope';
 import type { Session } from '../sql/session';
-import { findAnswer, unknownAnswer } from '../sql/statements';
+import { findAnswer, run, unknownAnswer } from '../sql/statements';
 import type { Ending, OuterScope } from './commit';
 import type { Pipeline } from './pipeline';
 import { watchCommit, type CommitWatch } from './watch';
 
 /** A transaction holds a lock on its own id, and one more for each savepoint under which it has written. */
 const OWN_IDS = "SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'transactionid'";
+const PLACE = "CASE WHEN pg_is_in_recovery() THEN ' on a replica' ELSE '' END";
 const ENDINGS = new Map<Answer, Ending>([
   ['committed', 'committed'],
+  ['committed on a replica', 'committed'],
   ['aborted', 'rolled back'],
   ['in progress', 'open'],
 ]);
@@ -33,8 +35,10 @@ export class PostgresqlScope extends Scope implements OuterScope {
     return this.#pipeline?.hasCommitted ? 'committed' : this.#watch?.ending;
   }
 
+  /** A replica may lag, so only its yes counts. FOR UPDATE locks nothing, but tells a proxy to choose the primary. */
   async ask(session: Session): Promise<Ending> {
-    const status = await this.select(`'hf1:${this.nonce}:' || txid_status(${this.#id})`, session);
+    const sql = `SELECT 'hf1:${this.nonce}:' || txid_status(${this.#id}) || ${PLACE} AS v FOR UPDATE`;
+    const status = findAnswer(await run(session, sql), this.nonce);
     const ending = ENDINGS.get(status);
     if (!ending) throw unknownAnswer('txid_status', status);
     return ending;

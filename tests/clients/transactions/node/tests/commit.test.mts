@@ -10,6 +10,7 @@ import { Pool } from 'pg';
 import { beginOf, newAccount, newName, query, refused, store, targets, withLibraries } from './bank.mjs';
 
 const DIVISION_BY_ZERO = '22012';
+const MYSQL_DEADLOCK = "SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213";
 
 withLibraries((library, target, name) => {
   /** Makes a deposit. Between the close and the commit, `begin` sends the statements and ignores their errors. */
@@ -29,6 +30,27 @@ withLibraries((library, target, name) => {
       const { call, balance } = await depositBefore(statement);
       await refused(call, 'HF_ETRANSACTION', /has ended just before it/);
       assert.equal(await balance(), 0);
+    });
+  }
+
+  for (const moment of ['before', 'after']) {
+    test(`a deadlock just ${moment} the commit lets the work commit once`, async () => {
+      const { id, deposit, balance } = await newAccount(target);
+      const deadlock = target.isMysql ? MYSQL_DEADLOCK : "DO 'BEGIN RAISE deadlock_detected; END'";
+      let begins = 0;
+      const begin: Begin<object> = async (fn) => {
+        const failsAt = begins++ === 0 && moment;
+        const receipt = await library.transact(async (tx) => {
+          const inner = await fn(tx);
+          if (failsAt === 'before') await library.sql(tx, deadlock);
+          return inner;
+        });
+        if (failsAt === 'after') await query(target, deadlock);
+        return receipt;
+      };
+      const call = store.transaction(id, begin, (tx) => library.sql(tx, deposit), { retries: 2 });
+      await (moment === 'before' ? call : refused(call, 'HF_ETRANSACTION', /has committed, but/));
+      assert.equal(await balance(), 1);
     });
   }
 

@@ -2,8 +2,9 @@
 /** Work that may have stopped early is rolled back, and its key is not marked. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { onceIn, open, transaction, type TransactionContext } from 'holdfast-locks';
-import { beginOf, never, newAccount, newName, refused, store, withLibraries } from './bank.mjs';
+import { beginOf, never, newAccount, newName, refused, store, until, withLibraries } from './bank.mjs';
 
 type Work = (tx: object, context?: TransactionContext) => Promise<unknown>;
 
@@ -57,6 +58,17 @@ withLibraries((library, target) => {
       assert.equal(await balance(), 1);
     });
   }
+
+  test('work that outlasts its own limit is not repeated', async () => {
+    let runs = 0;
+    const work = async (_: object, { signal }: TransactionContext) => {
+      runs++;
+      await sleep(1000);
+      await until(() => signal.aborted);
+    };
+    await refused(store.transaction(newName(), begin, work, { maxHold: 1000, retries: 2 }), 'HF_RETRY', /maxHold/);
+    assert.equal(runs, 1);
+  });
 
   test('work that awaits the lock of its transaction gets an error', async () => {
     const name = newName();
