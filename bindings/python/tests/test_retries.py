@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """The options `retries` and `lock` of a transaction."""
 
+import time
 from contextlib import nullcontext
 
 import pytest
@@ -145,3 +146,22 @@ async def test_a_job_that_has_seen_its_own_loss_is_rolled_back(bank, way, local,
                 await run(db, DEPOSIT)
                 await job.lost.wait_async()
     assert bank.balance == 0
+
+
+@only("sqlite3-plain")
+@pytest.mark.parametrize("limit", ["lease", "max_hold"])
+def test_work_that_outlasts_its_limit_runs_once(bank, local, name, monkeypatch, limit):
+    lock, runs = local.lock(name, **{limit: 0.5}), []
+
+    @holdfast.once_in(bank.db, name, lock=lock, retries=2)
+    def work():
+        time.sleep(0.5)
+        runs.append(lock.lost.wait(60))
+        bank.deposit()
+
+    with pytest.raises(holdfast.SerializationFailure, match=r"more time.*HOLDFAST_COMMIT_AFTER_LOSS=1"):
+        work()
+    assert (runs, bank.balance) == ([True], 0)
+    monkeypatch.setenv("HOLDFAST_COMMIT_AFTER_LOSS", "1")
+    work()
+    assert bank.balance == 1

@@ -12,7 +12,7 @@ from weakref import WeakValueDictionary
 from .._caller import Caller
 from .._errors import Busy, BusyDeadlock, Error, SerializationFailure, TransactionError
 from .._grants import Grant
-from .._options import FOREVER, Deadline
+from .._options import FOREVER, Deadline, now_ms
 from . import saves, take_over, upgrades
 from .databases import database_of, for_async_with
 from .drivers import Row
@@ -23,6 +23,7 @@ from .refusals import (
     is_aborted,
     is_conflict,
     is_from_hook,
+    is_from_protected_table,
     is_missing_routine,
     is_outdated,
     is_read_only,
@@ -79,6 +80,7 @@ class Flow:
     _waits_for_itself = False
     _obstacle: str | None = None  # why a join on MySQL could not take over
     has_started_over = False
+    is_out_of_time = False  # whether the work has lost its lock through its own time limit
     may_have_committed = False  # although the commit has raised
 
     def __init__(
@@ -123,7 +125,7 @@ class Flow:
 
     def start(self, subject: Named) -> None:
         """Begin the wait for the database."""
-        self._subject = subject
+        self._subject, self.started_ms = subject, now_ms()
         if self._total and self._wait_ms == FOREVER:
             self._deadline = self._total
         elif self._wait_ms:
@@ -262,6 +264,8 @@ class Flow:
         """Raise this package's exception for an error of the block or of its commit, if it has one."""
         if isinstance(error, Error):
             return
+        if is_from_protected_table(error):  # so the schema has been upgraded
+            upgrades.forget_all()
         raise_if_early_commit(error)
         if self.is_retrying and not self.may_have_committed and wraps_conflict(error):
             raise self._conflict() from error

@@ -132,6 +132,11 @@ def is_conflict(error: BaseException) -> bool:
     return conflict and not isinstance(error, Error)
 
 
+def is_from_protected_table(error: BaseException) -> bool:
+    """Only MySQL has this number, which stands for LK012."""
+    return any(type(code) is int and code == 31012 for code in _of_driver(error).args[:1])
+
+
 def wraps_conflict(error: BaseException) -> bool:
     """Like is_conflict(), but also look inside the exceptions of an ORM, a task group or the application."""
     for _ in range(_WRAPPERS_MAX):

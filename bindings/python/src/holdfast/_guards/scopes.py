@@ -9,9 +9,10 @@ from contextlib import AbstractContextManager, nullcontext, suppress
 from typing import Any, Generic, TypeVar
 from weakref import ref
 
-from .._errors import Done, SerializationFailure, TransactionError
+from .._errors import Done, TransactionError
+from .._options import now_ms
 from .._result import Outcome, for_database, why_lost
-from . import saves
+from . import loss_rule, saves
 from .blocking import complete
 from .brackets import Bracket, find_row, open_bracket, try_once
 from .drivers import Row
@@ -132,7 +133,7 @@ class _OfJob(_Scope[Job]):
         return sum(grant.sightings() for grant in self._flow.grants)
 
     def _note_start(self) -> None:
-        self._sightings_before = self._sightings()
+        self._sightings_before, self._began_ms = self._sightings(), now_ms()
         if self._job.done:
             self._around_rollback = self._flow.database.begin_replay()
 
@@ -142,10 +143,7 @@ class _OfJob(_Scope[Job]):
             await self._discard()
             return
         if self._sightings() > self._sightings_before:
-            raise SerializationFailure(
-                f"{job.name!r} is rolled back, because its work has seen the loss of its lock, and may have stopped "
-                "early; call it again"
-            )
+            loss_rule.apply(flow, job.name, self._began_ms)
         await self._close_bracket(for_database(job._seal()))
         if flow.database.pool:
             await flow.call(flow.database.commit_last, job.name)
