@@ -17,6 +17,7 @@ from typing import NamedTuple
 import cases
 import progress
 from database import LAST_RELEASE, SERVERS, Database, serve
+from deployments import DEPLOYMENTS
 from escapes import ESCAPES
 from features import FEATURES
 from mistakes import LIMITS, MISTAKES
@@ -108,7 +109,7 @@ def is_chosen_cell(bench, table, name):
 
 
 def cases_of(bench):
-    for name, function in FEATURES.items():
+    for name, function in (FEATURES | DEPLOYMENTS[bench.database.dialect]).items():
         yield "features", name, "transact", function
     for table, form in ("cases", "transact"), ("released cases", "joined"):
         for name, case in cases.CASES.items():

@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: MIT
+"""Cells for a database that stands behind a proxy, has servers that lag, or is upgraded under a running client."""
+import re
+
+from database import Database
+from trial import Wrong
+from worker import Refused
+
+# The first question after each commit finds no witness, as on a node of Galera that lags.
+LAGGING_CONFIRM = """CREATE PROCEDURE holdfast_confirm(nonce VARBINARY(255)) BEGIN
+    IF NOT @asked <=> nonce THEN
+        SET @asked = nonce, @holdfast_answer = NULL;
+        CALL holdfast_refuse('LK013', 'not committed');
+    END IF;
+    SET @holdfast_answer = CONCAT('hf1:', CONVERT(nonce USING ascii), ':committed');
+END"""
+
+
+def imitate_lag(database):
+    """tests/guards/sql/test_lagging.py has real servers that lag."""
+    if database.dialect == "mysql":
+        database("DROP PROCEDURE holdfast_confirm", LAGGING_CONFIRM)
+    else:
+        database("CREATE FUNCTION public.pg_is_in_recovery() RETURNS bool LANGUAGE sql AS 'SELECT true'",
+                 "CREATE FUNCTION public.txid_status(bigint) RETURNS text LANGUAGE sql AS $$SELECT 'in progress'$$",
+                 f"ALTER DATABASE {database.name} SET search_path = public, pg_catalog")
+
+
+def lagging_server(trial):
+    database = Database(trial.database.url)
+    database.install()
+    account = database.new_account(trial.accounts[0])
+    imitate_lag(database)
+    outcome = trial.bench.new_worker(database)(trial.lock, "retries=2", f"sql={trial.increment(0)}", "late=SELECT 1")
+    is_unknown = database.dialect == "postgresql" and "replica" in outcome.text
+    if database.balance(account) != 1 or not (outcome.ok or is_unknown):
+        raise Wrong(f"the balance is {database.balance(account)}, and the outcome is {outcome}")
+
+
+def behind_proxysql(trial):
+    """After the SET of a user's variable, ProxySQL refuses each query that its rules send to another server."""
+    worker = trial.bench.worker(0)
+    worker.proxy.round_trips.clear()
+    for words in [], [], ["fail"]:
+        worker(trial.lock, trial.key + "".join(words), *words)
+    if found := re.search(rb"SET @\w+", b"".join(worker.proxy.round_trips)):
+        raise Refused(f"{found[0]} ties the connection to the writer")
+
+
+def upgrade_and_protect(trial):
+    """The client has learnt that the schema is old. Only its next call may suffer for that."""
+    database = Database(trial.database.url)
+    database.install("0af40c44")
+    account, worker = database.new_account(trial.accounts[0]), trial.bench.new_worker(database)
+    words = [trial.own_locks[0], *trial.first_half]
+    worker(*words).require_ok()
+    database.protect(trial.bench.options.holdfast)
+    outcomes = [worker(*words), worker(*words).require_ok()]
+    if database.balance(account) != 1 + sum(outcome.ok for outcome in outcomes):
+        raise Wrong(f"the balance is {database.balance(account)}, and the outcomes are {outcomes}")
+
+
+DEPLOYMENTS = {
+    "mysql": {"lagging-server": lagging_server, "behind-proxysql": behind_proxysql,
+              "upgrade-and-protect": upgrade_and_protect},
+    "postgresql": {"lagging-server": lagging_server},
+    "sqlite": {},
+}
