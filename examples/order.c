@@ -8,7 +8,6 @@
 /* If one of these calls fails, the others do nothing, and the transaction is rolled back. */
 static int charge(hf_tx *tx, void *order)
 {
-    hf_tx_sql(tx, "CREATE TABLE IF NOT EXISTS charge (order_id TEXT, cents INT)", NULL, 0);
     hf_tx_sql(tx, "INSERT INTO charge VALUES (?, ?) RETURNING rowid", HF_PARAMS(hf_text(order), hf_int(2500)));
     return hf_tx_resultf(tx, "receipt %s", hf_tx_text(tx, 0, 0));
 }
@@ -22,6 +21,9 @@ int main(int argc, char *argv[])
 
     if (argc != 2 || sqlite3_open("shop.db", &db) != SQLITE_OK)
         errx(1, "usage: order ORDER, in a folder where it can write shop.db");
+    sqlite3_busy_timeout(db, 5000);
+    if (sqlite3_exec(db, "CREATE TABLE IF NOT EXISTS charge (order_id TEXT, cents INT)", NULL, NULL, NULL) != SQLITE_OK)
+        errx(1, "%s", sqlite3_errmsg(db));
     if (hf_install_guards(hf_sqlite3(db), &error) != HF_OK || hf_open(&client, NULL, NULL, &error) != HF_OK ||
         hf_transact(client, HF_NAMES("account:7"), HF_FOREVER, hf_sqlite3(db), charge, argv[1],
                     HF_TX_OPTIONS(.key = argv[1]), &outcome, &error) != HF_OK)
