@@ -24,208 +24,33 @@ store. Programs such as "report" only record that they ran. "sleep" is replaced,
 really sleeps, because the example terminates it. Zones and offsets keep each block within one period.
 """
 import concurrent.futures
-import ctypes
 import glob
-import grp
 import itertools
-import json
 import os
 import re
 import shlex
-import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 import urllib.parse
 
 import yaml
+from pages import DOCS, Failure, blocks_of
+from sandbox import TIMEOUT, Sandbox
 
 HOLDFAST, ROOT, URL = sys.argv[1:4]
 ONLY_RECIPES = sys.argv[4:] == ["recipes"]
 LIBRARY = sys.argv[5] if sys.argv[4:5] == ["c"] else None
 SCHEME = URL.partition(":")[0]
-DOCS = os.path.join(ROOT, "docs")
 PAGES = ["guide/tutorial.md", "guide/shell.md", "guide/recipes.md", "guide/migration.md", "guide/jobs.md",
          "operation/README.md", "operation/troubleshooting.md"]
 PROSE_PAGES = ["guide/concepts.md", "reference/guards.md", "guide/c.md"]  # the first two forms check only their text
 STORE_PAGES = {"mysql": "databases", "postgresql": "databases", "redis-sentinel": None, "redis-cluster": None}
-HERE = os.environ.get("HF_TEST_DIR", os.getcwd())
 CASE = os.environ.get("HF_CASE", "")
-LIBC = ctypes.CDLL(None)
-TIMEOUT = 60  # seconds per block; generous, for a busy machine
-NOON_ZONE = f"Etc/GMT{time.gmtime().tm_hour - 12:+}"  # no day ends there while the test runs
 
 # The rows of the table of features that say "no" for some store, and the commands that need them.
 FEATURES = {"semaphore": r"--permits", "`once`": r"holdfast\W+(once|jobs)|--sequence", "tokens": r"holdfast lock"}
-
-SLEEP = """#!/bin/sh
-case $1 in
-0) exit 0 ;;
-1) awaited=asleep ;;
-60) : >asleep; exec /bin/sleep 60 ;;
-*) : >asleep; awaited=go ;;
-esac
-try=0
-while [ $try -lt 1200 ] && [ ! -e $awaited ]; do
-    /bin/sleep 0.05
-    try=$((try + 1))
-done
-"""
-
-PKG_CONFIG_FILE = """Name: holdfast
-Description: the library in the build tree
-Version: 0
-Cflags: -I{include}
-Libs: -L{folder} -Wl,-rpath,{folder} -lholdfast
-"""
-
-
-class Failure(Exception):
-    pass
-
-
-def die_with_parent():
-    LIBC.prctl(1, signal.SIGKILL)  # PR_SET_PDEATHSIG
-
-
-class Block:
-    """A fenced code block, with its expected output and the reason for skipping it, if any."""
-
-    def __init__(self, page, line, language, text, skip_reason):
-        self.where = f"{page}:{line}"
-        self.language, self.text, self.skip_reason, self.output = language, text, skip_reason, None
-
-
-def blocks_of(page):
-    found, text, start, language, before = [], None, 0, None, ""
-    with open(os.path.join(DOCS, page)) as file:
-        for number, line in enumerate(file, 1):
-            if text is not None and line.rstrip() == "```":
-                if language == "output":
-                    if not found or found[-1].output is not None:
-                        raise Failure(f"{page}:{start}: output block without a command")
-                    found[-1].output = "".join(text)
-                else:
-                    skip_reason = re.match(r"<!-- not run: (.+) -->$", before)
-                    found.append(Block(page, start, language, "".join(text), skip_reason and skip_reason[1]))
-                text = None
-            elif text is not None:
-                text.append(line)
-            elif line.startswith("```"):
-                text, start, language = [], number, line.strip()[3:]
-            if text is None and line.strip():
-                before = line.strip()
-    if text is not None:
-        raise Failure(f"{page}:{start}: unterminated block")
-    return found
-
-
-class Sandbox:
-    """A working directory with fake programs and a store. Only this run uses the store of `url`.
-
-    That URL stands for locks.example. With `on_url` it is the default store too, which is otherwise a file.
-    """
-
-    def __init__(self, name, url, on_url):
-        self.dir = os.path.join(HERE, "guide-" + name)
-        self.url, self.on_url = url, on_url
-        subprocess.run(["rm", "-rf", self.dir], check=True)
-        os.makedirs(self.path("bin"))
-        if " " in self.dir:  # the pages do not quote the paths for which this one stands
-            self.links = tempfile.TemporaryDirectory()
-            link = os.path.join(self.links.name, name)
-            os.symlink(self.dir, link)
-            self.dir = link
-        os.symlink(HOLDFAST, self.path("bin/holdfast"))
-        for program in "report", "mailer", "docker", "gunicorn", "nginx":
-            self.program(program, f'#!/bin/sh\necho {program} "$@" >>"$RAN"\n')
-        self.program("sleep", SLEEP)
-        self.count = 0
-        self.has_jobs = False  # whether the last block may have left a periodic job
-
-    def path(self, name):
-        return os.path.join(self.dir, name)
-
-    def program(self, name, text):
-        with open(self.path("bin/" + name), "w") as file:
-            file.write(text)
-        os.chmod(self.path("bin/" + name), 0o755)
-
-    def add_compilers(self):
-        """Makes cc, c++ and pkg-config use the library in the build tree."""
-        for name, variable in ("cc", "CC"), ("c++", "CXX"):
-            compiler = shutil.which(os.environ.get(variable, name))
-            self.program(name, f'#!/bin/sh\nexec {shlex.quote(compiler)} -Wall -Wextra -Werror "$@"\n')
-        with open(self.path("holdfast.pc"), "w") as file:
-            file.write(PKG_CONFIG_FILE.format(include=shlex.quote(os.path.join(ROOT, "include")),
-                                              folder=shlex.quote(os.path.dirname(LIBRARY))))
-        pkg_config = shlex.quote(shutil.which("pkg-config"))
-        self.program("pkg-config", f'#!/bin/sh\nPKG_CONFIG_PATH=.:$PKG_CONFIG_PATH exec {pkg_config} "$@"\n')
-
-    def forget_programs(self):
-        """Removes the record of the programs that ran and slept."""
-        for name in "go", "asleep", "ran":
-            if os.path.exists(self.path(name)):
-                os.unlink(self.path(name))
-
-    def empty_store(self):
-        self.count += 1
-        if SCHEME == "redis":
-            subprocess.run(["redis-cli", "-u", self.url, "FLUSHDB"], check=True, stdout=subprocess.DEVNULL)
-            return
-
-        def listed(subcommand, *lists):
-            answer = json.loads(self.run(["holdfast", subcommand, "--json"], "emptying the store"))
-            return dict.fromkeys(entry["name"] for key in lists for entry in answer.get(key, []))
-
-        for name in listed("ls", "locks", "marks"):
-            self.run(["holdfast", "break", "--yes", name], "emptying the store")
-        for name in listed("jobs", "jobs") if self.has_jobs else ():  # a job's history outlives its marks
-            self.run(["holdfast", "jobs", "--forget", name], "emptying the store")
-
-    def substitute(self, text):
-        group = grp.getgrgid(os.getegid()).gr_name
-        for name, value in (("redis://locks.example", self.url), ("/var/lib/locks", self.path("shared")),
-                            ("/usr/bin/", self.path("bin/")), ("/usr/local/bin/", self.path("bin/")),
-                            ("-g lockers", "-g " + group), ("group=lockers", "group=" + group),
-                            ("Europe/Berlin", NOON_ZONE), ("/etc/holdfast", self.path("etc")),
-                            ("--every '*/5 ", f"--every '{(time.gmtime().tm_min - 1) % 5}/5 ")):
-            text = text.replace(name, value)
-        return text
-
-    def environment(self, extra_env):
-        env = {k: v for k, v in os.environ.items() if not k.startswith("HOLDFAST")}
-        env.update(PATH=self.path("bin") + ":/usr/local/bin:/usr/bin:/bin", SHELL="/bin/sh", RAN=self.path("ran"),
-                   LC_ALL="C.UTF-8", TZ=NOON_ZONE)
-        env["HOLDFAST_STORE"] = self.url if self.on_url else f"sqlite://{self.dir}/locks{self.count}.db"
-        env.update(extra_env)
-        return env
-
-    def start(self, argv, extra_env):
-        return subprocess.Popen(argv, cwd=self.dir, env=self.environment(extra_env or {}), text=True,
-                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                start_new_session=True, preexec_fn=die_with_parent)
-
-    def run(self, argv, where, extra_env=None):
-        """Returns the command's output. The command must exit with 0 before the timeout."""
-        process = self.start(argv, extra_env)
-        try:
-            output, _ = process.communicate(timeout=TIMEOUT)
-        except subprocess.TimeoutExpired:
-            os.killpg(process.pid, signal.SIGKILL)
-            raise Failure(f"{where}: did not end in {TIMEOUT} s") from None
-        if process.returncode != 0:
-            raise Failure(f"{where}: exited with {process.returncode}:\n{output}")
-        return output
-
-    def ran(self):
-        try:
-            with open(self.path("ran")) as file:
-                return file.read().splitlines()
-        except FileNotFoundError:
-            return []
 
 
 def matches(expected, output):
@@ -342,7 +167,7 @@ def case_name(page, on_url):
 
 def run_page(page, blocks, number, on_url):
     name = case_name(page, on_url)
-    sandbox = Sandbox(name, URL if ONLY_RECIPES else f"{URL}/{number}", on_url)
+    sandbox = Sandbox(HOLDFAST, name, URL if ONLY_RECIPES else f"{URL}/{number}", on_url)
     failures = []
     for block in blocks:
         if block.skip_reason:
@@ -362,8 +187,8 @@ def run_page(page, blocks, number, on_url):
 
 def run_c_page(blocks):
     """Each program must be followed by the commands that compile and run it, and by their output."""
-    sandbox = Sandbox("c", URL, on_url=False)
-    sandbox.add_compilers()
+    sandbox = Sandbox(HOLDFAST, "c", URL, on_url=False)
+    sandbox.add_compilers(LIBRARY)
     os.unlink(sandbox.path("bin/sleep"))
     failures = []
     for program, commands in itertools.zip_longest(blocks[::2], blocks[1::2]):
@@ -392,7 +217,7 @@ def on_own_servers(example):
 
 def run_opening_example(page):
     block = blocks_of(f"stores/{page}.md")[0]
-    sandbox = Sandbox(f"opening-{SCHEME}", URL, on_url=False)
+    sandbox = Sandbox(HOLDFAST, f"opening-{SCHEME}", URL, on_url=False)
     sandbox.program("../report.sh", '#!/bin/sh\necho report >>"$RAN"\n')
     sandbox.program("../mailer", '#!/bin/sh\necho mailer >>"$RAN"\n')
     os.mkdir(sandbox.path("shared"))
