@@ -62,6 +62,27 @@ if(TARGET holdfast_cli AND SQLITE_FOUND AND HF_HAS_CXX AND NOT HF_SANITIZE)
                           ${PROJECT_SOURCE_DIR} sqlite: c $<TARGET_FILE:Holdfast::holdfast>)
 endif()
 
+# --- the promises of the recipes, which README.md lists ---
+function(promises_test topic)
+  hf_test_command(NAME guide-${topic} TIMEOUT 240 ${ARGN}
+                  COMMAND ${HF_PYTHON} -B -m pytest -q -rP -p no:cacheprovider --basetemp=tmp
+                          ${CMAKE_CURRENT_SOURCE_DIR}/test_${topic}.py
+                  ENV HOLDFAST=$<TARGET_FILE:holdfast_cli> HF_LIBRARY=$<TARGET_FILE:Holdfast::holdfast>
+                      HF_WITH_STORE=$<TARGET_FILE:with_store> CC=${CMAKE_C_COMPILER} CXX=${CMAKE_CXX_COMPILER})
+endfunction()
+
+if(TARGET holdfast_cli AND HF_TEST_REDIS AND SQLITE_FOUND)
+  promises_test(scheduled_jobs)
+  promises_test(shell_recipes)
+  promises_test(sqlite_scripts)
+  if(TEST guide-c)
+    promises_test(c_programs)
+  endif()
+  if(MARIADB_FOUND AND POSTGRES_FOUND)
+    promises_test(large_fleet LONG)
+  endif()
+endif()
+
 # --- docs/guide/recipes.md on each other store, if the variable `needs` is set. The gate runs it on PostgreSQL. ---
 function(recipes_test store needs url)
   if(NOT TARGET holdfast_cli OR NOT ${needs})

@@ -59,6 +59,19 @@ def test_the_local_default_under_sudo_warns_only_on_a_terminal(job):
     assert "sudo drops" not in job.run("script", "-qc", "sudo holdfast run --store sqlite: n true", "/dev/null").stdout
 
 
+def test_the_users_of_a_group_share_their_locks(job):
+    setup, setting, call = recipe("-g lockers").splitlines()
+    job.wrapper(job.worker, "/usr/local/bin/report")
+    assert job.run("sh", "-ec", f"echo lockers:x:4711:nobody,daemon >>/etc/group; {setup}").returncode == 0
+    job.start("sudo", "-u", "nobody", "sh", "-c", f"{setting}; {call}")
+    job.await_event("start")
+    successor = "holdfast run --verbose nightly/report -c 'echo next $$ >>log'"
+    job.start("sudo", "-u", "daemon", "sh", "-c", f"{setting}; {successor}")
+    until(lambda: "waiting for" in job.messages(), "the second user waits")
+    job.write("finish", "")
+    job.judge()
+
+
 def test_a_service_account_runs_its_scripts(job, redis, store_file):
     done = job.run("sudo", "-u", "nobody", "holdfast", "run", "--on-end", "echo hook", "n", "-c", "echo $SHELL")
     assert (done.stdout, done.stderr) == ("/usr/sbin/nologin\n", "hook\n")

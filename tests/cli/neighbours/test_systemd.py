@@ -73,6 +73,16 @@ def test_a_stop_waits_for_the_job_and_is_clean(job, redis, systemd, settings, un
     job.judge()
 
 
+def test_a_leader_starts_again_after_a_loss(job, redis, systemd):
+    job.wrapper(job.worker, "/usr/local/bin/mailer")
+    systemd.add("mailer.service")
+    systemd("start", "mailer")
+    job.await_event("start")
+    assert job.run("holdfast", "break", "--yes", "leader/mailer").returncode == 0
+    job.await_event("start", 2)
+    assert [event for event, *_ in job.events() if event in ("start", "told")] == ["start", "told", "start"]
+
+
 def test_the_timer_outlasts_a_store_that_is_late_at_boot(job, start_redis, systemd):
     job.wrapper(job.worker, "/usr/local/bin/report")
     job.write("units/nightly.timer", recipe("# nightly.timer"))
