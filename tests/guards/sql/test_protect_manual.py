@@ -54,5 +54,9 @@ if not IS_MYSQL:
 
     def test_the_tutorial():
         step = (ROOT / "docs/guide/tutorial.md").read_text().split("Protect the balance")[1]
+        stale = shell("holdfast run account:7 -- printenv HOLDFAST_STAMP").strip()
         pattern = re.escape(blocks(step, "output")).replace(re.escape("..."), ".*")
         assert re.fullmatch(pattern, shell(blocks(step, "sh")).lstrip(), re.S)
+        deposits = blocks(step.partition("Then deposit twice")[2], "sh")
+        assert "LK001" in shell(deposits.replace("holdfast run account:7 --", f"! HOLDFAST_STAMP={stale}"))
+        assert shell("psql -At tutorial -c 'SELECT balance FROM account'").strip() == "105"
