@@ -36,6 +36,12 @@ check_servers() {
     JOBS=$((3 * jobs)) LEAVE_OUT=$left_out_label tests/stores/check-servers "$build" "$@"
 }
 
+# The manual's scripts with the newest sqlite3, psql and mysql.
+check_sql_clients() {
+    need tests
+    tests/examples/newest-clients "$build"
+}
+
 # The metrics, the alert rules and the dashboard, with a real Prometheus.
 check_prometheus() {
     need tools tests
@@ -176,11 +182,12 @@ check_layers() {
     scripts/lint/check-clean
 }
 
-# The man pages, and the manual's links.
+# The man pages, the manual's links, and the list of its recipes.
 check_man() {
     need tools
     scripts/lint/check-man
     scripts/lint/check-links
+    scripts/lint/check-recipes
 }
 
 # That each public header compiles alone.
