@@ -13,21 +13,10 @@ from pathlib import Path
 import pytest
 
 import holdfast
+from manual import examples_of
 from support import PATIENCE, ROOT
 
 PAGES = ("docs/guide/python.md", "docs/reference/transactions/python.md", "docs/guide/tutorial.md")
-
-
-def examples_of(page):
-    """Yield each block of Python with an id that names its page and its heading, as in docs/guide/python.md#tests."""
-    heading = ""
-    blocks_and_headings = r"^```(\w*)\n(.*?)^```|^#+ ([^\n]*)"
-    for language, code, title in re.findall(blocks_and_headings, (ROOT / page).read_text("utf-8"), re.M | re.S):
-        heading = title.lower().replace(" ", "-") or heading
-        if language == "python":
-            yield f"{page}#{heading}", code
-
-
 EXAMPLE_IDS, EXAMPLES = zip(*(example for page in PAGES for example in examples_of(page)))
 
 
