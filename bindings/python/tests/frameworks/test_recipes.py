@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: MIT
 """The code of docs/guide/frameworks.md, and the traps that it avoids."""
 
+import asyncio
 import os
+import runpy
 import signal
 import subprocess
 import sys
@@ -11,6 +13,7 @@ from functools import partial
 from glob import glob
 from pathlib import Path
 
+import httpx
 import psycopg
 import pytest
 from django.db.transaction import atomic
@@ -18,13 +21,8 @@ from servers import TIMEOUT, celery, concurrently, environment, gunicorn, result
 
 import holdfast
 from databases import django_connection
-from support import server, until
-
-SCHEMA = """
-    CREATE TABLE account(id int PRIMARY KEY, balance int);
-    INSERT INTO account VALUES(1, 0);
-    CREATE TABLE orders(id serial, account int REFERENCES account, cents int);
-"""
+from manual import example_with
+from support import in_loop, server, until, until_async, variants, waiting
 
 
 @pytest.fixture(autouse=True)
@@ -46,7 +44,7 @@ def db(postgres, monkeypatch):
     url = f"{postgres.rpartition('/')[0]}/{name}"
     monkeypatch.setenv("DATABASE_URL", url)
     with psycopg.connect(url, autocommit=True) as db:
-        db.execute(SCHEMA)
+        db.execute(example_with("CREATE TABLE", "frameworks.md", "sql"))
         yield db
 
 
@@ -74,7 +72,21 @@ def check_orders(db, http, encoding):
     db.execute("TRUNCATE orders RESTART IDENTITY")
 
 
-def test_django(db, monkeypatch):
+def edit(file, old, new):
+    code = Path(file).read_text()
+    assert old in code
+    Path(file).write_text(code.replace(old, new))
+
+
+@pytest.mark.parametrize("choice", variants(None, "non_atomic_requests", "join"))
+def test_django(db, monkeypatch, choice):
+    """The choices are those that the page gives for ATOMIC_REQUESTS."""
+    if choice == "non_atomic_requests":
+        edit("views.py", "@require_POST", "from django.db import transaction\n@transaction.non_atomic_requests")
+    elif choice == "join":
+        edit("views.py", "lock=lock, refresh=[account], ", "")
+        edit("views.py", "try:", "try:\n        lock.join(connection, refresh=[account], within=10)")
+    monkeypatch.setenv("ATOMIC_REQUESTS", choice or "")
     monkeypatch.setenv("DJANGO_SETTINGS_MODULE", "bank.settings")
     subprocess.run([sys.executable, "-m", "django", "migrate"], env=environment(), check=True, timeout=TIMEOUT)
     with gunicorn("django.core.wsgi:get_wsgi_application() --preload --workers 2 --threads 4") as http:
@@ -87,6 +99,7 @@ def test_fastapi(db, monkeypatch):
 
     holdfast.install_guards(db)
     monkeypatch.setenv("DATABASE_URL", os.environ["DATABASE_URL"].replace("postgresql:", "postgresql+asyncpg:"))
+    edit("api.py", "within=10", "within=1")
     with uvicorn("api:app") as http:
         check_orders(db, http, "json")
 
@@ -109,6 +122,26 @@ def test_fastapi(db, monkeypatch):
         db.execute("ALTER TABLE orders DROP CONSTRAINT late")
         assert order("a", account=2).status_code == 200
     assert column(db, "SELECT account FROM orders ORDER BY id") == [1, 2]
+
+
+@in_loop
+async def test_fastapi_serves_another_account_while_a_crowd_waits(db, monkeypatch, holdfast_store):
+    def order(account, key):
+        return http.post(f"/accounts/{account}/orders", json={"cents": 1}, headers={"Idempotency-Key": str(key)})
+
+    holdfast.install_guards(db)
+    db.execute("INSERT INTO account VALUES(2, 0)")
+    monkeypatch.setenv("DATABASE_URL", os.environ["DATABASE_URL"].replace("postgresql:", "postgresql+asyncpg:"))
+    edit("api.py", "within=10", f"within={TIMEOUT}")
+    api = runpy.run_path("api.py")
+    async with httpx.AsyncClient(transport=httpx.ASGITransport(api["app"]), base_url="http://localhost") as http:
+        async with holdfast.lock("account:1"):
+            crowd = asyncio.gather(*(order(1, key) for key in range(20)))  # the pool has 15 connections
+            await until_async(lambda: waiting(holdfast_store) == 20)
+            assert api["engine"].pool.checkedout() == 0 and (await order(2, 0)).is_success
+        await crowd
+    await api["engine"].dispose()
+    assert column(db, "SELECT balance FROM account ORDER BY id") == [-20, -1]
 
 
 def process_at(port):

@@ -9,6 +9,7 @@ ROOT_URLCONF = "bank.urls"
 SECRET_KEY = "test"
 DATABASES = {
     "default": {
+        "ATOMIC_REQUESTS": bool(os.environ.get("ATOMIC_REQUESTS")),
         "ENGINE": f"django.db.backends.{url.scheme}",
         "HOST": url.hostname,
         "PORT": url.port,
