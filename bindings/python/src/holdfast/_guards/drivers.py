@@ -742,5 +742,5 @@ def driver_class(kind: type) -> type[Driver]:
     raise TypeError(
         f"cannot guard through {names[0]}: pass a connection of sqlite3, psycopg, psycopg2, PyMySQL, mysqlclient or "
         "Django, or a Session or Connection of SQLAlchemy; for async with, one of asyncpg, psycopg, aiomysql, asyncmy, "
-        "aiosqlite or SQLAlchemy. With another driver, run the guard's statement yourself, with lock.stamp"
+        "aiosqlite or SQLAlchemy. With another driver, send lock.stamp yourself, as docs/guide/frameworks.md shows"
     )
