@@ -43,6 +43,7 @@ SKIPS = {
     ],
     "Windows has no SQLite store": [
         "test_a_child_in_another_directory_opens_the_same_file",
+        "test_another_driver_refuses_a_late_holder",
         "test_existing_locks_follow_the_default_store",
         "test_the_store_file_names_the_default",
         "test_an_empty_variable_warns",
@@ -57,11 +58,13 @@ SKIPS = {
     ],
     "Wine 8 lacks a socket option that redis-py or Trio needs": [
         "test_redis",
+        "test_migration.py",
         "test_a_cancelled_scope_does_not_spin",
         "test_trio_raises_where_it_would_hang",
     ],
     "Windows has no guard for files": [
         "test_a_file",
+        "test_the_counters_refuse_a_late_writer",
         "test_example_of_the_manual[docs/guide/python.md#files-and-redis]",
     ],
     "it starts a server of Linux: gunicorn, Celery's prefork, PgBouncer, a second database or Redlock's nodes": [
