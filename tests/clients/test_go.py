@@ -7,7 +7,8 @@ import subprocess
 
 import pytest
 
-from workers import CLIENTS, HOLDFAST, QUICK, ROOT, Worker
+from guides import check_first_lock, has_waiter, standing_by
+from workers import CLIENTS, HOLDFAST, QUICK, ROOT, Worker, until
 
 CLIENT = ROOT / "bindings/go"
 RACE = [] if QUICK else ["-race"]
@@ -44,17 +45,25 @@ def test_go_manual_quotes_tested_code(page):
         assert any(block in source.read_text() for source in sources), block
 
 
+def test_go_first_lock_waits_for_a_rival(run, server):
+    run("go", "build", "-o", CLIENTS / "go-first", "./first", cwd=CLIENT / "examples")
+    check_first_lock([CLIENTS / "go-first"], server("sqlite"))
+
+
 def test_go_service_of_the_manual(run, server):
-    program, url = CLIENTS / "go-service", server("redis")
+    program, url = CLIENTS / "go-service", server("postgresql")
     run("go", "build", "-o", program, "./service", cwd=CLIENT / "examples")
     local = subprocess.run([program], env={**os.environ, "HOLDFAST_STORE": "memory:"}, capture_output=True, timeout=60)
     assert local.returncode == 1 and b"excludes no other machine" in local.stderr
     with Worker([program], HOLDFAST_STORE=url) as service:
         assert service.line().startswith("invoice of")
-        agent = service.child()
-        service.send_signal(signal.SIGTERM)
-        assert service.wait(60) == 0
-        assert not os.path.exists(f"/proc/{agent}")
+        with standing_by([program], url, "billing") as successor:
+            for leader in service, successor:
+                agent = leader.child()
+                leader.send_signal(signal.SIGTERM)
+                assert leader.wait(60) == 0
+                assert not os.path.exists(f"/proc/{agent}")
+                until(lambda: not has_waiter(url, "billing"), "the successor's turn")
     run(HOLDFAST, "run", "--nonblock", "--store", url, "billing", "true")
 
 

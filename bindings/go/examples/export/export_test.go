@@ -32,7 +32,10 @@ func TestExportStopsAtALoss(t *testing.T) {
 		command = "holdfast"
 	}
 
-	err = export(ctx, store, []string{"a"}, func(ctx context.Context, _ string) error {
+	err = export(ctx, store, []string{"a", "b"}, func(ctx context.Context, file string) error {
+		if file != "a" {
+			t.Fatal("the export has gone on after its loss")
+		}
 		if err := exec.Command(command, "break", "--yes", "--store", url, "export").Run(); err != nil {
 			t.Fatal(err)
 		}
