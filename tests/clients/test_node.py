@@ -8,7 +8,8 @@ import subprocess
 
 import pytest
 
-from workers import CLIENTS, HOLDFAST, PATIENCE, QUICK, ROOT
+from guides import check_first_lock, standing_by
+from workers import CLIENTS, HOLDFAST, PATIENCE, QUICK, ROOT, Worker
 
 PACKAGE = CLIENTS / "node"
 TOOLS = ROOT / "tests/clients/node/tools"
@@ -46,6 +47,29 @@ def test_node_example_of_a_test(run):
         const expect = (value) => ({ toBeUndefined: () => assert.equal(value, undefined) });
     """
     program = re.sub(r"import .* from 'vitest';", imports, (TOOLS / "orders.test.mjs").read_text())
+    run("node", "--input-type=module", "-e", program, cwd=PACKAGE)
+
+
+def test_node_first_lock_waits_for_a_rival(server):
+    check_first_lock(["node", PACKAGE / "examples/first-lock.mjs"], server("sqlite"))
+
+
+def test_node_leader_hands_over_at_sigterm(server):
+    service, url = ["node", PACKAGE / "examples/service.mjs"], server("sqlite")
+    with Worker(service, HOLDFAST_STORE=url) as leader:
+        assert leader.line() == "sending the queued mail"
+        with standing_by(service, url, "mailer") as successor:
+            leader.terminate()
+            assert leader.wait(PATIENCE) == 0 and successor.line() == "sending the queued mail"
+
+
+def test_node_synchronous_work_keeps_a_rival_out(run):
+    """The backup is a rival that waits in vain for longer than the default lease, which is shortened here."""
+    program = (PACKAGE / "examples/synchronous-work.mjs").read_text()
+    rival = '"$HOLDFAST_AGENT" run -w 4 backup true; test $? = 75'
+    for old, new in ("open()", "open(undefined, { watchdog: 3000 })"), ("sleep 1", rival):
+        assert old in program
+        program = program.replace(old, new)
     run("node", "--input-type=module", "-e", program, cwd=PACKAGE)
 
 

@@ -4,10 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ErrorCode, hasCode, open } from 'holdfast-locks';
 
 const store = await open();
-const exportNextPage = () => sleep(50);
+const exportPage = (page) => sleep(50).then(() => console.log(`exported page ${page}`));
 
 async function exportPages({ signal }) {
-  while (!signal.aborted) await exportNextPage();
+  for (let page = 1; page <= 100; page++) {
+    signal.throwIfAborted();
+    await exportPage(page);
+  }
 }
 
 try {

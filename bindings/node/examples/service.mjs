@@ -10,7 +10,8 @@ process.on('SIGINT', () => stopping.abort());
 const store = await open();
 
 async function sendMail({ signal }) {
-  while (!signal.aborted) {
+  while (true) {
+    signal.throwIfAborted();
     console.log('sending the queued mail');
     await sleep(1000, undefined, { signal });
   }

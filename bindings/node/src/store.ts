@@ -154,7 +154,10 @@ export class Store {
    *
    * ```js
    * await store.lead('mailer', async ({ signal }) => {
-   *   while (!signal.aborted) await sendNextBatch(signal);
+   *   while (true) {
+   *     signal.throwIfAborted();
+   *     await sendNextBatch(signal);
+   *   }
    * });
    * ```
    *

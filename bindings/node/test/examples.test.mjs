@@ -12,13 +12,13 @@ const newEnv = () => ({ ...process.env, HOLDFAST_STORE: newStoreUrl() });
 const runExample = (name, env = newEnv()) => run(process.execPath, [pathOf(name)], { env });
 
 describe('the examples', { concurrency: true, timeout: 2 * PATIENCE }, () => {
-  const outputs = {
-    'first-lock': 'one at a time\nwriting the report\n',
-    'lost-lock': 'the export has lost its lock\n',
-  };
-  for (const [name, output] of Object.entries(outputs)) {
-    test(name, async () => assert.equal(await runExample(name), output));
-  }
+  test('first-lock', async () => {
+    assert.equal(await runExample('first-lock'), 'one at a time\nwriting the report\n');
+  });
+
+  test('lost-lock', async () => {
+    assert.match(await runExample('lost-lock'), /^(exported page \d+\n){0,99}the export has lost its lock\n$/);
+  });
 
   test('synchronous-work', notOnWindows('Windows has no command sleep'), async () => {
     assert.equal(await runExample('synchronous-work'), 'backed up\n');
@@ -29,6 +29,14 @@ describe('the examples', { concurrency: true, timeout: 2 * PATIENCE }, () => {
     const outputs = [await runExample('daily-job', env), await runExample('daily-job', env)];
     const days = new Set(outputs.map((output) => output.match(/3 invoices for (.*)\n$/)[1]));
     assert.equal(outputs.join('').match(/sent to/g).length, 3 * days.size);
+  });
+
+  test('daily-job starts over after SIGTERM', async () => {
+    const env = newEnv();
+    const stopAtFirstInvoice = "data:text/javascript,console.log = () => process.emit('SIGTERM')";
+    const stopped = run(process.execPath, ['--import', stopAtFirstInvoice, pathOf('daily-job')], { env });
+    await assert.rejects(stopped, /AbortError/);
+    assert.equal((await runExample('daily-job', env)).match(/sent to/g).length, 3);
   });
 
   test('service', notOnWindows('Windows has no SIGTERM'), async () => {
