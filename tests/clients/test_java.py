@@ -8,6 +8,7 @@ import subprocess
 import time
 import zipfile
 
+import holdfast
 import pytest
 
 from workers import CLASSES, CLIENTS, COMMANDS, HOLDFAST, JAVA, QUICK, ROOT, Refused, Worker, is_gone, until
@@ -35,8 +36,12 @@ def test_java(run, java):
     run(java, *junit("-p", "holdfast"), cwd=ROOT)
 
 
-def test_java_first_program_runs(run):
-    run(*JAVA, "-cp", CLASSES, "Order")
+def test_java_first_lock_keeps_a_second_caller_out(server):
+    url = server("sqlite")
+    order = ["env", f"HOLDFAST_STORE={url}", *JAVA, "-cp", CLASSES, "Order"]
+    with holdfast.Store(url) as store, store.lock("order:1001"):
+        assert output(*order).startswith("try later")
+    assert output(*order).startswith("one at a time")
 
 
 def test_java_examples_are_compiled():

@@ -50,7 +50,10 @@ final class Service {
         while (true) {
             try (Grant grant = store.lock(prefix + "-leader")) {
                 started.countDown();
-                while (grant.isHeld()) Thread.sleep(100); // a step of the leader's work
+                while (true) {
+                    grant.requireHeld();
+                    Thread.sleep(100); // a step of the leader's work
+                }
             } catch (HoldfastException.Lost e) {
                 System.err.println("no longer the leader");
             }

@@ -139,7 +139,13 @@ public final class Grant implements AutoCloseable {
         requireHeld();
     }
 
-    void requireHeld() {
+    /**
+     * Throws unless the lock {@linkplain #isHeld is still held}. Call it between the steps of long work, so that work
+     * which stops early cannot pass for a success.
+     *
+     * @throws HoldfastException.Lost after a loss or a release
+     */
+    public void requireHeld() {
         if (!isHeld()) throw HoldfastException.of("HF_LOST", String.join(", ", names) + " is no longer held");
     }
 

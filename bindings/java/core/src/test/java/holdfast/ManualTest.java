@@ -2,6 +2,7 @@
 package holdfast;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.time.Duration;
@@ -44,9 +45,17 @@ class ManualTest {
             String receipt = store.once("invoice:1001", grant -> sendInvoice(), Option.keep(Duration.ofDays(7)));
             assertEquals("sent", receipt);
         }
-        Option[] nightly = {Option.every("0 2 * * *"), Option.jvmZone()};
-        store.once("statistics", grant -> summarize(grant.period()), nightly);
-        assertEquals(List.of("invoice", "statistics"), done);
+        assertEquals(List.of("invoice"), done);
+    }
+
+    @Test
+    void aNightlyJobRunsOnceInItsPeriod() throws Exception {
+        for (int call = 0; call < 3; call++) {
+            Option[] nightly = {Option.every("0 2 * * *"), Option.jvmZone()};
+            store.once("statistics", grant -> summarize(grant.period()), nightly);
+        }
+        assertFalse(done.isEmpty());
+        assertEquals(done.stream().distinct().toList(), done);
     }
 
     String sendInvoice() {
@@ -55,29 +64,28 @@ class ManualTest {
     }
 
     String summarize(String day) {
-        done.add("statistics");
+        done.add(day);
         return day;
     }
 
     static void importRows(Store store, List<String> rows, Consumer<String> importer) throws InterruptedException {
         try (Grant grant = store.lock("import")) {
             for (String row : rows) {
-                if (!grant.isHeld()) break;
+                grant.requireHeld();
                 importer.accept(row);
             }
-        } catch (HoldfastException.Lost e) {
-            System.err.println("the import has lost its lock, and another import may have begun");
         }
     }
 
     @Test
-    void anImportStopsWhenItsLockIsLost() throws InterruptedException {
+    void anImportStopsWhenItsLockIsLost() {
         try (Store store = Store.open("memory:")) {
             List<String> imported = new ArrayList<>();
-            importRows(store, List.of("first", "second"), row -> {
+            Consumer<String> importer = row -> {
                 imported.add(row);
                 store.forceUnlock("import");
-            });
+            };
+            assertThrows(HoldfastException.Lost.class, () -> importRows(store, List.of("first", "second"), importer));
             assertEquals(List.of("first"), imported);
         }
     }
@@ -91,7 +99,10 @@ class ManualTest {
     void lead() throws InterruptedException {
         while (true) {
             try (Grant grant = store.lock("leader")) {
-                while (grant.isHeld()) leadOneStep();
+                while (true) {
+                    grant.requireHeld();
+                    leadOneStep();
+                }
             } catch (HoldfastException.Lost e) {
                 System.err.println("no longer the leader");
             }
@@ -99,6 +110,7 @@ class ManualTest {
     }
 
     void leadOneStep() throws InterruptedException {
+        assertThrows(HoldfastException.Busy.class, () -> store.lock("leader", Option.waitAtMost(Duration.ZERO)));
         done.add("step");
         if (done.size() == 2) throw new InterruptedException();
         store.forceUnlock("leader");
