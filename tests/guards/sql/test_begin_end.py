@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: MIT
 """MySQL's routines for a caller that owns its transaction."""
 
+import re
 import secrets
 
 import pytest
 from database import Session
-from support import check_order, refused, stamp
+from support import ROOT, check_order, refused, stamp
 from test_scopes import HOUR_MS, Scope, done, pay
 
 
@@ -62,6 +63,19 @@ def test_inner_scopes_must_be_closed_but_those_of_earlier_transactions_need_not(
     Scope(new, key=b"inner").close()
     commit(new, nonce)
     assert [pay(new, key=key) for key in (b"job", b"inner")] == [done(), done()]
+
+
+def test_the_guides_repair_frees_an_unfinished_key(new):
+    (repair,) = re.findall(r"```sql\n(.*?)```", (ROOT / "docs/guide/transactions.md").read_text(), re.S)
+    for expected in "run", "unfinished":
+        begin(new, key=b"order:1001", raises=False)
+        assert state(new) == expected
+        new("COMMIT")
+    new(repair)
+    pay(new, key=b"order:1001")
+    balance = new.balance()
+    assert pay(new, key=b"order:1001") == done()
+    assert new.balance() == balance > 0
 
 
 def test_autocommit_is_refused(new):
