@@ -22,6 +22,9 @@ public class HoldfastProperties {
      */
     private boolean strict;
 
+    /** Whether to look at start-up for calls of an annotated method from its own bean, which take no lock. */
+    private boolean checkSelfCalls = true;
+
     /**
      * Text that precedes each key of the annotations, and each name of ShedLock and Spring Integration, such as shop/.
      * It keeps applications that share a store apart.
@@ -65,6 +68,20 @@ public class HoldfastProperties {
      */
     public void setStrict(boolean strict) {
         this.strict = strict;
+    }
+
+    /** {@return whether the starter looks for calls of an annotated method from its own bean} */
+    public boolean isCheckSelfCalls() {
+        return checkSelfCalls;
+    }
+
+    /**
+     * Sets {@code holdfast.check-self-calls}.
+     *
+     * @param checkSelfCalls whether the starter looks for calls of an annotated method from its own bean
+     */
+    public void setCheckSelfCalls(boolean checkSelfCalls) {
+        this.checkSelfCalls = checkSelfCalls;
     }
 
     /** {@return the text that precedes the keys of the annotations and the names of the adapters} */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
+import holdfast.spring.selfcalls.SelfCalls;
 import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -27,6 +28,8 @@ import org.springframework.util.function.SingletonSupplier;
  * No order could do that: Spring Retry's advice has the number next to the transaction's, and both can be changed.
  */
 final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcessor, SmartInitializingSingleton, Ordered {
+    private static final String SWITCH = "; if the call is right as it is, set holdfast.check-self-calls=false";
+
     private final ConfigurableListableBeanFactory beans;
     private final Mistakes mistakes;
     private final Map<Class<?>, List<String>> selfCalls = new ConcurrentHashMap<>();
@@ -67,14 +70,20 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         Class<?> type = ClassUtils.getUserClass(AopUtils.getTargetClass(bean));
         List<Method> methods = Methods.annotatedIn(type);
         if (methods.isEmpty()) return bean;
+        List<String> calls = selfCallsOf(bean, type);
         for (Method method : methods) explained(method, () -> advise(bean, method, type));
         Advised proxy = (Advised) bean;
-        for (String call : selfCalls.computeIfAbsent(type, each -> SelfCalls.in(each, proxy))) {
-            mistakes.report(call, IllegalStateException::new);
-        }
+        for (String call : calls) mistakes.report(call + SWITCH, IllegalStateException::new);
         proxy.removeAdvisor(placeholderOf(proxy));
         beans.registerDependentBean(HoldfastAutoConfiguration.RUNNERS, name); // the store outlives the bean
         return bean;
+    }
+
+    /** It needs the proxy as Spring has made it. */
+    private List<String> selfCallsOf(Object bean, Class<?> type) {
+        if (!mistakes.checksSelfCalls || !(bean instanceof Advised proxy)) return List.of();
+        return selfCalls.computeIfAbsent(
+                type, each -> SelfCalls.in(each, method -> TransactionAdvice.writableAttribute(proxy, method, each)));
     }
 
     private Advisor advise(Object bean, Method method, Class<?> type) {

@@ -14,12 +14,14 @@ final class Mistakes {
     private static final Log LOG = LogFactory.getLog(Mistakes.class);
 
     final boolean isStrict;
+    final boolean checksSelfCalls;
     private final Set<String> reported = ConcurrentHashMap.newKeySet();
 
     /** The post-processors need the mode before the bean of the properties can exist. */
     Mistakes(Environment environment) {
-        isStrict =
-                Binder.get(environment).bind("holdfast.strict", Boolean.class).orElse(false);
+        Binder properties = Binder.get(environment);
+        isStrict = properties.bind("holdfast.strict", Boolean.class).orElse(false);
+        checksSelfCalls = properties.bind("holdfast.check-self-calls", Boolean.class).orElse(true);
     }
 
     void report(String text, Function<String, RuntimeException> refusal) {

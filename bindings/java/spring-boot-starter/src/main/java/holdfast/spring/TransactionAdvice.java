@@ -36,8 +36,14 @@ record TransactionAdvice(
         return advice;
     }
 
-    /** Like {@link #find}, but it never throws. */
-    static TransactionAdvice lookUp(Advised proxy, Method method, Class<?> targetClass) {
+    /** Returns null unless the method runs in a transaction that can write. */
+    static TransactionAttribute writableAttribute(Advised proxy, Method method, Class<?> targetClass) {
+        TransactionAdvice advice = lookUp(proxy, method, targetClass);
+        boolean canWrite = advice != null && advice.needsTransaction() && !advice.attribute.isReadOnly();
+        return canWrite ? advice.attribute : null;
+    }
+
+    private static TransactionAdvice lookUp(Advised proxy, Method method, Class<?> targetClass) {
         for (Advisor advisor : proxy.getAdvisors()) {
             if (!(advisor.getAdvice() instanceof TransactionInterceptor interceptor)) continue;
             TransactionAttributeSource source = interceptor.getTransactionAttributeSource();

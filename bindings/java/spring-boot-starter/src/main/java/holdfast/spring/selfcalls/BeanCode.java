@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-package holdfast.spring;
+package holdfast.spring.selfcalls;
 
 import java.io.IOException;
 import java.io.InputStream;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
-package holdfast.spring;
+package holdfast.spring.selfcalls;
 
-import holdfast.spring.BeanCode.Body;
-import holdfast.spring.Invocation.Setting;
+import holdfast.spring.selfcalls.BeanCode.Body;
+import holdfast.spring.selfcalls.Invocation.Setting;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.Proxy;
@@ -11,8 +11,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.IntStream;
-import org.springframework.aop.framework.Advised;
 import org.springframework.transaction.interceptor.TransactionAttribute;
 import org.springframework.transaction.support.TransactionCallback;
 
@@ -20,7 +20,7 @@ import org.springframework.transaction.support.TransactionCallback;
  * Finds the calls that do not pass a bean's proxy, and so miss some of their {@link Needs}. It follows the calls from
  * each method at which a thread can enter the bean.
  */
-final class SelfCalls {
+public final class SelfCalls {
     private static final String REMEDY =
             "; call it from another bean, or through a @Lazy field of this bean's own type";
     private static final String REMEDY_OF_ONCE = REMEDY + ", and remove the caller's @Once if it has the same key";
@@ -32,21 +32,25 @@ final class SelfCalls {
         }
     }
 
-    private final Class<?> type;
-    private final Advised proxy;
+    private final Function<Method, TransactionAttribute> transactions;
     private final BeanCode code;
     private final Set<Body> reached = new HashSet<>();
     private final Map<String, String> messages = new LinkedHashMap<>();
 
-    private SelfCalls(Class<?> type, Advised proxy) {
-        this.type = type;
-        this.proxy = proxy;
+    private SelfCalls(Class<?> type, Function<Method, TransactionAttribute> transactions) {
+        this.transactions = transactions;
         code = new BeanCode(type);
     }
 
-    /** Returns a message for each such call. */
-    static List<String> in(Class<?> type, Advised proxy) {
-        return Proxy.isProxyClass(type) ? List.of() : new SelfCalls(type, proxy).find();
+    /**
+     * Checks one class.
+     *
+     * @param type the class of the bean
+     * @param transactions gives the attribute of a method's writable transaction, or null if it has none
+     * @return a message for each such call
+     */
+    public static List<String> in(Class<?> type, Function<Method, TransactionAttribute> transactions) {
+        return Proxy.isProxyClass(type) ? List.of() : new SelfCalls(type, transactions).find();
     }
 
     /** A private method that nobody calls is an entry too, as with @PostConstruct. */
@@ -123,7 +127,7 @@ final class SelfCalls {
     private String problemOf(Frame frame) {
         Method method = frame.body.method();
         if (!isExposed(method)) return null;
-        Set<String> missing = KeyTexts.withArguments(Needs.of(method, transactionOf(method)), frame.arguments);
+        Set<String> missing = KeyTexts.withArguments(Needs.of(method, transactions.apply(method)), frame.arguments);
         boolean isNestedOnce = Needs.has(missing, Needs.MARK) && Needs.has(frame.given, Needs.MARK);
         missing.removeAll(frame.given);
         if (isNestedOnce && (frame.isRepeated || Needs.has(missing, Needs.MARK))) {
@@ -135,15 +139,7 @@ final class SelfCalls {
     }
 
     private Set<String> givenBy(Method method) {
-        return method == null ? Set.of() : Needs.givenBy(method, transactionOf(method));
-    }
-
-    private TransactionAttribute transactionOf(Method method) {
-        TransactionAdvice advice = TransactionAdvice.lookUp(proxy, method, type);
-        boolean canWrite = advice != null
-                && advice.needsTransaction()
-                && !advice.attribute().isReadOnly();
-        return canWrite ? advice.attribute() : null;
+        return method == null ? Set.of() : Needs.givenBy(method, transactions.apply(method));
     }
 
     private void report(Body caller, Body called, String problem) {

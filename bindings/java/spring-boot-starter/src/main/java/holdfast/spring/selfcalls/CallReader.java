@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
-package holdfast.spring;
+package holdfast.spring.selfcalls;
 
 import static org.springframework.asm.Opcodes.*;
 
-import holdfast.spring.Invocation.Setting;
+import holdfast.spring.selfcalls.Invocation.Setting;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;

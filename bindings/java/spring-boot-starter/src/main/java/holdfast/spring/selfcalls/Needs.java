@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MIT
-package holdfast.spring;
+package holdfast.spring.selfcalls;
 
+import holdfast.spring.Locked;
+import holdfast.spring.Once;
 import java.lang.reflect.Method;
 import java.util.HashSet;
 import java.util.List;

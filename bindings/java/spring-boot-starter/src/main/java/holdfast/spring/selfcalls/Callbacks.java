@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
-package holdfast.spring;
+package holdfast.spring.selfcalls;
 
-import holdfast.spring.Invocation.Setting;
+import holdfast.spring.selfcalls.Invocation.Setting;
 import java.util.regex.Pattern;
 import org.springframework.asm.Type;
 

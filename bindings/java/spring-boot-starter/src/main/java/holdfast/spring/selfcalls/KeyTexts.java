@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-package holdfast.spring;
+package holdfast.spring.selfcalls;
 
 import java.lang.reflect.Method;
 import java.util.HashSet;
