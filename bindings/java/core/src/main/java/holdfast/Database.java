@@ -39,9 +39,9 @@ final class Database {
         String product = productOf(connection);
         isMysql = "MySQL".equals(product) || "MariaDB".equals(product);
         if (!isMysql && !"PostgreSQL".equals(product)) {
-            throw HoldfastException.of(
-                    "HF_ETRANSACTION",
-                    "this connection leads to " + product + ", but the guards need PostgreSQL, MySQL or MariaDB");
+            String text = "this connection leads to " + product + ", but the guards need PostgreSQL, MySQL or MariaDB";
+            String forTests = "; to test Spring's annotations on jdbc:h2:mem:, set holdfast.url=memory:";
+            throw HoldfastException.of("HF_ETRANSACTION", "H2".equals(product) ? text + forTests : text);
         }
     }
 

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * A lock that is held. The grant belongs to no thread, so any thread may use and close it. Unless it has a fixed lease,
@@ -30,12 +31,15 @@ public final class Grant implements AutoCloseable {
     final Reply reply;
     /** Whether an open transaction of Spring has guarded it. A second guard would wait for that transaction. */
     volatile boolean hasOpenGuard;
-    /** The connections of that transaction, unless Holdfast has begun it. */
+    /** The connections of that transaction. */
     volatile List<Connection> guardedConnections = List.of();
     /** Whether a transaction of Spring keeps it, also during the callbacks after its commit. */
     volatile boolean endsWithTransaction;
     /** Whether it was taken in a read-only transaction that is still open, and that sees only older values. */
     volatile boolean hasOldSnapshot;
+
+    /** How often it was guarded. */
+    final AtomicInteger guards = new AtomicInteger();
 
     volatile Runnable beforeUnguardedClose = () -> {};
 
@@ -168,9 +172,14 @@ public final class Grant implements AutoCloseable {
 
     void guardDatabase(Connection connection) {
         isGuarded = false;
+        sendGuard(connection);
+        isGuarded = true;
+    }
+
+    void sendGuard(Connection connection) {
         requireStamps();
         Jdbc.guard(connection, stamps());
-        isGuarded = true;
+        guards.incrementAndGet();
     }
 
     void requireStamps() {

@@ -26,6 +26,7 @@ final class Hold {
     }
 
     final Grant grant;
+    final long takenNanos = System.nanoTime();
     private final Level first;
     private final List<Level> levels = new ArrayList<>();
     /** The level that an open transaction keeps, or null. The thread can neither count it nor unlock it. */
@@ -58,6 +59,15 @@ final class Hold {
 
     boolean isKept() {
         return kept != null;
+    }
+
+    /** Tells whether the thread has neither unlocked this exclusive lock nor asked about its loss. */
+    boolean isInUse() {
+        return abandoned == null && count(Mode.MUTEX) + count(Mode.WRITE) > 0;
+    }
+
+    boolean isRenewed() {
+        return allLevels().anyMatch(Level::isRenewed);
     }
 
     private Stream<Level> allLevels() {
@@ -131,7 +141,7 @@ final class Hold {
     private void applyLevels() {
         boolean outlastsThread = grant.lease.isFirm() && allLevels().allMatch(Level::isFirm);
         grant.lease.owner = outlastsThread ? null : Thread.currentThread();
-        if (!first.isRenewed()) grant.setRenewal(allLevels().anyMatch(Level::isRenewed));
+        if (!first.isRenewed()) grant.setRenewal(isRenewed());
     }
 
     /** Frees the name, because the thread knows of the loss and may never unlock. */

@@ -3,8 +3,10 @@ package holdfast;
 
 import java.util.ArrayDeque;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
@@ -30,6 +32,9 @@ final class Holds {
     /** The grants that this thread has taken, by their names. Another thread that closes one removes it. */
     private final Map<String, Taken> taken = new ConcurrentHashMap<>();
 
+    /** What the thread's latest attempt to lock, or a guard since then, has thrown. It may be null. */
+    RuntimeException failure;
+
     private int sweepSize = LEAST_SWEEP_SIZE;
     private int takenSweepSize = LEAST_SWEEP_SIZE;
 
@@ -54,6 +59,30 @@ final class Holds {
     /** Returns the grants that this thread has taken, and that nobody has closed. */
     Stream<Grant> grants() {
         return taken.values().stream().map(Taken::grant).distinct();
+    }
+
+    /** Tells whether this thread has taken the name. Any thread may ask. */
+    boolean hasTaken(String name) {
+        return taken.containsKey(name);
+    }
+
+    /** Returns the grant of this name that a transaction of this thread keeps, even a suspended one, or null. */
+    Grant ofTransaction(String name) {
+        Taken entry = taken.get(name);
+        return entry != null
+                        && entry.grant().endsWithTransaction
+                        && entry.grant().isHeld()
+                ? entry.grant()
+                : null;
+    }
+
+    /** Returns the holds that are {@linkplain Hold#isInUse in use}, the latest first. */
+    List<Hold> inUse() {
+        return holds.values().stream()
+                .map(Deque::getFirst)
+                .filter(Hold::isInUse)
+                .sorted(Comparator.comparingLong(hold -> -hold.takenNanos))
+                .toList();
     }
 
     /** A grant whose lease runs out may never be closed. */

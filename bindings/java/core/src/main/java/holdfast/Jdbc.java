@@ -2,6 +2,7 @@
 package holdfast;
 
 import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -13,6 +14,9 @@ import java.util.concurrent.ConcurrentHashMap;
  * because it also checks the commit.
  */
 public final class Jdbc {
+    static final String READ_COMMITTED = "; lock before the transaction begins, or run it at READ COMMITTED, as with "
+            + "spring.datasource.hikari.transaction-isolation=TRANSACTION_READ_COMMITTED";
+
     private static final Map<Connection, Thread> USERS = new ConcurrentHashMap<>();
 
     /**
@@ -33,9 +37,23 @@ public final class Jdbc {
 
     private Jdbc() {}
 
-    /** Without a savepoint, PostgreSQL would answer a commit after a refusal with a silent rollback. */
     static void guard(Connection connection, List<String> stamps) {
-        Database database = Database.single(connection);
+        try {
+            guardEach(Database.single(connection), stamps);
+        } catch (HoldfastException.Retry e) {
+            if (!(e.getCause() instanceof SQLException cause) || !isOldSnapshot(cause)) throw e;
+            String problem = ". The transaction's snapshot hides an earlier holder's commit";
+            throw HoldfastException.of("HF_RETRY", e.getMessage() + problem + READ_COMMITTED, cause);
+        }
+    }
+
+    /** These are the guard's own refusal, MariaDB's and PostgreSQL's. A deadlock has other numbers. */
+    private static boolean isOldSnapshot(SQLException error) {
+        return SqlErrors.numberOf(error).matches("31008|1020|40001");
+    }
+
+    /** Without a savepoint, PostgreSQL would answer a commit after a refusal with a silent rollback. */
+    private static void guardEach(Database database, List<String> stamps) {
         for (String stamp : stamps.stream().sorted().toList()) {
             if (database.isMysql) {
                 guardOnMysql(database, stamp);

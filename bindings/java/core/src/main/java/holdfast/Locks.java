@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 /** The grants of one attempt of {@link Transactions}: that of a periodic job, that of its names, both, or none. */
 final class Locks implements AutoCloseable {
     final Terms terms;
-    /** These also include the grants that the thread has through {@link Store#asLock}, which stay its own. */
+    /** These also include the grants of {@link Store#asLock} and of a suspended transaction, which stay held. */
     final List<Grant> grants = new ArrayList<>();
 
     /** The connections on which suspended transactions have guarded the thread's own grants. */
@@ -74,17 +74,20 @@ final class Locks implements AutoCloseable {
             names.removeIf(terms.mark.key()::equals);
             request.computeIfPresent("wait", (name, wait) -> Math.max((Long) wait - began.elapsed(), 0));
         }
-        names.removeIf(name -> borrow(store.asLock(name)));
+        names.removeIf(name -> borrow(store, name));
         if (names.isEmpty()) return;
         ofNames = store.acquire("mutex", names, request);
         store.holds().bind(ofNames);
         add(ofNames);
     }
 
-    private boolean borrow(ThreadLock lock) {
-        if (!lock.isHeldByCurrentThread()) return false;
-        add(lock.grant());
-        suspendedGuards.put(lock.grant(), lock.grant().guardedConnections);
+    private boolean borrow(Store store, String name) {
+        ThreadLock lock = store.asLock(name);
+        Grant grant =
+                lock.isHeldByCurrentThread() ? lock.grant() : store.holds().ofTransaction(name);
+        if (grant == null) return false;
+        if (!grants.contains(grant)) add(grant);
+        suspendedGuards.put(grant, grant.guardedConnections);
         return true;
     }
 

@@ -2,6 +2,8 @@
 package holdfast;
 
 import java.sql.Connection;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -12,10 +14,17 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 record OldSnapshot(Grant grant) implements TransactionSynchronization {
     /** Call it right after the lock was taken. */
     static void watch(Grant grant) {
-        if (!SpringThread.canObserveEnd() || !Sessions.mayHaveRead()) return;
-        if (SpringThread.current().connections().stream().noneMatch(OldSnapshot::hidesCommits)) return;
+        if (!SpringThread.canObserveEnd() || !Sessions.mayHaveRead() || !isPossible()) return;
         grant.hasOldSnapshot = true;
         TransactionSynchronizationManager.registerSynchronization(new OldSnapshot(grant));
+    }
+
+    /** Tells whether the isolation level of the thread's transaction hides the commits after its first read. */
+    static boolean isPossible() {
+        List<Connection> connections = SpringThread.current().connections();
+        AtomicBoolean hides = new AtomicBoolean();
+        SpringThread.keepingRoutes(() -> hides.set(connections.stream().anyMatch(OldSnapshot::hidesCommits)));
+        return hides.get();
     }
 
     private static boolean hidesCommits(Connection connection) {

@@ -34,16 +34,24 @@ final class RouteWatch implements InvocationHandler {
 
     /** Call it before Holdfast's own statements, and run the returned action after them. */
     static Runnable beforeGuard(DataSource dataSource, Connection connection) {
-        Object handler = Wrappers.handlerOf(Wrappers.find(connection, ConnectionProxy.class));
-        boolean isLazy =
-                handler != null && handler.getClass().getEnclosingClass() == LazyConnectionDataSourceProxy.class;
-        if (!isLazy || !Routers.routes(dataSource)) return () -> {};
-        DirectFieldAccessor lazyProxy = new DirectFieldAccessor(handler);
+        if (!isLazyRouter(dataSource, connection)) return () -> {};
+        DirectFieldAccessor lazyProxy = new DirectFieldAccessor(handlerOf(connection));
         Object target = lazyProxy.getPropertyValue(TARGET);
         if (target == null) return new RouteWatch(dataSource, lazyProxy)::start;
         if (!(Wrappers.handlerOf(target) instanceof RouteWatch earlier)) return () -> {}; // the work has chosen
         earlier.stop();
         return earlier::start;
+    }
+
+    static boolean isLazyRouter(DataSource dataSource, Connection connection) {
+        Object handler = handlerOf(connection);
+        boolean isLazy =
+                handler != null && handler.getClass().getEnclosingClass() == LazyConnectionDataSourceProxy.class;
+        return isLazy && Routers.routes(dataSource);
+    }
+
+    private static Object handlerOf(Connection connection) {
+        return Wrappers.handlerOf(Wrappers.find(connection, ConnectionProxy.class));
     }
 
     private void start() {

@@ -45,6 +45,13 @@ final class SpringConnections {
         }
     }
 
+    /** Tells whether the transaction's first statement chooses its database. */
+    static boolean routesLazily() {
+        return TransactionSynchronizationManager.getResourceMap().keySet().stream()
+                .anyMatch(key ->
+                        key instanceof DataSource used && of(used) != null && RouteWatch.isLazyRouter(used, of(used)));
+    }
+
     /** PostgreSQL answers the commit of a failed transaction with a silent rollback. This makes that commit fail. */
     static void checkBeforeCommit(Connection connection) {
         if (!Database.productOf(connection).equals("PostgreSQL")) return;

@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
-import java.lang.StackWalker.StackFrame;
-import java.lang.System.Logger.Level;
+import static holdfast.SpringWarnings.caller;
+
 import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.stream.Stream;
-import org.springframework.transaction.support.TransactionSynchronization;
+import java.util.Objects;
+import java.util.concurrent.Callable;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
@@ -21,13 +19,16 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 public final class SpringLocks {
     private static final String REMEDY = "; set holdfast.strict=true, or put @Locked on the @Transactional method";
 
+    final SpringWarnings warnings = new SpringWarnings();
+
     private final Store store;
     private final boolean isStrict;
-    private final Set<String> warnings = ConcurrentHashMap.newKeySet();
+    private final InnerWaits waits;
 
     private SpringLocks(Store store, boolean isStrict) {
         this.store = store;
         this.isStrict = isStrict;
+        waits = new InnerWaits(store);
     }
 
     /**
@@ -39,6 +40,7 @@ public final class SpringLocks {
      * @return an object that all threads may share
      */
     public static SpringLocks install(Store store, boolean isStrict) {
+        if (store.springLocks != null && store.springLocks.isStrict == isStrict) return store.springLocks;
         SpringLocks locks = new SpringLocks(store, isStrict);
         store.springLocks = locks;
         return locks;
@@ -63,22 +65,38 @@ public final class SpringLocks {
         }
     }
 
-    /** Like {@link #afterBegin(List, String)}, for the locks of an earlier transaction, as in its afterCommit(). */
+    /** Notes that the thread may wait for a connection, until {@link #afterConnect}. */
+    public void beforeConnect() {
+        waits.beforeConnect(holds());
+    }
+
+    /** Notes that the thread has begun its transaction, or has failed to. */
+    public void afterConnect() {
+        waits.afterConnect(holds());
+    }
+
+    /** A test may have replaced the store with a mock, which returns null. */
+    private Holds holds() {
+        return Objects.requireNonNullElseGet(store.holds(), Holds::new);
+    }
+
+    /** Like {@link #afterBegin(List, String)}, for the locks of an earlier transaction and of {@link Store#asLock}. */
     public void afterBegin() {
-        Holds holds = store.holds();
+        Holds holds = holds();
         if (SpringThread.canWrite())
             holds.grants().filter(grant -> grant.hasOldSnapshot).forEach(OldSnapshot::forbidCommit);
         List<Grant> grants = holds.grants()
                 .filter(grant -> grant.endsWithTransaction && !grant.hasOpenGuard)
                 .toList();
-        if (!grants.isEmpty()) afterBegin(grants, "the caller of " + caller());
+        if (!grants.isEmpty()) afterBegin(grants, caller());
+        if (isStrict && SpringThread.canWrite() && !holds.inUse().isEmpty()) new OuterLocks(this, holds).guard();
     }
 
     private void warnUnlessGuarded(String place) {
         if (SpringThread.isGuarded()
                 || canJoin()
                 || SpringThread.current().connections().isEmpty()) return;
-        warn(place + " holds its lock around a transaction without a guard, which can lose updates" + REMEDY);
+        warnings.warn(place + " holds its lock around a transaction without a guard, which can lose updates" + REMEDY);
     }
 
     /**
@@ -87,14 +105,26 @@ public final class SpringLocks {
      * @param grants exclusive grants that the caller holds until the transaction has ended
      */
     public void guard(List<Grant> grants) {
+        try {
+            sendGuards(grants);
+        } catch (RuntimeException e) {
+            throw TransactionLocks.current().refuse(e);
+        }
+    }
+
+    void sendGuards(List<Grant> grants) {
         SpringThread.keepingRoutes(() -> guardConnections(grants));
     }
 
     private void guardConnections(List<Grant> grants) {
-        List<Connection> connections = SpringThread.current().connections().stream()
+        List<Connection> connections = connectionsToGuard();
+        for (Grant grant : grants) TransactionLocks.current().guard(grant, connections);
+    }
+
+    List<Connection> connectionsToGuard() {
+        return SpringThread.current().connections().stream()
                 .filter(this::needsGuard)
                 .toList();
-        for (Grant grant : grants) TransactionLocks.current().guard(grant, connections);
     }
 
     /** A test in memory has no guards. In afterCommit(), a connection may be back in autocommit. */
@@ -110,9 +140,37 @@ public final class SpringLocks {
     }
 
     /**
-     * Locks and guards further names until the transaction has ended. Call it only if {@link #canJoin} is true. If a
-     * retry can wait for them before its transaction begins, this call tries only once: waiters that occupy all
-     * connections would block a holder that needs one.
+     * Finds a lock that a transaction of this thread keeps, even one that is suspended or has just completed.
+     *
+     * @param name the name of the lock
+     * @return its grant, which the caller must not close, or null
+     */
+    public Grant keptGrant(String name) {
+        return holds().ofTransaction(name);
+    }
+
+    /**
+     * Runs work that may begin guarded transactions, after the caller has suspended the transaction of their manager.
+     *
+     * @param work what to do
+     * @return its result
+     * @throws Exception if the work throws it
+     */
+    public static Object whileSuspended(Callable<?> work) throws Exception {
+        boolean hasOtherManager = SpringThread.hasTransaction();
+        TransactionSynchronizationManager.setActualTransactionActive(false);
+        Runnable resumeCall = Transactions.suspendCall();
+        try {
+            return work.call();
+        } finally {
+            resumeCall.run();
+            TransactionSynchronizationManager.setActualTransactionActive(hasOtherManager);
+        }
+    }
+
+    /**
+     * Locks and guards further names until the thread's transaction has ended. If a retry can wait for them before its
+     * transaction begins, this call gives up as soon as its own wait seems to be in vain.
      *
      * @param names the mutexes to take, in this order
      * @param options those of {@link Store#lock}. By default, the call waits at most 10 s for all names
@@ -122,9 +180,9 @@ public final class SpringLocks {
     public List<Grant> join(List<String> names, Option... options) {
         Map<String, Object> request = Option.collect(options);
         long wait = (Long) request.computeIfAbsent("wait", name -> Database.WAIT);
-        if (wait > 0 && TransactionLocks.current().noteJoin(names, request)) request.put("wait", 0L);
+        boolean mayRetry = wait > 0 && TransactionLocks.current().noteJoin(names, request);
         try {
-            return joinAll(names, request);
+            return joinAll(names, request, mayRetry);
         } catch (HoldfastException.Busy e) {
             String advice = "; that holder may be waiting for this transaction, so give the outer call retries";
             HoldfastException retry = HoldfastException.of("HF_RETRY", e.getMessage() + advice, e);
@@ -134,7 +192,7 @@ public final class SpringLocks {
     }
 
     /**
-     * Like {@link #join}, for a transaction that can go on without these names.
+     * Like {@link #join}, for a transaction that has no lock yet, or can go on without these names.
      *
      * @param names the mutexes to take, in this order
      * @param options those of {@link #join}
@@ -142,26 +200,36 @@ public final class SpringLocks {
      * @throws HoldfastException.Busy if the wait ends first
      */
     public List<Grant> joinUnlessBusy(List<String> names, Option... options) {
-        return joinAll(names, Option.collect(options));
+        return joinAll(names, Option.collect(options), false);
     }
 
-    private List<Grant> joinAll(List<String> names, Map<String, Object> request) {
+    private List<Grant> joinAll(List<String> names, Map<String, Object> request, boolean mayRetry) {
         Deadline deadline = Deadline.in((Long) request.getOrDefault("wait", Database.WAIT));
+        boolean isFair = request.containsKey("fair");
         List<Grant> grants = new ArrayList<>();
         for (String name : names) {
-            request.put("wait", Math.max(deadline.left(), 0));
-            Grant owned = TransactionLocks.current().ownersGrant(name);
-            grants.add(owned != null ? owned : joinOne(store.asLock(name), request));
+            long left = Math.max(deadline.left(), 0);
+            InnerWaits.Step step = wait -> joinOne(name, request, wait);
+            try {
+                grants.add(mayRetry ? waits.takeOrGiveWay(name, left, isFair, step) : waits.take(left, step));
+            } catch (InterruptedException e) {
+                throw HoldfastException.interrupted("the wait for " + name, e);
+            }
         }
         return grants;
     }
 
-    private Grant joinOne(ThreadLock lock, Map<String, Object> request) {
-        try {
-            lockAndGuard(lock, request);
-        } catch (InterruptedException e) {
-            throw HoldfastException.interrupted("the wait for " + lock.getName(), e);
+    private Grant joinOne(String name, Map<String, Object> request, long wait) throws InterruptedException {
+        Grant owned = TransactionLocks.current().ownersGrant(name);
+        if (owned != null) return owned;
+        Grant kept = keptGrant(name);
+        if (kept != null && holds().latest(name, Mode.MUTEX) == null) { // a ThreadLock cannot enter it again
+            guard(List.of(kept));
+            return kept;
         }
+        ThreadLock lock = store.asLock(name);
+        request.put("wait", wait);
+        lockAndGuard(lock, request);
         Grant grant = lock.grant();
         lock.unlock();
         return grant;
@@ -171,8 +239,18 @@ public final class SpringLocks {
     void lock(ThreadLock lock, Map<String, Object> options) throws InterruptedException {
         Map<String, Object> request = new HashMap<>(options);
         if (store.holds().hasKept()) request.putIfAbsent("wait", Database.WAIT);
-        if (isStrict && SpringThread.canWrite()) lockAndGuard(lock, request);
-        else lockWithoutGuard(lock, request);
+        try {
+            if (isStrict && SpringThread.canWrite()) lockAndGuard(lock, request);
+            else lockWithoutGuard(lock, request);
+        } catch (RuntimeException e) {
+            if (isStrict && SpringThread.canObserveEnd()) TransactionLocks.current().lockFailure = e;
+            throw e;
+        }
+    }
+
+    /** Tells whether strict mode has thrown this failure, which may be null, in the thread's transaction. */
+    boolean hasRefused(RuntimeException failure) {
+        return failure != null && SpringThread.canObserveEnd() && TransactionLocks.current().lockFailure == failure;
     }
 
     private void lockWithoutGuard(ThreadLock lock, Map<String, Object> request) throws InterruptedException {
@@ -188,10 +266,11 @@ public final class SpringLocks {
     /** Spring also keeps a session for a web request, a read-only transaction, SUPPORTS and NOT_SUPPORTED. */
     private void forgetEarlierReads(Grant grant) {
         if (isStrict) {
+            if (SpringThread.canObserveEnd()) warnings.checkIsolation();
             OldSnapshot.watch(grant);
             Sessions.refresh();
         } else if (TransactionSynchronizationManager.isSynchronizationActive() && Sessions.mayHaveRead()) {
-            warn(caller() + " locks in a session that can answer with values from before the lock" + REMEDY);
+            warnings.warn(caller() + " locks in a session that can answer with values from before the lock" + REMEDY);
         }
     }
 
@@ -207,7 +286,7 @@ public final class SpringLocks {
         grant.beforeUnguardedClose = () -> {
             if (!transaction.isRunning()) return;
             if (isStrict) close.forbidCommitIfWritten(caller());
-            else warnAtCommit(caller() + EarlyClose.PROBLEM);
+            else warnings.warnAtCommit(caller() + EarlyClose.PROBLEM);
         };
     }
 
@@ -219,9 +298,11 @@ public final class SpringLocks {
 
     private void lockAndGuard(ThreadLock lock, Map<String, Object> request) throws InterruptedException {
         lock.take(request);
+        boolean isNew = lock.isLastLevel();
         TransactionLocks.current().keep(lock);
         try {
             guard(List.of(lock.grant()));
+            if (isNew) warnings.checkIsolation();
         } catch (RuntimeException e) {
             lock.unlock();
             throw e;
@@ -234,45 +315,16 @@ public final class SpringLocks {
         if (isStrict) {
             keepEarlierLock(lock);
         } else {
-            warnAtCommit(caller() + " unlocks before its transaction commits, which can lose updates" + REMEDY);
+            warnings.warnAtCommit(
+                    caller() + " unlocks before its transaction commits, which can lose updates" + REMEDY);
         }
     }
 
-    /** The transaction's name tells apart the places that share a helper. */
-    private void warnAtCommit(String problem) {
-        String name = TransactionSynchronizationManager.getCurrentTransactionName();
-        String text = name == null ? problem : "In " + name + ", " + problem;
-        TransactionSynchronizationManager.registerSynchronization(new Warning(this, text));
-    }
-
-    /** Spring keeps its callbacks in a set, so a loop of unlocks adds only one. */
-    private record Warning(SpringLocks locks, String text) implements TransactionSynchronization {
-        @Override
-        public void beforeCommit(boolean readOnly) {
-            locks.warn(text);
-        }
-    }
-
-    /** A lock from before the transaction has no guard, so only a lock that is still held lets it commit. */
+    /** If a lock from before the transaction has no guard there, it must still be held at the commit. */
     private static void keepEarlierLock(ThreadLock lock) {
         Grant grant = lock.grant();
         if (!grant.isHeld()) return;
         TransactionLocks.current().keep(lock);
-        SpringThread.beforeCommit(grant::requireHeld);
-    }
-
-    private static String caller() {
-        return StackWalker.getInstance()
-                .walk(frames -> frames.filter(SpringLocks::isOfApplication).findFirst())
-                .map(StackFrame::toString)
-                .orElse("a thread");
-    }
-
-    private static boolean isOfApplication(StackFrame frame) {
-        return Stream.of("holdfast.", "org.springframework.", "java.").noneMatch(frame.getClassName()::startsWith);
-    }
-
-    private void warn(String text) {
-        if (warnings.add(text)) System.getLogger("holdfast").log(Level.WARNING, text);
+        if (!grant.hasOpenGuard) SpringThread.beforeCommit(grant::requireHeld);
     }
 }

@@ -26,7 +26,9 @@ import java.util.concurrent.locks.Lock;
  * {@link #getHoldCount}, its next attempt throws {@code Lost}. The attempt after that takes the name anew.
  *
  * <p><b>Transactions.</b> With the Spring Boot starter's {@code holdfast.strict}, a mutex or a write lock that is taken
- * inside a transaction guards that transaction, and its name stays taken until the transaction ends.
+ * inside a transaction guards that transaction, and its name stays taken until the transaction ends. If such an
+ * attempt throws, the {@code unlock()} of a {@code finally} block does nothing, so the caller gets the refusal. A lock
+ * also guards the transactions that begin under it.
  *
  * <p><b>Failures.</b> Each method that asks the store throws a {@link HoldfastException} if the store fails, and then
  * has acquired nothing. A thread never waits for a name that it holds through a {@code ThreadLock}, {@link Store#once}
@@ -148,6 +150,7 @@ public final class ThreadLock implements Lock {
             enter(request);
             return true;
         } catch (HoldfastException.Busy e) {
+            store.holds().failure = null;
             return false;
         }
     }
@@ -163,8 +166,14 @@ public final class ThreadLock implements Lock {
 
     private void enter(Map<String, Object> request) throws InterruptedException {
         SpringLocks spring = store.springLocks;
-        if (spring == null || mode == Mode.READ) take(request);
-        else spring.lock(this, request);
+        store.holds().failure = null;
+        try {
+            if (spring == null || mode == Mode.READ) take(request);
+            else spring.lock(this, request);
+        } catch (RuntimeException e) {
+            store.holds().failure = e;
+            throw e;
+        }
     }
 
     void take(Map<String, Object> request) throws InterruptedException {
@@ -186,8 +195,21 @@ public final class ThreadLock implements Lock {
     @Override
     public void unlock() {
         SpringLocks spring = store.springLocks;
-        if (spring != null && mode != Mode.READ && isLastLevel()) spring.beforeRelease(this);
-        store.holds().leave(name, mode);
+        RuntimeException failure = store.holds().failure;
+        try {
+            if (spring != null && mode != Mode.READ && isLastLevel()) spring.beforeRelease(this);
+            store.holds().leave(name, mode);
+        } catch (IllegalMonitorStateException e) {
+            if (spring == null || !spring.hasRefused(failure)) throw withCause(e, failure);
+        } catch (HoldfastException.Lost e) {
+            throw withCause(e, failure);
+        }
+    }
+
+    /** In a finally block, the error of an unlock replaces the failure that has led to it. */
+    private static RuntimeException withCause(RuntimeException error, RuntimeException failure) {
+        if (failure != null) error.initCause(failure);
+        return error;
     }
 
     boolean isLastLevel() {

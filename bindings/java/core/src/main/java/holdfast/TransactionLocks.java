@@ -23,6 +23,9 @@ final class TransactionLocks implements TransactionSynchronization {
 
     private boolean isEnding;
 
+    /** What the latest failed attempt to lock has thrown in strict mode, or null. */
+    RuntimeException lockFailure;
+
     /** Returns those of the thread's transaction, whose end must be observable. */
     static TransactionLocks current() {
         for (TransactionSynchronization each : TransactionSynchronizationManager.getSynchronizations()) {
@@ -33,10 +36,13 @@ final class TransactionLocks implements TransactionSynchronization {
         return locks;
     }
 
-    void ownBy(Locks locks) {
+    void ownBy(Locks locks, Connection connection) {
         owner = locks;
         locks.acquired().forEach(grant -> grant.endsWithTransaction = true);
-        locks.grants.stream().filter(grant -> !grant.hasOpenGuard).forEach(this::noteGuard);
+        for (Grant grant : locks.grants) {
+            grant.guards.incrementAndGet();
+            if (!grant.hasOpenGuard) noteGuard(grant, List.of(connection));
+        }
     }
 
     /** Returns whether any of these grants is new to the transaction. */
@@ -82,39 +88,36 @@ final class TransactionLocks implements TransactionSynchronization {
         });
     }
 
-    /**
-     * Guards the grant, even a second time, because a rollback to a savepoint may have undone the first guard. After a
-     * failure the transaction cannot commit: a deadlock may have undone its earlier writes.
-     */
+    /** Guards the grant, even a second time, because a rollback to a savepoint may have undone the first guard. */
     void guard(Grant grant, List<Connection> connections) {
         boolean isFirst = !guarded.contains(grant);
         if (isFirst && grant.hasOpenGuard) return; // a suspended transaction keeps the next holder waiting
-        try {
-            boolean needsPermit = owner != null && permitted.add(grant);
-            for (Connection connection : connections) send(grant, connection, needsPermit);
-            if (isFirst && !connections.isEmpty()) Sessions.refresh();
-            if (owner == null) connections.forEach(each -> SpringConnections.checkBeforeCommit(each));
-            noteGuard(grant);
-            grant.guardedConnections = connections;
-        } catch (RuntimeException e) {
-            RuntimeException refusal = e instanceof HoldfastException.Busy
-                    ? HoldfastException.of("HF_RETRY", e.getMessage() + SqlErrors.REPEAT, e)
-                    : e;
-            SpringThread.forbidCommit(refusal);
-            noteFailure(refusal);
-            throw refusal;
-        }
+        boolean needsPermit = owner != null && permitted.add(grant);
+        for (Connection connection : connections) send(grant, connection, needsPermit);
+        if (isFirst && !connections.isEmpty()) Sessions.refresh();
+        if (owner == null) connections.forEach(each -> SpringConnections.checkBeforeCommit(each));
+        noteGuard(grant, connections);
+    }
+
+    /** Forbids the commit after a failed guard, whose deadlock may have undone earlier writes. Returns the refusal. */
+    RuntimeException refuse(RuntimeException failure) {
+        RuntimeException refusal = failure instanceof HoldfastException.Busy
+                ? HoldfastException.of("HF_RETRY", failure.getMessage() + SqlErrors.REPEAT, failure)
+                : failure;
+        SpringThread.forbidCommit(refusal);
+        noteFailure(refusal);
+        return refusal;
     }
 
     private static void send(Grant grant, Connection connection, boolean needsPermit) {
-        grant.requireStamps();
-        Jdbc.guard(connection, grant.stamps());
+        grant.sendGuard(connection);
         if (needsPermit) OwnedScope.permit(new Database(connection), grant.stamps());
     }
 
-    private void noteGuard(Grant grant) {
+    private void noteGuard(Grant grant, List<Connection> connections) {
         guarded.add(grant);
         grant.hasOpenGuard = true;
+        grant.guardedConnections = connections;
     }
 
     @Override

@@ -219,6 +219,13 @@ public abstract class Transactions<X extends Transaction> {
         }
     }
 
+    /** Lets the thread make calls while its own call's transaction is suspended. Returns the action that ends this. */
+    static Runnable suspendCall() {
+        if (IS_RUNNING.get() == null) return () -> {};
+        IS_RUNNING.remove();
+        return () -> IS_RUNNING.set(true);
+    }
+
     private static void requireNoTransaction(String what) {
         if (IS_RUNNING.get() != null || Jdbc.isInOnceIn()) {
             throw HoldfastException.of(
