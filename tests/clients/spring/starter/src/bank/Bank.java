@@ -13,10 +13,13 @@ import org.springframework.retry.annotation.EnableRetry;
 
 /** An application with JPA, MyBatis and Spring Retry on one database. */
 @SpringBootConfiguration(proxyBeanMethods = false)
-@EnableAutoConfiguration
+@EnableAutoConfiguration(excludeName = {Bank.REDIS_OF_BOOT3, Bank.REDIS_OF_BOOT4})
 @EnableRetry
 @Import(Teller.class)
 class Bank {
+    static final String REDIS_OF_BOOT3 = "org.springframework.boot.autoconfigure.data.redis.RedisAutoConfiguration";
+    static final String REDIS_OF_BOOT4 = "org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration";
+
     @Mapper
     @CacheNamespace
     interface CachedAccounts {

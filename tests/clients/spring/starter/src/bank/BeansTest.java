@@ -3,6 +3,7 @@ package bank;
 
 import static bank.Support.APPLICATION;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -16,6 +17,7 @@ import holdfast.spring.TenantPrefix;
 import java.io.InputStream;
 import java.net.URL;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -26,10 +28,12 @@ import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.mockito.Mockito;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.integration.support.locks.LockRegistry;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.test.util.ReflectionTestUtils;
 
 /** The beans that the starter declares, and its properties. */
@@ -41,7 +45,8 @@ class BeansTest {
     @Test
     void withoutAUrlItWarns(CapturedOutput output) {
         APPLICATION.run(context -> assertThat(output).doesNotContain(WARNING));
-        APPLICATION.withPropertyValues("holdfast.url=").run(context -> assertThat(output).contains(WARNING));
+        APPLICATION.withPropertyValues("holdfast.url=")
+                .run(context -> assertThat(output).contains(WARNING, "holdfast.url=spring.data.redis"));
     }
 
     /** The indicator's types differ between Boot 3 and 4. */
@@ -81,13 +86,16 @@ class BeansTest {
 
     @Test
     void twoServicesWithPrefixesKeepTheirJobsApart() {
-        var service = APPLICATION.withUserConfiguration(WithShedLock.class);
+        String prefix = "holdfast.prefix=${spring.application.name}/";
+        assertThat(Path.of(System.getProperty("source"), "docs/guide/migration.md")).content(StandardCharsets.UTF_8)
+                .contains(prefix);
+        var service = APPLICATION.withUserConfiguration(WithShedLock.class).withPropertyValues(prefix);
         String url = "holdfast.url=" + Support.SHARED_STORE;
         AtomicBoolean hasRun = new AtomicBoolean();
-        Runnable billing = () -> service.withPropertyValues(url, "holdfast.prefix=billing/")
+        Runnable billing = () -> service.withPropertyValues(url, "spring.application.name=billing")
                 .run(context -> context.getBean(WithShedLock.class).run(() -> hasRun.set(true)));
         Runnable meanwhile = () -> CompletableFuture.runAsync(billing).join();
-        service.withPropertyValues(url, "holdfast.prefix=shop/")
+        service.withPropertyValues(url, "spring.application.name=shop")
                 .run(context -> context.getBean(WithShedLock.class).run(meanwhile));
         assertTrue(hasRun.get());
     }
@@ -148,6 +156,38 @@ class BeansTest {
                 .withBean(Store.class, () -> Store.open("memory:"))
                 .withBean(Service.class)
                 .run(context -> assertTrue(context.getBean(Service.class).isLockedIn(context.getBean(Store.class))));
+    }
+
+    @Test
+    void aMockedStoreStarts() {
+        Support.applicationOn(new DriverManagerDataSource("jdbc:h2:mem:mock"))
+                .withBean(Store.class, () -> Mockito.mock(Store.class))
+                .withPropertyValues("holdfast.strict=true", "holdfast.guards.install=true")
+                .run(context -> {
+                    Teller teller = context.getBean(Teller.class);
+                    assertEquals("done", teller.withoutLock(() -> "done"));
+                    assertThatThrownBy(() -> teller.locked("name", () -> null)).hasMessageContaining("memory:");
+                });
+    }
+
+    static class Basket {
+        @Locked(key = "'product:' + #ids")
+        void joined(List<Integer> ids) {}
+
+        @Locked(key = "#ids.!['product:' + #this]")
+        boolean locksEach(List<Integer> ids, Store store) {
+            return ids.stream().allMatch(id -> store.asLock("product:" + id).isLocked());
+        }
+    }
+
+    @Test
+    void aKeyThatJoinsTextWithACollectionWarnsOnce(CapturedOutput output) {
+        APPLICATION.withBean(Basket.class).run(context -> {
+            Basket basket = context.getBean(Basket.class);
+            assertTrue(basket.locksEach(List.of(1, 2), context.getBean(Store.class)));
+            for (int i = 0; i < 2; i++) basket.joined(List.of(i, 7));
+        });
+        assertThat(output).containsOnlyOnce("with a collection").contains("Basket.joined()");
     }
 
     @Test

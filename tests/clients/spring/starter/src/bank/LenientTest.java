@@ -19,7 +19,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
             "holdfast.guards.install=true",
             "spring.datasource.hikari.maximum-pool-size=3"
         })
-class LenientTest extends Habits {
+class LenientTest extends NestedCalls {
     @ParameterizedTest
     @ValueSource(classes = {SameBean.class, Facade.class, UnlockInside.class, CloseInside.class})
     void eachHabitWarnsOnce(Class<? extends Settlement> habit, CapturedOutput output) throws Exception {

@@ -81,6 +81,11 @@ class LockTest {
             return result;
         }
 
+        @Once(key = "#key", maxHold = "200ms")
+        void hanging(String key) throws Exception {
+            LockContext.current().lost().get();
+        }
+
         void fromTheSameBean() throws Exception {
             locked("any", LockContext::current);
         }
@@ -124,6 +129,12 @@ class LockTest {
     @Test
     void aLossIsReported() {
         assertCode("HF_LOST", () -> service.withLease(name));
+    }
+
+    @Test
+    void maxHoldPassesHangingWorkOn() throws Exception {
+        assertCode("HF_LOST", () -> service.hanging(name));
+        assertEquals(7, service.number(name, () -> 7L));
     }
 
     @Test

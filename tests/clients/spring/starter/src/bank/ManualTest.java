@@ -6,29 +6,30 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import holdfast.HoldfastException;
-import holdfast.Store;
 import holdfast.spring.LockContext;
 import holdfast.spring.Locked;
 import holdfast.spring.Once;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.context.annotation.Import;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.test.annotation.DirtiesContext;
 import org.springframework.test.context.TestPropertySource;
 import org.springframework.transaction.annotation.Transactional;
 
-/** The examples of docs/guide/spring.md, word for word. */
+/** The examples of docs/guide/spring.md, word for word, in the set-up of its tests. RecipeTest runs them on servers. */
 @TestPropertySource(properties = {"spring.datasource.url=jdbc:h2:mem:manual", "holdfast.strict=true"})
 @Import(ManualTest.Shop.class)
 @SpringBootTest(properties = "holdfast.url=memory:")
@@ -37,7 +38,6 @@ class ManualTest {
 
     static class Shop {
         @Autowired private JdbcTemplate jdbc;
-        @Autowired private Store store;
 
         @Locked(key = "'order:' + #order", waitAtMost = "3s")
         public void ship(long order) {
@@ -90,8 +90,25 @@ class ManualTest {
         }
 
         private void importRow(String row) {
-            store.forceUnlock("import");
+            jdbc.update("UPDATE account SET balance = balance + 1");
             LockSupport.parkNanos(10_000_000);
+        }
+    }
+
+    record Order(String account, int cents) {}
+
+    static class Refunds {
+        @Autowired private JdbcTemplate jdbc;
+        @Autowired private Shop shop;
+
+        @Transactional
+        public void refund(long id) {
+            Order order = readOrder(id);
+            shop.deposit(order.account(), order.cents());
+        }
+
+        private Order readOrder(long id) {
+            return new Order(jdbc.queryForObject("SELECT id FROM account", String.class), (int) id);
         }
     }
 
@@ -105,10 +122,18 @@ class ManualTest {
     }
 
     @Test
-    void anOrderIsShippedAndADepositCommits(@Autowired Shop shop) {
-        shop.ship(1001);
+    @Transactional
+    void aTransactionalTestMayCallALockedMethod(@Autowired Shop shop) {
         shop.deposit("7", 20);
         assertEquals(120, jdbc.queryForObject("SELECT balance FROM account", Integer.class));
+    }
+
+    @RepeatedTest(2)
+    @DirtiesContext
+    @Tag("slow")
+    void aNewContextHasForgottenTheMarks(@Autowired Shop shop) {
+        shop.charge("7", "1002", 30);
+        assertEquals(70, jdbc.queryForObject("SELECT balance FROM account", Integer.class));
     }
 
     @Test
@@ -117,18 +142,6 @@ class ManualTest {
         assertEquals(first, shop.charge("7", "1001", 30));
         HoldfastException refusal = assertThrows(HoldfastException.class, () -> shop.charge("7", "1001", 31));
         assertEquals(HoldfastException.HF_MISMATCH, refusal.code());
-    }
-
-    @Test
-    void theJobRunsOnceADay(@Autowired Shop shop) {
-        shop.statistics();
-        shop.statistics();
-        assertThat(jdbc.queryForList("SELECT id FROM account WHERE id LIKE 'statistics of 2%'")).isNotEmpty();
-    }
-
-    @Test
-    void anImportStopsWhenItsLockIsLost(@Autowired Shop shop) {
-        assertThrows(IllegalStateException.class, () -> shop.importRows(Collections.nCopies(10_000, "row")));
     }
 
     @Test

@@ -100,6 +100,13 @@ class ProtectedTableTest {
     }
 
     @Test
+    void aNewTransactionMayWrite() throws Exception {
+        teller.withoutLock(() -> teller.lockedInNewTransaction(id, this::deposit));
+        teller.locked(id, () -> Habits.afterCommit(() -> teller.locked(id, this::deposit)));
+        assertEquals(2, balance());
+    }
+
+    @Test
     void anotherRowsLockIsRefused() {
         assertRefused(() -> teller.withRetries(id + "-other", this::deposit));
     }

@@ -105,7 +105,7 @@ class RefusalTest {
                 .withBean(Healthy.class)
                 .run(context -> {
                     HoldfastException error = Support.assertCode("HF_ETRANSACTION", context.getBean(Healthy.class)::work);
-                    assertThat(error).hasMessageContaining("H2");
+                    assertThat(error).hasMessageContainingAll("H2", "holdfast.url=memory:");
                 });
     }
 
@@ -234,9 +234,9 @@ class RefusalTest {
     }
 
     @Refused("propagation")
-    static class RequiresNew {
+    static class Nested {
         @Locked(key = "'name'")
-        @Transactional(propagation = Propagation.REQUIRES_NEW)
+        @Transactional(propagation = Propagation.NESTED)
         void work() {}
     }
 

@@ -3,6 +3,8 @@ package bank;
 
 import static bank.Support.assertCode;
 import static bank.Support.inBackground;
+import static bank.Support.inCrowd;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -11,20 +13,26 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import holdfast.Grant;
+import holdfast.HoldfastException;
+import holdfast.Store;
 import holdfast.ThreadLock;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.dao.DataAccessException;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 /** In strict mode, each habit is right or refused. */
 @SpringBootTest(
         classes = Bank.class,
         properties = {"holdfast.url=memory:", "holdfast.guards.install=true", "holdfast.strict=true"})
-class StrictTest extends Habits {
+class StrictTest extends NestedCalls {
     @ParameterizedTest
     @ValueSource(classes = {Facade.class, UnlockInside.class})
     void noDepositIsLost(Class<? extends Settlement> habit) throws Exception {
@@ -35,6 +43,107 @@ class StrictTest extends Habits {
     void aCallFromTheSameBeanIsRefused() {
         assertThatThrownBy(() -> lostBy(SameBean.class)).hasMessageContaining("on the same bean");
         System.out.println("habits: StrictTest, SameBean: refused at start-up");
+    }
+
+    @Test
+    void theCheckForSelfCallsHasASwitch() {
+        var strict = Support.applicationOn(new DriverManagerDataSource("jdbc:h2:mem:switch"))
+                .withPropertyValues("holdfast.strict=true")
+                .withBean(SameBean.class);
+        String off = "holdfast.check-self-calls=false";
+        strict.run(context -> assertThat(context).getFailure().hasMessageContaining(off));
+        strict.withPropertyValues(off).run(context -> assertThat(context).hasNotFailed());
+    }
+
+    @Test
+    void aRefusalPassesTheUnlocksAndNamesItsRemedy() {
+        ThreadLock lock = store.asLock(id);
+        ThreadLock second = store.asLock("second" + id);
+        assertThat(assertCode("HF_RETRY", () -> teller.atRepeatableRead(() -> {
+            balance();
+            inBackground(() -> underLock(() -> teller.withoutLock(this::deposit))).get();
+            try {
+                lock.lock();
+                second.lock();
+                return deposit();
+            } finally {
+                second.unlock();
+                lock.unlock();
+            }
+        }))).hasMessageContaining("READ COMMITTED");
+        assertEquals(1, balance());
+        assertFalse(lock.isLocked());
+        assertThatThrownBy(lock::unlock)
+                .isInstanceOf(IllegalMonitorStateException.class)
+                .hasCauseInstanceOf(HoldfastException.Retry.class);
+    }
+
+    @Test
+    void anUnlockAfterAFailedTryIsStillAMistake() throws Exception {
+        Grant rival = inBackground(() -> store.lock(id)).get();
+        teller.withoutLock(() -> {
+            assertFalse(store.asLock(id).tryLock());
+            return assertThrows(IllegalMonitorStateException.class, store.asLock(id)::unlock);
+        });
+        rival.close();
+    }
+
+    @Test
+    void aTransactionUnderALostThreadLockIsRefused() {
+        assertThat(assertCode("HF_LOST", () -> underLock(() -> {
+            store.forceUnlock(id);
+            depositAsRival();
+            return teller.withoutLock(this::deposit);
+        }))).hasCauseInstanceOf(HoldfastException.Stale.class);
+        assertEquals(1, balance());
+    }
+
+    @Test
+    void anOuterThreadLockDoesNotAgeTheSnapshot() throws Exception {
+        ThreadLock outer = store.asLock("order" + id);
+        outer.lock();
+        teller.atRepeatableRead(() -> {
+            depositAsRival();
+            return underLock(this::deposit);
+        });
+        teller.atRepeatableRead(() -> balance() + teller.inNewTransaction(this::deposit));
+        outer.unlock();
+        assertEquals(3, balance());
+    }
+
+    @Test
+    void aLeaseThatIsLeftToRunOutRefusesNoLaterTransaction(CapturedOutput output) throws Exception {
+        inCrowd(1, () -> {
+            store.asLock(id).lock(500, TimeUnit.MILLISECONDS);
+            depositAsRival();
+            return teller.withoutLock(this::deposit);
+        });
+        assertEquals(2, balance());
+        assertThat(output).containsOnlyOnce("its lease has run out");
+    }
+
+    @Test
+    void aThreadLockNeedsNoGuardsInTheDatabase(CapturedOutput output) {
+        DataSource bare = Support.newTenant();
+        Support.applicationOn(bare).withPropertyValues("holdfast.strict=true").run(context -> {
+            ThreadLock lock = context.getBean(Store.class).asLock(id);
+            lock.lock();
+            for (int i = 0; i < 2; i++) context.getBean(Teller.class).withoutLock(() -> Support.depositIn(bare));
+            lock.unlock();
+        });
+        assertEquals(2, Support.balanceIn(bare));
+        assertThat(output).containsOnlyOnce("its lock does not guard");
+    }
+
+    @Test
+    void aLockAfterASnapshotWarnsOnce(CapturedOutput output) throws Exception {
+        String warning = "may be older than the lock";
+        Callable<String> inner = () -> teller.locked(id, this::deposit);
+        teller.atReadCommitted(inner);
+        underLock(() -> teller.atRepeatableRead(inner));
+        assertThat(output).doesNotContain(warning);
+        for (int i = 0; i < 2; i++) teller.atRepeatableRead(inner);
+        assertThat(output).containsOnlyOnce(warning).contains("StrictTest.java", "TRANSACTION_READ_COMMITTED");
     }
 
     @Test
@@ -188,7 +297,7 @@ class StrictTest extends Habits {
             Grant rival = inBackground(() -> store.lock(id)).get();
             teller.withRetries("order" + id, () -> {
                 try {
-                    return teller.locked(id, this::deposit);
+                    return teller.impatient(id, this::deposit);
                 } catch (RuntimeException e) {
                     rival.close();
                     return handler.call();

@@ -13,10 +13,16 @@ import org.springframework.retry.annotation.Retryable;
 import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.event.TransactionPhase;
+import org.springframework.transaction.event.TransactionalEventListener;
 
 /** One method for each combination of annotations. The test gives the work. */
 class Teller {
     record Receipt(long number, BigDecimal amount, OffsetDateTime time) {}
+
+    record Event(Callable<?> work) {}
+
+    record LockedEvent(String id, Callable<?> work) {}
 
     /** It has no equals(). */
     static class Bean {
@@ -73,6 +79,46 @@ class Teller {
     @Transactional
     void skipping(String id, Runnable work) {
         work.run();
+    }
+
+    @Locked(key = "#id", retries = 1, waitAtMost = "2m")
+    @Transactional(isolation = Isolation.READ_COMMITTED)
+    <T> T retryingAtReadCommitted(String id, Callable<T> work) throws Exception {
+        return work.call();
+    }
+
+    @Transactional(isolation = Isolation.READ_COMMITTED)
+    <T> T atReadCommitted(Callable<T> work) throws Exception {
+        return work.call();
+    }
+
+    @Transactional(isolation = Isolation.REPEATABLE_READ)
+    <T> T atRepeatableRead(Callable<T> work) throws Exception {
+        return work.call();
+    }
+
+    @Locked(key = "#id")
+    @Transactional(propagation = Propagation.REQUIRES_NEW)
+    <T> T lockedInNewTransaction(String id, Callable<T> work) throws Exception {
+        return work.call();
+    }
+
+    @Once(key = "#key")
+    @Transactional(propagation = Propagation.REQUIRES_NEW)
+    String onceInNewTransaction(String key, Callable<String> work) throws Exception {
+        return work.call();
+    }
+
+    @TransactionalEventListener(phase = TransactionPhase.AFTER_COMPLETION)
+    void listen(Event event) throws Exception {
+        event.work.call();
+    }
+
+    @TransactionalEventListener
+    @Locked(key = "#event.id")
+    @Transactional(propagation = Propagation.REQUIRES_NEW)
+    void listenUnderLock(LockedEvent event) throws Exception {
+        event.work.call();
     }
 
     @Transactional(propagation = Propagation.REQUIRES_NEW)

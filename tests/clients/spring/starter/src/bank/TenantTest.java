@@ -11,6 +11,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import holdfast.Store;
+import holdfast.ThreadLock;
 import jakarta.persistence.EntityManager;
 import java.util.List;
 import java.util.Map;
@@ -69,6 +71,10 @@ class TenantTest {
             Teller teller = context.getBean(Teller.class);
             int before = balanceIn(B);
             teller.withoutLock(this::depositForB);
+            ThreadLock around = context.getBean(Store.class).asLock(id);
+            around.lock();
+            teller.withoutLock(this::depositForB);
+            around.unlock();
             forB(() -> teller.locked(id, () -> depositIn(routing)));
             assertCode("HF_ETRANSACTION", () -> teller.locked(id, this::depositForB));
             assertCode("HF_ETRANSACTION", () -> teller.once(id, () -> teller.locked("inner" + id, this::depositForB)));
@@ -77,7 +83,7 @@ class TenantTest {
                 Callable<String> transaction = () -> teller.withoutLock(this::depositForB);
                 assertCode("HF_ETRANSACTION", () -> teller.withoutTransaction(id, transaction));
             }
-            assertEquals(List.of(0, before + 2), List.of(balanceIn(A), balanceIn(B)));
+            assertEquals(List.of(0, before + 3), List.of(balanceIn(A), balanceIn(B)));
         });
     }
 

@@ -31,11 +31,16 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -316,11 +321,9 @@ class TransactionTest {
     }
 
     @Test
-    void anOuterTransactionIsRefused() {
-        String text = assertCode("HF_ETRANSACTION", () -> teller.withoutLock(() -> teller.locked(id, this::deposit)))
-                .getMessage();
-        assertThat(text).contains("Teller.locked()", "Teller.withoutLock");
-        assertCode("HF_ETRANSACTION", () -> teller.withoutLock(() -> teller.withoutTransaction(id, this::deposit)));
+    void aTransactionThatCannotBeJoinedIsRefused() {
+        assertThat(assertCode("HF_ETRANSACTION", () -> teller.readOnly(() -> teller.locked(id, this::deposit))))
+                .hasMessageContainingAll("Teller.locked()", "Teller.readOnly", "REQUIRES_NEW");
         assertCode("HF_ETRANSACTION", () -> teller.locked(id, () -> teller.once(id, this::deposit)));
         assertEquals(0, runs.get());
     }
@@ -363,6 +366,60 @@ class TransactionTest {
             });
         });
         assertEquals(2, balance());
+    }
+
+    @Test
+    void aBusyInnerLockRepeatsNoWorkAtReadCommitted() throws Exception {
+        AtomicInteger orders = new AtomicInteger();
+        inCrowd(6, () -> teller.retryingAtReadCommitted(Support.newName(), () -> {
+            orders.incrementAndGet();
+            return teller.locked(id, () -> {
+                Thread.sleep(100);
+                return deposit();
+            });
+        }));
+        assertEquals(List.of(6, 6), List.of(orders.get(), balance()));
+    }
+
+    /** Each of the rounds would last 8 seconds if nobody noticed the deadlock. */
+    @ParameterizedTest
+    @ValueSource(strings = {"01", "0", "1"})
+    @Timeout(45)
+    void oppositeOrdersDoNotWaitForEachOther(String callersWithRetries) throws Exception {
+        assumeGuards();
+        CyclicBarrier together = new CyclicBarrier(2);
+        for (int round = 0; round < 7; round++) {
+            CountDownLatch bothHold = new CountDownLatch(2);
+            inCrowd(2, () -> {
+                int own = together.await();
+                Callable<String> work = () -> {
+                    bothHold.countDown();
+                    await(bothHold);
+                    return teller.locked(id + (1 - own), this::deposit);
+                };
+                if (callersWithRetries.contains("" + own)) return teller.retryingAtReadCommitted(id + own, work);
+                return teller.atReadCommitted(() -> teller.locked(id + own, work));
+            });
+        }
+        assertEquals(14, balance());
+    }
+
+    @Test
+    @Tag("slow")
+    @Timeout(45)
+    void waitersGiveTheirConnectionsToTheHolder() throws Exception {
+        assumeGuards();
+        Callable<String> order =
+                () -> teller.retryingAtReadCommitted(Support.newName(), () -> teller.locked(id, this::deposit));
+        for (int round = 0; round < 7; round++) {
+            teller.withoutTransaction(id, () -> {
+                Future<?> orders = inBackground(() -> inCrowd(6, order));
+                await(() -> pool.getHikariPoolMXBean().getActiveConnections() == 3);
+                teller.locked(id, this::deposit);
+                return orders;
+            }).get();
+        }
+        assertEquals(49, balance());
     }
 
     @Test

@@ -18,15 +18,19 @@ final class Call {
     final List<Option> onceOptions;
     /** The loss of a lock that the caller learns of only after the work is marked as done, or null. */
     HoldfastException loss;
+    /** Whether the runner begins and commits the method's transaction. */
+    boolean ownsTransaction;
 
     private final ProxyMethodInvocation invocation;
+    private final CacheChange cache;
     private final Duration wait;
     private final Runnable beforeMethod;
     private final long beganNanos = System.nanoTime();
     private boolean hasBegun;
 
-    Call(Settings settings, ProxyMethodInvocation invocation, Duration wait, Runnable beforeMethod) {
+    Call(Settings settings, CacheAdvice cache, ProxyMethodInvocation invocation, Duration wait, Runnable beforeMethod) {
         this.invocation = invocation;
+        this.cache = new CacheChange(cache);
         this.wait = wait;
         this.beforeMethod = beforeMethod;
         String prefix = settings.prefixes.get().current();
@@ -50,18 +54,31 @@ final class Call {
     /** Runs the method, with the advice that lies inside the lock. It may be repeated. */
     Object runMethod(LockContext context) throws Exception {
         beforeMethod.run();
-        hasBegun = true;
         context.enter();
         try {
-            Object result = invocation.invocableClone().proceed();
+            Object result = proceed();
             if (RollbackWatch.isRequestedIn(invocation)) throw new RollbackWatch.Requested(result);
             return result;
+        } finally {
+            context.leave();
+        }
+    }
+
+    /** Runs the method in the current context, whose call has all its locks. */
+    Object proceed() throws Exception {
+        hasBegun = true;
+        try {
+            return cache.around(invocation.invocableClone(), ownsTransaction);
         } catch (Exception | Error e) {
             throw e;
         } catch (Throwable e) {
             throw new UndeclaredThrowableException(e);
-        } finally {
-            context.leave();
         }
+    }
+
+    /** Ends a call that has this result for its caller, and returns it. */
+    Object finish(Object result) {
+        cache.finish(invocation, result);
+        return result;
     }
 }

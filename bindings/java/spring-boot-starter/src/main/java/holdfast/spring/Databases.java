@@ -76,7 +76,8 @@ final class Databases implements DisposableBean {
 
     /** Tells whether the store and the manager's database are both in this process's memory, as in a test. */
     boolean isInMemory(PlatformTransactionManager manager) {
-        if (!store.url().startsWith("memory:")) return false;
+        String url = store.url(); // a mock has none
+        if (url != null && !url.startsWith("memory:")) return false;
         return targetsOf(manager).stream().anyMatch(Databases::isInMemory);
     }
 

@@ -72,21 +72,27 @@ public class HoldfastAutoConfiguration {
         return new TransactionWatch(new Mistakes(environment));
     }
 
-    /** In strict mode, any transaction may get a guard, even if no annotation names its manager. */
+    /** A transaction may get a guard even if no annotation names its manager: in strict mode, or by a joining call. */
     @Bean
     SmartInitializingSingleton holdfastStrictDatabases(
             HoldfastProperties properties,
             ObjectProvider<Databases> databases,
             ObjectProvider<PlatformTransactionManager> managers) {
         return () -> {
-            if (properties.isStrict()) managers.forEach(databases.getObject()::prepareIfPossible);
+            boolean installsTheOnlyOne =
+                    properties.getGuards().isInstall() && managers.stream().count() == 1;
+            if (properties.isStrict() || installsTheOnlyOne) managers.forEach(databases.getObject()::prepareIfPossible);
         };
     }
 
     @Bean(RUNNERS)
     Runners holdfastRunners(
-            Store store, Databases databases, Environment environment, ObjectProvider<ResultJson> json) {
-        return new Runners(store, databases, new Mistakes(environment), json);
+            Store store,
+            Databases databases,
+            Environment environment,
+            TransactionWatch watch,
+            ObjectProvider<ResultJson> json) {
+        return new Runners(store, databases, new Mistakes(environment), watch.outer, json);
     }
 
     @Bean
@@ -126,8 +132,9 @@ public class HoldfastAutoConfiguration {
     @ConditionalOnMissingBean(Store.class)
     static class StoreConfiguration {
         @Bean
-        StoreOwner holdfastStoreOwner(HoldfastProperties properties, ConfigurableListableBeanFactory beans) {
-            return new StoreOwner(properties, beans);
+        StoreOwner holdfastStoreOwner(
+                HoldfastProperties properties, ConfigurableListableBeanFactory beans, Environment environment) {
+            return new StoreOwner(properties, beans, environment);
         }
 
         @Bean(destroyMethod = "")

@@ -11,8 +11,9 @@ import org.springframework.boot.convert.DurationUnit;
 @ConfigurationProperties("holdfast")
 public class HoldfastProperties {
     /**
-     * URL of the store that keeps the locks, such as redis://cache:6379, or memory: in a test. The default is the
-     * variable HOLDFAST_STORE, then the URL in /etc/holdfast/store, and then a file that excludes no other machine.
+     * URL of the store that keeps the locks, such as redis://cache:6379, or memory: in a test. The value
+     * spring.data.redis stands for the application's own Redis. The default is the variable HOLDFAST_STORE, then the
+     * URL in /etc/holdfast/store, and then a file that excludes no other machine.
      */
     private String url;
 

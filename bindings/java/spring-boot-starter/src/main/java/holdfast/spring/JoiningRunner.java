@@ -6,18 +6,22 @@ import holdfast.HoldfastException;
 import holdfast.Option;
 import holdfast.SpringLocks;
 import java.util.List;
-import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.PlatformTransactionManager;
-import org.springframework.transaction.TransactionDefinition;
-import org.springframework.transaction.support.DefaultTransactionDefinition;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** Runs a method inside its caller's locked transaction. Outside a transaction, another runner takes the call. */
-record JoiningRunner(SpringLocks locks, Mistakes mistakes, Settings settings, Runner alone) implements Runner {
-    private static final TransactionDefinition MANDATORY =
-            new DefaultTransactionDefinition(TransactionDefinition.PROPAGATION_MANDATORY);
-
+/**
+ * Runs a method inside its caller's transaction. Another runner takes the call if that transaction is absent or has
+ * completed, or if the method has REQUIRES_NEW.
+ */
+record JoiningRunner(
+        SpringLocks locks,
+        Mistakes mistakes,
+        OuterTransactions outer,
+        Settings settings,
+        boolean requiresNew,
+        Runner alone)
+        implements Runner {
     @Override
     public Object manager() {
         return alone.manager();
@@ -25,8 +29,21 @@ record JoiningRunner(SpringLocks locks, Mistakes mistakes, Settings settings, Ru
 
     @Override
     public Object run(Call call) throws Exception {
-        if (TransactionSynchronizationManager.isActualTransactionActive()) return joinAndRun(call);
+        PlatformTransactionManager completed = outer.findCompleted();
+        if (completed != null) return OuterTransactions.suspend(completed, () -> runAlone(call));
+        if (requiresNew) return OuterTransactions.suspend((PlatformTransactionManager) manager(), () -> runAlone(call));
+        if (call.key == null && LockContext.holds(call.names, manager())) return call.proceed();
+        if (!TransactionSynchronizationManager.isActualTransactionActive()) return runAlone(call);
+        if (call.key != null) throw cannotJoin("which could undo work that is marked as done");
+        if (!OuterTransactions.isOpen() && !locks.canJoin()) throw cannotJoin("which may have completed already");
+        if (!TransactionSynchronizationManager.isCurrentTransactionReadOnly()) return joinAndRun(call);
+        if (manager() != null) throw cannotJoin("which is read-only");
+        return runAlone(call);
+    }
+
+    private Object runAlone(Call call) throws Exception {
         if (ForeignTransactions.isOpen()) reportForeignTransaction();
+        call.ownsTransaction = manager() != null;
         return alone.run(call);
     }
 
@@ -38,7 +55,7 @@ record JoiningRunner(SpringLocks locks, Mistakes mistakes, Settings settings, Ru
     }
 
     private Object joinAndRun(Call call) throws Exception {
-        if (call.key != null || !locks.canJoin() || !sharesTransaction()) throw cannotJoin();
+        if (!sharesTransaction()) throw cannotJoin("which belongs to another manager");
         List<Grant> grants = join(call);
         LockContext context = new LockContext(call.names, manager(), null, () -> HeldLocks.lossOf(grants));
         try {
@@ -50,18 +67,14 @@ record JoiningRunner(SpringLocks locks, Mistakes mistakes, Settings settings, Ru
 
     /** Under another manager, the method would begin a second transaction, which has no guard. */
     private boolean sharesTransaction() {
-        try {
-            if (manager() instanceof PlatformTransactionManager own) own.commit(own.getTransaction(MANDATORY));
-            return true;
-        } catch (IllegalTransactionStateException e) {
-            return false;
-        }
+        return !(manager() instanceof PlatformTransactionManager own) || OuterTransactions.hasTransaction(own);
     }
 
+    /** The wait for a transaction's first lock is no deadlock, so a retry would not help. */
     private List<Grant> join(Call call) {
         Option[] options = call.withWait(settings.lockOptions);
-        boolean maySkip = settings.whenBusy == Settings.WhenBusy.SKIP;
-        return maySkip ? locks.joinUnlessBusy(call.names, options) : locks.join(call.names, options);
+        boolean reportsBusy = settings.whenBusy == Settings.WhenBusy.SKIP || !locks.canJoin();
+        return reportsBusy ? locks.joinUnlessBusy(call.names, options) : locks.join(call.names, options);
     }
 
     private void forbidCommit() {
@@ -74,11 +87,10 @@ record JoiningRunner(SpringLocks locks, Mistakes mistakes, Settings settings, Ru
         });
     }
 
-    private HoldfastException cannotJoin() {
-        String outer = TransactionSynchronizationManager.getCurrentTransactionName();
-        String message = name() + " was called inside the transaction " + (outer == null ? "of its caller" : outer)
-                + ", which would commit only after the release; call it outside that transaction, or move the "
-                + "annotation to the method that begins it";
+    private HoldfastException cannotJoin(String reason) {
+        String caller = TransactionSynchronizationManager.getCurrentTransactionName();
+        String message = name() + " was called inside the transaction " + (caller == null ? "of its caller" : caller)
+                + ", " + reason + "; call it outside that transaction, or give it one of its own with REQUIRES_NEW";
         return refusal(message);
     }
 

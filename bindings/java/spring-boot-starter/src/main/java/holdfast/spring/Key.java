@@ -9,7 +9,10 @@ import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.context.expression.BeanFactoryResolver;
@@ -40,6 +43,7 @@ import org.springframework.util.CollectionUtils;
  * arbitrary object into an address that differs on each machine. This class refuses all three.
  */
 final class Key {
+    private static final Log LOG = LogFactory.getLog(Key.class);
     private static final ParameterNameDiscoverer PARAMETERS = new DefaultParameterNameDiscoverer();
     private static final String QUOTES = "put text into single quotes, as in \"'order:' + #id\"";
 
@@ -48,6 +52,9 @@ final class Key {
     private final BeanFactoryResolver beans;
     /** All calls share it, so that it keeps its cache of getters. */
     private final List<PropertyAccessor> accessors = List.of(new ReflectivePropertyAccessor());
+
+    private final AtomicBoolean hasWarned = new AtomicBoolean();
+    private volatile boolean joinsCollection;
 
     /** Throws IllegalArgumentException if the expression cannot work for this method. */
     Key(String text, Method method, BeanFactory beans) {
@@ -63,6 +70,7 @@ final class Key {
     List<String> names(Object[] arguments) {
         try {
             Object value = evaluate(arguments);
+            if (joinsCollection && !hasWarned.getAndSet(true)) warnOfCollection();
             Collection<?> elements = elementsOf(value);
             if (elements == null) return List.of(nameOf(value));
             if (elements.isEmpty()) throw new IllegalArgumentException("it is an empty collection");
@@ -96,9 +104,17 @@ final class Key {
         return expression.getValue(context);
     }
 
+    private void warnOfCollection() {
+        LOG.warn(place() + " joins text with a collection, which gives one name for all its elements, so calls that "
+                + "share only some of them run together; for a lock on each, write \"#ids.!['product:' + #this]\"");
+    }
+
     private IllegalArgumentException failure(RuntimeException cause) {
-        String place = "the expression \"" + expression.getExpressionString() + "\" of " + Methods.nameOf(method);
-        return new IllegalArgumentException(place + " cannot be used: " + cause.getMessage(), cause);
+        return new IllegalArgumentException(place() + " cannot be used: " + cause.getMessage(), cause);
+    }
+
+    private String place() {
+        return "the expression \"" + expression.getExpressionString() + "\" of " + Methods.nameOf(method);
     }
 
     private static String nameOf(Object value) {
@@ -162,14 +178,14 @@ final class Key {
     }
 
     /** Puts a check around each operand of a plus. SpEL has no hook for that, so this changes the parsed tree. */
-    private static void checkOperands(SpelNode node) {
+    private void checkOperands(SpelNode node) {
         for (int i = 0; i < node.getChildCount(); i++) checkOperands(node.getChild(i));
         if (!(node instanceof OpPlus)) return;
         SpelNodeImpl[] operands = (SpelNodeImpl[]) new DirectFieldAccessor(node).getPropertyValue("children");
         Arrays.setAll(operands, i -> new CheckedOperand(operands[i]));
     }
 
-    private static final class CheckedOperand extends SpelNodeImpl {
+    private final class CheckedOperand extends SpelNodeImpl {
         CheckedOperand(SpelNodeImpl operand) {
             super(operand.getStartPosition(), operand.getEndPosition(), operand);
         }
@@ -178,6 +194,7 @@ final class Key {
         public TypedValue getValueInternal(ExpressionState state) {
             TypedValue value = children[0].getValueInternal(state);
             textOf(value.getValue());
+            if (elementsOf(value.getValue()) != null) joinsCollection = true;
             return value;
         }
 

@@ -19,12 +19,16 @@ final class LockAdvice implements MethodInterceptor {
     private static final Log LOG = LogFactory.getLog(LockAdvice.class);
 
     private final Settings settings;
+    /** Null unless the call must run Spring's advice for caches. */
+    private final CacheAdvice cache;
+
     private final Supplier<Runner> runner;
     private final Supplier<Standbys> standbys;
 
     /** The suppliers give beans that may not exist yet when the proxy is made. */
-    LockAdvice(Settings settings, Supplier<Runner> runner, Supplier<Standbys> standbys) {
+    LockAdvice(Settings settings, CacheAdvice cache, Supplier<Runner> runner, Supplier<Standbys> standbys) {
         this.settings = settings;
+        this.cache = cache;
         this.runner = runner;
         this.standbys = standbys;
     }
@@ -33,16 +37,13 @@ final class LockAdvice implements MethodInterceptor {
     public Object invoke(MethodInvocation invocation) throws Throwable {
         ProxyMethodInvocation ofProxy = (ProxyMethodInvocation) invocation;
         if (settings.whenBusy == WhenBusy.STAND_BY) return runJob(ofProxy);
-        Call call = new Call(settings, ofProxy, settings.wait, () -> {});
-        boolean isReentry =
-                call.key == null && LockContext.holds(call.names, runner.get().manager());
-        if (isReentry) return invocation.proceed();
+        Call call = new Call(settings, cache, ofProxy, settings.wait, () -> {});
         try {
             return run(call);
         } catch (HoldfastException.Busy e) {
             if (call.hasBegun() || settings.whenBusy != WhenBusy.SKIP) throw e;
             LOG.debug(name() + " is skipped: " + e.getMessage());
-            return null;
+            return call.finish(null);
         }
     }
 
@@ -52,9 +53,9 @@ final class LockAdvice implements MethodInterceptor {
      */
     private Object runJob(ProxyMethodInvocation invocation) throws Exception {
         Standbys.Standby standby = standbys.get().onThisThread(this);
-        if (standby != null) return run(new Call(settings, invocation, settings.wait, standby::beginWork));
-        if (!isCalledByScheduler()) return run(new Call(settings, invocation, settings.wait, () -> {}));
-        Call call = new Call(settings, invocation, Duration.ZERO, () -> {});
+        if (standby != null) return run(new Call(settings, cache, invocation, settings.wait, standby::beginWork));
+        if (!isCalledByScheduler()) return run(new Call(settings, cache, invocation, settings.wait, () -> {}));
+        Call call = new Call(settings, cache, invocation, Duration.ZERO, () -> {});
         try {
             return run(call);
         } catch (HoldfastException e) {
@@ -79,10 +80,10 @@ final class LockAdvice implements MethodInterceptor {
 
     private Object run(Call call) throws Exception {
         try {
-            return runner.get().run(call);
+            return call.finish(runner.get().run(call));
         } catch (RollbackWatch.Requested e) {
             LockContext.noteRequestedRollback();
-            return e.result;
+            return call.finish(e.result);
         }
     }
 

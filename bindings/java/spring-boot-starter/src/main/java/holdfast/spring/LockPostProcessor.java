@@ -12,9 +12,14 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.springframework.aop.Advisor;
+import org.springframework.aop.Pointcut;
+import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.support.AopUtils;
+import org.springframework.aop.support.ComposablePointcut;
+import org.springframework.aop.support.DefaultPointcutAdvisor;
+import org.springframework.aop.support.StaticMethodMatcher;
 import org.springframework.aop.support.StaticMethodMatcherPointcutAdvisor;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -99,14 +104,34 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         checkAtEndOfStart(runner);
         checkAtEndOfStart(settings.prefixes);
         Supplier<Standbys> standbys = SingletonSupplier.of(() -> beans.getBean(Standbys.class));
-        Advisor advisor = new MethodAdvisor(method, type, new LockAdvice(settings, runner, standbys));
         Advisor next = found != null ? found.advisor() : placeholderOf(proxy);
         if (transaction == null) next = outermostTransaction(proxy, next, method, type);
+        CacheAdvice cache = CacheAdvice.findBefore(next, proxy, method, type);
+        if (cache != null) exclude(proxy, cache.advisor(), method, type);
+        Advisor advisor = new MethodAdvisor(method, type, new LockAdvice(settings, cache, runner, standbys));
         proxy.addAdvisor(proxy.indexOf(next), advisor);
-        if (transaction != null && mistakes.isStrict) {
-            proxy.addAdvisor(proxy.indexOf(found.advisor()) + 1, new MethodAdvisor(method, type, new RollbackWatch()));
-        }
+        if (transaction != null) adviseTransaction(proxy, transaction, method, type);
         return advisor;
+    }
+
+    private void adviseTransaction(Advised proxy, TransactionAdvice transaction, Method method, Class<?> type) {
+        int inside = proxy.indexOf(transaction.advisor()) + 1;
+        if (mistakes.isStrict) proxy.addAdvisor(inside, new MethodAdvisor(method, type, new RollbackWatch()));
+        if (!transaction.requiresNew()) return;
+        proxy.addAdvisor(inside, new MethodAdvisor(method, type, transaction.joining()));
+        exclude(proxy, transaction.advisor(), method, type);
+    }
+
+    /** Takes one method of this proxy away from an advisor, which other beans share. */
+    private static void exclude(Advised proxy, Advisor advisor, Method method, Class<?> type) {
+        Pointcut all = advisor instanceof PointcutAdvisor limited ? limited.getPointcut() : Pointcut.TRUE;
+        Pointcut others = new ComposablePointcut(all).intersection(new StaticMethodMatcher() {
+            @Override
+            public boolean matches(Method called, Class<?> targetClass) {
+                return !isImplementedBy(called, method, type);
+            }
+        });
+        proxy.replaceAdvisor(advisor, new DefaultPointcutAdvisor(others, advisor.getAdvice()));
     }
 
     /** Returns another library's advice for transactions if it precedes this advisor, and otherwise the advisor. */

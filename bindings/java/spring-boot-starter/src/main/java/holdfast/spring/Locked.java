@@ -28,8 +28,8 @@ import java.lang.annotation.Target;
  *       commits by default, unless the method also has {@link Once}.
  *   <li>With the propagation {@code SUPPORTS}, {@code NOT_SUPPORTED} or {@code NEVER}, the method has a lock, but no
  *       transaction and no guard.
- *   <li>With {@code readOnly}, or with a propagation other than those three and {@code REQUIRED}, the application does
- *       not start.
+ *   <li>With {@code readOnly}, {@code NESTED} or {@code MANDATORY}, the application does not start.
+ *   <li>With {@code REQUIRES_NEW}, the call suspends its caller's transaction, and takes all these steps itself.
  * </ul>
  *
  * <p>With {@code holdfast.strict}, a method that calls {@code setRollbackOnly()} and returns is rolled back, and its
@@ -41,10 +41,11 @@ import java.lang.annotation.Target;
  * <p><b>Without {@code @Transactional},</b> only {@code holdfast.strict} guards the transactions that begin inside the
  * method. If the lock was lost while the method ran, the call ends with {@link holdfast.HoldfastException.Lost}.
  *
- * <p>A call inside a locked transaction joins it, and keeps its lock until that transaction ends. If its wait ends
- * first, it fails with {@link holdfast.HoldfastException.Retry}, for the outer method's {@link #retries}. A call inside
- * any other transaction fails with {@code HF_ETRANSACTION}, unless an annotated method holds its keys already. An
- * interrupt ends the wait with {@code HF_CANCELLED}, and the thread stays interrupted.
+ * <p>Without {@code REQUIRES_NEW}, a call inside a transaction joins it, and keeps its lock until that transaction
+ * ends. On MySQL, give that transaction the level READ COMMITTED. If it has another lock already, a wait that ends
+ * fails with {@link holdfast.HoldfastException.Retry}, for the outer method's {@link #retries}. A transaction that has
+ * completed, as in a listener after the commit, counts as absent. An interrupt ends the wait with
+ * {@code HF_CANCELLED}, and the thread stays interrupted.
  *
  * <p>The application does not start if the annotation cannot take effect, as on a method that is private, static or
  * final, or that returns a future. <b>A call from the same bean takes no lock,</b> because it does not pass Spring's
@@ -107,7 +108,8 @@ public @interface Locked {
 
     /**
      * How often a call starts over with a new lock after {@link holdfast.HoldfastException.Stale} or
-     * {@link holdfast.HoldfastException.Retry}. It needs {@code @Transactional}.
+     * {@link holdfast.HoldfastException.Retry}. It needs {@code @Transactional}. The method runs again with the same
+     * arguments, so it must not change them, as JPA does when it gives a new entity its id.
      *
      * @return the number of repeats
      */

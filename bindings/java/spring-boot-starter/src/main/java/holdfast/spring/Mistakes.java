@@ -21,7 +21,8 @@ final class Mistakes {
     Mistakes(Environment environment) {
         Binder properties = Binder.get(environment);
         isStrict = properties.bind("holdfast.strict", Boolean.class).orElse(false);
-        checksSelfCalls = properties.bind("holdfast.check-self-calls", Boolean.class).orElse(true);
+        checksSelfCalls =
+                properties.bind("holdfast.check-self-calls", Boolean.class).orElse(true);
     }
 
     void report(String text, Function<String, RuntimeException> refusal) {

@@ -31,7 +31,7 @@ import java.lang.annotation.Target;
  * and {@link #json} accepts any difference.
  *
  * <p>The method may also be {@link Locked}, whose rules for keys, durations and calls from the same bean apply here
- * too. A call inside an open transaction fails with {@code HF_ETRANSACTION}.
+ * too. A call inside an open transaction fails with {@code HF_ETRANSACTION}, unless it has {@code REQUIRES_NEW}.
  */
 @Documented
 @Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})

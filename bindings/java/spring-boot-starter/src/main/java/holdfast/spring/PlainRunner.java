@@ -8,6 +8,7 @@ import holdfast.SpringLocks;
 import holdfast.Store;
 import holdfast.ThreadLock;
 import java.util.List;
+import org.springframework.util.Assert;
 
 /** Runs a method that has no transaction of its own. The store keeps the mark. */
 class PlainRunner implements Runner {
@@ -64,7 +65,7 @@ class PlainRunner implements Runner {
     private Object lockAndRun(Call call, Grant job) throws Exception {
         try (HeldLocks held = new HeldLocks(job)) {
             for (String name : call.names) {
-                if (!name.equals(call.key)) held.add(acquire(name, call));
+                if (!name.equals(call.key)) acquire(name, call, held);
             }
             String period = job == null ? null : job.period();
             LockContext context = new LockContext(call.names, manager(), period, held::lost);
@@ -85,9 +86,15 @@ class PlainRunner implements Runner {
     }
 
     /** The thread owns the lock, so the method can enter it again through {@link Store#asLock}. */
-    private ThreadLock acquire(String name, Call call) throws InterruptedException {
+    private void acquire(String name, Call call, HeldLocks held) throws InterruptedException {
         ThreadLock lock = store.asLock(name, call.withWait(settings.lockOptions));
+        Assert.state(lock != null, "the Store is a mock, which cannot lock; test with holdfast.url=memory: instead");
+        Grant kept = locks.keptGrant(name);
+        if (kept != null) {
+            held.grants.add(kept);
+            return;
+        }
         lock.lockInterruptibly();
-        return lock;
+        held.add(lock);
     }
 }

@@ -24,19 +24,27 @@ final class Runners {
     private final SpringLocks locks;
     private final Databases databases;
     private final Mistakes mistakes;
+    private final OuterTransactions outer;
     private final SingletonSupplier<ResultJson> json;
 
-    Runners(Store store, Databases databases, Mistakes mistakes, ObjectProvider<ResultJson> json) {
+    Runners(
+            Store store,
+            Databases databases,
+            Mistakes mistakes,
+            OuterTransactions outer,
+            ObjectProvider<ResultJson> json) {
         this.store = store;
         locks = SpringLocks.install(store, mistakes.isStrict);
         this.databases = databases;
         this.mistakes = mistakes;
+        this.outer = outer;
         this.json = SingletonSupplier.of(() -> json.getIfAvailable(Runners::jackson));
     }
 
     /** The advice is null for a method without a transaction. Throws IllegalArgumentException if no runner fits. */
     Runner of(Settings settings, Class<?> targetClass, TransactionAdvice advice) {
-        return new JoiningRunner(locks, mistakes, settings, outsideTransaction(settings, targetClass, advice));
+        Runner alone = outsideTransaction(settings, targetClass, advice);
+        return new JoiningRunner(locks, mistakes, outer, settings, advice != null && advice.requiresNew(), alone);
     }
 
     private Runner outsideTransaction(Settings settings, Class<?> targetClass, TransactionAdvice advice) {

@@ -11,6 +11,7 @@ import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.BeanNameAware;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.core.env.Environment;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.util.StringUtils;
 
@@ -21,16 +22,30 @@ final class StoreOwner implements BeanNameAware, DisposableBean {
     final Store store;
     private final ConfigurableListableBeanFactory beans;
     private final Duration shutdownTimeout;
+    private final TlsFiles tlsFiles = new TlsFiles();
 
-    StoreOwner(HoldfastProperties properties, ConfigurableListableBeanFactory beans) {
+    StoreOwner(HoldfastProperties properties, ConfigurableListableBeanFactory beans, Environment environment) {
         this.beans = beans;
         shutdownTimeout = properties.getShutdownTimeout();
         Option watchdog = Option.watchdog(properties.getWatchdog());
         boolean hasUrl = StringUtils.hasText(properties.getUrl());
-        store = hasUrl ? Store.open(properties.getUrl(), watchdog) : Store.open(watchdog);
+        store = hasUrl ? open(properties.getUrl(), environment, watchdog) : Store.open(watchdog);
         if (!hasUrl && !store.isShared()) {
             LOG.warn("holdfast.url is not set, so the locks are kept in " + store.url() + " and exclude no other "
-                    + "machine; set it to a server that all instances share, such as redis://cache:6379");
+                    + "machine; set it to a server that all instances share, such as redis://cache:6379, or set "
+                    + "holdfast.url=" + ApplicationRedis.PROPERTIES + " for the application's own Redis");
+        }
+    }
+
+    private Store open(String url, Environment environment, Option watchdog) {
+        if (!url.strip().equals(ApplicationRedis.PROPERTIES)) return Store.open(url, watchdog);
+        try {
+            Store opened = Store.open(new ApplicationRedis(beans, environment).url(tlsFiles), watchdog);
+            LOG.info("The locks are kept in " + opened.url());
+            return opened;
+        } catch (RuntimeException e) {
+            tlsFiles.delete();
+            throw e;
         }
     }
 
@@ -47,5 +62,6 @@ final class StoreOwner implements BeanNameAware, DisposableBean {
         if (!store.close(shutdownTimeout)) {
             LOG.warn("The store was closed before all work had released its locks; they are free after their lease");
         }
+        tlsFiles.delete();
     }
 }

@@ -3,11 +3,15 @@ package holdfast.spring;
 
 import java.lang.reflect.Method;
 import java.util.List;
+import java.util.function.Supplier;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.framework.Advised;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.TransactionManager;
+import org.springframework.transaction.interceptor.DelegatingTransactionAttribute;
 import org.springframework.transaction.interceptor.NoRollbackRuleAttribute;
 import org.springframework.transaction.interceptor.RuleBasedTransactionAttribute;
 import org.springframework.transaction.interceptor.TransactionAspectSupport;
@@ -15,6 +19,7 @@ import org.springframework.transaction.interceptor.TransactionAttribute;
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
 import org.springframework.transaction.interceptor.TransactionInterceptor;
 import org.springframework.util.ReflectionUtils;
+import org.springframework.util.function.SingletonSupplier;
 
 /**
  * The advice with which a bean's proxy makes a method transactional. It is read from the proxy, so it also covers an
@@ -69,11 +74,29 @@ record TransactionAdvice(
         };
     }
 
+    boolean requiresNew() {
+        return attribute.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW;
+    }
+
+    /** Returns advice with the same rules that joins the runner's new transaction, instead of beginning another. */
+    @SuppressWarnings("serial")
+    MethodInterceptor joining() {
+        TransactionAttribute required = new DelegatingTransactionAttribute(attribute) {
+            @Override
+            public int getPropagationBehavior() {
+                return PROPAGATION_REQUIRED;
+            }
+        };
+        TransactionAttributeSource source = (method, type) -> required;
+        Supplier<TransactionInterceptor> advice =
+                SingletonSupplier.of(() -> new TransactionInterceptor((TransactionManager) manager(), source));
+        return invocation -> advice.get().invoke(invocation);
+    }
+
     /** Throws IllegalArgumentException unless the method would join a guarded transaction, and can write there. */
     void requireGuardable(boolean isOnce) {
-        if (attribute.getPropagationBehavior() != TransactionDefinition.PROPAGATION_REQUIRED) {
-            throw new IllegalArgumentException("its propagation would not join the guarded transaction; use the "
-                    + "default, REQUIRED, with which each call gets a transaction of its own");
+        if (attribute.getPropagationBehavior() != TransactionDefinition.PROPAGATION_REQUIRED && !requiresNew()) {
+            throw new IllegalArgumentException("its propagation is not supported; use REQUIRED or REQUIRES_NEW");
         }
         if (attribute.isReadOnly()) {
             throw new IllegalArgumentException("its transaction is read-only, but a guard is a write; remove readOnly");

@@ -12,6 +12,7 @@ import org.springframework.transaction.ConfigurableTransactionManager;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
+import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.AbstractTransactionStatus;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.util.ClassUtils;
@@ -21,6 +22,8 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
     private static final String UPGRADE = "; use Spring Boot 3.4 or later";
     private static final boolean HAS_LISTENERS = ClassUtils.isPresent(
             "org.springframework.transaction.TransactionExecutionListener", TransactionWatch.class.getClassLoader());
+
+    final OuterTransactions outer = new OuterTransactions();
 
     private final boolean isStrict;
     private final List<SpringLocks> stores = new CopyOnWriteArrayList<>();
@@ -44,22 +47,31 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
         if (bean instanceof Store store) stores.add(SpringLocks.install(store, isStrict));
+        if (bean instanceof AbstractPlatformTransactionManager manager) outer.add(manager);
         if (HAS_LISTENERS && bean instanceof PlatformTransactionManager manager) Listener.addTo(manager, stores);
         return bean;
     }
 
-    private record Listener(List<SpringLocks> stores) implements TransactionExecutionListener {
+    private record Listener(PlatformTransactionManager manager, List<SpringLocks> stores)
+            implements TransactionExecutionListener {
         /** The manager's own collection may be immutable. */
         static void addTo(PlatformTransactionManager manager, List<SpringLocks> stores) {
             if (!(manager instanceof ConfigurableTransactionManager configurable)) return;
             var listeners = new ArrayList<>(configurable.getTransactionExecutionListeners());
-            listeners.add(new Listener(stores));
+            listeners.add(new Listener(manager, stores));
             configurable.setTransactionExecutionListeners(listeners);
         }
 
         @Override
+        public void beforeBegin(TransactionExecution transaction) {
+            stores.forEach(SpringLocks::beforeConnect);
+        }
+
+        @Override
         public void afterBegin(TransactionExecution transaction, Throwable failure) {
+            stores.forEach(SpringLocks::afterConnect);
             if (failure != null || !transaction.isNewTransaction()) return;
+            OuterTransactions.noteBegin(manager);
             LockContext.afterBegin();
             stores.forEach(SpringLocks::afterBegin);
         }

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: MIT
+package holdfast.spring;
+
+import java.lang.reflect.AccessibleObject;
+import java.lang.reflect.Method;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.function.Supplier;
+import org.aopalliance.intercept.MethodInvocation;
+import org.springframework.aop.Advisor;
+import org.springframework.aop.framework.Advised;
+import org.springframework.cache.interceptor.CacheEvictOperation;
+import org.springframework.cache.interceptor.CacheInterceptor;
+import org.springframework.cache.interceptor.CacheOperation;
+import org.springframework.cache.interceptor.CacheableOperation;
+import org.springframework.util.ReflectionUtils;
+
+/**
+ * Spring's advice for a method's {@code @CacheEvict} and {@code @CachePut}. The cache must change after the commit and
+ * before the release, and no place in the proxy lies between those two. So the call runs this advice itself.
+ */
+record CacheAdvice(Advisor advisor, CacheInterceptor interceptor, Collection<CacheOperation> operations) {
+    /** Returns null unless such advice precedes this advisor. A hit of a mere {@code @Cacheable} needs no lock. */
+    static CacheAdvice findBefore(Advisor next, Advised proxy, Method method, Class<?> type) {
+        for (Advisor advisor : Arrays.copyOf(proxy.getAdvisors(), proxy.indexOf(next))) {
+            if (!(advisor.getAdvice() instanceof CacheInterceptor interceptor)) continue;
+            if (!TransactionAdvice.matches(advisor, method, type)) continue;
+            var operations = interceptor.getCacheOperationSource().getCacheOperations(method, type);
+            if (operations == null || operations.stream().allMatch(CacheableOperation.class::isInstance)) continue;
+            return new CacheAdvice(advisor, interceptor, operations);
+        }
+        return null;
+    }
+
+    /** Tells whether the cache may answer in place of the method. */
+    boolean mayAnswer() {
+        return operations.stream().anyMatch(CacheableOperation.class::isInstance);
+    }
+
+    boolean onlyEvicts() {
+        return operations.stream().allMatch(CacheEvictOperation.class::isInstance);
+    }
+
+    /** Runs the evictions that have beforeInvocation. Those are all that Spring runs for a method that throws. */
+    void before(MethodInvocation invocation) {
+        if (operations.stream().noneMatch(CacheAdvice::isEarly)) return;
+        RuntimeException stop = new RuntimeException();
+        try {
+            replay(invocation, () -> {
+                throw stop;
+            });
+        } catch (RuntimeException e) {
+            if (e != stop) throw e;
+        }
+    }
+
+    void after(MethodInvocation invocation, Object result) {
+        replay(invocation, () -> result);
+    }
+
+    private static boolean isEarly(CacheOperation operation) {
+        return operation instanceof CacheEvictOperation eviction && eviction.isBeforeInvocation();
+    }
+
+    private void replay(MethodInvocation call, Supplier<Object> outcome) {
+        try {
+            interceptor.invoke(new Replay(call.getThis(), call.getMethod(), call.getArguments(), outcome));
+        } catch (Throwable e) {
+            ReflectionUtils.rethrowRuntimeException(e);
+        }
+    }
+
+    /** A call that has this outcome without running its method. */
+    private record Replay(Object getThis, Method getMethod, Object[] getArguments, Supplier<Object> outcome)
+            implements MethodInvocation {
+        @Override
+        public Object proceed() {
+            return outcome.get();
+        }
+
+        @Override
+        public AccessibleObject getStaticPart() {
+            return getMethod;
+        }
+    }
+}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: MIT
+package bank;
+
+import static bank.Support.assertCode;
+import static bank.Support.inBackground;
+import static bank.Support.inCrowd;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import holdfast.Grant;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.junit.jupiter.api.Test;
+
+/** Annotated methods inside and after their caller's transaction. They behave alike with and without strict mode. */
+abstract class NestedCalls extends Habits {
+    @Test
+    void aTransactionMayReadBeforeItLocks() throws Exception {
+        inCrowd(16, () -> teller.atReadCommitted(() -> {
+            read();
+            teller.locked(id, this::deposit);
+            return teller.withoutTransaction(id, this::deposit);
+        }));
+        assertEquals(32, balance());
+    }
+
+    @Test
+    void aJoinedLockLastsUntilTheRollback() {
+        assertThrows(ArithmeticException.class, () -> teller.atReadCommitted(() -> {
+            teller.locked(id, this::deposit);
+            assertTrue(store.asLock(id).isLocked());
+            throw new ArithmeticException();
+        }));
+        assertEquals(0, balance());
+        assertFalse(store.asLock(id).isLocked());
+    }
+
+    @Test
+    void aBusyFirstLockLetsTheTransactionGoOn() throws Exception {
+        Grant rival = inBackground(() -> store.lock(id)).get();
+        teller.atReadCommitted(() -> {
+            assertCode("HF_BUSY", () -> teller.impatient(id, this::deposit));
+            return deposit();
+        });
+        rival.close();
+        assertEquals(1, balance());
+    }
+
+    @Test
+    void aNewTransactionOutlastsItsCallersRollback() {
+        Callable<?> work = () -> {
+            teller.lockedInNewTransaction(id, this::deposit);
+            teller.onceInNewTransaction("order" + id, this::deposit);
+            deposit();
+            throw new ArithmeticException();
+        };
+        assertThrows(ArithmeticException.class, () -> teller.atReadCommitted(work));
+        assertThrows(ArithmeticException.class, () -> teller.retryingAtReadCommitted("other" + id, work));
+        assertThrows(ArithmeticException.class, () -> teller.retryingAtReadCommitted(id, work));
+        assertThrows(ArithmeticException.class, () -> teller.atReadCommitted(() -> teller.locked(id, work)));
+        assertEquals(5, balance());
+        assertFalse(store.asLock(id).isLocked());
+    }
+
+    @Test
+    void aNewTransactionHasItsOwnSnapshotAndRollback() throws Exception {
+        teller.atRepeatableRead(() -> {
+            read();
+            depositAsRival();
+            assertThrows(ArithmeticException.class, () -> teller.lockedInNewTransaction(id, () -> {
+                throw new ArithmeticException(deposit());
+            }));
+            assertFalse(store.asLock(id).isLocked());
+            return teller.lockedInNewTransaction(id, this::deposit);
+        });
+        assertEquals("balance 3", teller.lockedInNewTransaction(id, this::deposit));
+    }
+
+    @Test
+    void aCallAfterTheCommitHasItsOwnTransaction() throws Exception {
+        Callable<String> locked = () -> teller.locked(id, this::deposit);
+        List<Callable<String>> calls = List.of(
+                locked,
+                () -> teller.once(Support.newName(), this::deposit),
+                () -> teller.withoutTransaction(id, locked),
+                () -> teller.inNewTransaction(locked));
+        Callable<?> publish = () -> {
+            for (Callable<String> call : calls) {
+                afterCommit(call::call);
+                application.publishEvent(new Teller.Event(call));
+            }
+            application.publishEvent(new Teller.LockedEvent(id, this::deposit));
+            return null;
+        };
+        teller.atReadCommitted(publish);
+        assertEquals(9, balance());
+        teller.locked(id, publish);
+        assertEquals(18, balance());
+        teller.atReadCommitted(() -> teller.locked(id, publish));
+        assertEquals(27, balance());
+        assertFalse(store.asLock(id).isLocked());
+    }
+
+    @Test
+    void aCallAfterTheRollbackHasItsOwnTransaction() {
+        assertThrows(ArithmeticException.class, () -> teller.locked(id, () -> {
+            application.publishEvent(new Teller.Event(() -> teller.locked(id, this::deposit)));
+            throw new ArithmeticException(deposit());
+        }));
+        assertEquals(1, balance());
+    }
+}
