@@ -1,7 +1,7 @@
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
-    revision CONSTANT int := 3; -- rises with each change of this file
+    revision CONSTANT int := 4; -- rises with each change of this file
     here     CONSTANT oid := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
     go_on    CONSTANT text := format('start afresh: CREATE TABLE %s.holdfast_afresh (id int)', here::regnamespace);
     receipt        text[];
@@ -606,6 +606,17 @@ BEGIN
     RETURN (has_all OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
 END $$;
 
+-- The same for an update, which needs no lock if it changes neither a watched column nor its lock. The server prepares
+-- a trigger's WHEN for each statement, so comparing the locks there would cost a tenth of a short transaction.
+CREATE OR REPLACE FUNCTION holdfast_may_update(is_changed boolean, old_lock text, new_lock text) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    RETURN (NOT is_changed AND old_lock IS NOT DISTINCT FROM new_lock
+            OR strpos(current_setting('holdfast.passed', true), left(encode(sha256(convert_to(old_lock, 'UTF8')), 'hex'), 32)) > 0
+               AND (new_lock = old_lock
+                    OR strpos(current_setting('holdfast.passed', true), left(encode(sha256(convert_to(new_lock, 'UTF8')), 'hex'), 32)) > 0)
+            OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
+END $$;
+
 -- Runs only for a write that has failed the check. Its argument is the rule as JSON.
 CREATE OR REPLACE FUNCTION holdfast_unguarded() RETURNS trigger LANGUAGE plpgsql AS $$
 DECLARE
@@ -620,7 +631,7 @@ BEGIN
     IF rule->>'mode' = 'warn' AND strpos(warned, place) > 0 THEN
         RETURN NEW;
     END IF;
-    IF rule->>'lock' IS NULL OR TG_OP = 'INSERT' THEN
+    IF rule->>'lock' IS NULL OR rule->>'operation' = 'insert' THEN
         locks := 'a lock or a key';
     ELSIF TG_OP = 'TRUNCATE' THEN
         locks := 'the locks of all rows';
@@ -663,6 +674,28 @@ BEGIN
     END LOOP;
 END $$;
 
+-- Adds those triggers for the first rule. New transactions queue behind a waiting change of a table, so this waits in
+-- short turns, and lets them pass in between. The turns grow, or overlapping transactions could delay it for ever.
+CREATE OR REPLACE FUNCTION holdfast_prepare_first_rule(target regclass, deadline timestamptz) RETURNS void
+LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+DECLARE
+    turn_ms bigint := 200;
+BEGIN
+    LOOP
+        BEGIN
+            PERFORM holdfast_limit_wait(least(turn_ms, -holdfast_ms_since(deadline))), holdfast_note_passes(true);
+            EXECUTE format('LOCK TABLE %s IN SHARE ROW EXCLUSIVE MODE', target);
+            RETURN;
+        EXCEPTION WHEN lock_not_available THEN
+            IF clock_timestamp() >= deadline THEN
+                RAISE;
+            END IF;
+        END;
+        PERFORM pg_sleep(least(turn_ms, -holdfast_ms_since(deadline)) / 1000.0);
+        turn_ms := turn_ms + 50;
+    END LOOP;
+END $$;
+
 -- Puts row_name in place of each ROW in a lock's expression, but not within quotes.
 CREATE OR REPLACE FUNCTION holdfast_lock_of(lock text, row_name text) RETURNS text LANGUAGE sql STRICT AS $$
     SELECT '(' || string_agg(CASE lower(token[1]) WHEN 'row.' THEN row_name || '.' ELSE token[1] END, '' ORDER BY place)
@@ -673,29 +706,35 @@ $$;
 -- SQL for the array of locks that an operation needs. No transaction can hold the lock NULL.
 CREATE OR REPLACE FUNCTION holdfast_locks_for(operation text, lock text, old_row text, new_row text) RETURNS text LANGUAGE sql AS $$
     SELECT format('ARRAY[%s]::text[]', CASE WHEN lock IS NULL OR operation = 'insert' THEN ''
+                                            WHEN operation = 'locked_insert' THEN holdfast_lock_of(lock, new_row)
                                             WHEN operation = 'truncate' THEN 'NULL'
                                             WHEN operation = 'delete' THEN holdfast_lock_of(lock, old_row)
                                             ELSE holdfast_lock_of(lock, old_row) || ', ' || holdfast_lock_of(lock, new_row) END)
 $$;
 
 -- The check is the trigger's WHEN, so a correct write queues no event. The trigger runs AFTER the write, and so sees what
--- other triggers have changed. With `watched`, it checks only an update that changes the value of that expression.
+-- other triggers have changed. With `watched`, it checks only an update that changes that expression or its lock.
 CREATE OR REPLACE FUNCTION holdfast_add_check(target regclass, name text, rule jsonb, watched text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     operation text := rule->>'operation';
-    changes   text := holdfast_lock_of(watched, 'OLD') || ' IS DISTINCT FROM ' || holdfast_lock_of(watched, 'NEW') || ' AND ';
-    action    text := format('%s ON %s FOR EACH %s WHEN (%sNOT holdfast_may_write(%s)) EXECUTE FUNCTION holdfast_unguarded(%L)',
-                             operation, target, CASE operation WHEN 'truncate' THEN 'STATEMENT' ELSE 'ROW' END,
-                             changes, holdfast_locks_for(operation, rule->>'lock', 'OLD', 'NEW'), rule);
+    lock      text := rule->>'lock';
+    changes   text := coalesce(holdfast_lock_of(watched, 'OLD') || ' IS DISTINCT FROM ' || holdfast_lock_of(watched, 'NEW'), 'true');
+    is_wrong  text := CASE WHEN operation = 'update' AND lock IS NOT NULL
+        THEN format('NOT holdfast_may_update(%s, %s, %s)', changes, holdfast_lock_of(lock, 'OLD'), holdfast_lock_of(lock, 'NEW'))
+        ELSE format('%s AND NOT holdfast_may_write(%s)', changes, holdfast_locks_for(operation, lock, 'OLD', 'NEW')) END;
+    action    text := format('%s ON %s FOR EACH %s WHEN (%s) EXECUTE FUNCTION holdfast_unguarded(%L)', replace(operation, 'locked_', ''),
+                             target, CASE operation WHEN 'truncate' THEN 'STATEMENT' ELSE 'ROW' END, is_wrong, rule);
+    -- The server refuses to change the type of a column that a trigger uses. Its error shows only the trigger's name.
+    remedy    text := ' (turn the rule off first)';
 BEGIN
-    EXECUTE format('CREATE TRIGGER holdfast_protect_%s AFTER %s', name, action);
+    EXECUTE format('CREATE TRIGGER %I AFTER %s', 'holdfast_protect_' || name || remedy, action);
     -- An update that moves its row to another partition fires no AFTER UPDATE.
     IF operation = 'update' AND (SELECT relkind = 'p' OR relispartition FROM pg_class WHERE oid = target) THEN
-        EXECUTE format('CREATE TRIGGER holdfast_protect_%s_move BEFORE %s', name, action);
+        EXECUTE format('CREATE TRIGGER %I BEFORE %s', 'holdfast_protect_' || name || '_move' || remedy, action);
     END IF;
 END $$;
 
--- Each column has a trigger of its own, because DROP COLUMN ... CASCADE drops the triggers that name the column.
+-- With columns, an update is checked only if it changes one of them, or the name of the row's lock.
 CREATE OR REPLACE FUNCTION holdfast_add_checks(target regclass, operation text, lock text, columns text[], mode text)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -706,9 +745,9 @@ BEGIN
         PERFORM holdfast_add_check(target, operation, rule, NULL);
         RETURN;
     END IF;
-    PERFORM holdfast_add_check(target, 'update_' || place, rule || jsonb_build_object('column_name', name), format('ROW.%I', name))
-    FROM unnest(columns) WITH ORDINALITY AS listed (name, place);
-    PERFORM holdfast_add_check(target, 'update_lock', rule, lock) WHERE lock IS NOT NULL;
+    PERFORM holdfast_add_check(target, operation, rule || jsonb_build_object('columns', columns),
+                               format('ROW(%s)', string_agg(format('ROW.%I', name), ', ')))
+    FROM unnest(columns) name;
 END $$;
 
 CREATE OR REPLACE FUNCTION holdfast_check_rule(target regclass, lock text, operations text[], columns text[], mode text)
@@ -716,8 +755,10 @@ RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
     IF (mode IN ('refuse', 'warn', 'off')) IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'the mode is refuse, warn or off');
-    ELSIF (operations <@ '{insert,update,delete,truncate}' AND cardinality(operations) > 0) IS NOT TRUE THEN
-        PERFORM holdfast_refuse('LK003', 'the operations are one or more of insert, update, delete and truncate');
+    ELSIF (operations <@ '{insert,locked_insert,update,delete,truncate}' AND cardinality(operations) > 0) IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', 'the operations are one or more of insert, locked_insert, update, delete and truncate');
+    ELSIF lock IS NULL AND 'locked_insert' = ANY (operations) THEN
+        PERFORM holdfast_refuse('LK003', $m$locked_insert needs the lock of a row, such as 'card:' || ROW.card_id$m$);
     ELSIF cardinality(columns) = 0 OR columns IS NOT NULL AND 'update' <> ALL (operations) THEN
         PERFORM holdfast_refuse('LK003', 'columns limits the check of updates; name a column, and protect the operation update');
     ELSIF (SELECT relkind IN ('r', 'p') AND NOT starts_with(relname, 'holdfast_') FROM pg_class WHERE oid = target) IS NOT TRUE THEN
@@ -735,36 +776,115 @@ EXCEPTION WHEN syntax_error_or_access_rule_violation THEN
                                             lock, SQLERRM));
 END $$;
 
+-- Whether the checks still have all their columns, and no other column has taken one of these names. The shortcut reads
+-- no table: in the table for which the rule was made, and not in a restored copy, each name is still at its place.
+-- IMMUTABLE makes the server evaluate a trigger's WHEN once for each statement, and not for each row.
+CREATE OR REPLACE FUNCTION holdfast_has_columns(target regclass, names text[], made_for oid, places int[]) RETURNS boolean
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    FOR i IN 1 .. cardinality(names) LOOP
+        CONTINUE WHEN target = made_for AND (pg_identify_object_as_address('pg_class'::regclass, target, places[i])).object_names[3] = names[i];
+        RETURN (SELECT count(used) = cardinality(names) AND bool_and(used IS NOT NULL OR attname <> ALL (names))
+                FROM pg_attribute LEFT JOIN (
+                    SELECT DISTINCT refobjsubid AS used FROM pg_trigger t JOIN pg_depend ON classid = t.tableoid AND objid = t.oid
+                    WHERE tgrelid = target AND starts_with(tgname, 'holdfast_protect_') AND refobjid = target) checks ON used = attnum
+                WHERE attrelid = target AND attnum > 0);
+    END LOOP;
+    RETURN true;
+END $$;
+
+-- Runs for each write after a rule has lost a column. Its argument is the whole rule as JSON.
+CREATE OR REPLACE FUNCTION holdfast_broken() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+    rule    json := TG_ARGV[0];
+    warned  text := coalesce(current_setting('holdfast.warned', true), '');
+    place   text := format('<%s>', TG_RELID);
+    message text := format('holdfast LK012: the rule of %I.%I is broken, because one of the columns %s was dropped or replaced; protect the table again',
+                           TG_TABLE_SCHEMA, TG_TABLE_NAME, rule->>'names');
+BEGIN
+    IF current_setting('holdfast.bypass', true) = 'true' THEN
+        NULL;
+    ELSIF rule->>'mode' = 'refuse' THEN
+        RAISE USING ERRCODE = 'LK012', MESSAGE = message, SCHEMA = TG_TABLE_SCHEMA, TABLE = TG_TABLE_NAME,
+            HINT = 'holdfast_protected() shows the rule, and holdfast_protect() replaces it.';
+    ELSIF strpos(warned, place) = 0 THEN
+        RAISE WARNING USING MESSAGE = message;
+        warned := set_config('holdfast.warned', warned || place, true);
+    END IF;
+    RETURN CASE TG_OP WHEN 'DELETE' THEN OLD ELSE NEW END;
+END $$;
+
+-- Adds the trigger that records the whole rule, and watches the columns of its checks. It depends on no column itself, so
+-- it outlives a DROP COLUMN ... CASCADE.
+CREATE OR REPLACE FUNCTION holdfast_record_rule(target regclass, lock text, operations text[], columns text[], mode text)
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    checks oid[] := ARRAY(SELECT oid FROM pg_trigger WHERE tgrelid = target AND starts_with(tgname, 'holdfast_protect_'));
+    events text := (SELECT coalesce(string_agg(replace(operation, 'locked_', ''), ' OR '), 'update')
+                    FROM unnest(operations) operation WHERE operation NOT IN ('insert', 'truncate'));
+    timing text := (SELECT CASE WHEN relkind = 'p' OR relispartition THEN 'BEFORE' ELSE 'AFTER' END FROM pg_class WHERE oid = target);
+    names  text[];
+    places int[];
+BEGIN
+    SELECT coalesce(array_agg(attname ORDER BY attnum), '{}'), array_agg(attnum ORDER BY attnum) INTO names, places FROM pg_attribute
+    WHERE attrelid = target AND attnum > 0
+      AND attnum IN (SELECT refobjsubid FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND objid = ANY (checks) AND refobjid = target);
+    EXECUTE format('CREATE TRIGGER holdfast_protect_rule %s %s ON %s FOR EACH ROW WHEN (%s) EXECUTE FUNCTION holdfast_broken(%L)',
+        timing, events, target,
+        CASE names WHEN '{}' THEN 'false' ELSE format('NOT holdfast_has_columns(%L, %L, %L, %L)', target, names, target::oid, places) END,
+        jsonb_build_object('lock', lock, 'operations', operations, 'columns', columns, 'mode', mode, 'names', names, 'checks', cardinality(checks)));
+END $$;
+
+GRANT EXECUTE ON FUNCTION holdfast_may_update, holdfast_prepare_first_rule, holdfast_has_columns, holdfast_broken, holdfast_record_rule TO PUBLIC;
+
 -- The protected tables. A partition that has the rule of its parent is left out, and so is a trigger that is disabled.
+-- A rule that has lost a column or a trigger has the mode 'broken'.
 CREATE OR REPLACE FUNCTION holdfast_protected()
 RETURNS TABLE (target regclass, lock text, operations text[], columns text[], mode text) LANGUAGE plpgsql STABLE AS $$
 BEGIN
     RETURN QUERY
-    SELECT t.tgrelid::regclass, rule.lock, array_agg(DISTINCT rule.operation),
-           array_agg(DISTINCT rule.column_name) FILTER (WHERE rule.column_name IS NOT NULL), rule.mode
-    FROM (SELECT tgrelid, substr(tgargs, 1, length(tgargs) - 1) AS argument FROM pg_trigger
-          WHERE tgfoid = to_regproc('holdfast_unguarded') AND tgparentid = 0 AND tgenabled <> 'D') t,
-         json_to_record(convert_from(t.argument, getdatabaseencoding())::json)
-             AS rule (operation text, lock text, column_name text, mode text)
-    GROUP BY 1, 2, 5 ORDER BY t.tgrelid::regclass::text;
+    WITH triggers AS MATERIALIZED (
+        SELECT tgrelid::regclass, tgenabled, tgname = 'holdfast_protect_rule' AS is_record,
+               convert_from(substr(tgargs, 1, length(tgargs) - 1), getdatabaseencoding())::json AS argument
+        FROM pg_trigger WHERE tgfoid IN (to_regproc('holdfast_unguarded'), to_regproc('holdfast_broken')) AND tgparentid = 0
+    ), broken AS (
+        SELECT t.tgrelid, rule.lock, rule.operations, rule.columns, 'broken'::text
+        FROM triggers t, json_to_record(CASE WHEN is_record THEN argument END) AS rule (lock text, operations text[], columns text[], names text[], checks int)
+        WHERE CASE WHEN is_record THEN NOT holdfast_has_columns(t.tgrelid, rule.names, NULL, NULL)
+                                       OR rule.checks > (SELECT count(*) FROM triggers c WHERE c.tgrelid = t.tgrelid AND NOT c.is_record) END
+    ), whole AS (
+        SELECT tgrelid, rule.lock, array_agg(DISTINCT rule.operation),
+               array_agg(DISTINCT watched) FILTER (WHERE watched IS NOT NULL), rule.mode
+        FROM triggers, json_to_record(argument) AS rule (operation text, lock text, columns text[], column_name text, mode text),
+             unnest(rule.columns || rule.column_name) watched -- a rule of 0.6.0 has one trigger for each column
+        WHERE NOT is_record AND tgenabled <> 'D' AND tgrelid NOT IN (SELECT tgrelid FROM broken) GROUP BY 1, 2, 5
+    )
+    SELECT * FROM (TABLE broken UNION ALL TABLE whole) rules ORDER BY tgrelid::text;
 END $$;
 
--- Replaces the table's rule. It locks Holdfast's tables before the user's, in the order of a guarded transaction.
+-- Replaces the table's rule. It locks Holdfast's tables before the user's, in the order of a guarded transaction. Their
+-- triggers stay after the last rule, because dropping them would block all guards until the migration ends.
 CREATE OR REPLACE FUNCTION holdfast_protect(target regclass, lock text DEFAULT NULL,
     operations text[] DEFAULT '{insert,update,delete,truncate}', columns text[] DEFAULT NULL, mode text DEFAULT 'refuse')
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     name text;
 BEGIN
-    operations := ARRAY(SELECT DISTINCT lower(operation COLLATE "C") FROM unnest(operations) operation);
+    operations := ARRAY(SELECT DISTINCT lower(operation COLLATE "C") FROM unnest(operations) operation ORDER BY 1);
+    IF 'locked_insert' = ANY (operations) THEN
+        operations := array_remove(operations, 'insert');
+    END IF;
     PERFORM holdfast_check_rule(target, lock, operations, columns, mode);
     PERFORM pg_advisory_xact_lock(hashtext('holdfast_guards'));
-    PERFORM holdfast_note_passes(mode <> 'off' OR EXISTS (
-        SELECT FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_unguarded') AND tgparentid = 0 AND tgrelid <> target));
+    IF mode <> 'off' AND 2 > (SELECT count(*) FROM pg_trigger
+                              WHERE tgname = 'holdfast_note_pass' AND tgrelid IN (to_regclass('holdfast_guards'), to_regclass('holdfast_done'))) THEN
+        PERFORM holdfast_prepare_first_rule(target, clock_timestamp() + nullif(current_setting('lock_timeout')::interval, '0'));
+    END IF;
     FOR name IN SELECT tgname FROM pg_trigger WHERE tgrelid = target AND starts_with(tgname, 'holdfast_protect_') LOOP
         EXECUTE format('DROP TRIGGER %I ON %s', name, target);
     END LOOP;
     PERFORM holdfast_add_checks(target, operation, lock, columns, mode) FROM unnest(operations) operation WHERE mode <> 'off';
+    PERFORM holdfast_record_rule(target, lock, operations, columns, mode) WHERE mode <> 'off';
 END $$;
 
 -- Holdfast's tables may have been dropped with their triggers, and created again above.
