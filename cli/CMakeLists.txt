@@ -26,7 +26,6 @@ add_executable(holdfast_cli
   admin/marks.c
   admin/probe.c
   admin/progress.c
-  admin/protection.c
   admin/schema.c
   admin/show.c
   admin/token.c

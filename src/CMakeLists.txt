@@ -21,6 +21,7 @@ add_subdirectory(base)
 add_subdirectory(core)
 add_subdirectory(stores)
 add_subdirectory(guards)
+add_subdirectory(doctor)
 add_subdirectory(transaction)
 
 add_library(holdfast_static STATIC)

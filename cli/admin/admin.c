@@ -35,6 +35,7 @@ static const struct option long_options[] = {
     {"stamp", no_argument, NULL, 's'},
     {"follow", no_argument, NULL, 'F'},
     {"deadlocks", no_argument, NULL, 'd'},
+    {"guards", required_argument, NULL, 'G'},
     {"wait", required_argument, NULL, 'w'},
     {"conflict-exit-code", required_argument, NULL, 'E'},
     {"check", no_argument, NULL, 'C'},
@@ -76,6 +77,14 @@ static int parse_wait(struct admin_options *options)
     return log_usage(options->subcommand, "-w takes a duration such as 10, 0.5, 250ms or 5m, not '%s'", optarg);
 }
 
+static int parse_guards(struct admin_options *options)
+{
+    if (*optarg == '\0' || *optarg == '-' || options->guards != NULL)
+        return log_usage(options->subcommand, "--guards takes the URL of one database, such as postgresql://host/shop");
+    options->guards = secret_take(optarg);
+    return options->guards != NULL ? -1 : CODE_SYSTEM;
+}
+
 static int parse_job_option(struct admin_options *options, int option)
 {
     options->check = options->check || option == 'C';
@@ -109,6 +118,8 @@ static int parse_option(struct admin_options *options, int option, const char *a
         return log_help_hint(options->subcommand);
     if (strchr(allowed, option) == NULL)
         return log_usage(options->subcommand, "%s has no such option", options->subcommand);
+    if (option == 'G')
+        return parse_guards(options);
     if (option == 'l')
         return parse_lease(options);
     if (option == 'w')
@@ -196,6 +207,7 @@ int admin_main(const struct admin_command *command, int argc, char **argv)
     if (code < 0)
         code = open_store(&client, &options);
     secret_free(options.store);
+    secret_free(options.guards);
     if (code < 0)
         code = command->run(client, &options);
     hf_close(client, 0);

@@ -13,6 +13,7 @@ struct admin_options {
     const char       *subcommand;
     const char       *operand; /* NAME, PATTERN or TOKEN; NULL: none given */
     char             *store;
+    char             *guards;     /* --guards: the URL of the user's database */
     int64_t           timeout_ms; /* --timeout; 0: the library's default */
     const char       *claim;      /* --claim */
     int64_t           lease_ms;   /* --lease; 0: that of the token */
@@ -38,7 +39,7 @@ struct admin_options {
 
 /* Fills *options. Returns -1 to continue, or an exit code. `allowed` has a letter for each accepted option: j(son),
  * n(ames), 0 (null), c(laim), y(es), p(olite), m(arks), M (no marks), l(ease), f(ence), s(tamp), w(ait), E,
- * F(ollow), d(eadlocks), C(heck), x (expect), g (forget), e(very), z(one), o(ffset), u (schedule). */
+ * F(ollow), d(eadlocks), C(heck), x (expect), g (forget), e(very), z(one), o(ffset), u (schedule), G(uards). */
 int admin_parse(struct admin_options *options, int argc, char **argv, const char *allowed, void (*help)(void));
 
 /* Returns true, after a pause, if the status is a failure that may pass and -w allows another try. */

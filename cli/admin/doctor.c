@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* `holdfast doctor`: one row per finding about the store; the exit code says whether one of them endangers locks. */
+/* `holdfast doctor`: one row per finding about the store or the guards; the exit code says whether one is a danger. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include <holdfast/guard.h>
 
 #include "admin/admin.h"
 #include "common/deadlock.h"
@@ -76,6 +78,17 @@ static void add_origin(const hf_client *client, struct report *report)
 }
 
 /* If the check fails midway, the findings so far are still printed, because they may explain the failure. */
+static int print_findings(struct report *report, int status, const hf_error *err)
+{
+    if ((status == HF_OK || report->found > 0) && !table_print(&report->table)) {
+        log_message("cannot print the findings");
+        return CODE_SYSTEM;
+    }
+    if (status != HF_OK)
+        return log_error(err);
+    return report->dangers == 0 ? CODE_OK : CODE_DANGER;
+}
+
 static int check_store(hf_client *client, struct report *report)
 {
     hf_error err;
@@ -85,14 +98,9 @@ static int check_store(hf_client *client, struct report *report)
         add_origin(client, report);
     if (status == HF_OK && report->deadlocks)
         status = check_deadlocks(client, report, &err);
-    if ((status == HF_OK || report->found > 0) && !table_print(&report->table)) {
-        log_message("cannot print the findings");
-        return CODE_SYSTEM;
-    }
-    if (status != HF_OK)
-        return log_error(&err);
-    if (report->dangers == 0)
-        return CODE_OK;
+    int code = print_findings(report, status, &err);
+    if (code != CODE_DANGER)
+        return code;
     char *store = store_describe(client);
     log_message("%lld finding%s locks in store %s", (long long)report->dangers,
                 report->dangers == 1 ? " endangers" : "s endanger", store != NULL ? store : "?");
@@ -112,12 +120,32 @@ static int doctor(hf_client *client, const struct admin_options *options)
     return code;
 }
 
+static int check_guards(const struct admin_options *options)
+{
+    struct report report = {.json = options->json};
+    hf_error      err;
+
+    table_begin(&report.table, "findings", options->json ? keys : columns, COUNT, options->json);
+    int code = print_findings(&report, hf_check_guards(options->guards, options->timeout_ms, add, &report, &err), &err);
+    table_end(&report.table);
+    if (code == CODE_DANGER)
+        log_message("%lld finding%s guarded work in this database", (long long)report.dangers,
+                    report.dangers == 1 ? " endangers" : "s endanger");
+    return code;
+}
+
+/* With --guards, the command ends here, before a store is opened. */
 static int check(struct admin_options *options)
 {
-    return options->operand == NULL ? -1 : log_usage("doctor", "doctor takes no name: it examines the whole store");
+    if (options->operand != NULL)
+        return log_usage("doctor",
+                         "doctor takes no name: it examines the whole store, or with --guards URL a database");
+    if (options->guards != NULL && (options->store != NULL || options->deadlocks))
+        return log_usage("doctor", "--guards checks no store, so --store and --deadlocks need a call of their own");
+    return options->guards != NULL ? check_guards(options) : -1;
 }
 
 int doctor_main(int argc, char **argv)
 {
-    return admin_main(&(struct admin_command){"jd", help_doctor, check, doctor}, argc, argv);
+    return admin_main(&(struct admin_command){"jdG", help_doctor, check, doctor}, argc, argv);
 }

@@ -3,11 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include <holdfast/guard.h>
 
-#include "admin/protection.h"
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/log.h"
@@ -15,10 +13,19 @@
 #include "common/subcommands.h"
 
 struct request {
-    bool              guards;
-    const char       *except;      /* the names that exist already, or NULL */
-    bool              has_details; /* an option that belongs to --protect was given */
-    struct protection protection;
+    bool         guards;
+    const char  *except; /* the names that exist already, or NULL */
+    bool         no_delimiter;
+    bool         has_details; /* an option that belongs to --protect was given */
+    hf_rule      rule;
+    const char **columns;
+    size_t       column_count;
+    char        *operations;
+};
+
+struct script {
+    bool has_delimiter; /* without one, MySQL's shell would end a procedure at the first semicolon */
+    bool has_begun;
 };
 
 /* The library knows each spelling of a dialect. */
@@ -53,31 +60,42 @@ static bool creates_one_of(const char *statement, const char *names)
     return false;
 }
 
-static void print_statements(const char *dialect, const char *except, const char *delimiter)
+static struct script script_for(const struct request *request, const char *dialect)
 {
-    const char *statement;
-
-    for (size_t i = 0; (statement = hf_guard_schema(dialect, i)) != NULL; i++)
-        if (except == NULL || !creates_one_of(statement, except))
-            printf("%s%s\n\n", statement, delimiter);
+    return (struct script){.has_delimiter = is_dialect(dialect, "mysql") && !request->no_delimiter};
 }
 
-static int print_guards(const char *dialect, const char *except)
+static bool print_statement(const char *statement, void *arg)
 {
-    const char *guard = hf_guard_statement(dialect, "guard");
+    struct script *script = arg;
+
+    if (script->has_delimiter && !script->has_begun)
+        puts("DELIMITER //");
+    script->has_begun = true;
+    printf("%s%s\n\n", statement, script->has_delimiter ? " //" : ";");
+    return true;
+}
+
+static int end_script(const struct script *script)
+{
+    if (script->has_delimiter)
+        puts("DELIMITER ;");
+    return CODE_OK;
+}
+
+static int print_guards(const struct request *request, const char *dialect)
+{
+    const char   *guard = hf_guard_statement(dialect, "guard"), *statement;
+    struct script script = script_for(request, dialect);
 
     if (guard == NULL)
         return log_usage("schema", "no guards for '%s'; one of: mysql, postgresql, sqlite, redis", dialect);
-    if (hf_guard_schema(dialect, 0) == NULL) {
+    if (hf_guard_schema(dialect, 0) == NULL)
         puts(guard);
-    } else if (is_dialect(dialect, "mysql")) {
-        puts("DELIMITER //"); /* its shell would end a procedure at the first semicolon */
-        print_statements(dialect, except, " //");
-        puts("DELIMITER ;");
-    } else {
-        print_statements(dialect, NULL, ";");
-    }
-    return CODE_OK;
+    for (size_t i = 0; (statement = hf_guard_schema(dialect, i)) != NULL; i++)
+        if (request->except == NULL || !creates_one_of(statement, request->except))
+            print_statement(statement, &script);
+    return end_script(&script);
 }
 
 /* URLs have two schemes for these. */
@@ -86,64 +104,43 @@ static const char *usual_name(const char *type)
     return strcmp(type, "postgres") == 0 ? "postgresql" : strcmp(type, "mariadb") == 0 ? "mysql" : type;
 }
 
-static int print_protection(const struct protection *protection, const char *dialect)
+static int print_protection(const struct request *request, const char *dialect)
 {
-    const char *fault = protection_fault(protection);
+    struct script script = script_for(request, dialect);
+    hf_error      err;
 
     if (is_dialect(dialect, "postgresql"))
         return log_usage("schema", "PostgreSQL needs no script; send SELECT holdfast_protect('TABLE') to it");
     if (!is_dialect(dialect, "mysql"))
         return log_usage("schema", "no protected tables for '%s'; --protect is for mysql and mariadb", dialect);
-    if (fault != NULL)
-        return log_usage("schema", "%s", fault);
-    protection_print(protection);
-    return CODE_OK;
+    int status = hf_guard_triggers(&request->rule, print_statement, &script, &err);
+    if (status == HF_EINVALID)
+        return log_usage("schema", "%s", err.text);
+    return status == HF_OK ? end_script(&script) : log_error(&err);
 }
 
 static int print_request(const struct request *request, const char *dialect)
 {
     if (request->except != NULL && !(request->guards && is_dialect(dialect, "mysql")))
         return log_usage("schema", "--except is only for --guards mysql");
-    if (request->protection.table != NULL && request->guards)
+    if (request->rule.table != NULL && request->guards)
         return log_usage("schema", "--guards and --protect each need a call of their own");
-    if (request->protection.table != NULL)
-        return print_protection(&request->protection, dialect);
+    if (request->rule.table != NULL)
+        return print_protection(request, dialect);
     if (request->has_details)
         return log_usage("schema", "--lock, --column, --operations and --mode need --protect TABLE");
-    return request->guards ? print_guards(dialect, request->except) : print_store(usual_name(dialect));
+    return request->guards ? print_guards(request, dialect) : print_store(usual_name(dialect));
 }
 
-/* Returns the word's index, or -1. */
-static int find_word(const char *word, const char *const *words, int count)
+/* The lists of several --operations add up. */
+static int take_operations(struct request *request)
 {
-    for (int i = 0; i < count; i++)
-        if (strcasecmp(word, words[i]) == 0)
-            return i;
-    return -1;
-}
+    char *all;
 
-static int take_operations(struct protection *protection, char *list)
-{
-    char *rest;
-
-    for (const char *word = strtok_r(list, ", ", &rest); word != NULL; word = strtok_r(NULL, ", ", &rest)) {
-        int operation = find_word(word, operation_names, OPERATION_COUNT);
-
-        if (operation < 0)
-            return log_usage("schema", "--operations takes insert, update and delete, but not '%s'", word);
-        protection->operations |= 1U << operation;
-    }
-    return protection->operations != 0 ? -1 : log_usage("schema", "--operations needs insert, update or delete");
-}
-
-static int take_mode(struct protection *protection, const char *word)
-{
-    static const char *const modes[PROTECTION_MODE_COUNT] = {"refuse", "warn", "off"};
-    int                      mode = find_word(word, modes, PROTECTION_MODE_COUNT);
-
-    if (mode < 0)
-        return log_usage("schema", "--mode is refuse, warn or off, but not '%s'", word);
-    protection->mode = (enum protection_mode)mode;
+    if (asprintf(&all, "%s,%s", request->operations != NULL ? request->operations : "", optarg) < 0)
+        return log_errno("schema");
+    free(request->operations);
+    request->rule.operations = request->operations = all;
     return -1;
 }
 
@@ -157,26 +154,28 @@ static int take_once(const char **value, const char *option)
 
 static int take_option(struct request *request, int option)
 {
-    struct protection *protection = &request->protection;
-
-    request->has_details |= option != 'g' && option != 'e' && option != 'p';
+    request->has_details |= option != 'g' && option != 'e' && option != 'p' && option != 'n';
     switch (option) {
     case 'g':
         request->guards = true;
         return -1;
     case 'e':
         return take_once(&request->except, "--except");
+    case 'n':
+        request->no_delimiter = true;
+        return -1;
     case 'p':
-        return take_once(&protection->table, "--protect");
+        return take_once(&request->rule.table, "--protect");
     case 'l':
-        return take_once(&protection->lock, "--lock");
+        return take_once(&request->rule.lock, "--lock");
     case 'c':
-        protection->columns[protection->column_count++] = optarg;
+        request->columns[request->column_count++] = optarg;
         return -1;
     case 'o':
-        return take_operations(protection, optarg);
+        return take_operations(request);
     case 'm':
-        return take_mode(protection, optarg);
+        request->rule.mode = optarg;
+        return -1;
     case 'h':
         help_schema();
         return CODE_OK;
@@ -190,6 +189,7 @@ static int parse(struct request *request, int argc, char **argv)
     static const struct option options[] = {
         {"guards", no_argument, NULL, 'g'},
         {"except", required_argument, NULL, 'e'},
+        {"no-delimiter", no_argument, NULL, 'n'},
         {"protect", required_argument, NULL, 'p'},
         {"lock", required_argument, NULL, 'l'},
         {"column", required_argument, NULL, 'c'},
@@ -207,21 +207,23 @@ static int parse(struct request *request, int argc, char **argv)
     }
     if (argc - optind == 1)
         return -1;
-    if (request->protection.table != NULL)
+    if (request->rule.table != NULL)
         return log_usage("schema", "expected one table and its dialect, as in: --protect account mysql");
     return log_usage("schema", "expected one store type: mysql, postgresql or sqlite");
 }
 
 int schema_main(int argc, char **argv)
 {
-    struct request request = {.protection.columns = calloc((size_t)argc, sizeof(const char *))};
+    struct request request = {.columns = calloc((size_t)argc, sizeof(const char *))};
     int            code;
 
-    if (request.protection.columns == NULL)
+    if (request.columns == NULL)
         return log_errno("schema");
+    request.rule = (hf_rule){.size = sizeof(hf_rule), .columns = request.columns};
     code = parse(&request, argc, argv);
     if (code < 0)
         code = print_request(&request, argv[optind]);
-    free(request.protection.columns);
+    free(request.columns);
+    free(request.operations);
     return code;
 }

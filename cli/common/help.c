@@ -350,6 +350,8 @@ void help_doctor(void)
         "Checks the store and explains how each finding affects locks. Changes no lock.\n"
         "\n"
         "      --deadlocks   also list all locks, and note processes that wait for each other in a cycle\n"
+        "      --guards URL  instead of the store, check the database that has your data: the guards' schema, rights,\n"
+        "                    protected tables, marks, pruning and take-over. Changes nothing. The timeout is 30s\n"
         "      --json        print JSON\n"
         "      --store URL   the store\n"
         "      --timeout TIME\n"
@@ -361,7 +363,7 @@ void help_doctor(void)
         "  64   invalid command line\n"
         "  69   the store cannot be reached, is not in this build, or refuses\n"
         "  71   out of memory or descriptors\n"
-        "  78   a finding endangers locks\n"
+        "  78   a finding endangers locks, or guarded work\n"
         "\n");
     help_store();
 }
@@ -481,6 +483,10 @@ void help_schema(void)
         "\n"
         "  --lock EXPRESSION   the lock that a row needs, such as \"CONCAT('account:', ROW.id)\" (default: any)\n"
         "  --column NAME       check an update only if it changes this column; may be repeated\n"
-        "  --operations LIST   the operations to check (default: insert,update,delete)\n"
-        "  --mode MODE         refuse (default); warn, in the table holdfast_warnings; or off\n");
+        "  --operations LIST   the operations to check (default: insert,update,delete). An insert needs any lock or\n"
+        "                      key; with locked_insert in its place, it needs the new row's own lock\n"
+        "  --mode MODE         refuse (default); warn, in the table holdfast_warnings; or off\n"
+        "\n"
+        "With --no-delimiter, a script for mysql has no DELIMITER lines. That suits a tool which sends the whole\n"
+        "script to the server, as Prisma does.\n");
 }

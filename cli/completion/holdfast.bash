@@ -53,6 +53,7 @@ _holdfast_takes_value()
             --sort | --interval | --output | --top | --depth | --separators | --label | --every | --zone | --offset | \
             --server-timeout | --period | --reload-signal | --reload-master | --probe-file | --sequence | --after | \
             --count | --schedule | --except | --protect | --lock | --column | --operations | --mode) ;;
+        --guards) [[ $subcommand == doctor ]] ;;
         --stamp) [[ $subcommand == guard ]] ;;
         *) return 1 ;;
     esac
@@ -110,7 +111,7 @@ _holdfast()
         --every) COMPREPLY=($(compgen -W 'minute hour day week month quarter year' -- "$cur")) ;;
         --reload-signal | --reload-master) COMPREPLY=($(compgen -W 'HUP INT QUIT TERM USR1 USR2' -- "$cur")) ;;
         --mode) COMPREPLY=($(compgen -W 'refuse warn off' -- "$cur")) ;;
-        --operations) COMPREPLY=($(compgen -W 'insert update delete' -- "$cur")) ;;
+        --operations) COMPREPLY=($(compgen -W 'insert locked_insert update delete' -- "$cur")) ;;
         --sort) COMPREPLY=($(compgen -W 'age waiters left name holder' -- "$cur")) ;;
         --store) [[ $cur == *:* ]] || COMPREPLY=($(compgen -W 'sqlite:' -- "$cur")) ;;
         --request | --request-file | --output | --probe-file | --schedule) _filedir ;;
@@ -141,13 +142,13 @@ _holdfast()
         unlock) options+=' --wait --conflict-exit-code --timeout' ;;
         guard) options='--help --stamp' ;;
         serve | self-test) options='--help' ;;
-        schema) options='--help --guards --except --protect --lock --column --operations --mode' ;;
+        schema) options='--help --guards --except --no-delimiter --protect --lock --column --operations --mode' ;;
         ls) options+=' --json --marks --no-marks --names --null --timeout' ;;
         top) options+=' --once --sort --reverse --interval --marks --timeout' ;;
         metrics) options+=' --output --top --depth --separators --label --marks --schedule --no-jobs --timeout' ;;
         bench) options+=' --json --seconds --threads --timeout' ;;
         show) options+=' --follow --json --timeout' ;;
-        doctor) options+=' --deadlocks --json --timeout' ;;
+        doctor) options+=' --deadlocks --guards --json --timeout' ;;
         probe) options='--help --leader' ;;
         break) options+=' --claim --polite --yes --timeout' ;;
         *) return ;;

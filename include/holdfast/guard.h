@@ -88,6 +88,35 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  */
 HF_API const char *hf_guard_statement(const char *dialect, const char *name);
 
+/* Which writes to a protected table need which lock. docs/guide/protect.md explains the options. */
+typedef struct hf_rule {
+    uint32_t           size;       /* sizeof(hf_rule) */
+    const char        *table;      /* without quotes, as are the columns */
+    const char        *lock;       /* an SQL expression over ROW; NULL: any lock or key will do */
+    const char        *operations; /* with commas between them; NULL: "insert,update,delete" */
+    const char *const *columns;    /* ends with NULL; checks only the updates that change one. NULL: all updates */
+    const char        *mode;       /* "refuse", "warn" or "off"; NULL: "refuse" */
+} hf_rule;
+
+/* The statement is valid during the call. Return false to stop. */
+typedef bool hf_statement_fn(const char *statement, void *arg);
+
+/*
+ * Calls `each` with the statements that give a table of MySQL or MariaDB this rule, in place of its earlier one. Run
+ * them on one connection, and send UNLOCK TABLES if one fails. PostgreSQL has the routine holdfast_protect() instead.
+ *
+ * Returns HF_OK, or before the first call HF_EINVALID or HF_EEXHAUSTED.
+ */
+HF_API int hf_guard_triggers(const hf_rule *rule, hf_statement_fn *each, void *arg, hf_error *err);
+
+/*
+ * Examines the guards in the database that has your data, and calls `each` for every finding on the calling thread. It
+ * connects by itself, with a URL like that of a store, and changes nothing. timeout_ms is for each reply; 0: 30,000.
+ *
+ * Returns HF_OK, whatever was found, or a failure of hf_open().
+ */
+HF_API int hf_check_guards(const char *url, int64_t timeout_ms, hf_finding_fn *each, void *arg, hf_error *err);
+
 /*
  * Shuts earlier holders out of a file, which need not exist. Call it before you open the file for reading. The stamps
  * are kept in the folder ".<file>.guard" beside it. Symbolic links are followed.

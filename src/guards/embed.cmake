@@ -1,10 +1,10 @@
-# Turns files into C: cmake -DOUT=texts.c -DFOLDER=<this folder> -DFILES=mysql/schema.sql,redis/guard.lua -P embed.cmake
+# Turns files into C: cmake -DOUT=texts.c -DARRAY=name -DFOLDER=. -DFILES=mysql/schema.sql,redis/guard.lua -P embed.cmake
 #
-# Each file <dialect>/<name>.* becomes a row of hf__guard_texts. A line "----" ends a row and begins the next. A line
+# Each file <dialect>/<name>.* becomes a row of the array. A line "----" ends a row and begins the next. A line
 # "---- <name>" also gives the next row its name.
 cmake_minimum_required(VERSION 3.25)
 string(REPLACE "," ";" files "${FILES}")
-set(code "/* Made by guards/embed.cmake. */\n#include \"guards/texts.h\"\n\nconst hf__guard_text hf__guard_texts[] = {\n")
+set(code "/* Made by guards/embed.cmake. */\n#include \"guards/texts.h\"\n\nconst hf__guard_text ${ARRAY}[] = {\n")
 foreach(file IN LISTS files)
   cmake_path(GET file PARENT_PATH dialect)
   cmake_path(GET file STEM name)

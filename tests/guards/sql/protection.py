@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: MIT
-"""Protects a table, and writes to it in the two permitted ways."""
+"""Protects a table, checks it, and writes to it in the two permitted ways."""
 
+import json
 import secrets
 from contextlib import contextmanager
 
 from database import DIALECT, apply_schema
-from support import HOLDFAST, output, stamp
+from support import HOLDFAST, output, run, stamp
 
 IS_MYSQL = DIALECT == "mysql"
 OWN_LOCK = "CONCAT('account:', ROW.id)" if IS_MYSQL else "'account:' || ROW.id"
@@ -26,6 +27,15 @@ def protect(session, table="account", **options):
     flags = [f"--column={column}" for column in options.pop("columns", [])]
     flags += [f"--{name}={','.join(value) if name == 'operations' else value}" for name, value in options.items()]
     apply_schema(session.url, output(HOLDFAST, "schema", "--protect", table, *flags, "mysql"))
+
+
+def doctor(url):
+    """Returns one line for each finding: its state, topic and text."""
+    result = run(HOLDFAST, "doctor", "--json", "--guards", url)
+    assert result.returncode in (0, 78), result.stderr
+    findings = json.loads(result.stdout)["findings"]
+    assert (result.returncode == 78) == any(each["severity"] == "danger" for each in findings)
+    return "\n".join("{severity} {topic}: {text}".format(**each) for each in findings)
 
 
 @contextmanager

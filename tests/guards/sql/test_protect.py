@@ -4,7 +4,7 @@
 import re
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, nullcontext
 
 import pytest
 from database import Session, apply_schema, blocked
@@ -20,6 +20,8 @@ def remove_protection(new):
     new.rollback()
     new("DROP TABLE IF EXISTS other")
     protect(new, mode="off")
+    if not IS_MYSQL:
+        new("SELECT holdfast_note_passes(false)")
 
 
 def test_any_lock_or_key_admits_writes_until_the_transaction_ends(new):
@@ -51,6 +53,59 @@ def test_a_row_needs_its_own_lock_except_for_its_insert(new):
     with guarded(new, *(f"account:{number}" for number in range(200))):
         new("UPDATE account SET id = 3 WHERE id = 2")
     assert new("SELECT * FROM account ORDER BY id") == [(1, 10), (3, 0)]
+
+
+@pytest.mark.parametrize("operations", [["locked_insert"], ["insert", "locked_insert", "update"]])
+def test_a_locked_insert_needs_the_rows_own_lock(new, operations):
+    protect(new, lock=OWN_LOCK, operations=operations)
+    with refused("INSERT .* needs the lock 'account:2'"), guarded(new, "account:1", key="6a6f62"):
+        new(INSERT)
+    with guarded(new, "account:2"):
+        new(INSERT)
+    assert new.count("account") == 2
+
+
+# The changes, the column that has the money afterwards, and whether the rule then holds on PostgreSQL and on MySQL.
+CHANGES = [
+    ("ADD more INT; DROP note CASCADE", "total", True, True),
+    ("RENAME COLUMN total TO cents", "cents", True, False),
+    ("RENAME COLUMN id TO number", "total", True, False),
+    ("DROP total CASCADE; ADD total INT DEFAULT 0", "total", False, True),
+    ("RENAME COLUMN total TO former; ADD total INT DEFAULT 0", "total", False, True),
+    ("ADD cents INT DEFAULT 0; DROP total CASCADE", "cents", False, False),
+    ("DROP id CASCADE", "total", False, False),
+    ("DROP id CASCADE; ADD id INT DEFAULT 1", "total", False, True),
+]
+
+
+@pytest.mark.parametrize("changes, column, on_postgresql, on_mysql", CHANGES)
+def test_after_a_change_of_columns_the_rule_holds_or_names_its_repair(new, changes, column, on_postgresql, on_mysql):
+    new("CREATE TABLE other AS SELECT 1 AS id, 0 AS note, 0 AS total")
+    protect(new, "other", lock=OWN_LOCK, operations=["update"], columns=["total"])
+    new("UPDATE other SET note = 1")  # the session now has its plans
+    for change in changes.split(";"):
+        new(f"ALTER TABLE other {change}")
+    write, holds = f"UPDATE other SET {column} = {column} + 1", on_mysql if IS_MYSQL else on_postgresql
+    with refused("LK012"), guarded(new, "account:2"):
+        new(write)
+    with nullcontext() if holds else refused("LK012.*broken.*protect the table again"), guarded(new, "account:1"):
+        new(write)
+    with bypass(new):
+        new(write)
+    protect(new, "other", columns=[column])
+    with guarded(new, "account:1"):
+        new(write)
+    assert new(f"SELECT {column} FROM other") == [(2 + holds,)]
+
+
+def test_a_broken_rule_that_warns_refuses_nothing(new):
+    new("CREATE TABLE other AS SELECT 1 AS id, 0 AS total")
+    protect(new, "other", lock=OWN_LOCK, mode="warn")
+    new("ALTER TABLE other DROP id CASCADE")
+    new("DELETE FROM other")
+    assert "is broken" in str(new("SELECT needed FROM holdfast_warnings") if IS_MYSQL else new.connection.notices)
+    assert new.count("other") == 0
+    new("DROP TABLE IF EXISTS holdfast_warnings")
 
 
 def test_a_row_whose_lock_is_null_needs_the_bypass(new):
@@ -101,6 +156,7 @@ def test_a_wrong_rule_leaves_the_old_one(new):
     protect(new)
     wrong = [({"lock": "account:7"}, "SQL expression"), ({"lock": ""}, "SQL expression"), ({"lock": "id"}, "id"),
              ({"lock": "ROW.nothing"}, "nothing"), ({"columns": ["nothing"]}, "nothing"), ({"mode": "of"}, "warn"),
+             ({"operations": ["locked_insert"]}, "needs the lock"),
              ({"operations": ["select"]}, "insert"), ({"operations": ["insert"], "columns": ["id"]}, "update")]
     for options, cause in wrong:
         with refused(cause):
@@ -218,7 +274,40 @@ else:
         protect(new, "other", mode="off")
         new.transact("guard", stamp(1), deposit=True)
         protect(new, mode="off")
-        assert new("SELECT DISTINCT tgname FROM pg_trigger WHERE tgname ~ 'holdfast'") == [("holdfast_at_commit",)]
+        assert new("SELECT tgname FROM pg_trigger WHERE tgname ~ 'holdfast_protect'") == []
+
+    def test_removing_the_last_rule_blocks_no_call(old, new):
+        protect(new)
+        new.begin()
+        protect(new, mode="off")
+        old.transact("SET LOCAL lock_timeout = '5s'; SELECT holdfast_guard(?), holdfast_once('a', '', 9)", stamp(1))
+        assert old.count("holdfast_done") == 1
+
+    def test_calls_pass_while_the_first_rule_waits_for_a_long_one(old, new, url):
+        with guarded(old, "nightly"):
+            with refused("lock timeout"):
+                new.transact("SET LOCAL lock_timeout = 300; SELECT holdfast_protect('account')")
+            migration = blocked(lambda: protect(new))
+            Session(url).transact("join", stamp(1), 20_000, deposit=True)
+        migration.result(60)
+        assert new.balance() == 10
+
+    def test_a_refused_change_of_a_type_names_the_remedy(new):
+        protect(new, lock=OWN_LOCK, columns=["balance"])
+        for column in "id", "balance":
+            with refused("turn the rule off first"):
+                new(f"ALTER TABLE account ALTER {column} TYPE numeric")
+
+    def test_a_partition_notices_a_lost_column(new):
+        new("CREATE TABLE other (gone INT, id INT, region INT) PARTITION BY LIST (region); ALTER TABLE other DROP gone")
+        new("CREATE TABLE other_1 PARTITION OF other DEFAULT; INSERT INTO other VALUES (7, 1)")
+        protect(new, "other", lock="ROW.id")
+        new("ALTER TABLE other DROP id CASCADE")
+        with refused("is broken"):
+            new("SET LOCAL search_path = ''; DELETE FROM public.other_1")
+        with bypass(new):
+            new("DELETE FROM other")
+        assert new.count("other") == 0
 
     def test_a_transaction_that_is_open_during_the_migration_is_not_refused(old, new):
         with guarded(old, "account:1"):
@@ -258,7 +347,7 @@ else:
         new("ALTER TABLE other DROP status CASCADE")
         with refused("LK012"):
             new("UPDATE other SET total = 2")
-        assert new("SELECT columns FROM holdfast_protected()") == [(["total"],)]
+        assert new("SELECT columns, mode FROM holdfast_protected()") == [(["total", "status"], "broken")]
 
     def test_a_removal_with_an_old_snapshot_spares_a_newer_rule(old, new):
         new("CREATE TABLE other (id INT)")

@@ -9,7 +9,7 @@ import pymysql
 import pytest
 import harness
 from database import DIALECT, Session, apply_schema, dump
-from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, bypass, guarded, protect
+from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, bypass, doctor, guarded, protect
 from support import eventually, refused, stamp
 from test_begin_end import begin, commit
 from test_scopes import Scope
@@ -35,7 +35,7 @@ def database(session, name):
 def protected(session):
     apply_schema(session.url)
     session("CREATE TABLE account (id INT PRIMARY KEY, balance INT)")
-    protect(session, lock=OWN_LOCK)
+    protect(session, lock=OWN_LOCK, columns=["balance"])
     return session
 
 
@@ -59,6 +59,7 @@ def test_a_dump_restores(primary):
     open_account(source)
     apply_schema(whole.url, dump(source, *["--routines"] * IS_MYSQL))
     check_protection(whole)
+    assert "danger" not in doctor(whole.url)
 
     only_rows = ["--no-create-info", "--skip-triggers", "account"] if IS_MYSQL else ["--data-only", "--table=account"]
     target, rows = protected(database(primary, "only_rows")), dump(source, *only_rows)
@@ -67,6 +68,9 @@ def test_a_dump_restores(primary):
     first = "CALL holdfast_bypass(600)" if IS_MYSQL else "BEGIN; SELECT holdfast_bypass()"
     apply_schema(target.url, f"{first};\n{rows}\nCOMMIT;")
     assert (whole.balance(), target.balance()) == (20, 10)
+    whole("ALTER TABLE account DROP id CASCADE")
+    with refused("is broken"):
+        whole("DELETE FROM account")
 
 
 if IS_MYSQL:

@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from database import DIALECT, Session, apply_schema
+from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
 from support import output, refused, stamp
 from test_install import new_database, start_afresh
 from test_scopes import Scope, done
@@ -64,6 +65,41 @@ def test_the_loss_of_the_releases_tables_is_noticed(tmp_path: Path) -> None:
     apply_schema(session.url, output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT))
     session("DROP TABLE holdfast_done")
     start_afresh(session, "was dropped")
+
+
+def test_the_doctor_accepts_the_upgraded_schema(tmp_path: Path) -> None:
+    session = new_database(tmp_path)
+    apply_schema(session.url, output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT))
+    assert DIALECT == "sqlite" or "danger schema: the schema is old" in doctor(session.url)
+    apply_schema(session.url)
+    assert "danger" not in doctor(session.url)
+
+
+def test_the_releases_rule_goes_on_working(tmp_path: Path) -> None:
+    command = [os.environ["HF_RELEASED"], "schema", DIALECT]
+    released = output(*command, "--guards")
+    if "holdfast_bypass" not in released:
+        return
+    session = new_database(tmp_path)
+    apply_schema(session.url, released)
+    session("CREATE TABLE account AS SELECT 1 AS id, 0 AS balance")
+    if IS_MYSQL:
+        apply_schema(session.url, output(*command, "--protect", "account", "--lock", OWN_LOCK))
+    else:
+        protect(session, lock=OWN_LOCK)
+    for schema in "", released:  # the upgrade, and then the start of an old program
+        apply_schema(session.url, schema)
+        with refused("needs the lock 'account:1'"):
+            session(DEPOSIT)
+        with guarded(session, "account:1"):
+            session(DEPOSIT)
+            session("INSERT INTO account VALUES (2, 0)")
+        assert "account: the rule is in force" in doctor(session.url)
+    assert session.balance() == 20
+    session("ALTER TABLE account DROP id CASCADE")
+    assert "danger rules: account: the rule is broken" in doctor(session.url)
+    protect(session)
+    assert "danger" not in doctor(session.url)
 
 
 def test_take_over_in_the_releases_database(tmp_path: Path) -> None:

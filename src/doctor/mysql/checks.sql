@@ -1,0 +1,82 @@
+---- tables
+SELECT 'danger', CONCAT(name, ' was altered: ', fault), 'undo that change'
+FROM (SELECT name, CASE
+          WHEN ours.layout <> (SELECT GROUP_CONCAT(column_name, ' ', data_type ORDER BY ordinal_position SEPARATOR ', ') FROM information_schema.columns
+                               WHERE table_schema = DATABASE() AND table_name = name) THEN CONCAT('its columns must be ', ours.layout)
+          WHEN (SELECT COALESCE(GROUP_CONCAT(column_name), '-') FROM information_schema.columns
+                WHERE table_schema = DATABASE() AND table_name = name AND column_key = 'PRI') <> 'name' THEN 'name is not its primary key'
+          WHEN t.engine <> 'InnoDB' THEN 'its engine must be InnoDB' END AS fault
+      FROM (SELECT 'holdfast_guards' AS name, 'name varbinary, stamp varbinary, used_s bigint, uses bigint' AS layout
+            UNION ALL SELECT 'holdfast_done', 'name varbinary, request varbinary, result longblob, keep_ms bigint, expires_at datetime') ours
+      JOIN information_schema.tables t ON t.table_schema = DATABASE() AND t.table_name = name) faults
+WHERE fault IS NOT NULL
+---- rules
+-- This reads the texts that guards/triggers.c writes, and those of 0.6.0, which have no label. The condition of a
+-- trigger names each of its columns after OLD or NEW, and `uses` has one row for each such name. MySQL's catalog
+-- garbles a name that contains a backtick, so such a column seems lost.
+SELECT * FROM (
+    WITH RECURSIVE checks AS (
+        SELECT CONVERT(event_object_table USING utf8mb4) COLLATE utf8mb4_bin AS target, LOWER(CONVERT(event_manipulation USING utf8mb4)) AS operation,
+               CONVERT(action_statement USING utf8mb4) COLLATE utf8mb4_bin AS body
+        FROM information_schema.triggers
+        WHERE trigger_schema = DATABASE() AND LEFT(trigger_name, 16) IN ('holdfast_insert_', 'holdfast_update_', 'holdfast_delete_')
+    ), uses (target, name, rest) AS (
+        SELECT target, CAST(NULL AS CHAR(200)) COLLATE utf8mb4_bin, SUBSTRING_INDEX(SUBSTRING_INDEX(body, '\nIF (', -1), '\nTHEN', 1) FROM checks
+        UNION ALL
+        SELECT target, SUBSTR(REGEXP_SUBSTR(rest, '\\b(OLD|NEW)\\.((`[^`]*`)+|"[^"]+"|[\\w$]+)'), 5), SUBSTR(rest, REGEXP_INSTR(rest, '\\b(OLD|NEW)\\.[`"\\w$]') + 4)
+        FROM uses WHERE rest REGEXP '\\b(OLD|NEW)\\.[`"\\w$]'
+    ), present AS (
+        SELECT DISTINCT CONVERT(table_name USING utf8mb4) COLLATE utf8mb4_bin AS target, LOWER(CONVERT(column_name USING utf8mb4)) COLLATE utf8mb4_bin AS name
+        FROM information_schema.columns WHERE table_schema = DATABASE()
+    ), used AS (
+        SELECT u.target, GROUP_CONCAT(DISTINCT REPLACE(u.name, '`', '') SEPARATOR ', ') AS names, MIN(IF(p.name IS NULL, u.name, NULL)) AS lost
+        FROM uses u LEFT JOIN present p
+            ON p.target = u.target AND LOWER(u.name) IN (p.name, CONCAT('`', REPLACE(p.name, '`', '``'), '`'), CONCAT('"', p.name, '"'))
+        GROUP BY u.target
+    ), rules AS (
+        SELECT target, MAX(COALESCE(body, '') = '') AS is_hidden, MAX(body LIKE '%INTO holdfast_warnings%') AS warns,
+               MAX(IF(body LIKE 'checks%', LOCATE(':', body) - LENGTH('checks_:'), 0)) > COUNT(*) AS lacks_trigger,
+               GROUP_CONCAT(IF(operation = 'insert' AND body LIKE '%SHA2(%', 'locked_insert', operation) ORDER BY operation SEPARATOR ', ') AS operations,
+               MAX(IF(body LIKE '%SHA2(%', SUBSTRING_INDEX(SUBSTRING_INDEX(body, 'SHA2(CAST(CONVERT((', -1), ') USING utf8mb4) AS BINARY), 256)', 1), NULL)) AS lock_sql
+        FROM checks GROUP BY target
+    ), verdicts AS (
+        SELECT rules.*, names, CASE
+            WHEN lost IS NOT NULL THEN CONCAT('it has lost the column ', lost)
+            WHEN lacks_trigger THEN 'it has lost a trigger'
+            WHEN warns AND 'holdfast_warnings' NOT IN (SELECT target FROM present) THEN 'the table holdfast_warnings is missing'
+            WHEN target IN (SELECT CONVERT(t.table_name USING utf8mb4) COLLATE utf8mb4_bin
+                            FROM information_schema.tables t JOIN information_schema.engines e ON e.engine = t.engine
+                            WHERE t.table_schema = DATABASE() AND e.transactions = 'NO') THEN 'the engine of the table cannot undo a write' END AS fault
+        FROM rules JOIN used USING (target)
+    )
+    SELECT IF(fault IS NOT NULL, 'danger', IF(warns, 'note', 'fine')) AS state,
+           CONCAT(target, ': the rule ', COALESCE(CONCAT('is broken, because ', fault), IF(warns, 'only warns', 'is in force')),
+                  ' (', operations, COALESCE(CONCAT(', using ', LEFT(names, 50)), ''), ', with ',
+                  COALESCE(CONCAT('the lock ', LEFT(REGEXP_REPLACE(lock_sql, '\\b(OLD|NEW)\\.', 'ROW.'), 60)), 'any lock or key'), ')') AS fact,
+           IF(fault IS NOT NULL, 'protect the table again', IF(warns, 'holdfast_warnings has its warnings', '')) AS remedy
+    FROM verdicts WHERE NOT is_hidden
+    UNION ALL
+    SELECT 'note', CONCAT(target, ': this account may not read the rule'), 'to check it, use an account with the right TRIGGER' FROM rules WHERE is_hidden
+    UNION ALL
+    SELECT 'note', 'no table is protected, or this account lacks the right TRIGGER to see that', 'see docs/guide/protect.md'
+    FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM checks)
+) findings ORDER BY fact
+---- marks
+SELECT IF(COUNT(*), 'danger', 'fine'),
+       IF(COUNT(*), CONCAT(COUNT(*), ' unfinished, such as ', QUOTE(LEFT(CONVERT(MIN(name) USING utf8mb4), 100))), 'no mark is unfinished'),
+       IF(COUNT(*), 'such work has committed halfway, so repair its data, and delete its row from holdfast_done', '')
+FROM holdfast_done WHERE LEFT(request, 15) = '#holdfast-open-' AND expires_at > UTC_TIMESTAMP(3)
+---- pruning
+SELECT IF(COUNT(*), 'note', 'fine'), IF(COUNT(*), CONCAT('marks that are overdue by more than 2 days: ', COUNT(*)), 'no mark is overdue'),
+       IF(COUNT(*), 'send CALL holdfast_prune() daily', '')
+FROM holdfast_done WHERE expires_at < UTC_TIMESTAMP() - INTERVAL 2 DAY
+---- pruning
+-- This is a query of its own, because an application needs no right to this table. A refused guard can leave a row without a time.
+SELECT 'note', CONCAT('guards that are overdue by more than 2 days: ', COUNT(*)), 'send CALL holdfast_prune() daily'
+FROM holdfast_guards WHERE used_s BETWEEN 1 AND UNIX_TIMESTAMP() - 10 * 86400 HAVING COUNT(*) > 0
+---- holders
+SELECT IF(@silence > 0, 'fine', 'note'),
+       IF(@silence > 0, CONCAT('take-over is on, so a dead or frozen holder blocks its name for ', @silence, ' s, or until its lease ends if that is later'),
+          CONCAT(IF(@silence = 0, 'take-over is off', 'this account cannot take over'), ', so a dead or frozen holder can block a name for ',
+                 COALESCE(/*M! NULLIF(@@global.idle_write_transaction_timeout, 0), NULLIF(@@global.idle_transaction_timeout, 0), */ @@global.wait_timeout), ' s')),
+       IF(@silence = 0, 'turn it on with CALL holdfast_take_over(30)', '')

@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The guards in MySQL and MariaDB. The catalog hides what an account may not use, so only a statement's error tells a
+ * missing object from a missing right. A batch that begins with SELECT also runs on a read-only server.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "doctor/shared/definitions.h"
+#include "doctor/shared/server.h"
+#include "stores/mysql/connect.h"
+
+enum {
+    NO_LOGIN = 1045,
+    TABLE_DENIED = 1142,
+    NO_TABLE = 1146,
+    NO_PROCEDURE = 1305,
+    CALL_DENIED = 1370,
+    NO_DEFINER = 1449
+};
+
+/* The procedures that a client calls with its own rights, without their prefix. */
+static const char of_transactions[] = " begin end commit confirm open close undo ";
+static const char of_take_over[] =
+    " begin_v2 join_v2 open_v2 await_outside end_silent earlier_holder mark_name open_mark refuse silence ";
+
+typedef struct procedures {
+    hf__names missing, altered, older, hidden, denied, denied_take_over;
+} procedures;
+
+static int error_of(hf__exam *exam, const char *before, const char *name, const char *after)
+{
+    char sql[200];
+
+    snprintf(sql, sizeof sql, "SELECT 1; %s %s%s", before, name, after);
+    return hf__exam_try(exam, sql, NULL, NULL) ? 0 : exam->err.sys;
+}
+
+/* No procedure takes so many arguments, so none runs. */
+static int error_of_call(hf__exam *exam, const char *name)
+{
+    return error_of(exam, "CALL", name, "(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0)");
+}
+
+static bool has_table(hf__exam *exam, const char *name)
+{
+    if (error_of(exam, "SELECT 1 FROM", name, " WHERE FALSE") != NO_TABLE)
+        return true;
+    hf__report(&exam->findings, HF_DANGER, "tables", "%s is missing; %s", name,
+               error_of_call(exam, "holdfast_once") == NO_PROCEDURE ? "install the schema"
+                                                                    : "restore it; see docs/operation/schema.md");
+    return false;
+}
+
+static bool is_among(const char *name, const char *list)
+{
+    char word[70];
+
+    snprintf(word, sizeof word, " %.64s ", name + strlen("holdfast_"));
+    return strstr(list, word) != NULL;
+}
+
+/* An installation replaces no procedure. Two of 0.5.0 differ from today's, and only those have the literal X''. */
+static void compare_body(hf__exam *exam, const hf__object *procedure, procedures *found)
+{
+    char sql[256], *body = NULL;
+
+    snprintf(sql, sizeof sql,
+             "SELECT routine_definition FROM information_schema.routines "
+             "WHERE routine_schema = DATABASE() AND routine_name = '%s'",
+             procedure->name);
+    hf__exam_try(exam, sql, hf__copy_row, &body);
+    if (body == NULL || body[0] == '\0')
+        hf__names_add(&found->hidden, procedure->name);
+    else if (!hf__is_same_sql(strstr(procedure->text, "BEGIN"), body))
+        hf__names_add(strstr(body, "X''") != NULL ? &found->older : &found->altered, procedure->name);
+    free(body);
+}
+
+static void find_procedure(hf__exam *exam, const hf__object *procedure, procedures *found)
+{
+    int error = error_of_call(exam, procedure->name);
+
+    if (error == NO_PROCEDURE)
+        hf__names_add(&found->missing, procedure->name);
+    else
+        compare_body(exam, procedure, found);
+    if (error == CALL_DENIED && is_among(procedure->name, of_transactions))
+        hf__names_add(&found->denied, procedure->name);
+    if (error == CALL_DENIED && is_among(procedure->name, of_take_over))
+        hf__names_add(&found->denied_take_over, procedure->name);
+}
+
+static void report_schema(hf__exam *exam, const procedures *found)
+{
+    if (found->hidden.count == 0 || found->missing.count + found->altered.count > 0)
+        hf__report_objects(exam, &found->missing, &found->altered);
+    hf__names_report(&found->older, exam, HF_NOTABLE, "schema", "Holdfast 0.5.0 has created",
+                     "see docs/operation/upgrading.md if a replica replays statements");
+    if (found->hidden.count > 0)
+        hf__report(&exam->findings, HF_NOTABLE, "schema",
+                   "this account may not read the text of %d procedures; to check that, use the account that has "
+                   "installed them",
+                   found->hidden.count);
+}
+
+/* Reads the setting of take-over into @silence, for checks.sql too. That call runs with the rights of its definer. */
+static bool takes_over(hf__exam *exam)
+{
+    int     error = error_of(exam, "CALL", "holdfast_silence", "(@silence)");
+    int64_t seconds = 0;
+
+    if (error == NO_DEFINER || error == NO_LOGIN)
+        hf__report(
+            &exam->findings, HF_DANGER, "rights",
+            "the procedures' DEFINER is missing; create that account, which an installation of the schema names");
+    if (error != 0 &&
+        error_of(exam, "SELECT COALESCE(MAX(seconds), 0) INTO @silence FROM", "holdfast_take_over", "") == NO_TABLE)
+        error_of(exam, "SET", "@silence", " = 0");
+    return hf__exam_try(exam, "SELECT @silence", hf__sql_number_row, &seconds) && seconds > 0;
+}
+
+static void check_rights(hf__exam *exam, const procedures *found)
+{
+    bool reads_marks = error_of(exam, "SELECT 1 FROM", "holdfast_done", " WHERE FALSE") != TABLE_DENIED;
+
+    hf__names_report(&found->denied, exam, HF_DANGER, "rights", "this account lacks EXECUTE on", "grant it");
+    hf__names_report(&found->denied_take_over, exam, takes_over(exam) ? HF_DANGER : HF_NOTABLE, "rights",
+                     "for take-over, this account lacks EXECUTE on", "grant it");
+    if (!reads_marks)
+        hf__report(&exam->findings, HF_DANGER, "rights", "this account lacks SELECT on holdfast_done; grant it");
+    else if (found->denied.count == 0)
+        hf__report(&exam->findings, HF_FINE, "rights", "this account may run guarded transactions");
+}
+
+static void check(hf__exam *exam)
+{
+    procedures found = {.missing.count = 0};
+    hf__object object;
+
+    if (!has_table(exam, "holdfast_done") || !has_table(exam, "holdfast_guards") || !hf__exam_run(exam, "tables"))
+        return;
+    for (size_t i = 0; hf__next_object(exam->dialect, &i, &object);)
+        if (strcmp(object.type, "PROCEDURE") == 0)
+            find_procedure(exam, &object, &found);
+    report_schema(exam, &found);
+    check_rights(exam, &found);
+    hf__exam_run_rest(exam);
+}
+
+static void examine(hf__exam *exam, const hf_url *url)
+{
+    hf__my_target target = {.url = NULL};
+
+    if ((exam->status = hf__my_target_open(&target, url, &exam->err)) != HF_OK)
+        return;
+    hf__exam_server(exam, &hf__mysql_driver, &target, check);
+    hf__my_target_close(&target);
+}
+
+const hf__doctor hf__mysql_doctor = {"mysql", examine};

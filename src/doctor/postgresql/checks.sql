@@ -1,0 +1,100 @@
+---- tables
+SELECT 'danger', format('%s is missing from the search_path %s', name, current_schemas(false)),
+       coalesce((SELECT format('the schema %s has it, so correct search_path or grant USAGE, or else install the schema', relnamespace::regnamespace)
+                 FROM pg_class WHERE relname = name LIMIT 1),
+                CASE WHEN to_regproc('holdfast_once') IS NULL THEN 'install the schema' ELSE 'restore it, as docs/operation/schema.md says' END)
+FROM unnest('{holdfast_done,holdfast_guards}'::text[]) name WHERE to_regclass(name) IS NULL
+---- tables
+SELECT 'danger', format('%s was altered: %s', name, fault), 'undo that change'
+FROM (VALUES ('holdfast_guards', 'name text, stamp text, used_at timestamptz, alone_at timestamptz'),
+             ('holdfast_done', 'name text, request text, result bytea, keep interval, expires_at timestamptz, alone_at timestamptz')) ours (name, columns)
+JOIN pg_class c ON c.oid = to_regclass(name),
+LATERAL (SELECT CASE
+    WHEN columns <> (SELECT string_agg(attname || ' ' || typname, ', ' ORDER BY attnum)
+                     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = c.oid AND attnum > 0) THEN 'its columns must be ' || columns
+    WHEN NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisunique AND indkey::text = '1') THEN 'name is not its primary key'
+    WHEN relpersistence <> 'p' THEN 'it is unlogged, so a crash empties it' END AS fault) faults
+WHERE fault IS NOT NULL
+---- schema
+SELECT 'danger', format('the trigger %s of %s is disabled', tgname, tgrelid::regclass), 'enable it with ALTER TABLE'
+FROM pg_trigger
+WHERE tgrelid IN ('holdfast_guards'::regclass, 'holdfast_done'::regclass) AND starts_with(tgname, 'holdfast_') AND tgenabled IN ('D', 'R')
+---- rights
+SELECT CASE count(*) WHEN 0 THEN 'fine' ELSE 'danger' END,
+       current_user || coalesce(' lacks ' || array_to_string((array_agg(needed))[1:6], ', '), ' may run guarded transactions')
+                    || CASE WHEN count(*) > 6 THEN format(' and %s more', count(*) - 6) ELSE '' END,
+       CASE count(*) WHEN 0 THEN '' ELSE 'grant that' END
+FROM (SELECT privilege || ' on ' || name
+      FROM unnest('{holdfast_guards,holdfast_done}'::text[]) name, unnest('{SELECT,INSERT,UPDATE}'::text[]) privilege
+      WHERE NOT has_table_privilege(name, privilege)
+      UNION ALL
+      SELECT 'EXECUTE on holdfast_' || name
+      FROM unnest('{open,close,guard,join,open_mark,close_mark,mark_name,refuse,alone_at,is_recent,has_read,limit_wait,ms_since}'::text[]
+                  || ARRAY(SELECT 'may_write' FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_unguarded') LIMIT 1)) name
+      WHERE NOT has_function_privilege(to_regproc('holdfast_' || name), 'EXECUTE')) missing (needed)
+---- rights
+SELECT 'danger', format('row-level security hides all rows of %s from %s', c.oid::regclass, current_user), 'disable it, or add a policy'
+FROM pg_class c WHERE oid IN ('holdfast_guards'::regclass, 'holdfast_done'::regclass) AND row_security_active(oid)
+                  AND NOT EXISTS (SELECT FROM pg_policy WHERE polrelid = c.oid)
+---- rules
+-- The first verdict that applies counts. A rule of 0.6.0 has no record, so only what is left of it can reveal a lost column.
+SELECT verdict[1],
+       format('%s: the rule %s', t.target, verdict[2])
+           || coalesce(' (' || array_to_string(operations, ', ') || coalesce(', watching ' || left(array_to_string(columns, ', '), 50), '')
+                       || ', with ' || coalesce('the lock ' || left(lock, 60), 'any lock or key') || ')', ''),
+       verdict[3]
+FROM (SELECT coalesce(CASE WHEN tgparentid <> 0 THEN pg_partition_root(tgrelid) END, tgrelid::regclass) AS target,
+             array_agg(tgname::text) AS names, min(tgrelid::regclass::text) FILTER (WHERE tgenabled IN ('D', 'R')) AS disabled
+      FROM pg_trigger WHERE tgfoid IN (to_regproc('holdfast_unguarded'), to_regproc('holdfast_broken')) AND (tgparentid = 0 OR tgenabled IN ('D', 'R'))
+      GROUP BY 1) t
+LEFT JOIN holdfast_protected() rule USING (target),
+LATERAL (SELECT CASE
+    WHEN disabled IS NOT NULL THEN ARRAY['danger', 'is not in force, because a trigger of ' || disabled || ' is disabled', 'enable it with ALTER TABLE']
+    WHEN mode = 'broken' OR 'holdfast_protect_update_lock' = ANY (names) AND columns IS NULL
+         OR lock IS NOT NULL AND cardinality(names) = 2 AND names @> '{holdfast_protect_insert,holdfast_protect_truncate}'
+        THEN ARRAY['danger', 'is broken, because it has lost a column or a trigger', 'protect the table again']
+    WHEN current_setting('session_replication_role') = 'replica'
+        THEN ARRAY['danger', 'is not in force for this account', 'remove the setting session_replication_role']
+    WHEN current_setting('holdfast.bypass', true) = 'true'
+        THEN ARRAY['danger', 'is not in force for this account', 'remove the setting holdfast.bypass']
+    WHEN 2 > (SELECT count(*) FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_note_pass') AND tgenabled IN ('O', 'A'))
+        THEN ARRAY['danger', 'objects to correct writes too', 'repair the schema']
+    WHEN mode = 'warn' THEN ARRAY['note', 'only warns', 'the log of the server has its warnings']
+    WHEN EXISTS (SELECT FROM pg_inherits WHERE inhparent = t.target AND NOT EXISTS (
+                     SELECT FROM pg_trigger WHERE tgrelid = inhrelid AND starts_with(tgname, 'holdfast_protect_')))
+        THEN ARRAY['note', 'is in force, but not in the tables that inherit from this one', 'protect each of them']
+    WHEN 'holdfast_protect_rule' <> ALL (names)
+        THEN ARRAY['note', 'is in force, but an older Holdfast has made it', 'protect the table again, so that it notices a lost column']
+    WHEN NOT columns <@ ARRAY(SELECT attname::text COLLATE "default" FROM pg_attribute WHERE attrelid = t.target)
+        THEN ARRAY['note', 'is in force, but a column has a new name', 'protect the table again with that name']
+    ELSE ARRAY['fine', 'is in force', ''] END AS verdict) verdicts
+ORDER BY 2
+---- rules
+SELECT 'note', 'no table is protected, so a write that forgets its lock passes', 'see docs/guide/protect.md'
+WHERE NOT EXISTS (SELECT FROM pg_trigger WHERE tgfoid IN (to_regproc('holdfast_unguarded'), to_regproc('holdfast_broken')))
+---- marks
+SELECT CASE count(*) WHEN 0 THEN 'fine' ELSE 'danger' END,
+       coalesce(count(*) || ' unfinished, such as ' || quote_literal(left(min(name), 100)), 'no mark is unfinished'),
+       CASE count(*) WHEN 0 THEN '' ELSE 'such work has committed halfway, so repair its data, and delete its row from holdfast_done' END
+FROM holdfast_done WHERE starts_with(request, '#holdfast-open-') AND expires_at > now()
+---- pruning
+SELECT CASE count(*) WHEN 0 THEN 'fine' ELSE 'note' END,
+       CASE count(*) WHEN 0 THEN 'no row is overdue' ELSE 'rows that are overdue by more than 2 days: ' || count(*) END,
+       CASE count(*) WHEN 0 THEN '' ELSE 'send CALL holdfast_prune() daily' END
+FROM (SELECT FROM holdfast_done WHERE expires_at < now() - interval '2 days'
+      UNION ALL SELECT FROM holdfast_guards WHERE used_at < now() - interval '10 days') overdue
+---- holders
+-- The driver changes these settings for its own session, and reset_val has what other sessions get. 0 stands for the
+-- kernel's keepalive, for which this assumes the defaults of Linux.
+SELECT CASE WHEN takes_over OR idle_s > 0 THEN 'fine' ELSE 'note' END,
+       CASE WHEN takes_over THEN format('take-over is on, so a dead or frozen holder blocks its name for %s s, or until its lease ends if that is later', silence_s)
+            WHEN idle_s > 0 THEN format('%s, but the server ends the transaction of a dead or frozen holder after %s s', why, idle_s)
+            ELSE format('%s, so a dead machine can block a name for about %s s, and a frozen process for ever', why, keepalive_s) END,
+       CASE WHEN takes_over THEN '' WHEN silence_s > 0 THEN 'turn track_activities on' ELSE 'turn it on with SELECT holdfast_take_over(30)' END
+FROM (SELECT jsonb_object_agg(name, nullif(reset_val, '0')) AS s FROM pg_settings) settings,
+LATERAL (SELECT (SELECT substring(prosrc FROM '[0-9]+')::int FROM pg_proc WHERE oid = to_regproc('holdfast_silence')) AS silence_s,
+                ceil(least((s->>'idle_in_transaction_session_timeout')::int, (s->>'transaction_timeout')::int) / 1000.0) AS idle_s,
+                coalesce((s->>'tcp_keepalives_idle')::bigint, 7200)
+                    + coalesce((s->>'tcp_keepalives_interval')::bigint, 75) * coalesce((s->>'tcp_keepalives_count')::int, 9) AS keepalive_s) times,
+LATERAL (SELECT silence_s > 0 AND s->>'track_activities' = 'on' AS takes_over,
+                CASE WHEN silence_s > 0 THEN 'take-over cannot watch sessions' ELSE 'take-over is off' END AS why) take_over

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: MIT */
+#include "doctor/shared/server.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "base/time/clock.h"
+
+typedef struct server {
+    const hf__driver *driver;
+    void             *conn;
+} server;
+
+static int query(hf__exam *exam, const char *sql, hf__sql_row_fn *row, void *arg)
+{
+    const server *self = exam->conn;
+    int64_t       deadline_us = hf__after_ms(hf__now_us(), exam->timeout_ms);
+    hf__reply     reply = {.row = row, .arg = arg};
+    int           status = self->driver->exchange(self->conn, sql, strlen(sql), deadline_us, &reply, &exam->err);
+
+    if (status == HF_EREFUSED) /* the driver may have begun a transaction */
+        self->driver->exchange(self->conn, "ROLLBACK", strlen("ROLLBACK"), deadline_us, &(hf__reply){.row = NULL},
+                               NULL);
+    return status;
+}
+
+/* The drivers call each database "the lock database". */
+static void rename_database(char *message)
+{
+    char *word = strstr(message, "lock database");
+
+    if (word != NULL)
+        memmove(word, word + strlen("lock "), strlen(word) - strlen("lock ") + 1);
+}
+
+void hf__exam_server(hf__exam *exam, const hf__driver *driver, void *target, void (*check)(hf__exam *exam))
+{
+    server       self = {driver, calloc(1, driver->size)};
+    hf__patience patience = hf__patience_start(exam->timeout_ms, hf__after_ms(hf__now_us(), exam->timeout_ms), 0);
+
+    exam->status = self.conn != NULL ? driver->connect(self.conn, target, &patience, &exam->err)
+                                     : hf__fail(&exam->err, HF_EEXHAUSTED, "out of memory for a connection");
+    if (exam->status == HF_OK) {
+        exam->conn = &self;
+        exam->query = query;
+        check(exam);
+        exam->conn = NULL;
+        driver->close(self.conn);
+    }
+    free(self.conn);
+    rename_database(exam->err.text);
+}

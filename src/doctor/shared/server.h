@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: MIT */
+/* The connection to a database server, through the driver of its store. */
+#ifndef HF_DOCTOR_SERVER_H
+#define HF_DOCTOR_SERVER_H
+
+#include "doctor/shared/exam.h"
+#include "stores/shared/database/driver/driver.h"
+
+/* Connects to the driver's target, calls `check`, and closes. */
+void hf__exam_server(hf__exam *exam, const hf__driver *driver, void *target, void (*check)(hf__exam *exam));
+
+#endif

@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: MIT
+"""`holdfast doctor --guards` names each kind of damage, and changes nothing."""
+
+import re
+import uuid
+
+import pytest
+from database import DIALECT, Session, apply_schema
+from harness import reserved_port
+from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect, quoted
+from support import HOLDFAST, run, stamp
+from test_install import charge, new_database
+
+CALL = "CALL" if IS_MYSQL else "SELECT"
+EVERYWHERE = [
+    ("DROP TABLE holdfast_done", "danger tables: holdfast_done is missing.*restore it"),
+    ("ALTER TABLE holdfast_guards RENAME COLUMN stamp TO other", "danger tables: .*altered"),
+    ("UPDATE holdfast_done SET request = '#holdfast-open-0'", "danger marks: 1 unfinished, such as 'order'"),
+]
+ON_SERVERS = [
+    ("ALTER TABLE account DROP balance CASCADE", "danger rules: account: the rule is broken.*protect the table again"),
+    ("UPDATE holdfast_done SET expires_at = '2020-01-01'", "note pruning: .*overdue.*: 1; .*holdfast_prune"),
+    (f"{CALL} holdfast_take_over(0)", r"note holders: take-over is off.* \d+ s"),
+]
+DAMAGE = {
+    "sqlite": [
+        ("DROP TRIGGER holdfast_join", "danger schema: .*lacks holdfast_join"),
+        ("DROP TRIGGER holdfast_join; CREATE TRIGGER holdfast_join INSTEAD OF INSERT ON holdfast_join"
+         " BEGIN SELECT 1; END", "danger schema: .*altered in holdfast_join"),
+    ],
+    "postgresql": [
+        *ON_SERVERS,
+        ("ALTER TABLE account RENAME balance TO cents", "note rules: .*in force, but a column has a new name"),
+        ("DROP FUNCTION holdfast_close", "danger schema: .*altered or dropped"),
+        ("ALTER TABLE holdfast_done SET UNLOGGED", "danger tables: .*unlogged"),
+        ("ALTER TABLE holdfast_guards DISABLE TRIGGER USER", "danger schema: .*holdfast_at_commit .* is disabled"),
+        ("ALTER TABLE account DISABLE TRIGGER USER", "danger rules: account: the rule is not in force"),
+        ('DROP TRIGGER "holdfast_protect_delete (turn the rule off first)" ON account', "danger rules: .*broken"),
+        ("ALTER DATABASE :DBNAME SET holdfast.bypass = true", "danger rules: .*not in force.*holdfast.bypass"),
+        ("SELECT holdfast_take_over(0); ALTER DATABASE :DBNAME SET idle_in_transaction_session_timeout = '2min'",
+         "holders: .* after 120 s"),
+    ],
+    "mysql": [
+        *ON_SERVERS,
+        ("DROP PROCEDURE holdfast_close", "danger schema: .*lacks holdfast_close;"),
+        ("DROP PROCEDURE holdfast_join; CREATE PROCEDURE holdfast_join() BEGIN END",
+         "danger .*altered in holdfast_join;"),
+        ("DROP PROCEDURE holdfast_silence; CREATE DEFINER = nobody PROCEDURE holdfast_silence(OUT s INT) BEGIN END",
+         "danger rights: .*DEFINER"),
+        ("ALTER TABLE holdfast_guards DROP PRIMARY KEY", "danger tables: .*primary key"),
+        ("ALTER TABLE account ENGINE = MyISAM", "danger rules: .*engine"),
+        ("DROP TRIGGER holdfast_update_account", "danger rules: .*lost a trigger"),
+    ],
+}
+
+
+@pytest.fixture
+def shop(tmp_path):
+    session = new_database(tmp_path)
+    apply_schema(session.url)
+    session.guard(stamp(1))
+    charge(session)
+    if DIALECT != "sqlite":
+        session("CREATE TABLE account (id INT, balance INT)")
+        session(f"{CALL} holdfast_take_over(45)")
+        protect(session, lock=OWN_LOCK, columns=["balance"])
+    return session
+
+
+def contents(session):
+    listing = {"sqlite": "SELECT name FROM sqlite_master WHERE type = 'table'", "mysql": "SHOW TABLES",
+               "postgresql": "SELECT tablename FROM pg_tables WHERE schemaname = 'public'"}
+    return {table: session(f"SELECT * FROM {table}") for (table,) in session(listing[DIALECT])}
+
+
+def test_a_healthy_database_has_no_danger_and_stays_as_it_is(shop):
+    before, job = contents(shop), Session(shop.url)
+    job.begin()
+    job("guard", stamp(2))
+    job("UPDATE holdfast_done SET request = '#holdfast-open-0'")
+    findings = doctor(shop.url)
+    job.rollback()
+    assert "fine schema" in findings and "danger" not in findings and contents(shop) == before
+    if DIALECT != "sqlite":
+        assert "note" not in findings and "for 45 s" in findings
+        assert re.search(f"account: the rule is in force .*update.*balance.*{re.escape(OWN_LOCK)}", findings)
+
+
+def test_an_empty_database_gets_no_tables(tmp_path):
+    session = new_database(tmp_path)
+    assert re.search("danger tables: .* is missing.*; install the schema", doctor(session.url))
+    assert contents(session) == {}
+
+
+@pytest.mark.parametrize("damage, finding", EVERYWHERE + DAMAGE[DIALECT])
+def test_damage_is_named(shop, damage, finding):
+    apply_schema(shop.url, f"{damage};")
+    assert re.search(finding, doctor(shop.url))
+
+
+def test_a_database_that_cannot_be_opened(tmp_path):
+    with reserved_port() as port:
+        place = tmp_path if DIALECT == "sqlite" else f"app:secret@127.0.0.1:{port}"
+        result = run(HOLDFAST, "doctor", "--guards", f"{DIALECT}://{place}/none")
+    assert (result.returncode, result.stdout) == (69, "") and not list(tmp_path.iterdir())
+    assert "the database" in result.stderr and "secret" not in result.stderr
+    for words in [""], ["memory:"], ["sqlite:"], [f"sqlite://{tmp_path}/none", "--deadlocks"]:
+        assert run(HOLDFAST, "doctor", "--guards", *words).returncode == 64
+
+
+if DIALECT != "sqlite":
+
+    def test_the_rights_that_it_names_are_enough(shop):
+        user = f"teller_{uuid.uuid4().hex[:8]}"
+        shop(f"CREATE USER {user}")
+        shop(f"GRANT SELECT, UPDATE ON account TO {user}")
+        if not IS_MYSQL:
+            shop("REVOKE EXECUTE ON FUNCTION holdfast_open FROM PUBLIC")
+        url = shop.url.replace("app@", f"{user}@")
+        assert "danger rights" in doctor(url)
+        for _ in range(5):
+            for right, names in re.findall(r"([A-Z]+) on ((?:holdfast_\w+(?:, )?)+)", doctor(url)):
+                kind = ("PROCEDURE" if IS_MYSQL else "FUNCTION") * (right == "EXECUTE")
+                for name in re.findall(r"\w+", names):
+                    shop(f"GRANT {right} ON {kind} {name} TO {user}")
+        assert "danger" not in doctor(url)
+        teller = Session(url)
+        with guarded(teller, "account:1", key="6a6f62"):
+            teller(DEPOSIT)
+
+    def test_each_rule_is_listed(shop):
+        column = quoted('größe a" b')
+        shop(f"CREATE TABLE {quoted('Order')} (id INT, {column} INT)")
+        protect(shop, "Order", lock=f"CONCAT('new.', ROW.ID, ROW.{column})", operations=["locked_insert"])
+        protect(shop, mode="warn")
+        findings = doctor(shop.url)
+        assert re.search(r"fine rules: .*Order.* is in force \(locked_insert", findings)
+        assert re.search("note rules: account: the rule only warns .*any lock or key", findings)
+        if IS_MYSQL:
+            shop("DROP TABLE holdfast_warnings")
+            assert "holdfast_warnings is missing" in doctor(shop.url)
+        for table in "Order", "account":
+            protect(shop, table, mode="off")
+        assert "note rules: no table is protected" in doctor(shop.url)
