@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "guards.h"
 
+#include <stdlib.h>
+
 #include <holdfast/guard.h>
 
 #include "object.h"
@@ -23,6 +25,46 @@ PyObject *guards_statement(PyObject *Py_UNUSED(module), PyObject *args)
     if (!PyArg_ParseTuple(args, "ss", &dialect, &name))
         return NULL;
     return Py_BuildValue("z", hf_guard_statement(dialect, name));
+}
+
+static bool append_statement(const char *statement, void *list)
+{
+    PyObject *text = PyUnicode_FromString(statement);
+    bool      is_appended = text != NULL && PyList_Append(list, text) == 0;
+
+    Py_XDECREF(text);
+    return is_appended;
+}
+
+static PyObject *triggers_of(const hf_rule *rule)
+{
+    PyObject *list = PyList_New(0);
+    hf_error  err;
+
+    if (list != NULL && hf_guard_triggers(rule, append_statement, list, &err) != HF_OK)
+        PyErr_Format(err.status == HF_EINVALID ? PyExc_ValueError : PyExc_MemoryError, "%s", err.text);
+    if (PyErr_Occurred())
+        Py_CLEAR(list);
+    return list;
+}
+
+PyObject *guards_triggers(PyObject *Py_UNUSED(module), PyObject *args)
+{
+    hf_rule      rule = {.size = sizeof rule};
+    PyObject    *names, *list;
+    const char **columns;
+    bool         is_read = true;
+
+    if (!PyArg_ParseTuple(args, "szzO!s", &rule.table, &rule.lock, &rule.operations, &PyTuple_Type, &names, &rule.mode))
+        return NULL;
+    rule.columns = columns = calloc((size_t)PyTuple_Size(names) + 1, sizeof *columns);
+    if (columns == NULL)
+        return PyErr_NoMemory();
+    for (Py_ssize_t i = 0; is_read && i < PyTuple_Size(names); i++)
+        is_read = PyArg_Parse(PyTuple_GetItem(names, i), "s", &columns[i]);
+    list = is_read ? triggers_of(&rule) : NULL;
+    free(columns);
+    return list;
 }
 
 static PyObject *raise_os_error(const hf_error *err)

@@ -7,6 +7,7 @@
 
 PyObject *guards_schema(PyObject *module, PyObject *args);
 PyObject *guards_statement(PyObject *module, PyObject *args);
+PyObject *guards_triggers(PyObject *module, PyObject *args);
 PyObject *guards_file(PyObject *module, PyObject *args);
 
 #endif

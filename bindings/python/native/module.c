@@ -28,11 +28,17 @@ static PyObject *read_steady_ns(PyObject *Py_UNUSED(module), PyObject *Py_UNUSED
 }
 
 static PyMethodDef functions[] = {
-    {"signal_loss", loss_signal, METH_NOARGS},     {"wait_for_loss", loss_wait, METH_VARARGS},
-    {"guard_schema", guards_schema, METH_VARARGS}, {"guard_statement", guards_statement, METH_VARARGS},
-    {"guard_file", guards_file, METH_VARARGS},     {"read_store_file", read_store_file, METH_NOARGS},
-    {"steady_ns", read_steady_ns, METH_NOARGS},    {"new_subclass", subclass_new, METH_VARARGS},
-    {"set_class", subclass_move, METH_VARARGS},    {NULL},
+    {"signal_loss", loss_signal, METH_NOARGS},
+    {"wait_for_loss", loss_wait, METH_VARARGS},
+    {"guard_schema", guards_schema, METH_VARARGS},
+    {"guard_statement", guards_statement, METH_VARARGS},
+    {"guard_triggers", guards_triggers, METH_VARARGS},
+    {"guard_file", guards_file, METH_VARARGS},
+    {"read_store_file", read_store_file, METH_NOARGS},
+    {"steady_ns", read_steady_ns, METH_NOARGS},
+    {"new_subclass", subclass_new, METH_VARARGS},
+    {"set_class", subclass_move, METH_VARARGS},
+    {NULL},
 };
 
 static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "holdfast._native", .m_size = -1,

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: MIT
-"""Holdfast's tables under Alembic: a filter for env.py, and a step for a revision."""
+"""Holdfast's tables under Alembic: a filter for env.py, and steps for a revision."""
 
 from __future__ import annotations
 
-from ._guards import upgrades
+from collections.abc import Sequence
+
+from ._guards import rules, upgrades
 from ._guards.databases import require_dialect
 from ._guards.schema import MYSQL_EXISTING, statements
 
 TABLES = frozenset(
-    f"holdfast_{name}" for name in ("guards", "done", "take_over", "lock", "claim", "mark", "meta")
+    f"holdfast_{name}" for name in ("guards", "done", "take_over", "warnings", "lock", "claim", "mark", "meta")
 )  # of the guards, and of a store in the same database
 
 
@@ -27,16 +29,50 @@ def install_guards() -> None:
     It applies the whole schema of the installed Holdfast, so add another such revision after each upgrade of Holdfast.
     """
     from alembic import op
+
+    can_ask = _dialect() == "mysql" and not op.get_context().as_sql
+    _run(list(statements(_dialect(), op.get_bind().exec_driver_sql(MYSQL_EXISTING).scalar() if can_ask else "")))
+    upgrades.forget_all()
+
+
+def protect(
+    table: str,
+    lock: str | None = None,
+    *,
+    operations: Sequence[str] | None = None,
+    columns: Sequence[str] | None = None,
+    mode: str = "refuse",
+    schema: str | None = None,
+) -> None:
+    """Give `table` this rule, in place of its earlier one. Call this in a revision, after `install_guards()`.
+
+    `lock` is an SQL expression such as "CONCAT('account:', ROW.id)". `operations` and `columns` choose the writes that
+    need it, and `mode` is "refuse", "warn" or "off"; see docs/guide/protect.md. `schema` is the table's schema on
+    PostgreSQL. On SQLite, the call only logs a warning.
+    """
+    from alembic import op
+
+    if schema is not None and _dialect() == "mysql":
+        raise ValueError("on MySQL, the table must be in the connection's database; leave out schema")
+    quote = op.get_context().dialect.identifier_preparer.quote_identifier
+    quoted = ".".join(quote(part) for part in (schema, table) if part is not None)
+    _run(rules.Rule(lock, operations, columns, mode).statements(_dialect(), table, quoted))
+
+
+def _dialect() -> str:
+    from alembic import op
+
+    dialect: str = op.get_context().dialect.name.replace("mariadb", "mysql")
+    require_dialect(dialect)
+    return dialect
+
+
+def _run(script: list[str]) -> None:
+    from alembic import op
     from sqlalchemy import DDL
 
     context = op.get_context()
-    dialect = context.dialect.name.replace("mariadb", "mysql")
-    require_dialect(dialect)
-    can_ask = dialect == "mysql" and not context.as_sql
-    schema = statements(dialect, op.get_bind().exec_driver_sql(MYSQL_EXISTING).scalar() if can_ask else "")
-    if context.as_sql and dialect == "mysql":  # the server's shell would end a routine at its first semicolon
-        context.impl.static_output("DELIMITER //\n" + "//\n".join(schema) + "//\nDELIMITER ;")
-        return
-    for statement in schema:
-        op.execute(DDL(statement.replace("%", "%%")))
-    upgrades.forget_all()
+    if context.as_sql and _dialect() == "mysql":
+        context.impl.static_output(rules.for_mysql_shell(script))
+    else:
+        rules.run(script, lambda statement: op.execute(DDL(statement.replace("%", "%%"))))
