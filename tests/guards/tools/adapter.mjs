@@ -21,6 +21,10 @@ class CatalogAdapter extends PrismaPg {
       const result = await queryRaw(query);
       return { ...result, columnTypes: result.columnTypes.map(restore) };
     };
+    // The adapter would split a script at each semicolon, even within a routine.
+    connection.executeScript = async (script) => {
+      await connection.underlyingDriver().query(script);
+    };
     return connection;
   }
 }

@@ -11,9 +11,10 @@ from urllib.parse import urlsplit
 
 import pytest
 from harness import server, until
-from support import HOLDFAST, ROOT, output, refused, run, schema
+from support import HOLDFAST, ROOT, output, refused, run, schema, stamp
 
 MANUAL = (ROOT / "docs/operation/schema.md").read_text()
+ACCOUNT = "CREATE TABLE account (id int PRIMARY KEY, balance int);"
 
 
 def send(url, script):
@@ -44,7 +45,7 @@ def drizzle(url, settings):
     output("node_modules/.bin/drizzle-kit", "push", "--force", input="")
 
 
-def prisma(url, settings):
+def prisma(url, settings, command="db push --accept-data-loss --skip-generate"):
     Path("schema.prisma").write_text(f'datasource db {{\nprovider = "postgresql"\nurl = "{url}"\n}}\n'
                                      "model charge {\nid String @id\n}\n")
     shutil.copy(Path(__file__).with_name("adapter.mjs"), ".")
@@ -52,7 +53,7 @@ def prisma(url, settings):
         f"import {{ withAdapter }} from './adapter.mjs'; export default withAdapter('{url}', {{ {settings} }})")
     offline = {"CHECKPOINT_DISABLE": "1", "PRISMA_SCHEMA_ENGINE_BINARY": "/bin/false",
                "PRISMA_QUERY_ENGINE_LIBRARY": "/bin/false"}
-    output("node_modules/.bin/prisma", "db", "push", "--accept-data-loss", "--skip-generate", env=os.environ | offline)
+    output("node_modules/.bin/prisma", *command.split(), env=os.environ | offline)
 
 
 @pytest.mark.parametrize(("push", "url"), [(drizzle, "postgresql"), (drizzle, "mysql"), (prisma, "postgresql")],
@@ -74,6 +75,45 @@ def test_a_push_keeps_the_tables_only_with_the_manuals_lines(push, url):
     with refused("LK014"):
         send(url, guards)
     assert "tables are missing" in run(*once, f"{url}?create=no", "job", "--", "true").stderr
+
+
+def write_migration(url, file):
+    section = (ROOT / "docs/guide/protect.md").read_text().split("### Flyway")[1]
+    recipe = re.findall("```sh\n(.*?)```", section, re.S)[url.startswith("mysql")]
+    output("sh", "-ec", recipe, env={"file": str(file), "PATH": f"{Path(HOLDFAST).parent}:{os.environ['PATH']}"})
+
+
+def check_rule(url):
+    deposit, guard = "UPDATE account SET balance = balance + 5", f"SELECT holdfast_guard('{stamp(1)}')"
+    if url.startswith("mysql"):
+        guard = f"CALL holdfast_begin('{'0' * 32}', '{stamp(1)}', '-', '-', 1, 1, TRUE)"
+    send(url, "INSERT INTO account VALUES (1, 0)")
+    with refused("needs the lock 'account:1'"):
+        send(url, deposit)
+    send(url, f"BEGIN; {guard}; {deposit}; COMMIT")
+    assert send(url, "SELECT balance FROM account") == "5\n"
+    assert "the rule is in force" in output(HOLDFAST, "doctor", "--json", "--guards", url)
+
+
+@pytest.mark.parametrize("url", ["postgresql", "mysql"], indirect=True)
+def test_flyway_protects_a_table(url):
+    Path("V1__account.sql").write_text(ACCOUNT)
+    write_migration(url, "V2__protect.sql")
+    output("java", "-XX:TieredStopAtLevel=1", "-cp", f"{os.environ['HF_FLYWAY']}/target/dependency/*",
+           Path(__file__).parent / "flyway/Migrate.java", "jdbc:" + url.replace("app@", ""))
+    check_rule(url)
+
+
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+def test_prisma_protects_a_table(url):
+    """The engine from npm crashes in `migrate dev`. A new database gets the same migrations as a shadow database."""
+    Path("node_modules").symlink_to(Path(os.environ["HF_NODE_TOOLS"], "node_modules"))
+    for name in "1_account", "2_protect":
+        Path("migrations", name).mkdir(parents=True)
+    Path("migrations/1_account/migration.sql").write_text(ACCOUNT)
+    write_migration(url, "migrations/2_protect/migration.sql")
+    prisma(url, re.search(r"For Prisma.*?```js\n(.*?)```", MANUAL, re.S)[1], "migrate deploy")
+    check_rule(url)
 
 
 @contextmanager
@@ -110,7 +150,7 @@ def test_debezium_parses_the_schemas(url):
         send(url, "CALL holdfast_take_over(30); CALL holdfast_take_over(0)")
         for mode in "refuse", "warn", "off":
             rule = ["--protect", "account", "--lock", "ROW.id", "--column", "id", "--mode", mode]
-            send(url, output(HOLDFAST, "schema", *rule, "mysql"))
+            send(url, output(HOLDFAST, "schema", *rule, "--operations=locked_insert,update,delete", "mysql"))
         order()
 
 
