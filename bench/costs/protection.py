@@ -14,15 +14,18 @@ import holdfast
 sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/faults/bank"))
 from servers import BUILD, connect, execute, server, unguarded
 
-FORMS = ("unprotected", "any lock", "own lock")
+FORMS = ("unprotected", "any lock", "own lock", "balance")
 MANY = 10_000
 
 
 def protect(db, kind, form):
     if kind == "postgresql":
-        execute(db, "SELECT holdfast_protect('account', %s)", "'owner:' || ROW.owner" if form == "own lock" else None)
+        lock = None if form == "any lock" else "'owner:' || ROW.owner"
+        options = ", '{update}', '{balance}'" if form == "balance" else ""
+        execute(db, f"SELECT holdfast_protect('account', %s{options})", lock)
         return
-    lock = ["--lock", "CONCAT('owner:', ROW.owner)"] if form == "own lock" else []
+    lock = ["--lock", "CONCAT('owner:', ROW.owner)"] if form != "any lock" else []
+    lock += ["--operations", "update", "--column", "balance"] if form == "balance" else []
     script = subprocess.check_output([BUILD / "cli/holdfast", "schema", "--protect", "account", *lock, kind], text=True)
     for statement in script.split(" //\n")[1:-1]:
         execute(db, statement)
@@ -58,7 +61,7 @@ def server_ms(db, kind):
 
 
 def measure(db, kind, lock, rows):
-    calls, condition = (200, "WHERE id = 1") if rows == 1 else (2, "")
+    calls, condition = (20, "WHERE id = 1") if rows == 1 else (2, "")
     began = server_ms(db, kind)
     for _ in range(calls):
         with lock.transaction(db):
@@ -72,15 +75,15 @@ def main():
     parser.add_argument("--rounds", type=int, default=15)
     parser.add_argument("--databases", nargs="+", default=["postgresql", "mysql"])
     options = parser.parse_args()
-    print(f"{'':12}{'rows':>7}{'unprotected, ms':>17}{FORMS[1]:>10}{FORMS[2]:>10}")
+    print(f"{'':12}{'rows':>7}{'unprotected, ms':>17}" + "".join(f"{form:>10}" for form in FORMS[1:]))
     for kind in options.databases:
         with server(kind) as url, holdfast.Store("memory:") as store:
             connections, lock = [prepare(url, kind, form) for form in FORMS], store.lock("owner:7")
-            for rows in 1, MANY:
-                rounds = [[measure(db, kind, lock, rows) for db in connections] for _ in range(options.rounds)]
+            for rows, count in (1, 10 * options.rounds), (MANY, options.rounds):
+                rounds = [[measure(db, kind, lock, rows) for db in connections] for _ in range(count)]
                 plain = statistics.median(times[0] for times in rounds)
-                ratios = [statistics.median(times[form] / times[0] for times in rounds) for form in (1, 2)]
-                print(f"{kind:12}{rows:7}{plain:17.2f}{ratios[0]:10.2f}{ratios[1]:10.2f}", flush=True)
+                ratios = [statistics.median(times[form] / times[0] for times in rounds) for form in (1, 2, 3)]
+                print(f"{kind:12}{rows:7}{plain:17.2f}" + "".join(f"{ratio:10.2f}" for ratio in ratios), flush=True)
 
 
 if __name__ == "__main__":
