@@ -21,7 +21,7 @@ enum {
 };
 
 /* The procedures that a client calls with its own rights, without their prefix. */
-static const char of_transactions[] = " begin end commit confirm open close undo ";
+static const char of_transactions[] = " begin end commit confirm recheck open close undo ";
 static const char of_take_over[] =
     " begin_v2 join_v2 open_v2 await_outside end_silent earlier_holder mark_name open_mark refuse silence ";
 
