@@ -45,10 +45,10 @@ def check_order(guard: Callable[[str], object]) -> None:
         guard(later)
         with refused("stale: "):
             guard(earlier)
-    guard(stamp(100, 5, name="restored"))
-    with refused("fences fell.*epoch=.*docs/restore.md"):
+    guard(stamp(108 * 10**16 + 100, 5, name="restored"))
+    with refused("fences fell.*epoch=(109 or more| in its URL to SELECT).*docs/restore.md"):  # SQLite's text is fixed
         guard(stamp(4, name="restored"))
-    guard(stamp(10**16 + 4, name="restored"))
+    guard(stamp(109 * 10**16 + 4, name="restored"))
     for text in NOT_STAMPS:
         with refused("not a stamp|no stamp"):
             guard(text)

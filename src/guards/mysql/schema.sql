@@ -74,7 +74,8 @@ BEGIN
     DECLARE highest VARBINARY(87);
     SELECT stamp INTO highest FROM holdfast_guards WHERE name = SUBSTR(mine, 5, 32) FOR UPDATE;
     IF highest > mine AND SUBSTR(highest, 58, 13) < SUBSTR(mine, 58, 13) THEN
-        CALL holdfast_refuse('LK002', 'fences fell: if the lock store was restored or replaced, raise epoch= in its URL; see docs/restore.md');
+        CALL holdfast_refuse('LK002', CONCAT('fences fell: if the lock store was restored or replaced, set epoch=',
+            SUBSTR(highest, 38, 3) + 1, ' or more in its URL; see docs/restore.md'));
     ELSEIF highest > mine THEN
         CALL holdfast_refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over');
     ELSEIF highest < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) NOT BETWEEN -86400 AND 604799 THEN

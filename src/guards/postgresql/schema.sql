@@ -342,7 +342,8 @@ BEGIN
     IF highest = mine THEN
         NULL;
     ELSIF highest > mine AND substr(highest, 58, 13) < substr(mine, 58, 13) THEN
-        PERFORM holdfast_refuse('LK002', 'fences fell: if the lock store was restored or replaced, raise epoch= in its URL; see docs/restore.md');
+        PERFORM holdfast_refuse('LK002', 'fences fell: if the lock store was restored or replaced, set epoch='
+            || substr(highest, 38, 3)::int + 1 || ' or more in its URL; see docs/restore.md');
     ELSIF highest > mine THEN
         PERFORM holdfast_refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over');
     ELSIF highest IS NULL OR NOT holdfast_is_recent(mine) THEN
