@@ -12,6 +12,10 @@ operation_test(switchover switchover mysql MARIADB_FOUND --lease 60 --count 2 GU
 operation_test(switchover switchover redis-sentinel HF_TEST_REDIS --lease 60 GUARDS redis)
 operation_test(switchover switchover redis-cluster HF_TEST_REDIS GUARDS redis LONG)
 
+operation_test(switchover-failures switchover_failures postgresql POSTGRES_FOUND LONG)
+operation_test(switchover-failures switchover_failures mysql MARIADB_FOUND LONG)
+operation_test(switchover-failures switchover_failures redis-sentinel HF_TEST_REDIS LONG)
+
 operation_test(switchover-by-copy switchover_by_copy postgresql POSTGRES_FOUND GUARDS database postgresql postgres LONG)
 operation_test(switchover-by-copy switchover_by_copy mysql MARIADB_FOUND GUARDS database mysql LONG)
 

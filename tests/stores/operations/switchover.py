@@ -16,6 +16,7 @@ from servers import PATIENCE_S, Server, code_blocks, ports_in, redis, tool, unti
 
 def run_script(page, index, **variables):
     """In a session of its own, the script does not share its processor time with the jobs."""
+    variables = {"LIMIT": "20"} | variables  # for a busy machine
     began = time.monotonic()
     tool("sh", "-c", code_blocks(page, "Switchovers")[index], env=os.environ | variables, start_new_session=True)
     print(f"the script took {time.monotonic() - began:.1f} s", flush=True)
@@ -45,8 +46,8 @@ class PostgreSQL:
         self.new = self.start_standby()
         return self.address.url if number % 2 else self.old.url.replace("@", f"@127.0.0.1:{self.new.port},")
 
-    def switch(self):
-        run_script("databases.md", 0, OLD=self.old.url, NEW=self.new.url)
+    def switch(self, **variables):
+        run_script("databases.md", 0, OLD=self.old.url, NEW=self.new.url, **variables)
         self.address.target = self.new.port
 
 
@@ -77,8 +78,9 @@ class MySQL:
         self.new.sql(f"SET GLOBAL read_only = ON; {follow}; START REPLICA")
         return self.address.url
 
-    def switch(self):
-        run_script("databases.md", 1, OLD=" ".join(self.old.mysql_options()), NEW=" ".join(self.new.mysql_options()))
+    def switch(self, **variables):
+        run_script("databases.md", 1, OLD=" ".join(self.old.mysql_options()), NEW=" ".join(self.new.mysql_options()),
+                   **variables)
         self.address.target = self.new.port
 
 
@@ -92,10 +94,10 @@ class Sentinel:
                   "the Sentinels see both replicas connected")
         return self.servers.url
 
-    def switch(self):
+    def switch(self, **variables):
         old = self.servers.redis_ports()[0]
         run_script("redis.md", 0, OLD=f"redis://127.0.0.1:{old}", SENTINEL=f"redis://127.0.0.1:{self.servers.port}",
-                   NAME="holdfast")
+                   NAME="holdfast", **variables)
         assert self.servers.redis_ports()[0] != old
 
 
