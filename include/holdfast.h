@@ -213,6 +213,8 @@ typedef struct hf_client_options {
     int64_t     server_timeout_ms; /* the longest wait for a reply; 0: the URL's, or 2,000. 10 to 600,000 */
     int64_t     grace_ms;          /* holders stop this long before their deadline, so leases are renewed earlier */
     int64_t     pipe_wait_ms;      /* the longest wait for a password file or kubeconfig that is a pipe; 0: no bound */
+    int64_t     pid;               /* listings name this process as the holder, as for an agent; 0: the caller's */
+    const char *program;           /* the name of that process; NULL: the caller's */
 } hf_client_options;
 
 #define HF_CLIENT_OPTIONS(...) HF_MAKE_OPTIONS_(hf_client_options, __VA_ARGS__)
@@ -266,7 +268,7 @@ HF_API const char *hf_client_url(const hf_client *client);
 /*
  * Both replace passwords with "***" in place, and return their argument. `size` is that of the buffer, and a text that
  * outgrows it loses its end. The first takes a store's URL or connection string, even a mistyped one. The second takes
- * a message that may quote one. The text of an hf_error needs neither.
+ * a message that may quote one, and also hides the login of redis://LOGIN@host. The text of an hf_error needs neither.
  */
 HF_API char *hf_redact_url(char *url, size_t size);
 HF_API char *hf_redact(char *message, size_t size);
@@ -633,6 +635,8 @@ HF_API int hf_force(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_erro
  *    offset_ms must not be positive.
  *  - An acquire belongs to the period in which it begins, however long it waits or works. Each period has its own mark,
  *    tries, request and result. The mark outlasts its period; keep_ms can only make it last longer.
+ *  - An edited cron expression may have a time before the job's last success. An acquire for it gets HF_DONE, with the
+ *    period of that success, and with its result while the mark lasts. `period` or hf_force() runs that time anyway.
  *  - The grant is also the plain mutex of the name, which gives the fence and the stamp. So runs never overlap.
  *  - The last 5 s of a period, at most a tenth of it, count for the next one. Hosts that start together at a boundary
  *    therefore agree, if no clock is further behind than that.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"syscall"
@@ -14,9 +15,17 @@ import (
 // A launcher starts an agent. It is a function, so that fmt cannot print the passwords in its URL and its environment.
 type launcher func() (*agent, error)
 
+// programName returns the name under which listings show this program.
+func programName() string {
+	if len(os.Args) == 0 { // as in a library that a C program has loaded
+		return "go"
+	}
+	return filepath.Base(os.Args[0])
+}
+
 // newLauncher records all that decides which store an agent opens, so that its successors open the same.
 func newLauncher(hello request) launcher {
-	argv, env := agentCommand(), os.Environ()
+	argv, env := agentCommand(), append(os.Environ(), "HOLDFAST_AGENT_FOR="+programName())
 	dir, _ := syscall.Getwd() // without symbolic links, which may change
 	return func() (*agent, error) {
 		cmd := exec.Command(argv[0], argv[1:]...)

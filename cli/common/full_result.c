@@ -3,18 +3,17 @@
 #include "common/full_result.h"
 
 #include <sys/param.h>
-#include <unistd.h>
 
 #include "common/companion.h"
 
 #define MARGIN_MS (3 * INT64_C(86400000)) /* covers the default keep_ms, and the grace of a period */
 
-void full_result_mark_whole(hf_client *client, const char *name, int64_t keep_ms)
+void full_result_mark_whole(hf_client *client, const char *name, int64_t pid, int64_t keep_ms)
 {
     char     companion[HF_NAME_MAX + 1];
     hf_lock *lock = NULL;
 
-    companion_name(name, COMPANION_WHOLE, getpid(), companion);
+    companion_name(name, COMPANION_WHOLE, pid, companion);
     keep_ms = MIN(MIN(keep_ms, HF_LEASE_MAX_MS) + MARGIN_MS, HF_LEASE_MAX_MS);
     if (hf_once(&lock, client, companion, HF_ONCE_OPTIONS(.keep_ms = keep_ms), NULL, NULL) == HF_OK &&
         hf_acquire(lock, HF_NOWAIT, NULL, NULL) == HF_OK)
@@ -22,11 +21,11 @@ void full_result_mark_whole(hf_client *client, const char *name, int64_t keep_ms
     hf_free(lock);
 }
 
-void full_result_forget(hf_client *client, const char *name)
+void full_result_forget(hf_client *client, const char *name, int64_t pid)
 {
     char companion[HF_NAME_MAX + 1];
 
-    hf_break(client, companion_name(name, COMPANION_WHOLE, getpid(), companion), NULL, NULL, NULL);
+    hf_break(client, companion_name(name, COMPANION_WHOLE, pid, companion), NULL, NULL, NULL);
 }
 
 static bool copy_done(const hf_mark *mark, void *done)

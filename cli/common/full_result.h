@@ -8,14 +8,15 @@
 
 #include <holdfast.h>
 
-/* In these functions, `name` is that of the work's mark: the handle's name, or its period's. */
+/* In these functions, `name` is that of the work's mark: the handle's name, or its period's. `pid` is the process id
+ * under which the store lists the client. */
 
 /* Says that the full result which this process is about to store is whole, for at least keep_ms. After a failure, the
  * result only counts as cut. */
-void full_result_mark_whole(hf_client *client, const char *name, int64_t keep_ms);
+void full_result_mark_whole(hf_client *client, const char *name, int64_t pid, int64_t keep_ms);
 
 /* Takes back what an earlier process with this process id has said. */
-void full_result_forget(hf_client *client, const char *name);
+void full_result_forget(hf_client *client, const char *name, int64_t pid);
 
 /* Returns HF_OK, or the store's failure. `writer` is the holder of the work's mark. */
 int full_result_is_whole(hf_client *client, const char *name, const hf_holder *writer, bool *is_whole, hf_error *err);

@@ -23,9 +23,10 @@ size_t result_collect(struct run *run)
     if (length >= 0 && length < HF_RESULT_MAX)
         return (size_t)length;
     hf_period period = once_period(run);
-    full_result_forget(run->client, period.name);
+    full_result_forget(run->client, period.name, getpid());
     if (length == HF_RESULT_MAX)
-        full_result_mark_whole(run->client, period.name, MAX(run->options.keep_ms, period.end_ms - clock_epoch_ms()));
+        full_result_mark_whole(run->client, period.name, getpid(),
+                               MAX(run->options.keep_ms, period.end_ms - clock_epoch_ms()));
     else if (length < 0)
         log_message("the relay process was killed or stopped, so the result of %s is cut", run->escaped_name);
     else if (run->options.result || run->options.verbose)

@@ -15,6 +15,7 @@ struct agent {
     pthread_mutex_t mutex;  /* guards all but the last field */
     hf_client      *client; /* NULL before hello */
     int64_t         watchdog_ms;
+    int64_t         listed_pid;  /* the store has it as that of each holder */
     bool            is_child;    /* the application has started the agent itself */
     struct claim   *claims;      /* by id */
     size_t          admin_calls; /* in progress; the client must stay open for them */

@@ -143,7 +143,7 @@ static int release(struct call *call, hf_error *err)
     struct claim *claim = (struct claim *)call;
 
     if (claim->result.data != NULL)
-        return handle_complete(&claim->handle, call->agent->client, &claim->result, err);
+        return handle_complete(&claim->handle, call->agent->client, call->agent->listed_pid, &claim->result, err);
     return hf_release(claim->handle.lock, err);
 }
 

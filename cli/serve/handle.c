@@ -105,12 +105,12 @@ int handle_check_result(struct handle *handle, hf_client *client, hf_error *err)
     return err->status;
 }
 
-int handle_complete(struct handle *handle, hf_client *client, const struct bytes *result, hf_error *err)
+int handle_complete(struct handle *handle, hf_client *client, int64_t pid, const struct bytes *result, hf_error *err)
 {
     if (result->length == HF_RESULT_MAX) {
         hf_period period = period_of(handle);
-        full_result_forget(client, period.name);
-        full_result_mark_whole(client, period.name, keep_ms_of(handle, &period));
+        full_result_forget(client, period.name, pid);
+        full_result_mark_whole(client, period.name, pid, keep_ms_of(handle, &period));
     }
     return hf_complete(handle->lock, result->data, result->length, err);
 }

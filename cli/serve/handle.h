@@ -26,7 +26,7 @@ bool handle_has_full_result(const struct handle *handle);
 /* These block. The first takes the error of HF_DONE, and returns HF_DONE or the store's failure. The second is
  * hf_complete(), after which a full result does not count as cut. */
 int handle_check_result(struct handle *handle, hf_client *client, hf_error *err);
-int handle_complete(struct handle *handle, hf_client *client, const struct bytes *result, hf_error *err);
+int handle_complete(struct handle *handle, hf_client *client, int64_t pid, const struct bytes *result, hf_error *err);
 
 /* Add the members of a reply with HF_OK, and of one with HF_DONE. */
 void handle_describe_grant(const struct handle *handle, struct output *output);

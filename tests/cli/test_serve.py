@@ -46,7 +46,17 @@ def test_each_withdrawn_wait_is_answered_and_leaves_nothing(box, names):
     assert box.wait(agent.process) == 0
 
 
+def test_a_listing_names_the_program_if_its_client_asks(box):
+    earlier = Agent(box)
+    box.env["HOLDFAST_AGENT_FOR"] = "shop"
+    for agent, program, pid in (earlier, "holdfast", earlier.process.pid), (Agent(box), "shop", os.getpid()):
+        agent.call("mutex", names=[program], note="checkout")
+        [holder] = agent.call("holders", names=[program])["holders"]
+        assert (holder["program"], holder["pid"]) == (program, pid)
+
+
 def test_a_result_of_the_largest_size(box):
+    box.env["HOLDFAST_AGENT_FOR"] = "shop"  # the proof that the result is whole depends on the listed pid
     agent, result = Agent(box), os.urandom(65536).hex()
     grant = agent.call("once", names=["name"])["id"]
     assert agent.call("release", of=grant, result=result + "00")["status"] == "HF_EINVALID"

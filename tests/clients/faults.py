@@ -86,7 +86,8 @@ class Trial(contextlib.ExitStack):
         return [claim for claim in json.loads(shown)["claims"] if claim["state"] != "waiting"]
 
     def agent_holds(self):
-        return [claim["pid"] for claim in self.holders()] == [self.agent]
+        """Only an agent writes this note."""
+        return [claim["note"].startswith("for pid") for claim in self.holders()] == [True]
 
     def rival_enters(self, leases=4):
         self.rival.receive(leases * self.lease)

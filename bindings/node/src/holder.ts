@@ -10,10 +10,7 @@ export interface Holder {
   mode: 'exclusive' | 'shared' | 'counted';
   /** The name of the holder's machine. */
   host?: string;
-  /**
-   * The holder's process id. For a program in Node, Go or Java, this is the id of its agent, and the default `note` has
-   * the id of the program itself.
-   */
+  /** The holder's process id. For a client of 0.6.0 or earlier in Node, Go or Java, it is that of its agent. */
   pid?: number;
   /** The holder's option `note`. */
   note?: string;

@@ -2,7 +2,7 @@
 /** Finds the agent's command, and fixes how it is started. */
 import { existsSync } from 'node:fs';
 import { Module } from 'node:module';
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { HoldfastError } from './error';
 import type { StoreOptions } from './options';
 
@@ -43,10 +43,16 @@ export function prepareLaunch(url = process.env.HOLDFAST_STORE || undefined, opt
   return {
     argv: argv.at(-1) === 'serve' ? argv : [...argv, 'serve'],
     cwd: process.cwd(),
-    env: { ...process.env },
+    env: { ...process.env, HOLDFAST_AGENT_FOR: programName() },
     hello: { url, ...forAgent, op: 'hello', version: 1, pid: process.pid },
     mustBeShared: shared,
   };
+}
+
+/** The name that listings show. With `node -e`, the first argument is no script, and may be confidential. */
+function programName(): string {
+  const script = process.argv[1];
+  return basename(script && existsSync(script) ? script : process.execPath);
 }
 
 function findCommand(): string[] {

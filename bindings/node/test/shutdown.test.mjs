@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 import assert from 'node:assert/strict';
+import { subscribe } from 'node:diagnostics_channel';
 import { createRequire } from 'node:module';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -21,9 +22,13 @@ import {
 
 const patient = { timeout: PATIENCE };
 
+let lastChild;
+subscribe('child_process', (started) => (lastChild = started.process));
+
 test('a shutdown withdraws waits, lets work write its mark, and reaps the agent', async () => {
   const url = newStoreUrl();
-  const [store, rival] = [await open(url), await open(url)];
+  const [rival, store] = [await open(url), await open(url)];
+  const agent = lastChild.pid;
   const countClaims = async () => {
     const { holders, waiters } = await askAgent(url, { op: 'holders', names: ['busy'] });
     return holders.length + waiters;
@@ -31,9 +36,9 @@ test('a shutdown withdraws waits, lets work write its mark, and reaps the agent'
   const busy = await rival.lock('busy');
   const waiter = assert.rejects(store.lock('busy'), { code: 'HF_ECLOSED' });
   await until(async () => (await countClaims()) === 2);
-  let shutdown, agent;
+  let shutdown;
   const result = await store.once('job', async ({ signal }) => {
-    [{ pid: agent }] = await rival.holders('job');
+    assert.equal((await rival.holders('job'))[0].pid, process.pid);
     shutdown = store.shutdown(patient);
     await waiter;
     await assert.rejects(store.lock('new'), { code: 'HF_ECLOSED' });
@@ -62,8 +67,7 @@ test('at its timeout, a shutdown signals the loss but does not release', async (
 
 test('a shutdown reports an agent that has died', async () => {
   const store = await open('memory:');
-  const [{ pid }] = await store.withLock('a', () => store.holders('a'));
-  process.kill(pid, 'SIGKILL');
+  process.kill(lastChild.pid, 'SIGKILL');
   await assert.rejects(store.shutdown(patient), { code: 'HF_EAGENT' });
 });
 
@@ -79,13 +83,15 @@ for (const ending of ['close()', `shutdown({ timeout: ${PATIENCE} })`]) {
   test(`a worker thread that calls ${ending} leaves no zombie`, async () => {
     const script = `
       const { parentPort, workerData } = require('node:worker_threads');
+      let agent;
+      require('node:diagnostics_channel').subscribe('child_process', (started) => (agent = started.process));
       require(workerData).open('memory:').then(async (store) => {
-        parentPort.postMessage(await store.withLock('a', () => store.holders('a')));
+        parentPort.postMessage(await store.withLock('a', () => agent.pid));
         return store.${ending};
       });`;
     const workerData = createRequire(import.meta.url).resolve('holdfast-locks');
     const worker = new Worker(script, { eval: true, workerData });
-    const [[[{ pid }]]] = await Promise.all([once(worker, 'message'), once(worker, 'exit')]);
+    const [[pid]] = await Promise.all([once(worker, 'message'), once(worker, 'exit')]);
     assert.equal(processExists(pid), false);
   });
 }

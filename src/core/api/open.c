@@ -95,6 +95,8 @@ static int check_options(const hf_client_options *options, hf_error *err)
         (options->server_timeout_ms < TIMEOUT_MIN_MS || options->server_timeout_ms > TIMEOUT_MAX_MS))
         return hf__fail(err, HF_EINVALID, "a server timeout of %" PRId64 " ms is out of range: %d to %d",
                         options->server_timeout_ms, TIMEOUT_MIN_MS, TIMEOUT_MAX_MS);
+    if (options->pid < 0 || options->pid > INT32_MAX)
+        return hf__fail(err, HF_EINVALID, "%" PRId64 " is not a process id", options->pid);
     if (options->grace_ms < 0)
         return hf__fail(err, HF_EINVALID, "a grace of %" PRId64 " ms is negative", options->grace_ms);
     return HF_OK;
@@ -117,14 +119,16 @@ static int take_server_timeout(hf_client *client, hf_url *url, hf_error *err)
     return status;
 }
 
-static void fill_client_info(hf_holder *info, const char *note)
+static void fill_client_info(hf_holder *info, const hf_client_options *options)
 {
+    const char *program = options->program != NULL ? options->program : hf__os_program_name();
+
     if (gethostname(info->host, sizeof info->host - 1) != 0)
         info->host[0] = '\0';
-    strncpy(info->program, hf__os_program_name(), sizeof info->program - 1);
-    if (note != NULL)
-        strncpy(info->note, note, sizeof info->note - 1);
-    info->pid = getpid();
+    strncpy(info->program, program, sizeof info->program - 1);
+    if (options->note != NULL)
+        strncpy(info->note, options->note, sizeof info->note - 1);
+    info->pid = options->pid != 0 ? options->pid : getpid();
 }
 
 static hf_client *client_new(const hf_client_options *options, bool manual)
@@ -142,7 +146,7 @@ static hf_client *client_new(const hf_client_options *options, bool manual)
     client->server_timeout_ms = options->server_timeout_ms != 0 ? options->server_timeout_ms : SERVER_TIMEOUT_MS;
     client->has_own_timeout = options->server_timeout_ms != 0;
     client->grace_ms = options->grace_ms;
-    fill_client_info(&client->info, options->note);
+    fill_client_info(&client->info, options);
     client->env = (hf_store_env){
         .core = client,
         .post = core_post,

@@ -32,10 +32,6 @@ class WindowsTrial(faults.Trial):
     def signal_the_group(self):
         self.app.send("ctrl-c")
 
-    def agent_holds(self):
-        """The claim has the agent's pid in Wine, which is not the one on Linux. But only an agent writes this note."""
-        return [claim["note"].startswith("for pid") for claim in self.holders()] == [True]
-
 
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_faults(server, language):

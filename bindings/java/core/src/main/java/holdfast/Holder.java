@@ -11,7 +11,7 @@ import java.util.Locale;
  *
  * @param mode whether it holds the name alone
  * @param host the name of its machine
- * @param program the name of its program, which for a Java program is that of its agent
+ * @param program the name of its program, which for a Java program is that of its jar or main class
  * @param pid the process id of that program
  * @param note its {@link Option#note}. By default, that of a Java program names the JVM's process id
  * @param since when it asked for the name, or the start of 1970 if that is unknown

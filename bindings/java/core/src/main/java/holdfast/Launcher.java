@@ -61,8 +61,17 @@ final class Launcher {
         List<String> command = new ArrayList<>(words);
         if (!words.get(words.size() - 1).equals("serve")) command.add("serve");
         ProcessBuilder builder = new ProcessBuilder(command);
+        builder.environment().put("HOLDFAST_AGENT_FOR", programName());
         if (Platform.IS_WINDOWS) return startInOwnConsole(builder);
         return builder.redirectError(ProcessBuilder.Redirect.INHERIT).start();
+    }
+
+    /** Returns the name that listings show: that of the jar or the main class, as jps has it. */
+    private static String programName() {
+        String main = System.getProperty("sun.java.command", "").split(" ", 2)[0];
+        String file = main.replaceFirst(".*[/\\\\]", "");
+        if (file.isEmpty()) return "java";
+        return file.matches(".*\\.[jw]ar") ? file : file.substring(file.lastIndexOf('.') + 1);
     }
 
     /**
