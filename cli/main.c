@@ -124,6 +124,9 @@ static int dispatch(int argc, char **argv)
     for (const struct subcommand *each = subcommands; each->name != NULL; each++)
         if (strcmp(argv[1], each->name) == 0)
             return each->main(argc - 1, argv + 1);
+    if (argv[1][0] == '-')
+        return log_usage("", "unknown command '%s'; options go after the command, as in 'holdfast ls --store URL'",
+                         hf_redact_url(argv[1], strlen(argv[1]) + 1));
     return log_usage("", "unknown command '%s'; one of: %s", hf_redact_url(argv[1], strlen(argv[1]) + 1),
                      join_names(names, sizeof(names)));
 }

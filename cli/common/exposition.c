@@ -20,7 +20,7 @@ static bool is_printable_utf8(const char *bytes, size_t length)
     return text_is_printable(bytes, length) && text_is_json_safe(bytes, length);
 }
 
-static char *escape(const char *bytes, size_t length)
+char *exposition_escape(const char *bytes, size_t length)
 {
     bool  utf8 = is_printable_utf8(bytes, length);
     bool  reserved = length == strlen(EXPOSITION_OTHER) && memcmp(bytes, EXPOSITION_OTHER, length) == 0;
@@ -49,9 +49,9 @@ char *exposition_label(const char *bytes, size_t length)
     snprintf(given, sizeof(given), "%.*s", (int)length, bytes);
     snprintf(shown, sizeof(shown), "%s", given);
     if (strcmp(hf_redact(shown, HF_URL_SIZE), given) == 0)
-        return escape(bytes, length);
+        return exposition_escape(bytes, length);
     snprintf(shown + strlen(shown), sizeof("#0000"), "#%04x", (unsigned)(fnv1a(given) & 0xffff));
-    return escape(shown, strlen(shown));
+    return exposition_escape(shown, strlen(shown));
 }
 
 bool exposition_is_label(const char *text)

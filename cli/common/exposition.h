@@ -15,6 +15,9 @@
  */
 char *exposition_label(const char *bytes, size_t length);
 
+/* The same, but it hides nothing. */
+char *exposition_escape(const char *bytes, size_t length);
+
 /* Returns true if the text can stand between the quotes of a label. */
 bool exposition_is_label(const char *text);
 

@@ -16,7 +16,7 @@ int option_next(int argc, char **argv, const char *letters, const struct option 
         next++;
     const char *argument = next < argc ? argv[next] : "";
     snprintf(shown, sizeof(shown), "%s", argument);
-    opterr = strcmp(hf_redact_url(shown, sizeof(shown)), argument) == 0;
+    opterr = strcmp(hf_redact(hf_redact_url(shown, sizeof(shown)), sizeof(shown)), argument) == 0;
 
     int option = getopt_long(argc, argv, letters, options, NULL);
     if (option == '?' && !opterr)

@@ -275,9 +275,10 @@ static void print_scrape(FILE *out, const void *arg)
 static char *store_label(const struct monitor_options *options)
 {
     const char *url = options->store != NULL && *options->store != '\0' ? options->store : "sqlite:";
-    const char *label = options->label != NULL ? options->label : url;
 
-    return exposition_label(label, strlen(label));
+    if (options->label != NULL)
+        return exposition_label(options->label, strlen(options->label));
+    return exposition_escape(url, strlen(url)); /* it has lost its password, and keeps its user */
 }
 
 /* Returns `code`, unless the output fails. */

@@ -188,6 +188,24 @@ static void hide_login(span *s, char *user)
     }
 }
 
+/* To redis-cli, a login without a ':' is a password. To Holdfast it is a user, whose password comes from elsewhere. A
+ * message may have cut the URL off before its '@'. */
+static void hide_lone_login(span *s, char *login)
+{
+    char *path = find(login, s->end, "/?"), *at = find(login, path, "@"), *option = strstr(path, "password");
+    bool  is_socket = login[-3] == '/'; /* as in redis+unix:///run/redis@main */
+
+    if (is_socket || (option != NULL && option < s->end))
+        return;
+    at = at < path ? end_of_login(at, s->end) : find(login, find(login, s->end, "?"), "@");
+    if (*at != '@' && ends_with(login, s->end, WORDS("...")))
+        at = find(login, s->end - strlen("..."), "?");
+    else if (*at != '@')
+        return;
+    if (at > login && find(login, at, ":;") == at)
+        hide(s, login, at);
+}
+
 /* ---- URLs -------------------------------------------------------------------------------------------------------- */
 
 /* Returns what follows a scheme and its "://", which may be mistyped, or NULL. */
@@ -206,7 +224,7 @@ static bool names_server(const char *text)
 }
 
 /* Returns whether there was a store's URL, or another with a login. A URL may have further ones in its options. */
-static bool hide_logins(span *s)
+static bool hide_logins(span *s, bool is_url)
 {
     bool has_url = false;
 
@@ -215,6 +233,8 @@ static bool hide_logins(span *s)
 
         if (user != NULL && (names_server(scheme) || find(user, s->end, "@") < s->end)) {
             hide_login(s, user);
+            if (!is_url && prefix_length(scheme, WORDS("redis", "valkey", "redlock")) > 0)
+                hide_lone_login(s, user);
             has_url = true;
         }
     }
@@ -244,7 +264,7 @@ static bool may_have_bare_login(const span *s)
 static void hide_passwords(span *s, bool is_url)
 {
     hide_options(s, WORDS("password", "passwd", "pwd")); /* first, since an '@' in their values ends no login */
-    bool has_scheme = hide_logins(s);
+    bool has_scheme = hide_logins(s, is_url);
 
     if (may_have_bare_login(s))
         hide_bare_login(s, is_url && !has_scheme);

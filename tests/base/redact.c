@@ -78,6 +78,9 @@ static void a_damaged_login_is_hidden(void **state)
     check_url_and_message("mysql://joe:two words@h/db", "mysql://joe:***@h/db");
     check_url_and_message("mysql://joe:portal/x@h/db", "mysql://joe:***@h/db");
     check_url_and_message("mysql://joe:cut-of", "mysql://joe:***");
+    check(hf_redact, "at redis://secret@h/0", "at redis://***@h/0");
+    check(hf_redact, "at rediss://a/b+c=@h", "at rediss://***@h");
+    check(hf_redact, "at 'redis://cut-of...'", "at 'redis://***...'");
     check(hf_redact_url, "joe:secret@h/db", "joe:***@h/db");
     check(hf_redact_url, "postgresql:joe:secret@h/db", "postgresql:***@h/db");
 }

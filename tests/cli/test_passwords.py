@@ -11,6 +11,7 @@ from conftest import CLOSED_ADDRESS
 
 SECRET = "s3cret"
 URL = f"redis://joe:{SECRET}@{CLOSED_ADDRESS}"
+URL_WITHOUT_USER = f"redis://{SECRET}/{'x' * 100}=@{CLOSED_ADDRESS}"  # messages cut it off
 SUBCOMMANDS = "run once wait jobs lock renew unlock guard ls show break doctor probe top metrics bench schema".split()
 
 # With these, a call that takes the URL for a name ends by itself.
@@ -22,15 +23,29 @@ def output(sandbox, *args, **options):
     return (process.out + process.err).decode()
 
 
-@pytest.mark.parametrize("subcommand", SUBCOMMANDS)
-def test_a_url_in_the_wrong_place(sandbox, subcommand):
+@pytest.mark.parametrize("subcommand, url", [*((name, URL) for name in SUBCOMMANDS), ("once", URL_WITHOUT_USER)])
+def test_a_url_in_the_wrong_place(sandbox, subcommand, url):
     start = [subcommand, *BRIEF.get(subcommand, [])]
     options = set(re.findall(r"--[a-z][a-z-]+", output(sandbox, subcommand, "--help")))
     options -= {"--store", "--command", "--on-end"}  # a script's messages are the shell's
-    places = [[URL], [URL, "name", "true"], ["name", URL], ["name", f"--store={URL}", "true"], [f"--store {URL}"]]
-    places += [[f"{option}={URL}", "name", "true"] for option in [*options, "--url", "--s", "-store"]]
-    lines = [[URL, *start], [f"--store={URL}", *start], *([*start, *place] for place in places)]
+    places = [[url], [url, "name", "true"], ["name", url], ["name", f"--store={url}", "true"], [f"--store {url}"]]
+    places += [[f"{option}={url}", "name", "true"] for option in [*options, "--url", "--s", "-store"]]
+    lines = [[url, *start], [f"--store={url}", *start], *([*start, *place] for place in places)]
     assert [(line, text) for line in lines if SECRET in (text := output(sandbox, *line))] == []
+
+
+@pytest.mark.parametrize("subcommand", ["ls", "metrics", "doctor"])
+def test_a_password_in_place_of_the_user(sandbox, subcommand):
+    text = output(sandbox, subcommand, "--store", f"redis://{SECRET}@{CLOSED_ADDRESS}")
+    assert SECRET not in text and "needs a colon" in text
+
+
+def test_the_label_of_a_store_keeps_its_user(sandbox):
+    assert f'store="redis://joe@{CLOSED_ADDRESS}"' in output(sandbox, "metrics", "--store", URL)
+
+
+def test_an_option_before_the_subcommand(sandbox):
+    assert "'holdfast ls --store URL'" in output(sandbox, "--store", URL, "ls")
 
 
 def test_a_url_without_a_scheme_in_place_of_the_subcommand(sandbox):

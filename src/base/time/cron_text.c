@@ -225,12 +225,24 @@ static enum dialect dialect_of(const char *text)
     return DEBIAN;
 }
 
+/* As in "Mon..Fri 03:00" or "*-*-01". A length of time may have a colon too, but begins with a digit. */
+static bool is_of_systemd(const char *text)
+{
+    bool has_time = strchr(text, ':') != NULL && !isdigit((unsigned char)text[strspn(text, BLANKS)]);
+
+    return has_time || strstr(text, "*-") != NULL || strstr(text, "OnCalendar") != NULL;
+}
+
 static int check_form(const char *text, hf_error *err)
 {
     int count = count_fields(text);
 
     if (strstr(text, "TZ=") != NULL)
         return hf__fail(err, HF_EINVALID, "the schedule contains a time zone; give the zone separately");
+    if (count < FIELDS - 1 && (is_of_systemd(text) || strchr(text, ':') != NULL))
+        return hf__fail(err, HF_EINVALID,
+                        "the schedule has the form of systemd's OnCalendar; write it as a cron expression, such as '30 "
+                        "3 * * 1-5' for 'Mon..Fri 03:30'");
     if (count < FIELDS - 1)
         return hf__fail(err, HF_EINVALID, "the schedule lacks the %s; it needs five fields, as in 0 3 * * 1-5",
                         fields[MINUTE + count].noun);
@@ -291,5 +303,6 @@ bool hf__cron_is_meant(const char *text)
 
     after_first += strspn(after_first, "0123456789,-/");
     after_first += strspn(after_first, BLANKS);
-    return strpbrk(text, "@*?") != NULL || (count_fields(text) > 2 && isdigit((unsigned char)*after_first));
+    return strpbrk(text, "@*?") != NULL || is_of_systemd(text) ||
+           (count_fields(text) > 2 && isdigit((unsigned char)*after_first));
 }
