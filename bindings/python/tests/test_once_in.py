@@ -6,7 +6,7 @@ import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import closing, nullcontext, suppress
-from datetime import date, datetime, time, timezone
+from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from functools import partial
 
@@ -120,6 +120,28 @@ def test_periods_do_not_overlap(bank, name):
     assert [run(bank.db, period="2026-03"), run(bank.db)] == [("2026-03", True), (current.period, True)]
     with pytest.raises(holdfast.InvalidArgument), holdfast.once_in(bank.db, name, every="fortnite"):
         pytest.fail("entered")
+
+
+@only("")
+@pytest.mark.parametrize("shift", [-1, 1])
+def test_an_edited_time_repeats_nothing(bank, name, shift):
+    def run(at, result, **options):
+        every = f"0 {at.hour} * * {at.isoweekday()}"
+        return holdfast.once_in(bank.db, name + "ü%", every=every, zone="UTC", **options)(lambda: result)()
+
+    old = datetime.now(timezone.utc) - timedelta(days=3)
+    new = old + timedelta(hours=shift)
+    assert [run(old, 1), run(new, 2), run(new, 3, period=f"{new:%FT%H}:00")] == [1, 1, 3]
+    assert run(old + timedelta(days=2), 4) == 4
+
+
+@only("plain")
+def test_an_edited_time_repeats_nothing_under_a_lock(bank, local, name):
+    for hours in 2, 3:
+        schedule = {"every": f"0 {(datetime.now(timezone.utc).hour - hours) % 24} * * *", "zone": "UTC"}
+        local.once(name, **schedule).transaction(bank.db)(bank.deposit)()
+        holdfast.once_in(bank.db, name + "b", lock=local.lock(name + "c"), **schedule)(bank.deposit)()
+    assert bank.balance == 2
 
 
 @only("plain")

@@ -13,6 +13,7 @@ from . import _result
 from ._decorator import Check, PerCall, deferred, is_function, refuse_template
 from ._errors import InvalidArgument
 from ._guards.blocking import complete
+from ._guards.edits import covering_labels
 from ._guards.flow import Flow
 from ._guards.mark import Mark, Period
 from ._guards.scopes import COMMIT_ADVICE, OnceInDatabase
@@ -92,17 +93,21 @@ class _Form:
     def _check(self, function: Any) -> Check | None:
         return refuse_template(function, decode_name(self._name), self._request)
 
-    def _period(self) -> Period | None:
+    def _period(self, begun_ms: int = 0) -> Period | None:
         if self._calendar is None:
             return None
-        return _period_of(self._calendar._replace(name=self._name, request=self._request, keep_ms=self._keep_ms))
+        spec = self._calendar._replace(name=self._name, request=self._request, keep_ms=self._keep_ms)
+        return _period_of(spec._replace(begun_ms=begun_ms))
 
     def _scope(
         self, period: Period | None, flow: Flow, _lock: object, stamps: Sequence[str]
     ) -> OnceInDatabase[DatabaseJob]:
         mark = Mark.of(self._name, self._request, self._keep_ms, period)
         any_run = Mark.of_any_run(self._name) if period else None
-        return OnceInDatabase(flow, DatabaseJob(self._name, period), mark, any_run, self._commit, stamps)
+        scope = OnceInDatabase(flow, DatabaseJob(self._name, period), mark, any_run, self._commit, stamps)
+        if period and self._calendar and not self._calendar.period:
+            scope.covering = covering_labels(period, self._calendar.offset_ms, self._period)
+        return scope
 
     def _begin(self, flow: Flow) -> AbstractContextManager[DatabaseJob]:
         """Choose the period before the wait for the lock, which must not move the call into the next period."""

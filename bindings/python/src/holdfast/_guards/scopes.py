@@ -16,6 +16,7 @@ from . import loss_rule, saves
 from .blocking import complete
 from .brackets import Bracket, find_row, open_bracket, try_once
 from .drivers import Row
+from .edits import Labels, covering_mark
 from .flow import Discard, Flow
 from .mark import Mark
 from .refusals import is_timeout
@@ -203,6 +204,8 @@ class OnceInStore(_OfJob[Job]):
 
 
 class OnceInDatabase(_OfJob[Job]):
+    covering: Labels | None = None  # a success for one of these scheduled times counts as this period's
+
     def __init__(
         self, flow: Flow, job: Job, mark: Mark, any_run: Mark | None, commit: bool, stamps: Sequence[str]
     ) -> None:
@@ -253,6 +256,11 @@ class OnceInDatabase(_OfJob[Job]):
                 raise Discard from None  # with its cause, begin() would take it for the timeout
             raise
         await self._open_mark(self._stamps)
+
+    async def _open_mark(self, stamps: Sequence[str]) -> None:
+        if self.covering:
+            self._mark = await covering_mark(self._flow, self._mark, self.covering)
+        await super()._open_mark(stamps)
 
     async def _finds_transaction(self) -> bool:
         """Programs that do not pass `within` end the savepoint of an enclosed session themselves."""

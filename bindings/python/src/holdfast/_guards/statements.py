@@ -58,6 +58,12 @@ def parameters_of(dialect: str, name: str, values: Sequence[object]) -> tuple[ob
     return tuple(parameters)
 
 
+def text_literal(dialect: str, text: str) -> str:
+    """Return an expression that compares with the keys of marks by its bytes."""
+    digits = f"'{text.encode().hex()}'"
+    return {"mysql": "X{}", "sqlite": "CAST(X{} AS TEXT)"}.get(dialect, _TEXT["postgresql"]).format(digits)
+
+
 def to_bytes(value: str | bytes | memoryview | None) -> bytes:
     """The type of a column's value depends on the driver and its options."""
     return value.encode() if isinstance(value, str) else bytes(value or b"")

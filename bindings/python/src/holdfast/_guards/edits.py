@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: MIT
+"""Finds the work that a job has done before its cron expression was edited, by the database's marks alone.
+
+The library's rules (src/core/machines/job_edit.h) need a store's records. A mark has only its scheduled time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import datetime, timedelta, timezone
+
+from .._options import now_ms
+from .flow import Flow
+from .mark import Mark, Period
+from .statements import text_literal, to_bytes
+
+Labels = tuple[str, str]  # from the first, and before the second
+
+_INFIX = "#holdfast-period-cron-"
+_LABEL = "%Y-%m-%dT%H:%M:%SZ"
+_ON_TIME = timedelta(minutes=1)
+_EARLY_MS = 30_000  # the last seconds before a period already belong to it
+_DAY = timedelta(days=1)
+
+_NOW = {"postgresql": "clock_timestamp()", "mysql": "UTC_TIMESTAMP(3)", "sqlite": "julianday()"}
+
+
+def _time_of(period: Period) -> datetime:
+    return datetime.strptime(period[0], _LABEL).replace(tzinfo=timezone.utc)
+
+
+def covering_labels(period: Period, offset_ms: int, period_at: Callable[[int], Period | None]) -> Labels | None:
+    """Return the past times whose success counts for this period. The present expression has none but its own there.
+
+    `period_at` gives the period of a call at a time of now_ms().
+    """
+    label, name, length_ms, ended_ms = period
+    age = timedelta(milliseconds=length_ms + ended_ms + offset_ms)
+    if not name.endswith((_INFIX + label).encode()) or age <= _ON_TIME:
+        return None
+    own = _time_of(period)
+    before = period_at(now_ms() - length_ms - ended_ms - _EARLY_MS) if age > _DAY else None
+    may_have_moved_later = before is not None and _time_of(before) < own - 2 * _DAY
+    return (own - _DAY if may_have_moved_later else own).strftime(_LABEL), (own + age).strftime(_LABEL)
+
+
+async def covering_mark(flow: Flow, mark: Mark, labels: Labels) -> Mark:
+    """Return the mark of the first success between the labels, or else the given one. Hold the row of any run."""
+    job, infix, _ = mark.key.rpartition(_INFIX)
+    if not infix:  # the key is a digest
+        return mark
+    dialect = flow.database.dialect
+    first, last = (text_literal(dialect, job + infix + label) for label in labels)
+    row = await flow.execute(
+        f"SELECT substr(name, length(name) - {len(labels[0]) - 1}) FROM holdfast_done "
+        f"WHERE name >= {first} AND name < {last} AND expires_at > {_NOW[dialect]} ORDER BY name LIMIT 1"
+        + (" LOCK IN SHARE MODE" if dialect == "mysql" else "")  # a plain read would fix the snapshot before the guard
+    )
+    return mark._replace(key=job + infix + to_bytes(row[0]).decode()) if row else mark
