@@ -36,6 +36,8 @@ static const struct {
 
 static char *describe_state(const hf_due *due, bool json)
 {
+    if (due->state == HF_DUE_MISSED && due->pairing == HF_PAIRING_SKIPPED)
+        return strdup("no run for this time began");
     if (due->state != HF_DUE_FAILED)
         return states[due->state].reason != NULL ? strdup(states[due->state].reason) : NULL;
     char *host = cell_text(due->run.host, strnlen(due->run.host, sizeof(due->run.host)), json);
@@ -66,9 +68,13 @@ static char *cell_reason(const hf_due *due, bool json)
     if (reason != NULL && !due->late)
         reason = add_remark(reason, "the line tolerates that", "", "");
     if (due->pairing == HF_PAIRING_SKIPPED)
-        return add_remark(
-            reason, "UNPAIRED: the call of ", due->unpaired,
-            " is skipped, because it shares a period with the one before; give the job this schedule as --every");
+        return add_remark(reason, "UNPAIRED: the call of ", due->unpaired,
+                          " is skipped, because it shares a period with the one before; give the job all its times as "
+                          "--every, and its scheduler's zone as --zone");
+    if (due->pairing == HF_PAIRING_EXTRA)
+        return add_remark(reason, "HOSTS DISAGREE: the job also ran for ", due->unpaired,
+                          ", with another zone or expression; 'holdfast jobs NAME' shows that host; give all hosts and "
+                          "this line the same schedule and zone");
     if (due->pairing == HF_PAIRING_UNLISTED)
         return add_remark(reason, "UNPAIRED: the job's --every has the time ", due->unpaired,
                           ", but this line does not; give both the same schedule and zone");

@@ -153,15 +153,6 @@ static int collect_stored(hf_client *client, struct listing *listing, hf_error *
     return hf_list_jobs(client, is_pattern ? NULL : listing->operand, add_job, listing, err);
 }
 
-static size_t count_lines(const struct schedule *schedule, const char *job)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < schedule->count; i++)
-        count += strcmp(schedule->entries[i].job, job) == 0;
-    return count;
-}
-
 static int collect_scheduled(hf_client *client, struct listing *listing, hf_error *err)
 {
     for (size_t i = 0; i < listing->schedule.count && listing->status == HF_OK; i++) {
@@ -174,8 +165,6 @@ static int collect_scheduled(hf_client *client, struct listing *listing, hf_erro
             hf_check_job_tolerating(client, entry->job, entry->timetable, entry->within_ms, entry->misses, &due, err);
         if (status != HF_OK)
             return status;
-        if (due.pairing == HF_PAIRING_UNLISTED && count_lines(&listing->schedule, entry->job) > 1)
-            due.pairing = HF_PAIRING_FINE; /* another line may have that time */
         listing->troubled = listing->troubled || due.late;
         char *leftovers = find_leftovers(listing, entry->job);
         due_add_row(&listing->jobs, listing->json, entry, &due, leftovers);

@@ -202,6 +202,7 @@ void help_jobs(void)
         "\n"
         "      --schedule FILE\n"
         "                    list the jobs of FILE instead, and whether each is late. FILE has lines such as\n"
+        "                        STRICT=yes\n"
         "                        CRON_TZ=Europe/Berlin\n"
         "                        0 3 * * 1-5   2h   nightly/report\n"
         "                        @monthly      1d   billing/invoices   since 2026-04-01\n"

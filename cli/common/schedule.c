@@ -25,8 +25,8 @@ struct parser {
     hf_error        *err;
     int              line;
     char             zone[LINE_SIZE_MAX + 1]; /* empty: the host's */
-    bool             has_cron_tz;
-    int              unused_zone_line; /* of a zone that no job has followed yet, or 0 */
+    bool             has_cron_tz, strict;
+    int              unused_setting_line; /* of a setting that no job has followed yet, or 0 */
 };
 
 __attribute__((format(printf, 2, 3))) static int fail(struct parser *parser, const char *format, ...)
@@ -92,20 +92,32 @@ static bool is_name(const char *text, size_t length, const char *name)
     return length == strlen(name) && strncasecmp(text, name, length) == 0;
 }
 
+static int parse_strict(struct parser *parser, char *const words[], int count)
+{
+    if (count != 1 || (strcasecmp(words[0], "yes") != 0 && strcasecmp(words[0], "no") != 0))
+        return fail(parser, "STRICT takes yes or no");
+    parser->strict = strcasecmp(words[0], "yes") == 0;
+    parser->unused_setting_line = parser->line;
+    return HF_OK;
+}
+
 /* In a crontab that has both, CRON_TZ is for the times and TZ for the commands. */
 static int parse_setting(struct parser *parser, char *text)
 {
     char         *equals = strchr(text, '='), *words[WORDS_MAX];
     size_t        length = strcspn(text, BLANKS "=");
-    bool          is_cron_tz = is_name(text, length, "CRON_TZ");
+    bool          is_cron_tz = is_name(text, length, "CRON_TZ"), is_strict = is_name(text, length, "STRICT");
     hf_timetable *trial;
     int           count, status;
 
     *equals = '\0';
-    if ((!is_cron_tz && !is_name(text, length, "TZ")) || text + length + strspn(text + length, BLANKS) != equals)
-        return fail_word(parser, "unknown setting", text, "the file has only CRON_TZ and TZ");
+    if ((!is_cron_tz && !is_strict && !is_name(text, length, "TZ")) ||
+        text + length + strspn(text + length, BLANKS) != equals)
+        return fail_word(parser, "unknown setting", text, "the file has only STRICT, CRON_TZ and TZ");
     if ((status = split(parser, equals + 1, words, &count)) != HF_OK)
         return status;
+    if (is_strict)
+        return parse_strict(parser, words, count);
     if (count != 1 || words[0][0] == '\0')
         return fail(parser, "the setting takes one time zone, as in CRON_TZ=Europe/Berlin");
     status = hf_timetable_new(&trial, "@daily", words[0], NULL, parser->err);
@@ -113,7 +125,7 @@ static int parse_setting(struct parser *parser, char *text)
     if (status == HF_OK && (is_cron_tz || !parser->has_cron_tz)) {
         snprintf(parser->zone, sizeof(parser->zone), "%s", words[0]);
         parser->has_cron_tz = is_cron_tz;
-        parser->unused_zone_line = parser->line;
+        parser->unused_setting_line = parser->line;
     }
     return status;
 }
@@ -181,6 +193,14 @@ static int parse_job(struct parser *parser, char *const words[], int count, cons
     return status;
 }
 
+static hf_timetable *find_timetable(const struct schedule *schedule, const char *job)
+{
+    for (size_t i = 0; i < schedule->count; i++)
+        if (strcmp(schedule->entries[i].job, job) == 0)
+            return schedule->entries[i].timetable;
+    return NULL;
+}
+
 static int add_entry(struct parser *parser, struct schedule_entry entry, const char *job)
 {
     struct schedule       *schedule = parser->schedule;
@@ -192,9 +212,17 @@ static int add_entry(struct parser *parser, struct schedule_entry entry, const c
         hf_timetable_free(entry.timetable);
         return fail_memory(parser);
     }
+    hf_timetable_set_strict(entry.timetable, parser->strict);
+    hf_timetable_join(entry.timetable, find_timetable(schedule, job));
     entries[schedule->count++] = entry;
-    parser->unused_zone_line = 0;
+    parser->unused_setting_line = 0;
     return HF_OK;
+}
+
+/* Whether a word is the time or the date of "Mon *-*-* 03:00". */
+static bool is_of_systemd(const char *word)
+{
+    return strchr(word, ':') != NULL || strstr(word, "*-") != NULL;
 }
 
 static int parse_entry(struct parser *parser, char *const words[], int count)
@@ -206,6 +234,8 @@ static int parse_entry(struct parser *parser, char *const words[], int count)
 
     if (strcasecmp(words[0], "@every") == 0)
         return fail(parser, "@every counts from its scheduler's start, so it names no times; give a cron expression");
+    if (fields > 1 && (is_of_systemd(words[0]) || (count > 1 && is_of_systemd(words[1]))))
+        return fail(parser, "the times have the form of systemd's OnCalendar; write a cron expression, as in " EXAMPLE);
     if (count < fields + 2)
         return fail(parser, "the line needs five fields of times, six with seconds, or an @ word, then a time limit "
                             "and a job, with spaces between them, as in " EXAMPLE);
@@ -260,10 +290,10 @@ static int check_end(struct parser *parser)
 {
     if (parser->schedule->count == 0)
         return fail(parser, "the file has no job, so a check would prove nothing; add a line such as " EXAMPLE);
-    if (parser->unused_zone_line == 0)
+    if (parser->unused_setting_line == 0)
         return HF_OK;
-    parser->line = parser->unused_zone_line;
-    return fail(parser, "no job follows this time zone; put it above the jobs that it is for");
+    parser->line = parser->unused_setting_line;
+    return fail(parser, "no job follows this setting; put it above the jobs that it is for");
 }
 
 int schedule_parse(struct schedule *schedule, const char *bytes, size_t length, int *line, hf_error *err)

@@ -2,6 +2,7 @@
 /*
  * The schedule file of `jobs --schedule` and `metrics --schedule`, which says when each job is expected:
  *
+ *      STRICT=yes
  *      CRON_TZ=Europe/Berlin
  *      0 3 * * 1-5   2h   nightly/report
  *      @monthly      1d   billing/invoices   since 2026-04-01

@@ -162,6 +162,14 @@ HF_API int  hf_timetable_new(hf_timetable **timetable, const char *cron, const c
                              hf_error *err);
 HF_API void hf_timetable_free(hf_timetable *timetable);
 
+/* In a strict timetable, each time needs a success of its own. Otherwise a check takes several times in one period for
+ * retries if they look like that. Prefer a strict one, without the times of retries. */
+HF_API void hf_timetable_set_strict(hf_timetable *timetable, bool strict);
+
+/* Adds a timetable to the group of `other`, which is for the same job. A check of one member then counts no success
+ * that belongs to a time of another. Free each member as usual, but not while a thread uses the group. */
+HF_API void hf_timetable_join(hf_timetable *timetable, hf_timetable *other);
+
 /* Returns the latest scheduled time that is not after at_ms, or 0 if there is none. Both count from 1970. */
 HF_API int64_t hf_timetable_latest(const hf_timetable *timetable, int64_t at_ms);
 
@@ -177,11 +185,12 @@ enum hf_due_state {
     HF_DUE_LOST_OUTPUT = 8
 };
 
-/* Whether a timetable's times pair up with the job's periods. A fault here does not make the job late. */
+/* Whether a timetable's times pair up with the job's periods. A skipped time is HF_DUE_MISSED when it is due. */
 enum hf_pairing {
-    HF_PAIRING_FINE = 0,    /* also if several times in each period look like retries */
-    HF_PAIRING_SKIPPED = 1, /* some times share a period with the time before them, so their calls do nothing */
-    HF_PAIRING_UNLISTED = 2 /* the job's own cron expression has times that the timetable lacks */
+    HF_PAIRING_FINE = 0,     /* also if several times in each period look like retries */
+    HF_PAIRING_SKIPPED = 1,  /* some times share a period with the time before them, so their calls do nothing */
+    HF_PAIRING_UNLISTED = 2, /* the job's own cron expression has times that the timetable lacks */
+    HF_PAIRING_EXTRA = 3     /* a host with another zone or expression has run the job too; it is late in any state */
 };
 
 typedef struct hf_due {

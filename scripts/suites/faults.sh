@@ -101,6 +101,8 @@ faults_month() {
     /usr/bin/python3 -B tests/cli/jobs/month.py "$build" "$release/build/cli/holdfast"
     /usr/bin/python3 -B tests/cli/jobs/alarms.py "$build" "$release/build/cli/holdfast"
     "$(scripts/tools/python-tools)/python" -B tests/cli/jobs/uneven.py "$build"
+    "$(scripts/tools/python-tools)/python" -B tests/cli/jobs/mistakes.py "$build"
+    "$(scripts/tools/python-tools)/python" -B tests/cli/jobs/mistakes.py "$build" --strict
 }
 
 # Runs a daily job through a simulated year.

@@ -133,6 +133,66 @@ def test_the_check_says_what_does_not_pair_up(days, line, every, offset, unpaire
     assert (b"UNPAIRED" in days.sandbox.run("jobs", "--schedule=schedule").out) == unpaired
 
 
+@pytest.mark.parametrize("lines, every, guessed", [
+    (["0 9,17 * * *"], cron("0 9 * * *"), True),
+    (["0 9 * * *", "0 17 * * *"], cron("0 9 * * *"), True),
+    (["0 9-17 * * *"], cron("0 9-17 * * *", "America/Los_Angeles"), True),
+    (["0 * * * *"], cron("0 9 * * *"), False),
+    (["0 9,17 * * *"], daily("0"), False),
+])
+def test_a_time_without_its_own_success_is_late(days, lines, every, guessed):
+    assert days.at("03-01 09:00").label(*every) and not days.at("03-01 17:00").label(*every)
+    for strict, late in ("no", guessed), ("yes", True):
+        days.at("03-01 17:20").expect(f"STRICT={strict}\n" + "".join(f"{line} 10m job\n" for line in lines))
+        assert days.sandbox.code("jobs", "--check", "--schedule=schedule") == (82 if late else 0)
+        samples = days.sandbox.run("metrics", "--schedule=schedule").out.decode().splitlines()
+        assert [line[-1] for line in samples if line.startswith("holdfast_job_late")] == [str(int(late))]
+
+
+def test_a_time_that_the_clock_repeats_needs_one_success(days):
+    days.expect("STRICT=yes\n0 30 2 * * * 10m job")
+    assert days.at("10-31 02:30").label(*cron("30 2 * * *")) and not days.at("10-31 12:00").is_late()
+
+
+@pytest.mark.parametrize("line", ["0 3 * * *", "0 * * * *"])
+def test_hosts_that_disagree_about_the_zone(days, line):
+    days.expect(f"{line} 2h job")
+    for day in 1, 2:
+        assert days.at(f"03-0{day} 03:00").label(*cron("0 3 * * *"))
+        assert days.at(f"03-0{day} 04:00").label(*cron("0 3 * * *", "UTC"))
+    assert days.at("03-02 06:00").is_late() and "HOSTS DISAGREE" in days.row("--schedule=schedule")["reason"]
+    for day in 3, 4:
+        assert days.at(f"03-0{day} 03:00").label(*cron("0 3 * * *"))
+    assert not days.at("03-04 06:00").is_late()
+
+
+@pytest.mark.parametrize("before", ["0 3 1 * *", "month", "*/5 * * * *"])  # the last one's mark expires
+def test_a_time_before_the_last_success_is_done(days, before):
+    days.expect("STRICT=yes\n0 2 1 * * 2h job")
+    assert days.at("03-01 03:00").label(*cron(before))
+    assert not days.at("03-15 12:00").label(*cron("0 2 1 * *"))
+    assert before == "*/5 * * * *" or not days.is_late()
+    assert days.at("04-03 12:00").is_late() and days.label(*cron("0 2 1 * *")) == "2027-04-01T00:00:00Z"
+
+
+@pytest.mark.parametrize("after, called, runs", [
+    ("0 4 1 * *", "03-15 12:00", False),
+    ("0 4 1 * *", "03-01 09:00", True),
+    ("0 3,4 1 * *", "03-15 12:00", True),
+    ("0 3 10 * *", "03-15 12:00", True),
+])
+def test_a_time_after_the_last_success(days, after, called, runs):
+    assert days.at("03-01 03:00").label(*cron("0 3 1 * *"))
+    assert bool(days.at(called).label(*cron(after))) == runs
+
+
+def test_a_success_ahead_of_its_time_skips_nothing(days):
+    assert days.at("03-05 03:00").label(*cron("0 3 * * *"))  # by a wrong clock
+    assert days.at("03-01 05:00").label(*cron("0 2 * * *"))
+    assert days.label(*cron("0 2 * * *"), "--period=2027-03-09T02:00")
+    assert days.at("03-02 05:00").label(*cron("0 1 * * *"))
+
+
 def test_an_announced_schedule_pairs_up(days):
     days.expect("0 5 * * * 2h job")
     assert days.at("03-13 03:00").label(*cron("0 3 * * *"))
@@ -162,6 +222,9 @@ def test_a_first_retry_is_not_overdue(days):
 @pytest.mark.parametrize("every, offset, cause", [
     ("0 3 30 2 *", "0", "never fires"),
     ("0 30 2 ? 3 SUNL", "0", "summer time"),
+    ("*-*-* 03:00:00", "0", "systemd"),
+    ("Mon..Fri 03:00", "0", "systemd"),
+    ("*:0/15", "0", "systemd"),
     ("0 3 1 1", "0", "lacks the day of the week"),
     ("0 3 * * *", "3h", "remove the offset"),
     ("* * * * *", "-1m", "half of the shortest period"),

@@ -134,6 +134,11 @@ static int64_t read_clock_ms(const char **at)
     return hf__date_of(clock_s / HF_DAY_S).month == date.month ? 1000 * clock_s : 0;
 }
 
+int64_t hf__cron_label_ms(const char *label)
+{
+    return read_clock_ms(&label);
+}
+
 static int64_t if_scheduled(const hf__cron *cron, const hf__zone *zone, int64_t utc_ms)
 {
     return hf__cron_latest(cron, zone, utc_ms) == utc_ms ? utc_ms : 0;

@@ -17,6 +17,9 @@ bool hf__cron_period_restore(hf__period *period, const char *code, int64_t sched
 /* Implements hf__calendar_extend(). The guess of a zone matters only if the code has a rough one. */
 bool hf__cron_period_extend(hf__period *period, const hf__period *known, const hf__zone *guess, int64_t utc_ms);
 
+/* Returns the scheduled time of a period's own label. */
+int64_t hf__cron_label_ms(const char *label);
+
 /* Reads a label, or another time of ISO 8601. One without an offset is on the zone's clock. Returns that instant, or 0
  * unless the text names exactly one scheduled time. */
 int64_t hf__cron_parse_label(const hf__cron *cron, const hf__zone *zone, const char *label);

@@ -144,6 +144,11 @@ static int forget_period(const forget *f)
         status = take_plain(f, &of_name, f->once->name);
     if (status == HF_OK)
         status = remove_mark(f, of_period);
+    if (status == HF_OK) {
+        hf__client_lock(f->once->client);
+        f->once->forgotten_ms = current.start_ms;
+        hf__client_unlock(f->once->client);
+    }
     hf_free(of_name);
     hf_free(of_period);
     return status;

@@ -44,6 +44,15 @@ typedef struct hf__bounds {
     bool               fair;       /* the claim is fair if the store allows it, whatever the handle's options */
 } hf__bounds;
 
+/* The search for a run under an earlier schedule; see machines/job_edit.h. */
+typedef struct hf__job_probe {
+    enum { HF__PROBE_NONE, HF__PROBE_RECORD, HF__PROBE_PERIOD } step;
+    bool       of_success;  /* the step concerns the last success, and not the last run */
+    bool       is_answered; /* the acquire goes on after the probe's release */
+    hf__period period;      /* this and the writer are from the record */
+    hf_holder  writer;
+} hf__job_probe;
+
 /* What a job adds to an acquire; see machines/job_acquire.h. */
 typedef struct hf__job_acquire {
     hf_lock        *lock;
@@ -57,6 +66,8 @@ typedef struct hf__job_acquire {
     hf_verdict      verdict;   /* that granted the name */
     hf_claim        claim;     /* the confirmation's copy, because a renewal may run beside it */
     int64_t         sent_us;   /* of the confirmation */
+    int64_t         called_ms; /* since 1970 */
+    hf__job_probe   probe;
 } hf__job_acquire;
 
 typedef struct hf__acquire hf__acquire;

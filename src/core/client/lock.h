@@ -51,6 +51,8 @@ struct hf_lock {
     hf__period         named;    /* by hf_once_options.period; otherwise all zero */
     hf__period         period;   /* of the last acquire that occupied the handle */
 
+    int64_t forgotten_ms; /* the start of the last period whose mark this handle has removed */
+
     struct hf__held_grant *entry;  /* in the job's history, of the acquire or grant that occupies the handle */
     struct hf__held_grant *forced; /* of hf_force(); see grants/forced_claim.h */
     hf_lock               *prev_forced, *next_forced;

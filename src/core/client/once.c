@@ -70,6 +70,7 @@ void hf__mark_copy(hf__mark *copy, const hf_once_terms *terms, const hf_mark *ma
         copy->status = HF_MISMATCH;
     else
         copy->status = mark->done ? HF_DONE : HF_GAVE_UP;
+    copy->done = mark->done;
     copy->tries = mark->tries;
     copy->holder = mark->holder;
     free(copy->result);

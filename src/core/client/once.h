@@ -34,6 +34,7 @@ typedef struct hf__once {
 /* A copy of the mark that an attempt has met. */
 typedef struct hf__mark {
     int         status; /* HF_DONE, HF_MISMATCH or HF_GAVE_UP */
+    bool        done;
     int64_t     tries;
     hf_holder   holder;
     hf__result *result; /* NULL: out of memory */

@@ -11,6 +11,8 @@
 #include <sys/param.h>
 
 #include "base/time/clock.h"
+#include "base/time/cron_period.h"
+#include "core/drivers/job_hosts.h"
 #include "core/drivers/job_timeline.h"
 #include "core/values/job_pairing.h"
 #include "core/values/timetable.h"
@@ -67,6 +69,13 @@ static int state_without_run(const hf__timeline *line)
     return held ? HF_DUE_BLOCKED : HF_DUE_MISSED;
 }
 
+static int state_of_run(const hf_run *run)
+{
+    if (run->state == HF_RUN_SUCCEEDED)
+        return run->exit_code == LOST_OUTPUT_CODE ? HF_DUE_LOST_OUTPUT : HF_DUE_DONE;
+    return run->state == HF_RUN_RUNNING ? HF_DUE_RUNNING : HF_DUE_FAILED;
+}
+
 /* The success of a client up to 0.3 has only the record. */
 static int read_history(hf__timeline *line, hf_due *due)
 {
@@ -75,12 +84,10 @@ static int read_history(hf__timeline *line, hf_due *due)
     if (run != NULL)
         due->run = *run;
     if (due->run.state == HF_RUN_SUCCEEDED)
-        return due->run.exit_code == LOST_OUTPUT_CODE ? HF_DUE_LOST_OUTPUT : HF_DUE_DONE;
+        return state_of_run(&due->run);
     if (is_last_success(line, due->scheduled_ms) && line->records->done.mark.holder.since_ms > due->run.start_ms)
         return HF_DUE_DONE;
-    if (run == NULL)
-        return state_without_run(line);
-    return run->state == HF_RUN_RUNNING ? HF_DUE_RUNNING : HF_DUE_FAILED;
+    return run != NULL ? state_of_run(run) : state_without_run(line);
 }
 
 /* For a period that shows no success. Its mark may have expired, and the run that decides may have left the history. */
@@ -93,7 +100,7 @@ static bool is_forgotten(const hf__timeline *line, const hf__period *period, con
 }
 
 /* Fills the state, the period and the run. Returns false if the store may have forgotten the period's success. */
-static bool judge(hf__timeline *line, int64_t scheduled_ms, hf_due *due)
+static bool judge_period(hf__timeline *line, int64_t scheduled_ms, hf_due *due)
 {
     hf__period period = hf__timeline_period_of_call(line, scheduled_ms);
 
@@ -105,6 +112,68 @@ static bool judge(hf__timeline *line, int64_t scheduled_ms, hf_due *due)
         return true;
     due->state = read_history(line, due);
     return due->state == HF_DUE_DONE || due->state == HF_DUE_LOST_OUTPUT || !is_forgotten(line, &period, &due->run);
+}
+
+/* A run belongs to the time of the timetable that is its label, or else to the one after which it began. */
+static const hf_run *find_own_run(hf__timeline *line, int64_t scheduled_ms)
+{
+    int64_t next_ms = hf__timetables_after(line->timetable, scheduled_ms);
+
+    hf__timeline_read_history(line);
+    for (int i = 0; i < line->history.count; i++) {
+        const hf__history_entry *entry = &line->history.entries[i];
+        int64_t                  label_ms = hf__every_is_cron(entry->every) ? hf__cron_label_ms(entry->run.period) : 0;
+        int64_t                  start_ms = entry->run.start_ms + hf__job_tolerance_ms(line->known);
+        bool                     follows = !entry->other && scheduled_ms <= start_ms && start_ms < next_ms;
+        if (label_ms == scheduled_ms || (follows && !hf__timetables_have(line->timetable, label_ms)))
+            return &entry->run;
+    }
+    return NULL;
+}
+
+/* For a time that the schedule of the job's last run lacks. Returns false if it has neither a mark nor a run. */
+static bool judge_own_run(hf__timeline *line, int64_t scheduled_ms, hf_due *due)
+{
+    hf__period    period = hf__cron_period(&line->timetable->cron, &line->timetable->zone, 0, scheduled_ms);
+    const hf_run *run;
+
+    *due = (hf_due){.scheduled_ms = scheduled_ms, .state = read_period(line, &period)};
+    memcpy(due->period, period.label, sizeof due->period);
+    if (due->state == 0 && (run = find_own_run(line, scheduled_ms)) != NULL) {
+        due->run = *run;
+        due->state = state_of_run(run);
+        memcpy(due->period, run->period, sizeof due->period);
+    }
+    return due->state != 0;
+}
+
+/* Whether the period's run was that of an earlier time. If an edit has moved the time by a little, it was not. */
+static bool was_done_too_early(hf__timeline *line, const hf_due *due)
+{
+    const hf_run *run = hf__timeline_last_run(line, due->period);
+    int64_t       gap_ms = due->scheduled_ms - hf__timetables_before(line->timetable, due->scheduled_ms);
+    int64_t       slack_ms = line->timetable->strict ? MIN(gap_ms / 2, HF_JOB_ON_TIME_MS) : gap_ms / 2;
+
+    return run != NULL && run->start_ms < due->scheduled_ms - slack_ms;
+}
+
+/* Like judge_period(), but no success counts for two times, unless the second is a retry. */
+static bool judge(hf__timeline *line, int64_t scheduled_ms, hf_due *due)
+{
+    enum hf__time_fit fit = hf__job_fit_time(line->known, line->timetable, scheduled_ms);
+    bool              has_run = fit != HF__TIME_FITS && line->lag == 0 && judge_own_run(line, scheduled_ms, due);
+    bool              is_remembered;
+
+    if (has_run && (due->state != HF_DUE_FAILED || fit == HF__TIME_SHARES))
+        return true;
+    is_remembered = judge_period(line, scheduled_ms, due);
+    if (due->state == HF_DUE_DONE && fit != HF__TIME_FITS &&
+        (fit == HF__TIME_SHARES || was_done_too_early(line, due))) {
+        due->state = HF_DUE_MISSED;
+        due->pairing = HF_PAIRING_SKIPPED;
+        hf__timetable_format(line->timetable, scheduled_ms, due->unpaired, sizeof due->unpaired);
+    }
+    return is_remembered || fit == HF__TIME_SHARES;
 }
 
 /* Returns an instant in the period for which the last success counts, or 0. */
@@ -206,6 +275,16 @@ static const hf__period *coming_schedule(const hf__timeline *line)
     return is_announced ? &expected->period : line->known;
 }
 
+static void check_hosts(const hf__timeline *line, hf_due *due)
+{
+    int64_t extra_ms = hf__job_find_extra_time(line, due->scheduled_ms);
+
+    if (extra_ms == 0)
+        return;
+    due->pairing = HF_PAIRING_EXTRA;
+    hf__timetable_format(line->timetable, extra_ms, due->unpaired, sizeof due->unpaired);
+}
+
 int hf__job_check(hf_client *client, const char *job, const hf_timetable *timetable, int64_t within_ms, int misses,
                   hf_due *due, hf_error *err)
 {
@@ -227,10 +306,11 @@ int hf__job_check(hf_client *client, const char *job, const hf_timetable *timeta
             judge_oldest_remembered(&line, timetable, due);
         tolerated = due->state != HF_DUE_DONE && due->state != HF_DUE_LOST_OUTPUT &&
                     is_tolerated(&line, due->scheduled_ms, misses);
-        if (wants_pairing)
+        check_hosts(&line, due);
+        if (wants_pairing && due->pairing == HF_PAIRING_FINE)
             hf__job_pair(coming_schedule(&line), timetable, due);
     }
-    due->late = due->state != HF_DUE_DONE && !tolerated;
+    due->late = (due->state != HF_DUE_DONE && !tolerated) || due->pairing == HF_PAIRING_EXTRA;
     hf__timetable_format(timetable, due->scheduled_ms, due->scheduled, sizeof due->scheduled);
     return hf__series_end(&s, err);
 }

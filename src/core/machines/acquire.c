@@ -34,6 +34,7 @@
 #include "core/grants/pending_release.h"
 #include "core/grants/reentry.h"
 #include "core/machines/job_acquire.h"
+#include "core/machines/job_edit.h"
 #include "core/machines/wait_status.h"
 #include "core/values/stats.h"
 
@@ -190,6 +191,11 @@ static bool holds_period(const hf__acquire *a)
     return a->lock->calendar != NULL && a->job.grant != NULL;
 }
 
+static bool is_probing(const hf__acquire *a)
+{
+    return holds_period(a) && a->job.probe.step != HF__PROBE_NONE;
+}
+
 /* Makes the acquire ready for another claim. */
 static void drop_claim(hf__acquire *a)
 {
@@ -199,6 +205,14 @@ static void drop_claim(hf__acquire *a)
     a->held = NULL;
     a->needs_undo = a->refused = a->far_back = false;
     a->place_until_us = 0;
+}
+
+static int send_undo(hf__acquire *a, int64_t now_us)
+{
+    a->phase = HF__PHASE_UNDO;
+    a->sent_us = now_us;
+    hf__held_grant_fill_release(a->held, &a->request, request_deadline(a, now_us));
+    return HF__NEXT_SEND;
 }
 
 /* Ends the acquire with a->status. First releases the claim if the store may have it, and then a job's period. */
@@ -212,10 +226,7 @@ static int give_up(hf__acquire *a, int64_t now_us)
         drop_claim(a);
         a->held = hf__job_acquire_drop(&a->job, now_us);
     }
-    a->phase = HF__PHASE_UNDO;
-    a->sent_us = now_us;
-    hf__held_grant_fill_release(a->held, &a->request, request_deadline(a, now_us));
-    return HF__NEXT_SEND;
+    return send_undo(a, now_us);
 }
 
 static int out_of_memory(hf__acquire *a, int64_t now_us)
@@ -343,6 +354,8 @@ static int new_claim(hf__acquire *a, int64_t now_us)
         return refuse_further_claims(a, now_us);
     if (lock->calendar != NULL && !holds_period(a))
         a->held = hf__job_acquire_claim(&a->job, now_us);
+    else if (is_probing(a))
+        a->held = hf__job_edit_probe(&a->job);
     else
         a->held = hf__held_grant_new(lock, a->by_handle ? lock->number : hf__thread_number(thread), thread);
     a->waiter.wake = on_notification;
@@ -359,6 +372,22 @@ static int new_claim(hf__acquire *a, int64_t now_us)
     return wait_in_local_queue(a, now_us);
 }
 
+static int out_of_time(hf__acquire *a, int64_t now_us)
+{
+    a->status = hf__fail(&a->err, HF_EUNREACHABLE, "the store's replies came too late to finish the acquire");
+    hf__client_name_timeout(a->lock->client, a->begun_us, &a->err);
+    return give_up(a, now_us);
+}
+
+/* For a job that has its period. */
+static int next_claim(hf__acquire *a, int64_t now_us)
+{
+    a->job.probe.is_answered = false;
+    drop_claim(a);
+    count_failures(a, 0);
+    return now_us < a->budget_us ? new_claim(a, now_us) : out_of_time(a, now_us);
+}
+
 static int on_undo_reply(hf__acquire *a, int64_t now_us)
 {
     if (a->request.status != HF_OK) {
@@ -371,6 +400,8 @@ static int on_undo_reply(hf__acquire *a, int64_t now_us)
             hf__client_name_timeout(a->lock->client, a->sent_us, &a->err);
         }
     }
+    if (holds_period(a) && a->job.probe.is_answered)
+        return next_claim(a, now_us);
     drop_claim(a);
     if (a->lock->calendar == NULL || !a->job.restart || holds_period(a) || is_over(a, now_us))
         return give_up(a, now_us);
@@ -386,13 +417,6 @@ static bool is_provisional(const hf__acquire *a)
     return lease_is_short(a) || (a->held->once != NULL && a->held->once->terms.counted != a->lock->terms.counted);
 }
 
-static int out_of_time(hf__acquire *a, int64_t now_us)
-{
-    a->status = hf__fail(&a->err, HF_EUNREACHABLE, "the store's replies came too late to finish the acquire");
-    hf__client_name_timeout(a->lock->client, a->begun_us, &a->err);
-    return give_up(a, now_us);
-}
-
 static int send_final_attempt(hf__acquire *a, int64_t now_us)
 {
     if (now_us >= a->budget_us)
@@ -404,14 +428,13 @@ static int send_final_attempt(hf__acquire *a, int64_t now_us)
     return send_attempt(a, now_us);
 }
 
-/* A job has its period, and goes on to its name. The confirmation will count the try. */
+/* A job has its period, and goes on to its probes and its name. The confirmation will count the try. */
 static int claim_name(hf__acquire *a, int64_t now_us)
 {
     a->job.grant = hf__held_grant_ref(a->held);
     a->held->once->terms.counted = a->lock->terms.counted;
-    drop_claim(a);
-    count_failures(a, 0);
-    return now_us < a->budget_us ? new_claim(a, now_us) : out_of_time(a, now_us);
+    hf__job_edit_begin(&a->job);
+    return next_claim(a, now_us);
 }
 
 static int succeed(hf__acquire *a, int64_t now_us)
@@ -602,6 +625,31 @@ static int on_failed(hf__acquire *a, int64_t now_us)
     return wait_until(a, hf__after_ms(now_us, backoff_ms(a->failures)), HF__PHASE_WAIT);
 }
 
+/* An account may lack access to a job's records. */
+static bool probe_has_answer(const hf_request *request)
+{
+    if (request->status != HF_OK)
+        return request->status == HF_EREFUSED && !hf_error_is_temporary(&request->err);
+    return request->verdict.answer == HF_GRANTED || request->verdict.answer == HF_MARKED;
+}
+
+static int on_probe_answer(hf__acquire *a, int64_t now_us)
+{
+    bool is_marked = a->request.status == HF_OK && a->request.verdict.answer == HF_MARKED;
+
+    a->needs_undo = !is_marked || a->held->not_after_us != 0 || a->request.unanswered;
+    if (!is_marked)
+        a->mark = (hf__mark){.result = a->mark.result};
+    if (hf__job_edit_finds_done(&a->job, &a->mark)) {
+        a->status = hf__mark_report(&a->mark, a->lock, &a->err);
+        return give_up(a, now_us);
+    }
+    if (is_interrupted(a))
+        return give_up(a, now_us);
+    a->job.probe.is_answered = true;
+    return a->needs_undo ? send_undo(a, now_us) : next_claim(a, now_us);
+}
+
 static int on_attempt_reply(hf__acquire *a, int64_t now_us)
 {
     a->far_back = false;
@@ -609,6 +657,8 @@ static int on_attempt_reply(hf__acquire *a, int64_t now_us)
         a->status = fail_removed(a->lock, &a->err);
         return give_up(a, now_us);
     }
+    if (is_probing(a) && probe_has_answer(&a->request))
+        return on_probe_answer(a, now_us);
     if (a->request.status != HF_OK)
         return on_failed(a, now_us);
     switch (a->request.verdict.answer) {

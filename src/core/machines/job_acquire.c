@@ -15,6 +15,7 @@
 void hf__job_acquire_init(hf__job_acquire *job, hf_lock *lock, int64_t now_us)
 {
     *job = (hf__job_acquire){.lock = lock, .period = hf__lock_period(lock)};
+    job->called_ms = MIN(lock->begun_ms > 0 ? lock->begun_ms : INT64_MAX, hf__wall_us() / HF_US_PER_MS);
     job->end_us = now_us + (job->period.end_ms * HF_US_PER_MS - hf__wall_us());
     job->undone_us = INT64_MIN; /* the period may have ended before this host booted */
     if (lock->named.label[0] != '\0')

@@ -17,6 +17,7 @@
 #define KEEP_MIN_PERIODS 3 /* a success is missed only after two */
 #define KEEP_MIN_MS (35 * INT64_C(86400000))
 #define CLOCK_CHANGE_MS (2 * INT64_C(3600000)) /* the largest that a zone makes for the summer */
+#define DAY_MS INT64_C(86400000)
 #define CRON_NOTE "@"
 #define GRACE_MIN_MS 60000
 #define GRACE_LOCAL_MS (48 * INT64_C(3600000)) /* another host's zone may be 26 hours behind */
@@ -74,6 +75,27 @@ bool hf__job_infer_period(hf__period *period, const hf__period *known, int64_t b
 int64_t hf__job_tolerance_ms(const hf__period *period)
 {
     return tolerance_ms(hf__every_is_cron(period->every) ? period->shortest_ms : period->end_ms - period->start_ms);
+}
+
+/* The new schedule has replaced the time of the run by one that is some hours later. If that edit had come before the
+ * new time, the scheduler would have called within a day. */
+static bool was_moved_later(const hf__period *ran, const hf__period *wanted, int64_t called_ms)
+{
+    hf__period before;
+
+    return wanted->start_ms < MIN(ran->start_ms + DAY_MS, ran->end_ms) && called_ms - wanted->start_ms > DAY_MS &&
+           hf__calendar_extend(&before, wanted, NULL, wanted->start_ms - 1) && before.start_ms < ran->start_ms - DAY_MS;
+}
+
+/* A retry of an earlier scheduled time may begin together with the first call for the wanted one. */
+bool hf__job_run_covers(const hf__period *ran, int64_t run_ms, const hf__period *wanted, int64_t called_ms)
+{
+    bool is_for_earlier_time = hf__every_is_cron(ran->every) && ran->scheduled_ms < wanted->scheduled_ms;
+
+    if (run_ms > called_ms + HF_JOB_ON_TIME_MS) /* by a wrong clock, or during the caller's wait */
+        return false;
+    return wanted->scheduled_ms < run_ms + (is_for_earlier_time ? -HF_JOB_ON_TIME_MS : TOLERANCE_MS) ||
+           was_moved_later(ran, wanted, called_ms);
 }
 
 /* An edit of a cron expression may make a period much longer, and its mark must then still be there. */

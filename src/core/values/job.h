@@ -24,6 +24,7 @@
 #define HF_JOB_AWAITED HF_JOB_OUTCOMES "expected:"
 #define HF_JOB_NOTE_SIZE sizeof((hf_holder *)0)->note
 #define HF_JOB_RECORD_LEASE_MS 5000 /* a writer that dies blocks the record this long at most */
+#define HF_JOB_ON_TIME_MS 60000     /* a call so near to a scheduled time was started for that time */
 
 /* Returns the period of a call that began at begun_ms. A time that is 0 or in the future means now. */
 hf__period hf__job_period(const hf__calendar *calendar, int64_t begun_ms);
@@ -34,6 +35,10 @@ bool hf__job_infer_period(hf__period *period, const hf__period *known, int64_t b
 
 /* A call that begins this shortly before the end of a period belongs to the next one. */
 int64_t hf__job_tolerance_ms(const hf__period *period);
+
+/* Whether a run under another schedule, which began at run_ms for the period `ran`, has done the work of a call for
+ * the period `wanted` of a cron expression. */
+bool hf__job_run_covers(const hf__period *ran, int64_t run_ms, const hf__period *wanted, int64_t called_ms);
 
 /* A period's mark lasts at least this long after it was written, and after the period's end. */
 int64_t hf__job_grace_ms(const hf__calendar *calendar, const hf__period *period);

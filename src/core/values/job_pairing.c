@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /*
+ * A strict timetable has no retries. For the others, this file must guess.
+ *
  * Several scheduled times in one period are often meant as retries. Three patterns show that they are not: many other
  * periods have only one time, a day has just as many times as periods, or the job names its own times and the second
  * comes long after the first. The Spring starter looks for the first two as well.
  */
 #include "core/values/job_pairing.h"
+
+#include <stddef.h>
 
 #include "base/time/cron_period.h"
 #include "core/values/job.h"
@@ -18,6 +22,7 @@
 typedef struct pair {
     const hf__period   *known;
     const hf_timetable *timetable;
+    bool                has_no_retries;
 } pair;
 
 /* Moves the period's boundaries to where they are for a call. Returns false if the record is damaged. */
@@ -33,7 +38,7 @@ static bool period_of_call(const pair *p, int64_t at_ms, hf__period *period)
 
 static int64_t time_after(const pair *p, int64_t at_ms)
 {
-    return hf__cron_next(&p->timetable->cron, &p->timetable->zone, at_ms);
+    return hf__timetables_after(p->timetable, at_ms);
 }
 
 /* Counts up to `most`. To skip a time that the clock merely repeats is no loss, so that one is left out. */
@@ -76,6 +81,8 @@ static int64_t find_skipped(const pair *p, int64_t at_ms)
 
     for (int i = 0; i < PERIODS && at_ms != 0 && period_of_call(p, at_ms, &period); i++) {
         int count = count_times(p, period.start_ms, period.end_ms, RETRY_TIMES);
+        if (count > 1 && p->has_no_retries)
+            return time_after(p, time_after(p, period.start_ms - 1));
         if (count == RETRY_TIMES)
             return 0;
         if (count > 1 && shared.end_ms == 0)
@@ -108,12 +115,68 @@ static bool has_same_schedule(const pair *p)
     const hf_timetable *timetable = p->timetable;
     hf__period          period = hf__cron_period(&timetable->cron, &timetable->zone, 0, p->known->scheduled_ms);
 
-    return strcmp(period.code, p->known->code) == 0;
+    return timetable->next == timetable && strcmp(period.code, p->known->code) == 0;
+}
+
+static int times_per_day(const hf__cron *cron)
+{
+    return __builtin_popcountll(cron->hours) * __builtin_popcountll(cron->minutes) *
+           __builtin_popcountll(cron->seconds);
+}
+
+/* A wrong zone or an edit moves the times of the job's expression, whereas retries add to them. */
+static bool is_moved(const pair *p, int64_t at_ms)
+{
+    const hf__cron   *listed = &p->timetable->cron;
+    hf__cron_schedule own;
+
+    if (p->timetable->next != p->timetable || !hf__cron_decode(&own, p->known->code))
+        return false;
+    if (memcmp(listed, &own.cron, offsetof(hf__cron, either_day)) == 0)
+        return true;
+    return times_per_day(listed) <= times_per_day(&own.cron) && find_unlisted(p, at_ms) != 0;
+}
+
+static pair pair_at(const hf__period *known, const hf_timetable *timetable, int64_t at_ms)
+{
+    pair p = {known, timetable, false};
+
+    p.has_no_retries = timetable->strict || is_moved(&p, at_ms);
+    return p;
+}
+
+/* As in count_times(), a time that the clock merely repeats needs no success of its own. */
+enum hf__time_fit hf__job_fit_time(const hf__period *known, const hf_timetable *timetable, int64_t at_ms)
+{
+    pair       p = {known, timetable, false};
+    hf__period period;
+    int64_t    first_ms;
+
+    if (!period_of_call(&p, at_ms, &period) || period.scheduled_ms >= at_ms)
+        return HF__TIME_FITS;
+    p = pair_at(known, timetable, at_ms);
+    first_ms = time_after(&p, period.start_ms - 1);
+    if (first_ms == at_ms) {
+        bool is_retried = !p.has_no_retries && time_after(&p, at_ms) < period.end_ms;
+        return hf__every_is_cron(known->every) && !is_retried ? HF__TIME_SHIFTED : HF__TIME_FITS;
+    }
+    if (hf__zone_local_ms(&timetable->zone, at_ms) <= hf__zone_local_ms(&timetable->zone, first_ms))
+        return HF__TIME_FITS;
+    return find_skipped(&p, at_ms) != 0 ? HF__TIME_SHARES : HF__TIME_FITS;
+}
+
+bool hf__job_has_many_retries(const hf__period *known, const hf_timetable *timetable, int64_t at_ms)
+{
+    pair       p = pair_at(known, timetable, at_ms);
+    hf__period period;
+
+    return !p.has_no_retries && timetable->next == timetable && period_of_call(&p, at_ms, &period) &&
+           count_times(&p, period.start_ms, period.end_ms, RETRY_TIMES) == RETRY_TIMES;
 }
 
 void hf__job_pair(const hf__period *known, const hf_timetable *timetable, hf_due *due)
 {
-    pair    p = {known, timetable};
+    pair    p = pair_at(known, timetable, due->scheduled_ms);
     bool    is_cron = hf__every_is_cron(known->every);
     int64_t at_ms;
 

@@ -9,4 +9,16 @@
  * the job. */
 void hf__job_pair(const hf__period *known, const hf_timetable *timetable, hf_due *due);
 
+/* How one time of a timetable relates to the job's period that contains it. */
+enum hf__time_fit {
+    HF__TIME_FITS,    /* it is the period's own time or a retry, so the period's success counts for it */
+    HF__TIME_SHIFTED, /* it is the period's first, but the job's cron expression has an earlier one in its place */
+    HF__TIME_SHARES,  /* an earlier time of the timetable has the period, and this one is no retry */
+};
+
+enum hf__time_fit hf__job_fit_time(const hf__period *known, const hf_timetable *timetable, int64_t at_ms);
+
+/* Whether the timetable has so many times in the period of an instant that they count as retries. */
+bool hf__job_has_many_retries(const hf__period *known, const hf_timetable *timetable, int64_t at_ms);
+
 #endif

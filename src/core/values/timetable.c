@@ -61,6 +61,7 @@ int hf_timetable_new(hf_timetable **timetable, const char *cron, const char *zon
         return hf__fail(err, HF_EINVALID, "hf_timetable_new needs a place for the timetable, and cron's fields");
     if ((made = calloc(1, sizeof *made)) == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a timetable");
+    made->next = made;
     status = hf__cron_parse(&made->cron, cron, err);
     if (status == HF_OK)
         status = hf__zone_load(&made->zone, zone, err);
@@ -75,11 +76,65 @@ int hf_timetable_new(hf_timetable **timetable, const char *cron, const char *zon
     return status;
 }
 
+static void leave_ring(hf_timetable *timetable)
+{
+    hf_timetable *before = timetable;
+
+    while (before->next != timetable)
+        before = before->next;
+    before->next = timetable->next;
+}
+
 void hf_timetable_free(hf_timetable *timetable)
 {
-    if (timetable != NULL)
-        hf__zone_finish(&timetable->zone);
+    if (timetable == NULL)
+        return;
+    leave_ring(timetable);
+    hf__zone_finish(&timetable->zone);
     free(timetable);
+}
+
+void hf_timetable_set_strict(hf_timetable *timetable, bool strict)
+{
+    if (timetable != NULL)
+        timetable->strict = strict;
+}
+
+void hf_timetable_join(hf_timetable *timetable, hf_timetable *other)
+{
+    if (timetable == NULL || other == NULL || timetable == other)
+        return;
+    leave_ring(timetable);
+    timetable->next = other->next;
+    other->next = timetable;
+}
+
+int64_t hf__timetables_after(const hf_timetable *timetable, int64_t at_ms)
+{
+    int64_t first_ms = hf__cron_next(&timetable->cron, &timetable->zone, at_ms);
+
+    for (const hf_timetable *each = timetable->next; each != timetable; each = each->next) {
+        int64_t next_ms = hf__cron_next(&each->cron, &each->zone, at_ms);
+        if (first_ms == 0 || (next_ms != 0 && next_ms < first_ms))
+            first_ms = next_ms;
+    }
+    return first_ms;
+}
+
+int64_t hf__timetables_before(const hf_timetable *timetable, int64_t at_ms)
+{
+    int64_t last_ms = hf__cron_latest(&timetable->cron, &timetable->zone, at_ms - 1);
+
+    for (const hf_timetable *each = timetable->next; each != timetable; each = each->next) {
+        int64_t latest_ms = hf__cron_latest(&each->cron, &each->zone, at_ms - 1);
+        last_ms = MAX(last_ms, latest_ms);
+    }
+    return last_ms;
+}
+
+bool hf__timetables_have(const hf_timetable *timetable, int64_t at_ms)
+{
+    return at_ms > 0 && hf__timetables_before(timetable, at_ms + 1) == at_ms;
 }
 
 int64_t hf_timetable_latest(const hf_timetable *timetable, int64_t at_ms)

@@ -79,6 +79,16 @@ class CronTest {
     }
 
     @Test
+    void anEditedTimeRepeatsNothing() {
+        String name = "job.name=" + Support.newName();
+        for (String cron : List.of("0 0 3 29 2 ?", "0 0 2 29 2 ?")) {
+            application(cron, name, "holdfast.url=" + Support.SHARED_STORE)
+                    .run(context -> context.getBean(Job.class).run());
+        }
+        assertThat(RUNS).hasSize(1);
+    }
+
+    @Test
     void keepWithoutEveryHasNoPeriods() {
         Support.APPLICATION.withUserConfiguration(Kept.class).run(context -> context.getBean(Kept.class).run());
         assertThat(RUNS).containsOnlyNulls();

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * An edit of a cron expression creates scheduled times in the past, which have no marks. So a late call that has got
+ * its period first asks whether a run of another schedule has done that work. It reads the record of the last run, and
+ * then that of the last success. If one of them covers the call's time, the mark of that record's period decides.
+ *
+ * A state machine cannot list marks, so each read is a probe: a claim that counts no try, and is released if granted.
+ * The store answers a probe of a record with that record, because their digests differ (contract 15). A probe of a
+ * period waits for a run in progress. All functions run under the mutex.
+ */
+#ifndef HF_CORE_JOB_EDIT_H
+#define HF_CORE_JOB_EDIT_H
+
+#include "core/client/acquire_state.h"
+
+/* Chooses the first step, which is HF__PROBE_NONE if the call needs no probe. */
+void hf__job_edit_begin(hf__job_acquire *job);
+
+/* Returns the claim for the present step, or NULL if out of memory. */
+hf__held_grant *hf__job_edit_probe(const hf__job_acquire *job);
+
+/* Takes the mark that the probe has met, which is all zero if there was none. Returns true if the work is done: the
+ * handle then has the earlier period, and *mark is the answer. Otherwise it chooses the next step. */
+bool hf__job_edit_finds_done(hf__job_acquire *job, hf__mark *mark);
+
+#endif

@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: MIT
+"""A job whose cron expression is edited after a success, on the store $HF_STORE (default: SQLite)."""
+
+from datetime import datetime, timedelta, timezone
+
+from agent import Agent
+from conftest import AWAIT_GO
+
+OLD = datetime.now(timezone.utc) - timedelta(hours=2)
+NEW = OLD - timedelta(hours=1)
+
+
+def cron(at):
+    return f"{at.minute} {at.hour} * * *"
+
+
+def every(at):
+    return f"--every={cron(at)}", "--zone=UTC"
+
+
+def once(box, at, word, *options):
+    done = box.run("once", *every(at), *options, box.name, "echo", word)
+    assert (done.code, done.err) == (0, b"")
+    return done.out.decode().strip()
+
+
+def test_an_earlier_time_runs_only_if_it_is_named(box):
+    assert [once(box, OLD, "old"), once(box, NEW, "new"), once(box, NEW, "new", "--result")] == ["old", "", "old"]
+    assert once(box, NEW, "new", f"--period={NEW:%FT%R}") == "new"
+
+
+def test_force_and_break_repeat_the_work(box):
+    assert [once(box, OLD, "old"), once(box, NEW, "new", "--force")] == ["old", "new"]
+    assert box.code("break", "--yes", box.name) == 0 and once(box, NEW - timedelta(hours=1), "third") == "third"
+
+
+def test_a_failure_covers_nothing(box):
+    assert box.code("once", *every(OLD), "--tries=1", box.name, "false") == 1 and once(box, NEW, "new") == "new"
+
+
+def test_a_run_in_progress_decides(box):
+    old = box.hold(box.name, *every(OLD), subcommand="once", script=AWAIT_GO)
+    new = [box.start("once", *every(NEW), box.name, "false") for _ in range(3)]
+    assert box.code("once", "-n", *every(NEW), box.name, "false") == 75
+    box.touch("go")
+    assert [box.wait(run) for run in (old, *new)] == [0] * 4
+
+
+def test_a_transaction_gets_the_key_of_the_earlier_success(box):
+    agent = Agent(box)
+    old = agent.call("once", names=[box.name], every=cron(OLD), zone="UTC")
+    assert agent.call("release", of=old["id"], result="ab")["status"] == "HF_OK"
+    new = agent.call("once", names=[box.name], every=cron(NEW), zone="UTC")
+    assert (new["status"], new["key"], new["result"]) == ("HF_DONE", old["key"], "ab")
