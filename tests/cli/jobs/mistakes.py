@@ -35,7 +35,7 @@ def times(cron, zone, begin, end):
 
 def call(cron, every=None, zone=BERLIN, job_zone=None):
     """A line of a crontab on a host in `zone`."""
-    return cron, zone, [f"--every={every or cron}", f"--zone={job_zone or zone}", "--server-timeout=60"]
+    return cron, zone, [f"--every={every or cron}", f"--zone={job_zone or zone}"]
 
 
 @dataclass
@@ -89,10 +89,11 @@ class Trial:
 
     def holdfast(self, at, *args):
         (self.folder / "clock").write_bytes(struct.pack("q", int((at - time.time()) * 1e6)))
-        env = dict(os.environ, HOLDFAST_STORE=f"sqlite://{self.folder}/locks.db", HF_SKEW=str(self.folder / "clock"))
+        store = f"sqlite://{self.folder}/locks.db?server-timeout=60s"
+        env = dict(os.environ, HOLDFAST_STORE=store, HF_SKEW=str(self.folder / "clock"))
         env.update(preloading(self.build / "tests/lib/libtest_skew.so"))
         command = [self.build / "cli/holdfast", *args]
-        return subprocess.run(command, cwd=self.folder, env=env, capture_output=True, timeout=120, check=False)
+        return subprocess.run(command, cwd=self.folder, env=env, stdout=subprocess.PIPE, timeout=120, check=False)
 
     def check(self, at):
         code = self.holdfast(at, "jobs", "--check", "--schedule=schedule").returncode
