@@ -23,6 +23,7 @@ typedef struct pair {
     const hf__period   *known;
     const hf_timetable *timetable;
     bool                has_no_retries;
+    bool                may_retry_late; /* a second call long after the first deserves a note, but no alarm */
 } pair;
 
 /* Moves the period's boundaries to where they are for a call. Returns false if the record is damaged. */
@@ -69,7 +70,7 @@ static bool has_a_period_for_each_time(const pair *p, const hf__period *period)
 static bool is_retry(const pair *p, const hf__period *shared, int64_t second_ms)
 {
     if (hf__every_is_cron(shared->every))
-        return second_ms - shared->start_ms < (shared->end_ms - shared->start_ms) / 4;
+        return p->may_retry_late || second_ms - shared->start_ms < (shared->end_ms - shared->start_ms) / 4;
     return !has_a_period_for_each_time(p, shared);
 }
 
@@ -139,7 +140,7 @@ static bool is_moved(const pair *p, int64_t at_ms)
 
 static pair pair_at(const hf__period *known, const hf_timetable *timetable, int64_t at_ms)
 {
-    pair p = {known, timetable, false};
+    pair p = {.known = known, .timetable = timetable};
 
     p.has_no_retries = timetable->strict || is_moved(&p, at_ms);
     return p;
@@ -148,7 +149,7 @@ static pair pair_at(const hf__period *known, const hf_timetable *timetable, int6
 /* As in count_times(), a time that the clock merely repeats needs no success of its own. */
 enum hf__time_fit hf__job_fit_time(const hf__period *known, const hf_timetable *timetable, int64_t at_ms)
 {
-    pair       p = {known, timetable, false};
+    pair       p = {.known = known, .timetable = timetable};
     hf__period period;
     int64_t    first_ms;
 
@@ -162,6 +163,7 @@ enum hf__time_fit hf__job_fit_time(const hf__period *known, const hf_timetable *
     }
     if (hf__zone_local_ms(&timetable->zone, at_ms) <= hf__zone_local_ms(&timetable->zone, first_ms))
         return HF__TIME_FITS;
+    p.may_retry_late = timetable->next == timetable;
     return find_skipped(&p, at_ms) != 0 ? HF__TIME_SHARES : HF__TIME_FITS;
 }
 
