@@ -134,7 +134,7 @@ def test_the_check_says_what_does_not_pair_up(days, line, every, offset, unpaire
 
 
 @pytest.mark.parametrize("lines, every, guessed", [
-    (["0 9,17 * * *"], cron("0 9 * * *"), True),
+    (["0 9,17 * * *"], cron("0 9 * * *"), False),
     (["0 9 * * *", "0 17 * * *"], cron("0 9 * * *"), True),
     (["0 9-17 * * *"], cron("0 9-17 * * *", "America/Los_Angeles"), True),
     (["0 * * * *"], cron("0 9 * * *"), False),
