@@ -15,8 +15,8 @@ target_sources(holdfast_objects PRIVATE locks/attempt.c locks/confirm.c locks/de
                                         locks/operation.c locks/raise_fence.c locks/release.c locks/renew.c
                                         locks/renew_command.c)
 target_sources(holdfast_objects PRIVATE admin/admin.c admin/break.c admin/check.c admin/check_cluster.c
-                                        admin/check_info.c admin/check_permissions.c admin/check_sentinel.c
-                                        admin/dispatch.c admin/list.c admin/list_entry.c)
+                                        admin/check_fences.c admin/check_info.c admin/check_permissions.c
+                                        admin/check_sentinel.c admin/dispatch.c admin/list.c admin/list_entry.c)
 target_sources(holdfast_objects PRIVATE redis.c redlock_server.c)
 
 target_compile_definitions(holdfast_objects PRIVATE HF_STORE_REDIS)

@@ -131,6 +131,7 @@ static int report_info(hf__check *check)
     hf__check_info(check, reply->str);
     report_sync_in_rewrite(check, reply->str);
     report_writers(check, reply->str);
+    hf__check_fences(check, reply->str);
     freeReplyObject(reply);
     return HF_OK;
 }

@@ -28,6 +28,9 @@ void hf__check_info(hf__check *check, const char *info);
 const char *hf__info_text(const char *info, const char *field, char *text, size_t size);
 int64_t     hf__info_number(const char *info, const char *field);
 
+/* Reports the memory that the keys of fences take, if there are many (check_fences.c). */
+void hf__check_fences(hf__check *check, const char *info);
+
 /* Reports on the Sentinels. admin->sentinel must be set. */
 void hf__check_sentinels(hf__check *check);
 

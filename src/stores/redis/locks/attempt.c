@@ -286,7 +286,10 @@ static void add_keep_and_note(hf__operation *op)
 {
     static const char prefix[] = {HF__NOTE_CLIENT_INFO, '\0'};
 
-    hf__resp_number(&op->text, hf__redis_keep_ms(op->store));
+    if (op->store->config.forgets_fences && op->request->claim->kind != HF_KIND_SEMAPHORE)
+        hf__resp_text(&op->text, "");
+    else
+        hf__resp_number(&op->text, hf__redis_keep_ms(op->store));
     if (op->store->config.cluster)
         hf__client_info_write(&op->store->client_info, &op->text, prefix, op->request->claim->note);
     else
@@ -345,8 +348,7 @@ static void add_once_args(hf__operation *op, const hf__script *script)
 /* Whether ARGV[5] and ARGV[6] of a mutex's attempt can be left out. */
 static bool has_defaults(const hf__operation *op)
 {
-    return op->request->claim->once == NULL && hf__redis_keep_ms(op->store) == HF__FENCE_KEEP_MS &&
-           !op->store->config.cluster && own_note(op)[0] == '\0';
+    return op->request->claim->once == NULL && op->store->config.forgets_fences && own_note(op)[0] == '\0';
 }
 
 static void compose_mutex(hf__operation *op)

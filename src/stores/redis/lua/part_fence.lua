@@ -1,13 +1,15 @@
 -- SPDX-License-Identifier: MIT
 -- Stores the next fence in `fence_key`, and as text in `fence`. It is above the last one and at least `now`. The
 -- key lives `fence_keep` ms after its last use, but a key without a TTL (Redisson's) gets none. If `fence_keep` is '0',
--- the fence is Redisson's counter, which starts at 1 and never expires.
+-- the fence is Redisson's counter, which starts at 1 and never expires. If it is nil or '', the key lives for a day,
+-- unless part_forget_fences.lua deletes it earlier.
 --
 -- This is the first write of a grant, so a server that is out of memory rejects the attempt here.
 --
 -- One command usually suffices, because a TTL of a day is refreshed only by the first grant in every 100 seconds.
 local DEFAULT_KEEP = '86400000'
-fence_keep = fence_keep or DEFAULT_KEEP
+local may_forget = not fence_keep or fence_keep == ''
+fence_keep = may_forget and DEFAULT_KEEP or fence_keep
 local fence = now
 local replaced = fence_keep ~= '0' and redis.pcall('SET', fence_key, now, 'XX', 'KEEPTTL', 'GET')
 local has_risen = replaced and #replaced == #now and replaced < now
@@ -30,14 +32,23 @@ if not (has_risen and fence_keep == DEFAULT_KEEP and replaced > string.sub(now, 
     elseif replaced and not (has_risen and tonumber(replaced)) then
       redis.call('SET', fence_key, replaced, 'KEEPTTL') -- the script may fail before it writes a higher fence
     end
-    if last and checked(tonumber(last)) >= tonumber(now) then
-      fence = string.format('%.0f', last + 1)
+
+    -- Every client must be able to read the floor, so its key has a prefix that even the narrowest ACL allows. A
+    -- cluster, whose notes begin with the byte 1, has no floor.
+    local FLOOR = 'holdfast_client:fence'
+    local floor = not last and (may_forget or string.byte(ARGV[6]) ~= 1) and redis.pcall('GET', FLOOR)
+    local highest = last or type(floor) == 'string' and floor
+    if highest and checked(tonumber(highest)) >= tonumber(now) then
+      fence = string.format('%.0f', highest + 1)
     end
     local left = last and redis.call('PTTL', fence_key) or 0
     if left == -1 then
       redis.call('SET', fence_key, fence)
     else
       redis.call('SET', fence_key, fence, 'PX', left > tonumber(fence_keep) and left or fence_keep)
+    end
+    if may_forget and not last and type(floor) ~= 'table' then
+      --#include part_forget_fences.lua
     end
   end
 end

@@ -256,6 +256,9 @@ static int fill_defaults(hf__redis_config *config, hf_error *err)
     config->replicas = MAX(config->replicas, 0);
     if (config->replicas_timeout_ms == NOT_GIVEN)
         config->replicas_timeout_ms = REPLICAS_TIMEOUT_MS;
+    config->forgets_fences = config->fence_keep_ms == NOT_GIVEN && !config->fence_plain_counter && !config->cluster;
+    if (config->fence_keep_ms == NOT_GIVEN)
+        config->fence_keep_ms = HF__FENCE_KEEP_MS;
     return inherit(&config->prefix, "", err);
 }
 
@@ -278,7 +281,7 @@ int hf__redis_config_read(hf__redis_config *config, const hf_url *url, const hf_
                                  .layout = HF__LAYOUT_REDISSON,
                                  .notifications = true,
                                  .fair_wait_ms = HF__FAIR_WAIT_MS,
-                                 .fence_keep_ms = HF__FENCE_KEEP_MS,
+                                 .fence_keep_ms = NOT_GIVEN,
                                  .replicas = NOT_GIVEN,
                                  .replicas_timeout_ms = NOT_GIVEN,
                                  .server_timeout_ms = env->server_timeout_ms};

@@ -28,6 +28,8 @@
  *   PREFIX(holdfast_fence)            the last fence in the plain layout
  *   holdfast_client:<uuid>            the client info: lines with host, pid, program and note. In a cluster this key
  *                                     would be on another node, so each claim's note holds these lines after a byte 1
+ *   holdfast_fence:recent             a zset of the fences' keys that may be deleted early (lua/part_forget_fences.lua)
+ *   holdfast_client:fence             the highest fence that was deleted early
  *   holdfast_news:<uuid>              a client's own channel
  *
  * An owner is "<uuid>:<decimal>". The uuid identifies the client. It has version 8, which lets the scripts
