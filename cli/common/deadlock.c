@@ -178,13 +178,46 @@ static bool has_time(int64_t examined, void *arg)
     return (clock_now_us() - search->began_us) / 1000 < search->max_ms;
 }
 
+static char *finish_search(struct search *search, const char *name)
+{
+    char *found = waits_find_cycle(&search->waits, name);
+    char *text = found != NULL ? text_escape(found, strlen(found)) : NULL;
+
+    free(found);
+    return text;
+}
+
 int deadlock_find(char **text, hf_client *client, const char *name, int64_t max_ms, hf_error *err)
 {
     struct search search = {.began_us = clock_now_us(), .max_ms = max_ms};
     int           status = hf_scan(client, HF_SCAN_OPTIONS(.progress = has_time), add_entry, &search, err);
-    char         *found = waits_find_cycle(&search.waits, name);
 
-    *text = found != NULL ? text_escape(found, strlen(found)) : NULL;
-    free(found);
+    *text = finish_search(&search, name);
     return status;
+}
+
+/* Adds the claims of `held`, and the runs that wait for `wanted` inside its holders. A failure only hides a cycle. */
+static void add_side(struct search *search, hf_client *client, const char *held, const char *wanted)
+{
+    int64_t pids[DEADLOCK_HOLDERS_MAX];
+    char    name[HF_NAME_MAX + 1];
+
+    search->waits.holder_count = 0;
+    if (has_time(0, search))
+        hf_list(client, held, add_entry, search, NULL);
+    size_t count = search->waits.holder_count;
+    for (size_t i = 0; i < count; i++)
+        pids[i] = search->waits.holders[i].pid;
+    for (size_t i = 0; i < count && has_time(0, search); i++)
+        hf_list(client, companion_name(wanted, COMPANION_INSIDE, pids[i], name), add_entry, search, NULL);
+}
+
+char *deadlock_find_pair(hf_client *client, const char *wanted, const char *held, int64_t until_us)
+{
+    int64_t       now_us = clock_now_us();
+    struct search search = {.began_us = now_us, .max_ms = (until_us - now_us) / 1000};
+
+    add_side(&search, client, held, wanted);
+    add_side(&search, client, wanted, held);
+    return finish_search(&search, wanted);
 }

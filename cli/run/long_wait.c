@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A search lists the whole store, so each one comes three times as late as the one before. */
+/* Each search comes three times as late as the one before. */
 #include "run/long_wait.h"
 
 #include <sys/param.h>
@@ -11,7 +11,7 @@
 #define ANNOUNCE_US INT64_C(2000000)
 #define FIRST_SEARCH_US INT64_C(10000000)
 #define PAUSE_MAX_US INT64_C(3600000000)
-#define SEARCH_MAX_MS 500 /* a grant that comes meanwhile waits for the search */
+#define SEARCH_MAX_US 2000000 /* a grant that comes meanwhile waits for the search */
 
 void long_wait_begin(struct long_wait *wait, hf_client *client, const struct run_options *options)
 {
@@ -22,14 +22,13 @@ void long_wait_begin(struct long_wait *wait, hf_client *client, const struct run
 /* A failure only hides a cycle. */
 static void announce(struct long_wait *wait)
 {
-    pid_t  outer[NESTED_OUTER_MAX];
-    size_t count = nested_outer_runs(outer);
-    char   name[HF_NAME_MAX + 1];
+    char name[HF_NAME_MAX + 1];
 
     wait->announced = true;
-    for (size_t i = 0; i < count; i++)
+    wait->outer_count = nested_outer_runs(wait->outer);
+    for (size_t i = 0; i < wait->outer_count; i++)
         if (hf_mutex(&wait->companions[i], wait->client,
-                     companion_name(wait->options->name, COMPANION_INSIDE, outer[i], name),
+                     companion_name(wait->options->name, COMPANION_INSIDE, wait->outer[i].pid, name),
                      HF_OPTIONS(.owner = HF_OWNER_HANDLE), NULL) == HF_OK)
             hf_acquire(wait->companions[i], HF_NOWAIT, NULL, NULL);
 }
@@ -37,13 +36,14 @@ static void announce(struct long_wait *wait)
 char *long_wait_tick(struct long_wait *wait)
 {
     int64_t now_us = clock_now_us(), waited_us = now_us - wait->began_us;
-    char   *text;
+    char   *text = NULL;
 
     if (!wait->announced && waited_us >= ANNOUNCE_US)
         announce(wait);
     if (now_us < wait->search_us)
         return NULL;
-    deadlock_find(&text, wait->client, wait->options->name, SEARCH_MAX_MS, NULL);
+    for (size_t i = 0; i < wait->outer_count && text == NULL; i++)
+        text = deadlock_find_pair(wait->client, wait->options->name, wait->outer[i].name, now_us + SEARCH_MAX_US);
     wait->search_us = text != NULL ? INT64_MAX : now_us + MIN(2 * waited_us, PAUSE_MAX_US);
     return text;
 }

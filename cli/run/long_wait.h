@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A waiter looks for a deadlock now and then. A nested one also shows the store that its outer runs wait with it. */
+/* A nested waiter shows the store that its outer runs wait with it, and looks for a deadlock now and then. */
 #ifndef CLI_LONG_WAIT_H
 #define CLI_LONG_WAIT_H
 
@@ -14,6 +14,8 @@ struct long_wait {
     int64_t                   began_us;
     int64_t                   search_us; /* of the next search; INT64_MAX: never */
     bool                      announced;
+    struct outer_run          outer[NESTED_OUTER_MAX];
+    size_t                    outer_count;
     hf_lock                  *companions[NESTED_OUTER_MAX];
 };
 

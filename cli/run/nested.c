@@ -17,7 +17,7 @@
 struct search {
     const struct run_options *options;
     char                      host[64];
-    pid_t                     outer[NESTED_OUTER_MAX]; /* set to 0 once matched to a holder */
+    struct outer_run          outer[NESTED_OUTER_MAX]; /* a pid is set to 0 once matched to a holder */
     size_t                    count;
     int64_t                   taken; /* permits held by outer runs */
     pid_t                     holder;
@@ -48,7 +48,7 @@ static bool is_in_background(const struct process *self, const struct process *o
 }
 
 /* Finds the outer runs that hold this name (NULL: any) and wait for this process. */
-static size_t find_outer(pid_t outer[NESTED_OUTER_MAX], const char *held)
+static size_t find_outer(struct outer_run outer[NESTED_OUTER_MAX], const char *held)
 {
     size_t         count = 0;
     struct process self, at;
@@ -58,8 +58,10 @@ static size_t find_outer(pid_t outer[NESTED_OUTER_MAX], const char *held)
 
     for (int i = 0; known && i < ANCESTORS_MAX && count < NESTED_OUTER_MAX && process_read(pid, &at); i++) {
         if (strcmp(at.program, self.program) == 0) {
-            if ((held == NULL || strcmp(name, held) == 0) && !is_in_background(&self, &at))
-                outer[count++] = pid;
+            if ((held == NULL || strcmp(name, held) == 0) && !is_in_background(&self, &at)) {
+                outer[count].pid = pid;
+                snprintf(outer[count++].name, sizeof(outer->name), "%s", name);
+            }
             free(name);
             name = inherited_lock_name(pid);
             known = name != NULL;
@@ -70,7 +72,7 @@ static size_t find_outer(pid_t outer[NESTED_OUTER_MAX], const char *held)
     return count;
 }
 
-size_t nested_outer_runs(pid_t outer[NESTED_OUTER_MAX])
+size_t nested_outer_runs(struct outer_run outer[NESTED_OUTER_MAX])
 {
     return find_outer(outer, NULL);
 }
@@ -80,8 +82,8 @@ static bool is_outer(struct search *search, const hf_holder *holder)
     if (strncmp(holder->host, search->host, sizeof(search->host) - 1) != 0 || holder->pid <= 0)
         return false;
     for (size_t i = 0; i < search->count; i++) {
-        if (search->outer[i] == holder->pid) {
-            search->outer[i] = 0;
+        if (search->outer[i].pid == holder->pid) {
+            search->outer[i].pid = 0;
             return true;
         }
     }
@@ -145,7 +147,7 @@ int nested_find_reader(hf_client *client, const char *name, struct outer_reader 
         return status;
     search.count = find_outer(search.outer, name);
     for (size_t i = 0; i < search.count; i++)
-        reader->waits = reader->waits || search.outer[i] == reader->pid;
+        reader->waits = reader->waits || search.outer[i].pid == reader->pid;
     if (process_read(getpid(), &self) && process_read(reader->pid, &outer) && !is_in_background(&self, &outer))
         reader->waits = reader->waits || process_sleeps_in(reader->pid, "do_wait");
     return status;

@@ -28,7 +28,12 @@ int nested_find_reader(hf_client *client, const char *name, struct outer_reader 
 
 #define NESTED_OUTER_MAX 16
 
+struct outer_run {
+    pid_t pid;
+    char  name[HF_NAME_MAX + 1]; /* of its lock */
+};
+
 /* Finds the runs whose commands wait for this process, and returns their number. */
-size_t nested_outer_runs(pid_t outer[NESTED_OUTER_MAX]);
+size_t nested_outer_runs(struct outer_run outer[NESTED_OUTER_MAX]);
 
 #endif

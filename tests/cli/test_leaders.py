@@ -152,3 +152,13 @@ def test_a_stopped_run_does_not_lead_beyond_its_lease(box):
     box.suspend(run)
     assert box.code("run", box.name, "true") == 0
     assert probe(box, "--leader", "a")[0] == probe(box, "a")[0] == 69
+
+
+def test_a_long_wait_lists_only_the_names_that_it_concerns(box):
+    box.hold(box.name)
+    wait = ("run", "-w", "13", box.name, "true")
+    traced = {**box.env, "HOLDFAST_TRACE": "1"}
+    waiters = [box.start(*outer, *wait, env=traced) for outer in ((), ("run", f"{box.name}-outer", HOLDFAST))]
+    plain, nested = (waiter.communicate(timeout=60)[1] for waiter in waiters)
+    assert [waiter.returncode for waiter in waiters] == [75, 75]
+    assert b": attempt " in plain and b": list * " not in plain + nested
