@@ -5,6 +5,7 @@
 
 #include "base/time/clock.h"
 #include "lib/apitest.h"
+#include "stores/shared/record/crowd.h"
 #include "stores/shared/record/format.h"
 #include "stores/shared/record/rules.h"
 
@@ -177,6 +178,95 @@ static void damaged_texts_are_refused_or_harmless(void **state)
     assert_true(refused > 2000);
 }
 
+#define CROWD 100
+
+/* Waiters on one record, without a server. */
+typedef struct crowd {
+    hf__record record;
+    int64_t    since_ms[CROWD];
+    int        processes;
+    bool       fair;
+} crowd;
+
+static hf_verdict apply(crowd *c, int who, int verb)
+{
+    hf_store_env env = {.host = "host", .program = "program", .note = "", .pid = 1 + who % c->processes};
+    hf_claim     claim = {.id = {{(unsigned char)(1 + who)}},
+                          .kind = HF_KIND_MUTEX,
+                          .mode = HF_MODE_EXCLUSIVE,
+                          .fair = c->fair,
+                          .weight = 1,
+                          .lease_ms = 30000};
+    hf_request   request = {.verb = verb, .claim = &claim, .queue = true};
+    int64_t      now_us = true_us += HF_US_PER_MS;
+    hf__change   change = {.env = &env,
+                           .request = &request,
+                           .record = c->record,
+                           .at = {now_us, now_us, now_us, now_us, 0},
+                           .since_ms = c->since_ms[who]};
+
+    assert_int_equal(hf__change_apply(&change), HF_OK);
+    c->record = change.record;
+    c->since_ms[who] = change.polls ? change.since_ms : 0;
+    return request.verdict;
+}
+
+static void gather(crowd *c)
+{
+    true_us = START_US;
+    for (int who = 0; who < CROWD; who++)
+        apply(c, who, HF_VERB_ATTEMPT);
+}
+
+static void threads_and_fair_waiters_all_have_a_place(void **state)
+{
+    crowd crowds[] = {{.processes = HF__CROWD_QUEUED_MAX}, {.processes = CROWD, .fair = true}};
+
+    (void)state;
+    for (int i = 0; i < 2; i++) {
+        gather(&crowds[i]);
+        for (int who = 0; who < CROWD; who++)
+            assert_int_equal(apply(&crowds[i], who, HF_VERB_ATTEMPT).place, who);
+        hf__record_finish(&crowds[i].record);
+    }
+}
+
+static void only_the_head_of_a_slow_queue_watches(void **state)
+{
+    crowd c = {.processes = CROWD};
+
+    (void)state;
+    gather(&c);
+    assert_int_equal(c.since_ms[HF__CROWD_QUEUED_MAX], 0);
+    true_us += 5 * HF_US_PER_S;
+    for (int who = 1; who < CROWD; who++) {
+        assert_int_equal(apply(&c, who, HF_VERB_ATTEMPT).place, who <= HF__CROWD_QUEUED_MAX ? who : 0);
+        assert_int_equal(c.since_ms[who] == 0, who <= 3);
+    }
+    hf__record_finish(&c.record);
+}
+
+/* Each holder queues again before anyone outside sees the free place. */
+static void nobody_starves_outside_a_queue_that_stays_full(void **state)
+{
+    crowd c = {.processes = CROWD};
+    int   grants[CROWD] = {0};
+
+    (void)state;
+    gather(&c);
+    for (int turn = 0; turn < 3 * CROWD; turn++) {
+        int holder = c.record.claims[0].id.bytes[0] - 1;
+        grants[holder]++;
+        apply(&c, holder, HF_VERB_RELEASE);
+        for (int i = 0; i < CROWD; i++)
+            apply(&c, (holder + 37 * i) % CROWD, HF_VERB_ATTEMPT);
+        assert_true(c.record.count < CROWD / 2);
+    }
+    for (int who = 0; who < CROWD; who++)
+        assert_true(grants[who] > 0);
+    hf__record_finish(&c.record);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -185,6 +275,9 @@ int main(void)
         cmocka_unit_test(the_format_is_stable),
         cmocka_unit_test(the_size_of_a_claim_is_not_underestimated),
         cmocka_unit_test(damaged_texts_are_refused_or_harmless),
+        cmocka_unit_test(threads_and_fair_waiters_all_have_a_place),
+        cmocka_unit_test(only_the_head_of_a_slow_queue_watches),
+        cmocka_unit_test(nobody_starves_outside_a_queue_that_stays_full),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,6 +12,7 @@
 #include "base/name.h"
 #include "base/time/clock.h"
 #include "stores/shared/note.h"
+#include "stores/shared/record/crowd.h"
 #include "stores/shared/record/format.h"
 
 #define RENEWALS_PER_LEASE 3
@@ -105,6 +106,19 @@ static int64_t draw_ticket(hf__record *record, const hf__moment *at)
     return record->ticket = MAX(record->ticket + 1, floor);
 }
 
+static hf_holder describe_caller(const hf__change *change)
+{
+    const hf_store_env *env = change->env;
+    hf_holder           caller = {.pid = env->pid, .since_ms = change->since_ms};
+
+    if (caller.since_ms == 0)
+        caller.since_ms = change->at.likely_us / HF_US_PER_MS;
+    snprintf(caller.host, sizeof caller.host, "%s", env->host);
+    snprintf(caller.program, sizeof caller.program, "%s", env->program);
+    snprintf(caller.note, sizeof caller.note, "%s", hf__claim_note(change->request->claim, env));
+    return caller;
+}
+
 static int enqueue(hf__change *change)
 {
     const hf_claim     *claim = change->request->claim;
@@ -116,12 +130,9 @@ static int enqueue(hf__change *change)
                                .weight = claim->mode == HF_MODE_COUNTED ? claim->weight : 1,
                                .ticket = draw_ticket(&change->record, &change->at),
                                .renewed = claim->lease_ms == env->watchdog_ms,
-                               .holder = {.pid = env->pid, .since_ms = change->at.likely_us / HF_US_PER_MS}};
+                               .holder = describe_caller(change)};
     char                name[128];
 
-    snprintf(own.holder.host, sizeof own.holder.host, "%s", env->host);
-    snprintf(own.holder.program, sizeof own.holder.program, "%s", env->program);
-    snprintf(own.holder.note, sizeof own.holder.note, "%s", hf__claim_note(claim, env));
     if (!hf__record_append(&change->record, &own))
         return out_of_memory(change);
     if (hf__record_claims_bytes(&change->record) <= HF__RECORD_CLAIMS_MAX_BYTES)
@@ -158,22 +169,58 @@ static void refuse(hf__change *change, const hf__standing *standing, bool queued
     verdict->holder.left_ms = hf__term_left_ms(&standing->first->term, &change->at);
 }
 
+/* Makes a refused claim poll after at most poll_ms, unless that is 0. The time is random, and ignores the expiry of
+ * other claims, so that the waiters do not all come at once. */
+static void poll_after(hf__change *change, int64_t poll_ms, const hf_holder *waiter)
+{
+    hf_verdict *verdict = &change->request->verdict;
+
+    if (poll_ms == 0)
+        return;
+    poll_ms = MIN(poll_ms, change->request->claim->lease_ms / RENEWALS_PER_LEASE);
+    verdict->again_ms = poll_ms - hf__random_below(poll_ms / 4 + 1);
+    change->polls = true;
+    change->since_ms = waiter->since_ms;
+}
+
+/* Refuses a claim that must wait outside the queue. One that is there already gives way to other writers. */
+static bool keep_outside(hf__change *change, const hf__standing *standing)
+{
+    const hf_claim *claim = change->request->claim;
+    hf_holder       caller = describe_caller(change);
+    int64_t         poll_ms = claim->fair ? 0 : hf__crowd_outside_ms(&change->record, &caller, claim->lease_ms);
+
+    if (!claim->fair && change->since_ms != 0 && (change->races > 0 || renewal_is_overdue(change)))
+        poll_ms = HF__CROWD_POLL_MAX_MS;
+    if (poll_ms == 0)
+        return false;
+    refuse(change, standing, false);
+    poll_after(change, poll_ms, &caller);
+    change->write = false;
+    return true;
+}
+
 /* Refuses a claim without a write, if there is a reason to spare one. */
 static bool refuse_unwritten(hf__change *change, const hf__record_claim *own, const hf__standing *standing)
 {
     hf_request *request = change->request;
     int64_t     left_ms = own != NULL ? hf__term_left_ms(&own->term, &change->at) : 0;
-    bool        needless = own != NULL ? left_ms > request->claim->lease_ms / 6 * 5 : !request->queue;
+    int64_t     poll_ms = own != NULL ? hf__crowd_poll_ms(&change->record, own, &change->at) : 0;
+    int64_t     lease_ms = request->claim->lease_ms;
+    int64_t     next_ms = poll_ms > 0 ? MIN(poll_ms, lease_ms / RENEWALS_PER_LEASE) : lease_ms / RENEWALS_PER_LEASE;
+    bool        needless = own != NULL ? left_ms - next_ms > lease_ms / 2 : !request->queue;
     bool        quiet = renewal_is_overdue(change);
 
     if (!needless && !quiet)
         return false;
     refuse(change, standing, own != NULL);
     request->verdict.lease_ms = left_ms;
-    if (quiet) {
+    if (poll_ms > 0)
+        poll_after(change, poll_ms, &own->holder);
+    else if (quiet)
         request->verdict.again_ms = MIN(request->verdict.again_ms, QUIET_AGAIN_MS);
+    if (quiet || poll_ms > 0) /* the waiters that watch remove what has expired */
         change->write = false;
-    }
     return true;
 }
 
@@ -192,6 +239,7 @@ static int admit(hf__change *change, hf__record_claim *own, hf__demand demand)
     standing = hf__record_standing(record, own, demand, &change->at);
     if (standing.place > 0) {
         refuse(change, &standing, true);
+        poll_after(change, hf__crowd_poll_ms(record, own, &change->at), &own->holder);
         return HF_OK;
     }
     request->verdict.answer = HF_GRANTED;
@@ -237,6 +285,8 @@ static int attempt(hf__change *change)
         hf__answer_conflict(request, hf__record_claim_demand(standing.first));
         return HF_OK;
     }
+    if (standing.place > 0 && own == NULL && request->queue && keep_outside(change, &standing))
+        return HF_OK;
     if (standing.place > 0 && refuse_unwritten(change, own, &standing))
         return HF_OK;
     return admit(change, own, demand);
@@ -395,6 +445,7 @@ int hf__change_apply(hf__change *change)
     int status;
 
     change->request->verdict = (hf_verdict){.answer = HF_REFUSED};
+    change->polls = false;
     status = rules[change->request->verb](change);
     hf__record_settle(&change->record);
     return status;

@@ -19,6 +19,12 @@ typedef struct hf__change {
 
     /* An earlier write of this request may have been stored, too many versions ago to tell. */
     bool may_be_done;
+
+    unsigned races; /* that this request has lost so far */
+
+    /* For an attempt; see crowd.h. */
+    int64_t since_ms; /* when the claim began to wait, by at.likely_us; 0: now. A refusal that polls sets it */
+    bool    polls;    /* the refused claim should not watch */
 } hf__change;
 
 /* Applies the request, fills its verdict or the renewal's answer, and returns its status. With HF_MARKED, the caller

@@ -21,6 +21,8 @@
 #define TURN_WAIT_MS 250       /* then a holder races the request ahead of it, which may hang on a dead connection */
 #define WAITER_PAUSE_MAX_MS 256
 #define HOLDER_PAUSE_MAX_MS 8
+#define CROWD_PAUSE_MAX_MS 5000
+#define CROWD_CLAIMS 8     /* from so many claims in a record on, a slow write is taken as a sign of overload */
 #define FAR_ROUND_TRIPS 10 /* a server is far if fewer fit into a server timeout */
 #define BREAK_RACES_MAX 16 /* then replies no longer move the deadline of a break */
 
@@ -32,7 +34,6 @@ typedef struct swap {
     hf__change          change;
     hf__record          next; /* a version that this request has got from the server, for the next round; or empty */
     bool                has_gate, has_turn;
-    unsigned            races; /* lost so far */
 } swap;
 
 static int64_t deadline_of(const swap *s)
@@ -69,15 +70,29 @@ static void end_turn(swap *s)
     s->has_turn = false;
 }
 
+/* A crowd that races slows the server down, and so loses even more races. Its pauses therefore grow with the time that
+ * the lost write took. Newcomers wait longer than those who have a place to lose. */
+static int64_t crowd_pause_ms(const swap *s)
+{
+    int64_t now_us = hf__now_us(), write_ms = hf__ms_until(now_us, s->change.at.now_us);
+    bool    has_place = s->request->place_until_us > now_us;
+
+    if (s->change.record.count < CROWD_CLAIMS)
+        return 0;
+    return MIN(write_ms << MIN(s->change.races, has_place ? 2U : 6U), CROWD_PAUSE_MAX_MS);
+}
+
 /* Waiters stand back much longer than holders. The first lost race is mostly a wrong guess. */
 static void stand_back(swap *s)
 {
     bool    waits = s->request->verb == HF_VERB_ATTEMPT && s->request->verdict.answer != HF_GRANTED;
-    int64_t most_ms = MIN(INT64_C(4) << MIN(s->races, 8), waits ? WAITER_PAUSE_MAX_MS : HOLDER_PAUSE_MAX_MS);
+    int64_t most_ms = MIN(INT64_C(4) << MIN(s->change.races, 8), waits ? WAITER_PAUSE_MAX_MS : HOLDER_PAUSE_MAX_MS);
     int64_t left_ms = hf__ms_until(deadline_of(s), hf__now_us());
 
-    if (s->races++ == 0)
+    if (s->change.races++ == 0)
         return;
+    if (waits)
+        most_ms = MAX(most_ms, crowd_pause_ms(s));
     end_turn(s);
     poll(NULL, 0, (int)hf__random_below(MIN(most_ms, left_ms / 2) + 1));
     take_turn(s);
@@ -111,7 +126,7 @@ static bool lease_is_short(const swap *s)
 /* Contract 25. */
 static void note_reply(swap *s)
 {
-    if (s->request->verb == HF_VERB_BREAK && s->races < BREAK_RACES_MAX)
+    if (s->request->verb == HF_VERB_BREAK && s->change.races < BREAK_RACES_MAX)
         s->deadline.at_us = MAX(s->deadline.at_us, hf__after_ms(hf__now_us(), s->store->base.env->server_timeout_ms));
 }
 
@@ -129,7 +144,7 @@ static int put(swap *s, const hf__record *record)
     int status, read;
 
     if (hf__now_us() >= deadline_of(s))
-        return time_out(s, s->races > 0 ? "because other clients kept changing its record" : "before its write");
+        return time_out(s, s->change.races > 0 ? "because other clients kept changing its record" : "before its write");
     status = s->store->backend->put(&s->store->base, record, &s->change.at, &s->next, s->deadline, &s->request->err);
     if (status == HF_OK)
         hf__known_name_remember(s->store, s->name, &s->next);
@@ -240,7 +255,7 @@ static int run(swap *s)
     int         status;
 
     take_turn(s);
-    status = guess(s);
+    status = s->change.since_ms == 0 ? guess(s) : AGAIN; /* a waiter that polls has missed versions */
     while (status == AGAIN)
         status = play_round(s);
     end_turn(s);
@@ -255,16 +270,22 @@ static int run(swap *s)
     return status;
 }
 
+/* The claim's cookie is described in waiters.h. */
 static int run_attempt(swap *s)
 {
-    int status;
+    hf_claim         *claim = s->request->claim;
+    const hf_verdict *verdict = &s->request->verdict;
+    int               status;
 
+    s->change.since_ms = claim->mark < 0 ? -claim->mark : 0;
     if (!hf__fair_mutex_lock(&s->name->attempts, s->request->deadline_us))
         return time_out(s, "in this client's own queue");
     status = run(s);
     hf__fair_mutex_unlock(&s->name->attempts);
-    if (status == HF_OK && s->request->verdict.answer == HF_REFUSED) /* the cookie of waiters.h */
-        s->request->claim->mark = hf__after_ms(s->change.at.now_us, s->request->verdict.again_ms);
+    if (status == HF_OK && verdict->answer == HF_REFUSED)
+        claim->mark = s->change.polls ? -s->change.since_ms : hf__after_ms(s->change.at.now_us, verdict->again_ms);
+    else if (status == HF_OK && claim->mark < 0)
+        claim->mark = 0;
     return status;
 }
 

@@ -212,6 +212,10 @@ void hf__record_watch(hf_store *base, hf_claim *claim, bool dozes)
     waiter           *w;
 
     (void)dozes;
+    if (claim->mark < 0) {
+        hf__record_unwatch(base, claim);
+        return;
+    }
     pthread_mutex_lock(&store->mutex);
     name = hf__known_name_find(store, claim->name, claim->name_len);
     w = waiter_of(name, claim);

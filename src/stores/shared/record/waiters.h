@@ -4,7 +4,8 @@
  * nothing: the waiter's next attempt does. The first few names have a stream each. If a client waits for more, one
  * stream of all records serves the rest.
  *
- * The cookie of a refused claim is the time of hf__now_us() at which its verdict says to try again.
+ * The cookie of a refused claim is the time of hf__now_us() at which its verdict says to try again. If the claim
+ * polls (crowd.h), the cookie is negative instead: minus the since_ms of its arrival.
  */
 #ifndef HF_RECORD_WAITERS_H
 #define HF_RECORD_WAITERS_H
