@@ -14,10 +14,14 @@ lock_set *lock_set_new(size_t count)
     return set;
 }
 
+/* The garbage collector may find thousands of expired grants at once, and must not wait for the store each time. */
 void lock_set_free_handle(lock_set *set, hf_lock *lock, bool is_held)
 {
     if (set == NULL) {
-        hf_free(lock);
+        if (is_held && hf_left(lock) == 0)
+            hf_free_start(lock);
+        else
+            hf_free(lock);
         return;
     }
     if (is_held)

@@ -64,6 +64,7 @@ class MultiLock(Lock):
             Grant(grant.owner, [target], [claim], grant.pinned) for target, claim in zip(grant.targets, grant.claims)
         ]
         for member, part in zip(self.members, grant.parts):
+            part.is_part = True
             member._add(part, None, schedule)
         super()._add(grant, block, schedule)
 

@@ -27,6 +27,7 @@ class Grant:
         "claims",
         "depth",
         "home",
+        "is_part",
         "job",
         "joins",
         "loans",
@@ -50,6 +51,7 @@ class Grant:
         self.watches: list[Watch] = []
         self.callbacks: list[object] = []  # the on_lost functions of the watches
         self.parts: Sequence[Grant] = ()  # of `all`: the same claims, as the members' grants
+        self.is_part = False
 
     def is_held(self) -> bool:
         """False once the grant is detached, and in a forked child."""

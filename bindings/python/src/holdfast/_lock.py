@@ -15,7 +15,7 @@ from contextlib import AbstractContextManager, asynccontextmanager, contextmanag
 from typing import TYPE_CHECKING, Any, Optional
 from weakref import WeakValueDictionary
 
-from . import _aio, _claims, _deadlock, _join, _loss, _nested
+from . import _aio, _claims, _deadlock, _join, _loss, _nested, _pins
 from ._caller import Block, Blocks, Caller, current_job, runner
 from ._connection import Connection
 from ._decorator import Function, decorate, warn_of_template
@@ -40,9 +40,6 @@ Scheduler = Callable[[Callable[[], object]], Callable[[], None]]
 Level = tuple[Optional[Grant], int, Optional[Block[Grant]]]  # what a call enters or leaves: grant, depth and block
 Journal = list[Level]
 Inner = Callable[[Flow, Any, Sequence[str]], AbstractContextManager[Any]]  # takes the held lock and its stamps
-
-# The grants of acquire(). The garbage collector must not end a critical section that has dropped its lock object.
-_pinned: dict[Grant, Lock] = {}
 
 _reentrant_grants: WeakValueDictionary[tuple[Connection, str, bytes], Grants] = WeakValueDictionary()
 
@@ -73,7 +70,7 @@ def _release_orphans() -> None:
 
     Each release gets a thread of its own, so that a silent store does not delay the thread that reports losses.
     """
-    for grant, lock in dict(_pinned).items():
+    for grant, lock in dict(_pins.pinned).items():
         is_orphan = not grant.joins and not grant.owner.generator and grant.owner.has_ended()
         if lock._reentrant and grant.is_held() and is_orphan:
             _claims.log.warning("the owner of the reentrant lock %r has ended without a release", lock.name)
@@ -657,7 +654,7 @@ class Lock(Stamped):
 
     def _leave(self, grant: Grant) -> Sequence[Claim] | None:
         """Give up one level, and return the claims to release; or None if another thread has just released them."""
-        if grant.depth == 1:
+        if grant.depth <= 1:  # two threads may have left merged grants at once
             return grant.claims if self._remove(grant) else None
         grant.depth -= 1
         if grant.is_lost():
@@ -682,7 +679,7 @@ class Lock(Stamped):
             if grant and not grant.pinned and block:
                 grant = None
         elif grant.depth > 1 and block and block.caller is grant.owner:  # an acquire() outlasts the outermost block
-            _pinned[grant] = self
+            _pins.pin(grant, self)
             _loss.patrol(_release_orphans)
         journal.append(_level(grant, block))
         self._blocks.discard(block)
@@ -773,7 +770,7 @@ class Lock(Stamped):
 
     def _add(self, grant: Grant, block: Block[Grant] | None, schedule: Scheduler) -> None:
         if grant.pinned:
-            _pinned[grant] = self
+            _pins.pin(grant, self)
         self._grants.add(grant)
         if not grant.parts:
             _deadlock.register(grant)
@@ -786,7 +783,7 @@ class Lock(Stamped):
             self._watch(grant, self._event_for(grant), None if self._on_lost is None else schedule(self._call_on_lost))
 
     def _remove(self, grant: Grant) -> bool:
-        _pinned.pop(grant, None)
+        _pins.pinned.pop(grant, None)
         for watch in grant.watches[::-1]:
             watch.stop()
             self._idle_event = watch.event

@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: MIT
+"""Locks that are left to expire do not pile up."""
+
+import gc
+import threading
+
+import pytest
+
+import holdfast
+from harness import until
+
+ROUNDS, BATCH, LEASE = 12, 60, 0.1
+
+
+@pytest.fixture
+def memory():
+    with holdfast.Store("memory:") as store:
+        yield store
+
+
+def count_grants():
+    gc.collect()
+    return sum(type(each) is holdfast._grants.Grant for each in gc.get_objects())
+
+
+def in_thread(lock):
+    thread = threading.Thread(target=lock.acquire, kwargs={"timeout": 30})
+    thread.start()
+    thread.join()
+
+
+def leave_to_expire(make, acquire=lambda lock: lock.acquire(timeout=30)):
+    for number in range(1, ROUNDS * BATCH + 1):
+        acquire(lock := make(f"order:{number}"))
+        if number % BATCH == 0:
+            until(lambda: not lock.held, "the leases end")
+
+
+@pytest.mark.parametrize("options", [{}, {"reentrant": True}, {"on_lost": id}])
+def test_dropped_locks_are_freed_once_they_have_expired(memory, options):
+    memory.lock("renewed").acquire()
+    kept = memory.lock("kept", lease=LEASE)
+    kept.acquire()
+    before = count_grants()
+    leave_to_expire(lambda name: memory.lock(name, lease=LEASE, **options))
+    assert count_grants() - before < ROUNDS * BATCH / 2
+    assert memory.lock("renewed").locked()
+    with pytest.raises(holdfast.LockLost):
+        kept.release()
+
+
+def test_a_set_keeps_the_members_that_have_not_expired(memory):
+    memory.all(memory.lock("brief", lease=LEASE), memory.lock("renewed")).acquire()
+    before = count_grants()
+    leave_to_expire(lambda name: memory.all(*(memory.lock(name + end, lease=LEASE) for end in "ab")))
+    assert count_grants() - before < ROUNDS * BATCH
+    assert memory.lock("renewed").locked()
+
+
+@pytest.mark.parametrize("how", [{}, {"acquire": in_thread}])
+def test_one_object_stays_small_and_reports_each_loss(memory, how):
+    permits = memory.semaphore("rate", 1000, lease=LEASE)
+    before = count_grants()
+    leave_to_expire(lambda name: permits, **how)
+    assert count_grants() - before < ROUNDS * BATCH / 2
+    for _ in range(ROUNDS * BATCH):
+        with pytest.raises(holdfast.LockLost):
+            permits.release()
+    with pytest.raises(holdfast.NotHeld):
+        permits.release()
