@@ -27,7 +27,6 @@ export class Grant {
   readonly #agent: Agent;
   readonly #reply: Reply;
   readonly #lease: Lease;
-  readonly #stopListening: () => void;
   #released = false;
   #guarded = false;
   /** An unattended grant can have time again after `left` was 0. But its work may have stopped at that 0. */
@@ -40,7 +39,7 @@ export class Grant {
     this.#agent = agent;
     this.#reply = reply;
     this.#lease = lease;
-    this.#stopListening = onAbort(options.interrupt, (reason) => lease.interrupt(reason));
+    if (!lease.hasEnded) lease.onEnd = onAbort(options.interrupt, (reason) => lease.interrupt(reason));
   }
 
   /**
@@ -163,7 +162,6 @@ export class Grant {
   async end(result?: string): Promise<Reply> {
     if (this.#released) return RELEASED_BEFORE;
     this.#released = true;
-    this.#stopListening();
     if (result !== undefined && this.#hasShownNoTime) this.#lease.end('lost');
     if (this.hasEnded) {
       void this.#agent.release(this.#reply.id);

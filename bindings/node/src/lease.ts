@@ -26,6 +26,8 @@ export class Instant {
 export class Lease {
   /** The agent keeps such a grant without pings. So a promise that ran out during a pause is no proof of a loss. */
   isUnattended = false;
+  /** Stops listening to the option `interrupt`, whose signal would otherwise keep an expired lease alive. */
+  onEnd?: () => void;
 
   private asked!: Instant;
   private valid!: number;
@@ -96,6 +98,8 @@ export class Lease {
   /** Only the first call counts. */
   end(how: 'lost' | 'released'): void {
     this.#ended ??= how;
+    this.onEnd?.();
+    this.onEnd = undefined;
     if (this.#controller?.signal.aborted !== false) return;
     const code = this.#ended === 'lost' ? 'HF_LOST' : 'HF_RELEASED';
     this.#controller.abort(new HoldfastError(code, `the lock was ${this.#ended}`));

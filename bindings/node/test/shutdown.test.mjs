@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { subscribe } from 'node:diagnostics_channel';
 import { createRequire } from 'node:module';
-import { once } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -141,4 +141,12 @@ test('one interrupt ends a crowd of waits, without a warning', async (t) => {
   stopping.abort();
   await Promise.all(waits.map((wait) => assert.rejects(wait, { name: 'AbortError' })));
   assert.equal(warn.mock.callCount(), 0);
+});
+
+test('the signal for a shutdown does not keep a grant that was left to expire', async () => {
+  const store = await open(newStoreUrl());
+  const { signal: interrupt } = new AbortController();
+  await store.lock('brief', { lease: 1000, interrupt });
+  await until(() => getEventListeners(interrupt, 'abort').length === 0);
+  await store.close();
 });
