@@ -255,6 +255,21 @@ class ThreadLockTest {
     }
 
     @Test
+    void expiredPermitsAreOnlyCounted() throws Exception {
+        HeldPermits held = new HeldPermits();
+        Grant expired = store.lock(name + "-brief", Option.lease(Duration.ofSeconds(1)));
+        store.lock(name + "-brief", Option.waitAtMost(PATIENCE)).close();
+        try (Grant live = store.lock(name)) {
+            for (int i = 0; i < 2000; i++) held.add(name, 1, expired);
+            held.add(name, 1, live);
+            for (int i = 0; i < 3000; i++) held.add("order:" + i, 1, expired);
+            assertThrows(IllegalStateException.class, () -> held.remove("order:0", 1));
+            for (int i = 0; i < 2000; i++) assertThrows(HoldfastException.Lost.class, () -> held.remove(name, 1));
+            assertEquals(live, held.remove(name, 1));
+        }
+    }
+
+    @Test
     void theStoreListsItsHolders() throws Exception {
         Grant grant = store.lock(name, Option.note("a \"note\""));
         Holder holder = store.holders(name).get(0);
