@@ -45,6 +45,13 @@ bench_queues() {
     python3 -B bench/peers/queues.py "$build" "$@"
 }
 
+# What released names leave in each store, and what 10 and 100 waiting processes cost it.
+bench_footprint() {
+    need tests
+    [[ $* != *kubernetes* ]] || need_kube_apiserver
+    "$(scripts/tools/python-tools)/python" -B bench/peers/footprint.py "$build" "$@"
+}
+
 # Calls for several locks among busy neighbours, beside 0.6.0 and sorted order.
 bench_sets() {
     need tests
