@@ -130,7 +130,9 @@ def measure_names(options: argparse.Namespace, row: str, url: str) -> str:
     store, count = PEERS.get(row, row), options.names // NAME_DIVISORS.get(row, 1)
     lock_each(options.command, row, url, ["first"])
     before = stored_bytes(store, url)
-    lock_each(options.command, row, url, [f"order:{number:036}" for number in range(count)])
+    forgets = options.forget_fences and row in ("redis", "redlock")
+    own_url = f"{url}{'&' if '?' in url else '?'}forget-fences=yes" if forgets else url
+    lock_each(options.command, row, own_url, [f"order:{number:036}" for number in range(count)])
     if row in ("redis-cluster", "redlock"):
         time.sleep(35)  # notes and tombstones last for up to a lease
     return f"{(stored_bytes(store, url) - before) / 1e6:.3f} MB for {count:,}"
@@ -212,6 +214,7 @@ def parse_options() -> argparse.Namespace:
     add("--names", metavar="N", type=int, default=100_000, help="default: 100000")
     add("--processes", nargs="*", metavar="N", type=int, default=[10, 100], help="with the holder; default: 10 100")
     add("--stagger", metavar="SECONDS", type=float, default=0.1, help="between their starts; default: 0.1")
+    add("--forget-fences", action="store_true", help="give Redis and Redlock that option")
     add("--run", metavar="OPTIONS", type=shlex.split, default=[], help="for `holdfast run`, as in --run=--fair")
     options = parser.parse_args()
     options.command = options.build / "cli/holdfast"

@@ -32,7 +32,11 @@ static const char *advice(const hf__redis_config *config)
         return "fence=redisson keeps them forever, so use it only for the names of an RFencedLock";
     if (config->fence_keep_ms < HF__FENCE_KEEP_MS)
         return "a shorter fence-keep in the URL of every client frees them sooner";
-    return "to free them sooner, put fence-keep=10m into the URL of every client";
+    if (config->forgets_fences)
+        return "if every client has forget-fences and they still grow, use fence-keep=10m in its place";
+    if (config->cluster)
+        return "to free them sooner, put fence-keep=10m into the URL of every client";
+    return "put forget-fences=yes into the URL of every client, or fence-keep=10m while some are of 0.6.0 or earlier";
 }
 
 static void report_sample(hf__check *check, const redisReply *sample, double all_keys)

@@ -348,7 +348,8 @@ static void add_once_args(hf__operation *op, const hf__script *script)
 /* Whether ARGV[5] and ARGV[6] of a mutex's attempt can be left out. */
 static bool has_defaults(const hf__operation *op)
 {
-    return op->request->claim->once == NULL && op->store->config.forgets_fences && own_note(op)[0] == '\0';
+    return op->request->claim->once == NULL && hf__redis_keep_ms(op->store) == HF__FENCE_KEEP_MS &&
+           !op->store->config.forgets_fences && !op->store->config.cluster && own_note(op)[0] == '\0';
 }
 
 static void compose_mutex(hf__operation *op)

@@ -11,7 +11,7 @@
 --          2 lease (ms)
 --          3 deadline of this request (server time, us)
 --          4 wait mode, as in attempt_mutex.lua
---          5 TTL of the fence (ms), or '' for the default
+--          5 TTL of the fence (ms), or '' for forget-fences
 --          6 the claim's note, or ''
 --          7 owner
 --          ARGV[5] and ARGV[6] are left out if they are a day and no note.

@@ -1,15 +1,15 @@
 -- SPDX-License-Identifier: MIT
 -- Stores the next fence in `fence_key`, and as text in `fence`. It is above the last one and at least `now`. The
 -- key lives `fence_keep` ms after its last use, but a key without a TTL (Redisson's) gets none. If `fence_keep` is '0',
--- the fence is Redisson's counter, which starts at 1 and never expires. If it is nil or '', the key lives for a day,
--- unless part_forget_fences.lua deletes it earlier.
+-- the fence is Redisson's counter, which starts at 1 and never expires. If it is nil or '', the key lives for a day.
+-- With '', part_forget_fences.lua may delete it earlier.
 --
 -- This is the first write of a grant, so a server that is out of memory rejects the attempt here.
 --
 -- One command usually suffices, because a TTL of a day is refreshed only by the first grant in every 100 seconds.
 local DEFAULT_KEEP = '86400000'
-local may_forget = not fence_keep or fence_keep == ''
-fence_keep = may_forget and DEFAULT_KEEP or fence_keep
+local may_forget = fence_keep == ''
+fence_keep = not may_forget and fence_keep or DEFAULT_KEEP
 local fence = now
 local replaced = fence_keep ~= '0' and redis.pcall('SET', fence_key, now, 'XX', 'KEEPTTL', 'GET')
 local has_risen = replaced and #replaced == #now and replaced < now
@@ -36,7 +36,7 @@ if not (has_risen and fence_keep == DEFAULT_KEEP and replaced > string.sub(now, 
     -- Every client must be able to read the floor, so its key has a prefix that even the narrowest ACL allows. A
     -- cluster, whose notes begin with the byte 1, has no floor.
     local FLOOR = 'holdfast_client:fence'
-    local floor = not last and (may_forget or string.byte(ARGV[6]) ~= 1) and redis.pcall('GET', FLOOR)
+    local floor = not last and string.byte(ARGV[6] or '') ~= 1 and redis.pcall('GET', FLOOR)
     local highest = last or type(floor) == 'string' and floor
     if highest and checked(tonumber(highest)) >= tonumber(now) then
       fence = string.format('%.0f', highest + 1)

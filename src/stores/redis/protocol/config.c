@@ -38,6 +38,7 @@ static const hf__url_option options[] = {
     {"fair-wait", HF__AS_TIME(hf__redis_config, fair_wait_ms, TIME_MIN_MS, DAY_MS, 1)},
     {"replicas", HF__AS_NUMBER(hf__redis_config, replicas, REPLICAS_MAX)},
     {"replicas-timeout", HF__AS_TIME(hf__redis_config, replicas_timeout_ms, TIME_MIN_MS, DAY_MS, 1)},
+    {"forget-fences", HF__AS_FLAG(hf__redis_config, forgets_fences)},
     {"hand-over", HF__AS_FLAG(hf__redis_config, asks_hand_over)},
     {"client-name connection-name", HF__AS_TEXT(hf__redis_config, client_name)},
     {"read-only", HF__IGNORED}, /* lets a client of a cluster read from replicas */
@@ -159,10 +160,10 @@ static int settle_login(hf__login *login, const hf_url *url, hf_error *err)
     if (login->file != NULL && login->password[0] == '\0')
         return hf__fail(err, HF_EINVALID, "the password file %s has an empty first line", login->file_name);
     if (login->user != NULL && login->password == NULL)
-        return hf__fail(err, HF_EINVALID,
-                        "the redis URL has a %suser and no password for it; give it with %spassword=, "
-                        "%spassword-file=, or in $%s; a password without a user needs a colon before it",
-                        prefix, prefix, prefix, variable);
+        return hf__fail(
+            err, HF_EINVALID,
+            "the redis URL has a %suser and no password for it; give it with %spassword=, %spassword-file=, or in $%s",
+            prefix, prefix, prefix, variable);
     return HF_OK;
 }
 
@@ -256,9 +257,10 @@ static int fill_defaults(hf__redis_config *config, hf_error *err)
     config->replicas = MAX(config->replicas, 0);
     if (config->replicas_timeout_ms == NOT_GIVEN)
         config->replicas_timeout_ms = REPLICAS_TIMEOUT_MS;
-    config->forgets_fences = config->fence_keep_ms == NOT_GIVEN && !config->fence_plain_counter && !config->cluster;
-    if (config->fence_keep_ms == NOT_GIVEN)
-        config->fence_keep_ms = HF__FENCE_KEEP_MS;
+    if (config->forgets_fences &&
+        (config->cluster || config->fence_plain_counter || config->fence_keep_ms != HF__FENCE_KEEP_MS))
+        return hf__fail(err, HF_EINVALID,
+                        "forget-fences works neither in a cluster nor with fence-keep or fence=redisson; remove it");
     return inherit(&config->prefix, "", err);
 }
 
@@ -281,7 +283,7 @@ int hf__redis_config_read(hf__redis_config *config, const hf_url *url, const hf_
                                  .layout = HF__LAYOUT_REDISSON,
                                  .notifications = true,
                                  .fair_wait_ms = HF__FAIR_WAIT_MS,
-                                 .fence_keep_ms = NOT_GIVEN,
+                                 .fence_keep_ms = HF__FENCE_KEEP_MS,
                                  .replicas = NOT_GIVEN,
                                  .replicas_timeout_ms = NOT_GIVEN,
                                  .server_timeout_ms = env->server_timeout_ms};

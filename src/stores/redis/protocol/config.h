@@ -62,7 +62,7 @@ struct hf__redis_config {
     bool    asks_hand_over;      /* ?hand-over=yes, which has no effect */
     int64_t fair_wait_ms;        /* ?fair-wait: how long a dead waiter can block a fair queue; default 5 s */
     int64_t fence_keep_ms;       /* how long a fence outlives its last use; default one day */
-    bool    forgets_fences;      /* those of idle names may go earlier: lua/part_forget_fences.lua */
+    bool    forgets_fences;      /* ?forget-fences: see lua/part_forget_fences.lua */
     int     replicas;            /* ?replicas: how many must confirm a grant */
     int64_t replicas_timeout_ms; /* the time that they have for it; default 1 s */
 

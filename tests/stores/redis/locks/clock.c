@@ -302,8 +302,8 @@ static void forgotten_fences_rise_after_a_step_back(void **state)
 {
     (void)state;
     for (int plain = 0; plain < 2; plain++) {
-        hf_client *client = open_as("", plain ? "?layout=plain" : "");
-        hf_client *keeping = open_as("", plain ? "?layout=plain&fence-keep=1d" : "?fence-keep=1d");
+        hf_client *client = open_as("", plain ? "?layout=plain&forget-fences=yes" : "?forget-fences=yes");
+        hf_client *keeping = open_as("", plain ? "?layout=plain" : "");
         hf_lock   *held = must_mutex(client, "held", NULL), *tagged = must_mutex(client, "{also}held", NULL);
         int64_t    first = fence_of(client, KIND_MUTEX, 0), second = fence_of(client, KIND_MUTEX, 1);
 
@@ -330,7 +330,8 @@ static void a_narrow_acl_keeps_the_day_and_reads_the_floor(void **state)
 {
     (void)state;
     redis_do(server, "ACL SETUSER app on >secret allchannels +@all ~app:* ~*:{app:* ~{app:* ~holdfast_client:*");
-    hf_client *wide = open_as("", "?prefix=app:"), *narrow = open_as("app:secret@", "?prefix=app:");
+    hf_client *wide = open_as("", "?prefix=app:&forget-fences=yes");
+    hf_client *narrow = open_as("app:secret@", "?prefix=app:&forget-fences=yes");
     int64_t    first = fence_of(wide, KIND_MUTEX, 0);
 
     use_names(narrow, 1, 1000, 1600);
@@ -351,7 +352,7 @@ static bool note_advice(const hf_finding *finding, void *arg)
 
 static void doctor_reports_the_memory_of_kept_fences(void **state)
 {
-    hf_client *client = open_as("", "?fence-keep=1d");
+    hf_client *client = open_as("", "");
     int        seen = 0;
 
     (void)state;

@@ -177,6 +177,8 @@ static void lock_options_are_parsed(void **state)
     assert_int_equal(config.fence_keep_ms, INT64_C(7) * 86400000);
     hf__redis_config_finish(&config);
     refuse("redis://h?layout=other", "\"redisson\" or \"plain\"");
+    refuse("redis://h?forget-fences=yes&fence-keep=1h", "remove it");
+    refuse("redis-cluster://h?forget-fences=yes", "remove it");
     refuse("redis://h?fair-wait=2w", "like 5000ms or 5s");
     refuse("redis://h?fair-wait=99999999999d", "like 5000ms or 5s");
     refuse("redis://h?fair-wait=0", "like 5000ms or 5s");
