@@ -816,7 +816,7 @@ BEGIN
 END $$;
 
 -- Adds the trigger that records the whole rule, and watches the columns of its checks. It depends on no column itself, so
--- it outlives a DROP COLUMN ... CASCADE.
+-- it outlives a DROP COLUMN ... CASCADE. Triggers fire in the order of their names, so its error comes before a check's.
 CREATE OR REPLACE FUNCTION holdfast_record_rule(target regclass, lock text, operations text[], columns text[], mode text)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -830,10 +830,12 @@ BEGIN
     SELECT coalesce(array_agg(attname ORDER BY attnum), '{}'), array_agg(attnum ORDER BY attnum) INTO names, places FROM pg_attribute
     WHERE attrelid = target AND attnum > 0
       AND attnum IN (SELECT refobjsubid FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND objid = ANY (checks) AND refobjid = target);
-    EXECUTE format('CREATE TRIGGER holdfast_protect_rule %s %s ON %s FOR EACH ROW WHEN (%s) EXECUTE FUNCTION holdfast_broken(%L)',
+    EXECUTE format('CREATE TRIGGER holdfast_protect_columns %s %s ON %s FOR EACH ROW WHEN (%s) EXECUTE FUNCTION holdfast_broken(%L)',
         timing, events, target,
         CASE names WHEN '{}' THEN 'false' ELSE format('NOT holdfast_has_columns(%L, %L, %L, %L)', target, names, target::oid, places) END,
-        jsonb_build_object('lock', lock, 'operations', operations, 'columns', columns, 'mode', mode, 'names', names, 'checks', cardinality(checks)));
+        jsonb_build_object('lock', lock, 'operations', operations, 'columns', columns, 'mode', mode, 'names', names, 'checks', cardinality(checks),
+                           'table', (pg_identify_object('pg_class'::regclass, target, 0)).identity,
+                           'table_columns', ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = target AND attnum > 0 AND NOT attisdropped)));
 END $$;
 
 GRANT EXECUTE ON FUNCTION holdfast_may_update, holdfast_prepare_first_rule, holdfast_has_columns, holdfast_broken, holdfast_record_rule TO PUBLIC;
@@ -845,7 +847,7 @@ RETURNS TABLE (target regclass, lock text, operations text[], columns text[], mo
 BEGIN
     RETURN QUERY
     WITH triggers AS MATERIALIZED (
-        SELECT tgrelid::regclass, tgenabled, tgname = 'holdfast_protect_rule' AS is_record,
+        SELECT tgrelid::regclass, tgenabled, tgname = 'holdfast_protect_columns' AS is_record,
                convert_from(substr(tgargs, 1, length(tgargs) - 1), getdatabaseencoding())::json AS argument
         FROM pg_trigger WHERE tgfoid IN (to_regproc('holdfast_unguarded'), to_regproc('holdfast_broken')) AND tgparentid = 0
     ), broken AS (

@@ -298,6 +298,14 @@ else:
             with refused("turn the rule off first"):
                 new(f"ALTER TABLE account ALTER {column} TYPE numeric")
 
+    def test_each_write_names_the_repair_after_the_locks_column_is_replaced(new):
+        new("CREATE TABLE other AS SELECT 1 AS id")
+        protect(new, "other", lock="ROW.id", operations=["locked_insert", "update", "delete"])
+        new("ALTER TABLE other RENAME id TO former; ALTER TABLE other ADD id INT DEFAULT 2")
+        for write in "INSERT INTO other (id) VALUES (2)", "UPDATE other SET id = 2", "DELETE FROM other":
+            with refused("is broken"), guarded(new, "2"):
+                new(write)
+
     def test_a_partition_notices_a_lost_column(new):
         new("CREATE TABLE other (gone INT, id INT, region INT) PARTITION BY LIST (region); ALTER TABLE other DROP gone")
         new("CREATE TABLE other_1 PARTITION OF other DEFAULT; INSERT INTO other VALUES (7, 1)")
