@@ -13,11 +13,11 @@ WHERE fault IS NOT NULL
 ---- rules
 -- This reads the texts that guards/triggers.c writes, and those of 0.6.0, which have no label. The condition of a
 -- trigger names each of its columns after OLD or NEW, and `uses` has one row for each such name. MySQL's catalog
--- garbles a name that contains a backtick, so such a column seems lost.
+-- garbles a name that contains a backtick, so any column with a backtick counts as a match for a garbled name.
 SELECT * FROM (
     WITH RECURSIVE checks AS (
         SELECT CONVERT(event_object_table USING utf8mb4) COLLATE utf8mb4_bin AS target, LOWER(CONVERT(event_manipulation USING utf8mb4)) AS operation,
-               CONVERT(action_statement USING utf8mb4) COLLATE utf8mb4_bin AS body
+               CONVERT(action_statement USING utf8mb4) COLLATE utf8mb4_bin AS body, SUBSTR(CONVERT(trigger_name USING utf8mb4), 17) COLLATE utf8mb4_bin AS made_for
         FROM information_schema.triggers
         WHERE trigger_schema = DATABASE() AND LEFT(trigger_name, 16) IN ('holdfast_insert_', 'holdfast_update_', 'holdfast_delete_')
     ), uses (target, name, rest) AS (
@@ -31,16 +31,21 @@ SELECT * FROM (
     ), used AS (
         SELECT u.target, GROUP_CONCAT(DISTINCT REPLACE(u.name, '`', '') SEPARATOR ', ') AS names, MIN(IF(p.name IS NULL, u.name, NULL)) AS lost
         FROM uses u LEFT JOIN present p
-            ON p.target = u.target AND LOWER(u.name) IN (p.name, CONCAT('`', REPLACE(p.name, '`', '``'), '`'), CONCAT('"', p.name, '"'))
+            ON p.target = u.target AND (LOWER(u.name) IN (p.name, CONCAT('`', REPLACE(p.name, '`', '``'), '`'), CONCAT('"', p.name, '"'))
+                                        OR p.name LIKE '%`%' AND u.rest REGEXP '^`[^`]*`\\w')
         GROUP BY u.target
     ), rules AS (
-        SELECT target, MAX(COALESCE(body, '') = '') AS is_hidden, MAX(body LIKE '%INTO holdfast_warnings%') AS warns,
+        SELECT target, MAX(COALESCE(body, '') = '') AS is_hidden, MAX(body LIKE '%INTO holdfast_warnings%') AS warns, MIN(made_for) AS made_for,
                MAX(IF(body LIKE 'checks%', LOCATE(':', body) - LENGTH('checks_:'), 0)) > COUNT(*) AS lacks_trigger,
                GROUP_CONCAT(IF(operation = 'insert' AND body LIKE '%SHA2(%', 'locked_insert', operation) ORDER BY operation SEPARATOR ', ') AS operations,
                MAX(IF(body LIKE '%SHA2(%', SUBSTRING_INDEX(SUBSTRING_INDEX(body, 'SHA2(CAST(CONVERT((', -1), ') USING utf8mb4) AS BINARY), 256)', 1), NULL)) AS lock_sql
         FROM checks GROUP BY target
+    ), unprotected AS (
+        SELECT CONVERT(table_name USING utf8mb4) COLLATE utf8mb4_bin AS target FROM information_schema.tables
+        WHERE table_schema = DATABASE() AND table_type <> 'VIEW' HAVING target NOT IN (SELECT checks.target FROM checks)
     ), verdicts AS (
         SELECT rules.*, names, CASE
+            WHEN made_for IN (SELECT target FROM unprotected) THEN CONCAT('it was made for ', made_for, ', which is now another table without a rule')
             WHEN lost IS NOT NULL THEN CONCAT('it has lost the column ', lost)
             WHEN lacks_trigger THEN 'it has lost a trigger'
             WHEN warns AND 'holdfast_warnings' NOT IN (SELECT target FROM present) THEN 'the table holdfast_warnings is missing'
@@ -53,7 +58,8 @@ SELECT * FROM (
            CONCAT(target, ': the rule ', COALESCE(CONCAT('is broken, because ', fault), IF(warns, 'only warns', 'is in force')),
                   ' (', operations, COALESCE(CONCAT(', using ', LEFT(names, 50)), ''), ', with ',
                   COALESCE(CONCAT('the lock ', LEFT(REGEXP_REPLACE(lock_sql, '\\b(OLD|NEW)\\.', 'ROW.'), 60)), 'any lock or key'), ')') AS fact,
-           IF(fault IS NOT NULL, 'protect the table again', IF(warns, 'holdfast_warnings has its warnings', '')) AS remedy
+           CASE WHEN made_for IN (SELECT target FROM unprotected) THEN 'drop its triggers, and protect that table'
+                WHEN fault IS NOT NULL THEN 'protect the table again' WHEN warns THEN 'holdfast_warnings has its warnings' ELSE '' END AS remedy
     FROM verdicts WHERE NOT is_hidden
     UNION ALL
     SELECT 'note', CONCAT(target, ': this account may not read the rule'), 'to check it, use an account with the right TRIGGER' FROM rules WHERE is_hidden

@@ -38,19 +38,31 @@ FROM pg_class c WHERE oid IN ('holdfast_guards'::regclass, 'holdfast_done'::regc
                   AND NOT EXISTS (SELECT FROM pg_policy WHERE polrelid = c.oid)
 ---- rules
 -- The first verdict that applies counts. A rule of 0.6.0 has no record, so only what is left of it can reveal a lost column.
+-- The checks follow a renamed column. The catalog forgets the names that it had in between, so any new name may be one of them.
 SELECT verdict[1],
        format('%s: the rule %s', t.target, verdict[2])
            || coalesce(' (' || array_to_string(operations, ', ') || coalesce(', watching ' || left(array_to_string(columns, ', '), 50), '')
                        || ', with ' || coalesce('the lock ' || left(lock, 60), 'any lock or key') || ')', ''),
        verdict[3]
 FROM (SELECT coalesce(CASE WHEN tgparentid <> 0 THEN pg_partition_root(tgrelid) END, tgrelid::regclass) AS target,
-             array_agg(tgname::text) AS names, min(tgrelid::regclass::text) FILTER (WHERE tgenabled IN ('D', 'R')) AS disabled
+             array_agg(tgname::text) AS names, min(tgrelid::regclass::text) FILTER (WHERE tgenabled IN ('D', 'R')) AS disabled,
+             array_agg(oid) AS triggers,
+             (min(convert_from(substr(tgargs, 1, length(tgargs) - 1), getdatabaseencoding())) FILTER (WHERE tgname = 'holdfast_protect_columns'))::jsonb AS record
       FROM pg_trigger WHERE tgfoid IN (to_regproc('holdfast_unguarded'), to_regproc('holdfast_broken')) AND (tgparentid = 0 OR tgenabled IN ('D', 'R'))
       GROUP BY 1) t
 LEFT JOIN holdfast_protected() rule USING (target),
+LATERAL (SELECT (columns || ARRAY(SELECT (parse_ident(token[1]))[1]
+                                  FROM regexp_matches(lock, $r$'[^']*'|"[^"]*"|\mROW\.\s*(("[^"]*")+|[\w$\u0080-\uffff]+)$r$, 'gi') token
+                                  WHERE token[1] IS NOT NULL AND operations && '{locked_insert,update,delete}'))::name[] AS named) of_rule,
+LATERAL (SELECT min(attname) FILTER (WHERE NOT is_checked AND attname = ANY (named)) AS replaced,
+                min(attname) FILTER (WHERE is_checked AND attname <> ALL (named)) AS renamed,
+                min(attname) FILTER (WHERE NOT is_checked AND NOT record->'table_columns' @> to_jsonb(attname)) AS added
+         FROM pg_attribute, LATERAL (SELECT attnum IN (SELECT refobjsubid FROM pg_depend WHERE classid = 'pg_trigger'::regclass
+                                                       AND objid = ANY (triggers) AND refobjid = attrelid) AS is_checked) checked
+         WHERE attrelid = t.target AND attnum > 0 AND NOT attisdropped) of_table,
 LATERAL (SELECT CASE
     WHEN disabled IS NOT NULL THEN ARRAY['danger', 'is not in force, because a trigger of ' || disabled || ' is disabled', 'enable it with ALTER TABLE']
-    WHEN mode = 'broken' OR 'holdfast_protect_update_lock' = ANY (names) AND columns IS NULL
+    WHEN mode = 'broken' OR replaced IS NOT NULL OR 'holdfast_protect_update_lock' = ANY (names) AND columns IS NULL
          OR lock IS NOT NULL AND cardinality(names) = 2 AND names @> '{holdfast_protect_insert,holdfast_protect_truncate}'
         THEN ARRAY['danger', 'is broken, because it has lost a column or a trigger', 'protect the table again']
     WHEN current_setting('session_replication_role') = 'replica'
@@ -59,14 +71,20 @@ LATERAL (SELECT CASE
         THEN ARRAY['danger', 'is not in force for this account', 'remove the setting holdfast.bypass']
     WHEN 2 > (SELECT count(*) FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_note_pass') AND tgenabled IN ('O', 'A'))
         THEN ARRAY['danger', 'objects to correct writes too', 'repair the schema']
+    WHEN EXISTS (SELECT FROM pg_class c, parse_ident(record->>'table') made_for
+                 WHERE relname = made_for[2] AND relnamespace = to_regnamespace(quote_ident(made_for[1])) AND relkind IN ('r', 'p')
+                   AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND starts_with(tgname, 'holdfast_protect_')))
+        THEN ARRAY['danger', format('was made for %s, which is now another table without a rule', record->>'table'), 'protect that table']
+    WHEN renamed IS NOT NULL AND added IS NOT NULL
+        THEN ARRAY['danger', format('checks a column that is now named %I, and a column such as %I may have replaced it', renamed, added), 'protect the table again']
     WHEN mode = 'warn' THEN ARRAY['note', 'only warns', 'the log of the server has its warnings']
+    WHEN renamed IS NOT NULL
+        THEN ARRAY['note', format('checks a column that is now named %I, and cannot notice a replacement of it', renamed), 'protect the table again']
     WHEN EXISTS (SELECT FROM pg_inherits WHERE inhparent = t.target AND NOT EXISTS (
                      SELECT FROM pg_trigger WHERE tgrelid = inhrelid AND starts_with(tgname, 'holdfast_protect_')))
         THEN ARRAY['note', 'is in force, but not in the tables that inherit from this one', 'protect each of them']
-    WHEN 'holdfast_protect_rule' <> ALL (names)
+    WHEN 'holdfast_protect_columns' <> ALL (names)
         THEN ARRAY['note', 'is in force, but an older Holdfast has made it', 'protect the table again, so that it notices a lost column']
-    WHEN NOT columns <@ ARRAY(SELECT attname::text COLLATE "default" FROM pg_attribute WHERE attrelid = t.target)
-        THEN ARRAY['note', 'is in force, but a column has a new name', 'protect the table again with that name']
     ELSE ARRAY['fine', 'is in force', ''] END AS verdict) verdicts
 ORDER BY 2
 ---- rules

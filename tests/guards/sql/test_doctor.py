@@ -19,6 +19,9 @@ EVERYWHERE = [
 ]
 ON_SERVERS = [
     ("ALTER TABLE account DROP balance CASCADE", "danger rules: account: the rule is broken.*protect the table again"),
+    ("ALTER TABLE account RENAME TO former; CREATE VIEW account AS SELECT * FROM former", "fine rules: former"),
+    ("ALTER TABLE account RENAME TO former; CREATE TABLE account AS SELECT * FROM former",
+     "danger rules: former: .*made for .*account, which is now another table without a rule.*protect that table"),
     ("UPDATE holdfast_done SET expires_at = '2020-01-01'", "note pruning: .*overdue.*: 1; .*holdfast_prune"),
     (f"{CALL} holdfast_take_over(0)", r"note holders: take-over is off.* \d+ s"),
 ]
@@ -30,7 +33,11 @@ DAMAGE = {
     ],
     "postgresql": [
         *ON_SERVERS,
-        ("ALTER TABLE account RENAME balance TO cents", "note rules: .*in force, but a column has a new name"),
+        ("ALTER TABLE account RENAME balance TO cents", "note rules: .*now named cents, and cannot notice"),
+        ("ALTER TABLE account RENAME id TO number", "note rules: .*now named number, and cannot notice"),
+        ("ALTER TABLE account ADD cents INT", "fine rules: account: the rule is in force"),
+        ("ALTER TABLE account RENAME balance TO cents; ALTER TABLE account RENAME cents TO former;"
+         "ALTER TABLE account ADD cents INT", "danger rules: .*named former, .*cents may have replaced it.*again"),
         ("DROP FUNCTION holdfast_close", "danger schema: .*altered or dropped"),
         ("ALTER TABLE holdfast_done SET UNLOGGED", "danger tables: .*unlogged"),
         ("ALTER TABLE holdfast_guards DISABLE TRIGGER USER", "danger schema: .*holdfast_at_commit .* is disabled"),
@@ -129,7 +136,7 @@ if DIALECT != "sqlite":
             teller(DEPOSIT)
 
     def test_each_rule_is_listed(shop):
-        column = quoted('größe a" b')
+        column = quoted('größe a" b`c')
         shop(f"CREATE TABLE {quoted('Order')} (id INT, {column} INT)")
         protect(shop, "Order", lock=f"CONCAT('new.', ROW.ID, ROW.{column})", operations=["locked_insert"])
         protect(shop, mode="warn")

@@ -102,6 +102,23 @@ def test_the_releases_rule_goes_on_working(tmp_path: Path) -> None:
     assert "danger" not in doctor(session.url)
 
 
+def test_the_doctor_finds_a_replaced_column_of_the_releases_rule(tmp_path: Path) -> None:
+    released = output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT)
+    if DIALECT != "postgresql" or "holdfast_bypass" not in released:
+        return
+    session = new_database(tmp_path)
+    apply_schema(session.url, released)
+    session("CREATE TABLE account (id INT, balance INT)")
+    protect(session, lock=OWN_LOCK, operations=["update"], columns=["balance"])
+    apply_schema(session.url)
+    for column in "id", "balance":
+        session(f"ALTER TABLE account RENAME {column} TO former")
+        assert "note rules: account: the rule checks a column that is now named former" in doctor(session.url)
+        session(f"ALTER TABLE account ADD {column} INT")
+        assert "danger rules: account: the rule is broken" in doctor(session.url)
+        session(f"ALTER TABLE account DROP {column}; ALTER TABLE account RENAME former TO {column}")
+
+
 def test_take_over_in_the_releases_database(tmp_path: Path) -> None:
     if DIALECT == "sqlite":
         return
