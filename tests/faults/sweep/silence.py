@@ -43,9 +43,11 @@ class Halting(Connection):
         while data := source.recv(1 << 16):
             sent = 0
             for message in protocol.requests(data):
+                if (sent := sent + len(message)) <= PACKET:  # PgBouncer refuses a login that comes in parts
+                    sink.sendall(message)
+                    continue
                 sink.sendall(message[:-1])
-                if (sent := sent + len(message)) > PACKET:
-                    hook(message)
+                hook(message)
                 sink.sendall(message[-1:])
         self.on_end(sink)
 
