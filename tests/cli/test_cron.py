@@ -186,6 +186,28 @@ def test_a_time_after_the_last_success(days, after, called, runs):
     assert bool(days.at(called).label(*cron(after))) == runs
 
 
+@pytest.mark.parametrize("before, after, called", [
+    ("0 3 1,15 * *", "0 3 1 * *", "03-20 03:00"),
+    ("0 3 * * 1,2", "0 3 * * 1", "03-05 03:00"),
+])
+def test_a_period_that_an_edit_makes_longer_stays_done(days, before, after, called):
+    days.expect(f"STRICT=yes\n{after} 2h job")
+    assert days.at("03-01 03:00").label(*cron(before))
+    assert not days.at(called).label(*cron(after)) and not days.is_late()
+    assert days.label(*cron(after), "--force") == "2027-03-01T02:00:00Z"
+
+
+@pytest.mark.parametrize("keep, removal, called", [
+    ([], ["break", "--yes", "job"], "03-10 03:00"),
+    (["--keep=30d"], ["break", "--yes", "job"], "03-20 03:00"),
+    ([], ["once", *cron("0 3 1,15 * *"), "--force", "job", "false"], "03-20 03:00"),
+])
+def test_an_edit_restores_no_mark_that_was_removed(days, keep, removal, called):
+    assert days.at("03-01 03:00").label(*cron("0 3 1,15 * *"), *keep)
+    days.at("03-09 03:00").sandbox.run(*removal)
+    assert days.at(called).label(*cron("0 3 1 * *"), *keep)
+
+
 def test_a_success_ahead_of_its_time_skips_nothing(days):
     assert days.at("03-05 03:00").label(*cron("0 3 * * *"))  # by a wrong clock
     assert days.at("03-01 05:00").label(*cron("0 2 * * *"))

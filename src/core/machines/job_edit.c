@@ -56,26 +56,36 @@ static int64_t run_start_ms(const hf_holder *writer, int64_t clock_ms)
     return written_ms - MAX(hf__job_note_duration_ms(writer->note), 0);
 }
 
-/* The periods of one schedule may run in any order, and a period whose run has begun may be retried. */
+static bool has_same_time(const hf__job_acquire *job)
+{
+    return job->probe.period.scheduled_ms == job->period.scheduled_ms;
+}
+
+/* The periods of one schedule may run in any order. A run that repeats a success was forced, and may be retried. */
 static void take_record(hf__job_acquire *job, const hf_holder *writer)
 {
     hf__job_probe *probe = &job->probe;
+    bool           was_repeated = has_same_time(job) && probe->writer.since_ms > writer->since_ms;
     int64_t        clock_ms;
 
     probe->writer = *writer;
     if (!hf__job_note_parse(&probe->period, &clock_ms, writer->note) ||
-        strcmp(probe->period.every, job->period.every) == 0 || probe->period.scheduled_ms == job->period.scheduled_ms)
+        strcmp(probe->period.every, job->period.every) == 0 || was_repeated)
         probe->step = HF__PROBE_NONE;
-    else if (hf__job_run_covers(&probe->period, run_start_ms(writer, clock_ms), &job->period, job->called_ms))
+    else if (has_same_time(job) ||
+             hf__job_run_covers(&probe->period, run_start_ms(writer, clock_ms), &job->period, job->called_ms))
         probe->step = HF__PROBE_PERIOD;
     else
         choose_next_record(probe);
 }
 
 /* A success outlives its mark, though without its result. A mark that is gone sooner was removed on purpose. */
-static void restore_expired_mark(const hf__job_probe *probe, hf__mark *mark)
+static void restore_expired_mark(const hf__job_probe *probe, int64_t keep_ms, hf__mark *mark)
 {
-    if (mark->done || !probe->of_success || hf__wall_us() / HF_US_PER_MS < hf__job_mark_expiry_ms(&probe->period))
+    int64_t now_ms = hf__wall_us() / HF_US_PER_MS;
+    bool has_expired = now_ms >= hf__job_mark_expiry_ms(&probe->period) && now_ms - probe->writer.since_ms >= keep_ms;
+
+    if (mark->done || !probe->of_success || !has_expired)
         return;
     free(mark->result);
     *mark = (hf__mark){.status = HF_DONE, .done = true, .holder = probe->writer, .result = hf__result_new(NULL, 0)};
@@ -86,9 +96,11 @@ bool hf__job_edit_finds_done(hf__job_acquire *job, hf__mark *mark)
 {
     if (job->probe.step == HF__PROBE_RECORD) {
         take_record(job, &mark->holder);
-        return false;
+        if (job->probe.step != HF__PROBE_PERIOD || !has_same_time(job))
+            return false;
+        mark->done = false; /* the caller holds this very period, so it needs no probe */
     }
-    restore_expired_mark(&job->probe, mark);
+    restore_expired_mark(&job->probe, job->lock->terms.keep_ms, mark);
     if (mark->done)
         job->lock->period = job->probe.period;
     else
