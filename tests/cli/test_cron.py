@@ -208,6 +208,19 @@ def test_an_edit_restores_no_mark_that_was_removed(days, keep, removal, called):
     assert days.at(called).label(*cron("0 3 1 * *"), *keep)
 
 
+@pytest.mark.parametrize("before, options, after, runs", [
+    ("0 3 * * *", [], "0 2 * * *", True),
+    ("0 3 * * *", ["--period=2027-03-02T03:00"], "0 2 * * *", True),
+    ("0 3 5 * *", ["--period=2027-02-05T03:00"], "0 3 1 * *", True),
+    ("0 1 * * *", [], "0 2 * * *", False),
+])
+def test_a_late_success_does_not_cover_the_next_time(days, before, options, after, runs):
+    days.expect(f"STRICT=yes\n{after} 2h job")
+    assert days.at("03-03 02:10").label(*cron(before), *options)
+    assert bool(days.at("03-03 02:20").label(*cron(after))) == runs
+    assert not days.at("03-03 05:00").is_late()
+
+
 def test_a_success_ahead_of_its_time_skips_nothing(days):
     assert days.at("03-05 03:00").label(*cron("0 3 * * *"))  # by a wrong clock
     assert days.at("03-01 05:00").label(*cron("0 2 * * *"))

@@ -87,12 +87,16 @@ static bool was_moved_later(const hf__period *ran, const hf__period *wanted, int
            hf__calendar_extend(&before, wanted, NULL, wanted->start_ms - 1) && before.start_ms < ran->start_ms - DAY_MS;
 }
 
-/* A retry of an earlier scheduled time may begin together with the first call for the wanted one. */
+/* A retry of an earlier scheduled time may begin together with the first call for the wanted one. However
+ * late it begins, it does not cover a time that has taken the place of its schedule's next one. */
 bool hf__job_run_covers(const hf__period *ran, int64_t run_ms, const hf__period *wanted, int64_t called_ms)
 {
     bool is_for_earlier_time = hf__every_is_cron(ran->every) && ran->scheduled_ms < wanted->scheduled_ms;
+    bool is_nearer_to_next = ran->end_ms - wanted->start_ms < wanted->start_ms - ran->start_ms;
 
     if (run_ms > called_ms + HF_JOB_ON_TIME_MS) /* by a wrong clock, or during the caller's wait */
+        return false;
+    if (is_for_earlier_time && is_nearer_to_next)
         return false;
     return wanted->scheduled_ms < run_ms + (is_for_earlier_time ? -HF_JOB_ON_TIME_MS : TOLERANCE_MS) ||
            was_moved_later(ran, wanted, called_ms);
