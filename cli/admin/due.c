@@ -73,7 +73,7 @@ static char *cell_reason(const hf_due *due, bool json)
                           "--every, and its scheduler's zone as --zone");
     if (due->pairing == HF_PAIRING_EXTRA)
         return add_remark(reason, "HOSTS DISAGREE: the job also ran for ", due->unpaired,
-                          ", with another zone or expression; 'holdfast jobs NAME' shows that host; give all hosts and "
+                          ", with another --zone or --every; 'holdfast jobs NAME' shows that host; give all hosts and "
                           "this line the same schedule and zone");
     if (due->pairing == HF_PAIRING_UNLISTED)
         return add_remark(reason, "UNPAIRED: the job's --every has the time ", due->unpaired,

@@ -221,6 +221,27 @@ def test_a_late_success_does_not_cover_the_next_time(days, before, options, afte
     assert not days.at("03-03 05:00").is_late()
 
 
+@pytest.mark.parametrize("called, options, skipped", [
+    ("03-02 00:05", [], True),
+    ("03-02 23:30", [], False),
+    ("03-01 23:40", ["--period=2027-03-02"], False),
+])
+def test_a_success_long_before_a_strict_time_is_not_its_own(days, called, options, skipped):
+    assert days.at("03-01 23:30").label(*daily("0")) and days.at(called).label(*daily("0"), *options)
+    for strict, late in ("no", False), ("yes", skipped):
+        days.expect(f"STRICT={strict}\n30 23 * * * 2h job")
+        assert days.at("03-03 01:31").is_late() == late
+
+
+@pytest.mark.parametrize("first, second", [("day", "0 3 * * *"), ("0 3 * * *", "day"), ("day", "12h")])
+@pytest.mark.parametrize("day, twice", [("03-01", True), ("03-02", False)])
+def test_hosts_that_disagree_about_a_length(days, first, second, day, twice):
+    assert days.at("03-01 03:00").label(*cron(first)) and days.at(f"{day} 03:00:20").label(*cron(second))
+    for strict, late in ("no", False), ("yes", twice):
+        days.expect(f"STRICT={strict}\n0 3 * * * 2h job")
+        assert days.at(f"{day} 06:00").is_late() == late
+
+
 def test_a_success_ahead_of_its_time_skips_nothing(days):
     assert days.at("03-05 03:00").label(*cron("0 3 * * *"))  # by a wrong clock
     assert days.at("03-01 05:00").label(*cron("0 2 * * *"))

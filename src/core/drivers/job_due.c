@@ -147,6 +147,13 @@ static bool judge_own_run(hf__timeline *line, int64_t scheduled_ms, hf_due *due)
     return due->state != 0;
 }
 
+/* Only a caller that names a period can run it before it begins. */
+static bool was_run_in_advance(const hf__timeline *line, const hf_run *run)
+{
+    return !hf__every_is_cron(line->known->every) &&
+           strcmp(hf__timeline_period_of_call(line, run->start_ms).label, run->period) < 0;
+}
+
 /* Whether the period's run was that of an earlier time. If an edit has moved the time by a little, it was not. */
 static bool was_done_too_early(hf__timeline *line, const hf_due *due)
 {
@@ -154,7 +161,7 @@ static bool was_done_too_early(hf__timeline *line, const hf_due *due)
     int64_t       gap_ms = due->scheduled_ms - hf__timetables_before(line->timetable, due->scheduled_ms);
     int64_t       slack_ms = line->timetable->strict ? MIN(gap_ms / 2, HF_JOB_ON_TIME_MS) : gap_ms / 2;
 
-    return run != NULL && run->start_ms < due->scheduled_ms - slack_ms;
+    return run != NULL && run->start_ms < due->scheduled_ms - slack_ms && !was_run_in_advance(line, run);
 }
 
 /* Like judge_period(), but no success counts for two times, unless the second is a retry. */

@@ -2,6 +2,8 @@
 /*
  * An entry of the history has a hash of its expression and zone. An edit changes that hash too, but towards the
  * timetable, and only once. So hosts disagree if the hash changes away from the timetable, or changes back.
+ *
+ * A length as `every` names no times. Such a host shows by a second success for one time of a strict timetable.
  */
 #include "core/drivers/job_hosts.h"
 
@@ -30,7 +32,7 @@ static void read_runs(const hf__timeline *line, int64_t from_ms, runs *recent)
         hf__history_entry *entry = &recent->entries[recent->count];
         if (!hf__series_entry(line->series, line->job, false, number, entry) || entry->number != number)
             continue;
-        if (entry->run.start_ms < from_ms || !hf__every_is_cron(entry->every))
+        if (entry->run.start_ms < from_ms || !(line->timetable->strict || hf__every_is_cron(entry->every)))
             break;
         recent->count += entry->run.state != HF_RUN_UNUSED;
     }
@@ -58,19 +60,57 @@ static int64_t horizon_ms(const hf__timeline *line, int64_t scheduled_ms)
     return MAX(before.start_ms - HF_JOB_ON_TIME_MS, line->timetable->since_ms);
 }
 
-int64_t hf__job_find_extra_time(const hf__timeline *line, int64_t scheduled_ms)
+static int64_t find_other_expression(const hf__timeline *line, const runs *recent)
 {
-    runs                     recent = {0};
     const hf__history_entry *before = NULL; /* the last run with another hash than the one at hand */
+    int                      count = 0;
 
-    if (hf__every_is_cron(line->known->every))
-        read_runs(line, horizon_ms(line, scheduled_ms), &recent);
-    for (int i = recent.count - 2; i >= 0; i--) {
-        const hf__history_entry *entry = &recent.entries[i];
+    while (count < recent->count && hf__every_is_cron(recent->entries[count].every))
+        count++;
+    for (int i = count - 2; i >= 0; i--) {
+        const hf__history_entry *entry = &recent->entries[i];
         if (strcmp(entry[0].every, entry[1].every) != 0)
             before = entry + 1;
         if (before != NULL && is_extra(line, entry, before))
             return time_of(entry);
     }
     return 0;
+}
+
+/* Returns the time of the timetable to which a run belongs. */
+static int64_t listed_time_of(const hf__timeline *line, const hf__history_entry *entry)
+{
+    int64_t start_ms = entry->run.start_ms + hf__job_tolerance_ms(line->known);
+
+    return hf__timetables_before(line->timetable, (hf__every_is_cron(entry->every) ? time_of(entry) : start_ms) + 1);
+}
+
+static bool share_marks(const hf__history_entry *a, const hf__history_entry *b)
+{
+    return strcmp(a->every, b->every) == 0 || (hf__every_is_cron(a->every) && hf__every_is_cron(b->every));
+}
+
+static int64_t find_second_success(const hf__timeline *line, const runs *recent)
+{
+    const hf__history_entry *later = NULL;
+
+    for (const hf__history_entry *entry = recent->entries; entry < recent->entries + recent->count; entry++) {
+        if (entry->run.state != HF_RUN_SUCCEEDED)
+            continue;
+        if (later != NULL && !share_marks(entry, later) && listed_time_of(line, entry) == listed_time_of(line, later))
+            return listed_time_of(line, entry);
+        later = entry;
+    }
+    return 0;
+}
+
+int64_t hf__job_find_extra_time(const hf__timeline *line, int64_t scheduled_ms)
+{
+    runs    recent = {0};
+    int64_t extra_ms;
+
+    if (line->timetable->strict || hf__every_is_cron(line->known->every))
+        read_runs(line, horizon_ms(line, scheduled_ms), &recent);
+    extra_ms = find_other_expression(line, &recent);
+    return extra_ms != 0 ? extra_ms : find_second_success(line, &recent);
 }

@@ -159,7 +159,8 @@ enum hf__time_fit hf__job_fit_time(const hf__period *known, const hf_timetable *
     first_ms = time_after(&p, period.start_ms - 1);
     if (first_ms == at_ms) {
         bool is_retried = !p.has_no_retries && time_after(&p, at_ms) < period.end_ms;
-        return hf__every_is_cron(known->every) && !is_retried ? HF__TIME_SHIFTED : HF__TIME_FITS;
+        bool needs_own_run = timetable->strict || (hf__every_is_cron(known->every) && !is_retried);
+        return needs_own_run ? HF__TIME_SHIFTED : HF__TIME_FITS;
     }
     if (hf__zone_local_ms(&timetable->zone, at_ms) <= hf__zone_local_ms(&timetable->zone, first_ms))
         return HF__TIME_FITS;

@@ -12,7 +12,7 @@ void hf__job_pair(const hf__period *known, const hf_timetable *timetable, hf_due
 /* How one time of a timetable relates to the job's period that contains it. */
 enum hf__time_fit {
     HF__TIME_FITS,    /* it is the period's own time or a retry, so the period's success counts for it */
-    HF__TIME_SHIFTED, /* it is the period's first, but the job's cron expression has an earlier one in its place */
+    HF__TIME_SHIFTED, /* it is the period's first, but the period may have been done before it */
     HF__TIME_SHARES,  /* an earlier time of the timetable has the period, and this one is no retry */
 };
 
