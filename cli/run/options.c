@@ -555,12 +555,23 @@ static int parse_works(struct run_options *options, char **operands)
     return options->name != NULL ? -1 : log_usage("wait", "missing NAME of a work to wait for");
 }
 
+/* A URL is a valid name, so this is no error. */
+static void warn_of_password(const char *name)
+{
+    char shown[HF_NAME_MAX + 1];
+
+    snprintf(shown, sizeof(shown), "%s", name);
+    if (strstr(name, "://") != NULL && strncmp(hf_redact(shown, sizeof(shown)), name, HF_NAME_MAX) != 0)
+        log_message("warning: NAME is a URL with a password, which listings will show; to choose a store, use --store");
+}
+
 /* Parses the operands: NAME [--] COMMAND..., or NAME [-c SCRIPT] as in flock(1). */
 static int parse_operands(struct run_options *options, char **operands)
 {
     if (*operands == NULL)
         return log_usage(options->subcommand, "missing lock NAME");
     options->name = *operands++;
+    warn_of_password(options->name);
     if (options->mode == MODE_LOCK)
         return *operands == NULL ? -1 : log_usage("lock", "lock takes one NAME and no command; see 'holdfast run'");
     bool dashes = *operands != NULL && strcmp(*operands, "--") == 0;

@@ -52,6 +52,18 @@ def test_a_url_without_a_scheme_in_place_of_the_subcommand(sandbox):
     assert "unknown command 'joe:***@" in output(sandbox, URL.removeprefix("redis://"))
 
 
+@pytest.mark.parametrize("name, warnings", [
+    (URL, 1),
+    (f"postgresql://joe@{CLOSED_ADDRESS}/db?password={SECRET}", 1),
+    (f"https://{CLOSED_ADDRESS}/feed?page=2", 0),
+    ("user:joe@example.com", 0),
+])
+def test_a_password_in_a_name_gets_one_warning(sandbox, name, warnings):
+    for line in ["once", "--every=day", name, "true"], ["run", name, "true"], ["lock", "--lease=30", name]:
+        done = sandbox.run(*line)
+        assert (done.code, done.err.count(b"use --store")) == (0, warnings) and SECRET.encode() not in done.err
+
+
 def test_a_url_as_a_name_is_in_no_label(sandbox):
     for name in URL, URL.replace(SECRET, SECRET * 2):
         assert SECRET not in output(sandbox, "once", "--verbose", "--every=day", "--metrics-dir=.", name, "true")
