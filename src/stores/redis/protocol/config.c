@@ -160,10 +160,10 @@ static int settle_login(hf__login *login, const hf_url *url, hf_error *err)
     if (login->file != NULL && login->password[0] == '\0')
         return hf__fail(err, HF_EINVALID, "the password file %s has an empty first line", login->file_name);
     if (login->user != NULL && login->password == NULL)
-        return hf__fail(
-            err, HF_EINVALID,
-            "the redis URL has a %suser and no password for it; give it with %spassword=, %spassword-file=, or in $%s",
-            prefix, prefix, prefix, variable);
+        return hf__fail(err, HF_EINVALID,
+                        "the redis URL has a %suser and no password for it; give it with %spassword=, "
+                        "%spassword-file=, or in $%s; a password without a user needs a colon before it",
+                        prefix, prefix, prefix, variable);
     return HF_OK;
 }
 
