@@ -10,9 +10,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import holdfast.JdbcTransactions;
+import holdfast.Store;
+import holdfast.ThreadLock;
 import javax.sql.DataSource;
 import org.apache.shardingsphere.driver.api.yaml.YamlShardingSphereDataSourceFactory;
 import org.junit.jupiter.api.Test;
+import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 /** ShardingSphere is refused only if a transaction can reach several databases. */
@@ -50,6 +53,22 @@ class ShardingTest {
         applicationOn(source).run(context -> {
             for (int i = 0; i < 10; i++) context.getBean(Teller.class).once(id, () -> depositIn(source));
             assertEquals(1, balanceIn(first));
+        });
+    }
+
+    @Test
+    void aGuardJoinsATransaction() throws Exception {
+        DataSource source = sharded(first);
+        applicationOn(source).withPropertyValues("holdfast.strict=true").run(context -> {
+            Teller teller = context.getBean(Teller.class);
+            teller.withoutLock(() -> teller.locked(id, () -> depositIn(source)));
+            ThreadLock lock = context.getBean(Store.class).asLock(id);
+            lock.lock();
+            teller.withoutLock(() -> depositIn(source));
+            new JdbcTemplate(first).execute("ALTER FUNCTION holdfast_join RENAME TO missing");
+            teller.withoutLock(() -> depositIn(source));
+            lock.unlock();
+            assertEquals(3, balanceIn(first));
         });
     }
 }

@@ -5,7 +5,8 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * A savepoint in the application's transaction. It is sent as SQL, which also works in a transaction that was begun
- * by SQL, where JDBC refuses savepoints. Druid's wall filter admits only those of JDBC.
+ * by SQL, where JDBC refuses savepoints. Druid's wall filter admits only those of JDBC, and ShardingSphere cannot parse
+ * the script that holds PostgreSQL's guard.
  */
 final class Savepoint {
     private static final AtomicLong COUNT = new AtomicLong();
@@ -25,7 +26,8 @@ final class Savepoint {
     }
 
     static boolean needsJdbc(Database database) {
-        return database.isBehindDruid() && !database.isAutoCommit();
+        boolean isParsed = database.isBehindDruid() || (!database.isMysql && Shards.wraps(database.connection));
+        return isParsed && !database.isAutoCommit();
     }
 
     void release() {

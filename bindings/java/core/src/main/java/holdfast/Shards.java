@@ -11,6 +11,10 @@ final class Shards {
 
     private Shards() {}
 
+    static boolean wraps(Connection connection) {
+        return Wrappers.find(connection, CONNECTION) != null;
+    }
+
     static void requireOne(Connection connection) {
         Object sharded = Wrappers.find(connection, CONNECTION);
         if (sharded == null || hasOneDatabase(sharded)) return;
