@@ -74,6 +74,13 @@ class CacheTest {
             Support.depositIn(DATABASE);
         }
 
+        @Locked(key = "'wallet'")
+        @Transactional
+        @CachePut(key = "#result")
+        public String joinAndPut() {
+            return Support.depositIn(DATABASE);
+        }
+
         @CacheEvict
         public void withoutLock() {}
     }
@@ -158,5 +165,14 @@ class CacheTest {
             wallets.once();
         });
         assertThat(changes).containsExactly("evict at 2, unlocked");
+    }
+
+    @Test
+    void aRollbackEvictsWhatAJoiningCallHasPut() {
+        run(cache, context -> assertThrows(ArithmeticException.class, () -> context.getBean(Teller.class)
+                .withoutLock(() -> {
+                    throw new ArithmeticException(context.getBean(Wallets.class).joinAndPut());
+                })));
+        assertThat(changes).containsExactly("put paid at 0", "evict at 0");
     }
 }

@@ -9,25 +9,28 @@ import java.util.function.Supplier;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.framework.Advised;
+import org.springframework.beans.factory.BeanFactory;
 import org.springframework.cache.interceptor.CacheEvictOperation;
 import org.springframework.cache.interceptor.CacheInterceptor;
 import org.springframework.cache.interceptor.CacheOperation;
 import org.springframework.cache.interceptor.CacheableOperation;
 import org.springframework.util.ReflectionUtils;
+import org.springframework.util.function.SingletonSupplier;
 
 /**
  * Spring's advice for a method's {@code @CacheEvict} and {@code @CachePut}. The cache must change after the commit and
  * before the release, and no place in the proxy lies between those two. So the call runs this advice itself.
  */
-record CacheAdvice(Advisor advisor, CacheInterceptor interceptor, Collection<CacheOperation> operations) {
+record CacheAdvice(Advisor advisor, CacheInterceptor interceptor, Supplier<CacheUndo> undo, Collection<CacheOperation> operations) {
     /** Returns null unless such advice precedes this advisor. A hit of a mere {@code @Cacheable} needs no lock. */
-    static CacheAdvice findBefore(Advisor next, Advised proxy, Method method, Class<?> type) {
+    static CacheAdvice findBefore(Advisor next, Advised proxy, Method method, Class<?> type, BeanFactory beans) {
         for (Advisor advisor : Arrays.copyOf(proxy.getAdvisors(), proxy.indexOf(next))) {
             if (!(advisor.getAdvice() instanceof CacheInterceptor interceptor)) continue;
             if (!TransactionAdvice.matches(advisor, method, type)) continue;
             var operations = interceptor.getCacheOperationSource().getCacheOperations(method, type);
             if (operations == null || operations.stream().allMatch(CacheableOperation.class::isInstance)) continue;
-            return new CacheAdvice(advisor, interceptor, operations);
+            Supplier<CacheUndo> undo = SingletonSupplier.of(() -> new CacheUndo(interceptor, beans));
+            return new CacheAdvice(advisor, interceptor, undo, operations);
         }
         return null;
     }
@@ -46,7 +49,7 @@ record CacheAdvice(Advisor advisor, CacheInterceptor interceptor, Collection<Cac
         if (operations.stream().noneMatch(CacheAdvice::isEarly)) return;
         RuntimeException stop = new RuntimeException();
         try {
-            replay(invocation, () -> {
+            replay(interceptor, invocation, () -> {
                 throw stop;
             });
         } catch (RuntimeException e) {
@@ -55,14 +58,19 @@ record CacheAdvice(Advisor advisor, CacheInterceptor interceptor, Collection<Cac
     }
 
     void after(MethodInvocation invocation, Object result) {
-        replay(invocation, () -> result);
+        replay(interceptor, invocation, () -> result);
+    }
+
+    /** Call it for a change that precedes the commit of the thread's transaction, if there is one. */
+    void evictOnRollback(MethodInvocation invocation, Object result) {
+        if (OuterTransactions.isOpen()) replay(undo.get(), invocation, () -> result);
     }
 
     private static boolean isEarly(CacheOperation operation) {
         return operation instanceof CacheEvictOperation eviction && eviction.isBeforeInvocation();
     }
 
-    private void replay(MethodInvocation call, Supplier<Object> outcome) {
+    private static void replay(CacheInterceptor interceptor, MethodInvocation call, Supplier<Object> outcome) {
         try {
             interceptor.invoke(new Replay(call.getThis(), call.getMethod(), call.getArguments(), outcome));
         } catch (Throwable e) {

@@ -20,7 +20,11 @@ final class CacheChange {
     /** Runs the method. In its caller's transaction the cache changes at once, because that caller may read it next. */
     Object around(MethodInvocation invocation, boolean ownsTransaction) throws Throwable {
         if (advice == null) return invocation.proceed();
-        if (advice.mayAnswer()) return advice.interceptor().invoke(invocation);
+        if (advice.mayAnswer()) {
+            Object answer = advice.interceptor().invoke(invocation);
+            advice.evictOnRollback(invocation, answer);
+            return answer;
+        }
         advice.before(invocation);
         Object result = invocation.proceed();
         if (ownsTransaction) afterCommit(() -> make(invocation, result));
@@ -38,6 +42,7 @@ final class CacheChange {
     private void make(MethodInvocation invocation, Object result) {
         isMade = true;
         try {
+            advice.evictOnRollback(invocation, result);
             advice.after(invocation, result);
         } catch (RuntimeException e) {
             failure = e;

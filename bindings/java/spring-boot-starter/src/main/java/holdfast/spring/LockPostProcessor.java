@@ -106,7 +106,7 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         Supplier<Standbys> standbys = SingletonSupplier.of(() -> beans.getBean(Standbys.class));
         Advisor next = found != null ? found.advisor() : placeholderOf(proxy);
         if (transaction == null) next = outermostTransaction(proxy, next, method, type);
-        CacheAdvice cache = CacheAdvice.findBefore(next, proxy, method, type);
+        CacheAdvice cache = CacheAdvice.findBefore(next, proxy, method, type, beans);
         if (cache != null) exclude(proxy, cache.advisor(), method, type);
         Advisor advisor = new MethodAdvisor(method, type, new LockAdvice(settings, cache, runner, standbys));
         proxy.addAdvisor(proxy.indexOf(next), advisor);
