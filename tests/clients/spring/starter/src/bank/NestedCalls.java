@@ -111,4 +111,14 @@ abstract class NestedCalls extends Habits {
         }));
         assertEquals(1, balance());
     }
+
+    @Test
+    void aTransactionNeverOverwritesANewOneUnderItsLock() throws Exception {
+        Callable<String> inner = () -> teller.lockedInNewTransaction(id, this::deposit);
+        teller.atReadCommitted(() -> teller.locked(id, this::read) + inner.call() + teller.locked(id, this::deposit));
+        teller.retryingAtReadCommitted(id, () -> read() + inner.call() + deposit());
+        assertEquals(4, balance());
+        assertCode("HF_ETRANSACTION", () -> teller.retryingAtReadCommitted(id, () -> deposit() + inner.call()));
+        assertEquals(5, balance());
+    }
 }

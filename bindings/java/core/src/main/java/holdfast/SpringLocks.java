@@ -169,6 +169,27 @@ public final class SpringLocks {
     }
 
     /**
+     * Lets the thread's transaction see what a call with REQUIRES_NEW has committed under a lock that both have.
+     *
+     * @param names the locks of that call
+     * @param place its method
+     */
+    public void afterNewTransaction(List<String> names, String place) {
+        if (!SpringThread.canWrite() || !TransactionLocks.current().guardsAny(names)) return;
+        try {
+            Sessions.refresh();
+            if (OldSnapshot.isPossible()) {
+                warnings.warn(place + " shares its lock with an outer transaction whose snapshot hides its commit, "
+                        + "which can lose updates; remove REQUIRES_NEW, or use READ COMMITTED");
+            }
+        } catch (RuntimeException e) {
+            String text = "rolled back, because this transaction could overwrite what " + place
+                    + " has committed; remove its REQUIRES_NEW, or change entities only after that call";
+            SpringThread.forbidCommit(HoldfastException.of("HF_ETRANSACTION", text, e));
+        }
+    }
+
+    /**
      * Locks and guards further names until the thread's transaction has ended. If a retry can wait for them before its
      * transaction begins, this call gives up as soon as its own wait seems to be in vain.
      *

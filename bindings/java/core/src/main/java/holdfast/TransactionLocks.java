@@ -77,6 +77,10 @@ final class TransactionLocks implements TransactionSynchronization {
         return !guarded.isEmpty() || (!isEnding && owner != null && !owner.grants.isEmpty());
     }
 
+    boolean guardsAny(List<String> names) {
+        return guarded.stream().flatMap(grant -> grant.names.stream()).anyMatch(names::contains);
+    }
+
     void keep(ThreadLock lock) {
         Runnable release = lock.keep();
         if (release == null) return;

@@ -31,7 +31,7 @@ record JoiningRunner(
     public Object run(Call call) throws Exception {
         PlatformTransactionManager completed = outer.findCompleted();
         if (completed != null) return OuterTransactions.suspend(completed, () -> runAlone(call));
-        if (requiresNew) return OuterTransactions.suspend((PlatformTransactionManager) manager(), () -> runAlone(call));
+        if (requiresNew) return runInNewTransaction(call);
         if (call.key == null && LockContext.holds(call.names, manager())) return call.proceed();
         if (!TransactionSynchronizationManager.isActualTransactionActive()) return runAlone(call);
         if (call.key != null) throw cannotJoin("which could undo work that is marked as done");
@@ -39,6 +39,14 @@ record JoiningRunner(
         if (!TransactionSynchronizationManager.isCurrentTransactionReadOnly()) return joinAndRun(call);
         if (manager() != null) throw cannotJoin("which is read-only");
         return runAlone(call);
+    }
+
+    private Object runInNewTransaction(Call call) throws Exception {
+        try {
+            return OuterTransactions.suspend((PlatformTransactionManager) manager(), () -> runAlone(call));
+        } finally {
+            if (call.hasBegun()) locks.afterNewTransaction(call.names, name());
+        }
     }
 
     private Object runAlone(Call call) throws Exception {
