@@ -4,6 +4,7 @@ package bank;
 import static bank.Support.assertCode;
 import static bank.Support.inBackground;
 import static bank.Support.inCrowd;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -13,6 +14,7 @@ import holdfast.Grant;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.junit.jupiter.api.Test;
+import org.springframework.boot.test.system.CapturedOutput;
 
 /** Annotated methods inside and after their caller's transaction. They behave alike with and without strict mode. */
 abstract class NestedCalls extends Habits {
@@ -120,5 +122,24 @@ abstract class NestedCalls extends Habits {
         assertEquals(4, balance());
         assertCode("HF_ETRANSACTION", () -> teller.retryingAtReadCommitted(id, () -> deposit() + inner.call()));
         assertEquals(5, balance());
+    }
+
+    private Void publish(Callable<?> listener) {
+        application.publishEvent(new Teller.Event(listener));
+        return null;
+    }
+
+    @Test
+    void aListenersLockWithoutANewTransactionWarnsOnce(CapturedOutput output) throws Exception {
+        teller.withoutLock(() -> publish(() -> underLock(() -> teller.inNewTransaction(this::deposit))));
+        assertThat(output).doesNotContain("begins no new one");
+        Callable<?> listener = () -> {
+            store.asLock(id).lock();
+            teller.withoutLock(this::deposit);
+            store.asLock(id).unlock();
+            return null;
+        };
+        for (int i = 0; i < 2; i++) teller.withoutLock(() -> publish(listener));
+        assertThat(output).containsOnlyOnce("begins no new one");
     }
 }

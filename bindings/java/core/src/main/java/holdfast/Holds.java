@@ -35,6 +35,9 @@ final class Holds {
     /** What the thread's latest attempt to lock, or a guard since then, has thrown. It may be null. */
     RuntimeException failure;
 
+    /** The name that was locked in a completed transaction of Spring, or null once a new transaction has begun. */
+    String lockedAfterEnd;
+
     private int sweepSize = LEAST_SWEEP_SIZE;
     private int takenSweepSize = LEAST_SWEEP_SIZE;
 

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.function.BooleanSupplier;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
@@ -24,6 +25,7 @@ public final class SpringLocks {
     private final Store store;
     private final boolean isStrict;
     private final InnerWaits waits;
+    private volatile BooleanSupplier isAfterEnd = () -> false;
 
     private SpringLocks(Store store, boolean isStrict) {
         this.store = store;
@@ -44,6 +46,15 @@ public final class SpringLocks {
         SpringLocks locks = new SpringLocks(store, isStrict);
         store.springLocks = locks;
         return locks;
+    }
+
+    /**
+     * Turns on the warning of a lock whose work may join a transaction that has completed.
+     *
+     * @param isAfterEnd tells whether such a transaction is still on the calling thread
+     */
+    public void watchCompleted(BooleanSupplier isAfterEnd) {
+        this.isAfterEnd = isAfterEnd;
     }
 
     /**
@@ -83,6 +94,7 @@ public final class SpringLocks {
     /** Like {@link #afterBegin(List, String)}, for the locks of an earlier transaction and of {@link Store#asLock}. */
     public void afterBegin() {
         Holds holds = holds();
+        holds.lockedAfterEnd = null;
         if (SpringThread.canWrite())
             holds.grants().filter(grant -> grant.hasOldSnapshot).forEach(OldSnapshot::forbidCommit);
         List<Grant> grants = holds.grants()
@@ -263,6 +275,7 @@ public final class SpringLocks {
         try {
             if (isStrict && SpringThread.canWrite()) lockAndGuard(lock, request);
             else lockWithoutGuard(lock, request);
+            store.holds().lockedAfterEnd = isAfterEnd.getAsBoolean() ? lock.getName() : null;
         } catch (RuntimeException e) {
             if (isStrict && SpringThread.canObserveEnd()) TransactionLocks.current().lockFailure = e;
             throw e;
@@ -330,8 +343,16 @@ public final class SpringLocks {
         }
     }
 
+    void beforeUnlock(ThreadLock lock) {
+        if (lock.getName().equals(store.holds().lockedAfterEnd)) {
+            warnings.warn(caller() + " holds a lock after its transaction has completed, and begins no new one. "
+                    + "If it writes to the database, it can lose updates; use REQUIRES_NEW under the lock, or @Locked");
+        }
+        if (lock.isLastLevel()) beforeRelease(lock);
+    }
+
     /** The warning waits for the commit, because nothing else tells this unlock from a correct one in afterCommit(). */
-    void beforeRelease(ThreadLock lock) {
+    private void beforeRelease(ThreadLock lock) {
         if (!SpringThread.canWrite()) return;
         if (isStrict) {
             keepEarlierLock(lock);

@@ -197,7 +197,7 @@ public final class ThreadLock implements Lock {
         SpringLocks spring = store.springLocks;
         RuntimeException failure = store.holds().failure;
         try {
-            if (spring != null && mode != Mode.READ && isLastLevel()) spring.beforeRelease(this);
+            if (spring != null && mode != Mode.READ) spring.beforeUnlock(this);
             store.holds().leave(name, mode);
         } catch (IllegalMonitorStateException e) {
             if (spring == null || !spring.hasRefused(failure)) throw withCause(e, failure);

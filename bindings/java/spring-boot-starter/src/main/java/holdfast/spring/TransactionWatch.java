@@ -46,10 +46,16 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
 
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
-        if (bean instanceof Store store) stores.add(SpringLocks.install(store, isStrict));
+        if (bean instanceof Store store) watch(store);
         if (bean instanceof AbstractPlatformTransactionManager manager) outer.add(manager);
         if (HAS_LISTENERS && bean instanceof PlatformTransactionManager manager) Listener.addTo(manager, stores);
         return bean;
+    }
+
+    private void watch(Store store) {
+        SpringLocks locks = SpringLocks.install(store, isStrict);
+        if (HAS_LISTENERS) locks.watchCompleted(() -> outer.findCompleted() != null);
+        stores.add(locks);
     }
 
     private record Listener(PlatformTransactionManager manager, List<SpringLocks> stores)
