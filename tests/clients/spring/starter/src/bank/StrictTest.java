@@ -16,9 +16,11 @@ import holdfast.Grant;
 import holdfast.HoldfastException;
 import holdfast.Store;
 import holdfast.ThreadLock;
+import holdfast.spring.LockContext;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -305,5 +307,15 @@ class StrictTest extends NestedCalls {
             });
         }
         assertEquals(3, balance());
+    }
+
+    @Test
+    void workThatHasUsedUpAnInnerLeaseIsNotRepeated() {
+        AtomicInteger runs = new AtomicInteger();
+        assertCode("HF_RETRY", () -> teller.withRetries("order" + id, () -> teller.withLease(id, () -> {
+            runs.incrementAndGet();
+            return LockContext.current().lost().get();
+        })));
+        assertEquals(1, runs.get());
     }
 }

@@ -69,6 +69,12 @@ class Teller {
         return work.call();
     }
 
+    @Locked(key = "#id", lease = "2s")
+    @Transactional
+    <T> T withLease(String id, Callable<T> work) throws Exception {
+        return work.call();
+    }
+
     @Locked(key = "#id", waitAtMost = "300ms")
     @Transactional
     <T> T impatient(String id, Callable<T> work) throws Exception {

@@ -29,6 +29,7 @@ public final class Grant implements AutoCloseable {
     final Lease lease;
     final List<String> names;
     final Reply reply;
+    final Lease.Moment granted = Lease.Moment.now();
     /** Whether an open transaction of Spring has guarded it. A second guard would wait for that transaction. */
     volatile boolean hasOpenGuard;
     /** The connections of that transaction. */

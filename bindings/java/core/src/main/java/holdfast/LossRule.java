@@ -3,27 +3,31 @@ package holdfast;
 
 /** Decides what becomes of work that has seen the loss of its lock, and has returned. */
 final class LossRule {
-    private static final boolean COMMITS = System.getenv()
+    static final boolean COMMITS = System.getenv()
             .getOrDefault("HOLDFAST_COMMIT_AFTER_LOSS", "")
             .strip()
             .matches("(?i)1|true|yes|on");
 
     private LossRule() {}
 
-    /** Fails unless the work may commit. It forbids a retry that would only run out of time again. */
+    /** Fails unless the work may commit. */
     static void apply(Terms terms, Lease.Moment locked, Lease.Moment workBegan) {
-        if (COMMITS) return;
-        String advice = "repeat the call or give it the option retries";
+        if (!COMMITS) throw refusal("the work", terms.timeLimit(), locked.elapsed(), workBegan.elapsed());
+    }
+
+    /** The refusal forbids a retry that would only run out of time again. The times are in milliseconds. */
+    static HoldfastException refusal(String work, long limit, long held, long worked) {
         // A loss is signalled before the limit. Work that has mostly waited for its guard deserves another try.
-        long limit = terms.timeLimit();
-        if (locked.elapsed() >= limit / 5 * 4 && workBegan.elapsed() >= limit / 2) {
-            terms.mayRetry = false;
-            advice = "it has used up its lease or maxHold, so retries does not repeat it; give it more time";
-        }
-        throw HoldfastException.of(
+        boolean isOutOfTime = held >= limit / 5 * 4 && worked >= limit / 2;
+        String advice = isOutOfTime
+                ? "it has used up its lease or maxHold, so retries does not repeat it; give it more time"
+                : "repeat the call or give it the option retries";
+        HoldfastException refusal = HoldfastException.of(
                 "HF_RETRY",
-                "rolled back, because the work has seen the loss of its lock, and may have stopped early; " + advice
+                "rolled back, because " + work + " has seen the loss of its lock, and may have stopped early; " + advice
                         + ". If this program's work returns only when it is complete, "
                         + "set HOLDFAST_COMMIT_AFTER_LOSS=1");
+        refusal.forbidsRetry = isOutOfTime;
+        return refusal;
     }
 }

@@ -4,6 +4,7 @@ package holdfast;
 import static holdfast.SpringWarnings.caller;
 
 import java.sql.Connection;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -234,6 +235,22 @@ public final class SpringLocks {
      */
     public List<Grant> joinUnlessBusy(List<String> names, Option... options) {
         return joinAll(names, Option.collect(options), false);
+    }
+
+    /**
+     * Forbids the commit after a joined method has seen the loss of its lock, by the rule of {@link Transaction#lost}.
+     *
+     * @param place the method
+     * @param grants its locks
+     * @param options those with which it has joined
+     * @param worked how long it has run
+     * @param hasReturned false if it has thrown
+     */
+    public void afterLoss(String place, List<Grant> grants, List<Option> options, Duration worked, boolean hasReturned) {
+        if (hasReturned && LossRule.COMMITS) return;
+        long limit = Terms.timeLimit(Option.collect(options.toArray(Option[]::new)));
+        long held = grants.stream().mapToLong(grant -> grant.granted.elapsed()).max().orElse(0);
+        SpringThread.forbidCommit(LossRule.refusal(place, limit, held, worked.toMillis()));
     }
 
     private List<Grant> joinAll(List<String> names, Map<String, Object> request, boolean mayRetry) {

@@ -69,10 +69,14 @@ final class Terms {
 
     /** Returns the shorter of a fixed lease and maxHold, or Long.MAX_VALUE without either. */
     long timeLimit() {
-        return Math.min(limitOf("lease"), limitOf("maxHold"));
+        return timeLimit(options);
     }
 
-    private long limitOf(String option) {
+    static long timeLimit(Map<String, Object> options) {
+        return Math.min(limitOf(options, "lease"), limitOf(options, "maxHold"));
+    }
+
+    private static long limitOf(Map<String, Object> options, String option) {
         return options.get(option) instanceof Long limit && limit > 0 ? limit : Long.MAX_VALUE;
     }
 

@@ -5,9 +5,9 @@ import holdfast.Grant;
 import holdfast.HoldfastException;
 import holdfast.Option;
 import holdfast.SpringLocks;
+import java.time.Duration;
 import java.util.List;
 import org.springframework.transaction.PlatformTransactionManager;
-import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
@@ -66,10 +66,15 @@ record JoiningRunner(
         if (!sharesTransaction()) throw cannotJoin("which belongs to another manager");
         List<Grant> grants = join(call);
         LockContext context = new LockContext(call.names, manager(), null, () -> HeldLocks.lossOf(grants));
+        long beganNanos = System.nanoTime();
+        boolean hasReturned = false;
         try {
-            return call.runMethod(context);
+            Object result = call.runMethod(context);
+            hasReturned = true;
+            return result;
         } finally {
-            if (context.hasShownLoss()) forbidCommit();
+            Duration worked = Duration.ofNanos(System.nanoTime() - beganNanos);
+            if (context.hasShownLoss()) locks.afterLoss(name(), grants, settings.lockOptions, worked, hasReturned);
         }
     }
 
@@ -83,16 +88,6 @@ record JoiningRunner(
         Option[] options = call.withWait(settings.lockOptions);
         boolean reportsBusy = settings.whenBusy == Settings.WhenBusy.SKIP || !locks.canJoin();
         return reportsBusy ? locks.joinUnlessBusy(call.names, options) : locks.join(call.names, options);
-    }
-
-    private void forbidCommit() {
-        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-            @Override
-            public void beforeCommit(boolean readOnly) {
-                String text = "rolled back, because " + name() + " has seen the loss of its lock; repeat the call";
-                throw HoldfastException.of("HF_RETRY", text, null);
-            }
-        });
     }
 
     private HoldfastException cannotJoin(String reason) {
