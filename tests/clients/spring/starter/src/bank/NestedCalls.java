@@ -142,4 +142,12 @@ abstract class NestedCalls extends Habits {
         for (int i = 0; i < 2; i++) teller.withoutLock(() -> publish(listener));
         assertThat(output).containsOnlyOnce("begins no new one");
     }
+
+    @Test
+    void aListenerThatWaitsInVainUnderALockIsReported(CapturedOutput output) throws Exception {
+        Grant rival = inBackground(() -> store.lock(id)).get();
+        teller.locked("order" + id, () -> publish(() -> teller.impatient(id, this::deposit)));
+        rival.close();
+        assertThat(output).containsOnlyOnce("make the listener @Async");
+    }
 }

@@ -12,6 +12,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.zaxxer.hikari.HikariDataSource;
 import holdfast.Grant;
 import holdfast.HoldfastException;
 import holdfast.Store;
@@ -317,5 +318,23 @@ class StrictTest extends NestedCalls {
             return LockContext.current().lost().get();
         })));
         assertEquals(1, runs.get());
+    }
+
+    @Test
+    void aHolderWithoutAConnectionIsReported(CapturedOutput output) {
+        try (HikariDataSource pool = new HikariDataSource()) {
+            pool.setJdbcUrl(System.getenv("SPRING_DATASOURCE_URL"));
+            pool.setMaximumPoolSize(1);
+            Support.applicationOn(pool).run(context -> {
+                Teller crowded = context.getBean(Teller.class);
+                crowded.withoutLock(() -> {
+                    var holder = inBackground(() -> crowded.locked(id, () -> "paid"));
+                    Support.await(() -> pool.getHikariPoolMXBean().getThreadsAwaitingConnection() == 1);
+                    for (int i = 0; i < 2; i++) assertCode("HF_BUSY", () -> crowded.impatient(id, () -> "paid"));
+                    return holder;
+                }).get();
+            });
+        }
+        assertThat(output).containsOnlyOnce("whose holder waits for a connection");
     }
 }

@@ -111,7 +111,7 @@ final class InnerWaits {
         return !store.holders(flagOf(name, kind)).isEmpty();
     }
 
-    private boolean lacksConnection(String name) {
+    boolean lacksConnection(String name) {
         return beginning.entrySet().stream()
                 .anyMatch(thread ->
                         thread.getValue().left() <= 0 && thread.getKey().hasTaken(name));

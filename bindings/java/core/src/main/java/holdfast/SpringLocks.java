@@ -152,6 +152,11 @@ public final class SpringLocks {
         return SpringThread.canObserveEnd() && TransactionLocks.current().hasGuard();
     }
 
+    /** {@return whether a transaction of this thread keeps a lock} */
+    public boolean keepsAny() {
+        return holds().grants().anyMatch(grant -> grant.endsWithTransaction);
+    }
+
     /**
      * Finds a lock that a transaction of this thread keeps, even one that is suspended or has just completed.
      *
@@ -262,11 +267,20 @@ public final class SpringLocks {
             InnerWaits.Step step = wait -> joinOne(name, request, wait);
             try {
                 grants.add(mayRetry ? waits.takeOrGiveWay(name, left, isFair, step) : waits.take(left, step));
+            } catch (HoldfastException.Busy e) {
+                if (!mayRetry) checkPool(name);
+                throw e;
             } catch (InterruptedException e) {
                 throw HoldfastException.interrupted("the wait for " + name, e);
             }
         }
         return grants;
+    }
+
+    private void checkPool(String busyName) {
+        if (!waits.lacksConnection(busyName)) return;
+        warnings.warn(caller() + " has waited on a connection for a lock whose holder waits for a connection; lock "
+                + "before the transaction begins, or give the pool more connections than there are such callers");
     }
 
     private Grant joinOne(String name, Map<String, Object> request, long wait) throws InterruptedException {
@@ -294,6 +308,7 @@ public final class SpringLocks {
             else lockWithoutGuard(lock, request);
             store.holds().lockedAfterEnd = isAfterEnd.getAsBoolean() ? lock.getName() : null;
         } catch (RuntimeException e) {
+            if (e instanceof HoldfastException.Busy && SpringThread.hasTransaction()) checkPool(lock.getName());
             if (isStrict && SpringThread.canObserveEnd()) TransactionLocks.current().lockFailure = e;
             throw e;
         }

@@ -30,7 +30,7 @@ record JoiningRunner(
     @Override
     public Object run(Call call) throws Exception {
         PlatformTransactionManager completed = outer.findCompleted();
-        if (completed != null) return OuterTransactions.suspend(completed, () -> runAlone(call));
+        if (completed != null) return runAfterEnd(completed, call);
         if (requiresNew) return runInNewTransaction(call);
         if (call.key == null && LockContext.holds(call.names, manager())) return call.proceed();
         if (!TransactionSynchronizationManager.isActualTransactionActive()) return runAlone(call);
@@ -39,6 +39,18 @@ record JoiningRunner(
         if (!TransactionSynchronizationManager.isCurrentTransactionReadOnly()) return joinAndRun(call);
         if (manager() != null) throw cannotJoin("which is read-only");
         return runAlone(call);
+    }
+
+    private Object runAfterEnd(PlatformTransactionManager completed, Call call) throws Exception {
+        try {
+            return OuterTransactions.suspend(completed, () -> runAlone(call));
+        } catch (HoldfastException.Busy e) {
+            if (!call.hasBegun() && settings.whenBusy != Settings.WhenBusy.SKIP && locks.keepsAny()) {
+                mistakes.warn(name() + " has waited in vain while a completed transaction kept its locks, for which "
+                        + "the holder may be waiting; make the listener @Async, or give all keys to the outer call");
+            }
+            throw e;
+        }
     }
 
     private Object runInNewTransaction(Call call) throws Exception {
