@@ -150,4 +150,17 @@ abstract class NestedCalls extends Habits {
         rival.close();
         assertThat(output).containsOnlyOnce("make the listener @Async");
     }
+
+    @Test
+    void aThreadLockEntersTheLockOfItsTransaction() throws Exception {
+        teller.locked(id, () -> {
+            underLock(() -> underLock(this::deposit));
+            assertTrue(store.asLock(id).isLocked());
+            return publish(() -> underLock(() -> teller.inNewTransaction(this::deposit)));
+        });
+        assertEquals(2, balance());
+        assertTrue(teller.locked(id, () -> store.asLock(id).tryLock()));
+        assertFalse(store.asLock(id).isLocked());
+        assertCode("HF_LOST", store.asLock(id)::unlock);
+    }
 }

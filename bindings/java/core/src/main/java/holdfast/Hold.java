@@ -28,6 +28,9 @@ final class Hold {
     final Grant grant;
     final long takenNanos = System.nanoTime();
     private final Level first;
+    /** Whether the grant belongs to a call of {@link Transactions}, which alone sets its lease and releases it. */
+    private final boolean isBorrowed;
+
     private final List<Level> levels = new ArrayList<>();
     /** The level that an open transaction keeps, or null. The thread can neither count it nor unlock it. */
     private Level kept;
@@ -37,9 +40,10 @@ final class Hold {
     /** Whether a re-entry may pass over a loss. A firm lease is often left to run out on purpose. */
     private boolean isLossKnown;
 
-    Hold(Grant grant, Level first) {
+    Hold(Grant grant, Level first, boolean isBorrowed) {
         this.grant = grant;
         this.first = first;
+        this.isBorrowed = isBorrowed;
         isLossKnown = first.isFirm();
         levels.add(first);
         applyLevels();
@@ -58,12 +62,12 @@ final class Hold {
     }
 
     boolean isKept() {
-        return kept != null;
+        return kept != null || (isBorrowed && grant.isHeld());
     }
 
     /** Tells whether the thread has neither unlocked this exclusive lock nor asked about its loss. */
     boolean isInUse() {
-        return abandoned == null && count(Mode.MUTEX) + count(Mode.WRITE) > 0;
+        return !isBorrowed && abandoned == null && count(Mode.MUTEX) + count(Mode.WRITE) > 0;
     }
 
     boolean isRenewed() {
@@ -105,7 +109,7 @@ final class Hold {
 
     /** A renewed grant covers any lease. A re-entry through the same Option.lease leaves the lease as it is. */
     private void coverLease(Level level) {
-        if (first.isRenewed()) return;
+        if (isBorrowed || first.isRenewed()) return;
         if (level.isFirm() || level.lease() > first.lease()) grant.extend(Duration.ofMillis(level.lease()));
         if (level.isFirm() && !grant.lease.isFirm()) grant.makeFirm().requireOk("");
     }
@@ -130,7 +134,8 @@ final class Hold {
 
     private void settle(Mode left) {
         if (isEmpty()) {
-            grant.close();
+            if (!isBorrowed) grant.close();
+            else if (!grant.hasOpenGuard) grant.requireHeld();
             return;
         }
         applyLevels();
@@ -139,6 +144,7 @@ final class Hold {
 
     /** A firm lease outlasts its thread. A fixed lease is renewed while a level needs a lock that is renewed. */
     private void applyLevels() {
+        if (isBorrowed) return;
         boolean outlastsThread = grant.lease.isFirm() && allLevels().allMatch(Level::isFirm);
         grant.lease.owner = outlastsThread ? null : Thread.currentThread();
         if (!first.isRenewed()) grant.setRenewal(isRenewed());
@@ -147,7 +153,7 @@ final class Hold {
     /** Frees the name, because the thread knows of the loss and may never unlock. */
     CompletableFuture<Reply> abandon() {
         isLossKnown = true;
-        if (abandoned == null) abandoned = grant.abandon();
+        if (abandoned == null) abandoned = isBorrowed ? CompletableFuture.completedFuture(null) : grant.abandon();
         return abandoned;
     }
 }

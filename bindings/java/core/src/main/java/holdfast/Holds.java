@@ -135,12 +135,24 @@ final class Holds {
     }
 
     void add(String name, Hold.Level level, Grant grant) {
+        push(new Key(name, level.mode()), new Hold(grant, level, false));
+        bind(grant);
+    }
+
+    /** Enters a mutex that the call around a transaction has taken. Returns false if there is none. */
+    boolean borrow(String name, Hold.Level level) {
+        Grant grant = ofTransaction(name);
+        if (grant == null || level.mode() != Mode.MUTEX || latest(name, Mode.WRITE) != null) return false;
+        push(new Key(name, Mode.MUTEX), new Hold(grant, level, true));
+        return true;
+    }
+
+    private void push(Key key, Hold hold) {
         if (holds.size() >= sweepSize) sweep();
-        Deque<Hold> ofName = holds.computeIfAbsent(new Key(name, level.mode()), key -> new ArrayDeque<>(2));
+        Deque<Hold> ofName = holds.computeIfAbsent(key, absent -> new ArrayDeque<>(2));
         ofName.forEach(Hold::abandon);
         if (ofName.size() > 1) ofName.removeLast();
-        ofName.addFirst(new Hold(grant, level));
-        bind(grant);
+        ofName.addFirst(hold);
     }
 
     void leave(String name, Mode mode) {

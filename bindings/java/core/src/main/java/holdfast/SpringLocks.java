@@ -287,7 +287,7 @@ public final class SpringLocks {
         Grant owned = TransactionLocks.current().ownersGrant(name);
         if (owned != null) return owned;
         Grant kept = keptGrant(name);
-        if (kept != null && holds().latest(name, Mode.MUTEX) == null) { // a ThreadLock cannot enter it again
+        if (kept != null && holds().latest(name, Mode.MUTEX) == null) {
             guard(List.of(kept));
             return kept;
         }

@@ -28,7 +28,8 @@ import java.util.concurrent.locks.Lock;
  * <p><b>Transactions.</b> With the Spring Boot starter's {@code holdfast.strict}, a mutex or a write lock that is taken
  * inside a transaction guards that transaction, and its name stays taken until the transaction ends. If such an
  * attempt throws, the {@code unlock()} of a {@code finally} block does nothing, so the caller gets the refusal. A lock
- * also guards the transactions that begin under it.
+ * also guards the transactions that begin under it. In both modes of the starter, a mutex can re-enter the lock of a
+ * {@code @Locked} transaction. That lock keeps its own lease, and still ends with the transaction.
  *
  * <p><b>Failures.</b> Each method that asks the store throws a {@link HoldfastException} if the store fails, and then
  * has acquired nothing. A thread never waits for a name that it holds through a {@code ThreadLock}, {@link Store#once}
@@ -182,6 +183,7 @@ public final class ThreadLock implements Lock {
         Hold.Level level = Hold.Level.of(mode, request);
         Hold hold = holds.latest(name, mode);
         if (hold != null && hold.reenter(level)) return;
+        if (store.springLocks != null && holds.borrow(name, level)) return;
         Grant grant = store.acquire(mode.op, List.of(name), request);
         holds.add(name, level, grant);
     }
