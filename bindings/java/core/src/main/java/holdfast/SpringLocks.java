@@ -251,10 +251,14 @@ public final class SpringLocks {
      * @param worked how long it has run
      * @param hasReturned false if it has thrown
      */
-    public void afterLoss(String place, List<Grant> grants, List<Option> options, Duration worked, boolean hasReturned) {
+    public void afterLoss(
+            String place, List<Grant> grants, List<Option> options, Duration worked, boolean hasReturned) {
         if (hasReturned && LossRule.COMMITS) return;
         long limit = Terms.timeLimit(Option.collect(options.toArray(Option[]::new)));
-        long held = grants.stream().mapToLong(grant -> grant.granted.elapsed()).max().orElse(0);
+        long held = grants.stream()
+                .mapToLong(grant -> grant.granted.elapsed())
+                .max()
+                .orElse(0);
         SpringThread.forbidCommit(LossRule.refusal(place, limit, held, worked.toMillis()));
     }
 

@@ -21,7 +21,11 @@ import org.springframework.util.function.SingletonSupplier;
  * Spring's advice for a method's {@code @CacheEvict} and {@code @CachePut}. The cache must change after the commit and
  * before the release, and no place in the proxy lies between those two. So the call runs this advice itself.
  */
-record CacheAdvice(Advisor advisor, CacheInterceptor interceptor, Supplier<CacheUndo> undo, Collection<CacheOperation> operations) {
+record CacheAdvice(
+        Advisor advisor,
+        CacheInterceptor interceptor,
+        Supplier<CacheUndo> undo,
+        Collection<CacheOperation> operations) {
     /** Returns null unless such advice precedes this advisor. A hit of a mere {@code @Cacheable} needs no lock. */
     static CacheAdvice findBefore(Advisor next, Advised proxy, Method method, Class<?> type, BeanFactory beans) {
         for (Advisor advisor : Arrays.copyOf(proxy.getAdvisors(), proxy.indexOf(next))) {
