@@ -2,6 +2,7 @@
 package bank;
 
 import static bank.Support.applicationOn;
+import static bank.Support.assertCode;
 import static bank.Support.balanceIn;
 import static bank.Support.depositIn;
 import static bank.Support.newTenant;
@@ -9,6 +10,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import holdfast.Grant;
 import holdfast.JdbcTransactions;
 import holdfast.Store;
 import holdfast.ThreadLock;
@@ -16,6 +18,7 @@ import javax.sql.DataSource;
 import org.apache.shardingsphere.driver.api.yaml.YamlShardingSphereDataSourceFactory;
 import org.junit.jupiter.api.Test;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 /** ShardingSphere is refused only if a transaction can reach several databases. */
@@ -69,6 +72,19 @@ class ShardingTest {
             teller.withoutLock(() -> depositIn(source));
             lock.unlock();
             assertEquals(3, balanceIn(first));
+        });
+    }
+
+    @Test
+    void aCaughtRefusalFailsTheCommit() throws Exception {
+        DataSource source = sharded(first);
+        applicationOn(source).run(context -> {
+            Teller teller = context.getBean(Teller.class);
+            Grant stale = context.getBean(Store.class).lock(id);
+            stale.close();
+            teller.locked(id, () -> depositIn(source));
+            assertCode("HF_STALE", () -> teller.withoutLock(
+                    () -> assertCode("HF_STALE", () -> stale.guard(DataSourceUtils.getConnection(source)))));
         });
     }
 }

@@ -57,6 +57,8 @@ public final class Jdbc {
         for (String stamp : stamps.stream().sorted().toList()) {
             if (database.isMysql) {
                 guardOnMysql(database, stamp);
+            } else if (Shards.wraps(database.connection)) {
+                Shards.guardOnPostgresql(database, stamp);
             } else if (Savepoint.needsJdbc(database)) {
                 guardUnderSavepoint(database, stamp);
             } else {

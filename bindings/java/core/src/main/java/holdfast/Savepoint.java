@@ -5,8 +5,7 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * A savepoint in the application's transaction. It is sent as SQL, which also works in a transaction that was begun
- * by SQL, where JDBC refuses savepoints. Druid's wall filter admits only those of JDBC, and ShardingSphere cannot parse
- * the script that holds PostgreSQL's guard.
+ * by SQL, where JDBC refuses savepoints. Druid's wall filter admits only those of JDBC.
  */
 final class Savepoint {
     private static final AtomicLong COUNT = new AtomicLong();
@@ -26,8 +25,7 @@ final class Savepoint {
     }
 
     static boolean needsJdbc(Database database) {
-        boolean isParsed = database.isBehindDruid() || (!database.isMysql && Shards.wraps(database.connection));
-        return isParsed && !database.isAutoCommit();
+        return database.isBehindDruid() && !database.isAutoCommit();
     }
 
     void release() {

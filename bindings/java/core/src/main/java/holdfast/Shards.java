@@ -4,7 +4,7 @@ package holdfast;
 import java.sql.Connection;
 import java.util.Map;
 
-/** Refuses ShardingSphere with several databases. It sends a statement that names no table to any one of them. */
+/** What the guards need behind ShardingSphere. */
 final class Shards {
     private static final Class<?> CONNECTION =
             Libraries.find("org.apache.shardingsphere.driver.jdbc.core.connection.ShardingSphereConnection");
@@ -15,12 +15,31 @@ final class Shards {
         return Wrappers.find(connection, CONNECTION) != null;
     }
 
+    /** ShardingSphere sends a statement that names no table to any one of its databases. */
     static void requireOne(Connection connection) {
         Object sharded = Wrappers.find(connection, CONNECTION);
         if (sharded == null || hasOneDatabase(sharded)) return;
         String text = "ShardingSphere spreads this transaction over several databases, so a guard or a mark would not "
                 + "be where the data is; use a transaction manager on the data source of one database";
         throw HoldfastException.of("HF_ETRANSACTION", text);
+    }
+
+    /**
+     * After any error of PostgreSQL, ShardingSphere turns the commit into a silent rollback, even with a savepoint. So
+     * a missing routine, which the caller may tolerate, must cause no error, and a refusal must forbid the commit.
+     */
+    static void guardOnPostgresql(Database database, String stamp) {
+        String probe = "SELECT has_function_privilege(to_regproc('holdfast_join'), 'EXECUTE')";
+        if (!database.query(probe, row -> row.getBoolean(1))) {
+            String text = "this database lacks holdfast_join, or this account may not call it; install the guards";
+            throw HoldfastException.of("HF_ETRANSACTION", text);
+        }
+        try {
+            database.execute("SELECT holdfast_join(?, ?)", stamp, Database.WAIT);
+        } catch (HoldfastException e) {
+            if (Libraries.HAS_SPRING && SpringThread.commits(database.connection)) SpringThread.forbidCommit(e);
+            throw e;
+        }
     }
 
     /** Replicas count too, because it sends such statements to them even inside a transaction. */
