@@ -29,7 +29,7 @@ def test_a_url_in_the_wrong_place(sandbox, subcommand, url):
     options = set(re.findall(r"--[a-z][a-z-]+", output(sandbox, subcommand, "--help")))
     options -= {"--store", "--command", "--on-end"}  # a script's messages are the shell's
     places = [[url], [url, "name", "true"], ["name", url], ["name", f"--store={url}", "true"], [f"--store {url}"]]
-    places += [[f"{option}={url}", "name", "true"] for option in [*options, "--url", "--s", "-store"]]
+    places += [[f"{option}={url}", "name", "true"] for option in ["--note", *sorted(options), "--url", "--s", "-store"]]
     lines = [[url, *start], [f"--store={url}", *start], *([*start, *place] for place in places)]
     assert [(line, text) for line in lines if SECRET in (text := output(sandbox, *line))] == []
 

@@ -103,6 +103,7 @@ FLAGS = (
 )
 
 # The certificate {local} is for 127.0.0.1 and localhost, and {elsewhere} for elsewhere.example.
+FENCES = {"clock": "", "redisson": "fence=redisson", "kept": "fence-keep=1h"}
 TLS = {
     "no": "",
     "yes": "tls=yes&ca={local}",
@@ -138,7 +139,8 @@ URL_OPTIONS = (
     Factor("news", {"yes": "", "no": "news=no"}, (*REDIS, *DATABASES)),
     Factor("layout", {"redisson": "", "plain": "layout=plain"}, REDIS),
     Factor("prefix", switch("prefix=app:"), REDIS),
-    Factor("fence", {"clock": "", "redisson": "fence=redisson", "kept": "fence-keep=1h"}, REDIS[:3]),
+    Factor("fence", FENCES | {"forgotten": "forget-fences=yes"}, ("redis", "redis-sentinel")),
+    Factor("fence", FENCES, ("redis-cluster",)),
     Factor("fence", {"no": "", "majority": "fence=majority", "kept": "fence=majority&fence-keep=1h"}, ("redlock",)),
     Factor("hand-over", switch("hand-over=yes"), REDIS),
     Factor("fair-wait", switch("fair-wait=10s"), REDIS[:3]),
