@@ -29,11 +29,24 @@ static char *escape_field(const char *field, size_t size)
     return text_escape(field, strnlen(field, size));
 }
 
+/* A full note may be a URL that was cut off before its '@'. The dots tell hf_redact() of that cut. */
+static char *escape_note(const hf_holder *holder)
+{
+    char   cut[sizeof(holder->note) + sizeof("...")], shown[sizeof(cut)];
+    size_t length = strnlen(holder->note, sizeof(holder->note));
+
+    snprintf(cut, sizeof(cut), "%.*s...", (int)length, holder->note);
+    memcpy(shown, cut, strlen(cut) + 1);
+    if (length + 1 >= sizeof(holder->note) && strcmp(hf_redact(shown, sizeof(shown)), cut) != 0)
+        return escape_field(shown, sizeof(shown));
+    return escape_field(holder->note, sizeof(holder->note));
+}
+
 static char *format(const hf_holder *holder, const char *preposition)
 {
     char *host = escape_field(holder->host, sizeof(holder->host));
     char *program = escape_field(holder->program, sizeof(holder->program));
-    char *note = escape_field(holder->note, sizeof(holder->note));
+    char *note = escape_note(holder);
     char *text = NULL, since[40] = "", at[32], pid[24] = "";
 
     if (holder->since_ms > 0)
