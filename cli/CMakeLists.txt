@@ -57,42 +57,42 @@ add_executable(holdfast_cli
   common/table.c
   common/text.c
   guard/guard.c
-  run/command.c
-  run/display.c
-  run/drain.c
-  run/force.c
-  run/guardian.c
-  run/guardian_loop.c
-  run/helper.c
-  run/hook.c
-  run/job.c
+  run/guardian/command.c
+  run/waiting/display.c
+  run/supervision/drain.c
+  run/waiting/force.c
+  run/guardian/guardian.c
+  run/guardian/guardian_loop.c
+  run/process/helper.c
+  run/guardian/hook.c
+  run/process/job.c
   run/latch.c
-  run/lifeline.c
-  run/loan.c
+  run/guardian/lifeline.c
+  run/waiting/loan.c
   run/lock.c
-  run/long_wait.c
-  run/master.c
-  run/members.c
-  run/nested.c
-  run/notify.c
-  run/notify_proxy.c
-  run/numbers.c
-  run/once.c
-  run/options.c
-  run/periodic.c
-  run/process.c
-  run/relay.c
-  run/request.c
-  run/result.c
+  run/waiting/long_wait.c
+  run/supervision/master.c
+  run/process/members.c
+  run/waiting/nested.c
+  run/systemd/notify.c
+  run/systemd/notify_proxy.c
+  run/waiting/numbers.c
+  run/once/once.c
+  run/options/options.c
+  run/once/periodic.c
+  run/process/process.c
+  run/once/relay.c
+  run/options/request.c
+  run/once/result.c
   run/run.c
   run/session.c
-  run/signals.c
-  run/stray_words.c
-  run/supersede.c
-  run/supervise.c
-  run/terminal.c
-  run/wait.c
-  run/witness.c
+  run/process/signals.c
+  run/options/stray_words.c
+  run/waiting/supersede.c
+  run/supervision/supervise.c
+  run/supervision/terminal.c
+  run/waiting/wait.c
+  run/guardian/witness.c
   $<IF:$<BOOL:${HF_HAVE_MALLINFO2}>,bench/heap_glibc.c,bench/heap_unknown.c>)
 target_include_directories(holdfast_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(holdfast_cli PRIVATE Holdfast::holdfast PkgConfig::SMARTCOLS)

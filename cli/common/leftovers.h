@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * *Leftovers* are the processes for which `run` keeps the lock after its command was killed or stopped (run/drain.h).
- * Meanwhile it holds a companion, whose note names them. So `show` and `jobs` see them on any store and machine.
+ * *Leftovers* are the processes for which `run` keeps the lock after its command was killed or stopped
+ * (run/supervision/drain.h). Meanwhile it holds a companion, whose note names them. So `show` and `jobs` see them on
+ * any store and machine.
  */
 #ifndef CLI_LEFTOVERS_H
 #define CLI_LEFTOVERS_H

@@ -12,9 +12,9 @@
 #include "common/lost_output.h"
 #include "common/store.h"
 #include "common/subcommands.h"
-#include "run/notify.h"
+#include "run/options/stray_words.h"
 #include "run/run.h"
-#include "run/stray_words.h"
+#include "run/systemd/notify.h"
 
 #define STEP_MS 1000
 #define FRESH_US 250000 /* a latch reads no more often than this */

@@ -15,9 +15,9 @@
 #include "common/run_metrics.h"
 #include "common/subcommands.h"
 #include "common/text.h"
-#include "run/command.h"
-#include "run/notify.h"
-#include "run/stray_words.h"
+#include "run/guardian/command.h"
+#include "run/options/stray_words.h"
+#include "run/systemd/notify.h"
 
 #define LINGER_MS 60000      /* longest sleep while staying alive for --at-least */
 #define FLUSH_MS 500         /* a slow reader of messages delays the command this long at most */

@@ -5,13 +5,13 @@
 
 #include <holdfast.h>
 
-#include "run/guardian.h"
-#include "run/loan.h"
-#include "run/numbers.h"
-#include "run/options.h"
-#include "run/relay.h"
-#include "run/signals.h"
-#include "run/terminal.h"
+#include "run/guardian/guardian.h"
+#include "run/once/relay.h"
+#include "run/options/options.h"
+#include "run/process/signals.h"
+#include "run/supervision/terminal.h"
+#include "run/waiting/loan.h"
+#include "run/waiting/numbers.h"
 
 struct run {
     struct run_options   options;

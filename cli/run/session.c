@@ -12,9 +12,9 @@
 #include "common/secret.h"
 #include "common/store.h"
 #include "common/text.h"
-#include "run/nested.h"
-#include "run/notify.h"
 #include "run/run.h"
+#include "run/systemd/notify.h"
+#include "run/waiting/nested.h"
 
 #define DRAIN_MS 1000         /* time to retry a release that the store did not answer */
 #define LONG_DRAIN_MS 10000   /* the same, if the name would stay taken for more than LONG_LEASE_MS */

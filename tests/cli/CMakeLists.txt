@@ -2,9 +2,11 @@
 set(cli ${PROJECT_SOURCE_DIR}/cli)
 hf_test(NAME cli-units SOURCES units.c ${cli}/common/duration.c ${cli}/common/text.c ${cli}/common/secret.c)
 target_include_directories(test_cli-units PRIVATE ${cli})
-hf_test(NAME cli-guardian SOURCES guardian.c ${cli}/run/guardian.c ${cli}/run/guardian_loop.c ${cli}/run/command.c
-                                  ${cli}/run/helper.c ${cli}/run/hook.c ${cli}/run/job.c ${cli}/run/signals.c
-                                  ${cli}/run/lifeline.c ${cli}/run/members.c ${cli}/run/process.c ${cli}/run/witness.c)
+hf_test(NAME cli-guardian SOURCES guardian.c
+  ${cli}/run/guardian/command.c ${cli}/run/guardian/guardian.c ${cli}/run/guardian/guardian_loop.c
+  ${cli}/run/guardian/hook.c ${cli}/run/guardian/lifeline.c ${cli}/run/guardian/witness.c
+  ${cli}/run/process/helper.c ${cli}/run/process/job.c ${cli}/run/process/members.c
+  ${cli}/run/process/process.c ${cli}/run/process/signals.c)
 target_include_directories(test_cli-guardian PRIVATE ${cli})
 target_link_options(test_cli-guardian PRIVATE -Wl,--wrap=setpgid,--wrap=waitpid)
 

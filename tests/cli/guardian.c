@@ -16,7 +16,7 @@
 #include <cmocka.h>
 
 #include "common/clock.h"
-#include "run/guardian.h"
+#include "run/guardian/guardian.h"
 
 /* The linker (--wrap) redirects calls to __wrap_*. The __real_* symbols are the C library's functions.
  * The linker refuses a hidden wrapper if a shared library calls the function too. */

@@ -21,7 +21,7 @@
 #include "common/secret.h"
 #include "common/text.h"
 #include "faults/fuzz/fuzz.h"
-#include "run/options.h"
+#include "run/options/options.h"
 
 #define WORDS_MAX 40
 

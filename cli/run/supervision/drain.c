@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: MIT */
+/* See drain.h. */
+#include "run/supervision/drain.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "common/clock.h"
+#include "common/exit.h"
+#include "common/log.h"
+#include "run/systemd/notify.h"
+
+#define STEP_MS 100
+#define SURVEY_MIN_MS 250
+#define SURVEY_MAX_MS 5000
+#define REPORT_AFTER_US 500000 /* a quick shutdown needs no message */
+#define QUIET_STOP_US 5000000  /* with -q, nor does one of this length after a stop */
+#define POST_EVERY_US 5000000
+#define CODE_TIMED_OUT 124 /* of timeout(1) */
+#define TEXT_SIZE 80
+
+static void await_members(struct drain *drain, bool reports)
+{
+    drain->awaits = true;
+    drain->report_us = reports ? clock_now_us() + REPORT_AFTER_US : 0;
+    atomic_store(&drain->run->guardian.page->drains, true);
+}
+
+/* `told`: they have got a signal to stop. */
+static void await_leftovers(struct drain *drain, bool told)
+{
+    await_members(drain, true);
+    drain->has_leftovers = true;
+    drain->post_us = drain->report_us;
+    if (told && drain->run->options.quiet)
+        drain->report_us = clock_now_us() + QUIET_STOP_US;
+}
+
+void drain_note_stop(struct drain *drain, int number)
+{
+    drain->stop = number;
+    drain->members.only_timed = false;
+    pids_free(&drain->members.told);
+    members_note_sessions(&drain->members);
+    await_leftovers(drain, true);
+}
+
+/* Returns whether a script is one command or a chain of them, with no exit and nothing in the background. */
+static bool is_simple(const char *script)
+{
+    for (const char *at = script; (at = strpbrk(at, ";\n&")) != NULL; at++)
+        if (*at != '&' || at == script || (at[-1] != '>' && at[-1] != '&' && at[1] != '&'))
+            return false;
+    return strstr(script, "exit ") == NULL;
+}
+
+/* With pipefail, a healthy script reports SIGPIPE. */
+static bool reports_signal(int status)
+{
+    int number = WEXITSTATUS(status) - CODE_SIGNAL;
+
+    return number > 0 && number <= SIGTERM && number != SIGPIPE;
+}
+
+/* The shell of -c tells by its exit code that its command has died. But git exits with the code of SIGHUP after a usage
+ * error, and a terminal that hangs up tells the whole group. */
+static bool ended_by_signal(const struct run_options *options, int status)
+{
+    if (WIFSIGNALED(status))
+        return true;
+    return options->argv == options->shell && is_simple(options->shell[2]) && reports_signal(status) &&
+           WEXITSTATUS(status) != CODE_SIGNAL + SIGHUP;
+}
+
+/* timeout(1) signals its whole group, but waits for its child alone. */
+static void await_timed_groups(struct drain *drain)
+{
+    if (drain->members.latest.timed.count + drain->members.earlier.timed.count == 0)
+        return;
+    await_leftovers(drain, true);
+    drain->members.only_timed = true;
+}
+
+static void hint_at_forking(const struct run *run)
+{
+    struct pids left = {0};
+    char        text[TEXT_SIZE];
+
+    if (!run->options.quiet && isatty(STDERR_FILENO))
+        process_add_children(run->guardian.pid, &left);
+    if (left.count > 0)
+        log_message("the command has left %s running without the lock; to hold %s until all its processes have ended, "
+                    "add --forking",
+                    members_describe(&left, text, sizeof(text)), run->escaped_name);
+    pids_free(&left);
+}
+
+/* The groups of other members get the signal with the next step. */
+static void terminate_leftovers(struct drain *drain)
+{
+    struct pids left = {0};
+    char        text[TEXT_SIZE];
+
+    members_add_children(&drain->members, drain->members.guardian, &left);
+    if (left.count > 0)
+        log_message("the command has died, but not the whole job: terminating %s",
+                    members_describe(&left, text, sizeof(text)));
+    pids_free(&left);
+    members_note_sessions(&drain->members);
+    drain->stop = SIGTERM;
+    guardian_send(&drain->run->guardian, GUARDIAN_SIGNAL, SIGTERM);
+}
+
+static void await_after_crash(struct drain *drain)
+{
+    await_leftovers(drain, false);
+    if (drain->run->options.kill_leftovers)
+        terminate_leftovers(drain);
+}
+
+void drain_begin(struct drain *drain, int status, bool told)
+{
+    const struct run_options *options = &drain->run->options;
+
+    drain->active = true;
+    if (told)
+        await_leftovers(drain, true);
+    else if (ended_by_signal(options, status))
+        await_after_crash(drain);
+    else if (options->forking)
+        await_members(drain, options->verbose && !options->quiet);
+    else if (WEXITSTATUS(status) == CODE_TIMED_OUT || reports_signal(status))
+        await_timed_groups(drain);
+    if (!drain->awaits && drain->run->lender.count == 0)
+        hint_at_forking(drain->run);
+}
+
+void drain_forward(struct drain *drain, int number)
+{
+    struct pids left = {0}, told = {0};
+
+    if (!drain->active || !drain->awaits || !pids_add(&told, drain->group))
+        return;
+    members_add_children(&drain->members, drain->members.guardian, &left);
+    members_signal_groups(&left, number, &told);
+    pids_free(&left);
+    pids_free(&told);
+}
+
+/* A script starts its background commands with SIGINT ignored. */
+static bool ignores_keyboard(const struct drain *drain, const struct pids *left)
+{
+    struct process first;
+
+    return drain->run->terminal.given && left->count > 0 && process_read(left->at[0], &first) &&
+           process_mask_has(first.ignored, SIGINT);
+}
+
+static const char *advice(const struct drain *drain, const struct pids *left)
+{
+    if (drain->run->options.kill_leftovers)
+        return "";
+    if (ignores_keyboard(drain, left))
+        return "; it ignores Ctrl-C, so to end it press Ctrl-Z and type 'kill %'";
+    return drain->has_leftovers ? "; --kill-leftovers would end such processes" : "";
+}
+
+static const char *describe(const struct pids *left, char text[TEXT_SIZE])
+{
+    return left->count > 0 ? members_describe(left, text, TEXT_SIZE) : "its process group";
+}
+
+static void report(struct drain *drain, const struct pids *left)
+{
+    char text[TEXT_SIZE];
+
+    if (drain->report_us == 0 || clock_now_us() < drain->report_us)
+        return;
+    drain->report_us = 0;
+    log_message("the command has ended, but not the whole job: holding %s, and waiting for %s%s",
+                drain->run->escaped_name, describe(left, text), advice(drain, left));
+}
+
+/* Tells systemd and other clients. A borrowed grant is listed under the outer run. */
+static void post(struct drain *drain, const struct pids *left)
+{
+    struct run *run = drain->run;
+    bool        is_sole = run->options.kind == RUN_MUTEX || run->options.kind == RUN_WRITER;
+    char        text[TEXT_SIZE];
+
+    if (clock_now_us() < drain->post_us)
+        return;
+    drain->post_us = clock_now_us() + POST_EVERY_US;
+    const char *processes = describe(left, text);
+    notify_status("holding %s, and waiting for %s to end", run->escaped_name, processes);
+    if (!run->borrowed)
+        leftovers_post(&drain->notice, run->client, run->options.name, is_sole, processes);
+}
+
+/* Each step kills again, since the guardian adopts the children of what was killed. Beside the groups of timeout(1),
+ * the command's group was left on purpose. */
+static void kill_after_grace(struct drain *drain, const struct pids *left)
+{
+    struct pids told = {0};
+    char        text[TEXT_SIZE];
+
+    if (drain->kill_us == 0)
+        drain->kill_us = clock_now_us() + drain->run->plan.grace_us;
+    if (clock_now_us() < drain->kill_us)
+        return;
+    if (!drain->killed)
+        log_message("the job has not ended within its --grace: killing %s", describe(left, text));
+    drain->killed = true;
+    members_signal_groups(left, SIGKILL, &told);
+    if (!drain->members.only_timed)
+        guardian_send(&drain->run->guardian, GUARDIAN_SIGNAL, SIGKILL);
+    pids_free(&told);
+}
+
+static void attend_to(struct drain *drain, const struct pids *left)
+{
+    report(drain, left);
+    if (drain->has_leftovers)
+        post(drain, left);
+    if (drain->has_leftovers && drain->run->options.kill_leftovers)
+        kill_after_grace(drain, left);
+}
+
+/* Without /proc, only the command's group can be seen. */
+static bool has_members(struct drain *drain)
+{
+    struct pids left = {0};
+    bool        has_group = kill(-drain->group, 0) == 0 || errno != ESRCH;
+
+    members_note_sessions(&drain->members);
+    bool listed = members_add_children(&drain->members, drain->members.guardian, &left);
+    bool remain = left.count > 0 || drain->members.forking || (!listed && has_group);
+    pids_add(&drain->members.told, drain->group);
+    if (drain->stop != 0)
+        members_signal_groups(&left, drain->stop, &drain->members.told);
+    if (!has_group) /* Ctrl-C would reach no process */
+        terminal_take(&drain->run->terminal, drain->group, true);
+    if (remain)
+        attend_to(drain, &left);
+    pids_free(&left);
+    return remain;
+}
+
+static int64_t held_ms(const struct drain *drain)
+{
+    return (clock_now_us() - drain->run->granted_us) / 1000;
+}
+
+/* Surveys become rarer as the job grows older. */
+static int survey_in_ms(const struct drain *drain)
+{
+    int64_t pause_ms = MIN(SURVEY_MIN_MS + drain->surveyed_ms / 50, SURVEY_MAX_MS);
+
+    if (drain->active || drain->awaits)
+        return INT_MAX;
+    return (int)MAX(drain->surveyed_ms + pause_ms - held_ms(drain), 0);
+}
+
+void drain_step(struct drain *drain)
+{
+    if (survey_in_ms(drain) == 0) {
+        members_survey(&drain->members, drain->group);
+        drain->surveyed_ms = held_ms(drain);
+    }
+    if (!drain->active || (drain->awaits && has_members(drain)) || drain->run->lender.count > 0)
+        return;
+    lender_close(&drain->run->lender);
+    drain->active = !guardian_send(&drain->run->guardian, GUARDIAN_LET_GO, 0);
+}
+
+int drain_step_ms(const struct drain *drain)
+{
+    bool serves =
+        drain->members.forking && !drain->has_leftovers && drain->report_us == 0 && !drain->run->terminal.given;
+
+    return drain->active && !serves ? STEP_MS : survey_in_ms(drain);
+}
+
+void drain_finish(struct drain *drain)
+{
+    leftovers_withdraw(&drain->notice);
+    members_free(&drain->members);
+}
