@@ -82,7 +82,8 @@
  *
  *  0 (HF_OK) is success. A positive status is an ordinary outcome, such as a busy lock. A negative status is a failure.
  *  An hf_error argument may be NULL. It belongs to the caller and is written only when the result is not HF_OK. Its
- *  text is a printable sentence that says what failed, on which server, and what to do.
+ *  text is a printable sentence that says what failed, on which server, and what to do. Test the status, because the
+ *  text may change in any release. docs/reference/errors.md has the remedy for each status.
  *
  *
  * ARGUMENTS

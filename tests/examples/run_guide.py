@@ -45,7 +45,9 @@ LIBRARY = sys.argv[5] if sys.argv[4:5] == ["c"] else None
 SCHEME = URL.partition(":")[0]
 PAGES = ["guide/tutorial.md", "guide/shell.md", "guide/recipes.md", "guide/migration.md", "guide/jobs.md",
          "operation/README.md", "operation/troubleshooting.md"]
-PROSE_PAGES = ["guide/concepts.md", "reference/guards.md", "guide/c.md"]  # the first two forms check only their text
+# The first two forms check only the text of these pages.
+PROSE_PAGES = ["guide/concepts.md", "guide/c.md", "reference/guards.md", "reference/transactions/sql.md",
+               "reference/errors.md", "reference/metrics.md"]
 STORE_PAGES = {"mysql": "databases", "postgresql": "databases", "redis-sentinel": None, "redis-cluster": None}
 CASE = os.environ.get("HF_CASE", "")
 
@@ -250,8 +252,8 @@ def check_texts(pages):
         manual = file.read()
     header = "".join(open(path).read() for path in glob.glob(os.path.join(ROOT, "include/**/*.h"), recursive=True))
     texts = {page: open(os.path.join(DOCS, page)).read() for page in pages}
-    with open(os.path.join(ROOT, "bindings", "go", "errors.go")) as file:
-        client_codes = " ".join(re.findall(r'"(HF_\w+)"', file.read()))  # some, such as HF_EAGENT, do not exist in C
+    with open(os.path.join(ROOT, "bindings", "node", "src", "error.ts")) as file:
+        client_codes = " ".join(re.findall(r"'(HF_\w+)'", file.read()))  # some, such as HF_EAGENT, do not exist in C
     for page, text in texts.items():
         yield from check_text(page, text, manual, f"{header} {client_codes}")
     known = subprocess.run([HOLDFAST, "--version"], check=True, capture_output=True, text=True).stdout
@@ -259,8 +261,11 @@ def check_texts(pages):
         if not re.search(rf"[ (]{re.escape(scheme)}[ )\n]", known):
             yield f"the manual mentions {scheme}:, which holdfast --version does not list"
     for status in re.findall(r"(?m)^    (HF_\w+) = -?\d+,? +/\*", header[:header.index("hf_status_name")]):
-        if f"`{status}`" not in texts["operation/troubleshooting.md"]:
-            yield f"operation/troubleshooting.md: {status} is not documented"
+        if f"`{status}`" not in texts["reference/errors.md"]:
+            yield f"reference/errors.md: {status} is not documented"
+    for code in re.findall(r"(?m)^\.It (\d+)$", manual[manual.index(".Sh EXIT STATUS"):]):
+        if f"| Exit code {code} |" not in texts["reference/errors.md"]:
+            yield f"reference/errors.md: the exit code {code} is not documented"
     for field in re.findall(r"(?m)^\| `(\w+)`", texts["operation/README.md"]):
         if not field.startswith("HF_") and not re.search(rf" {field};", header):
             yield f"operation/README.md: admin.h has no field {field}"

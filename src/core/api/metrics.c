@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* hf_metrics(): a snapshot as OpenMetrics text. docs/operation/README.md lists the names. */
+/* hf_metrics(): a snapshot as OpenMetrics text. docs/reference/metrics.md lists the names. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
