@@ -23,7 +23,7 @@ def take(buffer, size_of):
 
 
 class Protocol:
-    UNAVAILABLE = FULL = ()  # see "Refusals that pass" in docs/stores/README.md
+    UNAVAILABLE = FULL = ()  # see "Temporary and permanent errors" in docs/stores/README.md
 
     @staticmethod
     def unknown(random):

@@ -384,7 +384,8 @@ class Lock(Stamped):
                 guard, which discards their unsaved changes. Saving such an object without that could lose the previous
                 holder's update.
             within: The longest wait for the lock and the guard together. With `within=10`, a call that has waited 7 s
-                for the lock waits at most 3 s at the guard. It does not limit the block.
+                for the lock waits at most 3 s at the guard. It does not limit the block. Always pass it: a call
+                without `within` is superseded, although it keeps working.
             timeout: The longest wait at the guard alone, where the open transaction of an earlier holder can block it.
                 Without `timeout` and `within`, only the server limits that wait. The lock has its own timeout.
             retries: How often a decorated function is called again after Stale or SerializationFailure. Each try

@@ -192,6 +192,7 @@ def once_in(
 
     Pass `commit=True` or a lock, so that a success is always a commit. Without them, the call joins a transaction that
     is open, and you must commit that. With a Session and with most drivers, even the read of a login opens one.
+    Outside a transaction, that plain form is superseded, as is a call without `within`. Both keep working.
 
     The with statement gives a `DatabaseJob`. The block always runs, so it must check `job.done`. If that is true,
     whatever the block writes is rolled back. A decorated function is not called if the work is done; see `PerCall`.
