@@ -37,7 +37,8 @@ endif()
 
 add_library(holdfast SHARED)
 target_link_libraries(holdfast PRIVATE holdfast_objects)
-set_target_properties(holdfast PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR})
+# The soname does not follow the major version, because programs of every release load libholdfast.so.0.
+set_target_properties(holdfast PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION 0)
 target_include_directories(holdfast INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
                                               $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 add_library(Holdfast::holdfast ALIAS holdfast)
