@@ -1,13 +1,15 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- SPDX-License-Identifier: MIT -->
-<project>
+<project child.project.url.inherit.append.path="false">
   <modelVersion>4.0.0</modelVersion>
   <groupId>holdfast</groupId>
   <artifactId>holdfast-parent</artifactId>
-  <version>0.6.0</version>
+  <version>${revision}</version>
   <packaging>pom</packaging>
+  <name>Holdfast's parent POM</name>
   <description>The settings that Holdfast's Java modules share</description>
   <licenses><license><name>MIT</name></license></licenses>
+  <!-- scripts/set-release writes url, scm and developers here. -->
   <modules>
     <module>core</module>
     <module>shedlock</module>
@@ -15,6 +17,7 @@
     <module>spring-boot-starter</module>
   </modules>
   <properties>
+    <revision>0.6.0</revision>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- The tests need an agent. The profile "tests" runs them if HOLDFAST_AGENT names one. -->
@@ -53,6 +56,7 @@
         <groupId>org.codehaus.mojo</groupId><artifactId>flatten-maven-plugin</artifactId><version>1.7.3</version>
         <configuration>
           <flattenMode>oss</flattenMode>
+          <updatePomFile>true</updatePomFile>
           <outputDirectory>${project.build.directory}</outputDirectory>
         </configuration>
         <executions>

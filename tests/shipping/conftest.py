@@ -10,7 +10,7 @@ import pytest
 
 from support import HOST, conda, output, server
 
-collect_ignore = ["install", "laptops", "portable"]  # suites with runners of their own
+collect_ignore = ["install", "laptops", "portable", "publishing"]  # suites with runners of their own
 
 
 @pytest.fixture(scope="session")

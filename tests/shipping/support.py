@@ -26,6 +26,10 @@ def output(*command: object, timeout: int = 300) -> str:
     return subprocess.check_output([str(word) for word in command], text=True, timeout=timeout).strip()
 
 
+def setting(key: str) -> str:
+    return output(ROOT / "scripts/release/setting", key)
+
+
 def prepare(script: str, *arguments: str) -> Path:
     """Returns the folder of a tool. The first call downloads or builds the tool, which is slow on a busy machine."""
     return Path(output(ROOT / "scripts/tools" / script, *arguments, timeout=3600))

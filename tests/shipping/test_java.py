@@ -10,11 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from support import BUILD, NATIVE, ROOT, conda, output
+from support import BUILD, NATIVE, ROOT, conda, output, setting
 
 pytestmark = pytest.mark.skipif(NATIVE != "x86_64", reason="the manual names the files for x86_64")
 
 DIST = BUILD / "dist"
+GROUP = setting("maven-group")
+GROUP_FOLDER = GROUP.replace(".", "/")
 MODULES = ["holdfast", "holdfast-shedlock", "holdfast-spring-integration", "holdfast-spring-boot-starter"]
 POM = """<project>
   <modelVersion>4.0.0</modelVersion>
@@ -47,10 +49,12 @@ def write_program(folder):
 def repository(tmp_path):
     """A local Maven repository without Holdfast. It shares the other libraries with the cache."""
     folder = tmp_path / "repository"
-    folder.mkdir()
-    for group in Path(output(ROOT / "scripts/cache-folder"), "spring").glob("*"):
-        if group.name != "holdfast":
-            (folder / group.name).symlink_to(group)
+    shared = Path(output(ROOT / "scripts/cache-folder"), "spring")
+    for depth, part in enumerate(parts := GROUP.split(".")):
+        folder.joinpath(*parts[:depth]).mkdir()
+        for other in shared.joinpath(*parts[:depth]).glob("*"):
+            if other.name not in {part, "holdfast"}:
+                (folder / other.relative_to(shared)).symlink_to(other)
     return folder
 
 
@@ -75,7 +79,7 @@ def test_the_two_jars_suffice(run, tmp_path):
 
 @pytest.mark.parametrize("module", MODULES)
 def test_each_module_has_sources_and_javadoc(module):
-    (folder,) = DIST.glob(f"maven/holdfast/{module}/[0-9]*")
+    (folder,) = DIST.glob(f"maven/{GROUP_FOLDER}/{module}/[0-9]*")
     for suffix in [".jar", "-sources.jar", "-javadoc.jar", ".pom"]:
         assert (folder / f"{module}-{folder.name}{suffix}").is_file(), suffix
 
@@ -114,10 +118,10 @@ def test_mvn_install_gives_all_modules_and_they_use_the_agent_on_the_path(run, t
     (tmp_path / "bin/holdfast").symlink_to(next(DIST.glob(f"holdfast-*-linux-{NATIVE}")))
     write_program(tmp_path)
     install = block("docs/guide/java.md", "sh", "mvn").splitlines()[0]
-    jar = "repository/holdfast/holdfast/*/holdfast-*[0-9].jar"
+    jar = f"repository/{GROUP_FOLDER}/holdfast/*/holdfast-*[0-9].jar"
     run(f"{install} -q -B; PATH=$PWD/bin:$PATH java -cp {jar} Order.java", SOURCE=str(source))
     for module in MODULES:
-        assert list(repository.glob(f"holdfast/{module}/*/*-javadoc.jar")), module
+        assert list(repository.glob(f"{GROUP_FOLDER}/{module}/*/*-javadoc.jar")), module
 
 
 APPLICATION = """package shop;
@@ -137,12 +141,13 @@ public class Shop {
     }
 }
 """
-STARTERS = """<dependencies>
+STARTERS = f"""<dependencies>
   <dependency>
     <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter</artifactId><version>3.5.16</version>
   </dependency>
   <dependency>
-    <groupId>holdfast</groupId><artifactId>holdfast-spring-boot-starter</artifactId><version>0.6.0</version>
+    <groupId>{GROUP}</groupId><artifactId>holdfast-spring-boot-starter</artifactId>
+    <version>{setting("version")}</version>
   </dependency>
 """
 

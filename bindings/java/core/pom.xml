@@ -5,9 +5,10 @@
   <parent>
     <groupId>holdfast</groupId>
     <artifactId>holdfast-parent</artifactId>
-    <version>0.6.0</version>
+    <version>${revision}</version>
   </parent>
   <artifactId>holdfast</artifactId>
+  <name>Holdfast</name>
   <description>Locks that hold across machines, and guards that keep your data right when a lock fails</description>
   <!-- A program that uses the client gets none of these. It is compiled against those that are provided. -->
   <dependencies>

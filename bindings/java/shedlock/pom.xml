@@ -5,13 +5,15 @@
   <parent>
     <groupId>holdfast</groupId>
     <artifactId>holdfast-parent</artifactId>
-    <version>0.6.0</version>
+    <version>${revision}</version>
   </parent>
   <artifactId>holdfast-shedlock</artifactId>
+  <name>Holdfast for ShedLock</name>
   <description>A LockProvider for ShedLock</description>
   <dependencies>
     <dependency>
-      <groupId>holdfast</groupId><artifactId>holdfast</artifactId><version>0.6.0</version>
+      <groupId>${project.groupId}</groupId><artifactId>holdfast</artifactId>
+      <version>${project.version}</version>
     </dependency>
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId><artifactId>shedlock-core</artifactId><version>6.6.1</version>

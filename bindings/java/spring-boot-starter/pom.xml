@@ -5,9 +5,10 @@
   <parent>
     <groupId>holdfast</groupId>
     <artifactId>holdfast-parent</artifactId>
-    <version>0.6.0</version>
+    <version>${revision}</version>
   </parent>
   <artifactId>holdfast-spring-boot-starter</artifactId>
+  <name>Holdfast for Spring Boot</name>
   <description>Holdfast for Spring Boot 3 and 4: the annotations Locked and Once, and a store from holdfast.url</description>
   <!-- One jar serves both. It is compiled against Boot 3, and an application's own Boot replaces these versions. -->
   <properties>
@@ -16,13 +17,16 @@
   </properties>
   <dependencies>
     <dependency>
-      <groupId>holdfast</groupId><artifactId>holdfast</artifactId><version>0.6.0</version>
+      <groupId>${project.groupId}</groupId><artifactId>holdfast</artifactId>
+      <version>${project.version}</version>
     </dependency>
     <dependency>
-      <groupId>holdfast</groupId><artifactId>holdfast-shedlock</artifactId><version>0.6.0</version>
+      <groupId>${project.groupId}</groupId><artifactId>holdfast-shedlock</artifactId>
+      <version>${project.version}</version>
     </dependency>
     <dependency>
-      <groupId>holdfast</groupId><artifactId>holdfast-spring-integration</artifactId><version>0.6.0</version>
+      <groupId>${project.groupId}</groupId><artifactId>holdfast-spring-integration</artifactId>
+      <version>${project.version}</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId><artifactId>spring-boot-autoconfigure</artifactId>

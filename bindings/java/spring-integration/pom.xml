@@ -5,13 +5,15 @@
   <parent>
     <groupId>holdfast</groupId>
     <artifactId>holdfast-parent</artifactId>
-    <version>0.6.0</version>
+    <version>${revision}</version>
   </parent>
   <artifactId>holdfast-spring-integration</artifactId>
+  <name>Holdfast for Spring Integration</name>
   <description>A LockRegistry for Spring Integration</description>
   <dependencies>
     <dependency>
-      <groupId>holdfast</groupId><artifactId>holdfast</artifactId><version>0.6.0</version>
+      <groupId>${project.groupId}</groupId><artifactId>holdfast</artifactId>
+      <version>${project.version}</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.integration</groupId><artifactId>spring-integration-core</artifactId>

@@ -25,7 +25,7 @@ def output(*command, **options):
 
 
 def test_metadata():
-    assert holdfast.__version__ == importlib.metadata.version("holdfast-locks")
+    assert holdfast.__version__ == importlib.metadata.version("holdfast-locks").partition("rc")[0]
     assert Path(holdfast.__file__).with_name("py.typed").exists()
 
 

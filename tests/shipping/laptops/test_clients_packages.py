@@ -79,7 +79,7 @@ def test_node_builds_from_the_source_in_cmd(tmp_path):
 
 
 def start_java(stack, dist, classifier, temporary, count):
-    jars = [dist / f"maven/holdfast/holdfast/{VERSION}/holdfast-{VERSION}{end}.jar" for end in ["", f"-{classifier}"]]
+    jars = [dist / f"holdfast-{VERSION}{end}.jar" for end in ["", f"-{classifier}"]]
     argv = [*java_command(*jars, built("java") / "tests"), f"-Djava.io.tmpdir={windows_path(temporary)}", "Worker"]
     workers = [stack.enter_context(WindowsWorker(argv, HOLDFAST_AGENT="")) for _ in range(count)]
     for worker in workers:

@@ -17,7 +17,8 @@
       <groupId>org.redisson</groupId><artifactId>redisson-spring-boot-starter</artifactId><version>4.7.0</version>
     </dependency>
     <dependency>
-      <groupId>holdfast</groupId><artifactId>holdfast-spring-boot-starter</artifactId><version>0.6.0</version>
+      <groupId>${holdfast.group}</groupId><artifactId>holdfast-spring-boot-starter</artifactId>
+      <version>${holdfast.version}</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-cache</artifactId>

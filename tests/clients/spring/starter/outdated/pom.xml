@@ -15,7 +15,8 @@
   <properties><junit-jupiter.version>5.12.2</junit-jupiter.version></properties>
   <dependencies>
     <dependency>
-      <groupId>holdfast</groupId><artifactId>holdfast-spring-boot-starter</artifactId><version>0.6.0</version>
+      <groupId>${holdfast.group}</groupId><artifactId>holdfast-spring-boot-starter</artifactId>
+      <version>${holdfast.version}</version>
     </dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-data-jpa</artifactId></dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-json</artifactId></dependency>
