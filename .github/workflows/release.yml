@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: MIT
+# Publishes a tag, as RELEASING.md describes. This workflow has never run, but make check T=rehearsal runs its scripts.
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+concurrency: release-${{ github.ref }}
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  check:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    environment: release
+    steps:
+      - uses: actions/checkout@v4
+      - run: scripts/release/check-tag "$GITHUB_REF_NAME"
+        env: # this step learns only whether each secret is set
+          SIGNING_KEY: ${{ secrets.SIGNING_KEY && 'set' }}
+          PYPI_TOKEN: ${{ secrets.PYPI_TOKEN && 'set' }}
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN && 'set' }}
+          MAVEN_CENTRAL_TOKEN: ${{ secrets.MAVEN_CENTRAL_TOKEN && 'set' }}
+          MAVEN_CENTRAL_URL: ${{ vars.MAVEN_CENTRAL_URL }}
+
+  # This job runs many downloaded tools, so it gets no secrets.
+  build:
+    needs: check
+    runs-on: ubuntu-latest
+    timeout-minutes: 240
+    container: debian:12 # the Debian packages and one of the wheels need the glibc that they are built with
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git curl bzip2 maven default-jdk-headless
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: make dist
+      - run: make docs
+      - run: scripts/release/check-files build
+      - uses: actions/upload-artifact@v4
+        with:
+          name: dist
+          path: build/dist/
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: build/docs/site/
+          retention-days: 30 # as long as a failed job can be run again
+
+  upload:
+    needs: build
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    environment: release
+    permissions:
+      contents: write # for the release's files and the Go module's tag
+      id-token: write # for npm's provenance
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+          path: build/dist/
+      - run: scripts/release/sign build
+        env:
+          SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
+          SIGNING_PASSPHRASE: ${{ secrets.SIGNING_PASSPHRASE }}
+      # Maven Central comes first, because it is the likeliest to refuse. Go's users need the agent from the files.
+      - run: scripts/release/upload build maven pypi npm files go
+        env:
+          GH_TOKEN: ${{ github.token }}
+          PYPI_TOKEN: ${{ secrets.PYPI_TOKEN }}
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+          NPM_CONFIG_PROVENANCE: "true"
+          MAVEN_CENTRAL_TOKEN: ${{ secrets.MAVEN_CENTRAL_TOKEN }}
+          MAVEN_CENTRAL_URL: ${{ vars.MAVEN_CENTRAL_URL }}
+
+  site:
+    needs: upload
+    if: ${{ !contains(github.ref_name, '-rc.') || vars.SITE_OF_CANDIDATES == 'true' }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    environment: github-pages
+    permissions:
+      pages: write
+      id-token: write
+    steps:
+      - uses: actions/deploy-pages@v4
