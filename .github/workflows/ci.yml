@@ -7,6 +7,8 @@ on:
     branches: [main]
   pull_request:
   workflow_dispatch:
+  schedule:
+    - cron: "17 4 * * 1"
 
 permissions:
   contents: read
@@ -41,6 +43,44 @@ jobs:
         with:
           name: logs
           path: build/ci/*.log
+
+  # The README's two commands, run by a user who is not root, on a machine that has services and AppArmor.
+  ubuntu:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - run: make demo
+      - run: env --default-signal make test
+
+  # The adapters use private members of some libraries, which any release of those may change.
+  newest-libraries:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    container:
+      image: debian:12
+      options: --privileged --init
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git curl bzip2 maven default-jdk-headless
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: lts/*
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: scripts/tools/unpin-libraries
+      - run: env --default-signal .ci/run build quick_transactions python newest_starter servers
+        env:
+          NPM_CONFIG_FORCE: "true" # one library's newest release may not yet accept another's
 
   # A release builds these files on Linux too.
   agents:
