@@ -150,6 +150,6 @@ endif()
 
 foreach(folder lib stores/conformance base core core/timeline stores api faults/torture faults/once guards
                compat/interop cli cli/monitor clients/python examples shipping/install faults/matrix faults/sweep
-               faults/fuzz clients/spring clients/transactions/c)
+               faults/fuzz clients/spring clients/transactions/c site)
   add_subdirectory(${folder})
 endforeach()
