@@ -11,7 +11,7 @@ from email.utils import format_datetime
 from pathlib import Path
 from xml.sax.saxutils import escape
 
-from choices import GROUP, VERSION, Refusal
+from .choices import GROUP, VERSION, Refusal
 
 # The files that tell users how to install today's release.
 INSTRUCTIONS = [
@@ -154,7 +154,7 @@ def edit_instructions(edits: Edits) -> None:
     for pattern, template in [
         (rf"(<artifactId>{MODULE}</artifactId>\s*<version>){VERSION}", rf"\g<1>{version}"),  # for Maven
         (rf"(?<![\w.-]){GROUP}:({MODULE}):{VERSION}", rf"{group}:\1:{version}"),  # for Gradle
-        (rf"[a-z0-9_/-]+/({MODULE})/{VERSION}/", rf"{group.replace('.', '/')}/\1/{version}/"),  # in a Maven repository
+        (rf"`[a-z0-9_/-]+/({MODULE})/{VERSION}/", rf"`{group.replace('.', '/')}/\1/{version}/"),  # a repository's path
         (rf"(holdfast(?:-[a-z][a-z0-9]*)*-){VERSION}", rf"\g<1>{version}"),  # the name of a release's file
         (rf"(?<=/releases/download/v){VERSION}(?=/holdfast-)", version),
     ]:
