@@ -54,7 +54,7 @@ def plain_env(folder):
     (folder / "git").write_text(f'[url "file://{folder}/"]\ninsteadOf = https://example.org/\n'
                                 '[protocol]\nallow = never\n[protocol "file"]\nallow = always\n')
     cache = subprocess.check_output([TREE / "scripts/cache-folder"], text=True).strip()
-    return {"PATH": os.environ["PATH"], "HOME": str(folder), "GIT_CONFIG_GLOBAL": str(folder / "git"), "HF_CACHE": cache}
+    return dict(PATH=os.environ["PATH"], HOME=str(folder), GIT_CONFIG_GLOBAL=str(folder / "git"), HF_CACHE=cache)
 
 
 @pytest.fixture(scope="module")
@@ -106,7 +106,8 @@ def published(world):
 def path_without_compiler(folder):
     (folder / "bin").mkdir()
     for name in {file.name for part in os.get_exec_path() for file in Path(part).glob("*")}:
-        if not COMPILER.fullmatch(name) and (program := shutil.which(name, path="/usr/bin" if name == "python3" else None)):
+        program = shutil.which(name, path="/usr/bin" if name == "python3" else None)  # not a version manager's
+        if program and not COMPILER.fullmatch(name):
             (folder / "bin" / name).symlink_to(program)
     return folder / "bin"
 
@@ -151,7 +152,8 @@ def test_go(takes_the_lock, tmp_path):
     readme = "bindings/go/README.md"
     module = re.search(r'import (".*?")', (TREE / readme).read_text())[1]
     (tmp_path / "main.go").write_text(block("docs/guide/go.md", "go", "package main").replace('"holdfast"', module))
-    agent = block(readme, "sh", "curl").replace(f"https://example.org/holdfast/releases/download/v{VERSION}", FILES.as_uri())
+    downloads = f"https://example.org/holdfast/releases/download/v{VERSION}"
+    agent = block(readme, "sh", "curl").replace(downloads, FILES.as_uri())
     assert "https:" not in agent
     takes_the_lock(f"go mod init order\n{block(readme, 'sh', 'go get')}{agent}go run main.go",
                    GOPRIVATE="example.org", GOPROXY="off", GOFLAGS="-modcacherw", GOTOOLCHAIN="local",
@@ -175,7 +177,8 @@ def test_java(takes_the_lock, published, tmp_path, group):
 def test_gradle_finds_the_agents_under_the_earlier_group(takes_the_lock, tmp_path):
     gradle = run("scripts/tools/conda-packages --no-deps gradle=9.3.1", TREE, os.environ).strip() + "/bin/gradle"
     dependencies = block("docs/operation/laptops.md", "kotlin").replace("org.example.holdfast", "holdfast")
-    (tmp_path / "build.gradle.kts").write_text('plugins { application }\napplication { mainClass = "Order" }\n' + dependencies)
+    application = 'plugins { application }\napplication { mainClass = "Order" }\n'
+    (tmp_path / "build.gradle.kts").write_text(application + dependencies)
     (tmp_path / "src/main/java").mkdir(parents=True)
     (tmp_path / "src/main/java/Order.java").write_text(block("docs/guide/java.md", "java", "class Order"))
     takes_the_lock(f"{gradle} --quiet --offline --no-daemon run", DIST=str(TREE / "build/dist"),

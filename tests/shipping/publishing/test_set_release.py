@@ -138,8 +138,8 @@ def test_a_release_does_not_start_while_something_is_missing(tree):
     tree.run("sed -i -E 's/^(address|site|maintainer|security-contact)=.*/\\1=/' release.conf")
     tree.run("scripts/set-release --maven-group holdfast")
     said = tree.refusal("scripts/release/check-tag v0.0.1")
-    for word in ["--address", "--site", "--maintainer", "--security-contact", "--maven-group", "needs the tag", *SECRETS]:
-        assert word in said
+    options = ["--address", "--site", "--maintainer", "--security-contact", "--maven-group"]
+    assert [word for word in [*options, "needs the tag", *SECRETS] if word not in said] == []
 
     tree.run(f"scripts/set-release --version {VERSION} {choices('first')}; git commit -qam new; git tag -f v{VERSION}")
     check = f"{'=x '.join(SECRETS)}=x scripts/release/check-tag v{VERSION}"
