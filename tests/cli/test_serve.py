@@ -55,6 +55,14 @@ def test_a_listing_names_the_program_if_its_client_asks(box):
         assert (holder["program"], holder["pid"]) == (program, pid)
 
 
+def test_a_setting_lists_the_agent_as_earlier_releases_did(box):
+    box.env.update(HOLDFAST_AGENT_FOR="shop", HOLDFAST_LIST_AGENT="1")
+    agent = Agent(box)
+    agent.call("mutex", names=["name"])
+    [holder] = agent.call("holders", names=["name"])["holders"]
+    assert (holder["program"], holder["pid"]) == ("holdfast", agent.process.pid)
+
+
 def test_a_result_of_the_largest_size(box):
     box.env["HOLDFAST_AGENT_FOR"] = "shop"  # the proof that the result is whole depends on the listed pid
     agent, result = Agent(box), os.urandom(65536).hex()
