@@ -3,6 +3,7 @@ define help
 make                builds the library, the command and the examples into build/
 make demo           installs missing packages, builds, and runs the demo (STORE=URL: on that store)
 make install        installs (PREFIX=/usr/local, DESTDIR=)
+make docs           builds the manual as a site with a search, into build/docs/site/
 make clean          removes build/
 
 make test           runs the short tests, on a real server of each store
@@ -42,7 +43,7 @@ run_suite = BUILD=$(BUILD) JOBS=$(JOBS) TEST_JOBS=$(TEST_JOBS) CONFIGURE=$(call 
 step      = @printf '\n==> %s\n'
 
 .PHONY: all help demo test-build test test-all check faults bench lint coverage
-.PHONY: install static self-contained deb wheel portable-wheels laptop-agents laptop-wheels dist clean
+.PHONY: docs install static self-contained deb wheel portable-wheels laptop-agents laptop-wheels dist clean
 
 all:
 	$(step) "configure $(BUILD)/"
@@ -100,6 +101,12 @@ coverage:
 	@scripts/install-packages coverage
 	$(step) "coverage"
 	@env -u MAKEFLAGS -u MFLAGS -u MAKELEVEL JOBS=$(TEST_JOBS) scripts/coverage $(COVERAGE)
+
+docs:
+	$(step) "packages"
+	@scripts/install-packages docs
+	$(step) "build the site in $(BUILD)/docs/site/"
+	@scripts/site/build $(BUILD)
 
 install: all
 	$(step) "install"
