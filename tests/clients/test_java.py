@@ -36,6 +36,10 @@ def test_java(run, java):
     run(java, *junit("-p", "holdfast"), cwd=ROOT)
 
 
+def test_java_opens_lazily(run):
+    run(JAVAS[-1], *junit("-c", "holdfast.LazyOpenOnRedis"))
+
+
 def test_java_first_lock_keeps_a_second_caller_out(server):
     url = server("sqlite")
     order = ["env", f"HOLDFAST_STORE={url}", *JAVA, "-cp", CLASSES, "Order"]

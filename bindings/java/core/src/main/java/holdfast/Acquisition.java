@@ -5,18 +5,15 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Future;
-import java.util.function.Supplier;
 
 /** One call's wait for a grant. It asks again if a pause has cost the wait or its grant, or if the agent has died. */
 final class Acquisition {
-    private final Supplier<Agent> agents;
+    private final Agents agents;
     private final List<String> names;
     private final Map<String, Object> request;
     private final boolean isFirm;
 
-    Acquisition(Supplier<Agent> agents, String op, Collection<String> names, Map<String, Object> options) {
+    Acquisition(Agents agents, String op, Collection<String> names, Map<String, Object> options) {
         this.agents = agents;
         this.names = List.copyOf(names);
         request = new HashMap<>(options);
@@ -48,8 +45,10 @@ final class Acquisition {
     private Grant repeat() throws InterruptedException {
         boolean hasRestarted = false;
         while (true) {
+            if (Thread.interrupted()) throw new InterruptedException();
+            if (agents.isLazy) connect();
             Lease.Moment began = Lease.Moment.now();
-            Grant grant = attempt(agents.get());
+            Grant grant = attempt(agents.greeted()); // no acquire may precede the pin
             Reply outcome = confirm(grant);
             if (outcome.is("HF_OK") || outcome.is("HF_DONE")) return grant;
             boolean wasLostInPause = outcome.is("HF_LOST") && hasTime();
@@ -58,6 +57,22 @@ final class Acquisition {
             if (isFirstCrash) hasRestarted = true;
             shortenWait(began);
         }
+    }
+
+    /**
+     * Tries to connect until the wait ends, and takes that time off the wait. A wait without a limit gets one attempt,
+     * because it would try a wrong URL for ever and in silence.
+     */
+    private void connect() throws InterruptedException {
+        Long wait = (Long) request.get("wait");
+        Deadline deadline = Deadline.in(wait == null ? 0 : wait);
+        Reply greeting = agents.greeted().ready.join();
+        while ((greeting.is("HF_EUNREACHABLE") || greeting.is("HF_ENOQUORUM")) && deadline.left() > 0) {
+            agents.awaitRetry(deadline.left());
+            if (deadline.left() > 0) greeting = agents.greeted().ready.join();
+        }
+        greeting.requireOk("");
+        shortenWait(deadline.from());
     }
 
     private boolean hasTime() {
@@ -70,12 +85,10 @@ final class Acquisition {
     }
 
     private Grant attempt(Agent agent) throws InterruptedException {
-        if (Thread.interrupted()) throw new InterruptedException();
-        await(agent.ready); // no acquire may precede the pin
         if (isFirm) agent.require("keep", "a lease that outlasts a pause");
         Lease lease = agent.acquire(request);
         try {
-            return new Grant(agent, lease, names, await(lease.reply));
+            return new Grant(agent, lease, names, Agents.await(lease.reply));
         } catch (InterruptedException e) {
             agent.release(lease);
             throw e;
@@ -89,13 +102,5 @@ final class Acquisition {
         Reply outcome = isFirm ? grant.makeFirm() : grant.reply;
         if (!outcome.is("HF_OK")) grant.end(null);
         return outcome;
-    }
-
-    private static Reply await(Future<Reply> reply) throws InterruptedException {
-        try {
-            return reply.get();
-        } catch (ExecutionException e) {
-            throw new AssertionError("a failure is a reply too", e);
-        }
     }
 }

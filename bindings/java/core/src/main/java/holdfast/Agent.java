@@ -25,10 +25,11 @@ import java.util.function.Consumer;
  * pings. A thread takes this object's monitor before that of a {@link Lease} or of the {@link AgentProcess}.
  */
 final class Agent {
+    static final Reply CLOSED = Reply.failure("HF_ECLOSED", "the store was closed");
+
     private static final long HELLO_PATIENCE = 60_000;
     private static final long LEAST_PATIENCE = 10_000;
     private static final long NO_PING_PENDING = -1;
-    private static final Reply CLOSED = Reply.failure("HF_ECLOSED", "the store was closed");
 
     /** Completes with the reply to hello. */
     final CompletableFuture<Reply> ready = new CompletableFuture<>();
@@ -68,10 +69,11 @@ final class Agent {
         Reply outcome = hasEnded() ? endReason : openPin(greeting);
         if (outcome.is("HF_OK")) {
             watchdog = outcome.number("watchdog");
+            tickWithin(watchdog / 10);
         } else {
             end(outcome);
+            timer.shutdownNow(); // in an outage many agents fail, and their idle threads would pile up
         }
-        tickWithin(watchdog / 10);
         ready.complete(outcome);
     }
 

@@ -5,7 +5,7 @@ import java.io.BufferedReader;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -14,7 +14,7 @@ final class AgentProcess {
     private static final int PIPE_BYTES = 4096;
 
     private final Process process;
-    private final Executor writer = Daemons.executor("holdfast-writer");
+    private final ExecutorService writer = Daemons.executor("holdfast-writer");
     private final ByteArrayOutputStream unsent = new ByteArrayOutputStream();
 
     AgentProcess(Process process) {
@@ -78,6 +78,7 @@ final class AgentProcess {
                 // The agent has ended already.
             }
         });
+        writer.shutdown();
     }
 
     /** Tells whether the agent has exited by the deadline, and has delivered all its releases and marks. */

@@ -155,8 +155,9 @@ public final class Grant implements AutoCloseable {
     }
 
     /**
-     * Makes the database refuse earlier holders of this lock. Call it before the transaction reads what the lock
-     * protects, and close the grant after the commit. It waits at most 10 s for an earlier holder's transaction.
+     * For an open transaction: makes the database refuse earlier holders of this lock. Call it before the transaction
+     * reads what the lock protects, and close the grant after the commit. It waits at most 10 s for an earlier holder's
+     * transaction. If no transaction is open yet, {@link Transactions} is safer, because it also checks the commit.
      *
      * <p>In a transaction of Spring, it also clears the cache of MyBatis' session, flushes Hibernate's session, and
      * reads its entities again.

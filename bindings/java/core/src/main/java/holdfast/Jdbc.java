@@ -111,9 +111,9 @@ public final class Jdbc {
     }
 
     /**
-     * Runs the work in the transaction, unless an earlier run of this key has committed, and returns the result of that
-     * one run. It needs no store, since a row commits with the work. A result that another language has stored as JSON
-     * comes back as the text of that JSON.
+     * For an open transaction: runs the work in it, unless an earlier run of this key has committed, and returns the
+     * result of that one run. It needs no store, since a row commits with the work. A result that another language has
+     * stored as JSON comes back as the text of that JSON.
      *
      * <p>If the work fails, its statements are rolled back, and the transaction can go on. But a deadlock on MySQL ends
      * the whole transaction, and so does a commit or a rollback in the work. Then the code is {@code HF_RETRY} or

@@ -37,12 +37,15 @@ final class Launcher {
         }
     }
 
-    /** Makes later starts use the PATH. Returns false if the bundled agent was not in use. */
-    synchronized boolean giveUpBundled(String reason) {
-        if (!usesBundled) return false;
+    synchronized boolean usesBundled() {
+        return usesBundled;
+    }
+
+    /** Makes later starts use the PATH. */
+    synchronized void giveUpBundled(String reason) {
+        if (!usesBundled) return;
         usesBundled = false;
         bundledFailure = "the bundled one has failed (" + reason + "), and so has the one on the PATH: ";
-        return true;
     }
 
     private List<String> command() {

@@ -22,6 +22,9 @@ public final class Option {
     /** The member that makes a lease firm. The agent never sees it, and gets the request "keep" instead. */
     static final String FIRM = "firmLease";
 
+    /** The member that makes a store lazy. The store takes it out of hello, and the agent refuses it elsewhere. */
+    static final String LAZY = "lazy";
+
     private final String name;
     private final Object value;
 
@@ -58,6 +61,22 @@ public final class Option {
      */
     public static Option watchdog(Duration time) {
         return new Option("watchdog", time);
+    }
+
+    /**
+     * Lets a service start while its store is down. The store then starts its agent and connects at its first use, and
+     * not when it is opened. A wrong URL, a wrong password or a missing agent also shows only then.
+     *
+     * <p>While the store is unreachable, an acquisition whose wait has a limit tries to connect four times a second. At
+     * that limit it fails with {@code HF_EUNREACHABLE} or {@code HF_ENOQUORUM}. An attempt that has begun runs to its
+     * end, which takes up to the URL's server timeout, unless an interrupt ends the wait. Any other call tries once.
+     * So does a wait without a limit, so that a wrong URL cannot make it hang. After a failure, the next call tries
+     * again.
+     *
+     * @return an option for {@link Store#open(String, Option...)}
+     */
+    public static Option lazy() {
+        return new Option(LAZY, true);
     }
 
     /**

@@ -32,8 +32,9 @@ public final class SpringGuards {
     }
 
     /**
-     * Locks and guards these names until the transaction has ended. It waits at most 10 s for the locks. Later reads
-     * through MyBatis and Hibernate see the commits of all earlier holders, as after {@link Grant#guard}.
+     * For an open transaction: locks and guards these names until it has ended. The call waits at most 10 s for the
+     * locks. Later reads through MyBatis and Hibernate see the commits of all earlier holders, as after
+     * {@link Grant#guard}.
      *
      * @param store where the locks are kept
      * @param names the mutexes to take. Those that an earlier join of this transaction has taken are not taken again
@@ -69,9 +70,10 @@ public final class SpringGuards {
     }
 
     /**
-     * Like {@link Jdbc#onceIn}. If the work fails, the transaction cannot commit. Where Spring tries to, as after a
-     * checked exception without {@code rollbackFor}, the caller gets {@code HF_ETRANSACTION} with the work's exception
-     * as its cause. A read-only transaction of JPA is refused with that code too.
+     * For an open transaction: does work once, as {@link Jdbc#onceIn} does. If the work fails, the transaction cannot
+     * commit. Where Spring tries to, as after a checked exception without {@code rollbackFor}, the caller gets
+     * {@code HF_ETRANSACTION} with the work's exception as its cause. A read-only transaction of JPA is refused with
+     * that code too.
      *
      * @param <E> the checked exception of the work
      * @param key 1 to 2,048 bytes in UTF-8

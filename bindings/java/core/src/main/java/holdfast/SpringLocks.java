@@ -15,8 +15,11 @@ import java.util.function.BooleanSupplier;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Ties a thread's locks to the transactions that Spring begins and commits. It is meant for the Spring Boot starter. An
- * application uses the starter's annotations, {@link SpringTransactions} or {@link SpringGuards}.
+ * Ties a thread's locks to the transactions that Spring begins and commits.
+ *
+ * <p>This class is public only for the Spring Boot starter, which is in another package. It is no part of the stable
+ * API, and may change in any release. An application uses the starter's annotations, {@link SpringTransactions} or
+ * {@link SpringGuards}.
  */
 public final class SpringLocks {
     private static final String REMEDY = "; set holdfast.strict=true, or put @Locked on the @Transactional method";
@@ -47,6 +50,28 @@ public final class SpringLocks {
         SpringLocks locks = new SpringLocks(store, isStrict);
         store.springLocks = locks;
         return locks;
+    }
+
+    /**
+     * Tells whether a store is in this process's memory, as in a test. It contacts no server.
+     *
+     * @param store a store, or a test's mock of one
+     * @return true for {@code memory:}, and for a mock
+     */
+    public static boolean isInMemory(Store store) {
+        if (store.isUnknown()) return false;
+        String url = store.url(); // a mock has none
+        return url == null || url.startsWith("memory:");
+    }
+
+    /**
+     * Runs an action as soon as a store can tell its URL without connecting.
+     *
+     * @param store a store, which may be lazy
+     * @param action what to do, either now or in the call that connects the store
+     */
+    public static void afterConnecting(Store store, Runnable action) {
+        store.afterConnecting(action);
     }
 
     /**
@@ -143,7 +168,7 @@ public final class SpringLocks {
     /** A test in memory has no guards. In afterCommit(), a connection may be back in autocommit. */
     private boolean needsGuard(Connection connection) {
         if (Database.call(connection::getAutoCommit)) return false;
-        return !store.url().startsWith("memory:")
+        return !isInMemory(store)
                 || !Database.call(() -> connection.getMetaData().getURL()).startsWith("jdbc:h2:mem:");
     }
 

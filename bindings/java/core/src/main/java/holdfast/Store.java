@@ -21,18 +21,13 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * <p>Each call that asks the store throws a {@link HoldfastException} if that fails, and then has acquired nothing.
  */
 public final class Store implements AutoCloseable {
-    private final Launcher launcher = new Launcher();
     private final ThreadLocal<Holds> holds = ThreadLocal.withInitial(Holds::new);
     private final HeldPermits heldPermits = new HeldPermits();
     private final HostZone hostZone = new HostZone();
     private final AtomicBoolean hasWarnedOfOwnGrant = new AtomicBoolean();
-    private final Map<String, Object> hello;
-    private final Reply greeting;
+    private final Agents agents;
     /** Null unless the thread's locks follow Spring's transactions. */
     volatile SpringLocks springLocks;
-
-    private volatile Agent agent;
-    private boolean isClosed;
 
     /**
      * Work that is done once.
@@ -70,28 +65,16 @@ public final class Store implements AutoCloseable {
     }
 
     private Store(String url, Option... options) {
-        hello = Option.collect(options);
-        hello.put("op", "hello");
-        hello.put("version", 1);
-        hello.put("pid", ProcessHandle.current().pid());
-        if (!url.isEmpty()) hello.put("url", url);
-        greeting = greet();
-        greeting.requireOk("");
-    }
-
-    /** A bundled agent may start and still not run here, as under a policy that kills unknown programs. */
-    private Reply greet() {
-        Reply reply = liveAgent().ready.join();
-        boolean hasOtherAgent = reply.is("HF_EAGENT") && launcher.giveUpBundled(reply.text("text"));
-        return hasOtherAgent ? liveAgent().ready.join() : reply;
+        agents = new Agents(url, options);
+        if (!agents.isLazy) agents.requireGreeting();
     }
 
     /**
      * Opens the machine's store: {@code $HOLDFAST_STORE}, or else the URL in {@code /etc/holdfast/store}, or else a
      * local file that excludes no other machine.
      *
-     * @param options only {@link Option#watchdog}
-     * @return the store, which is connected
+     * @param options {@link Option#watchdog} and {@link Option#lazy}
+     * @return the store, which is connected unless it is lazy
      * @throws HoldfastException as {@link #open(String, Option...)} does
      */
     public static Store open(Option... options) {
@@ -110,10 +93,11 @@ public final class Store implements AutoCloseable {
      * folder for that start.
      *
      * @param url such as {@code redis://host}, {@code postgresql://user@host/db}, or {@code memory:} for tests
-     * @param options only {@link Option#watchdog}
-     * @return the store, which is connected
+     * @param options {@link Option#watchdog} and {@link Option#lazy}
+     * @return the store, which is connected unless it is lazy
      * @throws HoldfastException with {@code HF_EAGENT} if the agent cannot start, {@code HF_EINVALID} for a wrong URL,
-     *     and {@code HF_EUNREACHABLE} or {@code HF_EREFUSED} if the server does not answer or refuses
+     *     and {@code HF_EUNREACHABLE} or {@code HF_EREFUSED} if the server does not answer or refuses. A
+     *     lazy store reports these at its first use
      */
     public static Store open(String url, Option... options) {
         if (url.isEmpty()) throw HoldfastException.of("HF_EINVALID", "the store's URL is empty");
@@ -121,25 +105,39 @@ public final class Store implements AutoCloseable {
     }
 
     /**
-     * Tells which store is in use. It sends no request.
+     * Tells which store is in use. It sends no request, but a {@linkplain Option#lazy lazy} store that has never
+     * connected tries once to do so, and throws if that fails.
      *
      * @return the store's URL, without a password
      * @throws HoldfastException with {@code HF_EUNSUPPORTED} if the agent is too old to tell
      */
     public String url() {
+        Reply greeting = agents.requireGreeting();
         if (!greeting.has("url")) throw HoldfastException.oldAgent("the store's URL");
         return greeting.text("url");
     }
 
     /**
-     * Tells whether the locks exclude other machines. It sends no request.
+     * Tells whether the locks exclude other machines. It connects a lazy store, as {@link #url} does.
      *
      * @return false for {@code memory:} and SQLite
      * @throws HoldfastException with {@code HF_EUNSUPPORTED} if the agent is too old to tell
      */
     public boolean isShared() {
+        Reply greeting = agents.requireGreeting();
         if (!greeting.has("shared")) throw HoldfastException.oldAgent("telling whether the store is shared");
         return greeting.number("shared") != 0;
+    }
+
+    /** Tells whether the store is lazy, has never connected, and was not given the URL of the store in memory. */
+    boolean isUnknown() {
+        return !agents.greeting.isDone() && !agents.wasGivenMemory();
+    }
+
+    /** Runs the action now if the store has connected, and otherwise in the call that connects it. */
+    void afterConnecting(Runnable action) {
+        if (agents.greeting.isDone()) action.run();
+        else agents.greeting.thenRun(action);
     }
 
     /**
@@ -280,6 +278,9 @@ public final class Store implements AutoCloseable {
      * most 10 s for other locks by default. Holdfast cannot see a transaction that you commit yourself, so commit such
      * a transaction inside the work.
      *
+     * <p>For work that writes to a database, this call is superseded by {@link Transactions#once}, whose mark commits
+     * together with the writes. It keeps working, and is still the call for all other work.
+     *
      * @param <E> the checked exception of the work
      * @param name the name of the work
      * @param work what to do
@@ -354,7 +355,7 @@ public final class Store implements AutoCloseable {
 
     /** Sends a request whose op is also the name of the feature that it needs. */
     Reply ask(String purpose, Map<String, Object> request) {
-        Agent live = liveAgent();
+        Agent live = Interrupts.outlast(agents::greeted);
         live.require((String) request.get("op"), purpose);
         Reply reply = live.call(request).join();
         reply.requireOk("");
@@ -368,7 +369,8 @@ public final class Store implements AutoCloseable {
      */
     @Override
     public void close() {
-        lastAgent().close();
+        Agent last = agents.close();
+        if (last != null) last.close();
     }
 
     /**
@@ -389,24 +391,9 @@ public final class Store implements AutoCloseable {
      */
     public boolean close(Duration limit) {
         Deadline deadline = Deadline.in(Math.max(Option.millis(limit), 0));
-        return lastAgent().close(deadline);
-    }
-
-    private synchronized Agent lastAgent() {
-        isClosed = true;
-        return agent;
-    }
-
-    /** Returns the agent, and replaces one that has died. */
-    private Agent liveAgent() {
-        Agent known = agent;
-        return known != null && !known.hasEnded() ? known : restartAgent();
-    }
-
-    private synchronized Agent restartAgent() {
-        boolean isMissing = agent == null || agent.hasEnded();
-        if (isMissing && !isClosed) agent = new Agent(launcher.start(), hello);
-        return agent;
+        Agent last = agents.close();
+        boolean isClean = last == null || last.close(deadline);
+        return isClean || !agents.greeting.isDone(); // a store that has never connected can leave nothing behind
     }
 
     /** Returns what the calling thread holds. */
@@ -419,7 +406,7 @@ public final class Store implements AutoCloseable {
         Map<String, Object> request = new HashMap<>(options);
         PendingMark.limitWait(this, names, request);
         if (!request.containsKey("wait")) warnOfOwnGrant(names);
-        Grant grant = new Acquisition(this::liveAgent, op, names, request).run(holds());
+        Grant grant = new Acquisition(agents, op, names, request).run(holds());
         if (grant.period() != null && !options.containsKey("zone")) {
             hostZone.check(grant.names.get(0), (String) options.get("every"), grant.period());
         }

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The agents of one store, of which one runs at a time. A call starts one if there is none yet, or if the last one has
+ * died or has failed to connect.
+ */
+final class Agents {
+    private static final long RETRY_INTERVAL = 250;
+
+    /** Whether the first agent starts with the first call, and a wait tries again if the store is unreachable. */
+    final boolean isLazy;
+
+    /** Completes with the first successful reply to hello. */
+    final CompletableFuture<Reply> greeting = new CompletableFuture<>();
+
+    private final Launcher launcher = new Launcher();
+    private final Map<String, Object> hello;
+    private final Lease.Moment opened = Lease.Moment.now();
+    private final CountDownLatch closed = new CountDownLatch(1);
+    private volatile Agent agent;
+
+    /** An empty URL stands for the machine's store. */
+    Agents(String url, Option... options) {
+        hello = Option.collect(options);
+        isLazy = hello.remove(Option.LAZY) != null;
+        hello.put("op", "hello");
+        hello.put("version", 1);
+        hello.put("pid", ProcessHandle.current().pid());
+        if (!url.isEmpty()) hello.put("url", url);
+    }
+
+    /** Tells, without an agent, whether the URL that was given names the store in memory. */
+    boolean wasGivenMemory() {
+        String scheme = "memory:";
+        return ((String) hello.getOrDefault("url", "")).regionMatches(true, 0, scheme, 0, scheme.length());
+    }
+
+    /** Returns an agent that has answered hello. If it has failed to connect, it answers each request with that. */
+    Agent greeted() throws InterruptedException {
+        boolean isBundledUntried = !greeting.isDone() && launcher.usesBundled();
+        Agent live = live();
+        Reply reply = await(live.ready);
+        if (!greeting.isDone() && reply.is("HF_OK")) greeting.complete(reply);
+        if (!isBundledUntried || !reply.is("HF_EAGENT")) return live;
+        // A bundled agent may start and still not run here, as under a policy that kills unknown programs.
+        launcher.giveUpBundled(reply.text("text"));
+        return greeted();
+    }
+
+    /** Returns the first greeting. If there is none yet, it tries once to connect, also on an interrupted thread. */
+    Reply requireGreeting() {
+        if (!greeting.isDone()) Interrupts.outlast(this::greeted).ready.join().requireOk("");
+        return greeting.join();
+    }
+
+    /**
+     * Sleeps until the next attempt to connect is due, but at most this long, and not beyond a close. All callers wake
+     * at the same moments, so that a crowd starts one agent for each attempt.
+     */
+    void awaitRetry(long most) throws InterruptedException {
+        long untilNext = RETRY_INTERVAL - opened.elapsed() % RETRY_INTERVAL;
+        closed.await(Math.min(untilNext, most), TimeUnit.MILLISECONDS);
+    }
+
+    /** Lets no further agent start. Returns the last one, or null if none has started. */
+    synchronized Agent close() {
+        closed.countDown();
+        return agent;
+    }
+
+    private Agent live() {
+        Agent known = agent;
+        return known != null && !known.hasEnded() ? known : start();
+    }
+
+    private synchronized Agent start() {
+        if (agent != null && !agent.hasEnded()) return agent;
+        if (closed.getCount() == 0) Agent.CLOSED.requireOk("");
+        agent = new Agent(launcher.start(), hello);
+        return agent;
+    }
+
+    static Reply await(Future<Reply> reply) throws InterruptedException {
+        try {
+            return reply.get();
+        } catch (ExecutionException e) {
+            throw new AssertionError("a failure is a reply too", e);
+        }
+    }
+}
