@@ -24,11 +24,11 @@ func (s *Store) acquire(ctx context.Context, req request) reply {
 	}
 	restarted := false
 	for {
-		began := time.Now()
-		a, err := s.liveAgent(ctx)
+		a, err := s.agentFor(ctx, &req)
 		if err != nil {
 			return reply{err: err}
 		}
+		began := time.Now()
 		r := s.acquireThrough(ctx, a, req)
 		mayWait := req.Wait == nil || *req.Wait > 0
 		lostInPause := errors.Is(r.err, ErrLost) && mayWait

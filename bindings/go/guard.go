@@ -12,9 +12,9 @@ import (
 
 const databaseWait = 10 * time.Second
 
-// Guard makes the database refuse earlier holders of this lock, in a transaction that other code has begun. Call it
-// before the transaction reads what the lock protects, and unlock after the commit. The database needs the schema of
-// [InstallGuards].
+// Guard is for an open transaction, which other code has begun. It makes the database refuse earlier holders of this
+// lock. Call it before the transaction reads what the lock protects, and unlock after the commit. The database needs
+// the schema of [InstallGuards].
 //
 // Guard returns [ErrStale] if a later holder has used the database, and [ErrRetry] after a conflict with another
 // transaction. It waits at most 10 s for an earlier holder's transaction, and then returns [ErrBusy]. A grant without a

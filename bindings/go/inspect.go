@@ -16,14 +16,25 @@ type Info struct {
 
 // Info returns which store [Open] has connected to, which is useful after an empty URL. It sends no request. Its only
 // error is [ErrUnsupported], from an agent that is too old to tell.
-func (s *Store) Info() (Info, error) { return infoOf(s.greeting) }
+//
+// A [Lazy] store that has never connected does not know yet. Info then tries once to connect, and returns the error of
+// that attempt if it fails.
+func (s *Store) Info() (Info, error) {
+	if s.greeting.Load() == nil {
+		if _, err := s.liveAgent(context.Background()); err != nil {
+			return Info{}, err
+		}
+	}
+	return infoOf(*s.greeting.Load())
+}
 
-// String returns the store's URL without a password, for a log.
+// String returns the store's URL without a password, for a log. A [Lazy] store shows its URL once it has connected.
 func (s *Store) String() string {
-	if s.greeting.URL == "" {
+	greeting := s.greeting.Load()
+	if greeting == nil || greeting.URL == "" {
 		return "holdfast store"
 	}
-	return "holdfast store " + s.greeting.URL
+	return "holdfast store " + greeting.URL
 }
 
 func infoOf(greeting reply) (Info, error) {

@@ -15,9 +15,10 @@ const onceSavepoint = "holdfast_once"
 
 var inOnce sync.Map // of transactions
 
-// OnceIn runs work in the transaction, unless an earlier run of this key has committed, and returns the result of
-// that one run. It needs no store, since its mark is a row in tx. The work counts as done when the caller commits.
-// A key has 1 to 2,048 bytes. A result that another language has stored as JSON is returned as its JSON text.
+// OnceIn is for an open transaction. It runs work in tx, unless an earlier run of this key has committed, and returns
+// the result of that one run. It needs no store, since its mark is a row in tx. The work counts as done when the caller
+// commits. A key has 1 to 2,048 bytes. A result that another language has stored as JSON is returned as its JSON text.
+// Where you can begin the transaction yourself, prefer [Transact] with a [Key], which also checks the commit.
 //
 // If work fails, its statements are rolled back, its error is returned, and the transaction can go on. But a deadlock
 // on MySQL, a broken connection, or a commit or rollback in the work ends the whole transaction. OnceIn then wraps

@@ -42,6 +42,7 @@ type request struct {
 	Interruptible bool    `json:"interruptible,omitempty"`
 	AsJSON        bool    `json:"asJSON,omitempty"`
 	RequireShared bool    `json:"requireShared,omitempty"`
+	Lazy          bool    `json:"lazy,omitempty"`
 
 	hasKeep bool // tells Keep(0) from no Keep
 }
@@ -67,9 +68,11 @@ func (r *request) spend(passed time.Duration) {
 
 func millis(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
+// longestDuration is 285 years, which is nearly all that a Duration can hold.
+const longestDuration = 9e12 * time.Millisecond
+
 func duration(ms float64) time.Duration {
-	const longest = 9e12 // 285 years, which is nearly all that a Duration can hold
-	return time.Duration(min(ms, longest) * float64(time.Millisecond))
+	return time.Duration(min(ms, millis(longestDuration)) * float64(time.Millisecond))
 }
 
 func pointer[T any](value T) *T { return &value }
@@ -80,8 +83,19 @@ func pointer[T any](value T) *T { return &value }
 func Watchdog(d time.Duration) Option { return func(r *request) { r.Watchdog = millis(d) } }
 
 // RequireShared makes [Open] fail with [ErrUnsupported] if the store excludes no other machine, as with SQLite and
-// "memory:". Use it in production, so that a missing $HOLDFAST_STORE does not give each machine its own locks.
+// "memory:". Use it in production, so that a missing $HOLDFAST_STORE does not give each machine its own locks. With
+// [Lazy], each call that uses such a store fails in place of Open.
 func RequireShared() Option { return func(r *request) { r.RequireShared = true } }
+
+// Lazy is an option of [Open] that lets a service start while its store is down. The store then starts its agent and
+// connects at its first use. A wrong URL or option, a wrong password and a missing agent also show only then.
+//
+// While the store is unreachable, a call that takes a lock tries to connect four times a second, until the time of
+// [Wait] or the context's deadline has passed. It then returns [ErrUnreachable] or [ErrNoQuorum]. The end of the
+// context ends the call at once, but Wait lets an attempt that has begun run to its end, which takes up to the URL's
+// server timeout. A call with neither limit tries once, so that a wrong URL cannot make it hang, and so do
+// [Store.Holders] and [Store.Info]. [Store.Lead] goes on trying. After a failure, the next call tries again.
+func Lazy() Option { return func(r *request) { r.Lazy = true } }
 
 // Wait is an option of locks. If the lock is still busy after this time, the call returns [ErrBusy]. Wait(0) tries
 // once. By default a call waits for a lock until its context ends.

@@ -87,6 +87,9 @@ func openAt(t *testing.T, url string, options ...Option) *Store {
 	s := must(Open(ctx, url, options...))
 	t.Cleanup(func() {
 		s.Close()
+		if s.agent == nil {
+			return
+		}
 		_ = s.agent.process.Kill() // go test would wait while the agent sends releases to a server that is gone
 		receive(t, s.agent.exited) // it might still write to a folder that the test is about to remove
 	})

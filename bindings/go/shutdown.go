@@ -30,6 +30,14 @@ const closePatience = 2 * time.Second
 // Shutdown to return, because Shutdown waits for that work.
 func (s *Store) Shutdown(ctx context.Context) error {
 	a := s.refuseCalls()
+	if a == nil {
+		return nil
+	}
+	if s.greeting.Load() == nil { // a store that has never connected can leave nothing behind
+		a.close()
+		closesInTime(ctx, a.exited)
+		return nil
+	}
 	isSettled := closesInTime(ctx, s.settled())
 	abandoned := a.close()
 	if len(abandoned) > 0 {
@@ -52,7 +60,7 @@ func (s *Store) Shutdown(ctx context.Context) error {
 // waits out of the store and to exit. It always returns nil; [Store.Shutdown] waits for work, and reports the outcome.
 func (s *Store) Close() error {
 	a := s.refuseCalls()
-	if !a.canExitSoon() {
+	if a != nil && !a.canExitSoon() {
 		a.close()
 		return nil
 	}
@@ -67,7 +75,7 @@ func (s *Store) shutDownBriefly(ctx context.Context) {
 	_ = s.Shutdown(ctx)
 }
 
-// refuseCalls ends all waits, and returns the store's last agent.
+// refuseCalls ends all waits, and returns the store's last agent, or nil if none has started.
 func (s *Store) refuseCalls() *agent {
 	s.mu.Lock()
 	defer s.mu.Unlock()

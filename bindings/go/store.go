@@ -6,28 +6,32 @@ import (
 	"context"
 	"os"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // A Store is a connection to the place where the locks are kept. A program needs only one, which [Open] returns.
 // If the store's agent dies, the next call starts a new one.
 type Store struct {
 	launch   launcher
-	greeting reply // the first agent's answer to hello
+	isLazy   bool
+	opened   time.Time
+	greeting atomic.Pointer[reply] // the first successful answer to hello
 
 	closing      context.Context // it ends, under mu, when Shutdown or Close is called
 	beginClosing context.CancelCauseFunc
 	claims       sync.WaitGroup // the waits and grants whose end the agent has not confirmed
 
 	mu    sync.Mutex
-	agent *agent
+	agent *agent // nil until a lazy store is used
 }
 
 // Open starts the agent, and connects to the store at url, such as "redis://localhost" or "postgresql://app@db/shop".
 // An empty url means $HOLDFAST_STORE, or else the URL in /etc/holdfast/store, or else a local file, which excludes no
 // other machine. The context limits only this call. End the store with [Store.Shutdown] or [Store.Close].
 //
-// The options are [RequireShared] and [Watchdog]. The usual errors are [ErrAgent] if the command holdfast is missing,
-// [ErrInvalid] for a wrong URL, [ErrUnreachable], and [ErrRefused] for a wrong password.
+// The options are [RequireShared], [Lazy] and [Watchdog]. The usual errors are [ErrAgent] if the command holdfast is
+// missing, [ErrInvalid] for a wrong URL, [ErrUnreachable], and [ErrRefused] for a wrong password.
 func Open(ctx context.Context, url string, options ...Option) (*Store, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -37,21 +41,21 @@ func Open(ctx context.Context, url string, options ...Option) (*Store, error) {
 	if url == "" {
 		hello.URL = os.Getenv("HOLDFAST_STORE")
 	}
-	s := &Store{launch: newLauncher(hello)}
-	var err error
-	if s.agent, err = s.launch(); err != nil {
-		return nil, err
-	}
+	s := &Store{isLazy: hello.Lazy, opened: time.Now()}
+	hello.Lazy = false
+	s.launch = newLauncher(hello)
 	s.closing, s.beginClosing = context.WithCancelCause(context.Background())
-	if err := s.awaitGreeting(ctx, s.agent); err != nil {
+	if s.isLazy {
+		return s, nil
+	}
+	if _, err := s.liveAgent(ctx); err != nil {
 		s.shutDownBriefly(ctx) // the caller gets no store, so it could not wait for the agent itself
 		return nil, err
 	}
-	s.greeting = s.agent.greeting
 	return s, nil
 }
 
-// liveAgent returns an agent that has opened the store.
+// liveAgent returns an agent that has opened the store. If it must start one, it tries once.
 func (s *Store) liveAgent(ctx context.Context) (*agent, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -66,6 +70,9 @@ func (s *Store) liveAgent(ctx context.Context) (*agent, error) {
 func (s *Store) awaitGreeting(ctx context.Context, a *agent) error {
 	select {
 	case <-a.ready:
+		if a.greeting.err == nil && s.greeting.Load() == nil {
+			s.greeting.CompareAndSwap(nil, pointer(a.greeting))
+		}
 		return a.greeting.err
 	case <-ctx.Done():
 		return errNoAnswer(ctx, "connect")
@@ -80,7 +87,7 @@ func (s *Store) currentAgent() (*agent, error) {
 	if s.closing.Err() != nil {
 		return nil, ErrClosed
 	}
-	if s.agent.hasEnded() {
+	if s.agent == nil || s.agent.hasEnded() {
 		successor, err := s.launch()
 		if err != nil {
 			return nil, err

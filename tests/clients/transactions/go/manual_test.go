@@ -19,7 +19,7 @@ import (
 	"holdfast"
 )
 
-// The examples of docs/reference/transactions/go.md come first, and then the tests that run them.
+// The examples of docs/reference/transactions/go.md and docs/guide/go.md come first, and then the tests that run them.
 
 func deposit(ctx context.Context, store *holdfast.Store, pool *sql.DB, id string, cents int) error {
 	db := holdfast.FromSQL(pool, holdfast.PostgresDialect)
