@@ -195,7 +195,8 @@ class BeansTest {
         URL jar = Once.class.getProtectionDomain().getCodeSource().getLocation();
         try (InputStream file = new URL("jar:" + jar + "!/META-INF/spring-configuration-metadata.json").openStream()) {
             assertThat(new String(file.readAllBytes(), StandardCharsets.UTF_8))
-                    .contains("\"holdfast.url\"", "URL of the store", "\"holdfast.guards.install\"");
+                    .contains("\"holdfast.url\"", "URL of the store", "\"holdfast.guards.install\"")
+                    .contains("\"holdfast.lazy\"");
         }
     }
 }

@@ -2,6 +2,7 @@
 package holdfast.spring;
 
 import holdfast.JdbcTransactions;
+import holdfast.SpringLocks;
 import holdfast.SpringTransactions;
 import holdfast.Store;
 import java.lang.reflect.Method;
@@ -76,8 +77,7 @@ final class Databases implements DisposableBean {
 
     /** Tells whether the store and the manager's database are both in this process's memory, as in a test. */
     boolean isInMemory(PlatformTransactionManager manager) {
-        String url = store.url(); // a mock has none
-        if (url != null && !url.startsWith("memory:")) return false;
+        if (!SpringLocks.isInMemory(store)) return false;
         return targetsOf(manager).stream().anyMatch(Databases::isInMemory);
     }
 

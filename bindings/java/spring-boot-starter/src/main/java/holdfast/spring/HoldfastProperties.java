@@ -18,8 +18,14 @@ public class HoldfastProperties {
     private String url;
 
     /**
+     * Whether to connect to the store at its first use, and not at start-up. The application can then start while the
+     * store is down, but a wrong URL or password does not stop it from starting.
+     */
+    private boolean lazy;
+
+    /**
      * Whether to refuse a call from the same bean, to guard each transaction under a lock, and to keep a lock until its
-     * transaction ends. Without it, each such place gets one warning.
+     * transaction ends. Turn it on: the mode without it is superseded, and only gives each such place one warning.
      */
     private boolean strict;
 
@@ -55,6 +61,20 @@ public class HoldfastProperties {
      */
     public void setUrl(String url) {
         this.url = url;
+    }
+
+    /** {@return whether the store connects at its first use, and not at start-up} */
+    public boolean isLazy() {
+        return lazy;
+    }
+
+    /**
+     * Sets {@code holdfast.lazy}.
+     *
+     * @param lazy whether the store connects at its first use, and not at start-up
+     */
+    public void setLazy(boolean lazy) {
+        this.lazy = lazy;
     }
 
     /** {@return whether the usual mistakes with locks are made safe or refused} */

@@ -2,6 +2,7 @@
 package holdfast.spring;
 
 import holdfast.Option;
+import holdfast.SpringLocks;
 import holdfast.Store;
 import java.time.Duration;
 import java.util.List;
@@ -28,20 +29,24 @@ final class StoreOwner implements BeanNameAware, DisposableBean {
         this.beans = beans;
         shutdownTimeout = properties.getShutdownTimeout();
         Option watchdog = Option.watchdog(properties.getWatchdog());
+        Option[] options = properties.isLazy() ? new Option[] {watchdog, Option.lazy()} : new Option[] {watchdog};
         boolean hasUrl = StringUtils.hasText(properties.getUrl());
-        store = hasUrl ? open(properties.getUrl(), environment, watchdog) : Store.open(watchdog);
-        if (!hasUrl && !store.isShared()) {
-            LOG.warn("holdfast.url is not set, so the locks are kept in " + store.url() + " and exclude no other "
-                    + "machine; set it to a server that all instances share, such as redis://cache:6379, or set "
-                    + "holdfast.url=" + ApplicationRedis.PROPERTIES + " for the application's own Redis");
-        }
+        store = hasUrl ? open(properties.getUrl(), environment, options) : Store.open(options);
+        if (!hasUrl) SpringLocks.afterConnecting(store, this::warnUnlessShared);
     }
 
-    private Store open(String url, Environment environment, Option watchdog) {
-        if (!url.strip().equals(ApplicationRedis.PROPERTIES)) return Store.open(url, watchdog);
+    private void warnUnlessShared() {
+        if (store.isShared()) return;
+        LOG.warn("holdfast.url is not set, so the locks are kept in " + store.url() + " and exclude no other "
+                + "machine; set it to a server that all instances share, such as redis://cache:6379, or set "
+                + "holdfast.url=" + ApplicationRedis.PROPERTIES + " for the application's own Redis");
+    }
+
+    private Store open(String url, Environment environment, Option[] options) {
+        if (!url.strip().equals(ApplicationRedis.PROPERTIES)) return Store.open(url, options);
         try {
-            Store opened = Store.open(new ApplicationRedis(beans, environment).url(tlsFiles), watchdog);
-            LOG.info("The locks are kept in " + opened.url());
+            Store opened = Store.open(new ApplicationRedis(beans, environment).url(tlsFiles), options);
+            SpringLocks.afterConnecting(opened, () -> LOG.info("The locks are kept in " + opened.url()));
             return opened;
         } catch (RuntimeException e) {
             tlsFiles.delete();

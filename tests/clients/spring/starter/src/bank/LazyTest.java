@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: MIT
+package bank;
+
+import static bank.Support.APPLICATION;
+import static bank.Support.assertCode;
+import static bank.Support.await;
+import static bank.Support.inBackground;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import holdfast.Store;
+import holdfast.spring.Once;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Future;
+import javax.sql.DataSource;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockProvider;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.context.ApplicationContext;
+import org.springframework.integration.support.locks.LockRegistry;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.scheduling.annotation.EnableScheduling;
+import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.test.util.ReflectionTestUtils;
+
+/** Applications with holdfast.lazy=true, which start while their Redis is down. */
+@ExtendWith(OutputCaptureExtension.class)
+class LazyTest {
+    private static final String LAZY = "holdfast.lazy=true";
+
+    private final int port;
+    private final String url;
+    private Process redis;
+
+    @TempDir
+    Path folder;
+
+    LazyTest() throws IOException {
+        try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+            port = free.getLocalPort();
+        }
+        url = "redis://127.0.0.1:" + port;
+    }
+
+    private void startRedis() throws IOException {
+        redis = new ProcessBuilder("redis-server", "--bind", "127.0.0.1", "--port", "" + port)
+                .directory(folder.toFile())
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .start();
+    }
+
+    @AfterEach
+    void stopRedis() throws InterruptedException {
+        if (redis != null) redis.destroyForcibly().waitFor();
+    }
+
+    private static String health(ApplicationContext context) {
+        Object health = ReflectionTestUtils.invokeMethod(context.getBean("holdfastHealthIndicator"), "health");
+        return health.toString();
+    }
+
+    @Test
+    void byDefaultTheApplicationDoesNotStart() {
+        APPLICATION.withPropertyValues("holdfast.url=" + url).run(context -> assertThat(context).hasFailed());
+    }
+
+    @Test
+    void aGuardedCallWaitsForTheStore() {
+        DataSource database = Support.newTenant();
+        var application = Support.applicationOn(database)
+                .withPropertyValues(LAZY, "holdfast.url=" + url, "holdfast.guards.install=true");
+        application.run(context -> {
+            Teller teller = context.getBean(Teller.class);
+            Future<String> call = inBackground(() -> teller.locked("wallet", () -> Support.depositIn(database)));
+            assertThat(health(context)).startsWith("DOWN");
+            startRedis();
+            assertEquals("paid", call.get());
+            assertEquals(1, Support.balanceIn(database));
+            assertThat(health(context)).startsWith("UP").contains("shared=true");
+        });
+    }
+
+    @Test
+    void theAdaptersReportTheOutage(CapturedOutput output) {
+        String[] ownRedis = {"holdfast.url=spring.data.redis", "spring.data.redis.url=" + url};
+        APPLICATION.withPropertyValues(LAZY, "holdfast.strict=true").withPropertyValues(ownRedis).run(context -> {
+            LockProvider provider = context.getBean(LockProvider.class);
+            var task = new LockConfiguration(Instant.now(), "task", Duration.ofHours(1), Duration.ZERO);
+            assertCode("HF_EUNREACHABLE", () -> provider.lock(task));
+            assertCode("HF_EUNREACHABLE", context.getBean(LockRegistry.class).obtain("import")::tryLock);
+            startRedis();
+            await(() -> health(context).startsWith("UP"));
+            provider.lock(task).orElseThrow().unlock();
+            assertThat(output).containsOnlyOnce("The locks are kept in " + url);
+        });
+    }
+
+    @EnableScheduling
+    static class Job {
+        static final CountDownLatch DONE = new CountDownLatch(1);
+
+        @Scheduled(fixedDelay = 86_400_000)
+        @Once(key = "'job'", every = "day")
+        public void run() {
+            DONE.countDown();
+        }
+    }
+
+    @Test
+    void aScheduledJobStandsByUntilTheStoreIsUp() {
+        APPLICATION.withPropertyValues(LAZY, "holdfast.url=" + url).withUserConfiguration(Job.class).run(context -> {
+            await(() -> Thread.getAllStackTraces().keySet().stream()
+                    .anyMatch(thread -> thread.getName().equals("holdfast-standby")));
+            startRedis();
+            await(Job.DONE);
+        });
+    }
+
+    @Test
+    void theWarningOfALocalStoreComesWithItsFirstUse(CapturedOutput output) {
+        APPLICATION.withPropertyValues(LAZY, "holdfast.url=").run(context -> {
+            assertThat(output).doesNotContain("exclude no other machine");
+            context.getBean(Store.class).lock(Support.newName()).close();
+            assertThat(output).containsOnlyOnce("exclude no other machine");
+        });
+    }
+
+    @Test
+    void aTestInMemoryStillRunsOnH2() {
+        DataSource h2 = new DriverManagerDataSource("jdbc:h2:mem:lazy");
+        Support.applicationOn(h2)
+                .withPropertyValues(LAZY, "holdfast.guards.install=true")
+                .run(context -> assertEquals("done", context.getBean(Teller.class).locked("name", () -> "done")));
+    }
+}
