@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """Measures one client with thousands of waiters, or with very many held locks, on each store.
 
-A proxy delays each direction. The benchmark starts its own servers. See docs/reference/bench.md.
+A proxy delays each direction. The benchmark starts its own servers. See bench/README.md.
 
 On MySQL and behind a pooler, these waiters poll every 300 ms while their queues stand still. A client that cannot renew
 more locks refuses further ones. ZooKeeper's limit for the size of a session is reached at about 24,000.

@@ -7,7 +7,7 @@ renews its place once. Then each takes the lock and releases it at once. Every f
 writer, a semaphore has four permits, and no waiter completes the work of `once`.
 
 The figures are the processor time of all the server's processes, or on SQLite that of the clients. They include what
-the server spends without any client. The benchmark starts its own servers. See docs/reference/bench.md.
+the server spends without any client. The benchmark starts its own servers. See bench/README.md.
 
 Kubernetes runs only if it is named. It needs $HF_KUBE_APISERVER, and has room for about 350 waiters.
 """

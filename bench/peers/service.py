@@ -4,7 +4,7 @@
 
 Many threads of one client lock a new name for each order, through a proxy that delays each direction. The benchmark
 starts its own servers, with and without fsync, and prints pairs per second and their ratios.
-See docs/reference/bench.md.
+See bench/README.md.
 
 The servers are those of the tests, so the databases have 32 MB of buffers. SQLite has no server and no proxy. After
 warming up, the libraries alternate in rounds with 1 and with 64 threads, of which the median counts. Last, each runs

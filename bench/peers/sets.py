@@ -15,7 +15,7 @@ A call waits for at most 500 times the work, or 3,000 times in the burst. Calls 
 in brackets, those of the neighbours too. The three ways run at the same time on one private server, with names of
 their own, but take turns in the burst and the shop. The release's library is not optimised.
 
-Kubernetes runs only if it is named, and needs $HF_KUBE_APISERVER. See docs/reference/bench.md.
+Kubernetes runs only if it is named, and needs $HF_KUBE_APISERVER. See bench/README.md.
 """
 
 import argparse

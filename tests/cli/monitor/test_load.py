@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Prints a screen of top under load, and the cost of metrics for docs/reference/bench.md."""
+"""Prints a screen of top under load, and the cost of metrics for bench/README.md."""
 import re
 import statistics
 import time
