@@ -195,6 +195,16 @@ def test_all_guards_each_member_and_shared_locks_say_why_not(bank, local):
         assert not lock.locked()
 
 
+@only("sqlite3-django")
+def test_an_old_django_is_refused(bank, local, name, monkeypatch):
+    monkeypatch.delattr(bank.db, "atomic_blocks")  # Django has had it since 4.1
+    with pytest.raises(holdfast.Unsupported, match=r"need Django 4\.1 or later"):
+        holdfast.install_guards(bank.db)
+    with pytest.raises(holdfast.Unsupported, match="upgrade Django"), local.lock(name).transaction(bank.db):
+        pytest.fail("entered")
+    assert is_free(local, name)
+
+
 @only("psycopg-plain", "psycopg2-plain")
 def test_a_guard_that_waits_under_serializable_starts_over(bank, local, name):
     bank.run("SET default_transaction_isolation = serializable")

@@ -5,9 +5,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
-from typing import Any
+from typing import Any, NoReturn
 
-from .._errors import TransactionError
+from .._errors import TransactionError, Unsupported
 from .._guarded import guarded
 from . import escapes, saves, testcase
 from .attempt import attempt
@@ -38,8 +38,16 @@ def _end_after(joins: Joins, journal: list[object], method: Callable[[], object]
     return outcome
 
 
+def _refuse_old_django() -> NoReturn:
+    from django import get_version
+
+    raise Unsupported(f"Holdfast's transactions need Django 4.1 or later, but this is {get_version()}; upgrade Django")
+
+
 class Django(Database):
     def __init__(self, connection: Any) -> None:
+        if not hasattr(connection, "atomic_blocks"):
+            _refuse_old_django()
         self._connection = self.origin = connection
         self.identity = id(connection)
         self.dialect = connection.vendor
