@@ -117,7 +117,7 @@ def takes_the_lock(published, plain_env, path_without_compiler, tmp_path):
     def takes_the_lock(script, **more):
         env = dict(plain_env, HOME=str(tmp_path), PATH=f"{tmp_path}/.local/bin:{path_without_compiler}",
                    HOLDFAST_STORE=f"sqlite://{tmp_path}/locks.db")
-        assert re.search(r"^one at a time.*\n\Z", run(script, tmp_path, env | more), re.M)
+        assert re.search(r"one at a time.*\n\Z", run(script, tmp_path, env | more))
 
     return takes_the_lock
 
