@@ -3,6 +3,7 @@
 #include "stores/sqlite/files/write_queue.h"
 
 #include <fcntl.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -94,13 +95,15 @@ static bool read_page(hf__write_queue *queue)
     return false;
 }
 
-/* Writes a part of queue->page to the file. A failure, as on a full disk, is ignored. */
-static void publish(const hf__write_queue *queue, const void *from, const void *end)
-{
-    const char *begin = (const char *)&queue->page;
-    ssize_t     written =
-        pwrite(queue->fd, from, (size_t)((const char *)end - (const char *)from), (const char *)from - begin);
+#define OFFSET(field) offsetof(hf__write_queue_page, field)
 
+/* Writes the part of queue->page between two offsets to the file. A failure, as on a full disk, is ignored. */
+static void publish(const hf__write_queue *queue, size_t from, size_t end)
+{
+    char bytes[sizeof queue->page]; /* gcc 16 warns if a pointer to one field is used to read several */
+
+    memcpy(bytes, &queue->page, sizeof bytes);
+    ssize_t written = pwrite(queue->fd, bytes + from, end - from, (off_t)from);
     (void)written;
 }
 
@@ -120,7 +123,7 @@ static void take_turn(hf__write_queue *queue)
     queue->turn = true;
     queue->tries = 0;
     queue->page.owner = queue->id;
-    publish(queue, &queue->page.owner, &queue->page.turns);
+    publish(queue, OFFSET(owner), OFFSET(turns));
 }
 
 /* Sleeps until the time is over or this client gets the turn. */
@@ -173,11 +176,11 @@ static void publish_wait(hf__write_queue *queue, int64_t now_us)
 
     if (has_turn(queue)) {
         page->turn_us = now_us + SLEEP_QUEUE_US;
-        publish(queue, &page->turn_us, &page->contended_us);
+        publish(queue, OFFSET(turn_us), OFFSET(contended_us));
     }
     if (now_us - queue->since_us > LONG_WAIT_US) {
         page->contended_us = now_us + 2 * SLEEP_QUEUE_US;
-        publish(queue, &page->contended_us, page + 1);
+        publish(queue, OFFSET(contended_us), sizeof *page);
     }
 }
 
@@ -208,9 +211,9 @@ void hf__write_queue_leave(hf__write_queue *queue)
     queue->turn = false;
     queue->page.turn_us = now_us + SLEEP_QUEUE_US;
     queue->page.turns++;
-    publish(queue, &queue->page.turns, &queue->page.contended_us);
+    publish(queue, OFFSET(turns), OFFSET(contended_us));
     if (hf__shared_futex_wake(&queue->mapped->turns))
         return;
     queue->page.turn_us = queue->page.contended_us = 0;
-    publish(queue, &queue->page.turn_us, &queue->page + 1);
+    publish(queue, OFFSET(turn_us), sizeof queue->page);
 }
