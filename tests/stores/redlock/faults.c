@@ -60,7 +60,7 @@ static void await_all_votes(hf_client *client)
     hf_free(lock);
 }
 
-static void stop(int from, int to)
+static void suspend(int from, int to)
 {
     for (int i = from; i <= to; i++)
         redis_stop(redis_set_of(set, i));
@@ -83,7 +83,7 @@ static void a_stopped_minority_is_not_waited_for(void **state)
     await_all_votes(client);
     must_acquire(lock, HF_NOWAIT); /* the stopped servers keep this grant until they resume */
     assert_soon(holding("stopped") == SERVERS);
-    stop(3, 4);
+    suspend(3, 4);
     int64_t begun_ms = now_ms();
     must_release(lock);
     for (int i = 0; i < 50; i++) {
@@ -107,7 +107,7 @@ static void a_majority_that_answers_after_the_lease_grants_nothing(void **state)
     acquirer   a;
 
     await_all_votes(client);
-    stop(2, 4);
+    suspend(2, 4);
     acquirer_start(&a, lock, HF_NOWAIT, 0);
     assert_soon(holds(0, "slow") == 1);
     assert_soon(holds(0, "slow") == 0);
@@ -127,7 +127,7 @@ static void without_a_majority_nothing_is_granted(void **state)
     hf_lock   *lock = must_mutex(client, "short", NULL);
     hf_error   err;
 
-    stop(2, 4);
+    suspend(2, 4);
     int64_t begun_ms = now_ms();
     int     status = hf_acquire(lock, 100, NULL, &err);
     assert_status_err(HF_ENOQUORUM, status, &err);
@@ -173,7 +173,7 @@ static void a_release_waits_for_busy_servers(void **state)
         locks[i] = must_mutex(client, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE));
         must_acquire(locks[i], SOON_MS);
     }
-    stop(0, SERVERS - 1);
+    suspend(0, SERVERS - 1);
     for (int i = 0; i < PENDING; i++)
         assert_status(HF_OK, hf_release_start(locks[i], count_release, &released));
     sleep_ms(100);
@@ -189,7 +189,7 @@ static void a_release_waits_for_busy_servers(void **state)
 /* Waits for a busy lock while server 4 is silent. Returns the EVAL calls that this server has run so far. */
 static int64_t evals_after_a_refusal(hf_lock *busy, hf_lock *other)
 {
-    stop(4, 4);
+    suspend(4, 4);
     must_acquire(other, SOON_MS); /* the client now treats server 4 as silent and only probes it */
     sleep_ms(TIMEOUT_MS / 2);
     assert_status(HF_BUSY, hf_acquire(busy, 300, NULL, NULL));
@@ -301,7 +301,7 @@ static void a_grant_is_extended_to_servers_that_refuse_it_late(void **state)
         redis_do(redis_set_of(set, i), "HSET late %s 1", FOREIGN);
         redis_reset_stats(redis_set_of(set, i));
     }
-    stop(3, 4);
+    suspend(3, 4);
     assert_int_equal(must_acquire(lock, HF_NOWAIT).votes, 3);
     resume(3, 4);
     for (int i = 3; i <= 4; i++) {
@@ -325,7 +325,7 @@ static void a_release_reaches_servers_that_a_renewal_added(void **state)
     for (int i = 0; i < 3; i++)
         locks[i] = must_mutex(client, names[i], HF_OPTIONS(.lease_ms = LEASE_MS));
     await_all_votes(client);
-    stop(3, 4);
+    suspend(3, 4);
     must_acquire(first, HF_NOWAIT);
     must_release(first);
     sleep_ms(150); /* after this much silence the client skips them */
@@ -383,7 +383,7 @@ static void a_restarted_server_does_not_vote_for_max_lease(void **state)
     assert_soon(hf_acquire(lock, HF_NOWAIT, NULL, NULL) == HF_OK); /* once all servers are old enough */
     must_release(lock);
     assert_soon(holding("young") == 0);
-    stop(3, 4);
+    suspend(3, 4);
     int64_t restarted_ms = now_ms();
     redis_set_restart(set, 0, false);
     assert_status(HF_ENOQUORUM, hf_acquire(lock, HF_NOWAIT, NULL, NULL)); /* reconnects */
@@ -750,8 +750,8 @@ static void the_fence_of_a_majority_rises(void **state)
     redis_do(redis_set_of(set, 4), "SET redisson_lock_token:{fence} 2500000000000000");
     for (int i = 0; i < 6; i++) {
         int first = i % SERVERS, second = (i + 2) % SERVERS;
-        stop(first, first);
-        stop(second, second);
+        suspend(first, first);
+        suspend(second, second);
         hf_grant grant = must_acquire(lock, 5000);
         assert_true(grant.fence > last);
         last = grant.fence;

@@ -122,7 +122,7 @@ static int start(void **state)
     return 0;
 }
 
-static int stop(void **state)
+static int finish(void **state)
 {
     (void)state;
     for (int i = 0; i < proxy_count; i++)
@@ -365,6 +365,6 @@ int main(int argc, char **argv)
         return 2;
     layout = argv[1];
     if (strcmp(argv[2], "far") == 0)
-        return cmocka_run_group_tests(far, start, stop);
-    return cmocka_run_group_tests(slow, start, stop);
+        return cmocka_run_group_tests(far, start, finish);
+    return cmocka_run_group_tests(slow, start, finish);
 }
