@@ -10,6 +10,7 @@ add_library(test_support STATIC apitest.c certs.c child.c dbserver.c etcd_server
 target_include_directories(test_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/include)
 target_link_libraries(test_support PUBLIC PkgConfig::CMOCKA Threads::Threads)
 hf_test(NAME lib-proxy SOURCES proxy_test.c)
+hf_test(NAME lib-netbox-refused SOURCES netbox_refused_test.c)
 
 if(SQLITE_FOUND)
   add_library(test_sqlite_blocker STATIC sqlite_blocker.c)
@@ -70,6 +71,12 @@ endif()
 if(MARIADB_FOUND OR POSTGRES_FOUND)
   hf_test_command(NAME lib-db-reports-a-failed-start COMMAND sh -c
                   "HF_MYSQLD=/nowhere/mysqld \"$1\" mysql true 2>&1 | grep 'mysqld.*No such file'" sh $<TARGET_FILE:with_store>)
+endif()
+# AppArmor lets the server use this folder, but not one under a home folder.
+if(MARIADB_FOUND)
+  hf_test_command(NAME lib-db-under-apparmor COMMAND with_store mysql sh -c
+                  "port=\${0##*:} && mariadb --no-defaults --skip-ssl -h 127.0.0.1 -P \${port%/*} -u app -Ne \"$1\" | grep -x 1"
+                  @URL@ "SELECT @@datadir LIKE '/var/tmp/%' AND @@tmpdir LIKE '/var/tmp/%'" TIMEOUT 120)
 endif()
 # As in a clone below /root, which PostgreSQL's user cannot enter.
 if(POSTGRES_FOUND)

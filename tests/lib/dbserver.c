@@ -105,15 +105,17 @@ static bool can_enter(const struct passwd *user, const char *path)
     return succeeds(pid);
 }
 
+/* The AppArmor profiles of MariaDB and MySQL allow no files under a home folder, but they do allow the user's own files
+ * under /tmp and /var/tmp. Of these two, /tmp is often kept in memory, where no commit would reach a disk. */
 const char *dbserver_base_folder(bool postgres)
 {
-    static char          here[PATH_MAX - 64], elsewhere[] = "/tmp/holdfast-test-XXXXXX";
+    static char          here[PATH_MAX - 64], elsewhere[] = "/var/tmp/holdfast-test-XXXXXX";
     static bool          made;
     const struct passwd *user = other_user(&(dbserver){.postgres = postgres});
 
     if (getcwd(here, sizeof here) == NULL)
         return NULL;
-    if (user == NULL || can_enter(user, here))
+    if (postgres && (user == NULL || can_enter(user, here)))
         return here;
     if (!made)
         made = mkdtemp(elsewhere) != NULL && chmod(elsewhere, 0711) == 0 && remove_at_end(elsewhere);

@@ -30,9 +30,9 @@ extern const char *const *dbserver_extra_args;
  * on standard error. */
 bool dbserver_start(dbserver *server, const char *kind, bool durable);
 
-/* The folder for the files that a server reads and writes. It is the working directory if the server's user can
- * enter that. Otherwise it is a temporary folder, which is removed when this process ends. Returns NULL and sets
- * errno on failure. */
+/* The folder for the files that a server reads and writes. For PostgreSQL it is the working directory, if the server's
+ * user can enter that. Otherwise, and always for MySQL, it is a temporary folder, which is removed when this process
+ * ends. Returns NULL and sets errno on failure. */
 const char *dbserver_base_folder(bool postgres);
 
 /* Kills the server with SIGKILL; restarts it with the same files and port. */

@@ -74,6 +74,22 @@ static bool leave(void)
            file_write("/proc/self/uid_map", map) && file_write("/proc/self/gid_map", group);
 }
 
+/* Ubuntu lets an ordinary user enter a user namespace, but refuses the next step. A process would then be left without
+ * any network, so a child tries it first. */
+static bool can_leave(void)
+{
+    int   how = -1;
+    pid_t pid = fork();
+
+    if (pid == 0)
+        _exit(leave() ? 0 : errno);
+    while (pid > 0 && waitpid(pid, &how, 0) < 0 && errno == EINTR)
+        continue;
+    if (WIFEXITED(how))
+        errno = WEXITSTATUS(how);
+    return how == 0;
+}
+
 /* Our descriptor keeps the namespace alive. The process that created it is needed only until its link exists. */
 static bool host_make(netbox *box, int i)
 {
@@ -125,7 +141,7 @@ netbox *netbox_start(int hosts)
         free(box);
         return NULL;
     }
-    if (!leave()) {
+    if (!can_leave() || !leave()) {
         fprintf(stderr, "netbox: no network namespace: %s\n", strerror(errno));
         free(box);
         return NULL;

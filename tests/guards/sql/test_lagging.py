@@ -18,6 +18,7 @@ from test_protected_copies import database, follow, has_arrived, server
 
 GALERA = "/usr/lib/galera/libgalera_smm.so"
 SMALL = ["--innodb-log-file-size=8M", "--innodb-buffer-pool-size=32M"]
+TMP = "/var/tmp"  # MariaDB's AppArmor profile allows this folder, but not every $TMPDIR
 
 
 def witnessed(session):
@@ -70,7 +71,7 @@ def galera_node(folder, peer=""):
         options = f"gcache.size=32M;gmcast.listen_addr=tcp://127.0.0.1:{gossip};ist.recv_addr=127.0.0.1:{increments}"
         argv = [shutil.which("mariadbd") or "/usr/sbin/mariadbd", "--no-defaults", f"--datadir={folder}", *SMALL,
                 f"--user={getpass.getuser()}", "--bind-address=127.0.0.1", f"--port={port}", "--socket=socket",
-                "--wsrep-on", f"--wsrep-provider={GALERA}", "--binlog-format=ROW",
+                "--wsrep-on", f"--wsrep-provider={GALERA}", "--binlog-format=ROW", f"--tmpdir={TMP}",
                 "--wsrep-node-address=127.0.0.1", f"--wsrep-cluster-address=gcomm://{peer}",
                 f"--wsrep-sst-receive-address=127.0.0.1:{snapshots}", f"--wsrep-provider-options={options}"]
         process = stack.enter_context(subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *argv]))
@@ -85,9 +86,9 @@ def galera_node(folder, peer=""):
 @contextmanager
 def galera_cluster():
     """The second node begins as a copy of the first. It joins through rsync, which may run as another user."""
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory(dir=TMP) as folder:
         output("mariadb-install-db", "--no-defaults", f"--datadir={folder}/first", "--skip-test-db",
-               "--auth-root-authentication-method=normal", *SMALL)
+               "--auth-root-authentication-method=normal", f"--tmpdir={TMP}", *SMALL)
         with galera_node(f"{folder}/first"):
             os.chmod(folder, 0o711)
         os.chmod(shutil.copytree(f"{folder}/first", f"{folder}/second"), 0o777)
