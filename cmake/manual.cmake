@@ -18,7 +18,8 @@ install(CODE [=[
       cmake_path(APPEND folder "${link}" OUTPUT_VARIABLE target)
       cmake_path(NORMAL_PATH target)
       if(EXISTS "${tree}/${target}" AND NOT EXISTS "${manual}/${target}")
-        string(REGEX REPLACE "\\[([^][]*)\\]\\(${link}(#[^)]*)?\\)" "\\1 (`${target}` in the repository)" text "${text}")
+        string(REGEX REPLACE "\\[([^][]*)\\]\\(${link}(#[^)]*)?\\)" "\\1 (`${target}` in the repository)"
+                             text "${text}")
       endif()
     endforeach()
     file(WRITE "${manual}/${page}" "${text}")

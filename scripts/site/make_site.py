@@ -4,8 +4,8 @@
 
     python make_site.py PARTS SITE
 
-Run it at the root of the tree. PARTS is the folder that scripts/site/build has filled. SITE exists afterwards only if the
-check has passed.
+Run it at the root of the tree. PARTS is the folder that scripts/site/build has filled. SITE exists afterwards only if
+the check has passed.
 """
 
 import json
@@ -27,7 +27,7 @@ from search_data import HEADINGS, search_data
 HERE = Path(__file__).resolve().parent
 WAY_BACK = (
     '<a href="{}" style="position: fixed; right: 1em; bottom: 2.5em; z-index: 9999; padding: .4em .9em; '
-    'border-radius: 1em; background: #3f51b5; color: #fff; font: 14px sans-serif">Holdfast\'s manual</a></body>'
+    "border-radius: 1em; background: #3f51b5; color: #fff; font: 14px sans-serif\">Holdfast's manual</a></body>"
 )
 
 
@@ -89,7 +89,7 @@ def main() -> None:
         # A script, because a page that is opened from the disk may not fetch a file.
         (site / "assets/search-data.js").write_text(f"searchData = {json.dumps(search_data(pages, site))};\n")
         if broken := list(faults(site)):
-            sys.exit("\n".join([*broken, "docs: mend these links. x.html is docs/x.md, and repository/x.html is x."]))
+            sys.exit("\n".join([*broken, "docs: mend these links in the pages' sources. Those of repository/ are outside docs/."]))
         site.rename(destination)
     print(f"docs: open {destination}/index.html")
 

@@ -54,7 +54,7 @@ def man_page(path: Path) -> HtmlElement:
 def source_file(path: Path) -> HtmlElement:
     lexer = find_lexer_class_for_filename(path.name)
     language = lexer.aliases[0] if lexer else "text"
-    code = html.escape(path.read_text("utf-8"))
+    code = html.escape(re.sub(r"[\0-\x08\x0b-\x1f]", "\ufffd", path.read_text("utf-8", "replace")))
     return parse(f'<h1 id="top">{path}</h1><pre><code class="language-{language}">{code}</code></pre>')
 
 

@@ -43,14 +43,22 @@ def descriptions(pages: dict[str, Page]) -> dict[str, set[str]]:
     return words
 
 
+def defined_terms(block: HtmlElement) -> list[str]:
+    """Return what a table or a list explains: the flags, codes and short terms with which its entries begin."""
+    cells = block.xpath(".//td[1][not(code)] | .//td[position() < 3][code and not(text()[normalize-space() != ','])]")
+    return [text for text in map(text_of, cells) if len(text.split()) <= 3] + [text_of(dt) for dt in block.iter("dt")]
+
+
 def sections(page: Page, described: dict[str, set[str]]) -> list[Record]:
     records: list[Record] = []
     for block in page.body.iterchildren("*"):
         if block.tag in HEADINGS:
             url = f"{page.url}#{block.get('id')}" if records else page.url
             links = "\n".join(sorted(described[url]))
-            records.append({"url": url, "page": page.title, "heading": text_of(block), "links": links, "text": ""})
+            start = {"url": url, "page": page.title, "heading": text_of(block), "links": links}
+            records.append({**start, "defines": "", "text": ""})
         elif records:
+            records[-1]["defines"] += "".join(f"{term}\n" for term in defined_terms(block))
             records[-1]["text"] += text_of(block) + "\n"
     return records
 
@@ -58,7 +66,9 @@ def sections(page: Page, described: dict[str, set[str]]) -> list[Record]:
 def name_and_anchor(language: str, element: HtmlElement) -> tuple[str, str]:
     text = re.sub(r"<.*|\b(Struct|Class|File) (Template )?Reference.*", "", element.text_content().strip())
     name = element.get("id") if language in ("python", "go") else "".join(re.findall(r"[\w.:/-]+", text)[-1:])
-    own = "ancestor-or-self::*[self::h2 or self::h3 or self::span or self::section or self::div[@class='classattr']]/@id"
+    own = (
+        "ancestor-or-self::*[self::h2 or self::h3 or self::span or self::section or self::div[@class='classattr']]/@id"
+    )
     anchors = element.xpath("(preceding::a[@id][1] | a[@id])/@id" if element.tag == "td" else own)
     return name, anchors[-1] if anchors else ""
 

@@ -72,7 +72,9 @@ class Visitor:
     def search(self, query):
         """Types into the search box, and returns the pages that it shows."""
         self.tab.get_by_role("searchbox").fill(query)
-        self.tab.wait_for_function("query => document.querySelector('.hf-search ol').dataset.query === query", arg=query)
+        self.tab.wait_for_function(
+            "query => document.querySelector('.hf-search ol').dataset.query === query", arg=query
+        )
         links = self.tab.locator(".hf-search a:visible").evaluate_all("links => links.map(link => link.href)")
         return [link.removeprefix(self.root).partition("#")[0] for link in links]
 

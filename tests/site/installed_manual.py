@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """`make install` includes each page that a message, a header or a man page names, and the pages' links work there.
 
-    installed_manual.py CMAKE BUILD
+installed_manual.py CMAKE BUILD
 """
 
 import os

@@ -45,10 +45,14 @@ def test_the_navigation_has_the_order_of_the_index(built):
     listed = index.xpath("//article//table//a/@href")
     navigation = index.xpath("//nav[contains(@class, 'md-nav--primary')]//a/@href[not(starts-with(., '#'))]")
     assert len(listed) > 40
-    assert [link.removeprefix("./") for link in navigation[-len(listed) :]] == [link.removeprefix("./") for link in listed]
+    assert [link.removeprefix("./") for link in navigation[-len(listed) :]] == [
+        link.removeprefix("./") for link in listed
+    ]
 
 
-@pytest.mark.parametrize("page", ["index.html", "operation/troubleshooting.html", "man/holdfast.1.html", "api/go/index.html"])
+@pytest.mark.parametrize(
+    "page", ["index.html", "operation/troubleshooting.html", "man/holdfast.1.html", "api/go/index.html"]
+)
 def test_a_page_fits_a_telephone(built, visit, page):
     visitor = visit(built / "site", viewport={"width": 360, "height": 700})
     visitor.open(page)

@@ -31,7 +31,13 @@ def test_eighteen_of_twenty_searches_have_the_right_page_among_the_first_three(b
 
 @pytest.mark.parametrize(
     "language, name",
-    [("c", "hf_acquire_stoppable"), ("python", "wait_async"), ("go", "Store.TryLock"), ("node", "hasCode"), ("java", "asLock")],
+    [
+        ("c", "hf_acquire_stoppable"),
+        ("python", "wait_async"),
+        ("go", "Store.TryLock"),
+        ("node", "hasCode"),
+        ("java", "asLock"),
+    ],
 )
 def test_a_name_leads_to_its_reference(built, visit, language, name):
     visitor = visit(built / "site")

@@ -9,10 +9,13 @@ import sys
 import textwrap
 from pathlib import Path
 
-COMMENT = re.compile(r"(?P<code>^[^\n\"]*?)(?P<text>/\*(?s:.*?)\*/|//.*(?:\n *//.*)*)", re.MULTILINE)
-BANNER = re.compile(r"^/\* -{9,} (.*?) -+ \*/$", re.MULTILINE)
+# Only a comment that has its line to itself goes on in the next lines that begin with "//".
+COMMENT = re.compile(
+    r'^(?P<code> *(?P<word>[^\n" /][^\n"]*?)??)(?P<text>/\*(?s:.*?)\*/|//.*(?(word)|(\n *//.*)*))', re.M
+)
+BANNER = re.compile(r"^/\* -{9,} (.*?) -+ \*/$", re.M)
 # A comment, and the functions that follow it without a gap.
-SHARED = re.compile(r"^(/\*\*(?:(?!\*/)(?s:.))*\*/\n)((?:HF_API [^;]*;\n){2,})", re.MULTILINE)
+SHARED = re.compile(r"^(/\*\*(?:(?!\*/)(?s:.))*\*/\n)((?:HF_API [^;]*;\n){2,})", re.M)
 
 
 def without_markers(comment: str) -> str:
@@ -35,8 +38,7 @@ def as_markup(text: str) -> str:
         elif is_laid_out(paragraph):
             parts.append(f"@verbatim\n{paragraph}\n@endverbatim")
         else:
-            prose = re.sub(r"([\\@<>&#%$]|-{2,3})", r"\\\1", textwrap.dedent(paragraph))
-            parts.append(re.sub(r"\*(?=\S)", "&#42;", prose))
+            parts.append(re.sub(r"[\\@<>&#%$]|-{2,3}", r"\\\g<0>", textwrap.dedent(paragraph)))
     return "\n\n".join(parts).replace("@endverbatim\n\n@verbatim\n", "\n")
 
 
@@ -44,7 +46,7 @@ def convert(comment: re.Match[str]) -> str:
     code, text = comment["code"], without_markers(comment["text"])
     if text.startswith(("SPDX", "NOLINT", "---", "namespace ", "clang-format")) or code.startswith("#endif"):
         return comment[0]
-    if not code.strip():
+    if not comment["word"]:
         return f"{code}/** {as_markup(text)} */"
     follows_member = code.startswith("#define") or not re.search(r"[({]", code)
     return f"{code}/**< {as_markup(text)} */" if follows_member else comment[0]

@@ -14,7 +14,7 @@ from unittest.mock import MagicMock
 
 import pdoc
 
-MODULES = ["holdfast", "holdfast.testing", "holdfast.django", "holdfast.django.operations", "holdfast.alembic"]
+MODULES = ["holdfast", "holdfast.testing", "holdfast.alembic", "holdfast.django", r"!holdfast\.django\.(apps|m)"]
 
 
 class Guarded:
@@ -27,12 +27,14 @@ class Guarded:
         return method
 
 
-def show_inherited_members(module: Any) -> None:
-    """pdoc leaves out what a class inherits from a private module, such as `Store.lock`."""
+def mend_members(module: Any) -> None:
+    """pdoc would leave out what a class inherits from a private module, such as `Store.lock`, and show `@guarded`."""
     for kind in module.members.values():
         for member in kind.members.values() if kind.kind == "class" else ():
             if member.taken_from[0].startswith("holdfast._"):
                 member.taken_from = (kind.taken_from[0], f"{kind.taken_from[1]}.{member.name}")
+            if member.kind == "function":
+                member.decorators = [line for line in member.decorators if not line.startswith("@guarded")]
 
 
 def main() -> None:
@@ -43,10 +45,10 @@ def main() -> None:
     native.guard_statement.return_value = ""
     sys.modules["holdfast._native"] = native
     package = importlib.import_module("holdfast")
-    # pdoc shows what __all__ lists. The package leaves these out of it, so that `import *` hides no other `all` or `wait`.
+    # pdoc shows what __all__ lists. The package leaves these out, so that `import *` hides no other `all` or `wait`.
     package.__all__.extend(["all", "wait", "wait_async"])
     package.__all__.sort(key=lambda name: (name[0].isupper(), name))
-    show_inherited_members(pdoc.doc.Module.from_name("holdfast"))
+    mend_members(pdoc.doc.Module.from_name("holdfast"))
     pdoc.render.configure(docformat="google", show_source=False, footer_text=f"Holdfast {version}")
     pdoc.pdoc(*MODULES, output_directory=Path(folder))
 

@@ -25,6 +25,20 @@ const SYNONYMS = `postgresql postgres pg
   re-entrant reentrant recursive
   take-over takeover
   benchmark performance
+  tutorial quickstart
+  install setup
+  superseded deprecated legacy
+  die dies died dead death crash
+  hang stuck
+  twice duplicate
+  several multiple
+  store backend
+  permission privilege
+  password auth authentication
+  nonblock nonblocking non-blocking
+  renew refresh heartbeat
+  zone timezone
+  macos mac osx
   lost lose loss
   run ran`;
 const USUAL = new Map(
@@ -41,16 +55,22 @@ function stem(word) {
   return /^[a-z]+$/.test(word) ? stemmer(word) : word;
 }
 
-export function term(word) {
-  const root = stem(word.toLowerCase());
-  return USUAL.get(root) ?? root;
+/** The manual has few words, and repeats them often. */
+function remembering(compute) {
+  const known = new Map();
+  return (word) => known.get(word) ?? known.set(word, compute(word)).get(word);
 }
 
+export const term = remembering((word) => {
+  const root = stem(word.toLowerCase());
+  return USUAL.get(root) ?? root;
+});
+
 /** The parts of a name: LockLost has Lock and Lost. A plain word has none. */
-export function parts(word) {
+export const parts = remembering((word) => {
   const pieces = word.split(/[_.:-]+|(?<=[a-z])(?=[A-Z][a-z])/);
   return pieces.length > 1 ? pieces : [];
-}
+});
 
 export function words(text) {
   return (text.match(WORD) ?? []).filter((word) => !FILLERS.has(word.toLowerCase()));
@@ -63,6 +83,9 @@ export function pairs(terms) {
 
 export function termsOfText(text) {
   const all = words(text);
-  const whole = all.map(term);
-  return [...whole, ...all.flatMap(parts).map(term), ...pairs(whole)];
+  return [...all, ...all.flatMap(parts)].map(term);
+}
+
+export function termsAndPairsOfText(text) {
+  return [...termsOfText(text), ...pairs(words(text).map(term))];
 }
