@@ -28,6 +28,7 @@ export class Channel {
   #lastId = 0;
   #partialLine = '';
   #unsent = '';
+  #keepsAlive = true;
 
   constructor(launch: Launch, events: ChannelEvents) {
     const [command] = launch.argv;
@@ -111,10 +112,13 @@ export class Channel {
     this.#updateKeepAlive();
   }
 
+  /** Bun counts the calls of `ref()` and `unref()`, so they must alternate. After a failed start it has neither. */
   #updateKeepAlive(): void {
-    const socket = this.#child.stdout as Socket | null;
-    if (this.isIdle) socket?.unref();
-    else socket?.ref();
+    if (this.#keepsAlive === !this.isIdle) return;
+    this.#keepsAlive = !this.isIdle;
+    const socket = this.#child.stdout as Partial<Socket> | null;
+    if (this.#keepsAlive) socket?.ref?.();
+    else socket?.unref?.();
   }
 
   #read(text: string): void {
