@@ -24,7 +24,7 @@ def test_node(run):
 def test_node_has_one_description():
     """The package.json at the root serves git URLs."""
     package = (ROOT / "bindings/node/package.json").read_text()
-    own = json.loads(package.replace("dist", "bindings/node/dist"))
+    own = json.loads(re.sub(r"\bdist\b", "bindings/node/dist", package))
     at_root = json.loads((ROOT / "package.json").read_text())
     for member in at_root.keys() - {"//", "scripts"}:
         assert at_root[member] == own[member]

@@ -72,6 +72,7 @@ function compile(modules) {
   for (const project of ['tsconfig.json', 'tsconfig.bundlers.json']) {
     run(process.execPath, [...tsc, '--noEmitOnError', '--project', join(folder, project)]);
   }
+  copyFileSync(join(folder, 'src/origin.bundled.js'), join(folder, 'dist/esm/origin.js'));
   copyFileSync(join(repository, 'LICENSE'), join(folder, 'dist/LICENSE'));
 }
 

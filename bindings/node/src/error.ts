@@ -25,6 +25,7 @@ export const ErrorCode = Object.freeze({
    * - It has the option `wait` or `signal`, or the outer call has `lease` or `maxHold`, so the wait can end by itself.
    * - The outer lock comes from a plain `lock()`. Holdfast cannot know which code will release that grant.
    * - The work waits for it through a callback or an event. Holdfast follows only the chain of promises.
+   * - The program runs under Bun, whose stack traces do not show that chain.
    */
   WOULD_DEADLOCK: 'HF_WOULD_DEADLOCK',
   /**
@@ -121,5 +122,7 @@ export function hasCode<Code extends ErrorCode>(
   error: unknown,
   ...codes: Code[]
 ): error is HoldfastError & { code: Code } {
-  return error instanceof HoldfastError && codes.includes(error.code as Code);
+  // A bundler may load several copies of this class, which share one store through a global variable.
+  const isOurs = error instanceof HoldfastError || (error instanceof Error && error.name === 'HoldfastError');
+  return isOurs && codes.includes((error as HoldfastError).code as Code);
 }

@@ -3,6 +3,7 @@
 import { withCauses } from './causes';
 import { hasCode, HoldfastError } from './error';
 import type { Grant, Work } from './grant';
+import type { Link } from './link';
 import type { LeadOptions, LockOptions } from './options';
 import { checkSignal, onAbort } from './signals';
 import { findServerError } from './sql/refusals';
@@ -18,21 +19,22 @@ export class Leader {
   readonly #withLock: WithLock;
   readonly #work: Work<unknown>;
   readonly #options: LeadOptions;
+  readonly #link: Link;
   readonly #stop = new AbortController();
   #hasLed = false;
   #pause = FIRST_PAUSE;
 
-  constructor(withLock: WithLock, work: Work<unknown>, options: LeadOptions) {
+  constructor(withLock: WithLock, work: Work<unknown>, options: LeadOptions, link: Link) {
     checkOptions(work, options);
     this.#withLock = withLock;
     this.#work = work;
     this.#options = options;
+    this.#link = link;
   }
 
-  /** @param closing aborts when the store is closed or shut down */
-  async run(closing: AbortSignal): Promise<void> {
+  async run(): Promise<void> {
     const stop = (reason: unknown) => this.#stop.abort(reason);
-    const subscriptions = [onAbort(closing, stop), onAbort(this.#options.signal, stop)];
+    const subscriptions = [onAbort(this.#link.closing, stop), onAbort(this.#options.signal, stop)];
     const keepAlive = startTimer(TIMER_MAX, () => keepAlive.refresh()); // the work may await nothing but its signal
     try {
       while (!this.#stop.signal.aborted) {
@@ -71,7 +73,8 @@ export class Leader {
     const isMistake = hasCode(error, 'HF_EINVALID', 'HF_EUNSUPPORTED', 'HF_ECONFLICT', 'HF_WOULD_DEADLOCK');
     // A store that has granted the lock before may refuse only for a while, as during a switchover.
     const wasAlwaysRefused = hasCode(error, 'HF_EREFUSED') && !this.#hasLed;
-    if (isMistake || wasAlwaysRefused || !(error instanceof HoldfastError)) throw error;
+    const lacksAgent = hasCode(error, 'HF_EAGENT') && !this.#link.hello;
+    if (isMistake || wasAlwaysRefused || lacksAgent || !(error instanceof HoldfastError)) throw error;
     return { error };
   }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** The options of a store's calls. Times are in milliseconds. An unknown option gives `HF_EINVALID`. */
+import { HoldfastError } from './error';
 
 /** The options of `open()`. */
 export interface StoreOptions {
@@ -14,6 +15,14 @@ export interface StoreOptions {
    * Set it in production, so that a missing `HOLDFAST_STORE` does not give each machine its own locks.
    */
   shared?: boolean;
+  /**
+   * Connects on first use, and not in `open()`, so that a program can start while its store is down. The errors of
+   * `open()`, such as that of a bad URL, then come from the first call, and the next call tries again.
+   *
+   * A call that takes a lock tries to connect until its `wait` ends. Without a `wait` it tries only once, so that a
+   * wrong address cannot make it hang. `lead()` goes on trying, and reports each failure.
+   */
+  lazy?: boolean;
 }
 
 /** The options of all locks, which `once()` and `transaction()` also take. Times are in milliseconds. */
@@ -124,6 +133,11 @@ export interface ShutdownOptions {
 
 /** One name, or up to 1,000 of which a call takes all or none. Each name has 1 to 1,024 bytes in UTF-8. */
 export type Names = string | readonly string[];
+
+/** @internal */
+export function checkFlag(option: string, value: unknown): void {
+  if (typeof value !== 'boolean') throw new HoldfastError('HF_EINVALID', `the option ${option} must be true or false`);
+}
 
 /** @internal */
 export function checkIsOptions(options: unknown): void {

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: MIT
-import { Agent, CLOSED } from './agent';
+import { CLOSED } from './agent';
 import { checkJsonOption, type JsonOption, type Result } from './as-json';
 import { hasCode, HoldfastError } from './error';
 import { Grant, type Work } from './grant';
 import { holderOf, type Holder } from './holder';
-import { prepareLaunch, type Launch } from './launch';
+import { prepareLaunch } from './launch';
 import { Leader } from './leader';
 import { monotonicNow } from './lease';
+import { Link } from './link';
 import { Holdings, type Holding } from './nesting';
 import {
+  checkFlag,
   checkIsOptions,
   type LeadOptions,
   type LockOptions,
@@ -34,7 +36,8 @@ type AcquireOptions = LockOptions & { limit?: number; request?: string; period?:
 
 /**
  * Starts the agent, a child process that holds this program's locks, and connects it to a store. Open one store for
- * the whole program. It keeps the process alive only while a call is in progress.
+ * the whole program. It keeps the process alive only while a call is in progress. With the option `lazy`, the store
+ * starts its agent and connects on its first use, so that a service can start while its store is down.
  *
  * @param url such as `redis://host` or `postgresql://host/shop`, or `memory:` in unit tests. By default it is
  *   `$HOLDFAST_STORE`, or else the one in /etc/holdfast/store, or else a local file, which excludes no other machine
@@ -42,11 +45,14 @@ type AcquireOptions = LockOptions & { limit?: number; request?: string; period?:
  *   `HF_EUNSUPPORTED` if `shared` is set and the store is local, and `HF_EAGENT` if the agent cannot be started
  */
 export async function open(url?: string, options: StoreOptions = {}): Promise<Store> {
-  const launch = prepareLaunch(url, options);
-  const agent = new Agent(launch);
-  const hello = await agent.ready;
-  if (hello.status === 'HF_OK') return new Store(launch, agent, hello);
-  await agent.awaitExitBriefly(); // the caller gets no store, so it could not wait for the agent itself
+  const { lazy = false, shared = false, ...forAgent } = options ?? {};
+  checkFlag('lazy', lazy);
+  checkFlag('shared', shared);
+  const link = new Link(() => prepareLaunch(url, forAgent, shared));
+  if (lazy) return new Store(link);
+  const hello = await link.tryToConnect();
+  if (hello.status === 'HF_OK') return new Store(link);
+  await link.abandon(); // the caller gets no store, so it could not wait for the agent itself
   throw errorOf(hello);
 }
 
@@ -61,35 +67,28 @@ export async function open(url?: string, options: StoreOptions = {}): Promise<St
  * failure such as `HF_EUNREACHABLE`.
  */
 export class Store {
-  readonly #launch: Launch;
-  readonly #hello: Reply;
+  readonly #link: Link;
   readonly #holdings = new Holdings();
-  readonly #closing = new AbortController();
-  #agent: Agent;
-  #shutdown?: Promise<void>;
 
   /** @internal */
-  constructor(launch: Launch, agent: Agent, hello: Reply) {
-    this.#launch = launch;
-    this.#agent = agent;
-    this.#hello = hello;
+  constructor(link: Link) {
+    this.#link = link;
   }
 
   /**
    * The URL of the store in use, without its password. With the agent of 0.4.0, reading it throws `HF_EUNSUPPORTED`.
+   * On a lazy store that has not yet connected, it throws `HF_EINVALID`.
    */
   get url(): string {
-    if (this.#hello.url === undefined) throw errorOf(agentTooOld('Store.url'));
-    return this.#hello.url;
+    return this.#fromHello('url');
   }
 
   /**
    * Whether the store excludes other machines, which SQLite and `memory:` do not. With the agent of 0.4.0, reading it
-   * throws `HF_EUNSUPPORTED`.
+   * throws `HF_EUNSUPPORTED`. On a lazy store that has not yet connected, it throws `HF_EINVALID`.
    */
   get shared(): boolean {
-    if (this.#hello.shared === undefined) throw errorOf(agentTooOld('Store.shared'));
-    return this.#hello.shared === 1;
+    return this.#fromHello('shared') === 1;
   }
 
   /**
@@ -167,11 +166,12 @@ export class Store {
    * @returns after the option `signal`, `shutdown()` or `close()` has ended the loop and the work has ended; or after
    *   the work has returned by itself. The lock is released by then
    * @throws the error of work that fails although it still leads; or a `HoldfastError` that waiting cannot cure:
-   *   `HF_EINVALID`, `HF_EUNSUPPORTED`, `HF_ECONFLICT`, `HF_WOULD_DEADLOCK`, and before the first term `HF_EREFUSED`
+   *   `HF_EINVALID`, `HF_EUNSUPPORTED`, `HF_ECONFLICT`, `HF_WOULD_DEADLOCK`, and before the first term `HF_EREFUSED`.
+   *   A lazy store that cannot start its first agent gives `HF_EAGENT`
    */
   async lead(name: string, work: Work<unknown>, options: LeadOptions = {}): Promise<void> {
     checkIsOptions(options);
-    await new Leader(this.withLock.bind(this, name), work, options).run(this.#closing.signal);
+    await new Leader(this.withLock.bind(this, name), work, options, this.#link).run();
   }
 
   /**
@@ -270,7 +270,8 @@ export class Store {
    * it for display, and `tryLock()` for a decision.
    */
   async holders(name: string): Promise<Holder[]> {
-    const agent = this.#runningAgent();
+    if (!this.#link.hello) await this.#link.connect({});
+    const agent = this.#link.runningAgent();
     const refusal = await agent.refuseWithout('holders', 'holders()');
     const reply = refusal ?? (await agent.call({ op: 'holders', names: [name] }));
     if (reply.status !== 'HF_OK') throw errorOf(reply);
@@ -296,9 +297,7 @@ export class Store {
     if (Object.keys(others).length > 0 || !Number.isFinite(timeout) || timeout < 0) {
       throw new HoldfastError('HF_EINVALID', 'shutdown() has only the option timeout, a finite number from 0');
     }
-    this.#shutdown ??= this.#agent.shutDown(timeout);
-    this.#closing.abort(errorOf(CLOSED));
-    await this.#shutdown;
+    await this.#link.shutDown(timeout);
   }
 
   /**
@@ -306,8 +305,7 @@ export class Store {
    * become free within one lease. It does not wait for the store, so prefer `shutdown()` at the end of a service.
    */
   close(): void {
-    this.#agent.close();
-    this.#closing.abort(errorOf(CLOSED));
+    this.#link.close();
   }
 
   /** Calls `close()` at the end of a `using` block. */
@@ -339,6 +337,7 @@ export class Store {
     checkLockOptions(options);
     const list = Array.isArray(names) ? [...names] : [names as string];
     let wait = options.wait === Infinity ? undefined : options.wait;
+    if (!this.#link.hello) wait = await this.#link.connect({ ...options, wait });
     let hasRestarted = false;
     for (;;) {
       const began = monotonicNow();
@@ -355,10 +354,10 @@ export class Store {
   async #askAgent(kind: Kind, names: string[], options: AcquireOptions): Promise<Grant | Reply> {
     options.signal?.throwIfAborted();
     options.interrupt?.throwIfAborted();
-    const agent = this.#runningAgent();
+    const agent = this.#link.runningAgent();
     if (options.unattended) {
       const refusal = await agent.refuseWithout('keep', 'the option unattended');
-      if (refusal || this.#closing.signal.aborted) return refusal ?? CLOSED;
+      if (refusal || this.#link.closing.aborted) return refusal ?? CLOSED;
     }
     const request = { op: kind, names, ...options, signal: undefined, interrupt: undefined, unattended: undefined };
     const answer = await waitForLock(agent, request, options, this.#holdingsInTheWay(names, options));
@@ -377,11 +376,14 @@ export class Store {
     return isEndless ? this.#holdings.of(names) : [];
   }
 
-  /** Replaces an agent that has died. */
-  #runningAgent(): Agent {
-    if (this.#closing.signal.aborted) throw errorOf(CLOSED);
-    if (this.#agent.hasEnded) this.#agent = new Agent(this.#launch);
-    return this.#agent;
+  #fromHello<Member extends 'url' | 'shared'>(member: Member): NonNullable<Reply[Member]> {
+    if (!this.#link.hello) {
+      const remedy = 'read it after a call that asks the store, such as holders()';
+      throw new HoldfastError('HF_EINVALID', `Store.${member} is unknown until a lazy store has connected; ${remedy}`);
+    }
+    const value = this.#link.hello[member];
+    if (value === undefined) throw errorOf(agentTooOld(`Store.${member}`));
+    return value;
   }
 }
 

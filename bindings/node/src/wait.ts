@@ -55,14 +55,20 @@ async function refuseNesting(agent: Agent, id: number, answer: Promise<Answer>, 
   }
 }
 
-/** A timeout on a dead store would look like a busy lock. So that `TimeoutError` gets the failure as its cause. */
 async function explain(reason: unknown, agent: Agent, id: number): Promise<unknown> {
-  const isTimeout = (reason as Error | null)?.name === 'TimeoutError';
-  if (!isTimeout || !agent.has('cause')) return reason;
-  const cause = await within(CAUSE_PATIENCE, agent.call({ op: 'cause', of: id }));
-  if (!cause || !isFailure(cause)) return reason;
+  if (!isTimeout(reason) || !agent.has('cause')) return reason;
+  return withCause(reason, await within(CAUSE_PATIENCE, agent.call({ op: 'cause', of: id })));
+}
+
+/** A timeout on a dead store would look like a busy lock. So that `TimeoutError` gets the failure as its cause. */
+export function withCause(reason: unknown, cause: Reply | undefined): unknown {
+  if (!isTimeout(reason) || !cause || !isFailure(cause)) return reason;
   const timeout = new DOMException(`the wait for the lock has timed out: ${cause.text}`, 'TimeoutError');
   return Object.assign(timeout, { cause: errorOf(cause) });
+}
+
+function isTimeout(reason: unknown): boolean {
+  return (reason as Error | null)?.name === 'TimeoutError';
 }
 
 /** The statuses of failures begin with HF_E, unlike HF_OK and HF_BUSY. */

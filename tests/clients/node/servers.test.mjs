@@ -97,14 +97,16 @@ test('on etcd, an unattended lease is confirmed after a block', async () => {
   const options = { lease: 600_000, unattended: true };
   const [grant, quiet, watchful] = [await store.lock(randomUUID(), options), randomUUID(), randomUUID()];
   const stopAtZero = (held) => assert.equal(held.left, 0);
-  const bothHold = until(
-    async () => (await store.holders(watchful)).length + (await store.holders(quiet)).length === 2,
-  );
-  const blocked = bothHold.then(() => sleep(500)).then(() => block(6000));
+  let working = 0;
+  const blocked = until(() => working === 2).then(() => block(6000));
+  const workUntilBlocked = () => {
+    working++;
+    return blocked;
+  };
   await Promise.all([
-    store.once(quiet, () => blocked, options),
+    store.once(quiet, workUntilBlocked, options),
     assert.rejects(
-      store.once(watchful, (held) => blocked.then(() => stopAtZero(held)), options),
+      store.once(watchful, (held) => workUntilBlocked().then(() => stopAtZero(held)), options),
       { code: 'HF_LOST' },
     ),
   ]);
@@ -113,4 +115,24 @@ test('on etcd, an unattended lease is confirmed after a block', async () => {
   await grant.release();
   await store.once(quiet, assert.fail);
   assert.equal(await store.once(watchful, () => 'again'), 'again');
+});
+
+test('a crowd of first calls and a leader wait for a lazy store that comes up late', async (t) => {
+  const [proxy, name] = [await newProxy(t), randomUUID()];
+  proxy.cut();
+  const store = await open(proxy.url, { lazy: true });
+  let [failures, finished] = [0, 0];
+  const leading = store.lead(name, () => finished++, { onError: () => failures++ });
+  const call = (_, index) => store.withLock(`${name}:${index % 100}`, () => finished++, { wait: PATIENCE });
+  const crowd = Array.from({ length: 1000 }, call);
+  await until(() => failures >= 3);
+  proxy.mend();
+  await Promise.all([leading, ...crowd]);
+  assert.equal(finished, 1001);
+  await store.shutdown({ timeout: PATIENCE });
+});
+
+test('a lazy store does not try a wrong password again', { timeout: PATIENCE }, async () => {
+  const store = await open(`redis://nobody:wrong@${redis.host}`, { lazy: true });
+  await assert.rejects(store.lock('a', { wait: 10 * PATIENCE }), { code: 'HF_EREFUSED' });
 });
