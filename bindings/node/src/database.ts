@@ -85,7 +85,7 @@ async function joinOnMysql(session: Session, stamps: string[]): Promise<void> {
 }
 
 /**
- * Runs `work` in a transaction that is already open, unless an earlier run of this key has committed. It needs no
+ * For an open transaction: runs `work` in it, unless an earlier run of this key has committed. The call needs no
  * store, since its mark is a row in that transaction. The work counts as done when the caller commits. Prefer
  * `transaction()` where you can begin the transaction yourself.
  *

@@ -97,9 +97,9 @@ export class Grant {
   }
 
   /**
-   * Makes the database refuse earlier holders of this lock, in a transaction that other code has begun. Call it before
-   * the transaction reads what the lock protects, and release after the commit. It waits at most 10 s for an earlier
-   * holder's transaction. The database needs `installGuards()`.
+   * For an open transaction, which other code has begun: makes the database refuse earlier holders of this lock. Call
+   * it before the transaction reads what the lock protects, and release after the commit. It waits at most 10 s for an
+   * earlier holder's transaction. The database needs `installGuards()`.
    *
    * The guard ends with its transaction. This call cannot notice if the work ends that transaction early, for example
    * by beginning an ORM's transaction on the same connection. `Store.transaction()` notices that mistake, so prefer it

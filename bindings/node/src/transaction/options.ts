@@ -5,9 +5,13 @@ import { checkJsonOption, type JsonOption } from '../as-json';
 import { HoldfastError } from '../error';
 import { checkSignal } from '../signals';
 import { checkKey, checkText, KEEP_MAX } from '../sql/mark';
+import { warnOnce } from '../warning';
 import type { TransactionOptions } from './types';
 
 const KEEP_MIN = 100;
+const UNDEFINED_KEY =
+  'transaction() has got a key that is undefined, so its work runs at each call, and not only once; ' +
+  'check where the key comes from, or leave the option key out';
 
 export type Options = TransactionOptions & JsonOption;
 
@@ -56,6 +60,7 @@ export function checkOptions(options: Options, names: string[], hasStore: boolea
   if (!Number.isSafeInteger(retries) || retries < 0) throw invalid('retries must be a whole number, from 0');
   checkSignal('signal', signal);
   checkSignal('interrupt', interrupt);
+  if ('key' in options && options.key === undefined) warnOnce('undefined key', UNDEFINED_KEY);
 }
 
 function checkThatAllApply(options: Options, names: string[], hasStore: boolean): void {
