@@ -190,6 +190,13 @@ check_man() {
     scripts/lint/check-recipes
 }
 
+# The manual's site: its links, what it loads, and its search, in a browser.
+check_docs() {
+    need browser
+    "${make[@]}" docs
+    all_of_pytest tests/site/run "$build" "$@"
+}
+
 # That each public header compiles alone.
 check_headers() {
     need tools
@@ -294,6 +301,12 @@ check_debian13() {
         scripts/install-packages test | grep "all there"; scripts/suites/check-skips build || exit 77' sh "$tests"
 }
 
+# `make demo` and `make test` on a new Debian testing, run by an ordinary user. Making that system needs root.
+check_debian_testing() {
+    need tools
+    scripts/tools/in-debian --user testing tests/shipping/install/newcomer
+}
+
 # Compares a new Debian's packages and services before and after `make demo` and `make test`.
 check_fresh_machine() {
     need tools
@@ -301,6 +314,18 @@ check_fresh_machine() {
 }
 
 # ---- The files of a release ----
+
+# That each file has the version and the owner's choices of release.conf.
+check_release_settings() {
+    scripts/set-release --check
+}
+
+# scripts/set-release in a copy of the tree, and that a version 1 keeps the soname.
+check_set_release() {
+    need tools
+    all_of_pytest /usr/bin/python3 -B -m pytest -q -p no:cacheprovider --confcutdir tests/shipping/publishing \
+        tests/shipping/publishing/test_set_release.py "$@"
+}
 
 # Builds them with `make dist`, and installs the Debian packages in a new Debian.
 check_dist() {
@@ -328,4 +353,10 @@ check_pythons() {
 check_wheel() {
     need tools wheel
     tests/shipping/check-wheel "$build"
+}
+
+# Publishes a copy of the tree to servers on loopback, and installs each package from there.
+check_rehearsal() {
+    need tools spring
+    all_of_pytest tests/shipping/publishing/rehearse "$build/rehearsal" "$@"
 }
