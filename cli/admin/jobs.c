@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "admin/admin.h"
 #include "admin/cells.h"
@@ -229,6 +230,8 @@ static int report(hf_client *client, const struct admin_options *options, struct
         log_none(client, options->operand);
     if (!print(listing))
         return log_errno("cannot print the jobs");
+    if (options->check && options->schedule == NULL && isatty(STDERR_FILENO))
+        log_message("warning: without a schedule file, --check misses most failures; add --schedule FILE");
     return options->check && (listing->troubled || none) ? CODE_OVERDUE : CODE_OK;
 }
 

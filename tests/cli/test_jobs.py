@@ -3,6 +3,7 @@
 
 import json
 import os
+import pty
 import signal
 import socket
 import time
@@ -87,6 +88,18 @@ def test_a_history_that_cannot_be_written_fails_no_job(box):
     box.hold(f"#holdfast-job.01:{box.name}")
     done = box.run("once", *TODAY, box.name, "true")
     assert (done.code, done.err, state(box)) == (0, b"", ("done", 0))
+
+
+def test_a_check_without_a_schedule_warns_only_on_a_terminal(box):
+    assert box.code("once", *TODAY, box.name, "true") == 0
+    checked = box.run("jobs", "--check", box.name)
+    assert (checked.code, checked.err) == (0, b"")
+    screen, terminal = pty.openpty()
+    assert box.code("jobs", "--check", box.name, stderr=terminal) == 0
+    os.close(terminal)
+    said = os.read(screen, 4096)
+    os.close(screen)
+    assert b"add --schedule FILE" in said
 
 
 def test_a_store_without_jobs_fails_the_check(sandbox):
