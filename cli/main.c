@@ -90,7 +90,8 @@ static void print_help(void)
          "Holds a lock while a command runs, on one machine or across many.\n");
     for (const struct subcommand *each = subcommands; each->name != NULL; each++)
         printf("  %-9s %s\n", each->name, each->summary);
-    puts("\nSee 'holdfast SUBCOMMAND --help' and the manual, holdfast(1).\n");
+    puts("\nSee 'holdfast SUBCOMMAND --help' and the manual, holdfast(1). Its section FILES says\n"
+         "where the pages are that messages name, such as docs/restore.md.\n");
     help_store();
 }
 
