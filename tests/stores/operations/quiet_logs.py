@@ -138,7 +138,7 @@ def main():
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=".")))
         server = Server(stack, BUILD, KIND, folder=folder)
         urls = GRANTS.get(KIND, grant_redis)(server)
-        paths = [server.data_folder().parent / "log"] if KIND == "postgresql" else folder.glob("*/log")
+        paths = [server.data_folder().parent / "log"] if KIND in ("mysql", "postgresql") else folder.glob("*/log")
         logs = [stack.enter_context(open(path)) for path in paths]
         assert logs
         complaints(server, logs)
