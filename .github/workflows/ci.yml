@@ -45,6 +45,7 @@ jobs:
           path: build/ci/*.log
 
   # The README's two commands, run by a user who is not root, on a machine that has services and AppArmor.
+  # The runner's MySQL conflicts with MariaDB's packages, so only the gate tests that store.
   ubuntu:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -52,6 +53,11 @@ jobs:
       - uses: actions/checkout@v4
       - run: make demo
       - run: env --default-signal make test
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: ubuntu-logs
+          path: build/*.log
 
   # The adapters use private members of some libraries, which any release of those may change.
   newest-libraries:
