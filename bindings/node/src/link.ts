@@ -64,10 +64,8 @@ export class Link {
       if (reply.status === 'HF_OK') return deadline === undefined ? wait : left;
       if (left === 0 || !PASSING_FAILURES.includes(reply.status)) throw errorOf(reply);
       failure = reply;
-      await within(
-        left,
-        unlessAborted(signals, failure, () => this.#sharedPause()),
-      );
+      const pause = unlessAborted(signals, failure, () => this.#sharedPause());
+      await within(left, pause);
     }
   }
 
