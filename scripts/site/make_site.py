@@ -89,7 +89,11 @@ def main() -> None:
         # A script, because a page that is opened from the disk may not fetch a file.
         (site / "assets/search-data.js").write_text(f"searchData = {json.dumps(search_data(pages, site))};\n")
         if broken := list(faults(site)):
-            sys.exit("\n".join([*broken, "docs: mend these links in the pages' sources. Those of repository/ are outside docs/."]))
+            sys.exit(
+                "\n".join(
+                    [*broken, "docs: mend these links in the pages' sources. Those of repository/ are outside docs/."]
+                )
+            )
         site.rename(destination)
     print(f"docs: open {destination}/index.html")
 

@@ -13,13 +13,20 @@ from pages import Page
 
 Record = dict[str, str]
 HEADINGS = ("h1", "h2", "h3", "h4")
-# For each reference: its title, and the elements that hold a name.
+# For each reference: its title, and pairs of XPaths. The first finds a name, and the second leads on to its anchor.
 NAMES = {
-    "c": ("C and C++", "td.memname, td.fieldname, div.title"),
-    "python": ("Python", "main section[id], main div[id]"),
-    "go": ("Go", "article h2[id], article h3[id], article span[id]"),
-    "node": ("Node", ".tsd-page-title h1, h3.tsd-anchor-link"),
-    "java": ("Java", "h1.title, section.detail h3"),
+    "c": (
+        "C and C++",
+        [
+            ("//td[@class='memname']", "preceding::a[@id][1]/@id"),
+            ("//td[@class='fieldname']", "a/@id"),
+            ("//div[@class='title'][contains(., ' Reference')]", "''"),
+        ],
+    ),
+    "python": ("Python", [("//main/section/@id | //main//div[@class='classattr']/@id", "")]),
+    "go": ("Go", [("//article/*[self::h2 or self::h3]/@id | //article//span/@id", "")]),
+    "node": ("Node", [("//h1", "''"), ("//h3[@class='tsd-anchor-link']/span", "../@id")]),
+    "java": ("Java", [("//h1[@class='title']", "''"), ("//section[@class='detail']/h3", "../@id")]),
 }
 
 
@@ -63,25 +70,24 @@ def sections(page: Page, described: dict[str, set[str]]) -> list[Record]:
     return records
 
 
-def name_and_anchor(language: str, element: HtmlElement) -> tuple[str, str]:
-    text = re.sub(r"<.*|\b(Struct|Class|File) (Template )?Reference.*", "", element.text_content().strip())
-    name = element.get("id") if language in ("python", "go") else "".join(re.findall(r"[\w.:/-]+", text)[-1:])
-    own = (
-        "ancestor-or-self::*[self::h2 or self::h3 or self::span or self::section or self::div[@class='classattr']]/@id"
-    )
-    anchors = element.xpath("(preceding::a[@id][1] | a[@id])/@id" if element.tag == "td" else own)
-    return name, anchors[-1] if anchors else ""
+def name_and_anchor(found: HtmlElement | str, to_anchor: str) -> tuple[str, str]:
+    """An id is its own name. Of a text such as "int hf_open" or "Class Lease<T>", the name is the last word."""
+    if isinstance(found, str):
+        return found, found
+    text = re.sub(r"<.*>|\w+ (Template )?Reference.*", "", found.text_content())
+    return (text.split() or [""])[-1].lstrip("*&"), found.xpath(f"string({to_anchor})")
 
 
 def names(site: Path, language: str) -> Iterator[Record]:
-    title, selector = NAMES[language]
+    title, paths = NAMES[language]
     for file in sorted((site / "api" / language).rglob("*.html")):
-        if "class-use" in file.parts or re.search(r"^(dir_|package-)|(-members|_source)$", file.stem):
-            continue  # such pages repeat the names of others
-        for element in lxml.html.parse(file).getroot().cssselect(selector):
-            name, anchor = name_and_anchor(language, element)
-            url = f"{file.relative_to(site)}#{anchor}".rstrip("#")
-            yield {"url": url, "page": f"Reference for {title}", "name": name}
+        if "class-use" in file.parts:
+            continue  # Javadoc repeats each name there
+        page = lxml.html.parse(file)
+        for to_name, to_anchor in paths:
+            for name, anchor in (name_and_anchor(found, to_anchor) for found in page.xpath(to_name)):
+                url = f"{file.relative_to(site)}#{anchor}".rstrip("#")
+                yield {"url": url, "page": f"Reference for {title}", "name": name}
 
 
 def search_data(pages: dict[str, Page], site: Path) -> list[Record]:

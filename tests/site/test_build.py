@@ -10,7 +10,7 @@ import lxml.html
 import pytest
 
 BROKEN = {
-    "[a page](nowhere.md)": "nowhere.md does not exist",
+    "[a page](nowhere.md)": "nowhere.html does not exist",
     "[a heading](python.md#nowhere)": "python.html#nowhere has no such anchor",
     "[a heading here](#nowhere)": "#nowhere has no such anchor",
     "[a source](../../examples/nowhere.c)": "../../examples/nowhere.c does not exist",

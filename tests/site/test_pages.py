@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: MIT
 """What the site holds, and what a browser loads for it."""
 
+import re
+
 import lxml.html
 import pytest
 
@@ -9,14 +11,25 @@ REFERENCES = [
     ("api/c/holdfast_8h.html", "#MSearchField", "Opens a client of the store"),
     ("api/python/holdfast.html", "input[type=search]", "Return a mutex"),
     ("api/go/index.html", ".hf-search input", "Package holdfast has locks"),
-    ("api/node/index.html", "#tsd-search-input", "Locks that hold across machines"),
+    ("api/node/classes/Store.html", "#tsd-search-input", "Locks are not re-entrant"),
     ("api/java/holdfast/spring/Locked.html", "#search-input", "Annotation Interface Locked"),
 ]
 
 
+def kind_of_file(link):
+    """Doxygen numbers the files of its search."""
+    return re.sub(r".*/|_[0-9a-f]+(?=\.js)", "", link)
+
+
 def test_no_page_loads_anything_from_outside(built, visit):
+    """The build has checked the HTML of all pages. For their scripts and styles, one page of each kind is enough."""
     site = built / "site"
-    pages = sorted(site.rglob("*.html"))
+    kinds = {}
+    for page in sorted(site.rglob("*.html")):
+        folder = page.relative_to(site).parts[:-1]
+        loaded = lxml.html.parse(page).xpath("//@src | //link[@rel='stylesheet']/@href")
+        kinds[folder[:2] if "api" in folder else folder[:1], frozenset(map(kind_of_file, loaded))] = page
+    pages = kinds.values()
     visitor = visit(site)
     for page in pages:
         visitor.open(str(page.relative_to(site)))

@@ -8,8 +8,8 @@ const FIELDS = { page: 1, heading: 1.5, links: 1, text: 1 };
 // Most readers want to use today's Holdfast, so these pages come first only if they fit much better.
 const WEIGHTS = [
   [/^(repository\/CHANGELOG|operation\/upgrading)/, 0.55],
-  [/^(internals\/|repository\/(ARCHITECTURE|CONTRIBUTING|RELEASING)|reference\/bench)/, 0.65],
-  [/^(man\/|repository\/|index)/, 0.8],
+  [/^(internals\/|repository\/(ARCHITECTURE|CONTRIBUTING|RELEASING|bench)|reference\/bench)/, 0.65],
+  [/^(man\/|repository\/|index|guide\/migration)/, 0.8],
 ];
 // A long table explains each of its codes as well as a short one does, so its length (b) does not count.
 const DEFINITIONS = { fields: ['defines'], boost: { defines: 1 }, bm25: { k: 0.2, b: 0, d: 0 } };

@@ -3,7 +3,7 @@
 import { stemmer } from 'stemmer';
 
 const FILLERS = new Set(
-  `a an and are as at be by can could do does for from get gets how i if in into is it its me my of on or our should so
+  `a an and are as at be by can could do does for from how i if in into is it its me my of on or our should so
    that the their then there this to use using want was we what when where which why will with you your`.split(/\s+/),
 );
 
@@ -24,7 +24,9 @@ const SYNONYMS = `postgresql postgres pg
   read-write rwlock readwrite
   re-entrant reentrant recursive
   take-over takeover
-  benchmark performance
+  benchmark performance latency throughput
+  leader singleton
+  change switch
   tutorial quickstart
   install setup
   superseded deprecated legacy
