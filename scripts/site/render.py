@@ -43,7 +43,7 @@ def man_page(path: Path) -> HtmlElement:
     body = parse(f'<h1 id="top">{title}</h1>{text}')
     for table in body.cssselect("table.head, table.foot"):
         table.drop_tree()
-    for wrapper in body.cssselect(".manual-text, section, a.permalink"):
+    for wrapper in body.cssselect(".manual-text, section, a.permalink, a.In"):
         wrapper.drop_tag()
     for reference in body.cssselect("a.Xr"):
         if not (MAN / reference.get("href")).exists():  # a page of the system
