@@ -76,8 +76,10 @@ static void bind_in(struct notify_proxy *proxy, const char *folder)
     socklen_t size = make_address(&address, name);
     if (bind(proxy->from_command, (struct sockaddr *)&address, size) != 0)
         return;
-    if (name[0] == '/')
-        fchmodat(AT_FDCWD, name, 0666, AT_SYMLINK_NOFOLLOW);
+    if (name[0] == '/') {
+        int failed = fchmodat(AT_FDCWD, name, 0666, AT_SYMLINK_NOFOLLOW);
+        (void)failed; /* the socket still serves a command that keeps its user */
+    }
     snprintf(proxy->variable, sizeof(proxy->variable), VARIABLE "%s", name);
 }
 
