@@ -5,6 +5,8 @@
  * Begin with `open()`, which gives a `Store`. A child process, the agent, holds and renews the store's locks. A `Grant`
  * is a lock that is held, and its lease is the time for which the store keeps it without a renewal. A guard makes a
  * database refuse a holder that has lost its lock. A mark is the record that some work is done.
+ *
+ * @packageDocumentation
  */
 export type { AsJson, JsonOption, Result } from './as-json';
 export { onceIn, type Connection, type OnceInOptions } from './database';
