@@ -3,6 +3,7 @@ package cabinets;
 
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -12,21 +13,27 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import org.springframework.boot.SpringApplication;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.ConfigurableApplicationContext;
 
 /**
  * Calls an example's Settlement from many threads, for compare.py. Each line of its input is "THREADS MILLISECONDS
  * FIRST END ACCOUNTS". It settles orders from FIRST on, each of which belongs to the account ORDER mod ACCOUNTS. Its
- * answer is "result SETTLED SECONDS P99_MS".
+ * answer is "result SETTLED SECONDS P99_MS COMPILING_MS".
  */
 final class Load {
-    private final Settlement settlement;
+    interface Settler {
+        String settle(long account, long order) throws Exception;
+    }
+
+    private final Settler settlement;
     private final AtomicLong next;
     private final long end;
     private final long accounts;
 
-    private Load(Settlement settlement, long first, long end, long accounts) {
+    private Load(Settler settlement, long first, long end, long accounts) {
         this.settlement = settlement;
         next = new AtomicLong(first);
         this.end = end;
@@ -34,12 +41,17 @@ final class Load {
     }
 
     public static void main(String[] arguments) throws Exception {
+        serve(arguments, context -> context.getBean(Settlement.class)::settle);
+    }
+
+    static void serve(String[] arguments, Function<ApplicationContext, Settler> settlerOf) throws Exception {
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         ExecutorService threads = Executors.newCachedThreadPool();
         try (ConfigurableApplicationContext context = SpringApplication.run(Cabinets.class, arguments)) {
+            Settler settler = settlerOf.apply(context);
             for (String line = input.readLine(); line != null; line = input.readLine()) {
                 List<Long> words = List.of(line.split(" ")).stream().map(Long::valueOf).toList();
-                Load load = new Load(context.getBean(Settlement.class), words.get(2), words.get(3), words.get(4));
+                Load load = new Load(settler, words.get(2), words.get(3), words.get(4));
                 System.out.println(load.run(threads, words.get(0).intValue(), words.get(1)));
             }
         } finally {
@@ -48,6 +60,7 @@ final class Load {
     }
 
     private String run(ExecutorService threads, int count, long millis) throws Exception {
+        long compiledBefore = compilingMillis();
         long began = System.nanoTime();
         Callable<List<Long>> caller = () -> settleUntil(began + millis * 1_000_000);
         List<Long> times = new ArrayList<>();
@@ -55,7 +68,11 @@ final class Load {
         double seconds = (System.nanoTime() - began) / 1e9;
         Collections.sort(times);
         double p99 = times.get((int) Math.ceil(times.size() * 0.99) - 1) / 1e6;
-        return "result " + times.size() + " " + seconds + " " + p99;
+        return "result " + times.size() + " " + seconds + " " + p99 + " " + (compilingMillis() - compiledBefore);
+    }
+
+    private static long compilingMillis() {
+        return ManagementFactory.getCompilationMXBean().getTotalCompilationTime();
     }
 
     /** Returns the nanoseconds of each order. A request whose wait has ended is repeated, as a cabinet would do. */

@@ -1,15 +1,19 @@
 # SPDX-License-Identifier: MIT
 """Measures the whole settlement of examples/spring: mybatis/ with Holdfast's guard, beside redisson/ without one.
 
-Each order is locked, read and charged in one transaction of five statements. Redis and the database are behind proxies
-that delay each direction. Both programs have the same settings, and take turns in each round. The table has the median
-of the rounds. Afterwards the rows are checked: each order is charged once, and no update of a balance is lost.
+A third program has Holdfast's lock without a guard. Each order is locked, read and charged in one transaction of five
+statements. Redis and the database are behind proxies that delay each direction. Each program first settles orders until
+its JVM has finished compiling. The programs have the same settings, and take turns in each round. The tables have the
+median of the rounds. Afterwards the rows are checked: each order is charged once, and no update of a balance is lost.
 """
 
 import argparse
 import contextlib
+import os
 import statistics
 import subprocess
+import sys
+import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -18,13 +22,29 @@ from urllib.parse import urlsplit
 import servers
 
 SCHEMA = Path(__file__).parents[2] / "examples/spring/schema.sql"
-EXAMPLES = {"Holdfast": "mybatis", "Redisson": "redisson"}
 ACCOUNTS = 10_000
 CENTS = 100
 BALANCE = 10**12
 MOST_ORDERS_PER_MS = 10
+COMPILED = 0.05  # A JVM counts as warm if it compiles for less than this share of the time.
+WARM_UP_MS = 5000
 
 Program = subprocess.Popen[str]
+
+
+@dataclass(frozen=True)
+class Version:
+    label: str
+    example: str
+    arguments: tuple[str, ...]
+
+
+REDISSON = Version("Redisson, without a guard", "redisson", ("cabinets.Load",))
+VERSIONS = [
+    Version("Holdfast, with a guard", "mybatis", ("cabinets.Load",)),
+    Version("Holdfast, without a guard", "mybatis", ("cabinets.UnguardedLoad", "--holdfast.strict=false")),
+    REDISSON,
+]
 
 
 @dataclass(frozen=True)
@@ -34,12 +54,9 @@ class Load:
     accounts: int
 
 
-LOADS = [
-    Load("different accounts", 1, ACCOUNTS),
-    Load("different accounts", 64, ACCOUNTS),
-    Load("one hot account", 1, 1),
-    Load("one hot account", 64, 1),
-]
+ALONE = Load("different accounts", 1, ACCOUNTS)
+CROWD = Load("different accounts", 64, ACCOUNTS)
+LOADS = [ALONE, CROWD, Load("one hot account", 1, 1), Load("one hot account", 64, 1)]
 
 
 @dataclass(frozen=True)
@@ -48,6 +65,24 @@ class Result:
     p99_ms: float
     redis_trips: float
     sql_trips: float
+    compiling: float  # the share of the time
+    processor_us: dict[str, float]  # for an order, by process
+
+
+Results = dict[tuple[Load, Version], list[Result]]
+
+
+def processor_seconds(pid: int) -> float:
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def children(pid: int) -> list[int]:
+    found = []
+    for thread in Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has ended
+            found += [int(child) for child in (thread / "children").read_text().split()]
+    return found
 
 
 class Bench:
@@ -58,6 +93,8 @@ class Bench:
         self.database = servers.Database(database_url)
         self.name = urlsplit(database_url).path[1:]
         self.settled = 0
+        self.redis_pid = int(self.redis.info("process_id"))
+        self.database_pid = int(Path(*self.sql("SELECT @@datadir, @@pid_file").strip().split("\t")).read_text())
         # Each kind of load has its own range of orders: the next open one, and the end of those that exist.
         self.orders = {ACCOUNTS: range(0), 1: range(10**9, 10**9)}
         self.sql(SCHEMA.read_text())
@@ -76,21 +113,50 @@ class Bench:
         self.insert("orders", [f"({i}, {i % load.accounts}, {CENTS}, 'open')" for i in range(orders.stop, end)])
         return range(orders.start, end)
 
+    def processor_times(self, program: Program) -> dict[str, float]:
+        return {
+            "JVM": processor_seconds(program.pid),
+            "agent": sum(processor_seconds(agent) for agent in children(program.pid)),
+            "Redis": processor_seconds(self.redis_pid),
+            "database": processor_seconds(self.database_pid),
+        }
+
     def measure(self, program: Program, load: Load, ms: int) -> Result:
         assert program.stdin and program.stdout
         orders = self.prepare(load, ms)
         redis_before, sql_before = self.redis.requests(), self.database.requests()
+        before = self.processor_times(program)
         print(load.threads, ms, orders.start, orders.stop, load.accounts, file=program.stdin, flush=True)
         answer = next((line for line in program.stdout if line.startswith("result ")), None)
         if answer is None:
             raise SystemExit("a program has ended; see its errors above")
-        _, count, seconds, p99_ms = answer.split()
+        after = self.processor_times(program)
+        _, count, seconds, p99_ms, compiling_ms = answer.split()
         settled = int(count)
         redis_trips = self.redis.requests() - redis_before - self.redis.OWN_REQUESTS
         sql_trips = self.database.requests() - sql_before - self.database.OWN_REQUESTS
         self.orders[load.accounts] = orders[settled:]
         self.settled += settled
-        return Result(settled / float(seconds), float(p99_ms), redis_trips / settled, sql_trips / settled)
+        return Result(
+            rate=settled / float(seconds),
+            p99_ms=float(p99_ms),
+            redis_trips=redis_trips / settled,
+            sql_trips=sql_trips / settled,
+            compiling=int(compiling_ms) / 1000 / float(seconds),
+            processor_us={process: (after[process] - before[process]) * 1e6 / settled for process in after},
+        )
+
+    def warm_up(self, version: Version, program: Program, seconds: float) -> None:
+        """Settles orders until the JVM has hardly compiled in two turns in a row, or for at most this long."""
+        began = time.monotonic()
+        for load in LOADS:  # a load that takes new paths later would make the JVM compile again
+            self.measure(program, load, 1000)
+        quiet_turns = 0
+        while quiet_turns < 2 and time.monotonic() - began < seconds:
+            result = self.measure(program, CROWD, WARM_UP_MS)
+            quiet_turns = quiet_turns + 1 if result.compiling < COMPILED else 0
+            progress = f"{result.rate:.0f} orders/s, compiling for {result.compiling:.0%} of the time"
+            print(f"warming up {version.label}: {time.monotonic() - began:.0f} s, {progress}", file=sys.stderr)
 
     def check_rows(self) -> None:
         charges = "SELECT COUNT(*), COUNT(DISTINCT order_id) FROM charges"
@@ -101,14 +167,15 @@ class Bench:
 
 
 @contextlib.contextmanager
-def started(target: Path, properties: dict[str, object]) -> Iterator[Program]:
+def started(version: Version, folder: Path, properties: dict[str, object]) -> Iterator[Program]:
+    target = folder / "examples/spring" / version.example / "target"
     argv = ["setpriv", "--pdeathsig", "KILL", "java", "-Xmx512m", "-cp", f"{target}/classes:{target}/dependency/*"]
-    argv += ["cabinets.Load", *(f"--{name}={value}" for name, value in properties.items())]
+    argv += [*version.arguments, *(f"--{name}={value}" for name, value in properties.items())]
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
         yield program
 
 
-def start_all(stack: contextlib.ExitStack, options: argparse.Namespace) -> tuple[Bench, dict[str, Program]]:
+def start_all(stack: contextlib.ExitStack, options: argparse.Namespace) -> tuple[Bench, dict[Version, Program]]:
     folder = options.build / "spring-bench"
     proxy = str(options.build / "bench/peers/peers_delay_proxy")
     redis_url = stack.enter_context(servers.private(options.build, "redis", False, folder))
@@ -129,26 +196,42 @@ def start_all(stack: contextlib.ExitStack, options: argparse.Namespace) -> tuple
         "cabinets.statistics": "-",
         "logging.level.root": "error",
     }
-    targets = {name: folder / "examples/spring" / example / "target" for name, example in EXAMPLES.items()}
-    return bench, {name: stack.enter_context(started(target, properties)) for name, target in targets.items()}
+    return bench, {version: stack.enter_context(started(version, folder, properties)) for version in VERSIONS}
 
 
-def report(results: dict[tuple[Load, str], list[Result]]) -> None:
-    def median(load: Load, name: str, figure: str) -> float:
-        return float(statistics.median(getattr(result, figure) for result in results[load, name]))
+def median(rounds: list[Result], figure: str) -> float:
+    return float(statistics.median(getattr(result, figure) for result in rounds))
 
-    print("| load | threads | orders/s: Holdfast | Redisson | ratio (range of rounds) | p99, ms: Holdfast | Redisson |")
-    print("| --- | --: | --: | --: | --- | --: | --: |")
-    for load in LOADS:
-        rounds = zip(results[load, "Holdfast"], results[load, "Redisson"], strict=True)
-        ratios = [ours.rate / theirs.rate for ours, theirs in rounds]
-        cells = [load.label, str(load.threads), *(f"{median(load, name, 'rate'):.1f}" for name in EXAMPLES)]
-        cells.append(f"{statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})")
-        cells += [f"{median(load, name, 'p99_ms'):.0f}" for name in EXAMPLES]
-        print("|", " | ".join(cells), "|")
-    for name in EXAMPLES:
-        redis, sql = median(LOADS[0], name, "redis_trips"), median(LOADS[0], name, "sql_trips")
-        print(f"{name} sends {redis:.1f} requests to Redis and {sql:.1f} to the database for an order of one thread.")
+
+def print_row(*cells: object) -> None:
+    print("|", " | ".join(map(str, cells)), "|")
+
+
+def report_rates(results: Results) -> None:
+    print_row("load", "threads", "lock", "orders/s", "ratio to Redisson (range of rounds)", "p99, ms")
+    print_row("---", "--:", "---", "--:", "---", "--:")
+    for (load, version), rounds in results.items():
+        ratios = [ours.rate / theirs.rate for ours, theirs in zip(rounds, results[load, REDISSON], strict=True)]
+        ratio = f"{statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+        rate, p99_ms = f"{median(rounds, 'rate'):.1f}", f"{median(rounds, 'p99_ms'):.0f}"
+        print_row(load.label, load.threads, version.label, rate, "" if version == REDISSON else ratio, p99_ms)
+
+
+def report_costs(results: Results) -> None:
+    processes = list(results[CROWD, REDISSON][0].processor_us)
+    print(f"\nThe processor time for an order with {CROWD.threads} threads on {CROWD.label}, in microseconds:\n")
+    print_row("lock", *processes, "all", "the JVM compiles for")
+    print_row("---", *["--:"] * (len(processes) + 2))
+    for version in VERSIONS:
+        rounds = results[CROWD, version]
+        times = [round(statistics.median(result.processor_us[process] for result in rounds)) for process in processes]
+        print_row(version.label, *times, sum(times), f"{median(rounds, 'compiling'):.0%} of the time")
+    print()
+    for version in VERSIONS:
+        redis, sql = (median(results[ALONE, version], figure) for figure in ("redis_trips", "sql_trips"))
+        print(f"{version.label}: {redis:.1f} requests to Redis and {sql:.1f} to the database for an order.")
+        if median(results[CROWD, version], "compiling") >= COMPILED:
+            print("    Its JVM was still compiling, so its rate is too low. Raise --warm-up-ms.")
 
 
 def parse_options() -> argparse.Namespace:
@@ -156,7 +239,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("build", type=Path)
     parser.add_argument("--rounds", type=int, default=5, help="rounds of each load")
     parser.add_argument("--ms", type=int, default=3000, help="length of one measurement")
-    parser.add_argument("--warm-up-ms", type=int, default=30_000, help="for each program")
+    parser.add_argument("--warm-up-ms", type=int, default=300_000, help="the limit for each program")
     parser.add_argument("--delay-us", type=int, default=1000, help="in each direction")
     parser.add_argument("--pool", type=int, default=64, help="connections to the database")
     return parser.parse_args()
@@ -164,21 +247,21 @@ def parse_options() -> argparse.Namespace:
 
 def main() -> None:
     options = parse_options()
-    results: dict[tuple[Load, str], list[Result]] = {}
+    results: Results = {}
     with contextlib.ExitStack() as stack:
         bench, programs = start_all(stack, options)
-        for program in programs.values():
-            for _ in range(10):
-                bench.measure(program, LOADS[1], options.warm_up_ms // 10)
+        for version, program in programs.items():
+            bench.warm_up(version, program, options.warm_up_ms / 1000)
         for turn in range(options.rounds):
             for load in LOADS:
-                for name in sorted(programs, reverse=turn % 2 == 1):
-                    results.setdefault((load, name), []).append(bench.measure(programs[name], load, options.ms))
+                for version in VERSIONS[::-1] if turn % 2 else VERSIONS:
+                    results.setdefault((load, version), []).append(bench.measure(programs[version], load, options.ms))
         bench.check_rows()
-        version = bench.sql("SELECT VERSION()").strip()
-    print(f"{bench.redis.about}; database {version}, without fsync; {options.delay_us} us in each direction;")
+        database = bench.sql("SELECT VERSION()").strip()
+    print(f"{bench.redis.about}; database {database}, without fsync; {options.delay_us} us in each direction;")
     print(f"a pool of {options.pool}; {bench.settled} orders, each charged once.\n")
-    report(results)
+    report_rates(results)
+    report_costs(results)
 
 
 if __name__ == "__main__":
