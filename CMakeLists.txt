@@ -4,7 +4,7 @@
 # Each store is built where its client library is there; scripts/packages/build.txt lists the packages.
 # Inside another project (add_subdirectory, FetchContent) only the library is built, and nothing is installed.
 cmake_minimum_required(VERSION 3.25)
-project(holdfast VERSION 0.6.0 DESCRIPTION "Locks that hold across machines" LANGUAGES C)
+project(holdfast VERSION 0.7.0 DESCRIPTION "Locks that hold across machines" LANGUAGES C)
 
 # On other systems than Linux, the default is what compiles there: the library with two of its stores, and `serve`.
 set(with_programs ${PROJECT_IS_TOP_LEVEL})
