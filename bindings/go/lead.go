@@ -58,6 +58,9 @@ func (s *Store) Lead(ctx context.Context, name string, work func(context.Context
 
 // standBy waits for the lock through all failures that may pass. At a shutdown it returns neither a grant nor an error.
 func (s *Store) standBy(ctx context.Context, name string, options []Option) (*Grant, error) {
+	// With a deadline, a lazy store would try to connect until then, and nothing would be logged.
+	ctx, stop := endingWith(context.WithoutCancel(ctx), ctx)
+	defer stop()
 	logged := ""
 	for {
 		grant, err := s.Lock(ctx, name, options...)
