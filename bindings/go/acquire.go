@@ -22,11 +22,14 @@ func (s *Store) acquire(ctx context.Context, req request) reply {
 	if req.Unattended && req.Lease == 0 {
 		return reply{err: fail("HF_EINVALID", "Unattended needs a Lease")}
 	}
-	restarted := false
+	called, restarted := time.Now(), false
 	for {
 		a, err := s.agentFor(ctx, &req)
 		if err != nil {
 			return reply{err: err}
+		}
+		if req.Op == "once" && req.Every != nil && a.has("age") {
+			req.Age = time.Since(called).Milliseconds()
 		}
 		began := time.Now()
 		r := s.acquireThrough(ctx, a, req)

@@ -92,6 +92,26 @@ func TestALazyWaitEndsAtItsOwnLimit(t *testing.T) {
 	expect(t, closed(), ErrClosed)
 }
 
+func TestALazyJobKeepsThePeriodOfItsCall(t *testing.T) {
+	s, server := openWhileDown(t)
+	launches := countLaunches(s)
+	var period string
+	done := inBackground(t, func() error {
+		return errOf(s.Once(ctx, "job", func(_ context.Context, g *Grant) ([]byte, error) {
+			period = g.Period()
+			return nil, nil
+		}, Every("1s"), Wait(time.Hour)))
+	})
+	until(t, "the first attempt", func() bool { return launches.Load() >= 1 })
+	time.Sleep(3 * time.Second)
+	cameUp := time.Now()
+	server.setDown(false)
+	expect(t, done(), nil)
+	if began := must(time.Parse(time.RFC3339, period)); cameUp.Sub(began) < 2*time.Second {
+		t.Fatalf("the store came up at %v, and the job has run for %s", cameUp, period)
+	}
+}
+
 func TestALazyCrowdWaitsForALateServer(t *testing.T) {
 	const crowd = 500
 	s, server := openWhileDown(t)

@@ -29,6 +29,7 @@ type request struct {
 	Zone     string   `json:"zone,omitempty"`
 	Offset   float64  `json:"offset,omitempty"`
 	Period   *string  `json:"period,omitempty"`
+	Age      int64    `json:"age,omitempty"`
 	Version  int      `json:"version,omitempty"`
 	PID      int      `json:"pid,omitempty"`
 	URL      string   `json:"url,omitempty"`

@@ -9,11 +9,23 @@
 #include <time.h>
 
 #include "common/full_result.h"
+#include "serve/host.h"
 
 #define DAY_MS INT64_C(86400000)
 
 /* A result with this tag is an error in the clients of every release; see docs/internals/formats.md. */
 static const char cut_result[] = "\x1eholdfast:lost\nit was cut at 64 KiB";
+
+/* A periodic call belongs to the time when it began, even if it then had to wait for a connection or a new agent. */
+static int open_once(hf_lock **lock, hf_client *client, const char *name, const struct serve_request *request,
+                     hf_error *err)
+{
+    hf_once_options once = request->once;
+
+    if (request->age_ms > 0)
+        once.begun_ms = host_wall_ms() - request->age_ms;
+    return hf_once(lock, client, name, &once, &request->lock, err);
+}
 
 static int open_member(hf_lock **lock, hf_client *client, const char *name, const struct serve_request *request,
                        hf_error *err)
@@ -26,7 +38,7 @@ static int open_member(hf_lock **lock, hf_client *client, const char *name, cons
     case OP_SEMAPHORE:
         return hf_semaphore(lock, client, name, request->limit, &request->lock, err);
     case OP_ONCE:
-        return hf_once(lock, client, name, &request->once, &request->lock, err);
+        return open_once(lock, client, name, request, err);
     default:
         return hf_mutex(lock, client, name, &request->lock, err);
     }

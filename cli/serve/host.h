@@ -20,6 +20,9 @@ bool host_prepare(void);
 /* The library's clock, which runs during a suspend. */
 int64_t host_now_us(void);
 
+/* The time since 1970. */
+int64_t host_wall_ms(void);
+
 struct host_events {
     bool input;  /* host_read() has something to say */
     bool output; /* host_write() has room */

@@ -55,6 +55,14 @@ int64_t host_now_us(void)
     return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }
 
+int64_t host_wall_ms(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
 struct host_events host_wait(struct host_events wanted, int client_fd, int timeout_ms)
 {
     enum { INPUT, OUTPUT, WAKE, CLIENT, FDS };

@@ -126,6 +126,16 @@ int64_t host_now_us(void)
     return now.QuadPart / rate.QuadPart * 1000000 + now.QuadPart % rate.QuadPart * 1000000 / rate.QuadPart;
 }
 
+/* Windows counts in steps of 100 ns from 1601. */
+int64_t host_wall_ms(void)
+{
+    const int64_t from_1601_to_1970_ms = INT64_C(11644473600000);
+    FILETIME      now;
+
+    GetSystemTimeAsFileTime(&now);
+    return ((int64_t)now.dwHighDateTime << 32 | now.dwLowDateTime) / 10000 - from_1601_to_1970_ms;
+}
+
 /* Winsock sets the event only when data arrives, so this asks for what has come before. */
 static bool is_readable(int fd)
 {

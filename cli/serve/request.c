@@ -61,6 +61,7 @@ static const struct member {
     {"zone", TEXT, OF(OP_ONCE), AT(once.zone)},
     {"offset", OFFSET, OF(OP_ONCE), AT(once.offset_ms)},
     {"period", TEXT, OF(OP_ONCE), AT(once.period)},
+    {"age", TIME, OF(OP_ONCE), AT(age_ms)},
     {"version", COUNT, OF(OP_HELLO), AT(version), true},
     {"pid", COUNT, OF(OP_HELLO), AT(pid)},
     {"url", TEXT, OF(OP_HELLO), AT(url)},

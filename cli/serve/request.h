@@ -47,7 +47,7 @@ struct serve_request {
     hf_client_options client;
 
     const json_t   *names;
-    int64_t         wait_ms, limit;
+    int64_t         wait_ms, age_ms, limit;
     hf_options      lock;
     hf_once_options once;
     struct bytes    bound; /* the request of once */

@@ -93,6 +93,13 @@ def test_the_grant_of_a_period_has_its_key_for_a_database(box):
     assert agent.call("once", names=["other"], every="day", keep=9 * day_ms)["keep"] == 9 * day_ms
 
 
+def test_a_call_belongs_to_the_period_in_which_it_began(box):
+    agent, request = Agent(box), {"every": "year", "zone": "UTC"}
+    current = agent.call("once", names=["now"], **request)["period"]
+    earlier = agent.call("once", names=["then"], age=800 * 86_400_000, **request)["period"]
+    assert int(current) - int(earlier) in (2, 3)
+
+
 def test_a_period_that_is_done_has_its_key_until_it_is_over(box):
     agent = Agent(box)
     past_month = time.strftime("%Y-%m", time.gmtime(time.time() - 40 * 86400))

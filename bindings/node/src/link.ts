@@ -51,11 +51,11 @@ export class Link {
   }
 
   /**
-   * Connects within the wait of an acquire, and gives the rest of that wait. A wait without a limit gets only one try,
+   * Connects within the wait of an acquire, and gives the rest of that wait. A call without a wait gets only one try,
    * because a wrong address would be tried for ever and in silence.
    */
   async connect({ wait, signal, interrupt }: LockOptions): Promise<number | undefined> {
-    const deadline = isLimit(wait) ? monotonicNow() + wait : undefined;
+    const deadline = isTime(wait) ? monotonicNow() + wait : undefined;
     const signals = [signal, interrupt, this.closing];
     let failure: Reply | undefined;
     for (;;) {
@@ -100,8 +100,8 @@ export class Link {
 }
 
 /** A wait that is no valid time is left for the agent to refuse. */
-function isLimit(wait: number | undefined): wait is number {
-  return Number.isFinite(wait) && (wait as number) > 0;
+function isTime(wait: number | undefined): wait is number {
+  return typeof wait === 'number' && wait > 0;
 }
 
 /** Gives the step's outcome, or rejects at once when a signal aborts. A timeout gets the failure as its cause. */

@@ -32,7 +32,7 @@ import { waitForLock } from './wait';
 const DEFAULT_SHUTDOWN_TIMEOUT = 8000;
 
 type Kind = 'mutex' | 'reader' | 'writer' | 'semaphore' | 'once';
-type AcquireOptions = LockOptions & { limit?: number; request?: string; period?: string };
+type AcquireOptions = LockOptions & { limit?: number; request?: string; every?: string; period?: string };
 
 /**
  * Starts the agent, a child process that holds this program's locks, and connects it to a store. Open one store for
@@ -336,12 +336,13 @@ export class Store {
   async #acquire(kind: Kind, names: Names, options: AcquireOptions = {}): Promise<Grant | Reply> {
     checkLockOptions(options);
     const list = Array.isArray(names) ? [...names] : [names as string];
-    let wait = options.wait === Infinity ? undefined : options.wait;
-    if (!this.#link.hello) wait = await this.#link.connect({ ...options, wait });
+    const called = monotonicNow();
+    let wait = this.#link.hello ? options.wait : await this.#link.connect(options);
+    if (wait === Infinity) wait = undefined;
     let hasRestarted = false;
     for (;;) {
       const began = monotonicNow();
-      const reply = await this.#askAgent(kind, list, { ...options, wait });
+      const reply = await this.#askAgent(kind, list, { ...options, wait }, called);
       if (reply instanceof Grant || reply.status === 'HF_DONE') return reply;
       const wasLostInPause = reply.status === 'HF_LOST' && wait !== 0;
       const isFirstCrash = reply.status === 'HF_EAGENT' && !hasRestarted;
@@ -351,7 +352,7 @@ export class Store {
     }
   }
 
-  async #askAgent(kind: Kind, names: string[], options: AcquireOptions): Promise<Grant | Reply> {
+  async #askAgent(kind: Kind, names: string[], options: AcquireOptions, called: number): Promise<Grant | Reply> {
     options.signal?.throwIfAborted();
     options.interrupt?.throwIfAborted();
     const agent = this.#link.runningAgent();
@@ -359,7 +360,17 @@ export class Store {
       const refusal = await agent.refuseWithout('keep', 'the option unattended');
       if (refusal || this.#link.closing.aborted) return refusal ?? CLOSED;
     }
-    const request = { op: kind, names, ...options, signal: undefined, interrupt: undefined, unattended: undefined };
+    const hasAge = kind === 'once' && options.every !== undefined && this.#link.hello?.features?.includes('age');
+    const age = hasAge ? Math.floor(monotonicNow() - called) : undefined;
+    const request = {
+      op: kind,
+      names,
+      age,
+      ...options,
+      signal: undefined,
+      interrupt: undefined,
+      unattended: undefined,
+    };
     const answer = await waitForLock(agent, request, options, this.#holdingsInTheWay(names, options));
     if (!answer.lease) return answer;
     const grant = new Grant(agent, answer, answer.lease, names, options);

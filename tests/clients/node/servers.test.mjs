@@ -132,6 +132,18 @@ test('a crowd of first calls and a leader wait for a lazy store that comes up la
   await store.shutdown({ timeout: PATIENCE });
 });
 
+test('a job keeps the period of its call while a lazy store is down', async (t) => {
+  const proxy = await newProxy(t);
+  proxy.cut();
+  const store = await open(proxy.url, { lazy: true });
+  const job = store.once(randomUUID(), (grant) => grant.period, { every: '1s', wait: Infinity });
+  await sleep(3000);
+  const cameUp = Date.now();
+  proxy.mend();
+  assert.ok(Date.parse(await job) < cameUp - 2000, await job);
+  await store.shutdown({ timeout: PATIENCE });
+});
+
 test('a lazy store does not try a wrong password again', { timeout: PATIENCE }, async () => {
   const store = await open(`redis://nobody:wrong@${redis.host}`, { lazy: true });
   await assert.rejects(store.lock('a', { wait: 10 * PATIENCE }), { code: 'HF_EREFUSED' });

@@ -12,6 +12,7 @@ final class Acquisition {
     private final List<String> names;
     private final Map<String, Object> request;
     private final boolean isFirm;
+    private final Lease.Moment called = Lease.Moment.now();
 
     Acquisition(Agents agents, String op, Collection<String> names, Map<String, Object> options) {
         this.agents = agents;
@@ -86,6 +87,8 @@ final class Acquisition {
 
     private Grant attempt(Agent agent) throws InterruptedException {
         if (isFirm) agent.require("keep", "a lease that outlasts a pause");
+        boolean isPeriodic = request.get("op").equals("once") && request.containsKey("every");
+        if (isPeriodic && agent.has("age")) request.put("age", called.elapsed());
         Lease lease = agent.acquire(request);
         try {
             return new Grant(agent, lease, names, Agents.await(lease.reply));

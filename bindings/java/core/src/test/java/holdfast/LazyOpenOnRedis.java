@@ -17,6 +17,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
@@ -85,6 +86,18 @@ class LazyOpenOnRedis {
         store.close();
         assertCode("HF_ECLOSED", () -> store.lock("a", LONG_WAIT));
         assertCode("HF_ECLOSED", store::url);
+    }
+
+    @Test
+    void aJobKeepsThePeriodOfItsCall() throws Exception {
+        FutureTask<String> job =
+                new FutureTask<>(() -> store.once("job", Grant::period, Option.every("1s"), LONG_WAIT));
+        new Thread(job).start();
+        until(() -> countChildren() > 0);
+        Thread.sleep(3000);
+        Instant cameUp = Instant.now();
+        startRedis("swordfish");
+        assertTrue(Instant.parse(job.get()).isBefore(cameUp.minusSeconds(2)), job.get());
     }
 
     @Test
