@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The protocol of `holdfast serve`. tests/clients has its safety rules."""
+import calendar
 import os
 import time
 
@@ -94,10 +95,11 @@ def test_the_grant_of_a_period_has_its_key_for_a_database(box):
 
 
 def test_a_call_belongs_to_the_period_in_which_it_began(box):
-    agent, request = Agent(box), {"every": "year", "zone": "UTC"}
-    current = agent.call("once", names=["now"], **request)["period"]
-    earlier = agent.call("once", names=["then"], age=800 * 86_400_000, **request)["period"]
-    assert int(current) - int(earlier) in (2, 3)
+    agent = Agent(box)
+    grant = agent.call("once", names=["name"], every="1s", age=10_000)
+    assert time.time() - calendar.timegm(time.strptime(grant["period"], "%Y-%m-%dT%H:%M:%SZ")) > 9
+    too_late = agent.call("once", names=["other"], every="1s", age=600_000)
+    assert too_late["status"] == "HF_EUNREACHABLE" and "may be done already" in too_late["text"]
 
 
 def test_a_period_that_is_done_has_its_key_until_it_is_over(box):
