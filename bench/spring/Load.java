@@ -3,7 +3,6 @@ package cabinets;
 
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
-import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -21,7 +20,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 /**
  * Calls an example's Settlement from many threads, for compare.py. Each line of its input is "THREADS MILLISECONDS
  * FIRST END ACCOUNTS". It settles orders from FIRST on, each of which belongs to the account ORDER mod ACCOUNTS. Its
- * answer is "result SETTLED SECONDS P99_MS COMPILING_MS".
+ * answer is "result SETTLED SECONDS P99_MS".
  */
 final class Load {
     interface Settler {
@@ -60,7 +59,6 @@ final class Load {
     }
 
     private String run(ExecutorService threads, int count, long millis) throws Exception {
-        long compiledBefore = compilingMillis();
         long began = System.nanoTime();
         Callable<List<Long>> caller = () -> settleUntil(began + millis * 1_000_000);
         List<Long> times = new ArrayList<>();
@@ -68,11 +66,7 @@ final class Load {
         double seconds = (System.nanoTime() - began) / 1e9;
         Collections.sort(times);
         double p99 = times.get((int) Math.ceil(times.size() * 0.99) - 1) / 1e6;
-        return "result " + times.size() + " " + seconds + " " + p99 + " " + (compilingMillis() - compiledBefore);
-    }
-
-    private static long compilingMillis() {
-        return ManagementFactory.getCompilationMXBean().getTotalCompilationTime();
+        return "result " + times.size() + " " + seconds + " " + p99;
     }
 
     /** Returns the nanoseconds of each order. A request whose wait has ended is repeated, as a cabinet would do. */

@@ -26,8 +26,9 @@ ACCOUNTS = 10_000
 CENTS = 100
 BALANCE = 10**12
 MOST_ORDERS_PER_MS = 10
-COMPILED = 0.05  # A JVM counts as warm if it compiles for less than this share of the time.
+COMPILED = 0.05  # A JVM counts as warm if its compilers take less than this share of its processor time.
 WARM_UP_MS = 5000
+QUIET_TURNS = 4
 
 Program = subprocess.Popen[str]
 
@@ -65,24 +66,37 @@ class Result:
     p99_ms: float
     redis_trips: float
     sql_trips: float
-    compiling: float  # the share of the time
+    compiling: float  # the compilers' share of the JVM's processor time
     processor_us: dict[str, float]  # for an order, by process
 
 
 Results = dict[tuple[Load, Version], list[Result]]
 
 
-def processor_seconds(pid: int) -> float:
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+def seconds_in(stat: str) -> float:
+    fields = stat.rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def children(pid: int) -> list[int]:
-    found = []
+def processor_seconds(pid: int) -> float:
+    return seconds_in(Path(f"/proc/{pid}/stat").read_text())
+
+
+def read_threads(pid: int, file: str) -> list[str]:
+    texts = []
     for thread in Path(f"/proc/{pid}/task").iterdir():
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has ended
-            found += [int(child) for child in (thread / "children").read_text().split()]
-    return found
+            texts.append((thread / file).read_text())
+    return texts
+
+
+def children(pid: int) -> list[int]:
+    return [int(child) for text in read_threads(pid, "children") for child in text.split()]
+
+
+def compiler_seconds(pid: int) -> float:
+    """The JVM's own count is of elapsed time, which is far longer while the compilers share the cores with the load."""
+    return sum(seconds_in(stat) for stat in read_threads(pid, "stat") if " CompilerThre)" in stat)
 
 
 class Bench:
@@ -125,13 +139,13 @@ class Bench:
         assert program.stdin and program.stdout
         orders = self.prepare(load, ms)
         redis_before, sql_before = self.redis.requests(), self.database.requests()
-        before = self.processor_times(program)
+        before, compiled_before = self.processor_times(program), compiler_seconds(program.pid)
         print(load.threads, ms, orders.start, orders.stop, load.accounts, file=program.stdin, flush=True)
         answer = next((line for line in program.stdout if line.startswith("result ")), None)
         if answer is None:
             raise SystemExit("a program has ended; see its errors above")
-        after = self.processor_times(program)
-        _, count, seconds, p99_ms, compiling_ms = answer.split()
+        after, compiled = self.processor_times(program), compiler_seconds(program.pid) - compiled_before
+        _, count, seconds, p99_ms = answer.split()
         settled = int(count)
         redis_trips = self.redis.requests() - redis_before - self.redis.OWN_REQUESTS
         sql_trips = self.database.requests() - sql_before - self.database.OWN_REQUESTS
@@ -142,20 +156,20 @@ class Bench:
             p99_ms=float(p99_ms),
             redis_trips=redis_trips / settled,
             sql_trips=sql_trips / settled,
-            compiling=int(compiling_ms) / 1000 / float(seconds),
+            compiling=compiled / max(after["JVM"] - before["JVM"], 0.01),
             processor_us={process: (after[process] - before[process]) * 1e6 / settled for process in after},
         )
 
     def warm_up(self, version: Version, program: Program, seconds: float) -> None:
-        """Settles orders until the JVM has hardly compiled in two turns in a row, or for at most this long."""
+        """Settles orders until the JVM has hardly compiled in several turns in a row, or for at most this long."""
         began = time.monotonic()
         for load in LOADS:  # a load that takes new paths later would make the JVM compile again
             self.measure(program, load, 1000)
         quiet_turns = 0
-        while quiet_turns < 2 and time.monotonic() - began < seconds:
+        while quiet_turns < QUIET_TURNS and time.monotonic() - began < seconds:
             result = self.measure(program, CROWD, WARM_UP_MS)
             quiet_turns = quiet_turns + 1 if result.compiling < COMPILED else 0
-            progress = f"{result.rate:.0f} orders/s, compiling for {result.compiling:.0%} of the time"
+            progress = f"{result.rate:.0f} orders/s, {result.compiling:.0%} of the JVM for compiling"
             print(f"warming up {version.label}: {time.monotonic() - began:.0f} s, {progress}", file=sys.stderr)
 
     def check_rows(self) -> None:
@@ -170,6 +184,7 @@ class Bench:
 def started(version: Version, folder: Path, properties: dict[str, object]) -> Iterator[Program]:
     target = folder / "examples/spring" / version.example / "target"
     argv = ["setpriv", "--pdeathsig", "KILL", "java", "-Xmx512m", "-cp", f"{target}/classes:{target}/dependency/*"]
+    argv += ["-XX:-UseDynamicNumberOfCompilerThreads"]  # a thread that ends would take its processor time with it
     argv += [*version.arguments, *(f"--{name}={value}" for name, value in properties.items())]
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
         yield program
@@ -220,12 +235,12 @@ def report_rates(results: Results) -> None:
 def report_costs(results: Results) -> None:
     processes = list(results[CROWD, REDISSON][0].processor_us)
     print(f"\nThe processor time for an order with {CROWD.threads} threads on {CROWD.label}, in microseconds:\n")
-    print_row("lock", *processes, "all", "the JVM compiles for")
+    print_row("lock", *processes, "all", "the compilers' share of the JVM")
     print_row("---", *["--:"] * (len(processes) + 2))
     for version in VERSIONS:
         rounds = results[CROWD, version]
         times = [round(statistics.median(result.processor_us[process] for result in rounds)) for process in processes]
-        print_row(version.label, *times, sum(times), f"{median(rounds, 'compiling'):.0%} of the time")
+        print_row(version.label, *times, sum(times), f"{median(rounds, 'compiling'):.0%}")
     print()
     for version in VERSIONS:
         redis, sql = (median(results[ALONE, version], figure) for figure in ("redis_trips", "sql_trips"))
