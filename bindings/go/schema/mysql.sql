@@ -437,7 +437,7 @@ END
 -- asks again, and gives LK013 only if that is certain. The session that has left the witness needs no proof.
 CREATE PROCEDURE IF NOT EXISTS holdfast_recheck(nonce VARBINARY(255))
 BEGIN
-    DECLARE sources INT DEFAULT 0;
+    DECLARE sources, witnesses INT DEFAULT 0;
 
     IF (@holdfast_answer = CONCAT(_binary'hf1:', nonce, _binary':closed')) IS NOT TRUE THEN
         BEGIN
@@ -460,7 +460,19 @@ BEGIN
         DELETE FROM holdfast_done WHERE name = CONCAT(_binary'#holdfast-witness-', nonce) AND keep_ms = 1;
         COMMIT AND CHAIN NO RELEASE;
     END IF;
-    CALL holdfast_confirm(nonce);
+    BEGIN
+        -- Galera may refuse to delete a witness that has only just arrived. That row still proves the commit, and expires later.
+        DECLARE EXIT HANDLER FOR 1213
+        BEGIN
+            START TRANSACTION READ ONLY;
+            SELECT COUNT(*) INTO witnesses FROM holdfast_done WHERE name = CONCAT(_binary'#holdfast-witness-', nonce) LOCK IN SHARE MODE;
+            IF witnesses = 0 THEN
+                RESIGNAL;
+            END IF;
+            SET @holdfast_answer = CONCAT(_ascii'hf1:', CONVERT(nonce USING ascii), _ascii':committed');
+        END;
+        CALL holdfast_confirm(nonce);
+    END;
 END
 ----
 -- The close for holdfast_begin. A witness is a row by which holdfast_confirm can tell that the commit has succeeded.

@@ -19,6 +19,9 @@ from test_protected_copies import database, follow, has_arrived, server
 GALERA = "/usr/lib/galera/libgalera_smm.so"
 SMALL = ["--innodb-log-file-size=8M", "--innodb-buffer-pool-size=32M"]
 TMP = "/var/tmp"  # MariaDB's AppArmor profile allows this folder, but not every $TMPDIR
+# A node of Galera fails like this in about one of five calls if it is busy and the witness has only just arrived.
+CONFLICTING_CONFIRM = """CREATE PROCEDURE holdfast_confirm(nonce VARBINARY(255))
+    SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213"""
 
 
 def witnessed(session):
@@ -31,15 +34,29 @@ def check_that_a_rollback_is_certain(session, asked):
     nonce = begin(session, stamp(1), key=b"")
     session("end", nonce, "-", True)
     session("ROLLBACK")
+    rows = asked.count("holdfast_done")
     with refused("LK013"):
         asked.transact("recheck", nonce)
-    assert asked.count("holdfast_done") == 0
+    assert asked.count("holdfast_done") == rows
 
 
 def test_a_single_server_knows_both_outcomes(old, new):
     new.transact("recheck", witnessed(old))
     assert state(new) == "committed"
+    assert new.count("holdfast_done") == 0
     check_that_a_rollback_is_certain(old, new)
+
+
+def test_a_witness_that_cannot_be_deleted_still_proves_the_commit():
+    with server() as admin:
+        session = database(admin, "shop")
+        apply_schema(session.url)
+        session("DROP PROCEDURE holdfast_confirm")
+        session(CONFLICTING_CONFIRM)
+        session.transact("recheck", witnessed(Session(session.url)))
+        assert state(session) == "committed"
+        with refused("1213"):
+            session.transact("recheck", "0" * 32)
 
 
 def test_a_replica_gives_no_verdict():
@@ -109,8 +126,9 @@ def test_a_node_of_galera_catches_up():
 
         def confirms_while_it_lags():
             source("INSERT INTO report SELECT NULL FROM seq_1_to_50000")
+            rows = second.count("holdfast_done")
             nonce = witnessed(source)
-            has_lagged = second.count("holdfast_done") == 0
+            has_lagged = second.count("holdfast_done") == rows
             second.transact("recheck", nonce)
             assert state(second) == "committed"
             return has_lagged
