@@ -8,6 +8,7 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import closing, nullcontext, suppress
 
+import psycopg
 import pytest
 import sqlalchemy.orm
 from django.core.management import call_command
@@ -203,6 +204,28 @@ def test_an_old_django_is_refused(bank, local, name, monkeypatch):
     with pytest.raises(holdfast.Unsupported, match="upgrade Django"), local.lock(name).transaction(bank.db):
         pytest.fail("entered")
     assert is_free(local, name)
+
+
+def test_an_old_psycopg_is_refused(local, name, monkeypatch):
+    class Old(psycopg.Connection):  # each class is checked once
+        def __init__(self):
+            pass
+
+    monkeypatch.setattr(psycopg, "__version__", "3.0.18")
+    with pytest.raises(holdfast.Unsupported, match=r"need psycopg 3\.1"), local.lock(name).transaction(Old()):
+        pytest.fail("entered")
+    assert is_free(local, name)
+
+
+def test_an_old_sqlalchemy_gets_one_warning(local, name, monkeypatch, caplog, tmp_path):
+    monkeypatch.setattr(sqlalchemy, "__version__", "1.4.54")
+    engine = sqlalchemy.create_engine(f"sqlite:///{tmp_path}/bank", poolclass=sqlalchemy.NullPool)
+    for _ in range(2):
+        with sqlalchemy.orm.sessionmaker(engine)() as session:  # each sessionmaker has a class of its own
+            holdfast.install_guards(session)
+            with local.lock(name).transaction(session):
+                pass
+    assert caplog.text.count("upgrade to SQLAlchemy 2.0") == 1
 
 
 @only("psycopg-plain", "psycopg2-plain")

@@ -14,6 +14,7 @@ from .async_drivers import async_driver_class
 from .django import Django
 from .drivers import Database, class_names, driver_class
 from .sqlalchemy import SQLAlchemyConnection, SQLAlchemySession
+from .versions import check_libraries
 
 Call = Callable[..., Awaitable[Any]]  # takes a method of the adapter, and its arguments
 Adapt = Callable[[Any], Database]
@@ -73,6 +74,7 @@ _FRAMEWORKS: dict[str, tuple[Adapt, Call]] = {
 
 
 def _find_adapter(kind: type) -> tuple[Adapt, Call]:
+    check_libraries(class_names(kind))
     for name in class_names(kind):
         if name in _FRAMEWORKS:
             return _FRAMEWORKS[name]
