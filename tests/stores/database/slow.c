@@ -215,12 +215,14 @@ static void a_renewal_has_time_to_reconnect(void **state)
     release_and_close(client, lock);
 }
 
+/* The link is too slow for a login. A sweep may follow the open, and its timeout would cost the only connection. */
 static void a_renewal_on_a_slow_link_counts(void **state)
 {
     hf_client *client = open_via_relay("");
     hf_lock   *lock = hold(client, "renewed/link");
 
     (void)state;
+    await_renewal(lock); /* by now, that sweep has ended */
     proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .delay_ms = TIMEOUT_MS + 500});
     await_renewal(lock);
     release_and_close(client, lock);
