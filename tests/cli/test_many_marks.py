@@ -105,9 +105,10 @@ def test_a_slow_reader_sees_progress_and_causes_no_timeout(filled: Filled) -> No
 
 if STORE:
     def test_views_of_locks_and_of_one_name_do_not_grow(filled: Filled) -> None:
-        """The name of a mark alone has 40 bytes."""
+        """The name of a mark alone has 40 bytes. On Redis, the check of `metrics` reads a sample of 1,000 keys."""
         for view, before, after in zip(VIEWS, filled.costs_before, filled.costs()):
-            assert after - before < 3 * MARKS, view
+            sample = 70_000 if KIND.startswith("redis") and view == ("metrics",) else 0
+            assert after - before < 3 * MARKS + sample, view
 
 
 if KIND == "mysql":
