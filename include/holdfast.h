@@ -221,7 +221,7 @@ typedef struct hf_client_options {
 #define HF_CLIENT_OPTIONS(...) HF_MAKE_OPTIONS_(hf_client_options, __VA_ARGS__)
 #define HF_CLIENT_OPTIONS_INIT                                                                                         \
     {                                                                                                                  \
-        sizeof(hf_client_options), NULL, 0, 0, 0, 0                                                                    \
+        sizeof(hf_client_options), NULL, 0, 0, 0, 0, 0, NULL                                                           \
     }
 
 /*
