@@ -300,10 +300,10 @@ static void a_renewal_behind_long_requests_ends_in_time(void **state)
     must_close(client);
 }
 
-/* Acquires with the first reply lost. */
+/* Acquires with the first reply lost. That reply may have several pieces, which all wait behind the delayed one. */
 static void acquire_at_the_second_try(hf_lock *lock)
 {
-    int rule = proxy_add(relay, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .times = 1});
+    int rule = proxy_add(relay, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = 600000, .times = 1});
 
     must_acquire(lock, 20000);
     assert_int_equal(proxy_hits(relay, rule), 1);
