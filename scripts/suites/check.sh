@@ -240,6 +240,7 @@ tsan_needs_fixed_addresses() {
 }
 
 # ThreadSanitizer on the contract, the API, lost replies, lost connections and failovers.
+# The example's store is left out: its threads share no memory, and each of its mappings takes so long that they time out.
 check_tsan() {
     local faults='faults-(redis|mysql|postgresql)-lost-replies|faults-redis-(dropped|sentinel|cluster)|faults-redlock'
     configure_preset tsan
@@ -249,7 +250,7 @@ check_tsan() {
         run_as+=(setarch "$(uname -m)" -R)
     fi
     all_of_ctest build-tsan -R "^((unit|conformance|api)-.*|$faults|etcd-faults|zookeeper-faults|cli-serve)\$" \
-        -LE "^$left_out_label\$" "$@"
+        -E '^conformance-example$' -LE "^$left_out_label\$" "$@"
 }
 
 # A debug build with clang, without a warning.
