@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -24,7 +23,7 @@ func openWhileDown(t *testing.T, options ...Option) (*Store, *redis) {
 // openWithoutServer returns a lazy store whose server never comes up.
 func openWithoutServer(t *testing.T) *Store {
 	t.Parallel()
-	return openAt(t, startProxy(t, "unix", filepath.Join(t.TempDir(), "missing")).url, Lazy())
+	return openAt(t, startProxy(t, "unix", "no-such-socket").url, Lazy())
 }
 
 // countLaunches returns the number of agents that the store has started since this call.
