@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import holdfast.Store;
+import holdfast.spring.LockContext;
 import holdfast.spring.Once;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -16,6 +17,8 @@ import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import javax.sql.DataSource;
@@ -25,6 +28,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ApplicationContext;
@@ -32,7 +37,9 @@ import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.scheduling.support.ScheduledMethodRunnable;
 import org.springframework.test.util.ReflectionTestUtils;
+import org.springframework.transaction.annotation.Transactional;
 
 /** Applications with holdfast.lazy=true, which start while their Redis is down. */
 @ExtendWith(OutputCaptureExtension.class)
@@ -63,6 +70,7 @@ class LazyTest {
     @AfterEach
     void stopRedis() throws InterruptedException {
         if (redis != null) redis.destroyForcibly().waitFor();
+        await(() -> !hasStandby());
     }
 
     private static String health(ApplicationContext context) {
@@ -120,10 +128,68 @@ class LazyTest {
     @Test
     void aScheduledJobStandsByUntilTheStoreIsUp() {
         APPLICATION.withPropertyValues(LAZY, "holdfast.url=" + url).withUserConfiguration(Job.class).run(context -> {
-            await(() -> Thread.getAllStackTraces().keySet().stream()
-                    .anyMatch(thread -> thread.getName().equals("holdfast-standby")));
+            await(LazyTest::hasStandby);
             startRedis();
             await(Job.DONE);
+        });
+    }
+
+    private static boolean hasStandby() {
+        return Thread.getAllStackTraces().keySet().stream()
+                .anyMatch(thread -> thread.getName().equals("holdfast-standby"));
+    }
+
+    /** The test makes the scheduler's calls. */
+    static class EachSecond {
+        static final List<Instant> PERIODS = new CopyOnWriteArrayList<>();
+
+        @Scheduled(fixedRate = 1000)
+        @Once(key = "'plain'", every = "1s")
+        public void plain() {
+            PERIODS.add(Instant.parse(LockContext.current().period()));
+        }
+
+        @Scheduled(fixedRate = 1000)
+        @Once(key = "'guarded'", every = "1s")
+        @Transactional
+        public void guarded() {
+            plain();
+        }
+    }
+
+    /** Returns after the call's period has ended. */
+    private static Instant callAsScheduler(Object bean, String method) throws Exception {
+        Instant called = Instant.now();
+        new ScheduledMethodRunnable(bean, EachSecond.class.getMethod(method)).run();
+        Thread.sleep(1500);
+        return called;
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"plain", "guarded"})
+    void theFirstAndTheLastCallOfAnOutageRunForTheirOwnPeriods(String method, CapturedOutput output) {
+        EachSecond.PERIODS.clear();
+        var application = Support.applicationOn(Support.newTenant())
+                .withPropertyValues(LAZY, "holdfast.url=" + url, "holdfast.guards.install=true");
+        application.withUserConfiguration(EachSecond.class).run(context -> {
+            EachSecond job = context.getBean(EachSecond.class);
+            callAsScheduler(job, method);
+            Instant second = callAsScheduler(job, method);
+            Instant last = callAsScheduler(job, method);
+            Instant afterLastPeriod = Instant.now().minusSeconds(1);
+            startRedis();
+            await(() -> EachSecond.PERIODS.size() == 2 && !hasStandby());
+            assertThat(EachSecond.PERIODS.get(0)).isBefore(second.minusSeconds(1));
+            assertThat(EachSecond.PERIODS.get(1)).isBetween(last.minusSeconds(1), afterLastPeriod);
+            assertThat(output).contains("stands by until the store is up");
+        });
+    }
+
+    @Test
+    void aScheduledJobStandsByWithoutAQuorum() {
+        String nodes = "holdfast.url=redlock://127.0.0.1:%1$d,127.0.0.2:%1$d,127.0.0.3:%1$d".formatted(port);
+        APPLICATION.withPropertyValues(LAZY, nodes).withUserConfiguration(Job.class).run(context -> {
+            await(LazyTest::hasStandby);
         });
     }
 

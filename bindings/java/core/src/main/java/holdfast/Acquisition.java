@@ -12,7 +12,7 @@ final class Acquisition {
     private final List<String> names;
     private final Map<String, Object> request;
     private final boolean isFirm;
-    private final Lease.Moment called = Lease.Moment.now();
+    private final Lease.Moment called;
 
     Acquisition(Agents agents, String op, Collection<String> names, Map<String, Object> options) {
         this.agents = agents;
@@ -21,6 +21,7 @@ final class Acquisition {
         request.put("op", op);
         request.put("names", this.names);
         isFirm = request.remove(Option.FIRM) != null;
+        called = request.remove(Option.CALLED) instanceof Lease.Moment moment ? moment : Lease.Moment.now();
     }
 
     /** Returns a grant that is held, or one whose reply is HF_DONE. The holds are those of the calling thread. */

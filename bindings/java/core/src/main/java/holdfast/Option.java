@@ -25,6 +25,9 @@ public final class Option {
     /** The member that makes a store lazy. The store takes it out of hello, and the agent refuses it elsewhere. */
     static final String LAZY = "lazy";
 
+    /** The member with the moment whose period a postponed call belongs to. The agent gets it as "age". */
+    static final String CALLED = "called";
+
     private final String name;
     private final Object value;
 

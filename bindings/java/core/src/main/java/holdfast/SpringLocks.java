@@ -74,6 +74,11 @@ public final class SpringLocks {
         store.afterConnecting(action);
     }
 
+    /** {@return an option that keeps a periodic job in the period of this moment, however late its call is made} */
+    public static Option calledNow() {
+        return new Option(Option.CALLED, Lease.Moment.now());
+    }
+
     /**
      * Turns on the warning of a lock whose work may join a transaction that has completed.
      *

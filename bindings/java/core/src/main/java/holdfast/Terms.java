@@ -41,7 +41,7 @@ final class Terms {
     private void checkOption(String name) {
         String option = "the option " + name;
         switch (name) {
-            case "wait", "retries" -> {}
+            case "wait", "retries", Option.CALLED -> {}
             case "request", "keep", "every" -> require(mark != null, option + " needs a key; call once()");
             case "zone", "offset", "period", "tries" -> require(isPeriodic(), option + " needs the option every");
             default -> {

@@ -2,9 +2,12 @@
 package holdfast.spring;
 
 import holdfast.HoldfastException;
+import holdfast.Option;
+import holdfast.SpringLocks;
 import holdfast.spring.Settings.WhenBusy;
 import java.lang.StackWalker.StackFrame;
 import java.time.Duration;
+import java.util.Set;
 import java.util.function.Supplier;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
@@ -17,6 +20,7 @@ import org.springframework.scheduling.support.ScheduledMethodRunnable;
 /** The advice of one annotated method of one bean. */
 final class LockAdvice implements MethodInterceptor {
     private static final Log LOG = LogFactory.getLog(LockAdvice.class);
+    private static final Set<String> OUTAGES = Set.of("HF_EUNREACHABLE", "HF_ENOQUORUM");
 
     private final Settings settings;
     /** Null unless the call must run Spring's advice for caches. */
@@ -53,18 +57,26 @@ final class LockAdvice implements MethodInterceptor {
      */
     private Object runJob(ProxyMethodInvocation invocation) throws Exception {
         Standbys.Standby standby = standbys.get().onThisThread(this);
-        if (standby != null) return run(new Call(settings, cache, invocation, settings.wait, standby::beginWork));
+        if (standby != null) return runOn(standby, invocation);
         if (!isCalledByScheduler()) return run(new Call(settings, cache, invocation, settings.wait, () -> {}));
+        Option called = SpringLocks.calledNow();
         Call call = new Call(settings, cache, invocation, Duration.ZERO, () -> {});
         try {
             return run(call);
         } catch (HoldfastException e) {
-            boolean mayPass = e instanceof HoldfastException.Busy || e.code().equals("HF_EUNREACHABLE");
-            if (call.hasBegun() || !mayPass) throw e;
-            LOG.debug(name() + " stands by: " + e.getMessage());
-            standbys.get().start(this, name(), () -> callAgain(invocation));
+            boolean isOutage = OUTAGES.contains(e.code());
+            if (call.hasBegun() || !isOutage && !(e instanceof HoldfastException.Busy)) throw e;
+            if (isOutage) LOG.warn(name() + " stands by until the store is up: " + e.getMessage());
+            else LOG.debug(name() + " stands by: " + e.getMessage());
+            standbys.get().postpone(this, name(), new Standbys.Postponed(called, () -> callAgain(invocation)));
             return null;
         }
+    }
+
+    private Object runOn(Standbys.Standby standby, ProxyMethodInvocation invocation) throws Exception {
+        Call call = new Call(settings, cache, invocation, settings.wait, standby::beginWork);
+        call.onceOptions.add(standby.called());
+        return run(call);
     }
 
     private static boolean isCalledByScheduler() {

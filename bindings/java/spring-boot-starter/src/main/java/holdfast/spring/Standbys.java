@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
+import holdfast.Option;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -30,10 +31,20 @@ final class Standbys implements SmartLifecycle, DisposableBean {
         void run() throws Throwable;
     }
 
-    /** Does nothing if the job has a standby already, or if the application is stopping. */
-    synchronized void start(Object job, String name, Task task) {
-        if (isStopped || byJob.containsKey(job)) return;
-        Standby standby = new Standby(job, name, task);
+    /** A call of the scheduler that could not run at once. The option keeps it in its period. */
+    record Postponed(Option called, Task task) {}
+
+    /**
+     * Makes the call on a standby, unless the application is stopping. If the job has a standby already, the call
+     * follows when that has ended, because it may belong to a later period. Only the latest such call is kept.
+     */
+    synchronized void postpone(Object job, String name, Postponed call) {
+        if (isStopped) return;
+        if (byJob.containsKey(job)) {
+            byJob.get(job).next = call;
+            return;
+        }
+        Standby standby = new Standby(job, name, call);
         standby.thread.start();
         byJob.put(job, standby);
     }
@@ -89,13 +100,20 @@ final class Standbys implements SmartLifecycle, DisposableBean {
         private final Object job;
         private final String name;
         private final Thread thread;
+        private final Option called;
         private boolean isWorking;
+        private Postponed next;
 
-        private Standby(Object job, String name, Task task) {
+        private Standby(Object job, String name, Postponed call) {
             this.job = job;
             this.name = name;
-            thread = new Thread(() -> run(task), "holdfast-standby");
+            called = call.called();
+            thread = new Thread(() -> run(call.task()), "holdfast-standby");
             thread.setDaemon(true);
+        }
+
+        Option called() {
+            return called;
         }
 
         /** Runs between the grant and the method. It refuses a grant that has overtaken the stop's interrupt. */
@@ -120,6 +138,7 @@ final class Standbys implements SmartLifecycle, DisposableBean {
         private void end() {
             synchronized (Standbys.this) {
                 byJob.remove(job);
+                if (next != null) postpone(job, name, next);
                 reportIfIdle();
             }
         }
