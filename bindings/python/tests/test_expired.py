@@ -43,7 +43,7 @@ def test_dropped_locks_are_freed_once_they_have_expired(memory, options):
     kept.acquire()
     before = count_grants()
     leave_to_expire(lambda name: memory.lock(name, lease=LEASE, **options))
-    assert count_grants() - before < ROUNDS * BATCH / 2
+    until(lambda: count_grants() - before < ROUNDS * BATCH / 2, "the losses are reported, and the grants freed")
     assert memory.lock("renewed").locked()
     with pytest.raises(holdfast.LockLost):
         kept.release()

@@ -19,11 +19,11 @@ from support import PATIENCE, is_free, until, waiting
 
 def test_busy_names_the_holder(store, other, name):
     with other.lock(name):
-        begun = time.monotonic()
+        begun = time.perf_counter()  # on Windows, monotonic() advances in steps of 16 ms
         with pytest.raises(holdfast.Busy, match=f"pid {os.getpid()}.*the other") as busy:
             with store.lock(name, timeout=timedelta(milliseconds=50)):
                 pytest.fail("entered")
-        assert time.monotonic() - begun >= 0.05
+        assert time.perf_counter() - begun >= 0.05
         assert store.lock(name).locked()
         assert store.holder(name).note == "the other"
     assert pickle.loads(pickle.dumps(busy.value)).holder.pid == os.getpid()
