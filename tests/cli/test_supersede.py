@@ -36,6 +36,7 @@ def held_back(box, release, *options):
     caller = deploy(box, release, "--on-loss=kill", "--grace=1", *options, stderr=writer)
     os.close(writer)
     until(lambda: state(caller.pid) == "S", "its warning blocks")
+    time.sleep(0.002)  # of two callers that start in the same millisecond, neither is newer
     with open(reader) as messages:
         yield caller
         caller.messages = messages.read()
