@@ -84,9 +84,10 @@ def stored_bytes(store: str, url: str) -> int:
     if store == "postgresql":
         return int(output("psql", "-XAt", url, "-c", "SELECT pg_database_size(current_database())"))
     if store == "mysql":
-        analyze = f"USE {urlsplit(url).path[1:]}; ANALYZE TABLE holdfast_locks"
+        database, use = servers.Database(url), f"USE {urlsplit(url).path[1:]}"
+        analyze = "ANALYZE TABLE " + ", ".join(database.run(f"{use}; SHOW TABLES").split())
         size = "SELECT sum(data_length + index_length) FROM information_schema.tables WHERE table_schema = schema()"
-        return int(servers.Database(url).run(f"{analyze}; {size}").split()[-1])
+        return int(database.run(f"{use}; {analyze}; {size}").split()[-1])
     if store == "zookeeper":
         return int(servers.ZooKeeper(url).metric("zk_approximate_data_size"))
     if store == "etcd":
