@@ -6,6 +6,7 @@ from contextlib import nullcontext
 from io import StringIO
 from pathlib import Path
 
+import django
 import pytest
 from bank.models import Account
 from django.conf import settings
@@ -115,6 +116,11 @@ class Migrations(TransactionTestCase):
             self.migrate(AlterField("Account", "cents", models.BigIntegerField(default=0)))
         check_rule("cents")
         replacement = RemoveField("Account", "cents"), RenameField("Account", "spare", "cents")
+        if django.VERSION >= (6,) and not IS_MYSQL:  # it drops a column without CASCADE
+            with refused("turn the rule off first"):
+                self.migrate(*replacement)
+            check_rule("cents")
+            return
         self.change(*replacement, column="cents", holds=IS_MYSQL)
         self.migrate(AddField("Account", "points", models.IntegerField(default=0)))
         self.change(RemoveField("Account", "cents"), column="points", holds=False)
