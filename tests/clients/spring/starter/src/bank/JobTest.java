@@ -2,6 +2,7 @@
 package bank;
 
 import static bank.Support.await;
+import static bank.Support.standbys;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -132,12 +133,6 @@ class JobTest {
 
     private static Object failure() {
         throw new IllegalStateException("the job fails, as the test intends");
-    }
-
-    private static long standbys() {
-        return Thread.getAllStackTraces().keySet().stream()
-                .filter(thread -> thread.getName().equals("holdfast-standby"))
-                .count();
     }
 
     @AfterEach

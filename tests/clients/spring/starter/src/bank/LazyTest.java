@@ -5,6 +5,7 @@ import static bank.Support.APPLICATION;
 import static bank.Support.assertCode;
 import static bank.Support.await;
 import static bank.Support.inBackground;
+import static bank.Support.standbys;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
@@ -70,7 +71,7 @@ class LazyTest {
     @AfterEach
     void stopRedis() throws InterruptedException {
         if (redis != null) redis.destroyForcibly().waitFor();
-        await(() -> !hasStandby());
+        await(() -> standbys() == 0);
     }
 
     private static String health(ApplicationContext context) {
@@ -128,15 +129,10 @@ class LazyTest {
     @Test
     void aScheduledJobStandsByUntilTheStoreIsUp() {
         APPLICATION.withPropertyValues(LAZY, "holdfast.url=" + url).withUserConfiguration(Job.class).run(context -> {
-            await(LazyTest::hasStandby);
+            await(() -> standbys() > 0);
             startRedis();
             await(Job.DONE);
         });
-    }
-
-    private static boolean hasStandby() {
-        return Thread.getAllStackTraces().keySet().stream()
-                .anyMatch(thread -> thread.getName().equals("holdfast-standby"));
     }
 
     /** The test makes the scheduler's calls. */
@@ -178,7 +174,7 @@ class LazyTest {
             Instant last = callAsScheduler(job, method);
             Instant afterLastPeriod = Instant.now().minusSeconds(1);
             startRedis();
-            await(() -> EachSecond.PERIODS.size() == 2 && !hasStandby());
+            await(() -> EachSecond.PERIODS.size() == 2 && standbys() == 0);
             assertThat(EachSecond.PERIODS.get(0)).isBefore(second.minusSeconds(1));
             assertThat(EachSecond.PERIODS.get(1)).isBetween(last.minusSeconds(1), afterLastPeriod);
             assertThat(output).contains("stands by until the store is up");
@@ -189,7 +185,7 @@ class LazyTest {
     void aScheduledJobStandsByWithoutAQuorum() {
         String nodes = "holdfast.url=redlock://127.0.0.1:%1$d,127.0.0.2:%1$d,127.0.0.3:%1$d".formatted(port);
         APPLICATION.withPropertyValues(LAZY, nodes).withUserConfiguration(Job.class).run(context -> {
-            await(LazyTest::hasStandby);
+            await(() -> standbys() > 0);
         });
     }
 

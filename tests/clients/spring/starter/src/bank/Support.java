@@ -76,6 +76,12 @@ final class Support {
         if (!latch.await(PATIENCE.toSeconds(), TimeUnit.SECONDS)) throw new AssertionError("waited in vain");
     }
 
+    static long standbys() {
+        return Thread.getAllStackTraces().keySet().stream()
+                .filter(thread -> thread.getName().equals("holdfast-standby"))
+                .count();
+    }
+
     /** Creates a database beside that of the tests, without any table. */
     static DriverManagerDataSource newDatabase() {
         String url = System.getenv("SPRING_DATASOURCE_URL");

@@ -65,7 +65,8 @@ final class LockAdvice implements MethodInterceptor {
             return run(call);
         } catch (HoldfastException e) {
             boolean isOutage = OUTAGES.contains(e.code());
-            if (call.hasBegun() || !isOutage && !(e instanceof HoldfastException.Busy)) throw e;
+            boolean mayPass = isOutage || e instanceof HoldfastException.Busy;
+            if (call.hasBegun() || !mayPass) throw e;
             if (isOutage) LOG.warn(name() + " stands by until the store is up: " + e.getMessage());
             else LOG.debug(name() + " stands by: " + e.getMessage());
             standbys.get().postpone(this, name(), new Standbys.Postponed(called, () -> callAgain(invocation)));
