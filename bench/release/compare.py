@@ -19,7 +19,7 @@ from measure import Server, count, started, time_round
 from subjects import AgentPairs, Pairs, Subject, Transactions, Version
 
 ROOT = Path(__file__).resolve().parents[2]
-LAST_RELEASE = "a4a24877"
+LAST_RELEASE = "43d2f4c7"
 STORES = ["sqlite", "redis", "redlock", "postgresql", "pgbouncer", "mysql", "etcd", "zookeeper"]
 
 Start = Callable[[Version, str], Subject]

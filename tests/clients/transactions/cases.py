@@ -156,6 +156,7 @@ CASES = {
                               unless={"new python": "ok paid", **on_node_libraries("HF_ETRANSACTION")}),
     "the-schema-of-0.5": Case("LOCK KEY result=paid", "ok paid", "ok paid", on_schema_of("0af40c44"), effects=0),
     "the-schema-of-0.6": Case("LOCK KEY result=paid", "ok paid", "ok paid", on_schema_of("a4a24877"), effects=0),
+    "the-schema-of-0.7": Case("LOCK KEY result=paid", "ok paid", "ok paid", on_schema_of("43d2f4c7"), effects=0),
 }
 
 

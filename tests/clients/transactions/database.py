@@ -14,7 +14,7 @@ import harness
 
 SERVERS = ("postgresql", "mariadb", "mysql")
 ROOT = Path(__file__).resolve().parents[3]
-LAST_RELEASE = "a4a24877"
+LAST_RELEASE = "43d2f4c7"
 
 
 @contextlib.contextmanager
