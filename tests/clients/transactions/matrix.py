@@ -60,6 +60,8 @@ def parse_options():
     parser.add_argument("build", type=Path, help=argparse.SUPPRESS)
     parser.add_argument("workers", type=Path, help=argparse.SUPPRESS)
     parser.add_argument("--quick", action="store_true", help="the slice of the gate: one library of each language")
+    parser.add_argument("--own-tests", action="store_true", help="only the own tests of Go, Java and Node")
+    parser.add_argument("--mysql", action="store_true", help="only on MySQL, which takes the place of MariaDB")
     parser.add_argument("--release", action="store_true", help="the mistakes, with the last release")
     parser.add_argument("--joined", action="store_true", help="the mistakes, with the forms that join a transaction")
     parser.add_argument("--take-over", type=int, default=0, metavar="SECONDS", help="turn take-over on in all cells")
@@ -73,15 +75,25 @@ def parse_options():
     return options
 
 
+def is_chosen_row(options, language, library, server):
+    if options.mysql:
+        if server != "mysql":
+            return False
+    elif (options.quick or options.own_tests) and server not in ("postgresql", "mariadb"):
+        return False
+    if options.quick and f"{language}/{library}/{server.replace('mysql', 'mariadb')}" not in QUICK_ROWS:
+        return False
+    return re.search(rf"\b(?:{options.rows})", f"{language}/{library}/{server}")
+
+
 def rows_of(options):
     for language, libraries in LIBRARIES.items():
         if language == "c" and options.only_counts:  # it has neither a released form nor one that joins
             continue
         for library in libraries.split():
             for server in OWN_SERVERS.get(library, SERVERS):
-                dialect, row = server.replace("mariadb", "mysql"), f"{language}/{library}/{server}"
-                is_chosen = re.search(rf"\b(?:{options.rows})", row) and (row in QUICK_ROWS or not options.quick)
-                if is_chosen and ONLY_ON.get(library, dialect) == dialect:
+                dialect = server.replace("mariadb", "mysql")
+                if ONLY_ON.get(library, dialect) == dialect and is_chosen_row(options, language, library, server):
                     yield language, library, server
 
 
@@ -176,15 +188,30 @@ def run_together(options, urls, rows, server, name):
 
 def run_own_tests(options, urls, language):
     """Runs the tests of what only one language can get wrong."""
-    databases = [Database(url) for server, url in urls.items() if server in SERVERS]
+    databases = [Database(url) for url in urls.values()]
     for database in databases:
         database.install()
     argv = [HERE / language / "test", options.workers / language, *(database.url for database in databases)]
-    env = {**os.environ, "HF_QUICK": "1" if options.quick else ""}
+    env = {**os.environ, "HF_QUICK": "1" if options.quick and not options.own_tests else ""}
     ended = subprocess.run(argv, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=1500)
     cells = [Cell("own tests", language, "broken" if ended.returncode else "right", ended.stdout[-6000:])]
     report_row(f"{language}/test", cells)
     return cells
+
+
+def jobs_of(options, urls, rows):
+    """Yields each function with its arguments. The own tests come first, because they take longest."""
+    if not (options.only_counts or options.cells or (options.quick and options.mysql)):
+        for language in dict.fromkeys(language for language, _, _ in rows if (HERE / language / "test").exists()):
+            servers = QUICK_MANUALS[language] if options.quick else SERVERS
+            if needed := {server: urls[server] for server in servers if server in urls}:
+                yield run_own_tests, options, needed, language
+    if options.own_tests:
+        return
+    yield from ((run_row, options, urls, row) for row in rows)
+    for name in CROWDS:
+        if re.search(options.cells, name) and not (options.only_counts or options.quick):
+            yield from ((run_together, options, urls, rows, server, name) for server in urls)
 
 
 def report_row(row, cells):
@@ -220,17 +247,7 @@ def main():
         servers = dict.fromkeys(server for _, _, server in rows)
         urls = {server: stack.enter_context(serve(options.build, server, folder)) for server in servers}
         pool = stack.enter_context(ThreadPoolExecutor(options.jobs))
-        results = [pool.submit(run_row, options, urls, row) for row in rows]
-        for name in CROWDS:
-            if re.search(options.cells, name) and not (options.only_counts or options.quick):
-                results += [pool.submit(run_together, options, urls, rows, server, name) for server in servers]
-        if not (options.only_counts or options.quick or options.cells):
-            languages = dict.fromkeys(language for language, _, _ in rows if (HERE / language / "test").exists())
-            results += [pool.submit(run_own_tests, options, urls, language) for language in languages]
-        elif not (options.only_counts or options.cells):
-            for language, _, _ in rows:
-                if needed := {server: urls[server] for server in QUICK_MANUALS.get(language, ()) if server in urls}:
-                    results.append(pool.submit(run_own_tests, options, needed, language))
+        results = [pool.submit(*job) for job in jobs_of(options, urls, rows)]
         cells = [cell for result in results for cell in result.result()]
     report_totals(cells)
     failing = ("broken",) if options.only_counts else (*VERDICTS.values(), "broken")
