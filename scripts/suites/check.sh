@@ -89,7 +89,7 @@ check_java() {
 # These three clients, also on the same locks.
 check_clients() {
     need spring tests wheel
-    tests/clients/run "$build" "$@"
+    all_of_pytest tests/clients/run "$build" "$@"
 }
 
 # The two suites for Spring that follow.
@@ -151,7 +151,8 @@ check_old_tests() {
 # Redisson, redis-py and other lock libraries on the same names.
 check_interop() {
     need spring tests
-    need_peers
+    need_peers | tee "$scratch/peers"
+    ! grep -q 'LEFT OUT' "$scratch/peers" || return 1 # the cause may be a stale lock file or a compile error
     all_of_pytest tests/compat/interop/run "$build" "$@"
 }
 
@@ -208,6 +209,13 @@ check_symbols() {
     need tests
     scripts/lint/check-symbols "$build"
     scripts/lint/check-cycles "$build"
+}
+
+# That .ci/run fails if a stage is skipped, and that a mistake in the sources is never a reason to skip.
+check_gate() {
+    need tools
+    PATH=$(scripts/tools/client-tools)
+    all_of_pytest /usr/bin/python3 -B -m pytest -q -p no:cacheprovider tests/gate "$@"
 }
 
 # The workflow for GitHub Actions, with actionlint.
@@ -284,7 +292,8 @@ check_portable() {
 # The builds for Windows under Wine, and the wheels for laptops.
 check_laptops() {
     need tools tests
-    tests/shipping/laptops/run "$build" "$@"
+    tests/shipping/laptops/run "$build" "$@" | tee "$scratch/pytest"
+    [[ $(tail -n 1 "$scratch/pytest") != *skipped* ]] || return 77 # the runs under Wine skip what Windows lacks
 }
 
 # `make demo` and tests on a new Debian 13. It needs root.
@@ -331,8 +340,9 @@ check_set_release() {
 # Builds them with `make dist`, and installs the Debian packages in a new Debian.
 check_dist() {
     need tools
-    "${make[@]}" dist
+    "${make[@]}" dist | tee "$scratch/dist"
     tests/shipping/check-deb "$build"
+    ! grep 'LEFT OUT' "$scratch/dist" || return 77
 }
 
 # After dist: the static commands in an empty root, and the other files as their users would use them.

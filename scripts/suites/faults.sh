@@ -53,7 +53,7 @@ faults_switchovers() {
 # Runs the command under real shells, systemd, cron and sudo. It needs root.
 faults_neighbours() {
     need neighbours tests
-    tests/cli/neighbours/run "$build" "$@"
+    all_of_pytest tests/cli/neighbours/run "$build" "$@"
 }
 
 # Fuzzes the parsers from a fixed seed. HF_FUZZ_S=600 gives each that many seconds, and a new seed.

@@ -21,6 +21,10 @@ GUARDS = Path(os.environ.get("HF_GUARDS", ROOT / "src/guards"))  # tests/compat/
 collect_ignore = ["spring", "transactions"]  # suites with runners of their own
 
 
+def pytest_configure(config):
+    config.addinivalue_line("markers", "slow: --quick leaves it out, because it takes long or needs a large download")
+
+
 @pytest.fixture(scope="session")
 def server():
     """Returns the URL of a kind of store."""

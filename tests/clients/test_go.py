@@ -12,7 +12,7 @@ from workers import CLIENTS, HOLDFAST, QUICK, ROOT, Worker, until
 
 CLIENT = ROOT / "bindings/go"
 RACE = [] if QUICK else ["-race"]
-slow = pytest.mark.skipif(QUICK, reason="it needs a download or another server")
+slow = pytest.mark.slow
 
 
 def test_go(run):

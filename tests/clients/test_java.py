@@ -14,7 +14,7 @@ import pytest
 from workers import CLASSES, CLIENTS, COMMANDS, HOLDFAST, JAVA, QUICK, ROOT, Refused, Worker, is_gone, until
 
 JAVAS = sorted({os.path.realpath(path) for path in glob.glob("/usr/lib/jvm/*/bin/java")}) or ["java"]
-slow = pytest.mark.skipif(QUICK, reason="it takes too long for the quick run")
+slow = pytest.mark.slow
 
 
 def junit(*selection):

@@ -13,7 +13,7 @@ NOBODY = 65534
 MACHINE = os.uname().machine
 SCRIPT = f"#!/bin/sh\nexec '{HOLDFAST}' \"$@\"\n"
 WRONG_SCRIPT = "#!/bin/sh\nexit 1\n"
-slow = pytest.mark.skipif(QUICK, reason="it takes too long for the quick run")
+slow = pytest.mark.slow
 
 
 class Bundle:

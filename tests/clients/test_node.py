@@ -9,11 +9,11 @@ import subprocess
 import pytest
 
 from guides import check_first_lock, standing_by
-from workers import CLIENTS, HOLDFAST, PATIENCE, QUICK, ROOT, Worker
+from workers import CLIENTS, HOLDFAST, PATIENCE, ROOT, Worker
 
 PACKAGE = CLIENTS / "node"
 TOOLS = ROOT / "tests/clients/node/tools"
-slow = pytest.mark.skipif(QUICK, reason="it needs servers or large tools")
+slow = pytest.mark.slow
 
 
 def test_node(run):
@@ -90,7 +90,7 @@ def test_node_with_failing_servers(run, server):
 @pytest.fixture
 def project(tmp_path):
     """An application that has installed the tools, and the package with its own agent."""
-    install = "npm ci --silent --no-audit --no-fund --ignore-scripts"
+    install = "npm ci --no-audit --no-fund --ignore-scripts"
     files = [TOOLS / "package.json", TOOLS / "package-lock.json"]
     fetched = subprocess.run([ROOT / "scripts/release/clients/fetched", install, *files], stdout=subprocess.PIPE,
                              text=True)

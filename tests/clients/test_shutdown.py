@@ -52,7 +52,7 @@ def test_a_shutdown_leaves_no_claim_and_repeats_no_work(server, start, name, tmp
         pytest.skip("this machine permits no PID namespace")
     url, log = server(store), tmp_path / "log"
     log.touch()
-    start("go", url)("lock", f"{name}-busy")
+    start(language, url)("lock", f"{name}-busy")
     for _ in range(SHUTDOWNS):
         serve_and_shut_down(language, url, name, log)
         assert claims(url, name) == [(f"{name}-busy", 1, 0)]

@@ -34,7 +34,7 @@ MANAGERS = {
 def tools() -> Path:
     """Returns the folder in which the packages of node/package.json are installed."""
     files = [ROOT / "tests/shipping/node" / name for name in ["package.json", "package-lock.json"]]
-    install = "npm ci --silent --no-audit --no-fund --ignore-scripts"
+    install = "npm ci --no-audit --no-fund --ignore-scripts"
     return Path(output(ROOT / "scripts/release/clients/fetched", install, *files, timeout=PATIENCE))
 
 

@@ -14,7 +14,7 @@ from portal import Portal
 
 HERE = Path(__file__).resolve().parent
 INSTALL = ("python3 -m venv venv && venv/bin/pip install --quiet -r requirements.txt && "
-           "npm install --silent --no-audit --no-fund --ignore-scripts")
+           "npm install --no-audit --no-fund --ignore-scripts")
 
 
 def tools():

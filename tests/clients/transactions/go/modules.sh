@@ -5,4 +5,4 @@
 PATH=$(../../../../scripts/tools/client-tools)
 GOMODCACHE=$(../../../../scripts/cache-folder)/go-modules
 export GOMODCACHE GOFLAGS="-modcacherw -buildvcs=false"
-timeout 900 go mod download || { echo "transactions: skipped: Go's modules cannot be downloaded" >&2; exit 77; }
+../../../../scripts/tools/download timeout 900 go mod download
