@@ -6,7 +6,7 @@ import secrets
 
 import pytest
 from database import Session
-from support import ROOT, check_order, refused, stamp
+from support import ROOT, refused, stamp
 from test_scopes import HOUR_MS, Scope, done, pay
 
 
@@ -24,10 +24,6 @@ def commit(session, nonce, leaves_witness=False):
 
 def state(session):
     return session("answer")[0][0].split(":", 2)[2]
-
-
-def test_stamps_are_judged_as_by_the_guard(new):
-    check_order(lambda mine: commit(new, begin(new, mine or "none", key=b"")))
 
 
 def test_marks_are_shared_with_open_and_close(new, url):

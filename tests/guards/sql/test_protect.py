@@ -196,7 +196,8 @@ def test_the_documented_rights_are_enough(new, url):
     new("CREATE USER teller")
     rights = ["SELECT, INSERT, UPDATE ON holdfast_guards, holdfast_done"]
     if IS_MYSQL:
-        rights = ["EXECUTE ON PROCEDURE holdfast_begin", "EXECUTE ON PROCEDURE holdfast_end"]
+        routines = "begin_v2", "join_v2", "mark_name", "open_mark", "end"
+        rights = [f"EXECUTE ON PROCEDURE holdfast_{name}" for name in routines]
     for right in "SELECT, UPDATE ON account", *rights:
         new(f"GRANT {right} TO teller")
     teller = Session(url.replace("app@", "teller@"))

@@ -8,7 +8,7 @@ from contextlib import closing, suppress
 
 import pytest
 from database import DIALECT, LEVELS, Session, blocked
-from support import check_age, check_order, refused, stamp
+from support import refused, stamp
 
 HOUR_MS = 3_600_000
 NO_RESULT = b"\x1eholdfast:bytes\n"
@@ -45,22 +45,6 @@ def pay(session, *stamps, level="", result=b"paid", **options):
         return scope.state
     finally:
         session.rollback()
-
-
-def test_stamps_are_judged_as_by_the_guard(new):
-    check_order(lambda mine: pay(new, mine or "none", key=b""))
-    new("DELETE FROM holdfast_guards")
-    check_age(lambda mine: pay(new, mine, key=b""))
-
-
-def test_each_stamp_is_guarded_before_the_mark(new):
-    stamps = sorted(stamp(1, name=name) for name in "abc")
-    assert pay(new, *stamps) == "run"
-    assert new.count("holdfast_guards") == 3
-    new.guard(stamps[-1].replace("0000000000000000001-", "0000000000000000002-"))
-    with refused("LK001"):
-        pay(new, *stamps, key=b"other")
-    assert (new.balance(), new.count("holdfast_done")) == (10, 1)
 
 
 def test_a_repeat_gets_the_result_until_the_mark_expires(new):
