@@ -167,14 +167,15 @@ static bool is_needed(const char *statement, const char *existing)
 
 static int install(hf__session *session)
 {
-    char        existing[2048];
     const char *sql;
     int         status = hf__session_run(session, hf_guard_statement("mysql", "existing"));
+    hf_reply    existing = session->reply;
 
-    snprintf(existing, sizeof existing, "%s", hf__tx_reply_first(&session->reply));
+    session->reply = (hf_reply){0}; /* or the next statement would free the list */
     for (size_t i = 0; status == HF_OK && (sql = hf_guard_schema("mysql", i)) != NULL; i++)
-        if (is_needed(sql, existing))
+        if (is_needed(sql, hf__tx_reply_first(&existing)))
             status = hf__session_run(session, sql);
+    hf__tx_reply_clear(&existing);
     if (session->adapter.in_transaction(session->connection)) /* without autocommit, the checks have begun one */
         hf__session_clean_up(session, "ROLLBACK" AND_NOTHING_ELSE);
     forget_older_schemas();
