@@ -83,6 +83,28 @@ static int end_script(const struct script *script)
     return CODE_OK;
 }
 
+static void print_unless_excepted(const char *statement, const char *except, struct script *script)
+{
+    if (except == NULL || !creates_one_of(statement, except))
+        print_statement(statement, script);
+}
+
+/* The first statement creates the procedure that waits. A script that leaves out what exists has no need to wait. */
+static void print_mysql_guards(const char *except, struct script *script)
+{
+    const char *statement;
+
+    print_unless_excepted(hf_guard_schema("mysql", 0), except, script);
+    if (except == NULL) {
+        print_statement(hf_guard_statement("mysql", "await_guards"), script);
+        print_statement(hf_guard_statement("mysql", "await_marks"), script);
+    }
+    print_statement(hf_guard_statement("mysql", "limit_wait"), script);
+    for (size_t i = 1; (statement = hf_guard_schema("mysql", i)) != NULL; i++)
+        print_unless_excepted(statement, except, script);
+    print_statement(hf_guard_statement("mysql", "restore_wait"), script);
+}
+
 static int print_guards(const struct request *request, const char *dialect)
 {
     const char   *guard = hf_guard_statement(dialect, "guard"), *statement;
@@ -92,8 +114,10 @@ static int print_guards(const struct request *request, const char *dialect)
         return log_usage("schema", "no guards for '%s'; one of: mysql, postgresql, sqlite, redis", dialect);
     if (hf_guard_schema(dialect, 0) == NULL)
         puts(guard);
-    for (size_t i = 0; (statement = hf_guard_schema(dialect, i)) != NULL; i++)
-        if (request->except == NULL || !creates_one_of(statement, request->except))
+    else if (is_dialect(dialect, "mysql"))
+        print_mysql_guards(request->except, &script);
+    else
+        for (size_t i = 0; (statement = hf_guard_schema(dialect, i)) != NULL; i++)
             print_statement(statement, &script);
     return end_script(&script);
 }

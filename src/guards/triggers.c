@@ -275,6 +275,21 @@ static void put_trial(hf__buffer *sql, const hf__rule *rule)
     }
 }
 
+/* The schema of 0.7.0 lacks the procedure that waits in turns. The limit on the wait holds there too. */
+static void put_wait(hf__buffer *sql, const char *table)
+{
+    put(sql, "SET @holdfast_table = ");
+    put_text(sql, table);
+    end_statement(sql, ", @holdfast_wait = (\n"
+                       "    SELECT IF(COUNT(*) > 0, 'CALL holdfast_await_table(@holdfast_table)', 'DO 0')\n"
+                       "    FROM information_schema.routines\n"
+                       "    WHERE routine_schema = DATABASE() AND routine_name = 'holdfast_await_table')");
+    end_statement(sql, "PREPARE holdfast_wait FROM @holdfast_wait");
+    end_statement(sql, "EXECUTE holdfast_wait");
+    end_statement(sql, "DEALLOCATE PREPARE holdfast_wait");
+    end_statement(sql, hf_guard_statement("mysql", "limit_wait"));
+}
+
 static void put_script(hf__buffer *sql, const hf__rule *rule)
 {
     end_statement(sql, "SET @holdfast_client = @@character_set_client, @holdfast_collation = @@collation_connection");
@@ -282,8 +297,10 @@ static void put_script(hf__buffer *sql, const hf__rule *rule)
     put_trial(sql, rule);
     if (rule->mode == HF__RULE_WARN)
         end_statement(sql, warnings_table);
+    put_wait(sql, rule->table);
     put_name(sql, "LOCK TABLES ", rule->table, ""); /* or a write would pass between DROP and CREATE */
     end_statement(sql, " WRITE");
+    end_statement(sql, hf_guard_statement("mysql", "restore_wait")); /* no timeout may leave half of a rule */
     for (hf__operation operation = 0; operation < HF__OPERATIONS; operation++) {
         put(sql, "DROP TRIGGER IF EXISTS ");
         put_trigger_name(sql, rule->table, operation);

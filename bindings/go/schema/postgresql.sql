@@ -1,7 +1,7 @@
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
-    revision CONSTANT int := 4; -- rises with each change of this file
+    revision CONSTANT int := 5; -- rises with each change of this file
     here     CONSTANT oid := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
     go_on    CONSTANT text := format('start afresh: CREATE TABLE %s.holdfast_afresh (id int)', here::regnamespace);
     receipt        text[];
@@ -210,7 +210,8 @@ BEGIN
     ELSIF pg_terminate_backend(blocker) THEN
         RAISE WARNING 'holdfast: take-over has ended process % (% at %), an earlier holder that was silent for % s',
             blocker, other.usename, coalesce(host(other.client_addr), 'a local socket'),
-            floor(date_part('epoch', clock_timestamp() - other.state_change));
+            floor(date_part('epoch', clock_timestamp() - other.state_change))
+            USING HINT = 'If that holder still had its lock, two lock stores or prefixes use the same name in this schema.';
     END IF;
     PERFORM set_config('role', own_role, true) WHERE current_setting('role') <> own_role;
 EXCEPTION WHEN insufficient_privilege THEN
@@ -277,7 +278,7 @@ DECLARE
     announced int := coalesce(nullif(current_setting('holdfast.announced', true), '')::int, 0);
 BEGIN
     IF current_setting('holdfast.announced', true) = '0' THEN -- holdfast_keep_alive came first
-        PERFORM set_config(name, NULL, true) FROM unnest('{tcp_keepalives_idle,tcp_keepalives_interval,tcp_user_timeout}'::text[]) name;
+        PERFORM set_config(name, NULL, true) FROM unnest('{tcp_keepalives_idle,tcp_keepalives_interval,tcp_keepalives_count}'::text[]) name;
     ELSIF announced >= 16 AND announced & (announced - 1) = 0 OR announced < 0 THEN
         IF announced < 0 OR NOT holdfast_has_room() THEN
             PERFORM set_config('holdfast.announced', '-1', true), holdfast_pass_unannounced(name_key, mine);
@@ -304,13 +305,16 @@ EXCEPTION WHEN raise_exception THEN
 END $$;
 
 -- A key without a lock has no later holder. So for this transaction, TCP must notice a machine that no longer answers.
-CREATE OR REPLACE FUNCTION holdfast_keep_alive() RETURNS text LANGUAGE sql AS $$
-    SELECT CASE WHEN holdfast_silence() > 0 AND coalesce(current_setting('holdfast.announced', true), '') = '' THEN
+-- The probes take the last two thirds of the silence. tcp_user_timeout would also end a client that reads a result slowly.
+-- In the language sql, this function would be inlined, and its callers' plans would keep an earlier silence.
+CREATE OR REPLACE FUNCTION holdfast_keep_alive() RETURNS text LANGUAGE plpgsql AS $$
+BEGIN
+    RETURN CASE WHEN holdfast_silence() > 0 AND coalesce(current_setting('holdfast.announced', true), '') = '' THEN
         set_config('holdfast.announced', '0', true)
         || set_config('tcp_keepalives_idle', ((holdfast_silence() + 2) / 3)::text, true)
         || set_config('tcp_keepalives_interval', ((holdfast_silence() + 14) / 15)::text, true)
-        || set_config('tcp_user_timeout', (1000 * holdfast_silence())::text, true) END
-$$;
+        || set_config('tcp_keepalives_count', ceil(holdfast_silence() / 1.5 / ((holdfast_silence() + 14) / 15))::text, true) END;
+END $$;
 
 -- An account that was granted the older routines one by one must not need these. They run with their caller's rights.
 GRANT EXECUTE ON FUNCTION holdfast_silence, holdfast_fence_base, holdfast_earlier_holder, holdfast_end_if_silent, holdfast_lock_until,
@@ -658,42 +662,71 @@ BEGIN
     RETURN NEW;
 END $$;
 
+-- Sleeps until the deadline, or until the transactions that are now in the way of this lock have ended. It returns early
+-- if one of them waits for a lock, because the server finds a deadlock only if this transaction waits for one too. For
+-- the same reason it does not sleep for autovacuum, which yields to a waiter.
+CREATE OR REPLACE FUNCTION holdfast_await_blockers(tables regclass[], lock_mode text, deadline timestamptz) RETURNS void
+LANGUAGE plpgsql AS $$
+DECLARE
+    blockers text[];
+    pids     text;
+BEGIN
+    SELECT array_agg(virtualtransaction), string_agg(DISTINCT pid::text, ', ') INTO blockers, pids FROM pg_locks
+    WHERE (relation = ANY (tables) OR pg_partition_root(relation) = ANY (tables)) AND granted AND pid <> pg_backend_pid()
+      AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+      AND (mode = 'RowExclusiveLock' OR lock_mode = 'ACCESS EXCLUSIVE' AND mode IN ('AccessShareLock', 'RowShareLock'));
+    IF pids IS NOT NULL THEN
+        RAISE NOTICE 'holdfast: waiting for the open transactions that use %; their processes are %', array_to_string(tables, ' or '), pids;
+    END IF;
+    WHILE (SELECT bool_and(granted) FROM pg_locks WHERE virtualtransaction = ANY (blockers)) LOOP
+        EXIT WHEN clock_timestamp() >= deadline;
+        PERFORM pg_sleep(0.1);
+    END LOOP;
+END $$;
+
+-- Takes the locks for a change of triggers. New transactions queue behind a waiting change of a table, so this waits in
+-- short turns, and lets them pass in between. The turns grow, or overlapping transactions could delay it for ever.
+CREATE OR REPLACE FUNCTION holdfast_lock_tables(tables regclass[], lock_mode text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    own_wait text := current_setting('lock_timeout');
+    deadline timestamptz := clock_timestamp() + nullif(own_wait::interval, '0');
+    turn_ms  bigint := 200;
+BEGIN
+    LOOP
+        BEGIN
+            PERFORM holdfast_limit_wait(least(turn_ms, -holdfast_ms_since(deadline)));
+            EXECUTE format('LOCK TABLE %s IN %s MODE', array_to_string(tables, ', '), lock_mode);
+            PERFORM set_config('lock_timeout', own_wait, true);
+            RETURN;
+        EXCEPTION WHEN lock_not_available THEN
+            IF clock_timestamp() >= deadline THEN
+                RAISE lock_not_available USING MESSAGE =
+                    format('lock timeout; an open transaction uses %s; end it, or try again later', array_to_string(tables, ' or '));
+            END IF;
+        END;
+        PERFORM pg_sleep(least(turn_ms, -holdfast_ms_since(deadline)) / 1000.0);
+        PERFORM holdfast_await_blockers(tables, lock_mode, deadline);
+        turn_ms := turn_ms + 200;
+    END LOOP;
+END $$;
+
 -- Adds or removes the triggers that keep holdfast.passed. Either change waits for the guarded transactions that are open.
 CREATE OR REPLACE FUNCTION holdfast_note_passes(is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    own regclass;
+    tables regclass[] := '{holdfast_guards,holdfast_done}'::text[];
+    own    regclass;
 BEGIN
-    FOREACH own IN ARRAY '{holdfast_guards,holdfast_done}'::text[] LOOP
+    FOREACH own IN ARRAY tables LOOP
         CONTINUE WHEN is_on = EXISTS (SELECT FROM pg_trigger WHERE tgrelid = own AND tgname = 'holdfast_note_pass');
         IF is_on THEN
+            PERFORM holdfast_lock_tables(tables, 'SHARE ROW EXCLUSIVE');
             EXECUTE format('CREATE TRIGGER holdfast_note_pass AFTER INSERT OR UPDATE OF alone_at ON %s
                             FOR EACH ROW EXECUTE FUNCTION holdfast_note_pass()', own);
         ELSIF current_setting('transaction_isolation') = 'read committed' -- an older snapshot may miss a protected table
               AND (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = own) THEN
+            PERFORM holdfast_lock_tables(tables, 'ACCESS EXCLUSIVE');
             EXECUTE format('DROP TRIGGER holdfast_note_pass ON %s', own);
         END IF;
-    END LOOP;
-END $$;
-
--- Adds those triggers for the first rule. New transactions queue behind a waiting change of a table, so this waits in
--- short turns, and lets them pass in between. The turns grow, or overlapping transactions could delay it for ever.
-CREATE OR REPLACE FUNCTION holdfast_prepare_first_rule(target regclass, deadline timestamptz) RETURNS void
-LANGUAGE plpgsql SET lock_timeout = 0 AS $$
-DECLARE
-    turn_ms bigint := 200;
-BEGIN
-    LOOP
-        BEGIN
-            PERFORM holdfast_limit_wait(least(turn_ms, -holdfast_ms_since(deadline))), holdfast_note_passes(true);
-            EXECUTE format('LOCK TABLE %s IN SHARE ROW EXCLUSIVE MODE', target);
-            RETURN;
-        EXCEPTION WHEN lock_not_available THEN
-            IF clock_timestamp() >= deadline THEN
-                RAISE;
-            END IF;
-        END;
-        PERFORM pg_sleep(least(turn_ms, -holdfast_ms_since(deadline)) / 1000.0);
-        turn_ms := turn_ms + 50;
     END LOOP;
 END $$;
 
@@ -838,7 +871,8 @@ BEGIN
                            'table_columns', ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = target AND attnum > 0 AND NOT attisdropped)));
 END $$;
 
-GRANT EXECUTE ON FUNCTION holdfast_may_update, holdfast_prepare_first_rule, holdfast_has_columns, holdfast_broken, holdfast_record_rule TO PUBLIC;
+GRANT EXECUTE ON FUNCTION holdfast_may_update, holdfast_await_blockers, holdfast_lock_tables, holdfast_has_columns, holdfast_broken,
+    holdfast_record_rule TO PUBLIC;
 
 -- The protected tables. A partition that has the rule of its parent is left out, and so is a trigger that is disabled.
 -- A rule that has lost a column or a trigger has the mode 'broken'.
@@ -871,19 +905,26 @@ CREATE OR REPLACE FUNCTION holdfast_protect(target regclass, lock text DEFAULT N
     operations text[] DEFAULT '{insert,update,delete,truncate}', columns text[] DEFAULT NULL, mode text DEFAULT 'refuse')
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    name text;
+    own_tables   regclass[] := ARRAY[to_regclass('holdfast_guards'), to_regclass('holdfast_done')];
+    old_triggers text[];
+    lock_mode    text;
+    name         text;
 BEGIN
     operations := ARRAY(SELECT DISTINCT lower(operation COLLATE "C") FROM unnest(operations) operation ORDER BY 1);
     IF 'locked_insert' = ANY (operations) THEN
         operations := array_remove(operations, 'insert');
     END IF;
+    PERFORM pg_advisory_xact_lock(hashtext('holdfast_guards')); -- before the check, which reads the table
     PERFORM holdfast_check_rule(target, lock, operations, columns, mode);
-    PERFORM pg_advisory_xact_lock(hashtext('holdfast_guards'));
-    IF mode <> 'off' AND 2 > (SELECT count(*) FROM pg_trigger
-                              WHERE tgname = 'holdfast_note_pass' AND tgrelid IN (to_regclass('holdfast_guards'), to_regclass('holdfast_done'))) THEN
-        PERFORM holdfast_prepare_first_rule(target, clock_timestamp() + nullif(current_setting('lock_timeout')::interval, '0'));
+    old_triggers := ARRAY(SELECT tgname FROM pg_trigger WHERE tgrelid = target AND starts_with(tgname, 'holdfast_protect_'));
+    lock_mode := CASE old_triggers WHEN '{}' THEN 'SHARE ROW EXCLUSIVE' ELSE 'ACCESS EXCLUSIVE' END;
+    IF mode <> 'off' AND 2 > (SELECT count(*) FROM pg_trigger WHERE tgname = 'holdfast_note_pass' AND tgrelid = ANY (own_tables)) THEN
+        PERFORM holdfast_lock_tables(own_tables || target, lock_mode);
+        PERFORM holdfast_note_passes(true);
+    ELSIF mode <> 'off' OR old_triggers <> '{}' THEN
+        PERFORM holdfast_lock_tables(ARRAY[target], lock_mode);
     END IF;
-    FOR name IN SELECT tgname FROM pg_trigger WHERE tgrelid = target AND starts_with(tgname, 'holdfast_protect_') LOOP
+    FOREACH name IN ARRAY old_triggers LOOP
         EXECUTE format('DROP TRIGGER %I ON %s', name, target);
     END LOOP;
     PERFORM holdfast_add_checks(target, operation, lock, columns, mode) FROM unnest(operations) operation WHERE mode <> 'off';

@@ -4,6 +4,46 @@
 -- MySQL locks a procedure before it sees that it exists, and has no other way to create one on a condition. That lock
 -- waits for the transactions that have called the procedure, and blocks new calls. So installers leave out what exists.
 --
+-- A script can neither leave a statement out nor repeat it. So it first calls this procedure, which must stay the first
+-- in this file. It waits for a moment in which no transaction uses the table. New transactions queue behind that wait, so
+-- it waits in short turns, and lets them pass in between. A session with a lock_wait_timeout of its own takes no turns.
+CREATE PROCEDURE IF NOT EXISTS holdfast_await_table(target VARCHAR(64) CHARACTER SET utf8mb4)
+SQL SECURITY INVOKER
+BEGIN
+    DECLARE own_wait BIGINT DEFAULT @@lock_wait_timeout;
+    DECLARE quoted VARCHAR(130) CHARACTER SET utf8mb4 DEFAULT CONCAT('`', REPLACE(target, '`', '``'), '`');
+    DECLARE message VARCHAR(128) CHARACTER SET utf8mb4 DEFAULT
+        CONCAT('Lock wait timeout exceeded; an open transaction uses ', LEFT(target, 47), '; end it, or try again later');
+    DECLARE turn_s, waited_s INT DEFAULT 0;
+    DECLARE must_wait BOOLEAN DEFAULT target IS NOT NULL AND own_wait = @@global.lock_wait_timeout;
+
+    -- On Galera, a RENAME would not wait for the transactions, but end them.
+    BEGIN
+        DECLARE EXIT HANDLER FOR 1193 BEGIN END;
+        PREPARE holdfast_turn FROM 'SELECT @@wsrep_on INTO @holdfast_is_galera';
+        EXECUTE holdfast_turn;
+        SET must_wait = must_wait AND NOT @holdfast_is_galera;
+    END;
+    -- A procedure may not use LOCK TABLES. This statement locks the table too, and then fails because the name is taken.
+    SET @holdfast_turn = CONCAT('RENAME TABLE ', quoted, ' TO ', quoted);
+    WHILE must_wait DO
+        SET turn_s = 1 + waited_s DIV 20, must_wait = FALSE;
+        SET lock_wait_timeout = turn_s;
+        BEGIN
+            DECLARE EXIT HANDLER FOR 1205, 1213 SET must_wait = TRUE;
+            DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN END; -- also if the table or a right is missing
+            PREPARE holdfast_turn FROM @holdfast_turn;
+            EXECUTE holdfast_turn;
+        END;
+        SET lock_wait_timeout = own_wait;
+        IF must_wait AND waited_s + turn_s >= LEAST(own_wait, 60) THEN
+            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = message;
+        END IF;
+        DO SLEEP(IF(must_wait, 3 * turn_s, 0));
+        SET waited_s = waited_s + 4 * turn_s;
+    END WHILE;
+END
+----
 -- Fails if the tables were dropped, unless the table holdfast_afresh allows new ones. Once they exist, it drops that table.
 CREATE PROCEDURE IF NOT EXISTS holdfast_check_marks()
 SQL SECURITY INVOKER

@@ -81,6 +81,8 @@ class Proxy(Relay):
         program = struct.pack("HP", 1, ctypes.addressof(DROP_ALL))
         for connection in self.connections:
             with suppress(OSError):  # it may be closed
+                # The last reply has arrived. Until the server knows that, its keepalive sends no probe.
+                connection.server.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
                 connection.server.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, program)
 
     def cut(self):

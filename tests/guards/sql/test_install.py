@@ -136,6 +136,15 @@ def test_a_database_whose_name_differs_in_case_is_another(shop):
 
 
 @only("mysql")
+def test_the_list_of_what_exists_is_never_cut(shop):
+    names = [f"holdfast_{number:040}" for number in range(60)]
+    for name in names:
+        shop(f"CREATE PROCEDURE {name}() DO 0")
+    existing = shop((ROOT / "src/guards/mysql/existing.sql").read_text())[0][0].split(",")
+    assert set(existing) == {f"<{name}>" for name in names + re.findall(r"\nCREATE .*?EXISTS (\w+)", schema(DIALECT))}
+
+
+@only("mysql")
 def test_the_checks_leave_no_transaction_open(shop):
     shop("SET autocommit = 0")
     for check in "marks", "definer":
@@ -200,7 +209,7 @@ def test_a_changed_schema_is_not_current(shop):
 def test_the_revision_rises_with_each_change():
     text = schema(DIALECT)
     found = re.search(r"revision CONSTANT int := (\d+)", text)[1], hashlib.sha256(text.encode()).hexdigest()[:8]
-    assert found == ("4", "ff286490"), "raise the revision in schema.sql, or no database gets your change"
+    assert found == ("5", "c7f7b50f"), "raise the revision in schema.sql, or no database gets your change"
 
 
 @only("postgresql")

@@ -6,10 +6,12 @@ import secrets
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from types import SimpleNamespace
 
 import pytest
 from database import DIALECT, LEVELS, Session, apply_schema, blocked, dump
-from support import check_age, check_order, refused, stamp
+from entries import GUARDS, Entry
+from support import refused, stamp
 from test_install import new_database, only, with_path
 
 VERB = "CALL" if DIALECT == "mysql" else "SELECT"
@@ -153,15 +155,13 @@ def test_a_connection_that_has_moved_on_is_spared(url, old, new):
     blocker("COMMIT")
 
 
-def test_stamps_are_judged_as_before(new):
-    def guard(mine):
-        enter(new, mine)
-        new("COMMIT")
-
-    check_age(guard)
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("support.NOT_STAMPS", ["17", stamp(0), stamp(1) + "0"])
-        check_order(guard)
+@pytest.mark.parametrize("routine", [name for name in GUARDS if DIALECT == "postgresql" or name.endswith("_v2")])
+@pytest.mark.parametrize("name", "ac")
+def test_each_routine_lets_its_first_and_last_name_be_taken_over(old, new, routine, name):
+    old.begin()
+    Entry(routine, old, [stamp(1, name=each) for each in "abc"]).enter()
+    assert "take-over has ended" in enter(new, stamp(2, name=name))
+    check_ended(old, new)
 
 
 @pytest.mark.parametrize("seconds", ["-1", "0.4", "NULL", "86401"])
@@ -258,14 +258,49 @@ def test_many_names_do_not_fill_the_table_of_locks(old, new):
 
 @only("postgresql")
 def test_only_a_key_without_a_lock_gets_the_keepalive(new):
-    usual = new("SHOW tcp_user_timeout")
-    for stamps, expected in ("-", [("1000",)]), (stamp(1), usual):
+    def keepalive(part):
+        return int(new(f"SHOW tcp_keepalives_{part}")[0][0])
+
+    def seconds_to_notice():
+        return keepalive("idle") + keepalive("interval") * keepalive("count")
+
+    usual = seconds_to_notice()
+    for silence, stamps, expected in (30, "-", 30), (0, "-", usual), (86400, "-", 86400), (30, stamp(1), usual):
+        take_over(new, silence)
         new.begin()
         new("open", "0" * 32, stamps, "aa", "-", 1, 0)
-        assert new("SHOW tcp_user_timeout") == expected
+        assert seconds_to_notice() == expected
         new("guard", stamp(1))
-        assert new("SHOW tcp_user_timeout") == usual
+        assert seconds_to_notice() == usual
         new.rollback()
+
+
+@only("postgresql")
+def test_a_job_that_reads_slowly_is_not_ended(new):
+    pauses = [5]
+    reader = SimpleNamespace(write=lambda row: pauses and time.sleep(pauses.pop()))
+    new.begin()
+    new("once", "invoices", "", LONG_MS)
+    new.connection.cursor().copy_expert("COPY (SELECT lpad('', 9999) FROM generate_series(1, 3000)) TO STDOUT", reader)
+    new("COMMIT")
+    assert new.count("holdfast_done") == 1
+
+
+@only("postgresql")
+@without_pooler
+def test_a_cloned_database_is_spared(tmp_path):
+    """Its tables have the same ids, so its guards take the same advisory locks."""
+    original = new_database(tmp_path)
+    apply_schema(original.url)
+    take_over(original, 1)
+    name = original.url.rpartition("/")[2]
+    original(f"CREATE DATABASE {name}_clone TEMPLATE {name}")
+    clone = Session(f"{original.url}_clone")
+    enter(clone, stamp(1))
+    enter(original, stamp(3))
+    with refused(f"{TIMEOUT}.*no earlier holder"):
+        enter(Session(original.url), stamp(2), wait_ms=PAST_SILENCE_MS)
+    clone("COMMIT")
 
 
 @only("postgresql")

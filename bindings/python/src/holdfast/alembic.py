@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from ._guards import rules, upgrades
 from ._guards.databases import require_dialect
-from ._guards.schema import MYSQL_EXISTING, statements
+from ._guards.schema import MYSQL_EXISTING, mysql_script, statements
 
 TABLES = frozenset(
     f"holdfast_{name}" for name in ("guards", "done", "take_over", "warnings", "lock", "claim", "mark", "meta")
@@ -30,8 +30,12 @@ def install_guards() -> None:
     """
     from alembic import op
 
-    can_ask = _dialect() == "mysql" and not op.get_context().as_sql
-    _run(list(statements(_dialect(), op.get_bind().exec_driver_sql(MYSQL_EXISTING).scalar() if can_ask else "")))
+    if _dialect() != "mysql":
+        _run(list(statements(_dialect(), "")))
+    elif op.get_context().as_sql:
+        _run(mysql_script())
+    else:
+        _run(list(statements("mysql", op.get_bind().exec_driver_sql(MYSQL_EXISTING).scalar())))
     upgrades.forget_all()
 
 

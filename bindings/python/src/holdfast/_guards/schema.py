@@ -30,6 +30,13 @@ def statements(dialect: str, existing: object) -> Iterator[str]:
             yield statement
 
 
+def mysql_script() -> list[str]:
+    """The statements for a database that cannot be asked what it has. The first creates the procedure that waits."""
+    first, *rest = statements("mysql", "")
+    waits = [_native.guard_statement("mysql", name) for name in ("await_guards", "await_marks", "limit_wait")]
+    return [first, *waits, *rest, _native.guard_statement("mysql", "restore_wait")]
+
+
 async def _install(db: Any, awaited: bool) -> None:
     database, call = database_of(db, awaited)
     if not await call(database.is_idle, True):

@@ -1,0 +1,10 @@
+---- await_guards
+-- Unlike MariaDB, MySQL waits for the guarded transactions before it sees that a procedure exists.
+CALL holdfast_await_table(IF(LOCATE('MariaDB', VERSION()), NULL, 'holdfast_guards'))
+---- await_marks
+CALL holdfast_await_table(IF(LOCATE('MariaDB', VERSION()), NULL, 'holdfast_done'))
+---- limit_wait
+SET @holdfast_own_wait = @@lock_wait_timeout,
+    lock_wait_timeout = IF(@@lock_wait_timeout = @@global.lock_wait_timeout AND @@lock_wait_timeout > 5, CAST(5 AS UNSIGNED), @@lock_wait_timeout)
+---- restore_wait
+SET lock_wait_timeout = @holdfast_own_wait
