@@ -113,6 +113,13 @@ def galera_cluster():
             yield first, second
 
 
+def check_that_a_migration_ends_no_transaction(session):
+    session.begin()
+    session("INSERT INTO report VALUES (NULL)")
+    Session(session.url)("CALL holdfast_await_table('report')")
+    session("COMMIT")
+
+
 @pytest.mark.skipif(not os.path.exists(GALERA), reason="Galera is not installed")
 def test_a_node_of_galera_catches_up():
     with galera_cluster() as (first, second):
@@ -135,3 +142,4 @@ def test_a_node_of_galera_catches_up():
 
         eventually(confirms_while_it_lags)
         check_that_a_rollback_is_certain(source, second)
+        check_that_a_migration_ends_no_transaction(source)

@@ -65,6 +65,7 @@ def test_alembic_prints_the_schema(dialect):
         holdfast.alembic.install_guards()
     assert "holdfast_close" in script.getvalue()
     assert script.getvalue().startswith("DELIMITER") == (dialect == "mysql")
+    assert ("CALL holdfast_await_table" in script.getvalue()) == (dialect == "mysql")
 
 
 @only("psycopg-plain")
