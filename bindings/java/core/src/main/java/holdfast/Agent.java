@@ -1,95 +1,37 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
-import static java.nio.file.StandardOpenOption.READ;
-import static java.nio.file.StandardOpenOption.WRITE;
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
-
-import holdfast.Lease.Moment;
-import java.io.IOException;
-import java.nio.channels.FileChannel;
-import java.nio.file.InvalidPathException;
-import java.nio.file.Path;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
 import java.util.function.Consumer;
 
 /**
- * The conversation with one agent, which docs/internals/protocol.md describes: its requests, its leases and their
- * pings. A thread takes this object's monitor before that of a {@link Lease} or of the {@link AgentProcess}.
+ * One agent, as the application's threads see it. They leave each step of the {@link Conversation} in an inbox, and so
+ * take no lock that the pings need. A busy program may not run a thread for minutes, above all a virtual one, and all
+ * who queue behind that thread for a lock would wait as long.
  */
 final class Agent {
-    static final Reply CLOSED = Reply.failure("HF_ECLOSED", "the store was closed");
-
-    private static final long HELLO_PATIENCE = 60_000;
-    private static final long LEAST_PATIENCE = 10_000;
-    private static final long NO_PING_PENDING = -1;
-
     /** Completes with the reply to hello. */
-    final CompletableFuture<Reply> ready = new CompletableFuture<>();
+    final CompletableFuture<Reply> ready;
 
     private final AgentProcess process;
-    private final ScheduledExecutorService timer = Daemons.executor("holdfast-timer");
-    private final Map<Long, Consumer<Reply>> calls = new HashMap<>();
-    private final Set<Lease> waits = new HashSet<>();
-    private final Map<Long, Lease> leases = new HashMap<>();
-    private final Set<Lease> renewing = new HashSet<>();
-
-    /** The agent has reported these as lost. It cannot exit before they are released, or their promises end. */
-    private final Set<Lease> lostLeases = new HashSet<>();
-
-    /** Completes when a closing store has no grants and no unanswered releases. */
-    private final CompletableFuture<Void> drained = new CompletableFuture<>();
-
-    private volatile Reply endReason;
-    private boolean isClosing;
-    private int unansweredReleases;
-    private ScheduledFuture<?> nextTick;
-    private FileChannel pin;
-    private long lastId;
-    private boolean isLastRequestAnswered = true;
-    private long watchdog = HELLO_PATIENCE;
-
-    /** The planned time of the ticks since the unanswered ping. A pause of this JVM thus counts as one tick. */
-    private long silence = NO_PING_PENDING;
+    private final Conversation conversation;
+    private final Inbox inbox = new Inbox("holdfast-inbox", this::fail);
 
     Agent(Process started, Map<String, Object> hello) {
         process = new AgentProcess(started);
-        send(hello, this::greeted);
-        process.listen(this::receive, this::disconnected);
+        conversation = new Conversation(process);
+        ready = conversation.ready;
+        conversation.ended.thenRun(inbox::retire);
+        inbox.execute(() -> conversation.begin(hello));
     }
 
-    private synchronized void greeted(Reply greeting) {
-        Reply outcome = hasEnded() ? endReason : openPin(greeting);
-        if (outcome.is("HF_OK")) {
-            watchdog = outcome.number("watchdog");
-            tickWithin(watchdog / 10);
-        } else {
-            end(outcome);
-            timer.shutdownNow(); // in an outage many agents fail, and their idle threads would pile up
-        }
-        ready.complete(outcome);
-    }
-
-    /** While the pin is open, SQLite keeps the locks of an agent that was killed. */
-    private Reply openPin(Reply greeting) {
-        String path = greeting.text("pin");
-        try {
-            if (path != null) pin = FileChannel.open(Path.of(path), READ, WRITE);
-            return greeting;
-        } catch (IOException | InvalidPathException e) {
-            return Reply.failure("HF_EREFUSED", "SQLite needs an agent that shares this program's files: " + e);
-        }
+    private void fail(Throwable cause) {
+        conversation.end(Reply.failure("HF_EAGENT", "cannot send a request to the agent: " + cause));
     }
 
     boolean hasEnded() {
-        return endReason != null;
+        return conversation.ended.isDone();
     }
 
     boolean has(String feature) {
@@ -102,67 +44,20 @@ final class Agent {
     }
 
     /** Begins a wait. The lease's reply completes with its outcome. */
-    synchronized Lease acquire(Map<String, Object> request) {
+    Lease acquire(Map<String, Object> request) {
         Lease lease = new Lease();
-        Moment asked = Moment.now();
-        if (isClosing) {
-            lease.reply.complete(CLOSED);
-        } else {
-            waits.add(lease);
-            lease.id = send(request, reply -> arrive(lease, reply, asked));
-        }
+        inbox.execute(() -> conversation.acquire(lease, request));
         return lease;
-    }
-
-    /** If a grant was delayed, little of its time may be left. The client then asks for a new deadline first. */
-    private void arrive(Lease lease, Reply reply, Moment asked) {
-        lease.update(asked, reply);
-        if (!reply.is("HF_OK") || !lease.isHalfOver()) {
-            endWait(lease, reply);
-            return;
-        }
-        Moment pinged = Moment.now();
-        send(Map.of("op", "ping"), pong -> {
-            lease.extend(pinged, pong.grants().getOrDefault(lease.id, 0L));
-            endWait(lease, reply);
-        });
-    }
-
-    /** A caller that is woken under the monitor would wait for it with its next request. */
-    private void endWait(Lease lease, Reply reply) {
-        lease.reply.complete(register(lease, reply));
-    }
-
-    /** Returns the outcome of a wait, and begins to ping for a grant. */
-    private synchronized Reply register(Lease lease, Reply reply) {
-        boolean wasWithdrawn = !waits.remove(lease);
-        if (wasWithdrawn) return CLOSED;
-        if (!reply.is("HF_OK")) return reply;
-        if (hasEnded()) return endReason;
-        leases.put(lease.id, lease);
-        tickWithin(lease.untilTick());
-        return reply;
     }
 
     /** Makes the grant last at least this long from now. */
     CompletableFuture<Reply> extend(Lease lease, long millis) {
-        return prolong(lease, Map.of("op", "extend", "of", lease.id, "lease", millis));
+        return ask(done -> conversation.extend(lease, millis, done));
     }
 
     /** Makes the agent keep a fixed lease until its end, even if this JVM stops pinging. */
     Reply keep(Lease lease) {
-        Reply reply = prolong(lease, Map.of("op", "keep", "of", lease.id)).join();
-        if (reply.is("HF_OK")) lease.makeFirm();
-        return reply;
-    }
-
-    private CompletableFuture<Reply> prolong(Lease lease, Map<String, Object> request) {
-        Moment asked = Moment.now();
-        return call(request).thenApply(reply -> {
-            if (reply.is("HF_OK")) lease.update(asked, reply);
-            if (reply.is("HF_LOST")) lease.end(true);
-            return reply;
-        });
+        return ask(done -> conversation.keep(lease, done)).join();
     }
 
     /** Releases a grant, or withdraws a wait. */
@@ -171,191 +66,38 @@ final class Agent {
     }
 
     /** Releases a grant with further members of the request, such as a result. */
-    synchronized CompletableFuture<Reply> release(Lease lease, Map<String, Object> members) {
-        Map<String, Object> request = new HashMap<>(members);
-        request.put("op", "release");
-        request.put("of", lease.id);
-        lease.end(false);
-        waits.remove(lease);
-        leases.remove(lease.id);
-        lostLeases.remove(lease);
-        unansweredReleases++;
-        CompletableFuture<Reply> reply = new CompletableFuture<>();
-        send(request, outcome -> {
-            reply.complete(outcome);
-            released();
-        });
+    CompletableFuture<Reply> release(Lease lease, Map<String, Object> members) {
+        CompletableFuture<Reply> reply = ask(done -> conversation.release(lease, members, done));
+        lease.end(false); // not sooner, or a closing store could see no grant left, and overtake the release
         return reply;
-    }
-
-    private synchronized void released() {
-        unansweredReleases--;
-        checkDrained();
     }
 
     /** Sends a request. The future always completes normally, since a failure is a reply too. */
     CompletableFuture<Reply> call(Map<String, Object> request) {
+        return ask(done -> conversation.send(request, done));
+    }
+
+    private CompletableFuture<Reply> ask(Consumer<Consumer<Reply>> step) {
         CompletableFuture<Reply> reply = new CompletableFuture<>();
-        send(request, reply::complete);
+        inbox.execute(() -> step.accept(reply::complete));
         return reply;
     }
 
-    private synchronized long send(Map<String, Object> request, Consumer<Reply> done) {
-        if (hasEnded()) {
-            done.accept(endReason);
-            return 0;
-        }
-        lastId++;
-        calls.put(lastId, done);
-        process.write(Json.line(lastId, request), isLastRequestAnswered);
-        isLastRequestAnswered = false;
-        tickWithin(watchdog / 10);
-        return lastId;
-    }
-
-    private void receive(Reply reply) {
-        Consumer<Reply> done = record(reply);
-        if (done != null) done.accept(reply);
-    }
-
-    /** Notes a reply or a loss, and returns the callback that waits for it, if there is one. */
-    private synchronized Consumer<Reply> record(Reply reply) {
-        if (reply.number("id") == lastId) isLastRequestAnswered = true;
-        Lease lost = leases.remove(reply.number("lost"));
-        if (lost != null) {
-            lost.end(true);
-            lostLeases.add(lost);
-        }
-        return calls.remove(reply.number("id"));
+    /** Makes the timer look at the leases now. */
+    void tickNow() {
+        inbox.execute(() -> conversation.tickWithin(0));
     }
 
     /** Gives up all grants without releasing them, since their work may still be running. */
-    synchronized void close() {
-        leases.values().forEach(lease -> lease.end(true));
-        end(CLOSED);
+    void close() {
+        CompletableFuture.runAsync(conversation::close, inbox).join();
     }
 
     /** Ends the waits, lets the holders finish, and waits for the agent's exit. Tells whether nothing was left. */
     boolean close(Deadline deadline) {
-        beginClosing();
-        Interrupts.awaitUntil(drained, deadline);
+        inbox.execute(conversation::beginClosing);
+        Interrupts.awaitUntil(conversation.drained, deadline);
         close();
         return process.awaitCleanExit(deadline);
-    }
-
-    private synchronized void beginClosing() {
-        isClosing = true;
-        for (Lease wait : List.copyOf(waits)) {
-            release(wait);
-            wait.reply.complete(CLOSED);
-        }
-        checkDrained();
-    }
-
-    private void checkDrained() {
-        if (isClosing && !hasGrants() && unansweredReleases == 0) drained.complete(null);
-    }
-
-    private boolean hasGrants() {
-        return !leases.isEmpty() || !lostLeases.isEmpty();
-    }
-
-    private void disconnected(String cause) {
-        end(Reply.failure("HF_EAGENT", "the agent has ended, or is no 'holdfast serve'; " + cause));
-    }
-
-    /** Fails all calls. The leases last until their deadlines, and so must the pin. */
-    private synchronized void end(Reply reason) {
-        if (hasEnded()) return;
-        endReason = reason;
-        calls.values().forEach(done -> done.accept(reason));
-        calls.clear();
-        drained.complete(null);
-        process.closeInput();
-        if (pin != null) timer.schedule(this::closePin, longestPromise(), MILLISECONDS);
-    }
-
-    /** Only the promise of a firm lease reaches further than the watchdog. */
-    private long longestPromise() {
-        return leases.values().stream().mapToLong(Lease::promiseLeft).reduce(watchdog, Math::max);
-    }
-
-    private synchronized void closePin() {
-        try {
-            pin.close();
-        } catch (IOException e) {
-            // Nothing was written, so nothing is lost.
-        }
-    }
-
-    synchronized void tickWithin(long millis) {
-        if (nextTick != null && nextTick.getDelay(MILLISECONDS) <= millis) return;
-        cancelTick();
-        nextTick = timer.schedule(this::tick, millis, MILLISECONDS);
-    }
-
-    private void cancelTick() {
-        if (nextTick != null) nextTick.cancel(false);
-        nextTick = null;
-    }
-
-    /** Signals losses, and pings, because the agent frees the locks of a program that is silent. */
-    private synchronized void tick() {
-        cancelTick();
-        List.copyOf(leases.values()).forEach(this::tend);
-        lostLeases.removeIf(lease -> lease.promiseLeft() <= 0);
-        checkDrained();
-        if (!hasGrants() && calls.isEmpty()) return;
-        long interval = leases.values().stream()
-                .filter(lease -> !lease.hasEnded())
-                .mapToLong(Lease::untilTick)
-                .reduce(watchdog / 10, Math::min);
-        tickWithin(interval);
-        if (silence == NO_PING_PENDING) {
-            ping();
-        } else {
-            countSilence(interval);
-        }
-    }
-
-    /** A lost lease with an owner stays listed, so that the end of its thread still releases it. */
-    private void tend(Lease lease) {
-        Thread owner = lease.owner;
-        if (owner != null && !owner.isAlive()) {
-            release(lease);
-        } else if (lease.hasEnded()) {
-            if (owner == null) leases.remove(lease.id);
-        } else if (lease.needsRenewal && lease.endsWithin(watchdog * 2 / 3)) {
-            renew(lease);
-        }
-    }
-
-    private void renew(Lease lease) {
-        if (renewing.add(lease)) extend(lease, watchdog).thenRun(() -> renewed(lease));
-    }
-
-    private synchronized void renewed(Lease lease) {
-        renewing.remove(lease);
-    }
-
-    private void countSilence(long millis) {
-        silence += millis;
-        if (silence <= Math.max(watchdog, LEAST_PATIENCE)) return;
-        process.kill();
-        end(Reply.failure("HF_EAGENT", "the agent does not answer"));
-    }
-
-    private void ping() {
-        Moment asked = Moment.now();
-        silence = 0;
-        send(Map.of("op", "ping"), pong -> extendAll(asked, pong));
-    }
-
-    private synchronized void extendAll(Moment asked, Reply pong) {
-        silence = NO_PING_PENDING;
-        pong.grants().forEach((id, valid) -> {
-            Lease lease = leases.get(id);
-            if (lease != null) lease.extend(asked, valid);
-        });
     }
 }

@@ -83,7 +83,7 @@ final class Agents {
 
     private synchronized Agent start() {
         if (agent != null && !agent.hasEnded()) return agent;
-        if (closed.getCount() == 0) Agent.CLOSED.requireOk("");
+        if (closed.getCount() == 0) Reply.CLOSED.requireOk("");
         agent = new Agent(launcher.start(), hello);
         return agent;
     }

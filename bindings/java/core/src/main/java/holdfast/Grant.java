@@ -212,7 +212,7 @@ public final class Grant implements AutoCloseable {
     /** Makes the client renew a fixed lease, or stop doing so. An old agent cannot extend, so its lease stays fixed. */
     void setRenewal(boolean isNeeded) {
         lease.needsRenewal = isNeeded && agent.has("extend");
-        if (lease.needsRenewal) agent.tickWithin(0);
+        if (lease.needsRenewal) agent.tickNow();
     }
 
     void onEnd(Runnable action) {

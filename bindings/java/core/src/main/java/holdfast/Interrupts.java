@@ -2,7 +2,9 @@
 package holdfast;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 
 /** What an interrupt does and does not end. */
 final class Interrupts {
@@ -39,10 +41,17 @@ final class Interrupts {
         }
     }
 
-    /** Waits until the event or the deadline, whichever comes first. An interrupt does not end the wait. */
+    /**
+     * Waits until the event or the deadline, whichever comes first. An interrupt does not end the wait. With
+     * completeOnTimeout(), the thread that completes the event would take the lock of a timer that the JVM shares.
+     */
     static void awaitUntil(CompletableFuture<Void> event, Deadline deadline) {
-        event.copy()
-                .completeOnTimeout(null, deadline.left(), TimeUnit.MILLISECONDS)
-                .join();
+        outlast(() -> {
+            try {
+                return event.get(deadline.left(), TimeUnit.MILLISECONDS);
+            } catch (ExecutionException | TimeoutException e) {
+                return null;
+            }
+        });
     }
 }

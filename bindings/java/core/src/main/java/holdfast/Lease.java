@@ -2,8 +2,13 @@
 package holdfast;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.UnaryOperator;
 
-/** The agent's promise to hold one grant until a deadline. Pings and extensions move that deadline. */
+/**
+ * The agent's promise to hold one grant until a deadline. Pings and extensions move that deadline. The application's
+ * threads share a lease with the client's own, so it has no lock.
+ */
 final class Lease {
     /** The least time that the agent gets to confirm a firm lease after a pause of this JVM. */
     private static final long LEAST_CONFIRMATION_TIME = 1000;
@@ -22,6 +27,19 @@ final class Lease {
     /** The promise has run out during a pause, but the agent may have kept the lock. The next ping tells. */
     private record Doubt(Deadline deadline, CompletableFuture<Void> settled) {}
 
+    private enum Phase {
+        OPEN,
+        RELEASED,
+        LOST
+    }
+
+    /** What must change in one step. The doubt may be null. */
+    private record State(Phase phase, Deadline promise, Doubt doubt) {
+        State endedAs(Phase end) {
+            return phase == Phase.OPEN ? new State(end, promise, null) : this;
+        }
+    }
+
     final CompletableFuture<Void> lost = new CompletableFuture<>();
     final CompletableFuture<Reply> reply = new CompletableFuture<>();
     volatile long id;
@@ -32,102 +50,115 @@ final class Lease {
     /** Whether the client must extend this fixed lease, because a re-entry has asked for a lock that is renewed. */
     volatile boolean needsRenewal;
 
-    private Deadline promise = Deadline.in(0);
+    private final AtomicReference<State> state = new AtomicReference<>(new State(Phase.OPEN, Deadline.in(0), null));
 
     /** The end of a fixed lease or of maxHold, or null. Only the promise is a guarantee. */
-    private Deadline limit;
+    private volatile Deadline limit;
 
     /** How long before the deadline a loss is signalled, because timers are late. */
-    private long margin;
+    private volatile long margin;
 
-    private Moment lastCheck = Moment.now();
-    private Doubt doubt;
-    private boolean isFirm;
-    private boolean hasEnded;
+    private volatile Moment lastCheck = Moment.now();
+    private volatile boolean isFirm;
 
     /** Takes the times of a grant or an extension. They count from the request, since a reply may be delayed. */
-    synchronized void update(Moment asked, Reply reply) {
+    void update(Moment asked, Reply reply) {
         margin = reply.number("margin");
         if (reply.has("until")) limit = new Deadline(asked, reply.number("until"));
         extend(asked, reply.number("valid"));
     }
 
     /** Replies may overtake each other, and each is a promise, so the latest deadline counts. */
-    synchronized void extend(Moment asked, long valid) {
+    void extend(Moment asked, long valid) {
         Deadline offered = new Deadline(asked, valid);
-        if (offered.left() > promise.left()) promise = offered;
-        if (promise.left() > margin) settleDoubt();
+        change(old -> {
+            Deadline promise = offered.left() > old.promise().left() ? offered : old.promise();
+            return new State(old.phase(), promise, promise.left() > margin ? null : old.doubt());
+        });
     }
 
     /** Notes that the agent keeps the grant until its lease ends, even without pings. */
-    synchronized void makeFirm() {
+    void makeFirm() {
         isFirm = true;
     }
 
-    synchronized boolean isFirm() {
+    boolean isFirm() {
         return isFirm;
     }
 
-    synchronized long promiseLeft() {
-        return promise.left();
+    long promiseLeft() {
+        return state.get().promise().left();
     }
 
-    synchronized boolean isHalfOver() {
-        return promise.left() <= 5 * margin;
+    boolean isHalfOver() {
+        return promiseLeft() <= 5 * margin;
     }
 
     /** Tells whether a fixed lease or maxHold ends the grant within this time. */
-    synchronized boolean endsWithin(long millis) {
+    boolean endsWithin(long millis) {
         return limit != null && limit.left() < millis;
     }
 
     /** Returns the milliseconds that are guaranteed, and ends a lease that has only its margin left. */
-    synchronized long check() {
-        long left = promise.left();
-        if (left <= margin && !isInDoubt()) end(true);
-        if (isFirm) lastCheck = Moment.now();
-        return hasEnded || left <= margin ? 0 : left;
+    long check() {
+        while (true) {
+            State checked = checkedState();
+            if (checked.phase() != Phase.OPEN || checked.doubt() != null) return 0;
+            long left = checked.promise().left();
+            if (left > margin) return left;
+        }
+    }
+
+    private State checkedState() {
+        Moment began = isFirm ? Moment.now() : null;
+        State checked = change(this::aged);
+        if (began != null) lastCheck = began;
+        return checked;
     }
 
     /** The timer checks a lease once in each margin, so a gap of two margins shows a pause. */
-    private boolean isInDoubt() {
-        if (hasEnded || !isFirm || endsWithin(margin)) return false;
-        if (doubt == null && lastCheck.elapsed() > 2 * margin) {
-            doubt = new Doubt(Deadline.in(Math.max(margin, LEAST_CONFIRMATION_TIME)), new CompletableFuture<>());
-        }
-        return doubt != null && doubt.deadline().left() > 0;
+    private State aged(State old) {
+        if (old.phase() != Phase.OPEN || old.promise().left() > margin) return old;
+        if (!isFirm || endsWithin(margin)) return old.endedAs(Phase.LOST);
+        if (old.doubt() != null) return old.doubt().deadline().left() > 0 ? old : old.endedAs(Phase.LOST);
+        if (lastCheck.elapsed() <= 2 * margin) return old.endedAs(Phase.LOST);
+        Deadline deadline = Deadline.in(Math.max(margin, LEAST_CONFIRMATION_TIME));
+        return new State(Phase.OPEN, old.promise(), new Doubt(deadline, new CompletableFuture<>()));
     }
 
-    private void settleDoubt() {
-        if (doubt != null) doubt.settled().complete(null);
-        doubt = null;
+    /** Each thread that sees a loss signals it, because the thread that found it may have been held up since. */
+    private State change(UnaryOperator<State> step) {
+        while (true) {
+            State old = state.get();
+            State next = step.apply(old);
+            if (!state.compareAndSet(old, next)) continue;
+            if (next.phase() == Phase.LOST) lost.complete(null);
+            Doubt doubt = old.doubt();
+            if (doubt != null && next.doubt() == null) doubt.settled().complete(null);
+            return next;
+        }
     }
 
     /** Tells whether the grant is held. After a pause, it waits for the ping that tells. */
     boolean isHeld() {
-        Doubt pending;
-        synchronized (this) {
-            if (check() > 0) return true;
-            pending = doubt;
-        }
-        if (pending != null) Interrupts.awaitUntil(pending.settled(), pending.deadline());
+        State checked = checkedState();
+        Doubt pending = checked.doubt();
+        if (pending == null) return checked.phase() == Phase.OPEN;
+        Interrupts.awaitUntil(pending.settled(), pending.deadline());
         return check() > 0;
     }
 
-    synchronized boolean hasEnded() {
-        check();
-        return hasEnded;
+    boolean hasEnded() {
+        return checkedState().phase() != Phase.OPEN;
     }
 
     /** Returns the time until the next check, which leaves room for a last ping before the loss. */
-    synchronized long untilTick() {
+    long untilTick() {
         long halfOfRest = (check() - margin) / 2;
         return Math.min(margin, Math.max(halfOfRest, margin / 8 + 1));
     }
 
-    synchronized void end(boolean isLost) {
-        if (isLost && !hasEnded) lost.complete(null);
-        hasEnded = true;
-        settleDoubt();
+    void end(boolean isLost) {
+        change(old -> old.endedAs(isLost ? Phase.LOST : Phase.RELEASED));
     }
 }

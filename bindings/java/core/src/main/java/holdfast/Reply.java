@@ -8,6 +8,8 @@ import java.util.Map;
 
 /** One line of the agent, or an object within it. */
 record Reply(Map<String, Object> members) {
+    static final Reply CLOSED = failure("HF_ECLOSED", "the store was closed");
+
     static Reply failure(String status, String text) {
         return new Reply(Map.of("status", status, "text", text));
     }
