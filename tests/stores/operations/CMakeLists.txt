@@ -16,6 +16,10 @@ operation_test(switchover-failures switchover_failures postgresql POSTGRES_FOUND
 operation_test(switchover-failures switchover_failures mysql MARIADB_FOUND LONG)
 operation_test(switchover-failures switchover_failures redis-sentinel HF_TEST_REDIS LONG)
 
+operation_test(switchover-inputs switchover_inputs postgresql POSTGRES_FOUND LONG)
+operation_test(switchover-inputs switchover_inputs mysql MARIADB_FOUND LONG)
+operation_test(switchover-inputs switchover_inputs redis-sentinel HF_TEST_REDIS GUARDS redis)
+
 operation_test(switchover-by-copy switchover_by_copy postgresql POSTGRES_FOUND GUARDS database postgresql postgres LONG)
 operation_test(switchover-by-copy switchover_by_copy mysql MARIADB_FOUND GUARDS database mysql LONG)
 

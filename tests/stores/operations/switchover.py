@@ -46,8 +46,11 @@ class PostgreSQL:
         self.new = self.start_standby()
         return self.address.url if number % 2 else self.old.url.replace("@", f"@127.0.0.1:{self.new.port},")
 
+    def inputs(self):
+        return {"OLD": self.old.url, "NEW": self.new.url}
+
     def switch(self, **variables):
-        run_script("databases.md", 0, OLD=self.old.url, NEW=self.new.url, **variables)
+        run_script("databases.md", 0, **self.inputs() | variables)
         self.address.target = self.new.port
 
 
@@ -76,11 +79,17 @@ class MySQL:
             follow = f"""CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {self.old.port},
                 SOURCE_USER = 'app', SOURCE_AUTO_POSITION = 1"""
         self.new.sql(f"SET GLOBAL read_only = ON; {follow}; START REPLICA")
+        self.await_replica()
         return self.address.url
 
+    def await_replica(self):
+        until(lambda: "\tYes\tYes\t" in self.new.sql("SHOW REPLICA STATUS"), "the replica connects")
+
+    def inputs(self):
+        return {"OLD": " ".join(self.old.mysql_options()), "NEW": " ".join(self.new.mysql_options())}
+
     def switch(self, **variables):
-        run_script("databases.md", 1, OLD=" ".join(self.old.mysql_options()), NEW=" ".join(self.new.mysql_options()),
-                   **variables)
+        run_script("databases.md", 1, **self.inputs() | variables)
         self.address.target = self.new.port
 
 
@@ -94,10 +103,13 @@ class Sentinel:
                   "the Sentinels see both replicas connected")
         return self.servers.url
 
+    def inputs(self):
+        return {"OLD": f"redis://127.0.0.1:{self.servers.redis_ports()[0]}",
+                "SENTINEL": f"redis://127.0.0.1:{self.servers.port}", "NAME": "holdfast"}
+
     def switch(self, **variables):
         old = self.servers.redis_ports()[0]
-        run_script("redis.md", 0, OLD=f"redis://127.0.0.1:{old}", SENTINEL=f"redis://127.0.0.1:{self.servers.port}",
-                   NAME="holdfast", **variables)
+        run_script("redis.md", 0, **self.inputs() | variables)
         assert self.servers.redis_ports()[0] != old
 
 

@@ -22,8 +22,9 @@ def query(*command):
 
 
 def obstruct_postgresql(store, must_fail):
-    store.new.sql("SELECT pg_wal_replay_pause()")
     store.old.sql("CREATE TABLE stock (id int)")
+    until(lambda: store.new.sql("SELECT to_regclass('stock')"), "the standby catches up")
+    store.new.sql("SELECT pg_wal_replay_pause()")  # it falls behind only after the script's checks
     must_fail()
     store.new.sql("SELECT pg_wal_replay_resume()")
     with query("psql", "-qX", "-c", "SELECT pg_sleep(600)", store.old.url) as reader:
@@ -40,6 +41,7 @@ def obstruct_mysql(store, must_fail):
     store.old.sql("CREATE TABLE stock (id int PRIMARY KEY); INSERT INTO stock VALUES (1)")
     must_fail()
     store.new.sql("START REPLICA")
+    store.await_replica()
     sleeper = "SELECT id FROM information_schema.processlist WHERE state = 'User sleep'"
     for sql in "LOCK TABLES stock WRITE; DO SLEEP(600)", "SELECT SLEEP(600) FROM stock FOR UPDATE":
         with query("mariadb", *store.old.mysql_options(), "-e", sql, "locks") as writer:
