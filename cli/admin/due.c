@@ -69,8 +69,8 @@ static char *cell_reason(const hf_due *due, bool json)
         reason = add_remark(reason, "the line tolerates that", "", "");
     if (due->pairing == HF_PAIRING_SKIPPED)
         return add_remark(reason, "UNPAIRED: the call of ", due->unpaired,
-                          " is skipped, because it shares a period with the one before; give the job all its times as "
-                          "--every, and its scheduler's zone as --zone");
+                          " is skipped, because it shares a period with the one before; unless it is a retry, give "
+                          "the job all its times as --every, and its scheduler's zone as --zone");
     if (due->pairing == HF_PAIRING_EXTRA)
         return add_remark(reason, "HOSTS DISAGREE: the job also ran for ", due->unpaired,
                           ", with another --zone or --every; 'holdfast jobs NAME' shows that host; give all hosts and "

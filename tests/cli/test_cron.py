@@ -135,7 +135,11 @@ def test_the_check_says_what_does_not_pair_up(days, line, every, offset, unpaire
 
 @pytest.mark.parametrize("lines, every, guessed", [
     (["0 9,17 * * *"], cron("0 9 * * *"), False),
-    (["0 9 * * *", "0 17 * * *"], cron("0 9 * * *"), True),
+    (["0 9 * * *", "0 17 * * *"], cron("0 9 * * *"), False),
+    (["0 9 * * *", "0 17 * * *"], cron("0 9,18 * * *"), True),
+    (["0 9 * * *", "0 17 * * *"], cron("0 9,17 * * *", "America/Los_Angeles"), True),
+    (["0 9 * * *", "0 17 * * *"], (*cron("12h"), "--offset=9h"), True),
+    (["0 1,9,17 * * *"], cron("0 1,9 * * *"), True),
     (["0 9-17 * * *"], cron("0 9-17 * * *", "America/Los_Angeles"), True),
     (["0 * * * *"], cron("0 9 * * *"), False),
     (["0 9,17 * * *"], daily("0"), False),
@@ -147,6 +151,60 @@ def test_a_time_without_its_own_success_is_late(days, lines, every, guessed):
         assert days.sandbox.code("jobs", "--check", "--schedule=schedule") == (82 if late else 0)
         samples = days.sandbox.run("metrics", "--schedule=schedule").out.decode().splitlines()
         assert [line[-1] for line in samples if line.startswith("holdfast_job_late")] == [str(int(late))]
+
+
+@pytest.mark.parametrize("lines, every", [
+    (["0 3 * * *", "30 12 * * *"], cron("0 3 * * *")),
+    (["0 3 * * *", "0 9 * * 1-5"], daily("0")),
+    (["0 3 * * *", "0 4 * * 1"], cron("0 3 * * *")),
+    (["5 3 * * *", "0 9,12 * * 1-5"], cron("0 3 * * *")),
+    (["0 3 * * 1-5", "30 12 * * 1-5"], cron("0 3 * * *")),
+    (["0 3 * * 1-5", "30 12 * * *"], cron("0 3 * * 1-5")),
+    (["0 3 * * 0,6", "0 3,9 * * 1-5"], daily("0")),
+    (["0 3,15 * * *", "0 9 * * *"], cron("0 3,15 * * *")),
+    (["0 3,4,15 * * *"], cron("0 3,15 * * *")),
+])
+def test_a_listed_retry_is_late_only_without_a_success(days, lines, every):
+    days.expect("".join(f"{line} 1h job since 2027-03-01T00:00\n" for line in lines))
+    for day, command, code in (1, "true", 0), (2, "true", 0), (3, "false", 82):
+        days.at(f"03-0{day} 03:05").once(*every, "job", command)
+        assert days.at(f"03-0{day} 14:00").sandbox.code("jobs", "--check", "--schedule=schedule") == code
+
+
+def run_at_hours(days, hours_by_day):
+    """Each run has the expression of its own hour."""
+    for day, hours in enumerate(hours_by_day, 1):
+        for hour in hours:
+            assert days.at(f"03-{day:02} {hour:02}:00").label(*cron(f"0 {hour} * * *"))
+
+
+@pytest.mark.parametrize("hours_by_day, code", [([[9, 17], [9, 17]], 0), ([[9, 17], [9]], 82), ([[17], [9]], 0)])
+def test_a_line_with_its_own_expression_is_no_retry(days, hours_by_day, code):
+    days.expect("0 9 * * * 1h job\n0 17 * * * 1h job")
+    run_at_hours(days, hours_by_day)
+    assert days.at("03-02 19:00").sandbox.code("jobs", "--check", "--schedule=schedule") == code
+
+
+@pytest.mark.parametrize("hours_by_day, runs", [
+    ([[9, 17], [17]], True),
+    ([[9, 17], [9, 17], [], [17], [17]], True),
+    ([[17], [17], [17]], False),  # an edit
+    ([[9], [17]], False),  # an edit that is undone
+    ([[9, 17], [17], [17]], False),
+    ([[17], [9], [17]], False),  # and made again
+])
+def test_a_late_call_runs_if_two_expressions_take_turns(days, hours_by_day, runs):
+    run_at_hours(days, hours_by_day)
+    assert bool(days.at(f"03-0{len(hours_by_day)} 18:00").label(*cron("0 9 * * *"))) == runs
+    assert not days.label(*cron("0 9 * * *"))
+
+
+@pytest.mark.parametrize("has_run", [True, False])
+def test_a_rare_expression_beside_a_frequent_one(days, has_run):
+    assert not has_run or days.at("03-01 09:00").label(*cron("0 9 1 * *"))
+    run_at_hours(days, [[17]] * 8)
+    assert days.at("04-01 17:00").label(*cron("0 17 * * *"))
+    assert bool(days.at("04-01 18:00").label(*cron("0 9 1 * *"))) == has_run
 
 
 def test_a_time_that_the_clock_repeats_needs_one_success(days):

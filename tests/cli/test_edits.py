@@ -38,6 +38,17 @@ def test_a_failure_covers_nothing(box):
     assert box.code("once", *every(OLD), "--tries=1", box.name, "false") == 1 and once(box, NEW, "new") == "new"
 
 
+def test_a_failure_is_retried_after_a_success_of_a_second_expression(box):
+    assert box.code("once", *every(NEW), box.name, "false") == 1
+    assert [once(box, OLD, "second"), once(box, NEW, "retry"), once(box, NEW, "again")] == ["second", "retry", ""]
+
+
+def test_an_edit_after_a_long_history_repeats_nothing(box):
+    for _ in range(8):
+        assert box.code("once", *every(OLD), box.name, "false") == 1
+    assert [once(box, OLD, "old"), once(box, NEW, "new", "-n")] == ["old", ""]
+
+
 def test_a_run_in_progress_decides(box):
     old = box.hold(box.name, *every(OLD), subcommand="once", script=AWAIT_GO)
     new = [box.start("once", *every(NEW), box.name, "false") for _ in range(3)]

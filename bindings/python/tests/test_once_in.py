@@ -135,6 +135,19 @@ def test_an_edited_time_repeats_nothing(bank, name, shift):
     assert run(old + timedelta(days=2), 4) == 4
 
 
+@only("")
+@pytest.mark.parametrize("yesterday, runs", [([3, 2], True), ([3], False), ([2], False)])
+def test_a_late_call_runs_if_two_expressions_take_turns(bank, name, yesterday, runs):
+    def run(hours, days=0):
+        at = now - timedelta(days=days, hours=hours)
+        options = {"period": f"{at:%FT%H}:00"} if days else {}
+        return holdfast.once_in(bank.db, name, every=f"0 {at.hour} * * *", zone="UTC", **options)(lambda: hours)()
+
+    now = datetime.now(timezone.utc)
+    assert [run(hours, days=1) for hours in yesterday] == yesterday
+    assert [run(2), run(3)] == [2, 3 if runs else 2]
+
+
 @only("plain")
 def test_an_edited_time_repeats_nothing_under_a_lock(bank, local, name):
     for hours in 2, 3:

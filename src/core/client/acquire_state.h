@@ -14,6 +14,7 @@
 #include "core/client/once.h"
 #include "core/client/waiters.h"
 #include "core/client/window.h"
+#include "core/values/job_turns.h"
 
 enum hf__acquire_phase {
     HF__PHASE_HANDLE_QUEUE, /* a grant or another acquire occupies the handle */
@@ -46,11 +47,15 @@ typedef struct hf__bounds {
 
 /* The search for a run under an earlier schedule; see machines/job_edit.h. */
 typedef struct hf__job_probe {
-    enum { HF__PROBE_NONE, HF__PROBE_RECORD, HF__PROBE_PERIOD } step;
+    enum { HF__PROBE_NONE, HF__PROBE_RECORD, HF__PROBE_ENTRY, HF__PROBE_BEFORE, HF__PROBE_PERIOD } step;
     bool       of_success;  /* the step concerns the last success, and not the last run */
     bool       is_answered; /* the acquire goes on after the probe's release */
     hf__period period;      /* this and the writer are from the record */
     hf_holder  writer;
+
+    int64_t       runs;   /* the number of the job's last run */
+    int64_t       number; /* of the run whose entry is read */
+    hf__job_turns turns;
 } hf__job_probe;
 
 /* What a job adds to an acquire; see machines/job_acquire.h. */

@@ -164,10 +164,37 @@ static bool was_done_too_early(hf__timeline *line, const hf_due *due)
     return run != NULL && run->start_ms < due->scheduled_ms - slack_ms && !was_run_in_advance(line, run);
 }
 
+/* Whether a time of this line has had a period of its own under another expression. If all such runs came before the
+ * first one of the present expression, that was an edit. */
+static bool has_own_expression(hf__timeline *line, int64_t scheduled_ms)
+{
+    bool has_run = false;
+
+    hf__timeline_read_history(line);
+    for (int i = 0; i < line->history.count; i++) {
+        const hf__history_entry *entry = &line->history.entries[i];
+        int64_t                  label_ms = hf__every_is_cron(entry->every) ? hf__cron_label_ms(entry->run.period) : 0;
+        if (label_ms == scheduled_ms || (has_run && strcmp(entry->every, line->known->every) == 0))
+            return true;
+        if (label_ms != 0 && hf_timetable_latest(line->timetable, label_ms) == label_ms)
+            has_run |= hf__timeline_period(line, label_ms).scheduled_ms != label_ms;
+    }
+    return false;
+}
+
+static enum hf__time_fit fit_time(hf__timeline *line, int64_t scheduled_ms)
+{
+    enum hf__time_fit fit = hf__job_fit_time(line->known, line->timetable, scheduled_ms);
+
+    if (fit != HF__TIME_UNCLEAR)
+        return fit;
+    return has_own_expression(line, scheduled_ms) ? HF__TIME_SHARES : HF__TIME_FITS;
+}
+
 /* Like judge_period(), but no success counts for two times, unless the second is a retry. */
 static bool judge(hf__timeline *line, int64_t scheduled_ms, hf_due *due)
 {
-    enum hf__time_fit fit = hf__job_fit_time(line->known, line->timetable, scheduled_ms);
+    enum hf__time_fit fit = fit_time(line, scheduled_ms);
     bool              has_run = fit != HF__TIME_FITS && line->lag == 0 && judge_own_run(line, scheduled_ms, due);
     bool              is_remembered;
 

@@ -11,6 +11,7 @@
 #include "core/values/job.h"
 
 #define LEASE_MS 2000 /* needs to outlast only the attempt */
+#define ENTRIES 6     /* so many are read, since a call that may not wait has one server timeout for all requests */
 
 void hf__job_edit_begin(hf__job_acquire *job)
 {
@@ -31,8 +32,12 @@ hf__held_grant *hf__job_edit_probe(const hf__job_acquire *job)
 
     if (job->probe.step == HF__PROBE_RECORD) {
         hf__job_record_name(target.name, lock->name, job->probe.of_success ? HF_JOB_DONE : HF_JOB_BEGUN);
+    } else if (job->probe.step == HF__PROBE_ENTRY) {
+        hf__history_name(target.name, lock->name, false, job->probe.number);
     } else {
-        hf__job_describe_period(&target, lock->name, &job->probe.period);
+        bool       is_own = job->probe.step == HF__PROBE_BEFORE;
+        hf__period period = is_own ? hf__job_period_before(&job->period) : job->probe.period;
+        hf__job_describe_period(&target, lock->name, &period);
         memcpy(terms.digest, lock->terms.digest, sizeof terms.digest);
     }
     if ((held = hf__held_grant_new_derived(lock, target.name, &terms, lock->note)) == NULL)
@@ -61,6 +66,30 @@ static bool has_same_time(const hf__job_acquire *job)
     return job->probe.period.scheduled_ms == job->period.scheduled_ms;
 }
 
+static void begin_history(hf__job_probe *probe)
+{
+    probe->step = probe->runs > 1 && hf__every_is_cron(probe->period.every) ? HF__PROBE_ENTRY : HF__PROBE_PERIOD;
+    probe->number = probe->runs;
+    probe->turns = (hf__job_turns){0};
+}
+
+static void take_entry(hf__job_acquire *job, const hf_holder *writer)
+{
+    hf__job_probe    *probe = &job->probe;
+    hf__history_entry entry;
+    bool              is_found = hf__history_parse(&entry, writer) && entry.number == probe->number;
+
+    probe->number--;
+    if (is_found && hf__job_turns_add(&probe->turns, &entry, &job->period, &probe->period))
+        probe->step = HF__PROBE_NONE;
+    else if (probe->number > MAX(probe->runs - ENTRIES, 0))
+        probe->step = HF__PROBE_ENTRY;
+    else if (probe->number > 0 && hf__job_turns_need_mark(&probe->turns, &job->period, &probe->period))
+        probe->step = HF__PROBE_BEFORE;
+    else
+        probe->step = HF__PROBE_PERIOD;
+}
+
 /* The periods of one schedule may run in any order. A run that repeats a success was forced, and may be retried. */
 static void take_record(hf__job_acquire *job, const hf_holder *writer)
 {
@@ -72,9 +101,10 @@ static void take_record(hf__job_acquire *job, const hf_holder *writer)
     if (!hf__job_note_parse(&probe->period, &clock_ms, writer->note) ||
         strcmp(probe->period.every, job->period.every) == 0 || was_repeated)
         probe->step = HF__PROBE_NONE;
-    else if (has_same_time(job) ||
-             hf__job_run_covers(&probe->period, run_start_ms(writer, clock_ms), &job->period, job->called_ms))
+    else if (has_same_time(job))
         probe->step = HF__PROBE_PERIOD;
+    else if (hf__job_run_covers(&probe->period, run_start_ms(writer, clock_ms), &job->period, job->called_ms))
+        begin_history(probe);
     else
         choose_next_record(probe);
 }
@@ -94,7 +124,17 @@ static void restore_expired_mark(const hf__job_probe *probe, int64_t keep_ms, hf
 
 bool hf__job_edit_finds_done(hf__job_acquire *job, hf__mark *mark)
 {
+    if (job->probe.step == HF__PROBE_ENTRY) {
+        take_entry(job, &mark->holder);
+        return false;
+    }
+    if (job->probe.step == HF__PROBE_BEFORE) {
+        job->probe.step = mark->done ? HF__PROBE_NONE : HF__PROBE_PERIOD;
+        return false;
+    }
     if (job->probe.step == HF__PROBE_RECORD) {
+        if (!job->probe.of_success)
+            job->probe.runs = mark->tries;
         take_record(job, &mark->holder);
         if (job->probe.step != HF__PROBE_PERIOD || !has_same_time(job))
             return false;

@@ -3,6 +3,7 @@
  * An edit of a cron expression creates scheduled times in the past, which have no marks. So a late call that has got
  * its period first asks whether a run of another schedule has done that work. It reads the record of the last run, and
  * then that of the last success. If one of them covers the call's time, the mark of that record's period decides.
+ * Before that, the call reads the history, because the job may have two expressions at once (values/job_turns.h).
  *
  * A state machine cannot list marks, so each read is a probe: a claim that counts no try, and is released if granted.
  * The store answers a probe of a record with that record, because their digests differ (contract 15). A probe of a

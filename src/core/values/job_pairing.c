@@ -5,10 +5,14 @@
  * Several scheduled times in one period are often meant as retries. Three patterns show that they are not: many other
  * periods have only one time, a day has just as many times as periods, or the job names its own times and the second
  * comes long after the first. The Spring starter looks for the first two as well.
+ *
+ * Each pattern deserves a note. An alarm needs more, because a further line may list retries at any time and on any
+ * days, and because one line may add a retry to only some times of the job's expression.
  */
 #include "core/values/job_pairing.h"
 
 #include <stddef.h>
+#include <stdlib.h>
 
 #include "base/time/cron_period.h"
 #include "core/values/job.h"
@@ -146,6 +150,42 @@ static pair pair_at(const hf__period *known, const hf_timetable *timetable, int6
     return p;
 }
 
+/* Whether the lines have no more times than the job's expression, and leave one of its periods without a call. */
+static bool are_lines_moved(const pair *p, hf__period period)
+{
+    hf__cron_schedule own;
+    int               per_day = times_per_day(&p->timetable->cron), times = 0, empty = 0;
+
+    if (!hf__cron_decode(&own, p->known->code))
+        return false;
+    for (const hf_timetable *each = p->timetable->next; each != p->timetable; each = each->next)
+        per_day += times_per_day(&each->cron);
+    for (int i = 0; i < PERIODS && period_of_call(p, period.end_ms, &period); i++) {
+        int count = count_times(p, period.start_ms, period.end_ms, RETRY_TIMES);
+        times += count;
+        empty += count == 0;
+    }
+    return empty > 0 && (per_day <= times_per_day(&own.cron) || abs(times - PERIODS) <= 1);
+}
+
+/* For a time that shares its period, and that find_skipped() takes for no retry. */
+static bool may_still_be_retry(const pair *p, const hf__period *period, int64_t at_ms)
+{
+    bool         is_cron = hf__every_is_cron(p->known->every);
+    int64_t      first_ms = time_after(p, period->start_ms - 1);
+    hf_timetable line = *p->timetable;
+    pair         alone = {.known = p->known, .timetable = &line, .may_retry_late = true};
+
+    line.next = &line;
+    if (p->has_no_retries || (is_cron ? are_lines_moved(p, *period) : has_a_period_for_each_time(p, period)))
+        return false;
+    if (!hf__timetables_have(&line, first_ms))
+        return true;
+    if (is_cron && at_ms - first_ms < period->shortest_ms / 2 && find_unlisted(p, at_ms) == 0)
+        return true;
+    return find_skipped(&alone, at_ms) == 0;
+}
+
 /* As in count_times(), a time that the clock merely repeats needs no success of its own. */
 enum hf__time_fit hf__job_fit_time(const hf__period *known, const hf_timetable *timetable, int64_t at_ms)
 {
@@ -165,7 +205,9 @@ enum hf__time_fit hf__job_fit_time(const hf__period *known, const hf_timetable *
     if (hf__zone_local_ms(&timetable->zone, at_ms) <= hf__zone_local_ms(&timetable->zone, first_ms))
         return HF__TIME_FITS;
     p.may_retry_late = timetable->next == timetable;
-    return find_skipped(&p, at_ms) != 0 ? HF__TIME_SHARES : HF__TIME_FITS;
+    if (find_skipped(&p, at_ms) == 0)
+        return HF__TIME_FITS;
+    return may_still_be_retry(&p, &period, at_ms) ? HF__TIME_UNCLEAR : HF__TIME_SHARES;
 }
 
 bool hf__job_has_many_retries(const hf__period *known, const hf_timetable *timetable, int64_t at_ms)

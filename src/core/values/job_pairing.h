@@ -14,6 +14,7 @@ enum hf__time_fit {
     HF__TIME_FITS,    /* it is the period's own time or a retry, so the period's success counts for it */
     HF__TIME_SHIFTED, /* it is the period's first, but the period may have been done before it */
     HF__TIME_SHARES,  /* an earlier time of the timetable has the period, and this one is no retry */
+    HF__TIME_UNCLEAR, /* it is a retry, unless its line starts the job with another expression */
 };
 
 enum hf__time_fit hf__job_fit_time(const hf__period *known, const hf_timetable *timetable, int64_t at_ms);

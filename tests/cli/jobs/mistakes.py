@@ -70,11 +70,11 @@ MISTAKES = {
     "a second zone, behind": [Setup([NIGHTLY], [call(NIGHTLY), call(NIGHTLY, zone=NEW_YORK)])],
     "a second zone, ahead": [Setup([NIGHTLY], [call(NIGHTLY), call(NIGHTLY, zone=SHANGHAI)])],
     "a crontab with other hours": [plain(OFFICE), plain("0 5-13 * * 1-5", OFFICE)],
-    "two lines with one time": [Setup(TWO, [call(line, TWO[0]) for line in TWO])],
-    "two lines, of which one never starts": [Setup(TWO, [call(TWO[0])])],
     "an edited job that never starts": [plain("0 3 1 * *"), Setup(["0 2 1 * *"], [])],
 }
 LIKE_RETRIES = {  # only STRICT=yes finds these
+    "two lines with one time": [Setup(TWO, [call(line, TWO[0]) for line in TWO])],
+    "two lines, of which one never starts": [Setup(TWO, [call(TWO[0])])],
     "a crontab with a second time": [plain(NIGHTLY), plain("0 3,15 * * *", NIGHTLY)],
     "a crontab with four times": [plain(NIGHTLY), plain("0 3/6 * * *", NIGHTLY)],
     "two lines with --every day": [Setup(TWO, [call(line, "day") for line in TWO])],

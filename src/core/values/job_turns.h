@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Tells from a job's history whether two cron expressions take turns, as two lines of a crontab do. If so, neither has
+ * replaced the other. An earlier run of the caller's expression is not enough, because an edit may have been undone.
+ */
+#ifndef HF_CORE_JOB_TURNS_H
+#define HF_CORE_JOB_TURNS_H
+
+#include "core/values/history.h"
+
+/* What the entries have shown so far. It begins as all zero. The times are scheduled times. */
+typedef struct hf__job_turns {
+    int64_t other_ms; /* of the oldest run of the other expression */
+    int64_t own_ms;   /* of a run of the caller's expression before that one, or 0 */
+} hf__job_turns;
+
+/* Takes the next older entry. The caller wants one period, and the other expression has run the period `ran`. Returns
+ * true as soon as the entries show that the two take turns. */
+bool hf__job_turns_add(hf__job_turns *turns, const hf__history_entry *entry, const hf__period *wanted,
+                       const hf__period *ran);
+
+/* The other expression may run so often that the entries have not reached the period before the wanted one. Returns
+ * true if a success of that period would show that the two take turns. */
+bool hf__job_turns_need_mark(const hf__job_turns *turns, const hf__period *wanted, const hf__period *ran);
+
+/* Returns the period before this one, or one that is all zero. */
+hf__period hf__job_period_before(const hf__period *period);
+
+#endif
