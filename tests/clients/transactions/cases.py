@@ -15,6 +15,8 @@ from worker import Refused
 
 TAG = b"\x1eholdfast:"
 OPEN_REQUEST = "#holdfast-open-" + "0" * 32
+# No release took the transactions of these libraries, so guard and onceIn use the new routines with them.
+NEWER_NODE_LIBRARIES = "postgres.js knex kysely drizzle prisma typeorm sequelize mikroorm send".split()
 
 
 def plainly(trial, words):
@@ -74,15 +76,6 @@ def in_deadlock(trial, words):
     return mistakes.call_into_deadlock(trial, *words)
 
 
-def on_schema_of(release):
-    def call(trial, words):
-        database = type(trial.database)(trial.database.url)
-        database.install(release)
-        return trial.bench.new_worker(database)(*words)
-
-    return call
-
-
 def after_half_a_work(trial, words):
     """PostgreSQL refuses this commit. On MySQL it leaves a mark, which must not pass for done."""
     trial.bench.worker(0)(trial.key, "sql=COMMIT", "fail")
@@ -95,9 +88,7 @@ def on_mysql(outcome):
 
 
 def on_node_libraries(outcome):
-    """No release took the transactions of these libraries, so guard and onceIn use the new routines with them."""
-    libraries = ("postgres.js", "knex", "kysely", "drizzle", "prisma", "typeorm", "sequelize", "mikroorm", "send")
-    return {f"released node {library}": outcome for library in libraries}
+    return {f"released node {library}": outcome for library in NEWER_NODE_LIBRARIES}
 
 
 class Case(NamedTuple):
@@ -107,6 +98,7 @@ class Case(NamedTuple):
     call: Callable = plainly
     effects: int = 1
     unless: dict = {}
+    runs_max: int = 1
 
 
 CASES = {
@@ -144,19 +136,18 @@ CASES = {
     "a-stale-holder": Case("LOCK PAY", "HF_STALE", "HF_STALE", as_stale_holder),
     "a-stale-holder-with-retries": Case("LOCK retries=1 PAY", "ok", None, as_stale_holder),
     "a-deadlock": Case("LOCK KEY CROSS", "HF_RETRY", None, in_deadlock),
-    "a-deadlock-with-retries": Case("LOCK KEY retries=1 CROSS", "ok", None, in_deadlock),
+    "a-deadlock-with-retries": Case("LOCK KEY retries=1 CROSS", "ok", None, in_deadlock, runs_max=2),
     # Transactions
     # These three take only a pool, so the call commits on a connection of its own.
     "inside-a-transaction": Case("LOCK inside PAY", "HF_ETRANSACTION", None,
                                  unless={"new go sql": "ok", "new go sqlx": "ok", "new java datasource": "ok"}),
     "inside-its-own-work": Case("LOCK PAY nested", "HF_ETRANSACTION", None),
     "a-rollback-in-the-work": Case("LOCK KEY sql=ROLLBACK", "HF_ETRANSACTION", "HF_ETRANSACTION"),
-    # Python's form is a released one, so it falls back to the older routines.
-    "the-schema-of-0.4": Case("LOCK KEY result=paid", "HF_ETRANSACTION", "ok paid", on_schema_of("58983fb7"), effects=0,
+}
+# Python's form is a released one, so it falls back to the older routines.
+ON_SCHEMA_OF_0_4 = {
+    "the-schema-of-0.4": Case("LOCK KEY result=paid PAY", "HF_ETRANSACTION", "ok paid",
                               unless={"new python": "ok paid", **on_node_libraries("HF_ETRANSACTION")}),
-    "the-schema-of-0.5": Case("LOCK KEY result=paid", "ok paid", "ok paid", on_schema_of("0af40c44"), effects=0),
-    "the-schema-of-0.6": Case("LOCK KEY result=paid", "ok paid", "ok paid", on_schema_of("a4a24877"), effects=0),
-    "the-schema-of-0.7": Case("LOCK KEY result=paid", "ok paid", "ok paid", on_schema_of("43d2f4c7"), effects=0),
 }
 
 
@@ -183,6 +174,7 @@ def check(case, expected, trial):
     effects = case.effects if outcome.ok else 0
     if trial.balances() != [effects] * 2:
         raise Wrong(f"after {outcome.code}, the balances are {trial.balances()}")
-    found = f"ok {outcome.text}".strip() if outcome.ok else outcome.code
-    if found != expected:
+    if outcome.summary != expected:
         raise Refused(f"expected {expected}, but got {outcome.code} {outcome.text}")
+    if outcome.runs > case.runs_max:
+        raise Wrong(f"the work has run {outcome.runs} times")

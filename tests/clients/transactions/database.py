@@ -11,10 +11,12 @@ import psycopg
 import pymysql
 
 import harness
+from proxy import PATIENCE
 
 SERVERS = ("postgresql", "mariadb", "mysql")
 ROOT = Path(__file__).resolve().parents[3]
-LAST_RELEASE = "43d2f4c7"
+SCHEMAS = {"0.4": "58983fb7", "0.5": "0af40c44", "0.6": "a4a24877", "0.7": "43d2f4c7"}
+LAST_RELEASE = SCHEMAS["0.7"]
 
 
 @contextlib.contextmanager
@@ -32,8 +34,9 @@ def serve(build, server, folder):
 def connect(url):
     at = urlsplit(url)
     if at.scheme == "postgresql":
-        return psycopg.connect(url, autocommit=True)
+        return psycopg.connect(url, autocommit=True, options=f"-c statement_timeout={PATIENCE}s")
     return pymysql.connect(host=at.hostname, port=at.port, user=at.username, database=at.path[1:], autocommit=True,
+                           read_timeout=PATIENCE,
                            ssl_disabled=True)  # loading the certificates would take most of the judge's time
 
 
@@ -44,20 +47,38 @@ def execute(connection, statement):
 
 
 class Database:
-    """A new database with the table of accounts. Each call uses a new connection, so it sees only what is committed."""
+    """A new database with the table of accounts. On its own connection, the judge sees only what is committed."""
 
     def __init__(self, server_url, name=None):
         self.name = name = name or f"bank_{uuid.uuid4().hex}"
-        self.is_protected = False
-        self.url, self.dialect = server_url, urlsplit(server_url).scheme
-        self(f"CREATE DATABASE {name}")
+        self.is_protected, self._keeps, self._kept = False, False, None
+        self.dialect = urlsplit(server_url).scheme
+        with connect(server_url) as connection:
+            execute(connection, f"CREATE DATABASE {name}")
         self.url = f"{server_url.rpartition('/')[0]}/{name}"
         self("CREATE TABLE account (id VARCHAR(64) PRIMARY KEY, balance INT NOT NULL)")
 
     def __call__(self, *statements):
         """Returns the rows of the last statement."""
-        with connect(self.url) as connection:
-            return [execute(connection, statement) for statement in statements][-1]
+        connection, self._kept = self._kept or connect(self.url), None
+        with contextlib.ExitStack() as stack:
+            stack.enter_context(connection)
+            rows = [execute(connection, statement) for statement in statements][-1]
+            if self._keeps:
+                stack.pop_all()
+                self._kept = connection
+        return rows
+
+    @contextlib.contextmanager
+    def connected(self):
+        """The calls in this block share a connection until one fails, so they must come from one thread."""
+        self._keeps = True
+        try:
+            yield
+        finally:
+            if self._kept:
+                self._kept.close()
+            self._keeps, self._kept = False, None
 
     def install(self, release=None):
         """Installs the schema of a release, or today's."""
@@ -97,6 +118,14 @@ class Database:
         here = "current_schema()" if self.dialect == "postgresql" else "DATABASE()"
         columns = "routine_name, routine_definition"
         return set(self(f"SELECT {columns} FROM information_schema.routines WHERE routine_schema = {here}"))
+
+    def await_idle(self):
+        """Waits until no transaction has a guard, a mark or an account."""
+        tables = ("holdfast_guards", "holdfast_done", "account")
+        if self.dialect == "postgresql":
+            self("BEGIN", f"LOCK TABLE {', '.join(tables)}", "COMMIT")
+        else:
+            self(f"LOCK TABLES {' WRITE, '.join(tables)} WRITE", "UNLOCK TABLES")
 
     def count_waiters(self):
         """Returns how many statements wait for another transaction's row."""

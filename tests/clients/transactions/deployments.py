@@ -14,6 +14,9 @@ LAGGING_CONFIRM = """CREATE PROCEDURE holdfast_confirm(nonce VARBINARY(255)) BEG
     END IF;
     SET @holdfast_answer = CONCAT('hf1:', CONVERT(nonce USING ascii), ':committed');
 END"""
+# A standby cancels a query with this state when it conflicts with the recovery.
+CONFLICTING_QUESTION = """CREATE OR REPLACE FUNCTION public.pg_is_in_recovery() RETURNS bool LANGUAGE plpgsql
+AS $$BEGIN RAISE serialization_failure; END$$"""
 
 
 def imitate_lag(database):
@@ -31,10 +34,17 @@ def lagging_server(trial):
     database.install()
     account = database.new_account(trial.accounts[0])
     imitate_lag(database)
-    outcome = trial.bench.new_worker(database)(trial.lock, "retries=2", f"sql={trial.increment(0)}", "late=SELECT 1")
+    worker, words = trial.bench.new_worker(database), [trial.lock, "retries=2", f"sql={trial.increment(0)}"]
+    outcome = worker(*words, "late=SELECT 1")
     is_unknown = database.dialect == "postgresql" and "replica" in outcome.text
     if database.balance(account) != 1 or not (outcome.ok or is_unknown):
         raise Wrong(f"the balance is {database.balance(account)}, and the outcome is {outcome}")
+    if database.dialect == "postgresql":
+        outcomes = [worker(*words, "late=ROLLBACK")]
+        database(CONFLICTING_QUESTION)
+        outcomes.append(worker(*words, "late=SELECT 1"))
+        if database.balance(account) != 2 + outcomes[0].ok or outcomes[1].invites_retry:
+            raise Wrong(f"the balance is {database.balance(account)}, and the outcomes are {outcomes}")
 
 
 def behind_proxysql(trial):

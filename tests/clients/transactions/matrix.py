@@ -14,9 +14,13 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
+import holdfast
+
 import cases
+import faults
 import progress
-from database import LAST_RELEASE, SERVERS, Database, serve
+import terms
+from database import LAST_RELEASE, SCHEMAS, SERVERS, Database, serve
 from deployments import DEPLOYMENTS
 from escapes import ESCAPES
 from features import FEATURES
@@ -38,11 +42,21 @@ LIBRARIES = {
 ONLY_ON = {"pg": "postgresql", "postgres.js": "postgresql", "pgx": "postgresql", "mysql2": "mysql", "mariadb": "mysql",
            "libpq": "postgresql", "libpqxx": "postgresql", "libmariadb": "mysql", "libmariadb-scripts": "mysql"}
 OWN_SERVERS = {"sqlite3": ["sqlite"], "libmysqlclient": ["mysql"]}  # version 9 cannot log in to MariaDB
-QUICK_ROWS = ("java/mybatis/mariadb", "node/knex/postgresql", "python/sqlalchemy/mariadb", "go/gorm/postgresql",
-              "c/libpq/postgresql")
-# The servers that each language's examples need. With HF_QUICK, its own tests run only the examples of the manual.
-QUICK_MANUALS = {"java": ["mariadb"], "go": ["postgresql", "mariadb"], "node": ["postgresql", "mariadb"]}
-SLOW_CELLS = r"kill-after-(lock|open|write)|cut-in-work|dead-(after|in)|frozen-in|transfer-"  # each starts a process
+# The gate's slice has one main row for each language and dialect. Its side rows reach the clients' other ways to begin
+# and commit, and have only the cells that depend on those.
+MAIN_ROWS = """
+    java/spring-jdbc/mariadb java/datasource/postgresql python/sqlalchemy/mariadb python/dbapi/postgresql
+    node/knex/mariadb node/knex/postgresql go/sql/mariadb go/gorm/postgresql c/libmariadb/mariadb c/libpq/postgresql
+""".split()
+SIDE_ROWS = """
+    java/jpa/postgresql java/datasource/mariadb python/django/postgresql python/dbapi/mariadb
+    node/pg/postgresql node/mysql2/mariadb go/pgx/postgresql c/libmariadb-scripts/mariadb c/sqlite3/sqlite
+""".split()
+SIDE_CELLS = (r"terms:|faults:|cases: (done|inside|an?-.*mark)|features: round|mistakes: (swallowed-error|inner-roll)|"
+              r"protected: (correct|no-lock|late-error|late-roll)")
+SLOW_CELLS = r"kill-|cut-|dead-(after|in)|period-cron|transfer-"  # each starts a process
+# On PostgreSQL, these cells reach no further code of a client.
+LEFT_TO_MARIADB = r"schema of 0.[56]|features: (period|install-beside)|progress: (dead|frozen-in)"
 CROWDS = {"together": settle_together, "silent-holders": pass_silent_holders}
 VERDICTS = {Wrong: "wrong", Remains: "remains", Refused: "refused", Stuck: "stuck"}
 PASSING = ("right", "limit")
@@ -59,7 +73,7 @@ def parse_options():
     parser = argparse.ArgumentParser(prog="tests/clients/transactions/run BUILD", description=__doc__)
     parser.add_argument("build", type=Path, help=argparse.SUPPRESS)
     parser.add_argument("workers", type=Path, help=argparse.SUPPRESS)
-    parser.add_argument("--quick", action="store_true", help="the slice of the gate: one library of each language")
+    parser.add_argument("--quick", action="store_true", help="the slice of the gate: each language on both dialects")
     parser.add_argument("--own-tests", action="store_true", help="only the own tests of Go, Java and Node")
     parser.add_argument("--mysql", action="store_true", help="only on MySQL, which takes the place of MariaDB")
     parser.add_argument("--release", action="store_true", help="the mistakes, with the last release")
@@ -75,13 +89,17 @@ def parse_options():
     return options
 
 
+def quick_name(language, library, server):
+    return f"{language}/{library}/{server.replace('mysql', 'mariadb')}"
+
+
 def is_chosen_row(options, language, library, server):
     if options.mysql:
         if server != "mysql":
             return False
-    elif (options.quick or options.own_tests) and server not in ("postgresql", "mariadb"):
+    elif (options.quick or options.own_tests) and server == "mysql":
         return False
-    if options.quick and f"{language}/{library}/{server.replace('mysql', 'mariadb')}" not in QUICK_ROWS:
+    if options.quick and quick_name(language, library, server) not in MAIN_ROWS + SIDE_ROWS:
         return False
     return re.search(rf"\b(?:{options.rows})", f"{language}/{library}/{server}")
 
@@ -107,8 +125,11 @@ def cells_of(bench):
     if bench.options.release:
         yield from (("unprotected", name, form, function) for name, function in ESCAPES.items())
     else:
-        yield from cases_of(bench)
-        yield from (("progress", *cell) for cell in progress.cells_of(bench))
+        for name, function in (FEATURES | DEPLOYMENTS[bench.database.dialect]).items():
+            yield "features", name, form, function
+        yield from cases_of(bench, cases.CASES)
+        for module in terms, faults, progress:
+            yield from ((module.__name__, *cell) for cell in module.cells_of(bench))
     # These come last, because the table stays protected. On MySQL, that needs today's clients.
     if not bench.options.release or bench.database.dialect == "postgresql":
         yield from (("protected", name, form, function) for name, function in ESCAPES.items())
@@ -117,14 +138,31 @@ def cells_of(bench):
 def is_chosen_cell(bench, table, name):
     if bench.database.dialect == "sqlite" and (table == "protected" or re.search(IMPOSSIBLE_CELLS, name)):
         return False
-    return re.search(bench.options.cells, name) and not (bench.options.quick and re.match(SLOW_CELLS, name))
+    return re.search(bench.options.cells, name) and (not bench.options.quick or is_quick_cell(bench, table, name))
 
 
-def cases_of(bench):
-    for name, function in (FEATURES | DEPLOYMENTS[bench.database.dialect]).items():
-        yield "features", name, "transact", function
+def is_quick_cell(bench, table, name):
+    if quick_name(bench.language, bench.library, bench.database.dialect) in SIDE_ROWS:
+        if (bench.library, table) == ("mysql2", "schema of 0.4"):  # no ORM of Node can use that schema
+            return True
+        return re.match(SIDE_CELLS, f"{table}: {name}")
+    if table == f"schema of {list(SCHEMAS)[-1]}":
+        return re.search(r"terms-arrive|stale-3|failed-work", name)
+    if bench.database.dialect == "postgresql" and re.match(LEFT_TO_MARIADB, f"{table}: {name}"):
+        return False
+    return not re.match(SLOW_CELLS, name)
+
+
+def cells_on_schema_of(release, bench):
+    if not bench.options.only_counts:
+        yield from ((f"schema of {release}", *cell) for cell in terms.cells_of(bench, release))
+        if release == "0.4":
+            yield from cases_of(bench, cases.ON_SCHEMA_OF_0_4)
+
+
+def cases_of(bench, all_cases):
     for table, form in ("cases", "transact"), ("released cases", "joined"):
-        for name, case in cases.CASES.items():
+        for name, case in all_cases.items():
             if expected := cases.expectation(case, form, bench):
                 yield table, name, form, functools.partial(cases.check, case, expected)
 
@@ -153,19 +191,39 @@ def prepare(bench):
         bench.database.take_over(bench.options.take_over)
 
 
+def run_cells(bench, cells):
+    try:
+        with bench.database.connected():
+            for table, name, form, function in cells:
+                bench.form = form
+                yield judge(bench, table, name, function)
+    finally:
+        bench.end_cell(keeps_workers=False)
+
+
+def run_on_each_schema(bench):
+    def chosen(cells):
+        return [(table, name, *rest) for table, name, *rest in cells if is_chosen_cell(bench, table, name)]
+
+    yield from run_cells(bench, chosen(cells_of(bench)))
+    for release in SCHEMAS:
+        if cells := chosen(cells_on_schema_of(release, bench)):
+            yield from run_cells(bench.on_schema_of(release), cells)
+
+
 def run_row(options, urls, row):
     language, library, server = row
     database = (SqliteFile if server == "sqlite" else Database)(urls[server])
     bench, cells = Bench(language, library, database, options), []
     try:
         prepare(bench)
-        for table, name, form, function in cells_of(bench):
-            bench.form = form
-            if is_chosen_cell(bench, table, name):
-                cells.append(judge(bench, table, name, function))
+        with contextlib.closing(run_on_each_schema(bench)) as judged:
+            for cell in judged:
+                cells.append(cell)
+                if options.quick and not options.cells and cell.verdict not in PASSING:
+                    break
     except Exception:
         cells.append(Cell("features", "install", "broken", traceback.format_exc()))
-    finally:
         bench.end_cell(keeps_workers=False)
     report_row("/".join(row), cells)
     return cells
@@ -188,12 +246,11 @@ def run_together(options, urls, rows, server, name):
 
 def run_own_tests(options, urls, language):
     """Runs the tests of what only one language can get wrong."""
-    databases = [Database(url) for url in urls.values()]
+    databases = [Database(url) for server, url in urls.items() if server in SERVERS]
     for database in databases:
         database.install()
     argv = [HERE / language / "test", options.workers / language, *(database.url for database in databases)]
-    env = {**os.environ, "HF_QUICK": "1" if options.quick and not options.own_tests else ""}
-    ended = subprocess.run(argv, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=1500)
+    ended = subprocess.run(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=1500)
     cells = [Cell("own tests", language, "broken" if ended.returncode else "right", ended.stdout[-6000:])]
     report_row(f"{language}/test", cells)
     return cells
@@ -203,9 +260,7 @@ def jobs_of(options, urls, rows):
     """Yields each function with its arguments. The own tests come first, because they take longest."""
     if not (options.only_counts or options.cells or (options.quick and options.mysql)):
         for language in dict.fromkeys(language for language, _, _ in rows if (HERE / language / "test").exists()):
-            servers = QUICK_MANUALS[language] if options.quick else SERVERS
-            if needed := {server: urls[server] for server in servers if server in urls}:
-                yield run_own_tests, options, needed, language
+            yield run_own_tests, options, urls, language
     if options.own_tests:
         return
     yield from ((run_row, options, urls, row) for row in rows)
@@ -244,6 +299,7 @@ def main():
         os.chmod(folder, 0o755)  # the servers may run as another user
         options.store = f"sqlite://{folder}/locks.db"
         os.environ.update(HOLDFAST_AGENT=str(options.holdfast), HOLDFAST_STORE=options.store)
+        options.locks = stack.enter_context(holdfast.Store(options.store))
         servers = dict.fromkeys(server for _, _, server in rows)
         urls = {server: stack.enter_context(serve(options.build, server, folder)) for server in servers}
         pool = stack.enter_context(ThreadPoolExecutor(options.jobs))

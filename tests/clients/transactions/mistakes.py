@@ -10,6 +10,7 @@ STAMP = rb"hs1-[0-9a-f]{32}"
 OPENING = rb"holdfast_(open|begin|join|guard|try_once)"
 CLOSING = rb"holdfast_(close|end|complete|commit\()"
 COMMIT = rb"(?i)(?<![a-z_])commit(?![a-z_])"
+COMMITTING = COMMIT + rb"|holdfast_commit\("
 
 MISTAKES = {}
 

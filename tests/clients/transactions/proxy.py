@@ -5,7 +5,7 @@ import re
 import socket
 import struct
 import threading
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 
 from harness import Connection, Relay
 
@@ -29,9 +29,14 @@ class Trap:
         self.has_caught = True
         return True
 
-    def hold(self):
+    def spring(self, link):
         self.sprung.set()
         self.opened.wait(PATIENCE)
+
+
+class CuttingTrap(Trap):
+    def spring(self, link):
+        link.cut()
 
 
 class Link(Connection):
@@ -47,14 +52,14 @@ class Link(Connection):
         if trap and trap.holds_reply:
             self.trap = trap
         elif trap:
-            trap.hold()
+            trap.spring(self)
 
     def on_reply(self, data):
         """A prepared COMMIT has no text in the request, but PostgreSQL's reply names it."""
         self.round_trip = None
         trap, self.trap = self.trap or self.relay.take_trap(data), None
         if trap:
-            trap.hold()
+            trap.spring(self)
 
     def on_end(self, sink):
         self.cut()
@@ -71,6 +76,15 @@ class Proxy(Relay):
     def set_trap(self, pattern, holds_reply, after=b""):
         self._trap = Trap(pattern, holds_reply, after)
         return self._trap
+
+    @contextmanager
+    def losing(self, pattern, is_reply, after):
+        """Loses one request or its reply, and cuts only that connection."""
+        self._trap = CuttingTrap(pattern, is_reply, after)
+        try:
+            yield self._trap
+        finally:
+            self._trap = None
 
     def take_trap(self, data):
         trap = self._trap

@@ -8,7 +8,7 @@ from database import Database
 
 # These need a proxy, two writers at once, or the routines of a server.
 IMPOSSIBLE_CELLS = (r"stale-holder|paused-holder|duplicates|deadlock|kill-|cut-|round-trips|^period|prune|"
-                    r"install-unchanged|the-schema-of-0.4")
+                    r"install-unchanged|the-schema-of-0.4|sorted-stamps|stale-retries|lock-outlasts")
 
 
 class SqliteFile(Database):
@@ -17,6 +17,12 @@ class SqliteFile(Database):
     def __init__(self, url):
         self.url = f"{url}-{uuid.uuid4().hex}"
         self("CREATE TABLE account (id TEXT PRIMARY KEY, balance INT NOT NULL)")
+
+    def connected(self):
+        return contextlib.nullcontext()
+
+    def await_idle(self):
+        self("BEGIN IMMEDIATE", "COMMIT")
 
     def __call__(self, *statements):
         path = self.url.removeprefix("sqlite://")

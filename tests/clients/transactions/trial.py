@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: MIT
 """What a cell works with: the workers of one library on one database, and new accounts and names."""
+import contextlib
 import functools
 import subprocess
 import uuid
 
-from database import Database
-from worker import Worker
+import holdfast
+
+from database import SCHEMAS, Database
+from proxy import PATIENCE
+from worker import Refused, Worker
 
 
 class Wrong(Exception):
@@ -27,6 +31,12 @@ class Bench:
     @functools.cached_property
     def second_database(self):
         return Database(self.database.url, f"{self.database.name}_second")
+
+    def on_schema_of(self, release):
+        """Returns another bench, with a new database."""
+        database = type(self.database)(self.database.url)
+        database.install(SCHEMAS[release])
+        return Bench(self.language, self.library, database, self.options)
 
     def protect(self):
         for database in self.database, self.second_database:
@@ -78,6 +88,7 @@ class Trial:
         self.first_half = [self.read, self.write]
         self.second_half = [f"read={self.accounts[1]}", f"write={self.accounts[1]}"]
         self.payment = [*self.first_half, *self.second_half]
+        self.increments = [f"sql={self.increment(index)}" for index in range(2)]
 
     def increment(self, index):
         """The SQL of one deposit, for a work that an ORM must not put off until its flush."""
@@ -89,6 +100,36 @@ class Trial:
     def take_lock_away(self):
         broken = self.bench.holdfast("break", "--yes", self.name)
         assert broken.returncode == 0, broken.stderr
+
+    def is_lock_free(self, within_s):
+        with contextlib.suppress(holdfast.Busy), self.bench.options.locks.lock(self.name, timeout=within_s):
+            return True
+        return False
+
+    def require_nothing_held(self):
+        """The first worker's calls have left neither their lock, nor a transaction, nor a permission to write."""
+        if not self.is_lock_free(within_s=PATIENCE):
+            raise Wrong("the lock was not released")
+        self.database.await_idle()
+        if self.database.dialect == "mysql":
+            probe = f"UPDATE account SET balance = -1 WHERE id = '{self.accounts[0]}' AND @holdfast_passed IS NOT NULL"
+            self.bench.worker(0)(f"sql={probe}", command="unguarded").require_ok()
+            if self.balances()[0] == -1:
+                raise Wrong("the connection may still write to protected tables")
+
+    def expect(self, outcome, summary, runs, effects):
+        if (balances := self.balances()) != [effects] * 2:
+            raise Wrong(f"the balances are {balances}, and the outcome is {outcome}")
+        if (outcome.summary, outcome.runs) != (summary, runs):
+            raise Refused(f"expected {summary} after {runs} runs of the work, but got {outcome}")
+
+    def judge_unknown(self, outcome):
+        """The caller may not know whether it has committed. It must neither guess, nor repeat the work."""
+        self.database.await_idle()
+        balances = self.balances()
+        possible = [[1, 1]] if outcome.ok else [[0, 0]] if outcome.invites_retry else [[0, 0], [1, 1]]
+        if balances not in possible or outcome.runs != 1:
+            raise Wrong(f"the balances are {balances}, and the outcome is {outcome}")
 
     def judge_each(self, outcomes):
         """Each success is one whole payment."""

@@ -29,6 +29,15 @@ class Outcome(NamedTuple):
     def ok(self):
         return self.code == "ok"
 
+    @property
+    def invites_retry(self):
+        """These codes promise that nothing is committed."""
+        return self.code in ("HF_RETRY", "HF_STALE", "HF_BUSY")
+
+    @property
+    def summary(self):
+        return f"ok {self.text}".strip() if self.ok else self.code
+
     def require_ok(self):
         if not self.ok:
             raise Refused(f"{self.code} {self.text}")

@@ -154,7 +154,10 @@ static void write_unguarded(void)
 
     for (size_t i = 0; i < word_count && message == NULL; i++) {
         snprintf(sql, sizeof sql, "UPDATE account SET balance = balance + 1 WHERE id = '%s'", words[i].value);
-        message = is(words[i], "write") ? driver_send(db, sql) : NULL;
+        if (is(words[i], "write"))
+            message = driver_send(db, sql);
+        else if (is(words[i], "sql"))
+            message = driver_send(db, words[i].value);
     }
     if (message != NULL)
         snprintf(error.text, sizeof error.text, "%.*s", (int)strcspn(message, "\n"), message);

@@ -10,6 +10,7 @@ import { Client } from 'pg';
 import { connect, librariesFor, targetOf, type Library, type Target } from '../library.mjs';
 
 const PATIENCE = 60_000;
+const QUICK_LIBRARIES = ['pg', 'mysql2', 'mariadb', 'postgres.js', 'knex', 'send'];
 
 export const store = await open('memory:');
 export const targets = (process.env.HF_DATABASES as string).split(' ').map((url) => targetOf(url));
@@ -57,12 +58,26 @@ export function beginOf(library: Library): Begin<object> {
 
 type Declare = (library: Library, target: Target, name: string) => void;
 
+function isChosen(name: string, names: string[]): boolean {
+  if (process.env.HF_QUICK && !QUICK_LIBRARIES.includes(name) && name !== names[0]) return false;
+  return names.length === 0 || names.includes(name);
+}
+
+let connecting: Promise<unknown> = Promise.resolve();
+
+/** Loading a library blocks the event loop. On a busy machine, another's attempt to connect would time out meanwhile. */
+function connectInTurn(name: string, target: Target): Promise<Library> {
+  const library = connecting.then(() => connect(name, target));
+  connecting = library.catch(() => {});
+  return library;
+}
+
 /** Declares the tests once for each database and each of the libraries that works with it; by default for all. */
 export function withLibraries(declare: Declare, ...names: string[]): void {
   for (const target of targets) {
-    for (const name of librariesFor(target).filter((each) => names.length === 0 || names.includes(each))) {
+    for (const name of librariesFor(target).filter((each) => isChosen(each, names))) {
       describe(`${name} at ${target.url}`, { timeout: 10 * PATIENCE }, async () => {
-        const library = await connect(name, target);
+        const library = await connectInTurn(name, target);
         after(() => library.close());
         declare(library, target, name);
       });

@@ -1,0 +1,202 @@
+# SPDX-License-Identifier: MIT
+"""Cells that check that each term of a call reaches the database, and that a call leaves nothing behind.
+
+They run in both forms, and also on the schemas of the releases, where a client falls back to older routines.
+"""
+import functools
+import hashlib
+import re
+
+from cases import NEWER_NODE_LIBRARIES
+from mistakes import COMMITTING, STAMP
+from trial import Wrong
+
+DAY_MS = 86_400_000
+
+
+def digest_of(text):
+    return hashlib.sha256(text.encode()).hexdigest()
+
+
+def stamp_of(database, name):
+    rows = database(f"SELECT stamp FROM holdfast_guards WHERE name = '{digest_of(name)[:32]}'")
+    if not rows:
+        raise Wrong(f"a call has succeeded without the guard of {name}")
+    return text_of(rows[0][0])
+
+
+def text_of(value):
+    return value.decode() if isinstance(value, bytes) else value
+
+
+def overtake(database, name, time_ms=10**13 - 1):
+    """The guard of this name then refuses every grant, as if a later holder had been there."""
+    stamp = stamp_of(database, name)
+    later = f"hs1-{digest_of(name)[:32]}-{10**18}-{time_ms:013}-{'0' * 16}"
+    database(f"UPDATE holdfast_guards SET stamp = '{later}' WHERE stamp = '{stamp}'")
+
+
+def three_names(trial):
+    """They are in the reverse order of their stamps."""
+    names = sorted([trial.name, f"{trial.name}-2", f"{trial.name}-3"], key=digest_of, reverse=True)
+    return names, [f"name={name}" for name in names]
+
+
+def terms_arrive(trial, keep_ms):
+    worker, (names, locks) = trial.bench.worker(0), three_names(trial)
+    words = [*locks, trial.key, *[f"keep={keep_ms}"] * (keep_ms != DAY_MS), *trial.payment]
+    trial.expect(worker(*words, "request=10 EUR", "result=paid"), "ok paid", runs=1, effects=1)
+    for name in names:
+        stamp_of(trial.database, name)
+    keep = "extract(epoch FROM keep) * 1000" if trial.database.dialect == "postgresql" else "keep_ms"
+    marks = trial.database(f"SELECT request, {keep} FROM holdfast_done WHERE name = '{trial.key.removeprefix('key=')}'")
+    if [(text_of(request), kept) for request, kept in marks] != [(digest_of("10 EUR"), keep_ms)]:
+        raise Wrong(f"the mark has another request or keep than the call: {marks}")
+    trial.expect(worker(*words, "request=10 EUR", "result=again"), "ok paid", runs=0, effects=1)
+    trial.expect(worker(*words, "request=50 EUR"), "HF_MISMATCH", runs=0, effects=1)
+    trial.require_nothing_held()
+
+
+def key_alone(trial):
+    worker, words = trial.bench.worker(0), [trial.key, *trial.payment]
+    trial.expect(worker(*words, "result=paid"), "ok paid", runs=1, effects=1)
+    trial.expect(worker(*words, "result=again"), "ok paid", runs=0, effects=1)
+
+
+def stale_stamp(trial, position, **arguments):
+    worker, (names, locks) = trial.bench.worker(0), three_names(trial)
+    worker(*locks).require_ok()
+    overtake(trial.database, names[-position], **arguments)
+    for key in [], [trial.key]:
+        trial.expect(worker(*locks, *key, *trial.payment), "HF_STALE", runs=0, effects=0)
+    trial.require_nothing_held()
+
+
+def failure_is_undone(trial, step, code):
+    """On MySQL, the next BEGIN would commit what is left."""
+    worker, words = trial.bench.worker(0), [trial.lock, trial.key, *trial.increments]
+    trial.expect(worker(*words, step), code, runs=1, effects=0)
+    trial.require_nothing_held()
+    trial.expect(worker(*words, "result=paid"), "ok paid", runs=1, effects=1)
+
+
+def rollback_is_noticed(trial):
+    worker = trial.bench.worker(0)
+    for terms in [trial.lock], [trial.key]:
+        trial.expect(worker(*terms, *trial.increments, "sql=ROLLBACK"), "HF_ETRANSACTION", runs=1, effects=0)
+    trial.require_nothing_held()
+
+
+def sent_by(worker, *words):
+    """Returns a call's outcome, and its requests."""
+    worker.proxy.round_trips.clear()
+    return worker(*words), b"".join(worker.proxy.round_trips)
+
+
+def stamps_are_sorted(trial):
+    """Two transactions that lock the guards' rows in different orders could deadlock."""
+    outcome, sent = sent_by(trial.bench.worker(0), *three_names(trial)[1])
+    outcome.require_ok()
+    stamps = list(dict.fromkeys(re.findall(STAMP, sent)))
+    if len(stamps) != 3 or stamps != sorted(stamps):
+        raise Wrong(f"the stamps were sent as {stamps}")
+
+
+def wait_arrives(trial):
+    """A client may send what is left of it."""
+    outcome, sent = sent_by(trial.bench.worker(0), trial.lock, trial.key, "wait=7999000")
+    outcome.require_ok()
+    if not re.search(rb"\b7[89]\d{5}\b", sent):
+        raise Wrong(f"the wait is not among the arguments: {sent}")
+
+
+def stale_retries(trial):
+    """Each retry needs a new grant."""
+    worker = trial.bench.worker(0)
+    worker(trial.lock).require_ok()
+    overtake(trial.database, trial.name)
+    for option, attempts in ([], 1), (["retries=2"], 3):
+        outcome, sent = sent_by(worker, trial.lock, *option, *trial.payment)
+        trial.expect(outcome, "HF_STALE", runs=0, effects=0)
+        if len(stamps := set(re.findall(STAMP + rb"-\d{19}", sent))) != attempts:
+            raise Wrong(f"{attempts} attempts were due, but the stamps were {stamps}")
+
+
+def stale_in_a_period(trial, is_job):
+    """Both the job's own lock and the names have a guard."""
+    worker, name = trial.bench.worker(0), trial.key.removeprefix("key=") if is_job else trial.name
+    worker(f"name={name}").require_ok()
+    overtake(trial.database, name)
+    trial.expect(worker(trial.lock, trial.key, "every=360d", *trial.payment), "HF_STALE", runs=0, effects=0)
+
+
+def failure_in_a_period(trial):
+    worker, words = trial.bench.worker(0), [trial.lock, trial.key, "every=360d", *trial.increments]
+    trial.expect(worker(*words, "fail"), "failed", runs=1, effects=0)
+    trial.expect(worker(*words, "sql=ROLLBACK"), "HF_ETRANSACTION", runs=1, effects=0)
+    trial.expect(worker(*words, "result=paid"), "ok paid", runs=1, effects=1)
+    trial.expect(worker(*words, "result=again"), "ok paid", runs=0, effects=1)
+    trial.require_nothing_held()
+
+
+def mark_of_a_period(trial):
+    """It names its period, and lasts as long. Without it, the store's mark alone is no success, except in Python."""
+    worker, words = trial.bench.worker(0), [trial.key, "every=360d", "result=paid", *trial.payment]
+    worker(*words).require_ok()
+    is_long = "keep > interval '359 days'" if trial.database.dialect == "postgresql" else f"keep_ms > {359 * DAY_MS}"
+    mark = f"holdfast_done WHERE name LIKE '{trial.key.removeprefix('key=')}_%'"
+    if [bool(row[0]) for row in trial.database(f"SELECT {is_long} FROM {mark}")] != [True]:
+        raise Wrong(f"the period has the marks {trial.database(f'SELECT * FROM {mark}')}")
+    trial.database(f"DELETE FROM {mark}")
+    trial.expect(worker(*words), "ok paid" if trial.bench.language == "python" else "HF_MISMATCH", runs=0, effects=1)
+    trial.require_nothing_held()
+
+
+def lock_outlasts_the_commit(trial):
+    worker = trial.bench.worker(0)
+    trap = worker.proxy.set_trap(COMMITTING, holds_reply=False, after=STAMP)
+    worker.start(trial.lock, trial.key, *trial.payment)
+    worker.await_state(trap.sprung.is_set)
+    if trial.is_lock_free(within_s=0.2):
+        raise Wrong("the lock was released before the commit")
+    trap.opened.set()
+    trial.expect(worker.finish(), "ok", runs=1, effects=1)
+    trial.require_nothing_held()
+
+
+# A client finds its fall-back in the first of these cells, and remembers it in the others.
+ON_EACH_SCHEMA = {
+    "terms-arrive": functools.partial(terms_arrive, keep_ms=3 * DAY_MS),
+    "default-keep": functools.partial(terms_arrive, keep_ms=DAY_MS),
+    "key-alone": key_alone,
+    **{f"stale-{position}-of-3": functools.partial(stale_stamp, position=position) for position in (1, 2, 3)},
+    "failed-work": functools.partial(failure_is_undone, step="fail", code="failed"),
+    "failed-statement": functools.partial(failure_is_undone, step="sql=SELECT nothing", code="other"),
+}
+IN_BOTH_FORMS = {
+    "fences-fell": functools.partial(stale_stamp, position=1, time_ms=1),
+    "sorted-stamps": stamps_are_sorted,
+    "lock-outlasts-commit": lock_outlasts_the_commit,
+}
+IN_THE_NEW_FORM = {
+    "stale-retries": stale_retries,
+    "stale-job": functools.partial(stale_in_a_period, is_job=True),
+    "stale-name-of-a-job": functools.partial(stale_in_a_period, is_job=False),
+    "failed-period": failure_in_a_period,
+    "mark-of-a-period": mark_of_a_period,
+}
+
+
+def cells_of(bench, release=None):
+    """Yields the name, the form and the function of each cell, for the schema of a release or for today's."""
+    cells = ON_EACH_SCHEMA if release else ON_EACH_SCHEMA | IN_BOTH_FORMS
+    if bench.database.dialect == "mysql" and not release:  # PostgreSQL's drivers may send numbers in binary
+        cells = cells | {"wait-arrives": wait_arrives}
+    if release != "0.4" or bench.language == "python":  # cases.py has the refusals of that schema
+        yield from ((name, "transact", function) for name, function in cells.items())
+    if release != "0.4":
+        yield "rollback", "transact", rollback_is_noticed
+    if not release:
+        yield from ((name, "transact", function) for name, function in IN_THE_NEW_FORM.items())
+    if bench.language != "c" and not (release == "0.4" and bench.library in NEWER_NODE_LIBRARIES):
+        yield from ((f"joined-{name}", "joined", function) for name, function in cells.items())
