@@ -23,7 +23,7 @@ STEPS = {
 ERRORS = {
     "deadlock": ("40P01", "40001", 1213),
     "conflict": ("40001", "HY000", 1020),
-    "violation": ("23514", "23000", 1062),
+    "violation": ("23503", "23000", 1452),  # of a foreign key, because Hibernate repeats after a duplicate
 }
 
 
