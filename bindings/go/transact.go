@@ -113,7 +113,7 @@ func transact[T any](ctx context.Context, p plan, db Database[T], work storedWor
 	for retries := 0; ; retries++ {
 		out, err := attempt(ctx, p, db, work)
 		canRetry := errors.Is(err, ErrStale) || errors.Is(err, ErrRetry)
-		if !canRetry || errors.Is(err, errOutOfTime) || retries == p.retries {
+		if !canRetry || retries == p.retries {
 			return out, err
 		}
 		if pause(ctx, retries) != nil {

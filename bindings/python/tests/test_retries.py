@@ -150,7 +150,7 @@ async def test_a_job_that_has_seen_its_own_loss_is_rolled_back(bank, way, local,
 
 @only("sqlite3-plain")
 @pytest.mark.parametrize("limit", ["lease", "max_hold"])
-def test_work_that_outlasts_its_limit_runs_once(bank, local, name, monkeypatch, limit):
+def test_work_that_outlasts_its_limit_is_repeated(bank, local, name, monkeypatch, limit):
     lock, runs = local.lock(name, **{limit: 0.5}), []
 
     @holdfast.once_in(bank.db, name, lock=lock, retries=2)
@@ -161,7 +161,7 @@ def test_work_that_outlasts_its_limit_runs_once(bank, local, name, monkeypatch, 
 
     with pytest.raises(holdfast.SerializationFailure, match=r"more time.*HOLDFAST_COMMIT_AFTER_LOSS=1"):
         work()
-    assert (runs, bank.balance) == ([True], 0)
+    assert (runs, bank.balance) == ([True] * 3, 0)
     monkeypatch.setenv("HOLDFAST_COMMIT_AFTER_LOSS", "1")
     work()
     assert bank.balance == 1

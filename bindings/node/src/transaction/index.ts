@@ -84,18 +84,17 @@ async function withRetries(call: Call): Promise<Outcome> {
   for (let retry = 0; ; retry++) {
     signal?.throwIfAborted();
     interrupt?.throwIfAborted();
-    const locks = new Locks();
     try {
-      return await withLocks(call, locks);
+      return await withLocks(call);
     } catch (error) {
-      const isCurable = hasCode(error, 'HF_STALE', 'HF_RETRY') && !locks.isOutOfTime;
-      if (!isCurable || retry === retries) throw error;
+      if (!hasCode(error, 'HF_STALE', 'HF_RETRY') || retry === retries) throw error;
     }
     await sleep(Math.random() * Math.min(FIRST_PAUSE * 2 ** retry, PAUSE_MAX));
   }
 }
 
-async function withLocks(call: Call, locks: Locks): Promise<Outcome> {
+async function withLocks(call: Call): Promise<Outcome> {
+  const locks = new Locks();
   let outcome: Outcome | undefined;
   try {
     const done = await (call.locker && locks.acquire(call.locker, call.names, call.options));

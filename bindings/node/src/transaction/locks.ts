@@ -25,8 +25,6 @@ export interface Locker {
 }
 
 export class Locks {
-  /** The work has lost its lock through its own time limit, as it would in a retry. */
-  isOutOfTime = false;
   #ofPeriod?: Grant;
   #ofNames?: Grant;
   #holdings?: Holdings;
@@ -84,11 +82,11 @@ export class Locks {
     const value = await this.#inHoldings(grants, () => work(context));
     interrupt?.throwIfAborted();
     if (!signal?.aborted) return value;
-    this.isOutOfTime = [options.lease, options.maxHold].some((limit) => limit && this.#hasUsedUp(limit, began));
-    throw cutShort(signal.reason, this.isOutOfTime);
+    const isOutOfTime = [options.lease, options.maxHold].some((limit) => limit && this.#hasUsedUp(limit, began));
+    throw cutShort(signal.reason, isOutOfTime);
   }
 
-  /** A loss is signalled before the limit. Work that has mostly waited for its guard deserves another try. */
+  /** A loss is signalled before the limit. Work that has mostly waited for its guard needs no more time. */
   #hasUsedUp(limit: number, workBegan: number): boolean {
     return monotonicNow() - this.#lockedAt >= 0.8 * limit && monotonicNow() - workBegan >= limit / 2;
   }
@@ -116,7 +114,7 @@ function signalOf(grants: Grant[], interrupt: AbortSignal | undefined): AbortSig
 
 function cutShort(cause: unknown, isOutOfTime: boolean): HoldfastError {
   const finding = 'a lock was lost during the work of a transaction, which may have stopped early';
-  const advice = isOutOfTime ? 'and retries does not repeat it; give it a longer lease or maxHold' : 'so start over';
+  const advice = isOutOfTime ? 'and has used up its lease or maxHold, so give it more time' : 'so start over';
   return new HoldfastError('HF_RETRY', `${finding}; it was rolled back, ${advice}`, { cause });
 }
 

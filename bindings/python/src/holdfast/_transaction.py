@@ -124,7 +124,7 @@ class Transaction(Generic[T]):
             raise InvalidArgument("a with statement cannot repeat its block; for retries=, decorate a function")
 
     def _may_retry(self, flow: Flow, failures: int) -> bool:
-        return failures <= (self._retries or 0) and not flow.may_have_committed and not flow.is_out_of_time
+        return failures <= (self._retries or 0) and not flow.may_have_committed
 
     def _close_block(self, method: FrameType, journal: list[Block[_Use]]) -> Any:
         block = self._blocks.take(method, journal)

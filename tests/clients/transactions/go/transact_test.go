@@ -130,7 +130,7 @@ func TestWorkThatHasSeenALossIsRolledBack(t *testing.T) {
 	})
 }
 
-func TestWorkThatOutlastsItsLimitRunsOnceAndCommitsOnlyByTheOlderRule(t *testing.T) {
+func TestWorkThatOutlastsItsLimitIsRepeatedAndCommitsOnlyByTheOlderRule(t *testing.T) {
 	onPostgres(t, func(t trial) {
 		runs, db := 0, t.database()
 		call := func(limit holdfast.Option) error {
@@ -146,7 +146,7 @@ func TestWorkThatOutlastsItsLimitRunsOnceAndCommitsOnlyByTheOlderRule(t *testing
 		t.Setenv("HOLDFAST_COMMIT_AFTER_LOSS", "1")
 		t.expect(call(holdfast.MaxHold(time.Second)), nil)
 		t.expectBalance(1)
-		if runs != 3 {
+		if runs != 3+3+1 {
 			t.Fatalf("three calls have run the work %d times", runs)
 		}
 	})

@@ -80,7 +80,6 @@ class Flow:
     _waits_for_itself = False
     _obstacle: str | None = None  # why a join on MySQL could not take over
     has_started_over = False
-    is_out_of_time = False  # whether the work has lost its lock through its own time limit
     may_have_committed = False  # although the commit has raised
 
     def __init__(

@@ -171,10 +171,10 @@ class JdbcTransactionsTest extends Bank {
     }
 
     @Test
-    void workThatOutlastsItsLimitIsNotRepeated() {
+    void workThatOutlastsItsLimitIsRepeated() {
         AtomicInteger runs = new AtomicInteger();
         assertCode("HF_RETRY", () -> outlastLimit(runs));
-        assertEquals(1, runs.get());
+        assertEquals(3, runs.get());
         assertEquals(0, balance(id));
     }
 

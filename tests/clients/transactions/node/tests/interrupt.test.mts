@@ -59,7 +59,7 @@ withLibraries((library, target) => {
     });
   }
 
-  test('work that outlasts its own limit is not repeated', async () => {
+  test('work that outlasts its own limit is repeated', async () => {
     let runs = 0;
     const work = async (_: object, { signal }: TransactionContext) => {
       runs++;
@@ -67,7 +67,7 @@ withLibraries((library, target) => {
       await until(() => signal.aborted);
     };
     await refused(store.transaction(newName(), begin, work, { maxHold: 1000, retries: 2 }), 'HF_RETRY', /maxHold/);
-    assert.equal(runs, 1);
+    assert.equal(runs, 3);
   });
 
   test('work that awaits the lock of its transaction gets an error', async () => {

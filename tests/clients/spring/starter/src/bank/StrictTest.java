@@ -311,13 +311,13 @@ class StrictTest extends NestedCalls {
     }
 
     @Test
-    void workThatHasUsedUpAnInnerLeaseIsNotRepeated() {
+    void workThatHasUsedUpAnInnerLeaseIsRepeated() {
         AtomicInteger runs = new AtomicInteger();
         assertCode("HF_RETRY", () -> teller.withRetries("order" + id, () -> teller.withLease(id, () -> {
             runs.incrementAndGet();
             return LockContext.current().lost().get();
         })));
-        assertEquals(1, runs.get());
+        assertEquals(2, runs.get());
     }
 
     @Test

@@ -117,9 +117,6 @@ public class HoldfastException extends RuntimeException {
     /** The name of the outcome. */
     private final String code;
 
-    /** Whether a repeat would fail in the same way, even that of an outer call. */
-    transient boolean forbidsRetry;
-
     private HoldfastException(String code, String message) {
         super(message);
         this.code = code;

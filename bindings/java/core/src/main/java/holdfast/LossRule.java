@@ -15,19 +15,17 @@ final class LossRule {
         if (!COMMITS) throw refusal("the work", terms.timeLimit(), locked.elapsed(), workBegan.elapsed());
     }
 
-    /** The refusal forbids a retry that would only run out of time again. The times are in milliseconds. */
+    /** The times are in milliseconds, and choose the advice. */
     static HoldfastException refusal(String work, long limit, long held, long worked) {
-        // A loss is signalled before the limit. Work that has mostly waited for its guard deserves another try.
+        // A loss is signalled before the limit. Work that has mostly waited for its guard needs no more time.
         boolean isOutOfTime = held >= limit / 5 * 4 && worked >= limit / 2;
         String advice = isOutOfTime
-                ? "it has used up its lease or maxHold, so retries does not repeat it; give it more time"
+                ? "it has used up its lease or maxHold, so give it more time"
                 : "repeat the call or give it the option retries";
-        HoldfastException refusal = HoldfastException.of(
+        return HoldfastException.of(
                 "HF_RETRY",
                 "rolled back, because " + work + " has seen the loss of its lock, and may have stopped early; " + advice
                         + ". If this program's work returns only when it is complete, "
                         + "set HOLDFAST_COMMIT_AFTER_LOSS=1");
-        refusal.forbidsRetry = isOutOfTime;
-        return refusal;
     }
 }

@@ -203,7 +203,7 @@ public abstract class Transactions<X extends Transaction> {
             try {
                 return attempt.run(store, begin, work);
             } catch (HoldfastException.Stale | HoldfastException.Retry e) {
-                if (!terms.mayRetry || e.forbidsRetry || attempt.isCommitted()) throw e;
+                if (!terms.mayRetry || attempt.isCommitted()) throw e;
             }
             pause(retries);
         }
