@@ -64,7 +64,7 @@ func (t *transaction[T]) commit(ctx context.Context, e ending) error {
 			ErrCommitUnknown, databaseWait, ctx.Err())
 	}
 	if err != nil || e.confirm == nil {
-		return err
+		return t.noteEnded(ctx, err)
 	}
 	return confirmCommit(patient, ask, e.confirm)
 }

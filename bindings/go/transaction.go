@@ -19,6 +19,8 @@ type transaction[T any] struct {
 	db         Database[T]
 	tx         T
 	cancel     context.CancelFunc // of the context that the library has kept
+	began      time.Time          // by the wall clock, which also counts a suspend
+	errOfWork  error
 	commitSent bool
 }
 
@@ -55,7 +57,7 @@ func tryTransaction[T any](ctx context.Context, p plan, db Database[T], work sto
 	}
 	ending, err := t.close(ctx, out.stored)
 	if err != nil {
-		return outcome{}, err
+		return outcome{}, t.noteEnded(ctx, err)
 	}
 	return out, t.commit(ctx, ending)
 }
@@ -73,6 +75,7 @@ func begin[T any](ctx context.Context, p plan, db Database[T]) (*transaction[T],
 	t := &transaction[T]{plan: p, db: db, cancel: cancel}
 	t.tx, t.session, err = db.Begin(showingDeadline{kept, ctx})
 	if err == nil {
+		t.began = time.Now().Round(0)
 		t.routines = newRoutines(db.Dialect, s, t.session)
 		return t, nil
 	}
@@ -106,6 +109,7 @@ func (t *transaction[T]) runWork(ctx context.Context, work storedWork[T]) (store
 		err = call(t.tx)
 	}
 	if err != nil {
+		t.errOfWork = err
 		noticeUpgrade(err)
 		return nil, translateConflict(err)
 	}
@@ -125,8 +129,10 @@ func (t *transaction[T]) end(ctx context.Context) {
 	if t.commitSent {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), databaseWait)
+	patient, cancel := context.WithTimeout(context.WithoutCancel(ctx), databaseWait)
 	defer cancel()
-	t.abandon(ctx)
-	_ = t.session.Rollback(ctx)
+	t.abandon(patient)
+	if t.session.Rollback(patient) != nil { // after a success, the work has lost some other connection
+		t.warnIfEnded(ctx)
+	}
 }

@@ -14,6 +14,9 @@
 #include <holdfast/adapter.h>
 #include <holdfast/transaction.hpp>
 
+#include <cstring>
+#include <typeinfo>
+
 #include <pqxx/pqxx>
 
 namespace holdfast::detail
@@ -37,11 +40,23 @@ template <> class database<pqxx::connection>
             run_and_set_result(tx, work, *transaction_);
         } catch (const std::exception &failure) {
             hf_tx_fail(tx, sqlstate_of(failure).c_str(), 0, failure.what());
+            if (typeid(failure) == typeid(pqxx::broken_connection))
+                throw_with_note(tx, failure.what());
             throw;
         }
     }
 
   private:
+    // Throws only if the library has noted that take-over may be the cause.
+    static void throw_with_note(const hf_tx *tx, const std::string &message)
+    {
+        hf_error err{};
+
+        hf_tx_status(tx, &err);
+        if (const char *note = std::strstr(err.text, "; if take-over"))
+            throw pqxx::broken_connection(message.substr(0, message.find('\n')) + note);
+    }
+
     // Also looks into the causes that std::throw_with_nested() has kept. Version 6 drops the code of a conflict.
     static std::string sqlstate_of(const std::exception &failure) // NOLINT(misc-no-recursion)
     {
@@ -49,6 +64,10 @@ template <> class database<pqxx::connection>
             return "40P01";
         if (dynamic_cast<const pqxx::serialization_failure *>(&failure) != nullptr)
             return "40001";
+        if (dynamic_cast<const pqxx::broken_connection *>(&failure) != nullptr)
+            return "08006";
+        if (dynamic_cast<const pqxx::in_doubt_error *>(&failure) != nullptr)
+            return "08007";
         if (const auto *of_server = dynamic_cast<const pqxx::sql_error *>(&failure))
             return std::string(of_server->sqlstate());
         try {

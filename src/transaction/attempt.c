@@ -2,11 +2,17 @@
 #include "transaction/attempt.h"
 
 #include "base/error.h"
+#include "base/time/clock.h"
 #include "transaction/values/result.h"
 #include "transaction/work.h"
 
 #define CONFLICTS_MAX 10
 #define STOPPABLE_SLICE_MS 1000 /* MySQL counts a wait in whole seconds */
+
+static bool can_be_taken_over(const hf__plan *plan, const hf__scope *scope)
+{
+    return plan->dialect == &hf__scope_postgresql || (plan->dialect == &hf__scope_mysql && scope->stamps.count > 0);
+}
 
 /* Leaves a transaction open only if it succeeds. */
 static int try_opening(const hf__plan *plan, hf__scope *scope)
@@ -18,6 +24,7 @@ static int try_opening(const hf__plan *plan, hf__scope *scope)
     if (!hf__id_random(&nonce))
         return hf__fail(&plan->session->err, HF_EEXHAUSTED, "the system has no random bytes");
     hf__id_hex(&nonce, scope->nonce);
+    plan->session->exposed_us = can_be_taken_over(plan, scope) ? hf__now_us() : HF_NEVER_US;
     int status = plan->dialect->open(scope);
     if (status != HF_OK)
         plan->dialect->roll_back(plan->session);
@@ -72,6 +79,16 @@ static int set_outcome(const hf__plan *plan, const hf__scope *scope)
     return hf__tx_result_decode(&scope->result, plan->outcome, &plan->session->err);
 }
 
+static int commit(const hf__plan *plan, hf__scope *scope)
+{
+    hf__session *session = plan->session;
+    int          status = plan->dialect->commit(scope);
+
+    if (status != HF_OK && session->reply.failed)
+        hf__session_note_take_over(session, &session->reply.error, &session->err);
+    return status;
+}
+
 /* The outcome is set first, so that nothing can fail after the commit. */
 static int work_and_commit(const hf__plan *plan, hf__scope *scope)
 {
@@ -79,7 +96,7 @@ static int work_and_commit(const hf__plan *plan, hf__scope *scope)
 
     if (status == HF_OK)
         status = set_outcome(plan, scope);
-    return status == HF_OK ? plan->dialect->commit(scope) : status;
+    return status == HF_OK ? commit(plan, scope) : status;
 }
 
 int hf__tx_attempt(const hf__plan *plan, hf__stamps stamps, hf__buffer *result)

@@ -93,12 +93,19 @@ static bool are_valid(const hf_param params[], size_t count)
     return true;
 }
 
+static int fail_statement(hf_tx *tx, const hf__sql_error *error)
+{
+    hf__sql_error_of_work(error, &tx->failure);
+    hf__session_note_take_over(tx->session, error, &tx->failure);
+    return tx->failure.status;
+}
+
 int hf_tx_sql(hf_tx *tx, const char *sql, const hf_param params[], size_t count)
 {
     require(tx, sql != NULL, HF_EINVALID, "the `sql` argument is NULL");
     require(tx, are_valid(params, count), HF_EINVALID, "a parameter is too long, or not from hf_int() or a sibling");
     if (require_transaction(tx) && !hf__session_try(tx->session, sql, params, count))
-        hf__sql_error_of_work(&tx->session->reply.error, &tx->failure);
+        fail_statement(tx, &tx->session->reply.error);
     require_transaction(tx);
     return hf_tx_status(tx, NULL);
 }
@@ -108,7 +115,7 @@ int hf_tx_fail(hf_tx *tx, const char *sqlstate, int number, const char *message)
     hf__sql_error error;
 
     hf__sql_error_set(&error, sqlstate, number, message);
-    return is_healthy(tx) ? hf__sql_error_of_work(&error, &tx->failure) : hf_tx_status(tx, NULL);
+    return is_healthy(tx) ? fail_statement(tx, &error) : hf_tx_status(tx, NULL);
 }
 
 /* ------------------------------------------------------------------ rows -------------------------------------- */

@@ -9,7 +9,7 @@
 #include "base/error.h"
 
 enum { MYSQL_ROW_CHANGED = 1020, MYSQL_LOCK_TIMEOUT = 1205, MYSQL_NO_ROUTINE = 1305, MYSQL_ROUTINE_DENIED = 1370 };
-enum { MYSQL_NO_DEFINER = 1449 };
+enum { MYSQL_NO_DEFINER = 1449, MYSQL_KILLED = 1927, MYSQL_GONE = 2006, MYSQL_LOST = 2013 };
 enum { SQLITE_BUSY = 5, SQLITE_NOMEM = 7, SQLITE_CONSTRAINT = 19 };
 
 /* Keeps the message's first line. The others quote the statement. */
@@ -57,6 +57,18 @@ bool hf__sql_error_is_missing_schema(const hf__sql_error *error)
 {
     return says(error, "holdfast_") && (has_state(error, "42883") || is_mysql(error, MYSQL_NO_ROUTINE) ||
                                         is_mysql(error, MYSQL_ROUTINE_DENIED) || says(error, "no such table"));
+}
+
+/* PgBouncer has one SQLSTATE for all its errors. */
+bool hf__sql_error_is_lost_connection(const hf__sql_error *error)
+{
+    static const char *const states[] = {"57P01", "08000", "08003", "08006", "08007"};
+
+    for (size_t i = 0; i < sizeof states / sizeof states[0]; i++)
+        if (has_state(error, states[i]))
+            return true;
+    return (has_state(error, "08P01") && says(error, "server conn crashed")) || is_mysql(error, MYSQL_KILLED) ||
+           is_mysql(error, MYSQL_GONE) || is_mysql(error, MYSQL_LOST);
 }
 
 /* Any other error may come from a pooler or from a server that is going down, after the commit has succeeded. */

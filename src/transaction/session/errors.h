@@ -16,6 +16,9 @@ void hf__sql_error_set(hf__sql_error *error, const char *sqlstate, int number, c
 /* Whether a routine or a table of Holdfast is missing, or not granted. */
 bool hf__sql_error_is_missing_schema(const hf__sql_error *error);
 
+/* Whether its code says that an open connection was lost. */
+bool hf__sql_error_is_lost_connection(const hf__sql_error *error);
+
 /* These fill `err` and return its status: for a statement of the work, for one of Holdfast's own, and for a request
  * that contains the COMMIT. */
 int hf__sql_error_of_work(const hf__sql_error *error, hf_error *err);

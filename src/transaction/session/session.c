@@ -1,10 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 #include "transaction/session/session.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include <holdfast/guard.h>
 
 #include "base/error.h"
 #include "base/options.h"
+#include "base/time/clock.h"
+
+#define SHORTEST_SILENCE_US (1000 * HF_US_PER_MS)
 
 int hf__session_init(hf__session *session, hf_db db)
 {
@@ -79,6 +85,23 @@ int hf__session_run_both(hf__session *session, const char *first, const char *se
     status = send_last(session, script.bytes);
     hf__buffer_finish(&script);
     return status;
+}
+
+/* libpq has no SQLSTATE for a loss that it notices by itself. */
+static bool is_lost(hf__session *session, const hf__sql_error *error)
+{
+    return hf__sql_error_is_lost_connection(error) ||
+           (error->sqlstate[0] == '\0' && !session->adapter.in_transaction(session->connection));
+}
+
+void hf__session_note_take_over(hf__session *session, const hf__sql_error *error, hf_error *err)
+{
+    size_t len = strlen(err->text);
+
+    if (hf__now_us() - session->exposed_us >= SHORTEST_SILENCE_US && is_lost(session, error))
+        snprintf(err->text + len, sizeof err->text - len,
+                 "; if take-over is on, it may have ended this transaction because it was silent: "
+                 "see docs/operation/take-over.md");
 }
 
 int hf__session_run_schema(hf__session *session)

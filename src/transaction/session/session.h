@@ -12,6 +12,7 @@ typedef struct hf__session {
     hf_reply       reply; /* of the last statement */
     hf_error       err;
     hf__occupancy *occupancy; /* on SQLite, while the open transaction is this call's own */
+    int64_t exposed_us; /* since when take-over can end the open transaction, or HF_NEVER_US */
 } hf__session;
 
 /* Refuses a connection that is inside a transaction. Call hf__session_end() in any case. */
@@ -38,6 +39,9 @@ int hf__session_run_commit(hf__session *session, const char *sql); /* one that c
 
 /* Takes only one round trip where the adapter can. `send_last` sends the request that contains the second statement. */
 int hf__session_run_both(hf__session *session, const char *first, const char *second, hf__send_fn *send_last);
+
+/* Adds a note to `err` if take-over can be the cause of this error of the work or of the commit. */
+void hf__session_note_take_over(hf__session *session, const hf__sql_error *error, hf_error *err);
 
 /* Sends the statements of hf_guard_schema(). */
 int hf__session_run_schema(hf__session *session);

@@ -16,6 +16,7 @@ import {
   type Ending,
   type OuterScope,
 } from './commit';
+import { noteEnded, SHORTEST_SILENCE } from './ended';
 import { MysqlScope } from './mysql';
 import type { Pipeline } from './pipeline';
 import { PostgresqlScope } from './postgresql';
@@ -48,6 +49,8 @@ export class Attempt {
   #session?: Session;
   #pipeline?: Pipeline;
   #scope?: OuterScope;
+  /** By the wall clock, which also counts a suspend. */
+  #openedAt = 0;
   #isClosed = false;
   #hasLostConnection = false;
   /** An error of the body that says more than whatever `begin` has made of it. */
@@ -67,13 +70,20 @@ export class Attempt {
     const [body] = await Promise.allSettled([this.#body]);
     const seen = this.#scope?.leave(ending.status === 'fulfilled' ? 'committed' : 'rolled back');
 
-    if (this.#failure) throw this.#failure.error;
-    if (ending.status === 'rejected') throw await this.#explainEnding(ending.reason, seen);
+    if (this.#failure) throw this.#withNote(this.#failure.error);
+    if (ending.status === 'rejected') throw this.#withNote(await this.#explainEnding(ending.reason, seen));
     if (!this.#body) throw misuse('has ended without calling its function');
     if (body.status === 'rejected') throw misuse(NO_RECEIPT, { cause: body.reason });
     if (ending.value !== this.#receipt) throw misuse(NO_RECEIPT);
     await this.#checkCommit(this.#scope as OuterScope, this.#session as Session, seen);
     return body.value as Outcome;
+  }
+
+  /** On MySQL, take-over ends only holders of locks. */
+  #withNote(error: unknown): unknown {
+    const canBeEnded = this.#session?.dialect === 'postgresql' || this.#terms.stamps.length > 0;
+    if (canBeEnded && this.hasWorkBegun && Date.now() - this.#openedAt >= SHORTEST_SILENCE) noteEnded(error);
+    return error;
   }
 
   /** A conflict may also come after the commit, from a hook. A retry would then commit the work twice. */
@@ -119,6 +129,7 @@ export class Attempt {
     try {
       const session = this.#accept(transaction);
       this.#scope = this.#newScope(session);
+      this.#openedAt = Date.now();
       const stored = await this.#scope.open();
       return stored ? { stored } : await this.#workAndClose(transaction, session, this.#scope);
     } catch (error) {

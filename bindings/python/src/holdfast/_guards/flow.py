@@ -80,6 +80,7 @@ class Flow:
     _waits_for_itself = False
     _obstacle: str | None = None  # why a join on MySQL could not take over
     has_started_over = False
+    has_guard = False
     may_have_committed = False  # although the commit has raised
 
     def __init__(
@@ -268,6 +269,12 @@ class Flow:
         raise_if_early_commit(error)
         if self.is_retrying and not self.may_have_committed and wraps_conflict(error):
             raise self._conflict() from error
+
+    def note_take_over(self, error: BaseException) -> None:
+        """Let an error of the block or of its commit say if take-over can be its cause."""
+        can_be_ended = self.database.dialect == "postgresql" or (self.database.dialect == "mysql" and self.has_guard)
+        if can_be_ended and now_ms() - self.started_ms >= take_over.SHORTEST_SILENCE_MS:
+            take_over.note_ended(error)
 
     async def _may_start_over(self, error: Exception, tries: int) -> bool:
         if self.is_enclosed:  # a new start would have the same snapshot

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import re
 import traceback
+from collections.abc import Iterator
 from typing import NoReturn
 
 from .._errors import Done, Error, InvalidArgument, Mismatch, SerializationFailure, Stale, TransactionError, Unsupported
@@ -139,14 +140,17 @@ def is_from_protected_table(error: BaseException) -> bool:
 
 def wraps_conflict(error: BaseException) -> bool:
     """Like is_conflict(), but also look inside the exceptions of an ORM, a task group or the application."""
+    return any(map(is_conflict, with_wrapped(error)))
+
+
+def with_wrapped(error: BaseException) -> Iterator[BaseException]:
+    """Yield an exception and those inside it, down to one of this package."""
     for _ in range(_WRAPPERS_MAX):
-        if is_conflict(error):
-            return True
+        yield error
         inner = _wrapped_by(error)
         if inner is None or isinstance(inner, Error):
             break
         error = inner
-    return False
 
 
 def _wrapped_by(error: BaseException) -> BaseException | None:
@@ -170,3 +174,15 @@ def is_timeout(error: Exception) -> bool:
     """Return whether a wait for another transaction has ended."""
     timeout = _state(error) == "55P03" or _of_driver(error).args[:1] in ((1205,), ("database is locked",))
     return timeout and not isinstance(error, Error)
+
+
+def is_lost_connection(error: BaseException) -> bool:
+    """PgBouncer has one SQLSTATE for all its errors, and a driver has none for what it notices by itself."""
+    if _has_code(error, ("57P01", "08000", "08003", "08006", "08007"), (1927, 2006, 2013)):
+        return True
+    if _state(error):
+        return _state(error) == "08P01" and "server conn crashed" in text_of(error)
+    kind = type(_of_driver(error))
+    if kind.__module__.startswith("psycopg") and kind.__name__ in ("OperationalError", "DatabaseError"):
+        return True
+    return kind.__name__ == "InterfaceError" and bool(re.search(r"connection .*closed|^\(?0\b", text_of(error)))

@@ -41,6 +41,7 @@ class _Scope(Generic[T]):
     _flow: Flow
     _bracket: Bracket
     _is_entered = False
+    _has_begun_block = False
     _is_nested = False  # whether the block is a savepoint in a transaction that was already open
     _must_commit_alone: bool  # whether a second bind of a session is refused
 
@@ -67,6 +68,7 @@ class _Scope(Generic[T]):
             value = await self._open()
             if saves.is_enabled:
                 self._stop_checks = flow.database.check_saves()
+            self._has_begun_block = True
             return value
         except BaseException as error:
             await self.__aexit__(None, error, None)
@@ -75,12 +77,15 @@ class _Scope(Generic[T]):
     async def _open_bracket(self, stamps: Sequence[str], mark: Mark | None = None) -> None:
         is_own = not self._is_nested or self._flow.is_enclosed  # a test's transaction does not exist in production
         self._bracket = await open_bracket(self._flow, stamps, mark, is_own)
+        self._flow.has_guard = bool(stamps)
 
     async def _close_bracket(self, stored: bytes = b"") -> None:
         await self._flow.call(self._flow.database.prepare_close, self._must_commit_alone)
         await self._bracket.close(stored)
 
     async def _roll_back(self, error: BaseException) -> None:
+        if self._has_begun_block:
+            self._flow.note_take_over(error)
         await self._flow.end(error)
         self._flow.explain(error)
 

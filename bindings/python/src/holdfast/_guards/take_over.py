@@ -7,9 +7,12 @@ import logging
 import re
 
 from .drivers import Database, first_row
-from .refusals import text_of
+from .refusals import is_lost_connection, text_of, with_wrapped
 from .statements import statement, to_bytes
 
+SHORTEST_SILENCE_MS = 1000
+_DATABASE_ERRORS = ("DatabaseError", "InterfaceError", "DBAPIError", "PostgresError")
+_ENDED = "if take-over is on, it may have ended this transaction because it was silent: see docs/operation/take-over.md"
 _HINT = "holdfast_take_over() lets the next holder of a lock end it: see docs/operation/take-over.md"
 
 log = logging.getLogger("holdfast")
@@ -19,6 +22,20 @@ def advice(timeout: Exception) -> str:
     """If take-over is on, the server's message says why it has not helped."""
     found = re.search("take-over .*", text_of(timeout))
     return found[0] if found else _HINT
+
+
+def note_ended(error: BaseException) -> None:
+    """Add a note to the message of a lost connection. Unlike add_note(), that also shows in str()."""
+    loss = next(filter(_is_loss_with_message, with_wrapped(error)), None)
+    if loss and _ENDED not in loss.args[-1]:
+        loss.args = (*loss.args[:-1], f"{loss.args[-1].rstrip()}; {_ENDED}")
+
+
+def _is_loss_with_message(error: BaseException) -> bool:
+    """The arguments of an application's own exception may mean anything, so that is left alone."""
+    is_of_database = any(kind.__name__ in _DATABASE_ERRORS for kind in type(error).__mro__)
+    has_message = bool(error.args) and isinstance(error.args[-1], str)
+    return is_of_database and has_message and is_lost_connection(error)
 
 
 def warn_of(text: str) -> None:

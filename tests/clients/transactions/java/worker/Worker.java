@@ -55,7 +55,8 @@ final class Worker {
     }
 
     private static String withCauses(Throwable error) {
-        return error + (error.getCause() == null ? "" : "; " + withCauses(error.getCause()));
+        String suppressed = error.getSuppressed().length == 0 ? "" : " " + List.of(error.getSuppressed());
+        return error + suppressed + (error.getCause() == null ? "" : "; " + withCauses(error.getCause()));
     }
 
     private String execute(String command, Call call) throws Exception {

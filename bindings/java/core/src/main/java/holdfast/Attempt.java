@@ -115,6 +115,7 @@ final class Attempt<X extends Transaction, T> {
             if (isCommitted()) throw error;
             if (error instanceof Exception) locks.requireNoPendingRetry();
             reportConflict(error);
+            if (scope.mayBeTakenOver()) TakeOver.noteEnded(error);
             throw error;
         }
     }

@@ -117,9 +117,17 @@ public class HoldfastException extends RuntimeException {
     /** The name of the outcome. */
     private final String code;
 
+    /** What a caller has added to the message, or null. */
+    String note;
+
     private HoldfastException(String code, String message) {
         super(message);
         this.code = code;
+    }
+
+    @Override
+    public String getMessage() {
+        return note == null ? super.getMessage() : super.getMessage() + "; " + note;
     }
 
     static HoldfastException of(String code, String message) {

@@ -24,6 +24,9 @@ final class OwnedScope {
     /** Null if a commit that returns has succeeded, or if the schema is too old to tell. */
     private Witness witness;
 
+    /** Since when take-over can end the transaction, or null if it cannot. */
+    private Lease.Moment exposed;
+
     /** The mark may be null. */
     OwnedScope(DataSource dataSource, Connection connection, Mark mark) {
         this.dataSource = dataSource;
@@ -34,6 +37,7 @@ final class OwnedScope {
 
     /** Returns the stored result if the work is done, or null if it must run. */
     byte[] open(List<String> stamps, long wait) {
+        if (!database.isMysql || !stamps.isEmpty()) exposed = Lease.Moment.now();
         if (!database.isMysql) return scope.open(stamps, wait);
         if (stamps.isEmpty()) return openWithoutTakeOver(stamps, wait);
         Routine begin = new Routine("holdfast_begin_v2", dataSource, database.connection);
@@ -87,7 +91,12 @@ final class OwnedScope {
 
     /** Call it after the commit. It fails unless the server has committed. */
     void confirm() {
+        exposed = null;
         if (witness != null) witness.requireCommitted(database.connection, dataSource);
+    }
+
+    boolean mayBeTakenOver() {
+        return exposed != null && exposed.elapsed() >= TakeOver.SHORTEST_SILENCE;
     }
 
     /** Extends the connection's permission to these stamps. A connection without a permission gets none. */

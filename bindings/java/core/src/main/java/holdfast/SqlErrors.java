@@ -71,6 +71,18 @@ final class SqlErrors {
         return find(error, cause -> String.valueOf(cause.getMessage()).contains("holdfast " + code)) != null;
     }
 
+    /** Tells whether this error stems from the loss of an open connection. */
+    static boolean isLostConnection(Throwable error) {
+        return find(error, SqlErrors::reportsLoss) != null;
+    }
+
+    /** PgBouncer has one SQLSTATE for all its errors. */
+    private static boolean reportsLoss(SQLException error) {
+        return String.valueOf(error.getSQLState()).matches("57P01|0800[0367]|08S01")
+                || numberOf(error).matches("1927|2006|2013")
+                || firstLine(error).contains("server conn crashed");
+    }
+
     /** Returns MySQL's number of the error, or else its SQLSTATE. */
     static String numberOf(SQLException error) {
         return error.getErrorCode() != 0 ? Integer.toString(error.getErrorCode()) : String.valueOf(error.getSQLState());

@@ -5,11 +5,23 @@ import java.lang.System.Logger.Level;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** The client's part of take-over on MySQL, which logs nothing, and shows a blocker only outside a transaction. */
+/** The client's part of take-over. MySQL logs nothing about it, and shows a blocker only outside a transaction. */
 final class TakeOver {
+    /** In milliseconds. */
+    static final long SHORTEST_SILENCE = 1000;
+
+    private static final String ENDED = "if take-over is on, it may have ended this transaction because it was silent: "
+            + "see docs/operation/take-over.md";
     private static final Pattern REPORT = Pattern.compile("take-over has ended[^;]*");
 
     private TakeOver() {}
+
+    /** Adds a note to the error of a lost connection. The message of another library's error cannot be changed. */
+    static void noteEnded(Throwable error) {
+        if (!SqlErrors.isLostConnection(error)) return;
+        if (error instanceof HoldfastException own) own.note = ENDED;
+        else error.addSuppressed(HoldfastException.of("HF_EREFUSED", ENDED));
+    }
 
     /** Logs the report of a take-over, if this text has one. The text may be null. */
     static void warnOf(String text) {
