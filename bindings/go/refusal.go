@@ -19,6 +19,9 @@ var rolledBack = regexp.MustCompile(`commit unexpectedly resulted in rollback|op
 
 const nameInUse = "; another transaction uses this name, and is slow or frozen"
 
+const takeOverHint = "; if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, " +
+	"lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md"
+
 // refusals gives the code for an error of one of Holdfast's own statements. The first pattern that matches counts.
 // It is matched against the server's code, if the driver has one, followed by the error's text.
 var refusals = []struct {
@@ -28,8 +31,7 @@ var refusals = []struct {
 	{regexp.MustCompile(`holdfast LK00[125]`), "HF_STALE", ""},
 	{conflict, "HF_RETRY", "; roll back and repeat the transaction"},
 	{regexp.MustCompile(`^(55P03|Error 1205).*take-over`), "HF_BUSY", nameInUse},
-	{regexp.MustCompile(`^(55P03|Error 1205)`), "HF_BUSY",
-		nameInUse + "; holdfast_take_over() lets the next holder of a lock end it: see docs/operation/take-over.md"},
+	{regexp.MustCompile(`^(55P03|Error 1205)`), "HF_BUSY", nameInUse + takeOverHint},
 	{regexp.MustCompile(`holdfast LK01[01]`), "HF_ETRANSACTION", ""},
 	{regexp.MustCompile(`LK004|no open mark|^25P0|^3B001|SAVEPOINT holdfast_`), "HF_ETRANSACTION",
 		"; the transaction has ended or failed"},

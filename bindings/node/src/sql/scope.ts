@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** The routines holdfast_open and holdfast_close, between which the server enforces a guard and a mark. */
-import { HoldfastError } from '../error';
+import { hasCode, HoldfastError } from '../error';
 import { DEFAULT_KEEP, hexOf, resultIn, type Mark } from './mark';
 import { preferring } from './missing';
 import type { Session } from './session';
@@ -91,10 +91,29 @@ export class Scope {
 export class GuardScope extends Scope {
   protected override sendOpen(literals: string): Promise<Answer> {
     const { dialect, origin, identity } = this.session;
-    const newer = (): Promise<Answer> => this.call(`holdfast_open_v2(${literals})`, 'run');
+    const newer = (): Promise<Answer> => this.#openSigned(literals);
     const older = (): Promise<Answer> => super.sendOpen(literals);
     return dialect === 'mysql' ? preferring(origin ?? identity, 'holdfast_open_v2', newer, older) : older();
   }
+
+  /** Only a timeout of holdfast_join_v2 says what take-over needs, so that routine has the last try. */
+  async #openSigned(literals: string): Promise<Answer> {
+    const open = (): Promise<Answer> => this.call(`holdfast_open_v2(${literals})`, 'run');
+    try {
+      return await open();
+    } catch (error) {
+      if (!hasCode(error, 'HF_BUSY')) throw explainRollback(error);
+    }
+    for (const stamp of this.terms.stamps.toSorted()) await run(this.session, `CALL holdfast_join_v2('${stamp}', 0, false)`);
+    return open();
+  }
+}
+
+/** With innodb_rollback_on_timeout, a timeout ends the transaction, and has the code of any other conflict. */
+function explainRollback(error: unknown): unknown {
+  if (!hasCode(error, 'HF_RETRY') || !error.message.includes('back while it waited')) return error;
+  const advice = 'if take-over is on, first send CALL holdfast_end_silent(stamp) outside a transaction';
+  return new HoldfastError('HF_RETRY', `${error.message}; ${advice}`, { cause: error.cause });
 }
 
 export function nested(finding: string): HoldfastError {

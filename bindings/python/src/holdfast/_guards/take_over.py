@@ -13,13 +13,16 @@ from .statements import statement, to_bytes
 SHORTEST_SILENCE_MS = 1000
 _DATABASE_ERRORS = ("DatabaseError", "InterfaceError", "DBAPIError", "PostgresError")
 _ENDED = "if take-over is on, it may have ended this transaction because it was silent: see docs/operation/take-over.md"
-_HINT = "holdfast_take_over() lets the next holder of a lock end it: see docs/operation/take-over.md"
+_HINT = (
+    "if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, "
+    "lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md"
+)
 
 log = logging.getLogger("holdfast")
 
 
 def advice(timeout: Exception) -> str:
-    """If take-over is on, the server's message says why it has not helped."""
+    """The server's message mentions take-over only if that is on, and applies to this wait."""
     found = re.search("take-over .*", text_of(timeout))
     return found[0] if found else _HINT
 

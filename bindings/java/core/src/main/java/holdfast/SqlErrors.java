@@ -14,7 +14,8 @@ final class SqlErrors {
     static final String REPEAT = "; roll back and repeat the transaction";
     private static final String NAME_IN_USE = "; another transaction uses this name, and is slow or frozen";
     private static final String TAKE_OVER =
-            "; holdfast_take_over() lets the next holder of a lock end it: see docs/operation/take-over.md";
+            "; if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, "
+                    + "lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md";
 
     /** Its pattern is sought in the error's number or SQLSTATE, a space, and its message. */
     private record Refusal(Pattern pattern, String code, String advice) {
