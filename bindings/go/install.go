@@ -36,7 +36,7 @@ func InstallGuards[T any](ctx context.Context, db Database[T]) error {
 	switch {
 	case err == nil:
 		return nil
-	case needsRepair.MatchString(err.Error()):
+	case needsRepair.MatchString(refusalCode(err)):
 		return fail("HF_ETRANSACTION", "%w", err)
 	}
 	return fmt.Errorf("holdfast: cannot install the guards for %s: %w", db.Dialect, err)

@@ -4,7 +4,6 @@ package holdfast
 
 import (
 	"database/sql"
-	"fmt"
 	"log/slog"
 	"regexp"
 	"strings"
@@ -12,12 +11,19 @@ import (
 	"time"
 )
 
-// missingRoutine also has MySQL's words, because the error of an application's own adapter may have no code.
-var missingRoutine = regexp.MustCompile(`(?i:error) (1305|1370)\b|holdfast_\w+ does not exist|execute command denied`)
+// missingRoutine also has the servers' words, because the error of an application's own adapter may have no code.
+var missingRoutine = regexp.MustCompile(`^(42883|42501)|(?i:error) (1305|1370)\b|` +
+	`holdfast_\w+(\(.*\))? does not exist|execute command denied|denied for function`)
 
-// isMissingRoutine reports whether MySQL lacks the routine that was called, or the account may not call it.
+// isMissingRoutine reports whether the server lacks the routine that was called, or the account may not call it.
 func isMissingRoutine(err error) bool {
-	return err != nil && missingRoutine.MatchString(codeAndText(err))
+	if err == nil || strings.Contains(err.Error(), "SAVEPOINT holdfast_") { // MySQL has the same number for that
+		return false
+	}
+	if code := serverCode(err); code != "" {
+		return missingRoutine.MatchString(code)
+	}
+	return missingRoutine.MatchString(err.Error())
 }
 
 var warnOfOutdated = sync.OnceFunc(func() {
@@ -48,7 +54,7 @@ func (r poolRoutine) noteMissing() {
 
 // noticeUpgrade takes the refusal of a protected table for the sign of a newer schema.
 func noticeUpgrade(errOfWork error) {
-	if strings.Contains(fmt.Sprint(errOfWork), "holdfast LK012") {
+	if refusalCode(errOfWork) == "LK012" {
 		forgetOutdated()
 	}
 }

@@ -10,9 +10,13 @@ import (
 	"strings"
 )
 
-var conflict = regexp.MustCompile(`^(40001|40P01|Error (1213|1020|31008)\b)`)
+var conflict = regexp.MustCompile(`^(40001|40P01|LK008|Error (1213|1020|31008)\b)`)
 
-var needsRepair = regexp.MustCompile(`holdfast LK01[45]`)
+var needsRepair = regexp.MustCompile(`^LK01[45]`)
+
+var refusalInCode = regexp.MustCompile(`^(?:LK|Error 31)(0\d\d)$`)
+
+var refusalInText = regexp.MustCompile(`holdfast LK(\d+)`)
 
 // rolledBack matches what pgx and lib/pq say of the commit of a transaction that has failed.
 var rolledBack = regexp.MustCompile(`commit unexpectedly resulted in rollback|operation in a failed transaction`)
@@ -23,19 +27,20 @@ const takeOverHint = "; if take-over is off, holdfast_take_over() lets the next 
 	"lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md"
 
 // refusals gives the code for an error of one of Holdfast's own statements. The first pattern that matches counts.
-// It is matched against the server's code, if the driver has one, followed by the error's text.
+// It is matched against codeAndText. Servers translate their messages, so the only words in a pattern are Holdfast's
+// own, names, and keywords of SQL.
 var refusals = []struct {
 	pattern      *regexp.Regexp
 	code, remedy string
 }{
-	{regexp.MustCompile(`holdfast LK00[125]`), "HF_STALE", ""},
+	{regexp.MustCompile(`^LK00[125]`), "HF_STALE", ""},
 	{conflict, "HF_RETRY", "; roll back and repeat the transaction"},
 	{regexp.MustCompile(`^(55P03|Error 1205).*take-over`), "HF_BUSY", nameInUse},
 	{regexp.MustCompile(`^(55P03|Error 1205)`), "HF_BUSY", nameInUse + takeOverHint},
-	{regexp.MustCompile(`holdfast LK01[01]`), "HF_ETRANSACTION", ""},
-	{regexp.MustCompile(`LK004|no open mark|^25P0|^3B001|SAVEPOINT holdfast_`), "HF_ETRANSACTION",
+	{regexp.MustCompile(`^LK01[01]`), "HF_ETRANSACTION", ""},
+	{regexp.MustCompile(`^(LK004|LK003.*no open mark|25P0|3B001)|SAVEPOINT holdfast_`), "HF_ETRANSACTION",
 		"; the transaction has ended or failed"},
-	{regexp.MustCompile(`holdfast LK003`), "HF_EINVALID", ""},
+	{regexp.MustCompile(`^LK003`), "HF_EINVALID", ""},
 	{regexp.MustCompile(`^(25006|Error 1792)`), "HF_ETRANSACTION",
 		"; guards and marks write, so they need a read-write transaction on the primary"},
 	{regexp.MustCompile(`^(42601|42809|42883.*holdfast_begin|Error 1064|Error 1305.*FUNCTION)`), "HF_EINVALID",
@@ -61,7 +66,28 @@ func translate(err error) error {
 	return err
 }
 
-func codeAndText(err error) string { return strings.TrimSpace(serverCode(err) + " " + err.Error()) }
+// codeAndText returns the schema's code or else the server's, if there is one, followed by the error's text.
+func codeAndText(err error) string {
+	code := refusalCode(err)
+	if code == "" {
+		code = serverCode(err)
+	}
+	return strings.TrimSpace(code + " " + err.Error())
+}
+
+// refusalCode returns the code of a refusal of the schema, such as LK001, or "". It reads the text only if the error
+// has no code, as that of an application's own adapter may not.
+func refusalCode(err error) string {
+	code := serverCode(err)
+	found := refusalInCode.FindStringSubmatch(code)
+	if code == "" && err != nil {
+		found = refusalInText.FindStringSubmatch(err.Error())
+	}
+	if found == nil {
+		return ""
+	}
+	return "LK" + found[1]
+}
 
 // translateConflict wraps an error of the work if it is a deadlock or a serialization failure, and no other.
 func translateConflict(err error) error {

@@ -8,7 +8,6 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
-	"strings"
 )
 
 // revokeWrites ends the permission to write to protected tables, which holdfast_begin gives and no rollback ends.
@@ -42,7 +41,7 @@ func (r *mysqlRoutines) open(ctx context.Context, p plan) (outcome, error) {
 	switch {
 	case err == nil && raises:
 		return outcome{}, nil
-	case err == nil || serverCode(err) == "Error 31006":
+	case err == nil || refusalCode(err) == "LK006":
 		return r.readAnswer(ctx)
 	case isMissingRoutine(err):
 		return r.fallBack(ctx, p)
@@ -129,7 +128,7 @@ func (r *mysqlRoutines) closeAndCommit(ctx context.Context, stored []byte) error
 func (r *mysqlRoutines) confirm(ctx context.Context, server sender) error {
 	for _, routine := range []string{"holdfast_confirm", "holdfast_recheck"} {
 		err := server.Exec(ctx, fmt.Sprintf("CALL %s('%s')", routine, r.nonce))
-		if err == nil || !strings.Contains(err.Error(), "holdfast LK013") {
+		if refusalCode(err) != "LK013" {
 			return err
 		}
 	}

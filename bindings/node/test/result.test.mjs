@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: MIT
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 import { open } from 'holdfast-locks';
 import { decodeResult, encodeAsJson, encodeExactly, encodeLoosely } from '../dist/result.js';
+import { readVectors } from './vectors.mjs';
 
-const read = (path) => readFileSync(new URL(path, import.meta.url), 'utf8');
-// results.json is a symbolic link. Git on Windows writes a file with the link's target in its place.
-const textOrTarget = read('results.json');
-const vectors = JSON.parse(textOrTarget.startsWith('..') ? read(textOrTarget) : textOrTarget);
+const vectors = readVectors('results.json');
 const evaluate = (expression) => new Function(`return ${expression}`)();
 
 for (const vector of vectors.results) {

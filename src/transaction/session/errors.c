@@ -2,6 +2,7 @@
 #include "transaction/session/errors.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <holdfast/adapter.h>
@@ -10,6 +11,7 @@
 
 enum { MYSQL_ROW_CHANGED = 1020, MYSQL_LOCK_TIMEOUT = 1205, MYSQL_NO_ROUTINE = 1305, MYSQL_ROUTINE_DENIED = 1370 };
 enum { MYSQL_NO_DEFINER = 1449, MYSQL_KILLED = 1927, MYSQL_GONE = 2006, MYSQL_LOST = 2013 };
+enum { MYSQL_TABLE_DENIED = 1142, MYSQL_NO_TABLE = 1146, MYSQL_REFUSALS = 31000 };
 enum { SQLITE_BUSY = 5, SQLITE_NOMEM = 7, SQLITE_CONSTRAINT = 19 };
 
 /* Keeps the message's first line. The others quote the statement. */
@@ -43,6 +45,23 @@ static bool says(const hf__sql_error *error, const char *words)
     return strstr(error->message, words) != NULL;
 }
 
+/* `code` is one of the schema's, such as LK001. SQLite has it only in the message. */
+static bool is_refusal(const hf__sql_error *error, const char *code)
+{
+    char words[sizeof "holdfast LK001"];
+
+    if (error->sqlstate[0] != '\0')
+        return has_state(error, code) || is_mysql(error, MYSQL_REFUSALS + (int)strtol(code + strlen("LK"), NULL, 10));
+    snprintf(words, sizeof words, "holdfast %s", code);
+    return says(error, words);
+}
+
+/* MySQL has the same number for a missing routine. */
+static bool is_missing_savepoint(const hf__sql_error *error)
+{
+    return (is_mysql(error, MYSQL_NO_ROUTINE) && says(error, "SAVEPOINT")) || says(error, "no such savepoint");
+}
+
 static bool is_conflict(const hf__sql_error *error)
 {
     return has_state(error, "40001") || has_state(error, "40P01") || is_mysql(error, MYSQL_ROW_CHANGED);
@@ -55,6 +74,8 @@ static bool is_timeout(const hf__sql_error *error)
 
 bool hf__sql_error_is_missing_schema(const hf__sql_error *error)
 {
+    if (is_missing_savepoint(error))
+        return false;
     return says(error, "holdfast_") && (has_state(error, "42883") || is_mysql(error, MYSQL_NO_ROUTINE) ||
                                         is_mysql(error, MYSQL_ROUTINE_DENIED) || says(error, "no such table"));
 }
@@ -118,20 +139,24 @@ int hf__sql_error_of_work(const hf__sql_error *error, hf_error *err)
 
 int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
 {
-    if (says(error, "holdfast LK001") || says(error, "holdfast LK002") || says(error, "holdfast LK005"))
+    if (is_refusal(error, "LK001") || is_refusal(error, "LK002") || is_refusal(error, "LK005"))
         return report(error, HF_STALE, "the guard has refused this holder", err);
     if (is_timeout(error))
         return report_timeout(error, err);
     if (hf__sql_error_is_missing_schema(error))
         return report(error, HF_ETRANSACTION, "the schema is missing, old or not granted; see hf_install_guards()",
                       err);
-    if (says(error, "holdfast LK014") || says(error, "holdfast LK015"))
+    if (is_refusal(error, "LK014") || is_refusal(error, "LK015"))
         return report(error, HF_ETRANSACTION, "the schema needs a repair", err);
     if (is_mysql(error, MYSQL_NO_DEFINER))
         return report(error, HF_EDATABASE, "create the definer, and grant it rights on this database", err);
+    if (says(error, "holdfast_") && (has_state(error, "42P01") || is_mysql(error, MYSQL_NO_TABLE)))
+        return report(error, HF_EDATABASE, "a table of the schema is missing; see hf_install_guards()", err);
+    if (says(error, "holdfast_") && (has_state(error, "42501") || is_mysql(error, MYSQL_TABLE_DENIED)))
+        return report(error, HF_EDATABASE, "grant this account the rights that docs/guards.md lists", err);
     if (has_state(error, "25P02"))
         return report(error, HF_ETRANSACTION, "the work has ignored the error of a statement", err);
-    if (says(error, "holdfast LK004") || says(error, "holdfast LK010") || says(error, "no such savepoint") ||
+    if (is_refusal(error, "LK004") || is_refusal(error, "LK010") || is_missing_savepoint(error) ||
         has_state(error, "25000"))
         return report(error, HF_ETRANSACTION, "the transaction has ended too early", err);
     return hf__sql_error_of_work(error, err);

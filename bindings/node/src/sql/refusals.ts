@@ -68,6 +68,7 @@ export function codeOf(error: unknown): string | undefined {
 
 /** Whether a routine does not exist, or is not granted. An unknown library may keep only the text of that error. */
 export function lacksRoutine(error: unknown): boolean {
+  if (ENDED.test(findServerError(error)?.message ?? '')) return false;
   const code = codeOf(error);
   if (code) return /^(42883|42501|1305|1370)$/.test(code);
   return /PROCEDURE .* does not exist|execute command denied/.test(messageOf(error));

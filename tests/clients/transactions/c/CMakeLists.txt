@@ -25,4 +25,6 @@ pkg_check_modules(VECTORS_JSON IMPORTED_TARGET jansson)
 if(VECTORS_JSON_FOUND)
   hf_test(NAME unit-transact-results SOURCES results.c INTERNAL LIBS PkgConfig::VECTORS_JSON GUARDS transaction
           ARGS ${PROJECT_SOURCE_DIR}/tests/clients/vectors/results.json)
+  hf_test(NAME unit-transact-errors SOURCES errors.c INTERNAL LIBS PkgConfig::VECTORS_JSON GUARDS transaction
+          ARGS ${PROJECT_SOURCE_DIR}/tests/clients/vectors/errors.json)
 endif()

@@ -25,6 +25,7 @@ _CLASSES: dict[str, type[Error]] = {
     "LK007": Mismatch,
     "LK008": SerializationFailure,
     "LK009": Unsupported,
+    "LK011": TransactionError,
 }
 
 
@@ -66,22 +67,41 @@ def needed_repair(error: Exception) -> str | None:
     return found[0].rstrip("'") if found else None  # SQLite quotes it
 
 
+def _refusal_code(error: Exception) -> str | None:
+    """Return a code such as LK001. On SQLite and Redis it is only in the text, and so is LK008 on PostgreSQL."""
+    number = next((each for each in _of_driver(error).args[:1] if type(each) is int), None)
+    code = number or _state(error)
+    if code in (None, "40001"):
+        found = re.search(r"holdfast LK(\d+): ", text_of(error))
+    else:
+        found = re.fullmatch(r"(?:LK|31)(0\d\d)", str(code))
+    return f"LK{found[1]}" if found else None
+
+
+def _lacks_schema(error: Exception) -> bool:
+    """A server may translate its message, but not the name in it."""
+    line = text_of(error).partition("\n")[0]
+    is_missing = _has_code(error, ("42883", "42P01", "42703", "42704"), (1305, 1146, 1932)) or "no such table" in line
+    return is_missing and "holdfast_" in line
+
+
 def raise_if_refusal(error: Exception, name: str) -> None:
-    text = text_of(error)
-    if "holdfast LK012" in text:  # a protected table has refused the work's own write, in a deferred trigger
+    text, code = text_of(error), _refusal_code(error)
+    if code == "LK012":  # a protected table has refused the work's own write, in a deferred trigger
         return
-    if "holdfast LK003: this key has no open mark" in text:
+    if (code == "LK003" and "no open mark" in text) or (is_missing_savepoint(error) and "holdfast_" in text):
         raise TransactionError(f"the transaction of {name!r} was rolled back inside its block") from error
-    if "holdfast LK010" in text:
+    if code == "LK010":
         raise TransactionError(
             f"the transaction of {name!r} was ended inside its block, or the block has changed its own mark; leave "
             "commit and rollback to the with statement, and let database errors propagate (LK010)"
         ) from error
-    if found := re.search(r"holdfast (LK\d+): (.*)", text):
-        raise _CLASSES.get(found[1], Error)(f"the guard of {name!r} says: {found[2]} ({found[1]})") from error
+    if code:
+        reason = text.partition(f"holdfast {code}: ")[2].partition("\n")[0]
+        raise _CLASSES.get(code, Error)(f"the guard of {name!r} says: {reason} ({code})") from error
     if _has_code(error, (), (1449,)):
         raise TransactionError(f"{text}; create that account, and grant it rights on this database") from error
-    if re.search(r"no such table: \S*holdfast_|holdfast_.* does(n't| not) exist", text):
+    if _lacks_schema(error):
         raise TransactionError(
             "this database has no guards, or those of an older version; run holdfast.install_guards(db) once, "
             "or migrate the app holdfast.django"
@@ -102,7 +122,8 @@ def _has_code(error: BaseException, states: tuple[str, ...], numbers: tuple[int,
 
 def is_missing_routine(error: Exception) -> bool:
     """Return whether a routine does not exist, or is not granted."""
-    return _has_code(error, ("42883", "42501"), (1305, 1370))
+    is_savepoint = "SAVEPOINT holdfast_" in text_of(error)  # MySQL has the same number for that
+    return _has_code(error, ("42883", "42501"), (1305, 1370)) and not is_savepoint
 
 
 def is_missing_savepoint(error: BaseException) -> bool:

@@ -61,7 +61,7 @@ final class OnceIn {
             return done;
         } catch (HoldfastException e) {
             if (opening.hasOverflowed(e)) return tryOnce(mark.hexKey());
-            if (!open.isMissingIn(e)) throw e;
+            if (!SqlErrors.isMissingRoutine(e)) throw e;
         }
         if (!database.isMysql) savepoint.rollBack();
         byte[] done = tryOnce(mark.hexKey());

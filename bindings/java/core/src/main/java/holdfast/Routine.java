@@ -2,7 +2,6 @@
 package holdfast;
 
 import java.sql.Connection;
-import java.sql.SQLException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
@@ -41,18 +40,11 @@ record Routine(String name, DataSource source, Connection connection) {
         try {
             return call.get();
         } catch (HoldfastException e) {
-            if (!isMissingIn(e)) throw e;
+            if (!SqlErrors.isMissingRoutine(e)) throw e;
         }
         T result = older.get();
         noteMissing();
         return result;
-    }
-
-    /** Tells whether a call has failed because this routine does not exist, or is not granted. */
-    boolean isMissingIn(HoldfastException error) {
-        return error.getCause() instanceof SQLException cause
-                && SqlErrors.numberOf(cause).matches("1305|1370|42883|42501")
-                && String.valueOf(cause.getMessage()).contains(name);
     }
 
     private Place place() {

@@ -7,6 +7,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Gives Holdfast's codes to the errors of a database. */
@@ -16,8 +17,11 @@ final class SqlErrors {
     private static final String TAKE_OVER =
             "; if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, "
                     + "lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md";
+    private static final String INSTALL = "; call installGuards(), or apply the output of 'holdfast schema --guards' to this database";
+    private static final String GRANT = "; install the guards, and grant this account the rights that docs/guards.md lists";
+    private static final Pattern OWN_CODE = Pattern.compile("holdfast (LK\\d+)");
 
-    /** Its pattern is sought in the error's number or SQLSTATE, a space, and its message. */
+    /** Its pattern is sought in the error's {@link #codeOf code}, a space, and its message. */
     private record Refusal(Pattern pattern, String code, String advice) {
         Refusal(String pattern, String code, String advice) {
             this(Pattern.compile(pattern), code, advice);
@@ -25,35 +29,37 @@ final class SqlErrors {
     }
 
     private static final List<Refusal> REFUSALS = List.of(
-            new Refusal("holdfast LK00[125]", "HF_STALE", ""),
+            new Refusal("^LK00[125]", "HF_STALE", ""),
             new Refusal("^(55P03|1205) .*take-over", "HF_BUSY", NAME_IN_USE),
             new Refusal("^(55P03|1205) ", "HF_BUSY", NAME_IN_USE + TAKE_OVER),
-            new Refusal("holdfast LK0(04|10|11|14|15)", "HF_ETRANSACTION", ""),
+            new Refusal("^LK0(04|10|11|14|15)", "HF_ETRANSACTION", ""),
+            new Refusal("^(42P01|1146) ", "HF_EREFUSED", INSTALL),
+            new Refusal("^1142 ", "HF_EREFUSED", GRANT),
             new Refusal("^1449 ", "HF_EREFUSED", "; create that account, and grant it rights on this database"),
             new Refusal(
                     "^(25006|1792) |^S1009 Connection is read-only",
                     "HF_ETRANSACTION",
                     "; guards and marks are writes, so use a transaction that is not read-only, on the primary"),
             new Refusal(
-                    "no open mark|^25P0|^3B001|^1305 .*SAVEPOINT",
+                    "^LK003 .*no open mark|^25P0|^3B001|^1305 .*SAVEPOINT",
                     "HF_ETRANSACTION",
                     "; no transaction is open, or it has failed or was ended by the work"),
-            new Refusal("holdfast LK003", "HF_EINVALID", ""),
+            new Refusal("^LK003", "HF_EINVALID", ""),
             new Refusal(
                     "^(42883|1305) ",
                     "HF_ETRANSACTION",
-                    "; call installGuards(), or apply the output of 'holdfast schema --guards' to this database"),
+                    INSTALL),
             new Refusal(
                     "^(42501|1370) ",
                     "HF_ETRANSACTION",
-                    "; install the guards, and grant this account the rights that docs/guards.md lists"));
+                    GRANT));
 
     private SqlErrors() {}
 
     /** Translates the error of one of Holdfast's own statements. */
     static HoldfastException translate(SQLException error) {
         if (isConflict(error)) return HoldfastException.of("HF_RETRY", firstLine(error) + REPEAT, error);
-        String text = numberOf(error) + " " + error.getMessage();
+        String text = codeOf(error) + " " + error.getMessage();
         for (Refusal refusal : REFUSALS) {
             if (refusal.pattern().matcher(text).find()) {
                 return HoldfastException.of(refusal.code(), firstLine(error) + refusal.advice(), error);
@@ -69,7 +75,7 @@ final class SqlErrors {
 
     /** Tells whether this error stems from a refusal of Holdfast's schema, such as LK012. */
     static boolean isRefusal(Throwable error, String code) {
-        return find(error, cause -> String.valueOf(cause.getMessage()).contains("holdfast " + code)) != null;
+        return find(error, cause -> codeOf(cause).equals(code)) != null;
     }
 
     /** Tells whether this error stems from the loss of an open connection. */
@@ -82,6 +88,20 @@ final class SqlErrors {
         return String.valueOf(error.getSQLState()).matches("57P01|0800[0367]|08S01")
                 || numberOf(error).matches("1927|2006|2013")
                 || firstLine(error).contains("server conn crashed");
+    }
+
+    /** Tells whether a routine does not exist, or is not granted. MySQL has the same number for a savepoint. */
+    static boolean isMissingRoutine(HoldfastException error) {
+        return error.getCause() instanceof SQLException cause
+                && numberOf(cause).matches("1305|1370|42883|42501")
+                && !firstLine(cause).contains("SAVEPOINT holdfast_");
+    }
+
+    /** Returns the schema's code, such as LK001, or else the server's. A wrapper may have kept only the message. */
+    private static String codeOf(SQLException error) {
+        Matcher own = OWN_CODE.matcher(String.valueOf(error.getMessage()));
+        if (error.getErrorCode() == 0 && error.getSQLState() == null && own.find()) return own.group(1);
+        return numberOf(error).replaceFirst("^31(0\\d\\d)$", "LK$1");
     }
 
     /** Returns MySQL's number of the error, or else its SQLSTATE. */

@@ -30,10 +30,14 @@ class ResultsTest {
     record Receipt(long id, String name) {}
 
     static Stream<Named<JsonNode>> vectors() throws IOException {
-        Path file = Path.of("tests/clients/vectors/results.json");
+        return readVectors("results");
+    }
+
+    static Stream<Named<JsonNode>> readVectors(String kind) throws IOException {
+        Path file = Path.of("tests/clients/vectors", kind + ".json");
         if (!Files.exists(file)) file = Path.of("../../..").resolve(file); // Maven runs in the module
-        JsonNode results = MAPPER.readTree(Files.readString(file)).get("results");
-        return results.valueStream().map(vector -> Named.of(vector.get("name").asString(), vector));
+        JsonNode vectors = MAPPER.readTree(Files.readString(file)).get(kind);
+        return vectors.valueStream().map(vector -> Named.of(vector.get("name").asString(), vector));
     }
 
     /** Returns null if the vector has no such value. */

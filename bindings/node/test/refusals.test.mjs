@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: MIT
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { lacksRoutine, translateRefusal } from '../dist/sql/refusals.js';
+import { noteEnded } from '../dist/transaction/ended.js';
+import { readVectors } from './vectors.mjs';
+
+function driverError({ dialect, sqlstate, number, message }) {
+  const members = dialect === 'mysql' ? { errno: number, sqlState: sqlstate } : { code: sqlstate, severity: 'ERROR' };
+  return Object.assign(new Error(message), members);
+}
+
+for (const vector of readVectors('errors.json').errors) {
+  test(`the vector of ${vector.dialect}: ${vector.name}`, () => {
+    const cause = driverError(vector);
+    const error = translateRefusal(cause);
+    assert.equal(error === cause ? null : error.code, vector.no_code_in?.includes('node') ? null : vector.code);
+    const text = error.message.toLowerCase();
+    if (vector.advice && error !== cause) assert.ok(text.includes(vector.advice), text);
+    if (vector.wrong_advice) assert.ok(!text.includes(vector.wrong_advice), text);
+    assert.equal(lacksRoutine(error), vector.next === 'fall back');
+    noteEnded(error);
+    assert.equal(error.message.includes('may have ended'), vector.next === 'note take-over');
+  });
+}
