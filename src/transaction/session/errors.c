@@ -122,7 +122,7 @@ static int report_timeout(const hf__sql_error *error, hf_error *err)
     if (!is_sqlite(error, SQLITE_BUSY) && !says(error, "take-over"))
         snprintf(err->text + len, sizeof err->text - len,
                  "; if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, "
-"lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md");
+                 "lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md");
     return HF_BUSY;
 }
 

@@ -11,8 +11,8 @@ typedef struct hf__session {
     void          *connection;
     hf_reply       reply; /* of the last statement */
     hf_error       err;
-    hf__occupancy *occupancy; /* on SQLite, while the open transaction is this call's own */
-    int64_t exposed_us; /* since when take-over can end the open transaction, or HF_NEVER_US */
+    hf__occupancy *occupancy;  /* on SQLite, while the open transaction is this call's own */
+    int64_t        exposed_us; /* since when take-over can end the open transaction, or HF_NEVER_US */
 } hf__session;
 
 /* Refuses a connection that is inside a transaction. Call hf__session_end() in any case. */

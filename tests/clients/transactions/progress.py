@@ -6,7 +6,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from mistakes import CLOSING, OPENING
+from mistakes import CLOSING, COMMIT, OPENING
 from trial import Wrong
 from worker import Refused, Stuck
 
@@ -14,6 +14,7 @@ LEASE_S, SILENCE_S = 3, 1
 BOUND_S = 45  # for a correct call, from the start of the fault
 LEASE, WAIT = f"lease={1000 * LEASE_S}", f"wait={1000 * BOUND_S}"
 WRITE = rb"(?i)update\s+\S*account"
+ENDED = "it may have ended this transaction"
 
 
 def with_take_over(function, **arguments):
@@ -69,12 +70,46 @@ def holder_freezes(trial, form=None):
     blocked_s = time.monotonic() - began
     victim.signal(signal.SIGCONT)
     victim.resume()
-    if victim.finish().ok:
+    if (woken := victim.finish()).ok:
         raise Wrong("a holder reports a success after its transaction was ended")
     trial.judge_each([outcome])
     if trial.database.dialect == "mysql" and "take-over has ended" not in later.log()[logged:]:
         raise Refused("no warning says what was ended")
+    if form != "joined":  # there, the application sends its statements and its commit without Holdfast
+        require_note(woken, victim.log() if trial.bench.language == "go" else "")
     return blocked_s
+
+
+def require_note(outcome, log=""):
+    """Go returns the work's very error, and logs the note."""
+    if ENDED not in outcome.text + log:
+        raise Refused(f"the ended holder does not mention take-over: {outcome.code} {outcome.text}")
+
+
+def request_never_arrives(trial, pattern):
+    """The holder is ended while its close or its commit is on the way."""
+    victim, later = workers_for_a_fault(trial)
+    trap = victim.proxy.set_trap(pattern, holds_reply=False, after=WRITE)
+    victim.start(trial.lock, *trial.payment)
+    victim.await_state(trap.sprung.is_set)
+    trial.take_lock_away()
+    outcome = finish_in_time(later, trial.lock, *trial.payment)
+    trap.opened.set()
+    require_note(victim.finish())
+    trial.judge_each([outcome])
+
+
+def cut_without_a_lock(trial):
+    """Only on PostgreSQL can take-over end a transaction that has just a key."""
+    victim = trial.bench.new_worker()
+    victim.start(trial.key, *trial.payment, "pause")
+    victim.await_pause()
+    time.sleep(SILENCE_S + 0.1)
+    victim.proxy.cut()
+    victim.resume()
+    outcome = victim.finish()
+    if outcome.ok or (ENDED in outcome.text) != (trial.database.dialect == "postgresql"):
+        raise Refused(f"{outcome.code} {outcome.text}")
 
 
 def busy_error_advises(trial):
@@ -136,6 +171,9 @@ def cells_of(bench):
     if bench.database.dialect == "postgresql":
         yield "dead-without-a-lock", "transact", dies(terms=lambda t: [t.key])
     yield "frozen-holder", "transact", with_take_over(holder_freezes)
+    for step, pattern in ("close", CLOSING), ("commit", COMMIT + rb"|holdfast_commit\("):
+        yield f"ended-in-the-{step}", "transact", with_take_over(request_never_arrives, pattern=pattern)
+    yield "ended-without-a-lock", "transact", with_take_over(cut_without_a_lock)
     if bench.language != "c":
         form = "joined" if can_take_over_in_a_join(bench) else "transact"
         yield "frozen-in-a-join", form, with_take_over(holder_freezes, form="joined")

@@ -13,7 +13,9 @@ interface ServerError {
 const CONFLICT = /^(40001|40P01|1213|1020|LK008)$/;
 const NO_TRANSACTION = 'no transaction is open, or the work has ended it';
 const NAME_IN_USE = 'another transaction uses this name, and is slow or frozen';
-const TAKE_OVER = 'if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, ' + 'lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md';
+const TAKE_OVER =
+  'if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, ' +
+  'lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md';
 export const UPGRADE = "call installGuards(), or apply the output of 'holdfast schema --guards' to this database";
 
 const REFUSALS: [codes: RegExp, code: string, remedy?: string][] = [

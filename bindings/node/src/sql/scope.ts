@@ -104,7 +104,8 @@ export class GuardScope extends Scope {
     } catch (error) {
       if (!hasCode(error, 'HF_BUSY')) throw explainRollback(error);
     }
-    for (const stamp of this.terms.stamps.toSorted()) await run(this.session, `CALL holdfast_join_v2('${stamp}', 0, false)`);
+    for (const stamp of this.terms.stamps.toSorted())
+      await run(this.session, `CALL holdfast_join_v2('${stamp}', 0, false)`);
     return open();
   }
 }

@@ -5,11 +5,13 @@ import { codeOf, messageOf } from '../sql/refusals';
 
 export const SHORTEST_SILENCE = 1000;
 
-const NOTE = 'if take-over is on, it may have ended this transaction because it was silent: see docs/operation/take-over.md';
+const NOTE =
+  'if take-over is on, it may have ended this transaction because it was silent: see docs/operation/take-over.md';
 
 const SERVER_CODES = /^(57P01|0800[0367]|1927|2006|2013)$/;
 /** Those of mysql2, mariadb, postgres.js and Prisma. */
-const DRIVER_CODES = /^(PROTOCOL_CONNECTION_LOST|ER_CMD_CONNECTION_CLOSED|ER_SOCKET_UNEXPECTED_CLOSE|CONNECTION_CLOSED|P1017)$/;
+const DRIVER_CODES =
+  /^(PROTOCOL_CONNECTION_LOST|ER_CMD_CONNECTION_CLOSED|ER_SOCKET_UNEXPECTED_CLOSE|CONNECTION_CLOSED|P1017)$/;
 /** PgBouncer, pg and mysql2 have no codes for these. */
 const WORDS = /server conn crashed|Connection terminated unexpectedly|error and is not queryable|is in closed state/;
 

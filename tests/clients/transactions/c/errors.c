@@ -23,10 +23,10 @@ static bool has(json_t *vector, const char *name, const char *text)
 
 static void check(json_t *vector)
 {
-    bool has_code = !has(vector, "code", "") && strchr(text_of(vector, "no_code_in"), 'c') == NULL;
-    int number = (int)json_integer_value(json_object_get(vector, "number"));
+    bool          has_code = !has(vector, "code", "") && strchr(text_of(vector, "no_code_in"), 'c') == NULL;
+    int           number = (int)json_integer_value(json_object_get(vector, "number"));
     hf__sql_error error;
-    hf_error err;
+    hf_error      err;
 
     printf("%s: %s\n", text_of(vector, "dialect"), text_of(vector, "name"));
     hf__sql_error_set(&error, text_of(vector, "sqlstate"), number, text_of(vector, "message"));

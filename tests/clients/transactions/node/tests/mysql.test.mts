@@ -55,6 +55,25 @@ for (const target of targets.filter(({ isMysql }) => isMysql)) {
       assert.equal(await guarded(db, isPermitted), true);
     });
 
+    test("a guard in an ORM's transaction names the step that ends a silent holder", async (t) => {
+      const { url, db } = await newDatabase(t);
+      await db.raw('CALL holdfast_take_over(1)');
+      const name = newName();
+      const silent = await createConnection(url);
+      t.after(() => silent.destroy());
+      await silent.beginTransaction();
+      const earlier = await store.lock(name);
+      await earlier.guard(silent);
+      await earlier.release();
+
+      const later = await store.lock(name);
+      t.after(() => later.release());
+      const guard = () => db.transaction((trx) => later.guard(trx));
+      await refused(guard(), 'HF_BUSY', /is on, but needs CALL holdfast_end_silent.*frozen$/);
+      await db.raw('CALL holdfast_end_silent(?)', [later.stamps.join()]);
+      await guard();
+    });
+
     test('the rights of 0.5.0 are enough', async (t) => {
       const { name, url, db } = await newDatabase(t);
       const account = `${name}@'127.0.0.1'`;

@@ -17,8 +17,10 @@ final class SqlErrors {
     private static final String TAKE_OVER =
             "; if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, "
                     + "lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md";
-    private static final String INSTALL = "; call installGuards(), or apply the output of 'holdfast schema --guards' to this database";
-    private static final String GRANT = "; install the guards, and grant this account the rights that docs/guards.md lists";
+    private static final String INSTALL =
+            "; call installGuards(), or apply the output of 'holdfast schema --guards' to this database";
+    private static final String GRANT =
+            "; install the guards, and grant this account the rights that docs/guards.md lists";
     private static final Pattern OWN_CODE = Pattern.compile("holdfast (LK\\d+)");
 
     /** Its pattern is sought in the error's {@link #codeOf code}, a space, and its message. */
@@ -45,14 +47,8 @@ final class SqlErrors {
                     "HF_ETRANSACTION",
                     "; no transaction is open, or it has failed or was ended by the work"),
             new Refusal("^LK003", "HF_EINVALID", ""),
-            new Refusal(
-                    "^(42883|1305) ",
-                    "HF_ETRANSACTION",
-                    INSTALL),
-            new Refusal(
-                    "^(42501|1370) ",
-                    "HF_ETRANSACTION",
-                    GRANT));
+            new Refusal("^(42883|1305) ", "HF_ETRANSACTION", INSTALL),
+            new Refusal("^(42501|1370) ", "HF_ETRANSACTION", GRANT));
 
     private SqlErrors() {}
 

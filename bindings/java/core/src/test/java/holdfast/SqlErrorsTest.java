@@ -33,7 +33,8 @@ class SqlErrorsTest {
     @MethodSource("vectors")
     void theCodeAndTheAdvice(JsonNode vector) {
         HoldfastException error = errorOf(vector);
-        boolean hasCode = vector.hasNonNull("code") && !textOf(vector, "no_code_in").contains("java");
+        boolean hasCode =
+                vector.hasNonNull("code") && !textOf(vector, "no_code_in").contains("java");
         assertEquals(hasCode ? textOf(vector, "code") : "HF_EREFUSED", error.code());
         String text = error.getMessage().toLowerCase(Locale.ROOT);
         assertTrue(text.contains(textOf(vector, "advice")), text);
