@@ -4,8 +4,11 @@ package holdfast
 
 import (
 	"context"
+	"regexp"
 	"sync/atomic"
 )
+
+var missingFunction = regexp.MustCompile(`^(42883|42501)|holdfast_open\(.*\) does not exist|denied for function`)
 
 // hasMissedOpen makes later calls look for holdfast_open first, because PostgreSQL would log each failed call. The
 // answer cannot be kept, since a transaction does not tell which database it belongs to.
@@ -18,7 +21,7 @@ func (m *mark) openOnPostgres(ctx context.Context, args []any) (answer string, e
 		}
 	}
 	err = m.tx.queryRow(ctx, "SELECT holdfast_open($1, '-', $2, $3, $4, $5)", args...).Scan(&answer)
-	if !isMissingRoutine(err) {
+	if err == nil || !missingFunction.MatchString(codeOrText(err)) {
 		return answer, translate(err)
 	}
 	hasMissedOpen.Store(true)

@@ -11,19 +11,13 @@ import (
 	"time"
 )
 
-// missingRoutine also has the servers' words, because the error of an application's own adapter may have no code.
-var missingRoutine = regexp.MustCompile(`^(42883|42501)|(?i:error) (1305|1370)\b|` +
-	`holdfast_\w+(\(.*\))? does not exist|execute command denied|denied for function`)
+// missingRoutine also has MySQL's words, because the error of an application's own adapter may have no code.
+var missingRoutine = regexp.MustCompile(`(?i:error) (1305|1370)\b|holdfast_\w+ does not exist|execute command denied`)
 
-// isMissingRoutine reports whether the server lacks the routine that was called, or the account may not call it.
+// isMissingRoutine reports whether MySQL lacks the routine that was called, or the account may not call it. A missing
+// savepoint has the same number.
 func isMissingRoutine(err error) bool {
-	if err == nil || strings.Contains(err.Error(), "SAVEPOINT holdfast_") { // MySQL has the same number for that
-		return false
-	}
-	if code := serverCode(err); code != "" {
-		return missingRoutine.MatchString(code)
-	}
-	return missingRoutine.MatchString(err.Error())
+	return err != nil && missingRoutine.MatchString(codeOrText(err)) && !strings.Contains(err.Error(), "SAVEPOINT ")
 }
 
 var warnOfOutdated = sync.OnceFunc(func() {

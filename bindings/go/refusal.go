@@ -75,6 +75,13 @@ func codeAndText(err error) string {
 	return strings.TrimSpace(code + " " + err.Error())
 }
 
+func codeOrText(err error) string {
+	if code := serverCode(err); code != "" {
+		return code
+	}
+	return err.Error()
+}
+
 // refusalCode returns the code of a refusal of the schema, such as LK001, or "". It reads the text only if the error
 // has no code, as that of an application's own adapter may not.
 func refusalCode(err error) string {

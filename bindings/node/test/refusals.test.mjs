@@ -19,7 +19,15 @@ for (const vector of readVectors('errors.json').errors) {
     if (vector.advice && error !== cause) assert.ok(text.includes(vector.advice), text);
     if (vector.wrong_advice) assert.ok(!text.includes(vector.wrong_advice), text);
     assert.equal(lacksRoutine(error), vector.next === 'fall back');
-    noteEnded(error);
+    noteEnded(error, false);
     assert.equal(error.message.includes('may have ended'), vector.next === 'note take-over');
   });
 }
+
+test("the work's other sockets are no sign of take-over", () => {
+  for (const isOfWork of [true, false]) {
+    const error = Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' });
+    noteEnded(error, isOfWork);
+    assert.equal(error.stack.includes('take-over'), !isOfWork);
+  }
+});

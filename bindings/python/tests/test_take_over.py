@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """The forms that only Python has end the transaction of a silent holder too."""
 
+import asyncio
 from contextlib import contextmanager
 
 import pytest
@@ -8,7 +9,9 @@ import pytest
 import holdfast
 from async_databases import DEPOSIT, opened, run, through
 from databases import only, scratch
-from support import PATIENCE, in_loop
+from support import PATIENCE, in_loop, variants
+
+ENDED = "it may have ended this transaction"
 
 
 @contextmanager
@@ -21,12 +24,12 @@ def behind_a_silent_holder(usual, local, name, form=lambda db, lock: lock.transa
         silent.deposit()
         local.break_lock(name)
         yield bank
-        with pytest.raises(Exception, match=r"(?i)connection|server|ended"):
+        with pytest.raises(Exception, match=ENDED):
             transaction.__exit__(None, None, None)
         assert bank.balance == 1
 
 
-@only("psycopg-plain", "pymysql-session")
+@only("psycopg-plain", "psycopg2-plain", "pymysql-session")
 def test_a_periodic_job_in_the_database(bank, local, name):
     def job(db, lock):
         return holdfast.once_in(db, name, every="360d", lock=lock, within=PATIENCE)
@@ -57,3 +60,29 @@ async def test_the_async_forms(bank, way, local, name):
                 if is_joined:
                     await local.lock(name).join_async(db, within=PATIENCE)
                 await run(db, DEPOSIT)
+
+
+@through("asyncpg-plain", "asyncpg-session", "psycopg-plain", "asyncmy-plain", "aiomysql-session")
+@pytest.mark.parametrize("pause_s", variants(0.2, 0))
+@pytest.mark.parametrize("goes_on", [True, False])
+@in_loop
+async def test_an_ended_async_holder_mentions_take_over(bank, way, local, name, goes_on, pause_s):
+    def take_over():
+        local.break_lock(name)
+        with local.lock(name).transaction(later.db, within=PATIENCE):
+            later.deposit()
+
+    async def work(db):
+        async with local.lock(name).transaction(db):
+            await run(db, DEPOSIT)
+            await asyncio.get_running_loop().run_in_executor(None, take_over)
+            await asyncio.sleep(pause_s)  # asyncpg has another error once it has read the socket's end
+            if goes_on:
+                await run(db, DEPOSIT)
+
+    with scratch(bank) as later:
+        later.outside(f"{'CALL' if bank.dialect == 'mysql' else 'SELECT'} holdfast_take_over(1)")
+        async with opened(later, way) as db:
+            with pytest.raises(Exception, match=ENDED):
+                await work(db)
+        assert later.balance == 1

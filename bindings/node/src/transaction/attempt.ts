@@ -82,7 +82,8 @@ export class Attempt {
   /** On MySQL, take-over ends only holders of locks. */
   #withNote(error: unknown): unknown {
     const canBeEnded = this.#session?.dialect === 'postgresql' || this.#terms.stamps.length > 0;
-    if (canBeEnded && this.hasWorkBegun && Date.now() - this.#openedAt >= SHORTEST_SILENCE) noteEnded(error);
+    const wasOpenLongEnough = this.hasWorkBegun && Date.now() - this.#openedAt >= SHORTEST_SILENCE;
+    if (canBeEnded && wasOpenLongEnough) noteEnded(error, error === this.#failure?.error);
     return error;
   }
 

@@ -24,7 +24,7 @@ from .drivers import (
     savepoint_statements,
     undoing,
 )
-from .refusals import is_missing_savepoint, refuse_early_end, refuse_other_task
+from .refusals import is_missing_savepoint, refuse_closed, refuse_early_end, refuse_other_task
 from .uncommitted import Ends
 
 
@@ -102,6 +102,11 @@ class Asyncpg(AsyncDriver):
 
     def can_commit(self) -> bool:
         return not self.connection.is_closed() and bool(self.connection.is_in_transaction())
+
+    def end_block(self) -> None:
+        if self.connection.is_closed():  # this driver notices that between two statements
+            refuse_closed()
+        super().end_block()
 
     @asynccontextmanager
     async def _transaction(self) -> AsyncIterator[None]:

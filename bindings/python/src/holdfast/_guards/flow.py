@@ -81,6 +81,7 @@ class Flow:
     _obstacle: str | None = None  # why a join on MySQL could not take over
     has_started_over = False
     has_guard = False
+    has_begun_block = False
     may_have_committed = False  # although the commit has raised
 
     def __init__(
@@ -273,7 +274,7 @@ class Flow:
     def note_take_over(self, error: BaseException) -> None:
         """Let an error of the block or of its commit say if take-over can be its cause."""
         can_be_ended = self.database.dialect == "postgresql" or (self.database.dialect == "mysql" and self.has_guard)
-        if can_be_ended and now_ms() - self.started_ms >= take_over.SHORTEST_SILENCE_MS:
+        if can_be_ended and self.has_begun_block and now_ms() - self.started_ms >= take_over.SHORTEST_SILENCE_MS:
             take_over.note_ended(error)
 
     async def _may_start_over(self, error: Exception, tries: int) -> bool:

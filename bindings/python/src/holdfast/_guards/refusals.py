@@ -13,6 +13,8 @@ from .._errors import Done, Error, InvalidArgument, Mismatch, SerializationFailu
 ROLLED_BACK = ((1213,), (1020,))  # MySQL's errors for a deadlock, and for an outdated snapshot
 TIMEOUTS_ROLL_BACK = "SELECT @@innodb_rollback_on_timeout"
 _WRAPPERS_MAX = 16  # the causes of an exception may form a circle
+_CLOSED = "the guarded transaction was ended inside its block, because its connection was closed; repeat the call"
+_CLOSED_IN_DRIVER = re.compile(r"connection .*(closed|released back to the pool)|^\(?0\b")  # 0 is PyMySQL's number
 _EVENTS_MODULE = "sqlalchemy.event.attr"
 
 _CLASSES: dict[str, type[Error]] = {
@@ -43,6 +45,10 @@ def refuse_early_end() -> NoReturn:
         "the guarded transaction failed or was ended inside its block, or in a hook before its commit; "
         "leave commit and rollback to the with statement, and let database errors propagate"
     )
+
+
+def refuse_closed() -> NoReturn:
+    raise TransactionError(_CLOSED)
 
 
 def refuse_other_task() -> NoReturn:
@@ -199,6 +205,8 @@ def is_timeout(error: Exception) -> bool:
 
 def is_lost_connection(error: BaseException) -> bool:
     """PgBouncer has one SQLSTATE for all its errors, and a driver has none for what it notices by itself."""
+    if isinstance(error, Error):
+        return error.args == (_CLOSED,)
     if _has_code(error, ("57P01", "08000", "08003", "08006", "08007"), (1927, 2006, 2013)):
         return True
     if _state(error):
@@ -206,4 +214,6 @@ def is_lost_connection(error: BaseException) -> bool:
     kind = type(_of_driver(error))
     if kind.__module__.startswith("psycopg") and kind.__name__ in ("OperationalError", "DatabaseError"):
         return True
-    return kind.__name__ == "InterfaceError" and bool(re.search(r"connection .*closed|^\(?0\b", text_of(error)))
+    if kind.__name__ == "InternalClientError":  # asyncpg has read the server's last error, but not yet the socket's end
+        return "another operation (2)" in text_of(error)
+    return kind.__name__ == "InterfaceError" and bool(_CLOSED_IN_DRIVER.search(text_of(error)))

@@ -41,7 +41,6 @@ class _Scope(Generic[T]):
     _flow: Flow
     _bracket: Bracket
     _is_entered = False
-    _has_begun_block = False
     _is_nested = False  # whether the block is a savepoint in a transaction that was already open
     _must_commit_alone: bool  # whether a second bind of a session is refused
 
@@ -68,7 +67,7 @@ class _Scope(Generic[T]):
             value = await self._open()
             if saves.is_enabled:
                 self._stop_checks = flow.database.check_saves()
-            self._has_begun_block = True
+            flow.has_begun_block = True
             return value
         except BaseException as error:
             await self.__aexit__(None, error, None)
@@ -84,9 +83,12 @@ class _Scope(Generic[T]):
         await self._bracket.close(stored)
 
     async def _roll_back(self, error: BaseException) -> None:
-        if self._has_begun_block:
-            self._flow.note_take_over(error)
-        await self._flow.end(error)
+        try:
+            await self._flow.end(error)
+        except Exception as failure:
+            self._flow.note_take_over(failure)
+            raise
+        self._flow.note_take_over(error)
         self._flow.explain(error)
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:

@@ -6,12 +6,13 @@ from __future__ import annotations
 import logging
 import re
 
+from .._errors import Error
 from .drivers import Database, first_row
 from .refusals import is_lost_connection, text_of, with_wrapped
 from .statements import statement, to_bytes
 
 SHORTEST_SILENCE_MS = 1000
-_DATABASE_ERRORS = ("DatabaseError", "InterfaceError", "DBAPIError", "PostgresError")
+_DATABASE_ERRORS = ("DatabaseError", "InterfaceError", "DBAPIError", "PostgresError", "InternalClientError")
 _ENDED = "if take-over is on, it may have ended this transaction because it was silent: see docs/operation/take-over.md"
 _HINT = (
     "if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, "
@@ -38,7 +39,7 @@ def _is_loss_with_message(error: BaseException) -> bool:
     """The arguments of an application's own exception may mean anything, so that is left alone."""
     is_of_database = any(kind.__name__ in _DATABASE_ERRORS for kind in type(error).__mro__)
     has_message = bool(error.args) and isinstance(error.args[-1], str)
-    return is_of_database and has_message and is_lost_connection(error)
+    return (is_of_database or isinstance(error, Error)) and has_message and is_lost_connection(error)
 
 
 def warn_of(text: str) -> None:

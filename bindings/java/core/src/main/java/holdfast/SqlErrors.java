@@ -79,11 +79,12 @@ final class SqlErrors {
         return find(error, SqlErrors::reportsLoss) != null;
     }
 
-    /** PgBouncer has one SQLSTATE for all its errors. */
+    /** PgBouncer has one SQLSTATE for all its errors, and HikariCP has none for a connection that it has dropped. */
     private static boolean reportsLoss(SQLException error) {
         return String.valueOf(error.getSQLState()).matches("57P01|0800[0367]|08S01")
                 || numberOf(error).matches("1927|2006|2013")
-                || firstLine(error).contains("server conn crashed");
+                || firstLine(error).contains("server conn crashed")
+                || (error.getSQLState() == null && firstLine(error).equals("Connection is closed"));
     }
 
     /** Tells whether a routine does not exist, or is not granted. MySQL has the same number for a savepoint. */

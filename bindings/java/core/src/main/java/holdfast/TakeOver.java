@@ -4,6 +4,7 @@ package holdfast;
 import java.lang.System.Logger.Level;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** The client's part of take-over. MySQL logs nothing about it, and shows a blocker only outside a transaction. */
 final class TakeOver {
@@ -18,7 +19,9 @@ final class TakeOver {
 
     /** Adds a note to the error of a lost connection. The message of another library's error cannot be changed. */
     static void noteEnded(Throwable error) {
-        if (!SqlErrors.isLostConnection(error)) return;
+        // Hibernate's find() may return null after the loss, which then shows only in the failed rollback.
+        boolean showsInRollback = Stream.of(error.getSuppressed()).anyMatch(SqlErrors::isLostConnection);
+        if (!showsInRollback && !SqlErrors.isLostConnection(error)) return;
         if (error instanceof HoldfastException own) own.note = ENDED;
         else error.addSuppressed(HoldfastException.of("HF_EREFUSED", ENDED));
     }
