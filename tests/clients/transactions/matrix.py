@@ -54,7 +54,7 @@ SIDE_ROWS = """
 """.split()
 SIDE_CELLS = (r"terms:|faults:|cases: (done|inside|an?-.*mark)|features: round|mistakes: (swallowed-error|inner-roll)|"
               r"protected: (correct|no-lock|late-error|late-roll)")
-SLOW_CELLS = r"kill-|cut-|dead-(after|in)|period-cron|transfer-"  # each starts a process
+SLOW_CELLS = r"kill-|cut-|ended-(in-the|without)|dead-(after|in)|period-cron|transfer-"  # each starts a process
 # On PostgreSQL, these cells reach no further code of a client.
 LEFT_TO_MARIADB = r"schema of 0.[56]|features: (period|install-beside)|progress: (dead|frozen-in)"
 CROWDS = {"together": settle_together, "silent-holders": pass_silent_holders}
