@@ -47,6 +47,26 @@ static bool prepare_child(const void *arg)
     return setup->netns <= 0 || setns(setup->netns, CLONE_NEWNET) == 0;
 }
 
+static int major_version;
+
+static void read_version(void)
+{
+    FILE *output = popen("redis-server --version", "re");
+
+    if (!output || fscanf(output, "%*[^=]=%d", &major_version) != 1) /* "Redis server v=7.0.15 ..." */
+        die(NULL, "--version names no version");
+    pclose(output);
+}
+
+/* Before version 7, DEBUG is always allowed, and the option that allows it is an error. */
+static bool restricts_debug(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    pthread_once(&once, read_version);
+    return major_version >= 7;
+}
+
 static void launch(redis_server *s)
 {
     const char *argv[MAX_ARGS + 40];
@@ -75,8 +95,6 @@ static void launch(redis_server *s)
                          "16",
                          "--loglevel",
                          "notice",
-                         "--enable-debug-command",
-                         "yes",
                          "--protected-mode",
                          "no"};
     argv[n++] = "redis-server";
@@ -84,6 +102,10 @@ static void launch(redis_server *s)
         argv[n++] = config;
     for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
         argv[n++] = own[i];
+    if (restricts_debug()) {
+        argv[n++] = "--enable-debug-command";
+        argv[n++] = "yes";
+    }
     if (s->setup.tls) {
         argv[n++] = "--tls-port";
         argv[n++] = tls_port;

@@ -45,7 +45,10 @@ def empty_database(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     if DIALECT == "sqlite":
         yield f"sqlite://{folder}/bank"
         return
-    Session(RESOURCE)(f"CREATE DATABASE bank {COLLATIONS[DIALECT]}")
+    admin = Session(RESOURCE)
+    with closing(admin.connection):
+        lacks_icu = DIALECT == "postgresql" and admin.connection.server_version < 150000
+        admin(f"CREATE DATABASE bank {'' if lacks_icu else COLLATIONS[DIALECT]}")
     if "HF_PGBOUNCER" in os.environ:
         yield from behind_pgbouncer(folder)
     else:
