@@ -18,7 +18,7 @@ from test_schema import new_database
 
 import holdfast.alembic
 from databases import Bank, only
-from support import ROOT, variants
+from support import ROOT
 
 APPS = Path(__file__).with_name("apps")
 PAGE = (ROOT / "docs/guide/protect.md").read_text("utf-8")
@@ -31,7 +31,7 @@ SILENCED_SYSTEM_CHECKS = ["admin.E403"]
 """
 
 
-@only(*variants("psycopg-plain", "mysqldb-plain"))
+@only("psycopg-plain", "mysqldb-plain")
 def test_a_django_project(bank):
     def manage(*words):
         command = [sys.executable, "-m", "django", *words, "--settings=settings"]

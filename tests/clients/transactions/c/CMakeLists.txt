@@ -11,7 +11,7 @@ function(hf_transact_test name driver library)
 endfunction()
 
 hf_transact_test(unit-transact-sqlite sqlite3 PkgConfig::SQLITE)
-hf_transact_test(api-transact-postgresql libpq PkgConfig::POSTGRES DB postgresql GUARDS repetition)
+hf_transact_test(api-transact-postgresql libpq PkgConfig::POSTGRES DB postgresql)
 hf_transact_test(api-transact-mysql mysql PkgConfig::MARIADB DB mysql)
 
 if(TARGET test_unit-transact-sqlite)
