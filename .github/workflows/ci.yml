@@ -19,30 +19,13 @@ defaults:
 
 jobs:
   gate:
-    runs-on: ubuntu-latest
-    timeout-minutes: 90
-    container:
-      image: debian:12
-      options: --privileged --init # the tests make network namespaces, mount disks, and leave orphans
-    steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0 # the gate builds the earlier releases
-      - uses: actions/setup-go@v5
-        with:
-          go-version: stable
-          cache: false
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 20
-      - run: env --default-signal .ci/run
-      - uses: actions/upload-artifact@v4
-        if: failure()
-        with:
-          name: logs
-          path: build/ci/*.log
+    uses: ./.github/workflows/tests.yml
+
+  full:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    uses: ./.github/workflows/tests.yml
+    with:
+      plan: --full
 
   # The README's two commands, run by a user who is not root, on a machine that has services and AppArmor.
   # The runner's MySQL conflicts with MariaDB's packages, so only the gate tests that store.
@@ -68,7 +51,7 @@ jobs:
       image: debian:12
       options: --privileged --init
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git curl bzip2 maven default-jdk-headless
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git curl bzip2 maven default-jdk-headless libpython3.11-testsuite
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
@@ -84,7 +67,7 @@ jobs:
         with:
           init-shell: none
       - run: scripts/tools/unpin-libraries
-      - run: env --default-signal .ci/run build quick_transactions python newest_starter servers
+      - run: env --default-signal .ci/run packages build quick_transactions python newest_starter servers
         env:
           NPM_CONFIG_FORCE: "true" # one library's newest release may not yet accept another's
 

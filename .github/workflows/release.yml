@@ -30,7 +30,11 @@ jobs:
           MAVEN_CENTRAL_TOKEN: ${{ secrets.MAVEN_CENTRAL_TOKEN && 'set' }}
           MAVEN_CENTRAL_URL: ${{ vars.MAVEN_CENTRAL_URL }}
 
-  # This job runs many downloaded tools, so it gets no secrets.
+  # These two jobs run many downloaded tools, so they get no secrets.
+  gate:
+    needs: check
+    uses: ./.github/workflows/tests.yml
+
   build:
     needs: check
     runs-on: ubuntu-latest
@@ -63,7 +67,7 @@ jobs:
           retention-days: 30 # as long as a failed job can be run again
 
   upload:
-    needs: build
+    needs: [gate, build]
     runs-on: ubuntu-latest
     timeout-minutes: 90
     environment: release

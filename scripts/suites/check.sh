@@ -128,6 +128,47 @@ check_bank() {
     with_wheel bench/costs/take_over.py --rounds 1
 }
 
+# ---- Other versions, which micromamba fetches (ARGS names the version) ----
+
+# The store, the guards and each language's transactions on MySQL instead of MariaDB. The default is 8.4.
+check_on_mysql() {
+    local version=${1:-8.4}
+    need tests
+    HF_MYSQLD=$(scripts/tools/conda-packages mysql-{server,client}="$version")/bin/mysqld
+    export HF_MYSQLD HF_REAL_MYSQLD=$HF_MYSQLD
+    expect_version "^server $version\b" env -C "$build" tests/lib/with_store mysql /usr/bin/python3 -c '
+import sys, urllib.parse, pymysql
+url = urllib.parse.urlsplit(sys.argv[1])
+print("server", pymysql.connect(host=url.hostname, port=url.port, user=url.username).get_server_info())' @URL@
+    TEST_JOBS=${TEST_JOBS:-$jobs} all_of_ctest "$build" -LE "^$left_out_label\$" \
+        -R '^(conformance|api|api-transact|guards)-mysql|^faults-mysql(-lost-replies|-once)?$'
+    use_own_folder "mysql-$version"
+    check_transactions --quick --mysql
+}
+
+# The gate's tests of the Java client and of the Spring Boot starter. The default is Java 25.
+check_on_java() {
+    local version=${1:-25}
+    JAVA_HOME=$(scripts/tools/conda-packages "openjdk=$version")/lib/jvm
+    export JAVA_HOME HF_JAVA=$JAVA_HOME/bin/java PATH=$JAVA_HOME/bin:$PATH
+    use_own_folder "java-$version"
+    expect_version "^openjdk $version\b" java --version
+    expect_version "^Java version: $version\b" mvn --version
+    check_java --quick
+    check_spring_starter --quick
+}
+
+# The gate's tests of the Node client, and its own tests of transactions. The default is Node 24.
+check_on_node() {
+    local version=${1:-24}
+    PATH=$(scripts/tools/conda-packages "nodejs=$version")/bin:$PATH
+    PATH=$(scripts/tools/client-tools)
+    use_own_folder "node-$version"
+    expect_version "^v$version\b" node --version
+    check_node --quick
+    check_transactions --own-tests --rows node/
+}
+
 # ---- Compatibility ----
 
 # Each earlier release on the same store as this build. With --quick, only on SQLite.
@@ -215,6 +256,7 @@ check_symbols() {
 check_gate() {
     need tools
     PATH=$(scripts/tools/client-tools)
+    [ "${1:-}" != --quick ] || set -- -k 'test_verdicts or stale_lock_file'
     all_of_pytest /usr/bin/python3 -B -m pytest -q -p no:cacheprovider tests/gate "$@"
 }
 

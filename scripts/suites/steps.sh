@@ -58,6 +58,22 @@ need_peers() {
     done
 }
 
+# pattern, command... Prints the line of the command's output that names the version, and fails if there is none.
+expect_version() {
+    quietly "${@:2}"
+    grep -E "$1" "$scratch/output" ||
+        { cat "$scratch/output"; echo "the version that '${*:2}' reports (above) does not match '$1'"; return 1; }
+}
+
+# name. The following steps build their clients in a folder of their own, so that they can run beside the usual suites.
+use_own_folder() {
+    need tools tests wheel
+    rm -rf "$build/versions/$1"
+    mkdir -p "$build/versions/$1"
+    ln -s "$build"/{cli,examples,src,tests,wheel} "$build/versions/$1"
+    build=$build/versions/$1
+}
+
 # Runs a Python script with this build's wheel installed.
 with_wheel() {
     need tests wheel

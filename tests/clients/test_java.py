@@ -14,6 +14,8 @@ import pytest
 from workers import CLASSES, CLIENTS, COMMANDS, HOLDFAST, JAVA, QUICK, ROOT, Refused, Worker, is_gone, until
 
 JAVAS = sorted({os.path.realpath(path) for path in glob.glob("/usr/lib/jvm/*/bin/java")}) or ["java"]
+if "HF_JAVA" in os.environ:  # make check T=on-java
+    JAVAS = [os.environ["HF_JAVA"]]
 slow = pytest.mark.slow
 
 
@@ -64,7 +66,6 @@ def test_java_is_formatted(run):
     run(*maven("spotless:check"))
 
 
-@slow
 @pytest.mark.parametrize("kind", ["postgresql", "mysql"])
 def test_java_with_spring(run, database, kind):
     run("java", f"-Durl={database(kind).url}", *junit("-c", "SpringTest"))
