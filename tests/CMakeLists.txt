@@ -18,9 +18,9 @@
 #
 # One more label says when a test runs. `make test` runs those with "short", which HF_SHORT_TESTS names below. The gate
 # adds those with "medium", which is the default. LONG gives the label "long", and leaves a test to `make test-all`. So
-# does "repetition" among the GUARDS, which is for cases that other tests run on another store or with fewer callers.
-# Unlike the long tests, those also run under the sanitizers. If a folder sets HF_TEST_CONFIGURATION, only
-# `ctest -C <that name>` sees its tests.
+# does "repetition" among the GUARDS, which is for cases that other tests run on another store or with fewer callers,
+# and so does "settled", which HF_SETTLED_TESTS gives. Unlike the long tests, these two kinds also run under the
+# sanitizers. If a folder sets HF_TEST_CONFIGURATION, only `ctest -C <that name>` sees its tests.
 #
 # Each test runs in its own folder below the build folder (HF_TEST_DIR), and leaves files nowhere else. Its
 # $HOLDFAST_STORE and its state directory are there too, because root's default store cannot be moved. The default timeout
@@ -65,6 +65,15 @@ set(HF_SHORT_TESTS
     "cli-(admin|exit_codes|once|loss|serve|tokens|run_options|every)")
 list(JOIN HF_SHORT_TESTS "|" HF_SHORT_TESTS)
 
+# Costly tests of code that seldom changes. No test of guards or transactions belongs here.
+set(HF_SETTLED_TESTS
+    "torture-zookeeper"
+    "zookeeper-(follower|recovery|refusals|tls)"
+    "faults-.*-long-queue"
+    "faults-(mysql|postgresql)-(crowd|hot-name)"
+    "api-(sqlite|redis)-soak")
+list(JOIN HF_SETTLED_TESTS "|" HF_SETTLED_TESTS)
+
 function(hf_test_command)
   cmake_parse_arguments(PARSE_ARGV 0 T "LONG" "NAME;TIMEOUT" "COMMAND;GUARDS;ENV")
   if(NOT T_NAME OR NOT T_COMMAND OR T_UNPARSED_ARGUMENTS)
@@ -83,6 +92,8 @@ function(hf_test_command)
     math(EXPR T_TIMEOUT "3 * ${T_TIMEOUT}")
   elseif(T_NAME MATCHES "^(${HF_SHORT_TESTS})$" AND NOT T_NAME MATCHES "-(children|soak)$")
     list(APPEND T_GUARDS short)
+  elseif(T_NAME MATCHES "^(${HF_SETTLED_TESTS})$")
+    list(APPEND T_GUARDS settled)
   elseif(NOT "repetition" IN_LIST T_GUARDS)
     list(APPEND T_GUARDS medium)
   endif()

@@ -13,10 +13,10 @@ check_medium() {
     TEST_JOBS=${TEST_JOBS:-$((9 * jobs))} all_of_ctest "$build" -L '^medium$' "$@"
 }
 
-# The tests that take long, or repeat others on another store.
+# The tests that the gate leaves out: long ones, repetitions on another store, and costly ones of settled code.
 check_long() {
     need tests
-    all_of_ctest "$build" -L '^(long|repetition)$' "$@"
+    all_of_ctest "$build" -LE '^(short|medium)$' "$@"
 }
 
 # The Kubernetes store, on a kube-apiserver that micromamba fetches.
@@ -65,9 +65,10 @@ check_bench() {
 # ---- The other languages (ARGS=--quick runs the part that the gate runs) ----
 
 # The Python package, as a wheel, on each store.
+# --quick keeps its locks in only three stores, but still runs the transactions on each database.
 check_python() {
     need tests wheel
-    [ "${1:-}" != --quick ] || { export HF_QUICK=1 && shift; }
+    [ "${1:-}" != --quick ] || { export HF_QUICK=1 HF_STORES=${HF_STORES:-sqlite redis postgresql} && shift; }
     HF_WHEEL_IS_BUILT=1 all_of_pytest tests/clients/python/check-python "$build" "$@"
 }
 
@@ -148,12 +149,13 @@ print("server", pymysql.connect(host=url.hostname, port=url.port, user=url.usern
 
 # The gate's tests of the Java client and of the Spring Boot starter. The default is Java 25.
 check_on_java() {
-    local version=${1:-25}
-    JAVA_HOME=$(scripts/tools/conda-packages "openjdk=$version")/lib/jvm
-    export JAVA_HOME HF_JAVA=$JAVA_HOME/bin/java PATH=$JAVA_HOME/bin:$PATH
+    local version=${1:-25} programs
+    programs=$(scripts/tools/conda-packages "openjdk=$version")/lib/jvm/bin
     use_own_folder "java-$version"
+    # Maven, which runs no test here, keeps the machine's JDK. Only that one has the machine's certificates.
+    JAVA_HOME=${JAVA_HOME:-$(realpath "$(command -v javac)" | sed 's:/bin/javac$::')}
+    export JAVA_HOME HF_JAVA=$programs/java PATH=$programs:$PATH
     expect_version "^openjdk $version\b" java --version
-    expect_version "^Java version: $version\b" mvn --version
     check_java --quick
     check_spring_starter --quick
 }
@@ -274,9 +276,8 @@ check_workflow() {
 check_asan() {
     configure_preset asan
     if [ "${1:-}" = --quick ]; then
-        build_preset asan holdfast_cli with_store tests-unit test_api test_conformance-{sqlite,redis}
-        all_of_ctest build-asan -R '^(unit-.*|conformance-(sqlite|redis)|api-redis-.*|cli-serve)$' -LE '^long$' \
-            -E 'cluster$|sentinel$|soak$'
+        build_preset asan holdfast_cli with_store tests-unit test_conformance-{sqlite,redis}
+        all_of_ctest build-asan -R '^(unit-.*|conformance-(sqlite|redis)|cli-serve)$' -LE '^long$'
     else
         build_preset asan
         all_of_ctest build-asan -LE "^(examples|install|$left_out_label)\$" "$@"
