@@ -65,7 +65,7 @@ function isChosen(name: string, names: string[]): boolean {
 
 let connecting: Promise<unknown> = Promise.resolve();
 
-/** Loading a library blocks the event loop. On a busy machine, another's attempt to connect would time out meanwhile. */
+/** Loading a library blocks the event loop. On a busy machine, another's attempt to connect could time out. */
 function connectInTurn(name: string, target: Target): Promise<Library> {
   const library = connecting.then(() => connect(name, target));
   connecting = library.catch(() => {});
