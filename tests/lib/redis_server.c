@@ -77,26 +77,10 @@ static void launch(redis_server *s)
     snprintf(tls_port, sizeof(tls_port), "%d", s->tls_port);
     snprintf(bus_port, sizeof(bus_port), "%d", s->bus_port);
     snprintf(config, sizeof(config), "%s/conf", s->folder);
-    const char *own[] = {"--port",
-                         port,
-                         "--bind",
-                         s->setup.host,
-                         "--dir",
-                         s->folder,
-                         "--save",
-                         "",
-                         "--appendonly",
-                         "no",
-                         "--unixsocket",
-                         s->socket,
-                         "--daemonize",
-                         "no",
-                         "--databases",
-                         "16",
-                         "--loglevel",
-                         "notice",
-                         "--protected-mode",
-                         "no"};
+    const char *own[] = {"--port",           port, "--bind",       s->setup.host, "--dir",        s->folder,
+                         "--save",           "",   "--appendonly", "no",          "--unixsocket", s->socket,
+                         "--daemonize",      "no", "--databases",  "16",          "--loglevel",   "notice",
+                         "--protected-mode", "no"};
     argv[n++] = "redis-server";
     if (s->setup.config)
         argv[n++] = config;
