@@ -105,6 +105,14 @@ def step_is_refused(step, trial):
     trial.expect(worker(*words), "ok paid", runs=1, effects=1)
 
 
+def period_stays_due(step, trial):
+    """Neither the first conflict nor that of a retry may mark the period as done in the store."""
+    worker, words = trial.bench.worker(0), [trial.lock, trial.key, "every=360d", "result=paid", *trial.payment]
+    with failing(trial.database, step, "deadlock", times=2):
+        trial.expect(worker(*words, "retries=1"), "HF_RETRY", runs=2, effects=0)
+    trial.expect(worker(*words), "ok paid", runs=1, effects=1)
+
+
 def question_conflicts(trial):
     with failing(trial.database, "question", "deadlock", times=1):
         outcome = trial.bench.worker(0)(trial.lock, "retries=2", *trial.increments, "late=SELECT 1")
@@ -144,6 +152,8 @@ def cells_of(bench):
         yield f"refused-{step}", "transact", functools.partial(step_is_refused, step)
         if bench.language != "c":
             yield f"joined-refused-{step}", "joined", functools.partial(step_is_refused, step)
+    for step in "work", steps[-1]:
+        yield f"deadlock-at-{step}-of-a-period", "transact", functools.partial(period_stays_due, step)
     if dialect == "mysql":
         yield "deadlock-at-question", "transact", question_conflicts
     yield from ((name, "transact", function) for name, function in LOSSES.items())

@@ -141,6 +141,21 @@ def test_a_holder_that_still_works_commits(old, new):
     assert new.balance() == 10
 
 
+@only("postgresql")
+@without_pooler
+def test_a_long_query_is_no_silence_while_its_rows_are_read(old, new):
+    """The server waits for the client then, but shows only when the query began."""
+    pauses = [2.5]
+    reader = SimpleNamespace(write=lambda row: pauses and time.sleep(pauses.pop()))
+    rows = "SELECT lpad('', 9999) FROM pg_sleep(8), generate_series(1, 3000)"
+    take_over(new, 8)
+    hold(old, stamp(1))
+    later = blocked(lambda: enter(new, stamp(2)))
+    old.connection.cursor().copy_expert(f"COPY ({rows}) TO STDOUT", reader)
+    old("COMMIT")
+    assert "has ended" not in later.result(60)
+
+
 def test_a_connection_that_has_moved_on_is_spared(url, old, new):
     enter(old, stamp(1))
     old("COMMIT")
