@@ -662,6 +662,11 @@ BEGIN
     RETURN NEW;
 END $$;
 
+-- Whether another transaction waits for a table that this one has locked, as in an earlier step of a migration.
+CREATE OR REPLACE FUNCTION holdfast_blocks_others() RETURNS boolean LANGUAGE sql AS $$
+    SELECT EXISTS (SELECT FROM pg_locks WHERE CASE WHEN locktype = 'relation' AND NOT granted THEN pg_backend_pid() = ANY (pg_blocking_pids(pid)) END)
+$$;
+
 -- Sleeps until the deadline, or until the transactions that are now in the way of this lock have ended. It returns early
 -- if one of them waits for a lock, because the server finds a deadlock only if this transaction waits for one too. For
 -- the same reason it does not sleep for autovacuum, which yields to a waiter.
@@ -679,7 +684,7 @@ BEGIN
         RAISE NOTICE 'holdfast: waiting for the open transactions that use %; their processes are %', array_to_string(tables, ' or '), pids;
     END IF;
     WHILE (SELECT bool_and(granted) FROM pg_locks WHERE virtualtransaction = ANY (blockers)) LOOP
-        EXIT WHEN clock_timestamp() >= deadline;
+        EXIT WHEN clock_timestamp() >= deadline OR deadline IS NULL AND holdfast_blocks_others();
         PERFORM pg_sleep(0.1);
     END LOOP;
 END $$;
@@ -706,6 +711,9 @@ BEGIN
         END;
         PERFORM pg_sleep(least(turn_ms, -holdfast_ms_since(deadline)) / 1000.0);
         PERFORM holdfast_await_blockers(tables, lock_mode, deadline);
+        IF deadline IS NULL AND holdfast_blocks_others() THEN -- no pause lets those pass
+            deadline := clock_timestamp() + interval '5 s';
+        END IF;
         turn_ms := turn_ms + 200;
     END LOOP;
 END $$;
@@ -871,8 +879,8 @@ BEGIN
                            'table_columns', ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = target AND attnum > 0 AND NOT attisdropped)));
 END $$;
 
-GRANT EXECUTE ON FUNCTION holdfast_may_update, holdfast_await_blockers, holdfast_lock_tables, holdfast_has_columns, holdfast_broken,
-    holdfast_record_rule TO PUBLIC;
+GRANT EXECUTE ON FUNCTION holdfast_may_update, holdfast_blocks_others, holdfast_await_blockers, holdfast_lock_tables,
+    holdfast_has_columns, holdfast_broken, holdfast_record_rule TO PUBLIC;
 
 -- The protected tables. A partition that has the rule of its parent is left out, and so is a trigger that is disabled.
 -- A rule that has lost a column or a trigger has the mode 'broken'.

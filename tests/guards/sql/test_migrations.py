@@ -86,6 +86,44 @@ def test_several_programs_protect_a_table_at_once(new, url):
         new(DEPOSIT)
 
 
+def in_state(session, state):
+    return session("SELECT id FROM information_schema.processlist WHERE state LIKE ?", state)
+
+
+@only("mysql")
+def test_several_scripts_share_their_pauses(old, new):
+    with deposit(old, 1):
+        migrations = [start(MIGRATIONS["same rule"], new, new) for _ in range(3)]
+        eventually(lambda: len(in_state(new, "User lock")) == 2 and in_state(new, "User sleep"))
+    for migration in migrations:
+        migration.result(100)
+
+
+@only("mysql")
+@pytest.mark.parametrize("state", ["%metadata lock", "User sleep"])
+def test_an_interrupted_wait_fails_and_leaves_its_turns_to_others(old, new, url, state):
+    waiter = Session(url)
+    with closing(waiter.connection):
+        with deposit(old, 1):
+            wait = start(lambda session: session("CALL holdfast_await_table('account')"), waiter, new)
+            eventually(lambda: not in_state(new, state))  # so that the state has only just begun
+            eventually(lambda: in_state(new, state))
+            new("KILL QUERY ?", waiter.connection.thread_id())
+            with refused("interrupted"):
+                wait.result(30)
+        protect(new)
+
+
+@only("postgresql")
+def test_a_migration_gives_up_if_its_earlier_step_blocks_others(old, new, url):
+    old.begin()
+    old.balance()
+    migration = start(lambda session: session("LOCK ledger; SELECT holdfast_protect('account')"), new, Session(url))
+    assert Session(url)("SET statement_timeout = '60s'; TABLE ledger") == []
+    with refused("an open transaction uses account"):
+        migration.result(60)
+
+
 @only("mysql")
 def test_the_wait_is_limited_with_an_older_schema_too(old, new):
     new("DROP PROCEDURE holdfast_await_table")
@@ -111,11 +149,11 @@ def test_a_rule_keeps_the_sessions_limit(new):
 
 
 @only("postgresql")
-def test_a_deadlock_with_a_waiting_migration_is_noticed(old, new, url):
+def test_a_deadlock_with_a_waiting_migration_ends(old, new, url):
     old.begin()
     old.balance()
     migration = start(lambda session: session("LOCK ledger; SELECT holdfast_protect('account')"), new, Session(url))
-    with refused("deadlock"):
+    with refused("deadlock|an open transaction uses"):
         old("SET statement_timeout = '60s'; TABLE ledger")
         migration.result(60)
     old.rollback()

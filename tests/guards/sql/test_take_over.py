@@ -11,6 +11,7 @@ from types import SimpleNamespace
 import pytest
 from database import DIALECT, LEVELS, Session, apply_schema, blocked, dump
 from entries import GUARDS, Entry
+from pymysql.cursors import SSCursor
 from support import refused, stamp
 from test_install import new_database, only, with_path
 
@@ -141,17 +142,28 @@ def test_a_holder_that_still_works_commits(old, new):
     assert new.balance() == 10
 
 
-@only("postgresql")
+def read_slowly(session, query_s, pause_s):
+    """Pauses after the first row of a result that exceeds the sockets' buffers."""
+    if DIALECT == "postgresql":
+        pauses = [pause_s]
+        reader = SimpleNamespace(write=lambda row: pauses and time.sleep(pauses.pop()))
+        rows = f"SELECT lpad('', 9999) FROM pg_sleep({query_s}), generate_series(1, 3000)"
+        session.connection.cursor().copy_expert(f"COPY ({rows}) TO STDOUT", reader)
+        return
+    numbers = f"numbers (n) AS (SELECT SLEEP({query_s}) UNION ALL SELECT n + 1 FROM numbers WHERE n < 900)"
+    with session.connection.cursor(SSCursor) as cursor:
+        cursor.execute(f"WITH RECURSIVE {numbers} SELECT SPACE(33000) FROM numbers")
+        cursor.fetchone()
+        time.sleep(pause_s)
+
+
 @without_pooler
 def test_a_long_query_is_no_silence_while_its_rows_are_read(old, new):
     """The server waits for the client then, but shows only when the query began."""
-    pauses = [2.5]
-    reader = SimpleNamespace(write=lambda row: pauses and time.sleep(pauses.pop()))
-    rows = "SELECT lpad('', 9999) FROM pg_sleep(8), generate_series(1, 3000)"
     take_over(new, 8)
     hold(old, stamp(1))
     later = blocked(lambda: enter(new, stamp(2)))
-    old.connection.cursor().copy_expert(f"COPY ({rows}) TO STDOUT", reader)
+    read_slowly(old, query_s=8, pause_s=2.5)
     old("COMMIT")
     assert "has ended" not in later.result(60)
 
@@ -292,11 +304,9 @@ def test_only_a_key_without_a_lock_gets_the_keepalive(new):
 
 @only("postgresql")
 def test_a_job_that_reads_slowly_is_not_ended(new):
-    pauses = [5]
-    reader = SimpleNamespace(write=lambda row: pauses and time.sleep(pauses.pop()))
     new.begin()
     new("once", "invoices", "", LONG_MS)
-    new.connection.cursor().copy_expert("COPY (SELECT lpad('', 9999) FROM generate_series(1, 3000)) TO STDOUT", reader)
+    read_slowly(new, query_s=0, pause_s=5)
     new("COMMIT")
     assert new.count("holdfast_done") == 1
 
