@@ -67,7 +67,11 @@ list(JOIN HF_SHORT_TESTS "|" HF_SHORT_TESTS)
 
 # Costly tests of code that seldom changes. No test of guards or transactions belongs here.
 set(HF_SETTLED_TESTS
-    "torture-zookeeper"
+    "torture-(zookeeper|etcd)"
+    "cli-(days|passwords|self_test|watching|monitor-screen)"
+    "pasted-urls-(mysql|postgresql)"
+    "faults-.*-quiet-logs"
+    "faults-redis-(hostile|server-states)"
     "zookeeper-(follower|recovery|refusals|tls)"
     "faults-.*-long-queue"
     "faults-(mysql|postgresql)-(crowd|hot-name)"

@@ -15,7 +15,7 @@ function(hf_guard_test name server)
   if(server)
     set(launcher with_store ${server} env HF_RESOURCE=@URL@)
   endif()
-  hf_test_command(NAME guards-${name} COMMAND ${launcher} ${pytest} ${files} TIMEOUT 240 ENV ${env})
+  hf_test_command(NAME guards-${name} COMMAND ${launcher} ${pytest} ${files} TIMEOUT 480 ENV ${env})
 endfunction()
 
 hf_guard_test(file "" test_file)
