@@ -67,16 +67,16 @@ list(JOIN HF_SHORT_TESTS "|" HF_SHORT_TESTS)
 
 # Costly tests of code that seldom changes. No test of guards or transactions belongs here.
 set(HF_SETTLED_TESTS
-    "torture-(zookeeper|etcd)"
-    "cli-(days|passwords|self_test|watching|monitor-screen)"
+    "api-(memory|sqlite|redis)-(children|soak)"
+    "cli-(days|descendants|kill|leaders|leftovers|nested_readers|passwords|redis_failures|self_test|terminal|watching)"
+    "cli-(many-marks-sqlite|monitor-screen)"
+    "etcd-(cluster|disk|overdue|security)"
+    "faults-.*-(clock|long-queue|quiet-logs)"
+    "faults-(mysql|postgresql)-(crowd|freeze|hosts|hot-name|sharing)"
+    "faults-redis-(acl|failover-.*|hostile|scripts|server-states|switches-.*|tls|waiting)"
     "pasted-urls-(mysql|postgresql)"
-    "faults-.*-quiet-logs"
-    "faults-redis-(hostile|server-states)"
-    "zookeeper-(follower|recovery|refusals|tls)"
-    "faults-.*-long-queue"
-    "faults-(mysql|postgresql)-(crowd|hot-name)"
-    "api-(sqlite|redis)-soak")
-list(JOIN HF_SETTLED_TESTS "|" HF_SETTLED_TESTS)
+    "torture-(zookeeper|etcd|mysql|postgresql|redlock.*|.*-stalls)"
+    "zookeeper-(command|faults|firewall|follower|nodes|recovery|refusals|tls)")
 
 function(hf_test_command)
   cmake_parse_arguments(PARSE_ARGV 0 T "LONG" "NAME;TIMEOUT" "COMMAND;GUARDS;ENV")
@@ -96,10 +96,14 @@ function(hf_test_command)
     math(EXPR T_TIMEOUT "3 * ${T_TIMEOUT}")
   elseif(T_NAME MATCHES "^(${HF_SHORT_TESTS})$" AND NOT T_NAME MATCHES "-(children|soak)$")
     list(APPEND T_GUARDS short)
-  elseif(T_NAME MATCHES "^(${HF_SETTLED_TESTS})$")
-    list(APPEND T_GUARDS settled)
   elseif(NOT "repetition" IN_LIST T_GUARDS)
-    list(APPEND T_GUARDS medium)
+    set(label medium)
+    foreach(pattern IN LISTS HF_SETTLED_TESTS) # one pattern for all would have too many groups for CMake
+      if(T_NAME MATCHES "^${pattern}$")
+        set(label settled)
+      endif()
+    endforeach()
+    list(APPEND T_GUARDS ${label})
   endif()
   string(REGEX MATCH "^[a-z]+" tier ${T_NAME})
   file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR}/tests ${CMAKE_CURRENT_SOURCE_DIR})
