@@ -59,7 +59,7 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  "undo"      nonce, key                                      MySQL: rolls back the work and its mark, and no more
  *  "forget"                                                    MySQL: instead, after a rollback to your own savepoint
  *
- * On MySQL, a caller that owns its transaction has a cheaper pair. A protected table there accepts only this pair.
+ * On MySQL, a caller that owns its transaction has a cheaper pair. Unlike "open", it satisfies a protected table.
  *
  *  "begin"     those of "open", raises          like "open"; `raises` makes each answer but "run" an error, LK006
  *  "end"       nonce, result, leaves_witness    like "close"
@@ -73,6 +73,13 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  "join_v2"     stamp, wait_ms, yields         like "join", but a later holder can end this transaction
  *  "end_silent"  stamps                         outside a transaction: ends those of earlier holders that are silent
  *  "ended"                                      a query for what "end_silent" has ended, or NULL
+ *
+ * A transaction lock (docs/guide/transaction-lock.md) needs no store. On SQLite, "lock" takes a digest and stamps.
+ *
+ *  "lock"                names, wait_ms         locks one name, or a list, until the transaction ends
+ *  "passed"                                     MySQL: before "lock", a query for the parameter of "restore"
+ *  "restore"             length                 MySQL: takes back the permission to write to protected tables
+ *  "end_silent_holders"  names                  MySQL: like "end_silent", for the holders of transaction locks
  *
  * The dialect "redis" has only "guard", a script: EVAL script 1 KEY STAMP COMMAND ARGUMENT...
  *

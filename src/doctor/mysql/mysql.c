@@ -24,9 +24,10 @@ enum {
 static const char of_transactions[] = " begin end commit confirm recheck open close undo ";
 static const char of_take_over[] =
     " begin_v2 join_v2 open_v2 await_outside end_silent earlier_holder mark_name open_mark refuse silence ";
+static const char of_locks[] = " lock end_silent_holders digests lock_holder ";
 
 typedef struct procedures {
-    hf__names missing, altered, older, hidden, denied, denied_take_over;
+    hf__names missing, altered, older, hidden, denied, denied_take_over, denied_locks;
 } procedures;
 
 static int error_of(hf__exam *exam, const char *before, const char *name, const char *after)
@@ -90,6 +91,8 @@ static void find_procedure(hf__exam *exam, const hf__object *procedure, procedur
         hf__names_add(&found->denied, procedure->name);
     if (error == CALL_DENIED && is_among(procedure->name, of_take_over))
         hf__names_add(&found->denied_take_over, procedure->name);
+    if (error == CALL_DENIED && is_among(procedure->name, of_locks))
+        hf__names_add(&found->denied_locks, procedure->name);
 }
 
 static void report_schema(hf__exam *exam, const procedures *found)
@@ -128,6 +131,8 @@ static void check_rights(hf__exam *exam, const procedures *found)
     hf__names_report(&found->denied, exam, HF_DANGER, "rights", "this account lacks EXECUTE on", "grant it");
     hf__names_report(&found->denied_take_over, exam, takes_over(exam) ? HF_DANGER : HF_NOTABLE, "rights",
                      "for take-over, this account lacks EXECUTE on", "grant it");
+    hf__names_report(&found->denied_locks, exam, HF_NOTABLE, "rights",
+                     "for transaction locks, this account lacks EXECUTE on", "grant it");
     if (!reads_marks)
         hf__report(&exam->findings, HF_DANGER, "rights", "this account lacks SELECT on holdfast_done; grant it");
     else if (found->denied.count == 0)

@@ -43,3 +43,11 @@ CALL holdfast_begin_v2(?, ?, ?, ?, ?, ?, ?)
 CALL holdfast_end_silent(?)
 ---- ended
 SELECT @holdfast_ended
+---- lock
+CALL holdfast_lock(?, ?)
+---- passed
+SELECT LENGTH(@holdfast_passed)
+---- restore
+SELECT LEFT(@holdfast_passed, ?) INTO @holdfast_passed
+---- end_silent_holders
+CALL holdfast_end_silent_holders(?)

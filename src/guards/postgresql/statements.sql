@@ -17,3 +17,5 @@ SELECT state, result FROM holdfast_try_once($1, $2, $3, $4)
 SELECT holdfast_open($1, $2, $3, $4, $5, $6)
 ---- close
 SELECT holdfast_close($1, $2, $3)
+---- lock
+SELECT holdfast_lock($1, $2)

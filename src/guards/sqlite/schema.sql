@@ -137,3 +137,15 @@ BEGIN
 
     INSERT INTO holdfast_once VALUES (NEW.name, NEW.request, NEW.keep_ms);
 END
+----
+CREATE VIEW IF NOT EXISTS holdfast_lock (digest, stamps) AS SELECT NULL, NULL WHERE 0
+----
+-- A transaction lock is the file's write lock, which the statement takes. The highest id with the same fence and time
+-- refuses the name's last holder from a store, unless this transaction has guarded that stamp.
+CREATE TRIGGER IF NOT EXISTS holdfast_lock INSTEAD OF INSERT ON holdfast_lock
+BEGIN
+    SELECT RAISE(ABORT, 'holdfast LK003: pass the digest of a name, and a text with the stamps that this transaction has guarded')
+    WHERE typeof(NEW.digest) <> 'text' OR length(NEW.digest) <> 32 OR ltrim(NEW.digest, '0123456789abcdef') <> '' OR typeof(NEW.stamps) <> 'text';
+
+    UPDATE holdfast_guards SET stamp = substr(stamp, 1, 71) || 'ffffffffffffffff' WHERE name = NEW.digest AND instr(NEW.stamps, stamp) = 0;
+END

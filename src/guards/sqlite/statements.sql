@@ -13,3 +13,5 @@ SELECT request, coalesce(result, x'') FROM holdfast_done WHERE name = CAST(? AS 
 INSERT INTO holdfast_join VALUES (?)
 ---- try_once
 INSERT INTO holdfast_try_once VALUES (?, ?, ?)
+---- lock
+INSERT INTO holdfast_lock VALUES (?, ?)

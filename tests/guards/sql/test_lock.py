@@ -1,0 +1,305 @@
+# SPDX-License-Identifier: MIT
+"""holdfast_lock, the lock that ends with its transaction."""
+
+import hashlib
+import json
+import random
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+
+import pytest
+from database import LEVELS, Session, blocked
+from entries import GUARDS, SCOPES, Entry
+from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, guarded, protect
+from support import eventually, refused, stamp
+from test_install import only
+from test_take_over import LONG_MS, TIMEOUT, VERB
+
+NAME = "account:1"
+
+
+def digest(name):
+    return hashlib.sha256(name.encode()).hexdigest()[:32]
+
+
+def lock(session, *names, wait_ms=LONG_MS):
+    session("lock", json.dumps(names) if IS_MYSQL else list(names), wait_ms)
+
+
+def hold(session, *names, level="READ COMMITTED", wait_ms=LONG_MS):
+    session.begin(level)
+    lock(session, *names, wait_ms=wait_ms)
+
+
+@contextmanager
+def locked(session, *names, **options):
+    try:
+        hold(session, *names, **options)
+        yield
+        session("COMMIT")
+    finally:
+        session.rollback()
+        if IS_MYSQL:
+            session("clear")
+
+
+def deposit(session, *names, **options):
+    with locked(session, *names, **options):
+        session.deposit()
+
+
+def rows(session):
+    return {name.decode() if IS_MYSQL else name for (name,) in session("SELECT name FROM holdfast_guards")}
+
+
+@pytest.mark.parametrize("level", LEVELS if IS_MYSQL else LEVELS[:2])
+def test_a_crowd_with_several_names_loses_nothing_and_is_never_refused(url, new, level):
+    def work(_):
+        session = Session(url)
+        with closing(session.connection):
+            for _ in range(15):
+                deposit(session, *random.sample("abc", 2), level=level)
+
+    list(ThreadPoolExecutor(8).map(work, range(8)))
+    assert new.balance() == 1200
+
+
+@pytest.mark.parametrize("end", ["COMMIT", "ROLLBACK", "disconnect"])
+def test_it_re_enters_and_lasts_until_the_end(url, new, end):
+    holder = Session(url)
+    hold(holder, NAME)
+    waiter = blocked(lambda: deposit(new, NAME))
+    lock(holder, NAME, NAME, wait_ms=0)
+    holder.deposit()
+    holder.connection.close() if end == "disconnect" else holder(end)
+    waiter.result(60)
+    assert new.balance() == (20 if end == "COMMIT" else 10)
+
+
+def test_it_needs_a_transaction(new):
+    for names in NAME, "#holdfast-digests:" + digest(NAME):  # first without a row, and then with one
+        with refused("LK004"):
+            new("lock", names, 0)
+        deposit(new, NAME)
+
+
+def test_the_wait_is_limited_and_the_sessions_own_limit_stays(old, new):
+    setting = "SELECT @@innodb_lock_wait_timeout" if IS_MYSQL else "SHOW lock_timeout"
+    before = new(setting)
+    hold(old, NAME)
+    with locked(new, "other", wait_ms=0):
+        new.deposit()
+        new("SAVEPOINT trying")
+        began = time.monotonic()
+        with refused(TIMEOUT):
+            lock(new, NAME, wait_ms=300)
+        assert 0.29 < time.monotonic() - began < 30
+        new("ROLLBACK TO trying")
+        assert new(setting) == before
+    assert new.balance() == 10
+
+
+@only("postgresql")
+def test_waiters_pass_in_the_order_of_their_arrival(url, old):
+    def wait(place):
+        with locked(Session(url), NAME):
+            order.append(place)
+
+    order, pool = [], ThreadPoolExecutor(6)
+    hold(old, NAME)
+    for place in range(6):
+        pool.submit(wait, place)
+        eventually(lambda place=place: old.count("pg_locks WHERE NOT granted") > place)
+        time.sleep(0.3)
+    old("COMMIT")
+    pool.shutdown()
+    assert order == list(range(6))
+
+
+def check_one_of_two_commits(old, new):
+    def cross(session, name):
+        try:
+            lock(session, name)
+            session.deposit()
+            session("COMMIT")
+        except Exception as error:
+            assert "deadlock" in str(error).lower()
+            session.rollback()
+
+    hold(old, "a")
+    hold(new, "b")
+    list(ThreadPoolExecutor(2).map(cross, [old, new], "ba"))
+    assert new.balance() == 10
+
+
+def test_the_database_finds_a_deadlock(old, new):
+    check_one_of_two_commits(old, new)
+
+
+@pytest.mark.parametrize("known", [["a"], ["a", NAME]])
+def test_a_snapshot_that_has_missed_a_holder_is_refused(old, new, known):
+    deposit(new, *known)
+    old.begin("REPEATABLE READ")
+    old.balance()
+    deposit(new, NAME)
+    lock(old, "a")
+    with refused("LK008.*READ COMMITTED"):
+        lock(old, "a", NAME)
+
+
+@only("postgresql")
+@pytest.mark.parametrize("level", LEVELS[2:])
+def test_a_waiter_with_a_snapshot_is_refused_but_no_other_name(url, old, new, level):
+    with locked(old, NAME, level=level):
+        deposit(Session(url), "other", level=level)
+        waiter = blocked(lambda: deposit(new, NAME, level=level))
+        eventually(lambda: old.count("pg_locks WHERE NOT granted"))
+    with refused("LK008.*READ COMMITTED"):
+        waiter.result(60)
+
+
+@only("mysql")
+def test_a_waiter_commits_or_gets_a_deadlock_after_the_first_holders_rollback(url, old):
+    hold(old, NAME)
+    waiters = [blocked(lambda: deposit(Session(url), NAME)) for _ in range(3)]
+    old.rollback()
+    errors = [waiter.exception(60) for waiter in waiters]
+    assert all(error.args[0] == 1213 for error in errors if error)
+    assert old.balance() == 10 * errors.count(None) > 0
+
+
+def test_each_form_of_a_name_gives_the_same_row(new):
+    names = ["a", "A", "a ", " ", "a,b", "é", "账户", "🔒", "'\"\\%", "{a}:b", "null", "7", "x" * 1024]
+    digests = sorted(map(digest, names))
+    marks = ", ".join("?" * len(names))
+    with locked(new, *names):
+        new(f"{VERB} holdfast_lock({f'JSON_ARRAY({marks})' if IS_MYSQL else f'ARRAY[{marks}]'}, 0)", *names)
+        for name in *names, "#holdfast-digests:" + ",".join(digests):
+            new("lock", name, 0)
+    assert rows(new) == set(digests)
+
+
+@pytest.mark.parametrize(("charset", "name"), [("latin1", "café"), ("gbk", "账户")])
+def test_the_connections_charset_does_not_change_a_name(url, new, charset, name):
+    session = Session(url, charset=charset)
+    if not IS_MYSQL:
+        session.connection.set_client_encoding(charset)
+    session.transact("lock", name, 0)
+    session.transact(f"{VERB} holdfast_lock({'JSON_ARRAY(?)' if IS_MYSQL else 'ARRAY[?]'}, 0)", name)
+    assert rows(new) == {digest(name)}
+
+
+def test_bad_arguments_are_refused(new):
+    lists = [["a", None], ["a", ""], ["x" * 1025], ["x" * 2000], []]
+    lists = map(json.dumps, [*lists, [["a"]], [{}]]) if IS_MYSQL else [*lists, "{a,b}"]
+    for names in None, "", "x" * 1025, "['a', 'b']", "#holdfast-digests:", "#holdfast-digests:a", *lists:
+        with refused("LK003"):
+            new.transact("lock", names, 0)
+    for wait_ms in None, -1:
+        with refused("LK003.*wait_ms"):
+            new.transact("lock", NAME, wait_ms)
+
+
+def test_twenty_thousand_names(old, new):
+    names = sorted(map(str, range(20_000)), key=digest)
+    with locked(old, *names):
+        waiter = blocked(lambda: deposit(new, names[-1]))
+        lock(old, names[-1])
+    waiter.result(60)
+    assert new.count("holdfast_guards") == 20_000
+
+
+@pytest.mark.parametrize("routine", GUARDS)
+def test_it_and_a_guarded_transaction_exclude_each_other(old, new, routine):
+    for fence in 1, 3:
+        with locked(new, NAME):
+            waiter = blocked(Entry(routine, old, [stamp(fence)]).pay)
+            new.deposit()
+        waiter.result(60)
+        with Entry(routine, old, [stamp(fence + 1)]).transaction():
+            waiter = blocked(lambda: deposit(new, NAME))
+            old.deposit()
+        waiter.result(60)
+    assert new.balance() == 80
+
+
+def test_a_stores_holder_is_stale_in_its_next_transaction(new):
+    with guarded(new, NAME):
+        pass
+    deposit(new, NAME)
+    with refused("LK001"):
+        new.guard(stamp(1))
+    new.guard(stamp(2))
+
+
+def test_under_a_stores_guard_the_holder_stays_valid_and_passes_a_waiter(old, new):
+    with guarded(old, NAME):
+        waiter = blocked(lambda: hold(new, NAME))
+        lock(old, NAME, wait_ms=0)
+    waiter.result(60)
+    new.rollback()
+    old.guard(stamp(1))
+
+
+@only("postgresql")
+def test_a_guard_under_a_savepoint_stays_valid_too(new):
+    new("BEGIN; SET CONSTRAINTS ALL IMMEDIATE")
+    lock(new, "other")
+    new("SAVEPOINT joining")
+    new("join", stamp(1), 0)
+    new("RELEASE joining")
+    lock(new, NAME)
+    new("COMMIT")
+    new.guard(stamp(1))
+
+
+def test_names_are_locked_in_the_order_of_stamps(old, new):
+    assert digest("b") < digest("a")
+    old.begin()
+    old("guard", stamp(1, name="b"))
+    waiter = blocked(lambda: deposit(new, "a", "b"))
+    old("join", stamp(1, name="a"), 0)
+    old("COMMIT")
+    waiter.result(60)
+
+
+@pytest.fixture
+def protected(new):
+    protect(new, lock=OWN_LOCK)
+    yield new
+    new.rollback()
+    protect(new, mode="off")
+
+
+def test_it_satisfies_a_protected_table_while_it_lasts(protected):
+    deposit(protected, "a", NAME)
+    with refused("LK012"):
+        protected(DEPOSIT)
+    with refused("LK012"), locked(protected, "a"):
+        before = IS_MYSQL and protected("passed")[0]
+        protected("SAVEPOINT nested")
+        lock(protected, "a", NAME)
+        protected("ROLLBACK TO nested")
+        if IS_MYSQL:
+            protected("restore", *before)
+        protected(DEPOSIT)
+    assert protected.balance() == 10
+
+
+@pytest.mark.parametrize("routine", [each for each in SCOPES if each != "begin_v2"])
+def test_it_combines_with_a_key(protected, routine):
+    for _ in range(2):
+        with Entry(routine, protected, ["-"], key="order").transaction() as state:
+            if state == "run":
+                lock(protected, NAME)
+                protected.deposit()
+    assert protected.balance() == 10
+
+
+def test_its_row_is_pruned(new):
+    deposit(new, "a", "b")
+    new.age_guards(9)
+    deposit(new, "a")
+    new("CALL holdfast_prune()")
+    assert rows(new) == {digest("a")}
