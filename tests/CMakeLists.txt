@@ -74,6 +74,7 @@ set(HF_SETTLED_TESTS
     "faults-.*-(clock|long-queue|quiet-logs)"
     "faults-(mysql|postgresql)-(crowd|freeze|hosts|hot-name|sharing)"
     "faults-redis-(acl|failover-.*|hostile|scripts|server-states|switches-.*|tls|waiting)"
+    "guards-pgbouncer-lock"
     "pasted-urls-(mysql|postgresql)"
     "torture-(zookeeper|etcd|mysql|postgresql|redlock.*|.*-stalls)"
     "zookeeper-(command|faults|firewall|follower|nodes|recovery|refusals|tls)")

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""SQLite prunes as it goes."""
+"""SQLite prunes as it goes, and its transaction lock is that of the file."""
 
-from database import Session
-from support import stamp
+from database import Session, blocked
+from support import refused, stamp
 
 
 def test_new_names_prune_only_old_rows(new: Session) -> None:
@@ -28,3 +28,20 @@ def test_new_marks_prune_only_expired_ones(new: Session) -> None:
     new("UPDATE holdfast_done SET expires_at = expires_at - 2")
     new.transact("once", "new", "", 10**9)
     assert new("SELECT name FROM holdfast_done ORDER BY name") == [("kept",), ("new",)]
+
+
+def test_a_transaction_lock_excludes_a_guard_and_outdates_only_anothers_stamp(old: Session, new: Session) -> None:
+    digest = stamp(1)[4:36]
+    new.begin()
+    new("lock", digest, "")
+    waiter = blocked(lambda: old.guard(stamp(1)))
+    new("COMMIT")
+    waiter.result(60)
+    old.transact("lock", digest, stamp(1))
+    old.guard(stamp(1))
+    new.transact("lock", digest, "")
+    with refused("LK001"):
+        old.guard(stamp(1))
+    old.guard(stamp(2))
+    with refused("LK003"):
+        new.transact("lock", "account:1", "")

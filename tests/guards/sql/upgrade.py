@@ -9,6 +9,7 @@ from database import DIALECT, Session, apply_schema
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
 from support import output, refused, stamp
 from test_install import new_database, start_afresh
+from test_lock import deposit
 from test_scopes import Scope, done
 from test_take_over import enter, take_over
 
@@ -95,7 +96,11 @@ def test_the_releases_rule_goes_on_working(tmp_path: Path) -> None:
             session(DEPOSIT)
             session("INSERT INTO account VALUES (2, 0)")
         assert "account: the rule is in force" in doctor(session.url)
-    assert session.balance() == 20
+    deposit(session, "account:1")
+    with refused("LK001"):
+        session.guard(stamp(1))
+    session.guard(stamp(2))
+    assert session.balance() == 30
     session("ALTER TABLE account DROP id CASCADE")
     assert "danger rules: account: the rule is broken" in doctor(session.url)
     protect(session)
