@@ -56,7 +56,7 @@ type Session interface {
 func (db Database[T]) check(ctx context.Context) error {
 	if isInsideWork(ctx) {
 		return fail("HF_ETRANSACTION", "this call is inside the work of another transaction; "+
-			"make it after that one has ended, or use Guard and OnceIn in the open transaction")
+			"make it after that one has ended, or use LockIn and OnceIn in the open transaction")
 	}
 	if db.checkHandle != nil {
 		if err := db.checkHandle(); err != nil {

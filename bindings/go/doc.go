@@ -10,6 +10,7 @@
 //
 //   - [Store.WithLock] runs a function under a lock. [Store.Lock] and [Store.TryLock] return a [Grant] instead.
 //   - [Transact] changes a database under a lock, or exactly once.
+//   - [LockIn] locks names until an open transaction ends, and needs no store.
 //   - [Store.Once] does other work once, or once in each period.
 //   - [Store.Lead] makes one of several programs the leader, while the others stand by.
 //
@@ -19,7 +20,7 @@
 // makes the database refuse that program. That check in the database is called a guard. A mark is the record, in the
 // store or in the database, that some work is done.
 //
-// Stores and grants are safe for concurrent use. Like a [sync.Mutex], a lock is not re-entrant. Test errors with
-// [errors.Is]. No error, store or grant prints a password. Unit tests can open the store "memory:", which needs no
+// Stores and grants are safe for concurrent use. Like a [sync.Mutex], a store's lock is not re-entrant. Test errors
+// with [errors.Is]. No error, store or grant prints a password. Unit tests can open the store "memory:", which needs no
 // server.
 package holdfast

@@ -39,8 +39,8 @@ func FromGorm[T gormDB[T]](db T, options ...*sql.TxOptions) Database[T] {
 	}
 }
 
-// Gorm adapts a *gorm.DB that is inside a transaction, from db.Begin or db.Transaction, for [Grant.Guard] and
-// [OnceIn]. They return [ErrTransaction] if it is not inside one.
+// Gorm adapts a *gorm.DB that is inside a transaction, from db.Begin or db.Transaction, for [LockIn], [OnceIn] and
+// [Grant.Guard]. They return [ErrTransaction] if it is not inside one.
 func Gorm[T gormDB[T]](tx T) Tx {
 	if err := checkGorm(tx); err != nil {
 		return Tx{err: err}
@@ -49,7 +49,9 @@ func Gorm[T gormDB[T]](tx T) Tx {
 	if err != nil {
 		return Tx{err: err}
 	}
-	return adapt(inner, gormDialect(tx) == MySQLDialect, inner.ExecContext, inner.QueryRowContext, inner.Rollback)
+	adapted := adapt(inner, gormDialect(tx) == MySQLDialect, inner.ExecContext, inner.QueryRowContext, inner.Rollback)
+	adapted.pool = tx.DB
+	return adapted
 }
 
 type gormDB[T any] interface {
@@ -188,7 +190,7 @@ func checkGormPool[T gormDB[T]](db T) error {
 		return fail("HF_ETRANSACTION", "the %T has no Statement.ConnPool; pass the *gorm.DB of gorm.Open", db)
 	case sqlTx:
 		return fail("HF_ETRANSACTION", "the *gorm.DB is inside a transaction; "+
-			"pass the one of gorm.Open, or use Guard and OnceIn in the open transaction")
+			"pass the one of gorm.Open, or use LockIn and OnceIn in the open transaction")
 	case *sql.Conn:
 		return fail("HF_ETRANSACTION", "the *gorm.DB is a single connection, which may be inside a transaction; "+
 			"pass the one of gorm.Open")

@@ -31,6 +31,9 @@ func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
 	slices.Sort(stamps)
 	for i := 0; i < len(stamps) && err == nil; i++ {
 		err = tx.join(ctx, stamps[i])
+		if err == nil && tx.mysql {
+			tx.noteGuard(g, stamps[i])
+		}
 	}
 	if asksToEndSilent(err) {
 		tx.endSilent(ctx, stamps)

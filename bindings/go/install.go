@@ -23,8 +23,8 @@ var existingQuery string
 
 var createdName = regexp.MustCompile(`IF NOT EXISTS (holdfast_\w+)`)
 
-// InstallGuards creates or upgrades the tables and routines that [Transact], [Grant.Guard] and [OnceIn] need. It is
-// safe at each start, and older programs keep running. The account needs the right to create tables and routines.
+// InstallGuards creates or upgrades the tables and routines that [Transact], [LockIn], [OnceIn] and [Grant.Guard] need.
+// It is safe at each start, and older programs keep running. The account needs the right to create tables and routines.
 //
 // It returns [ErrTransaction] inside a transaction, and if the schema needs a repair, as when its tables were dropped.
 func InstallGuards[T any](ctx context.Context, db Database[T]) error {

@@ -13,7 +13,17 @@ import (
 
 const onceSavepoint = "holdfast_once"
 
-var inOnce sync.Map // of transactions
+var inOnce sync.Map // from a transaction to its *onceRun
+
+// A onceRun has the permissions that LockIn has left in the work of OnceIn. Undoing that work can free their locks.
+type onceRun struct{ permissions []permission }
+
+func (r *onceRun) undo(ctx context.Context, tx Tx) bool {
+	for _, p := range r.permissions {
+		_ = p.end(ctx) // if this fails, so does the next step
+	}
+	return tx.undo(ctx, onceSavepoint)
+}
 
 // OnceIn is for an open transaction. It runs work in tx, unless an earlier run of this key has committed, and returns
 // the result of that one run. It needs no store, since its mark is a row in tx. The work counts as done when the caller
@@ -40,21 +50,22 @@ func OnceIn(ctx context.Context, tx Tx, key string, work func() ([]byte, error),
 	if err := tx.check(); err != nil {
 		return nil, err
 	}
-	if _, busy := inOnce.LoadOrStore(tx.identity, true); busy {
+	run := new(onceRun)
+	if _, busy := inOnce.LoadOrStore(tx.identity, run); busy {
 		return nil, fail("HF_ETRANSACTION", "a transaction can run only one OnceIn at a time")
 	}
 	defer inOnce.Delete(tx.identity)
-	return tx.inSavepoint(ctx, func() ([]byte, error) { return tx.runOnce(ctx, key, work, req) })
+	return tx.inSavepoint(ctx, run, func() ([]byte, error) { return tx.runOnce(ctx, key, work, req) })
 }
 
 // inSavepoint undoes the statements of step if it fails or panics.
-func (tx Tx) inSavepoint(ctx context.Context, step func() ([]byte, error)) (result []byte, err error) {
+func (tx Tx) inSavepoint(ctx context.Context, run *onceRun, step func() ([]byte, error)) (result []byte, err error) {
 	if err := tx.exec(ctx, "SAVEPOINT "+onceSavepoint); err != nil {
 		return nil, err
 	}
 	isKept := false
 	defer func() {
-		if !isKept && !tx.undo(ctx, onceSavepoint) && err != nil {
+		if !isKept && !run.undo(ctx, tx) && err != nil {
 			err = errTransactionLost(err)
 		}
 	}()

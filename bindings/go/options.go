@@ -3,6 +3,7 @@
 package holdfast
 
 import (
+	"database/sql"
 	"encoding/hex"
 	"time"
 )
@@ -44,6 +45,8 @@ type request struct {
 	AsJSON        bool    `json:"asJSON,omitempty"`
 	RequireShared bool    `json:"requireShared,omitempty"`
 	Lazy          bool    `json:"lazy,omitempty"`
+
+	TakeOverThrough *sql.DB `json:"takeOverThrough,omitempty"`
 
 	hasKeep bool // tells Keep(0) from no Keep
 }
@@ -101,9 +104,13 @@ func Lazy() Option { return func(r *request) { r.Lazy = true } }
 // Wait is an option of locks. If the lock is still busy after this time, the call returns [ErrBusy]. Wait(0) tries
 // once. By default a call waits for a lock until its context ends.
 //
-// For [Transact] and [OnceIn], it also limits the wait for another transaction in the database, which by default is 10
-// s.
+// For [Transact], [LockIn] and [OnceIn], it limits the wait for another transaction in the database too, which by
+// default is 10 s.
 func Wait(d time.Duration) Option { return func(r *request) { r.Wait = pointer(millis(max(d, 0))) } }
+
+// TakeOverThrough gives [LockIn] a pool of the transaction's database. On MySQL, take-over needs a second connection to
+// end a silent holder. The option is not needed with [Gorm] or inside [Transact], and has no effect on PostgreSQL.
+func TakeOverThrough(pool *sql.DB) Option { return func(r *request) { r.TakeOverThrough = pool } }
 
 // Fair is an option of locks. It serves the waiters in the order of their arrival.
 func Fair() Option { return func(r *request) { r.Fair = true } }

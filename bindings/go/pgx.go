@@ -38,7 +38,7 @@ func FromPgx[T pgxTx[Tag, Row], Options, Tag any, Row row](db pgxDB[T, Options, 
 }
 
 var errPgxInTransaction = fail("HF_ETRANSACTION",
-	"the connection is inside a transaction; end that one first, or use Guard and OnceIn in it")
+	"the connection is inside a transaction; end that one first, or use LockIn and OnceIn in it")
 
 type pgxDB[T, Options, Tag any] interface {
 	BeginTx(context.Context, Options) (T, error)

@@ -75,6 +75,8 @@ func checkPlan(store *Store, r request) error {
 		return fail("HF_EINVALID", "Transact needs names to lock, a Key, or both")
 	case r.Tries != 0 || r.Weight != nil || r.Interruptible || r.Watchdog != 0 || r.RequireShared:
 		return fail("HF_EINVALID", "Tries, Weight, Interruptible, Watchdog and RequireShared do not apply to Transact")
+	case r.TakeOverThrough != nil:
+		return fail("HF_EINVALID", "TakeOverThrough applies only to LockIn")
 	case r.Key == nil && (r.Request != nil || r.hasKeep || r.Every != nil || r.AsJSON):
 		return fail("HF_EINVALID", "Request, Keep, Every and AsJSON need a Key")
 	case r.Every == nil && (r.Zone != "" || r.Offset != 0 || r.Period != nil):

@@ -43,14 +43,18 @@ func (s scope) closingArguments(stored []byte) string {
 // translateRoutine is translate for the statements of Transact. It also explains a transaction that the work has
 // ended, and makes sure that the end of ctx is visible, for which some drivers have an error of their own.
 func translateRoutine(ctx context.Context, err error) error {
-	const pgxTxClosed = "tx is closed"
 	switch {
 	case err == nil:
 		return nil
 	case ctx.Err() != nil && !errors.Is(err, ctx.Err()):
 		return fmt.Errorf("%w: %w", ctx.Err(), err)
-	case errors.Is(err, sql.ErrTxDone) || err.Error() == pgxTxClosed:
+	case isTxDone(err):
 		return fail("HF_ETRANSACTION", "%w; the work must leave the commit and the rollback to Transact", err)
 	}
 	return translate(err)
+}
+
+func isTxDone(err error) bool {
+	const pgxTxClosed = "tx is closed"
+	return errors.Is(err, sql.ErrTxDone) || err.Error() == pgxTxClosed
 }

@@ -44,6 +44,8 @@ func tryTransaction[T any](ctx context.Context, p plan, db Database[T], work sto
 	if err != nil {
 		return outcome{}, err
 	}
+	ctx, afterEnd := t.enclose(ctx)
+	defer afterEnd()
 	defer t.end(ctx)
 	out, err := t.open(ctx, p)
 	if err != nil {

@@ -16,7 +16,8 @@ type Tx struct {
 	exec     func(ctx context.Context, query string, args ...any) error
 	queryRow func(ctx context.Context, query string, args ...any) row
 	rollback func() error
-	err      error // why the adapter has refused its argument
+	pool     func() (*sql.DB, error) // nil if the library hides it
+	err      error                   // why the adapter has refused its argument
 }
 
 type row interface{ Scan(dest ...any) error }
@@ -55,7 +56,14 @@ func adapt[Tag any, Row row](identity any, mysql bool, exec func(context.Context
 			return translate(err)
 		},
 		queryRow: func(ctx context.Context, query string, args ...any) row { return queryRow(ctx, query, args...) },
-		rollback: rollback,
+		rollback: func() error {
+			if mysql { // an enclosing LockIn cannot reach the connection afterwards
+				ctx, cancel := context.WithTimeout(context.Background(), databaseWait)
+				defer cancel()
+				_, _ = exec(ctx, revokeWrites)
+			}
+			return rollback()
+		},
 	}
 }
 

@@ -1,0 +1,291 @@
+// SPDX-License-Identifier: MIT
+
+package main
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"gorm.io/gorm"
+	"holdfast"
+)
+
+var readCommitted = &sql.TxOptions{Isolation: sql.LevelReadCommitted}
+
+func (t trial) begin(pool *sql.DB, options *sql.TxOptions) *sql.Tx {
+	tx := must(pool.BeginTx(ctx, options))
+	t.Cleanup(func() { _ = tx.Rollback() })
+	return tx
+}
+
+func (t trial) lock(tx *sql.Tx, name string, options ...holdfast.Option) error {
+	return holdfast.LockIn(ctx, t.server.adaptTx(tx), []string{name}, nil, options...)
+}
+
+// hold returns a transaction that has locked the name in plain SQL. The name has a committed row, so that the waiters
+// on MySQL do not deadlock at a rollback.
+func (t trial) hold(name string) *sql.Tx {
+	statement := "SELECT holdfast_lock($1::text, 60000)"
+	if t.server.isMySQL {
+		statement = "CALL holdfast_lock(?, 60000)"
+	}
+	pool := t.openPool()
+	first, second := t.begin(pool, readCommitted), t.begin(pool, readCommitted)
+	t.expect(errors.Join(errOf(first.Exec(statement, name)), first.Commit(), errOf(second.Exec(statement, name))), nil)
+	return second
+}
+
+func (t trial) expectWith(got, want error, text string) {
+	t.Helper()
+	t.expect(got, want)
+	if !strings.Contains(got.Error(), text) {
+		t.Fatalf("got %v, want %q in it", got, text)
+	}
+}
+
+func together(count int, call func(int) error) error {
+	outcomes := make(chan error)
+	for i := 0; i < count; i++ {
+		go func(i int) { outcomes <- call(i) }(i)
+	}
+	var all error
+	for i := 0; i < count; i++ {
+		all = errors.Join(all, <-outcomes)
+	}
+	return all
+}
+
+// lockInACrowd adds 24 to the balance. Each call reads under the lock, and writes under a second call for it.
+func lockInACrowd[T any](t trial, l library[T]) {
+	t.expect(together(24, func(int) error {
+		return l.inTransaction(ctx, func(tx T) error {
+			return holdfast.LockIn(ctx, l.adaptTx(tx), []string{t.name, t.name + "b", t.name}, func() error {
+				found := must(l.read(ctx, tx, t.name))
+				found.Balance++
+				return holdfast.LockIn(ctx, l.adaptTx(tx), t.names, func() error { return l.write(ctx, tx, found) })
+			}, holdfast.Wait(patience))
+		})
+	}), nil)
+}
+
+func TestLockInLosesNoUpdateOfACrowd(t *testing.T) {
+	forEachServer(t, func(t trial) {
+		lockInACrowd(t, must(openSQL(t.server)))
+		lockInACrowd(t, must(openSqlx(t.server)))
+		lockInACrowd[*gorm.DB](t, gormLibrary{t.openGorm(gorm.Config{}), t.server})
+		lockInACrowd[*gorm.DB](t, gormLibrary{t.openGorm(gorm.Config{PrepareStmt: true}), t.server})
+		t.expectBalance(4 * 24)
+		if !t.server.isMySQL {
+			lockInACrowd(t, must(openPgx(t.server)))
+			t.expectBalance(5 * 24)
+		}
+	})
+}
+
+func TestLockInRefusesMistakes(t *testing.T) {
+	forEachServer(t, func(t trial) {
+		tx := t.begin(t.judge, nil)
+		for _, names := range [][]string{nil, {""}, {"a", "\x00"}, {"\xff"}, {strings.Repeat("x", 1025)}} {
+			t.expect(holdfast.LockIn(ctx, t.server.adaptTx(tx), names, nil), holdfast.ErrInvalid)
+		}
+		t.expect(t.lock(tx, t.name, holdfast.Fair()), holdfast.ErrInvalid)
+		t.expect(errOf(t.store.Lock(ctx, t.name, holdfast.TakeOverThrough(t.judge))), holdfast.ErrInvalid)
+		t.expect(errOf(tx.Exec("COMMIT")), nil)
+		t.expect(t.lock(tx, t.name), holdfast.ErrTransaction)
+		t.expectWith(t.lock(tx, t.name), holdfast.ErrTransaction, "that is open")
+		t.expect(holdfast.LockIn(ctx, holdfast.Tx{}, t.names, nil), holdfast.ErrTransaction)
+		t.expect(holdfast.LockIn(ctx, holdfast.Gorm(t.openGorm(gorm.Config{})), t.names, nil), holdfast.ErrTransaction)
+
+		t = t.inNewDatabase("")
+		t.expectWith(t.lock(t.begin(t.judge, nil), t.name), holdfast.ErrTransaction, "InstallGuards")
+	})
+}
+
+func TestLockInWaitsForPlainSQLInAnyCharsetAndKeepsEarlierWrites(t *testing.T) {
+	forEachServer(t, func(t trial) {
+		name := t.name + "é東京😀"
+		t.hold(name)
+		for _, pool := range []*sql.DB{t.openPoolOf("postgres"), t.openPoolIn("latin1"), t.openPoolIn("gbk")} {
+			tx := t.begin(pool, nil)
+			t.expect(errOf(tx.Exec(t.deposit())), nil)
+			t.expectWith(t.lock(tx, name, holdfast.Wait(0)), holdfast.ErrBusy, name)
+			t.expect(tx.Commit(), nil)
+		}
+		t.expectBalance(3)
+	})
+}
+
+// crossing returns work for two transactions, whose first runs each lock one name and then want the other's.
+func (t trial) crossing() func(int, *sql.Tx) error {
+	var runs atomic.Int32
+	var bothHaveOne sync.WaitGroup
+	bothHaveOne.Add(2)
+	return func(side int, tx *sql.Tx) error {
+		return holdfast.LockIn(ctx, t.server.adaptTx(tx), []string{fmt.Sprint(t.name, "/", side)}, func() error {
+			if runs.Add(1) <= 2 {
+				bothHaveOne.Done()
+				bothHaveOne.Wait()
+			}
+			if err := t.lock(tx, fmt.Sprint(t.name, "/", 1-side), holdfast.Wait(patience)); err != nil {
+				return err
+			}
+			return errOf(tx.Exec(t.deposit()))
+		})
+	}
+}
+
+func TestLockInEndsOneOfTwoCrossedTransactions(t *testing.T) {
+	forEachServer(t, func(t trial) {
+		work, pool := t.crossing(), t.openPool()
+		err := together(2, func(side int) error {
+			tx := t.begin(pool, readCommitted)
+			return errors.Join(work(side, tx), tx.Commit())
+		})
+		t.expect(err, holdfast.ErrRetry)
+		t.expect(err, sql.ErrTxDone)
+		t.expectBalance(1)
+		t.expectNoPermission(pool)
+
+		work = t.crossing()
+		db := holdfast.FromSQL(pool, t.server.dialect(), readCommitted)
+		t.expect(together(2, func(side int) error {
+			crossed := func(_ context.Context, tx *sql.Tx) error { return work(side, tx) }
+			key := holdfast.Key(fmt.Sprint(t.name, "/", side))
+			return holdfast.Transact(ctx, nil, db, nil, crossed, key, holdfast.Retries(5))
+		}), nil)
+		t.expectBalance(3)
+	})
+}
+
+func TestLockInCombinesWithAKeyAtTheDefaultIsolation(t *testing.T) {
+	forEachServer(t, func(t trial) {
+		l, db := must(openSQL(t.server)), t.database()
+		work := func(ctx context.Context, tx *sql.Tx) error {
+			return holdfast.LockIn(ctx, l.adaptTx(tx), t.names, func() error {
+				return l.write(ctx, tx, account{t.name, must(l.read(ctx, tx, t.name)).Balance + 1})
+			})
+		}
+		t.expect(together(24, func(i int) error {
+			return holdfast.Transact(ctx, nil, db, nil, work, holdfast.Key(fmt.Sprint(t.name, "/", i/2)))
+		}), nil)
+		t.expectBalance(12)
+	})
+}
+
+func TestLockInRefusesASnapshotThatHasMissedAHolder(t *testing.T) {
+	forEachServer(t, func(t trial) {
+		tx := t.begin(t.judge, &sql.TxOptions{Isolation: sql.LevelRepeatableRead})
+		t.expect(tx.QueryRow("SELECT COUNT(*) FROM account").Scan(new(int)), nil)
+		t.expect(t.hold(t.name).Commit(), nil)
+		t.expectWith(t.lock(tx, t.name), holdfast.ErrRetry, "READ COMMITTED")
+	})
+}
+
+func TestLockInKeepsTheStampOfItsOwnGuard(t *testing.T) {
+	forEachServer(t, func(t trial) {
+		grant := must(t.store.Lock(ctx, t.name))
+		for i := 0; i < 2; i++ {
+			tx := t.begin(t.judge, nil)
+			t.expect(errors.Join(grant.Guard(ctx, t.server.adaptTx(tx)), t.lock(tx, t.name), tx.Commit()), nil)
+		}
+		other := t.begin(t.judge, nil)
+		t.expect(errors.Join(t.lock(other, t.name), other.Commit()), nil)
+		t.expect(grant.Guard(ctx, t.server.adaptTx(t.begin(t.judge, nil))), holdfast.ErrStale)
+	})
+}
+
+func TestLockInStopsWaitingWhenItsContextEnds(t *testing.T) {
+	forEachServer(t, func(t trial) {
+		t.hold(t.name)
+		for _, driver := range []string{"pgx", "postgres"} {
+			pool := t.openPoolOf(driver)
+			tx := t.begin(pool, nil)
+			brief, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+			defer cancel()
+			t.expect(holdfast.LockIn(brief, t.server.adaptTx(tx), t.names, nil), context.DeadlineExceeded)
+			t.expect(tx.Commit(), sql.ErrTxDone)
+			t.expectNoPermission(pool)
+		}
+	})
+}
+
+func TestLockInTakesOver(t *testing.T) {
+	forEachServer(t, func(t trial) {
+		t = t.inNewDatabase("")
+		t.expect(holdfast.InstallGuards(ctx, t.database()), nil)
+		waiters := t.waitersThatPass()
+		if t.server.isMySQL {
+			t.run("CALL holdfast_take_over(1)")
+			waiters = append(waiters, t.waitersThatRepeat()...)
+			t.hold(t.name)
+			t.expectWith(t.lock(t.begin(t.judge, nil), t.name, holdfast.Wait(0)), holdfast.ErrBusy, "TakeOverThrough")
+		} else {
+			t.run("SELECT holdfast_take_over(1)")
+		}
+		unwanted := t.hold("unwanted")
+		t.expect(together(len(waiters), func(i int) error {
+			silent := t.hold(fmt.Sprint(i))
+			if err := waiters[i](fmt.Sprint(i)); err != nil || silent.Commit() == nil {
+				return fmt.Errorf("waiter %d has not ended the holder: %v", i, err)
+			}
+			return nil
+		}), nil)
+		t.expect(unwanted.Commit(), nil)
+	})
+}
+
+type waiter func(name string) error
+
+func (t trial) waiterInTransact(db holdfast.Database[*sql.Tx], wait time.Duration) waiter {
+	return func(name string) error {
+		return holdfast.Transact(ctx, nil, db, nil, func(ctx context.Context, tx *sql.Tx) error {
+			return holdfast.LockIn(ctx, t.server.adaptTx(tx), []string{name}, nil, holdfast.Wait(wait))
+		}, holdfast.Key(name))
+	}
+}
+
+func (t trial) waiterWithOption(pool *sql.DB, wait time.Duration) waiter {
+	return func(name string) error {
+		tx := t.begin(pool, nil)
+		return errors.Join(t.lock(tx, name, holdfast.Wait(wait), holdfast.TakeOverThrough(pool)), tx.Commit())
+	}
+}
+
+func (t trial) waitersThatPass() []waiter {
+	withGorm := func(name string) error {
+		return t.openGorm(gorm.Config{}).Transaction(func(tx *gorm.DB) error {
+			return holdfast.LockIn(ctx, holdfast.Gorm(tx), []string{name}, nil, holdfast.Wait(patience))
+		})
+	}
+	return []waiter{withGorm, t.waiterInTransact(t.database(), patience), t.waiterWithOption(t.openPool(), patience)}
+}
+
+// waitersThatRepeat have no second connection.
+func (t trial) waitersThatRepeat() []waiter {
+	hidden := holdfast.FromSQL(t.openPoolOfOne(), holdfast.MySQLDialect)
+	begin := hidden.Begin
+	hidden.Begin = func(ctx context.Context) (*sql.Tx, holdfast.Session, error) {
+		tx, session, err := begin(ctx)
+		return tx, struct{ holdfast.Session }{session}, err
+	}
+	return []waiter{
+		t.waiterInTransact(hidden, time.Second).repeat,
+		t.waiterInTransact(holdfast.FromSQL(t.openPoolOfOne(), holdfast.MySQLDialect), time.Second).repeat,
+		t.waiterWithOption(t.openPoolOfOne(), time.Second).repeat,
+	}
+}
+
+func (w waiter) repeat(name string) error {
+	for began := time.Now(); ; {
+		if err := w(name); !errors.Is(err, holdfast.ErrBusy) || time.Since(began) > patience {
+			return err
+		}
+	}
+}
