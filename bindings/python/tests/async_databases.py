@@ -57,3 +57,19 @@ async def run(db, sql):
     else:
         async with db.cursor() as cursor:
             await cursor.execute(sql)
+
+
+@asynccontextmanager
+async def begun(db):
+    """The application's own transaction."""
+    if hasattr(db, "run_sync") or hasattr(db, "transaction"):
+        async with db.begin() if hasattr(db, "run_sync") else db.transaction():
+            yield
+        return
+    await run(db, "BEGIN")
+    try:
+        yield
+    except BaseException:
+        await db.rollback()
+        raise
+    await db.commit()

@@ -105,6 +105,13 @@ def deadlock(bank):
         bank.run("INSERT INTO ballast VALUES(1)")
 
 
+def waiters(bank):
+    """Return how many transactions wait for a transaction lock."""
+    if bank.dialect == "postgresql":
+        return bank.outside("SELECT count(*) FROM pg_locks WHERE NOT granted")
+    return bank.outside("SELECT count(*) FROM information_schema.processlist WHERE info LIKE 'INSERT INTO holdfast_g%'")
+
+
 @contextmanager
 def scratch(bank):
     """Yield a bank in a new database that has the guards."""

@@ -9,6 +9,7 @@ These docstrings are the reference. The guide is docs/guide/python.md in Holdfas
 - `lock()` returns a mutex, and describes the options of every kind of lock. The other kinds come from `fair()`,
   `reader()`, `writer()`, `semaphore()` and `all()`.
 - `Lock` has the methods of every lock, among them `transaction()` and `join()`, and states the rules of ownership.
+- `lock_in()` locks names in your own database until the open transaction ends, and needs no store.
 - `once()` and `once_in()` do work once, with a mark in the store or in your own database. `wait()` waits for the work
   of `once()`.
 - `Store` opens a store by its URL, and inspects or breaks its locks.
@@ -124,6 +125,7 @@ from ._guards.saves import check_saves
 from ._guards.schema import install_guards, install_guards_async, prune_guards, prune_guards_async
 from ._job import Job
 from ._lock import Lock
+from ._lock_in import lock_in, lock_in_async
 from ._loss import LostEvent
 from ._once import Once
 from ._once_in import DatabaseJob, once_in
@@ -214,6 +216,8 @@ __all__ = [
     "install_guards",
     "install_guards_async",
     "lock",
+    "lock_in",
+    "lock_in_async",
     "once",
     "once_in",
     "prune_guards",

@@ -89,7 +89,7 @@ class Hold:
 
     def note_stamps(self) -> None:
         if grant := self._grant:
-            self.stamps = {_key(target): claim.stamp for target, claim in zip(grant.targets, grant.claims)}
+            self.stamps = _stamps_of(grant)
 
     async def release(self, awaited: bool) -> None:
         """Give the level up, however far an interrupted call has got."""
@@ -129,6 +129,20 @@ def _key(target: Address) -> object:
     return connection.resolve(), spec.name
 
 
+def _stamps_of(grant: Grant) -> dict[object, str]:
+    return {_key(target): claim.stamp for target, claim in zip(grant.targets, grant.claims)}
+
+
+def _guarded_by_blocks(lock: Joinable, flow: Flow) -> dict[object, Hold]:
+    """Like Flow.holds(), for the locks of the enclosing blocks. Those release by themselves, after their commit."""
+    guarded = {}
+    for holder, grant in [block.holder for block in flow.enclosing() if block.holder]:
+        hold = Hold(holder)
+        hold.stamps = _stamps_of(grant) if grant.is_held() else {}
+        guarded.update({key: hold for key in map(_key, lock._targets) if key in hold.stamps})
+    return guarded
+
+
 def _split(lock: Joinable, held: dict[object, Hold]) -> Joined:
     stamps = [hold.stamps[key] for key, hold in held.items()]
     missing = [target for target in lock._targets if _key(target) not in held]
@@ -146,14 +160,18 @@ def enclosing(lock: Joinable, flow: Flow) -> Joined | None:
 
 
 async def _join(lock: Joinable, flow: Flow, caller: Caller, wait_ms: int, awaited: bool) -> Any:
-    """A name that the transaction has joined is only guarded again, since a savepoint may have undone its guard."""
+    """A name that the transaction already has is only guarded again, since a savepoint may have undone its guard."""
     new = None
     try:
         await flow.call(flow.database.begin_join, flow.is_strict)
         held = flow.holds(map(_key, lock._targets))
+        guarded = await flow.call(_guarded_by_blocks, lock, flow)
+        if guarded and not lock._held_by(caller.runner):
+            held = {**guarded, **held}
         joined, stamps, rest = _split(lock, held) if held else (None, [], lock)
         if rest:
-            flow.database.refuse_changes()
+            if len(guarded) < len(lock._targets):
+                flow.database.refuse_changes("join()")
             new = Hold(rest)
             await _take(new, caller, flow.limit(wait_ms), awaited)
     except GeneratorExit:

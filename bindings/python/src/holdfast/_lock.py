@@ -410,6 +410,9 @@ class Lock(Stamped):
 
         Holdfast releases the lock when that transaction has ended. Only the reads after this call are protected, so
         make it the first step of the transaction. If you roll back to a savepoint from before the call, call it again.
+        A name that the transaction already guards is not acquired again.
+
+        Prefer `lock_in()`, unless other code takes this name from the store without a guarded transaction.
 
         Args:
             db: A connection of Django inside `atomic()`, or a Session or Connection of SQLAlchemy.
@@ -498,7 +501,7 @@ class Lock(Stamped):
         held, committed = self._held_by(flow.caller.runner), False
         try:
             with nullcontext((self, held)) if held else _Entry(self, flow) as (lock, grant):
-                flow.grants.append(grant)
+                flow.note_lock(lock, grant)
                 with inner(flow, lock, stamps + [claim.stamp for claim in grant.claims]) as value:
                     yield value
                 committed = True
@@ -519,7 +522,7 @@ class Lock(Stamped):
             hold = _join.Hold(self)
             try:
                 hold.extend(held)
-                flow.grants.append(held)
+                flow.note_lock(self, held)
                 yield self, [claim.stamp for claim in held.claims]
             finally:
                 await hold.release(awaited=True)
@@ -527,7 +530,7 @@ class Lock(Stamped):
         committed = False
         try:
             async with _Entry(self, flow) as grant:
-                flow.grants.append(grant)
+                flow.note_lock(self, grant)
                 yield self, [claim.stamp for claim in grant.claims]
                 committed = True
         except Error as error:

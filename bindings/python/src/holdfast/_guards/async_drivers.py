@@ -24,7 +24,8 @@ from .drivers import (
     savepoint_statements,
     undoing,
 )
-from .refusals import is_missing_savepoint, refuse_closed, refuse_early_end, refuse_other_task
+from .refusals import is_missing_savepoint, refuse_autocommit, refuse_closed, refuse_early_end, refuse_other_task
+from .statements import statement
 from .uncommitted import Ends
 
 
@@ -34,6 +35,23 @@ class AsyncDriver(DriverState, Database):
 
     async def in_transaction(self) -> bool:
         return not await self.is_idle(may_ask=True)
+
+    async def begin_lock(self) -> bool:
+        if await self.in_transaction():
+            return False
+        if self.dialect == "postgresql" and self.autocommits():  # the lock itself shows it elsewhere
+            refuse_autocommit()
+        return True
+
+    async def cancel_lock(self) -> None:
+        await self._rollback()
+
+    async def attempt(self, sql: str, parameters: Row) -> None:
+        if self.dialect != "postgresql":
+            await self.execute(sql, parameters)
+            return
+        async with self.savepoint():
+            await self.execute(sql, parameters)
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
@@ -247,10 +265,13 @@ class _AsyncMySQL(MySQLState, AsyncDriver):
         await self.connection.commit()
 
     async def revoke_permission(self) -> None:
-        if not self.has_permission:
-            return
+        if self.has_permission:
+            await self.restore_permission(statement("mysql", "clear", None))
+            self.has_permission = False
+
+    async def restore_permission(self, sql: str) -> None:
         try:
-            with self._revoking() as sql:
+            with self._revoking():
                 await self.execute(sql)
         except BaseException:  # a cancellation
             self.connection.close()
@@ -261,9 +282,10 @@ class _AsyncMySQL(MySQLState, AsyncDriver):
         await super()._rollback()
 
     async def _query(self, send: Callable[..., Any], sql: str | bytes, *args: object, **kwargs: object) -> object:
-        if self._has_ended or self._is_end(sql):
-            self._end()
+        restore = self._admit_query(sql)
         try:
+            if restore:
+                await self.execute(restore)
             return await send(sql, *args, **kwargs)
         except Exception as error:
             self._note_error(error)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Runs a join's guard in one round trip, so that a refusal leaves the transaction usable.
+"""Runs a lock or a join's guard in one round trip, so that a refusal leaves the transaction usable.
 
 The routines of MySQL and SQLite do that by themselves. PostgreSQL needs a savepoint, which travels with the guard.
 """
@@ -7,14 +7,16 @@ The routines of MySQL and SQLite do that by themselves. PostgreSQL needs a savep
 from __future__ import annotations
 
 from contextlib import suppress
+from typing import TYPE_CHECKING
 
-from .drivers import Database, DriverState, Row
+if TYPE_CHECKING:
+    from .drivers import Database, DriverState, Row
 
 _SAVEPOINT = "SAVEPOINT holdfast_join"
 
 
 def attempt(database: Database, driver: DriverState, sql: str, parameters: Row) -> None:
-    """The parameters are a stamp and a number, which need no escaping."""
+    """The parameters are a stamp or digests, and a number, which need no escaping."""
     if database.dialect != "postgresql":
         database.send(sql, parameters)
     elif driver.takes_scripts():

@@ -73,6 +73,7 @@ _FRAMEWORKS: dict[str, tuple[Adapt, Call]] = {
 }
 
 
+@functools.lru_cache
 def _find_adapter(kind: type) -> tuple[Adapt, Call]:
     check_libraries(class_names(kind))
     for name in class_names(kind):
@@ -93,6 +94,10 @@ def _adapter(kind: type, awaited: bool) -> tuple[Adapt, Call]:
     if not awaited and call is not _blocking:
         raise TypeError(f"{name} is async; use async with, or await the method whose name ends in _async")
     return adapt, call
+
+
+def is_async(db: Any) -> bool:
+    return _find_adapter(db.__class__)[1] is not _blocking
 
 
 def require_dialect(dialect: str) -> None:

@@ -4,16 +4,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
 from typing import Any, NoReturn
 
 from .._errors import TransactionError, Unsupported
 from .._guarded import guarded
-from . import escapes, saves, testcase
+from . import escapes, permissions, saves, testcase
 from .attempt import attempt
 from .blocking import complete
 from .drivers import Database, Driver, Row, driver_class, first_row, undoing
 from .joins import Joins
+from .ledger import Ledger
 from .lost import refuse_silent_rollback
 from .refusals import TIMEOUTS_ROLL_BACK, is_conflict, is_timeout, refuse_early_end
 from .replicas import check_origin
@@ -28,11 +29,16 @@ def _end_if_over(joins: Joins, _journal: object) -> None:
     """Inside atomic(), commit() and rollback() raise and end nothing."""
     connection: Any = joins.connection()
     if len(connection.atomic_blocks) < joins.depth or connection.closed_in_transaction:
+        with suppress(Exception):  # only an interruption or a close has left anything to revoke
+            permissions.revoke_in_django(connection)
         complete(joins.end(awaited=False))
 
 
 @guarded(_end_if_over)
 def _end_after(joins: Joins, journal: list[object], method: Callable[[], object], /) -> object:
+    connection: Any = joins.connection()
+    if len(connection.atomic_blocks) < joins.depth and getattr(method, "__name__", None) != "close":
+        permissions.revoke_in_django(connection)
     outcome = method()
     _end_if_over(joins, journal)
     return outcome
@@ -51,8 +57,9 @@ class Django(Database):
         self._connection = self.origin = connection
         self.identity = id(connection)
         self.dialect = connection.vendor
+        self.server = id(connection.settings_dict)  # the connections of all threads share it
 
-    def _driver(self) -> Driver:
+    def driver(self) -> Driver:
         self._connection.ensure_connection()
         native = self._connection.connection
         return driver_class(native.__class__)(native)
@@ -87,7 +94,7 @@ class Django(Database):
     def end_block(self) -> None:
         if self._connection.needs_rollback:  # atomic() would roll back without an exception
             refuse_early_end()
-        self._driver().end_block()
+        self.driver().end_block()
 
     def transaction(self) -> AbstractContextManager[None]:
         return self._atomic(durable=True)
@@ -99,7 +106,7 @@ class Django(Database):
     def _atomic(self, durable: bool) -> Iterator[None]:
         from django.db.transaction import atomic
 
-        driver = self._block_driver = self._driver()
+        driver = self._block_driver = self.driver()
 
         def admit(execute: Callable[..., object], sql: object, *arguments: object) -> object:
             driver.admit(sql)
@@ -123,11 +130,11 @@ class Django(Database):
         return first_row(self._connection.cursor(), sql, parameters)
 
     def _cursor(self) -> Any:
-        return self._driver()._cursor()
+        return self.driver()._cursor()
 
     def attempt(self, sql: str, parameters: Row) -> None:
         """If the server has rolled back, atomic() must not commit what follows."""
-        driver = self._driver()
+        driver = self.driver()
         try:
             attempt(self, driver, sql, parameters)
         except Exception as error:
@@ -167,6 +174,28 @@ class Django(Database):
             raise TransactionError("join() needs an open transaction; call it inside atomic()")
         if self.is_enclosed():
             testcase.refuse_or_warn(strict)
+
+    def begin_lock(self) -> bool:
+        if not self.in_transaction() or self.is_enclosed():
+            in_test = ". That of the TestCase does not exist in production" if self.is_enclosed() else ""
+            raise TransactionError(f"lock_in() needs an open transaction; call it inside atomic(){in_test}")
+        return False
+
+    def note_rollback(self) -> None:
+        self._connection.needs_rollback = True
+        self.refuse_commit()
+        if not self._connection.in_atomic_block:
+            self.driver().note_rollback()
+
+    def open_ledger(self, awaited: bool) -> Ledger:
+        joins = self.watch_end(awaited)
+        joins.ledger = joins.ledger or Ledger()
+        permissions.watch_django(self._connection)
+        return joins.ledger
+
+    def execute_quietly(self, sql: str) -> Row | None:
+        with self._connection.wrap_database_errors:
+            return self.driver().execute(sql)
 
     def joins(self) -> Joins | None:
         return Joins.of(self._connection)

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import functools
-import re
 import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
@@ -13,11 +12,13 @@ from itertools import count
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from .._errors import SerializationFailure, TransactionError
+from .attempt import attempt
+from .ledger import Ledger, is_restoring
 from .lost import refuse_mysql_commit
 from .prepared import keeping_prepared
-from .refusals import ROLLED_BACK, is_conflict, is_missing_savepoint, refuse_early_end
+from .refusals import ROLLED_BACK, is_conflict, is_missing_savepoint, refuse_autocommit, refuse_early_end
 from .replacing import Around, replacing
-from .statements import statement
+from .statements import ENDS, MYSQL_ENDS, statement
 from .uncommitted import Ends, Work, expect_commit
 
 if TYPE_CHECKING:
@@ -26,10 +27,6 @@ if TYPE_CHECKING:
 Row = Sequence[Any]
 
 LATE_STATEMENTS_MAX = 100  # how often a commit lets the statements of other tasks go first
-
-# The lookahead rejects most statements at their first letters.
-_BLANKS = r"(?!SE|UP|IN|DE|CA)(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
-_ENDS = r"COMMIT|END|ABORT|ROLLBACK(?!\s+((WORK|TRANSACTION)\s+)?TO)"
 
 _in_use: dict[int, DriverState] = {}  # by the id of the driver's connection, which several sessions may share
 _savepoints = count()
@@ -68,7 +65,7 @@ def undoing(database: Database, error: BaseException) -> Iterator[None]:
 def refuse_join() -> NoReturn:
     raise TypeError(
         "join() cannot see the end of a bare driver's transaction; pass a Session or Connection of SQLAlchemy or a "
-        "connection of Django, or use transaction()"
+        "connection of Django, or use transaction() or holdfast.lock_in()"
     )
 
 
@@ -94,6 +91,8 @@ class Database(ABC):
     placeholder: str | None = "%s"  # None keeps the numbers of PostgreSQL
     origin: object  # stands for the database and the account in a cache
     pool: object = None  # connections with the same pool lead to the same database
+    server: object = None  # of a framework: equal for the adapters that have the same second_connection()
+    is_async = False  # of a framework: whether its driver is
     hides_failure = False  # whether a failed transaction would seem to commit
     _block_driver: DriverState  # of a framework
 
@@ -102,8 +101,16 @@ class Database(ABC):
         """The driver that watches the open block."""
         return self if isinstance(self, DriverState) else self._block_driver
 
+    def driver(self) -> DriverState:
+        """A framework may take a connection for this."""
+        return self.block_driver
+
     def in_transaction(self) -> Any:
         return not self.is_idle(may_ask=True)
+
+    def is_block_open(self) -> bool:
+        """A block that has rolled its session back has returned the connection to the pool."""
+        return True
 
     def is_enclosed(self) -> bool:
         """Return whether transaction() would be only a savepoint in the transaction of a test."""
@@ -158,9 +165,33 @@ class Database(ABC):
         """Take a connection. Raise if no lock can join its transaction."""
         refuse_join()
 
-    def attempt(self, sql: str, parameters: Row) -> None:
-        """Run a join's guard. Its refusal leaves the transaction usable."""
+    @abstractmethod
+    def begin_lock(self) -> Any:
+        """Like begin_join(), for a transaction lock. Return whether the lock begins the transaction."""
+
+    def cancel_lock(self) -> Any:
+        """Roll back a transaction that the lock has begun."""
+        return self.cancel_join()
+
+    @abstractmethod
+    def note_rollback(self) -> None:
+        """MySQL may have rolled the transaction back under a lock, so what follows must not commit."""
+
+    def open_ledger(self, awaited: bool) -> Ledger:
+        """Return the ledger of watch_end(), which now exists."""
         refuse_join()
+
+    def flush(self) -> None:
+        """Save the changes of a session's objects."""
+        return
+
+    def execute_quietly(self, sql: str) -> Any:
+        """Like execute(), but Django's assertNumQueries() does not count it."""
+        return self.execute(sql)
+
+    @abstractmethod
+    def attempt(self, sql: str, parameters: Row) -> Any:
+        """Run a lock or a join's guard. Its refusal leaves the transaction usable."""
 
     def second_connection(self) -> AbstractContextManager[Any]:
         """Open a connection with the same settings. It does not wait for the pool, which joins may have emptied."""
@@ -203,7 +234,7 @@ class Database(ABC):
         """Return whether a savepoint would flush anything."""
         return False
 
-    def refuse_changes(self) -> None:
+    def refuse_changes(self, call: str) -> None:
         """Raise if an object has changes that are not saved yet."""
         return
 
@@ -242,11 +273,12 @@ class Database(ABC):
 class DriverState(ABC):
     """What a blocking or an async driver knows of its transaction, without a request."""
 
-    _ENDS_TRANSACTION = re.compile(rf"{_BLANKS}({_ENDS})\b", re.I)
+    _ENDS_TRANSACTION = ENDS
 
     admitted = 0  # counts the calls of admit()
     depth = 0  # on MySQL: the open blocks of the connection, down to the one that this object watches
     has_permission = False  # whether MySQL's session may still be allowed to write to protected tables
+    ledger: Ledger | None = None  # on MySQL: of the locks that a bare driver has taken in the watched block
 
     def __init__(self, connection: Any) -> None:
         self.connection = self.origin = connection
@@ -271,6 +303,11 @@ class DriverState(ABC):
     def revoke_permission(self) -> Any:
         """Call this after the watch, which may refuse all statements. If it fails, it closes the connection."""
         return None
+
+    def note_rollback(self) -> None:
+        """A block of Holdfast notices that by itself."""
+        if "_holdfast_depth" not in vars(self.connection):
+            refuse_mysql_commit(self.connection)
 
     def takes_scripts(self) -> bool:
         """Return whether one request may have several statements."""
@@ -305,6 +342,19 @@ class DriverState(ABC):
 class Driver(DriverState, Database):
     def execute(self, sql: str, parameters: Row = ()) -> Row | None:
         return first_row(self._cursor(), sql, parameters)
+
+    def begin_lock(self) -> bool:
+        if self.in_transaction():
+            return False
+        if self.dialect == "postgresql" and self.autocommits():  # the lock itself shows it elsewhere
+            refuse_autocommit()
+        return True
+
+    def cancel_lock(self) -> None:
+        self._rollback()
+
+    def attempt(self, sql: str, parameters: Row) -> None:
+        attempt(self, self, sql, parameters)
 
     @contextmanager
     def transaction(self) -> Iterator[None]:
@@ -590,11 +640,7 @@ class MySQLState(DriverState):
     _package: str
     _has_ended = False
     _DISCONNECTED = ((2006,), (2013,))
-    _ENDS_TRANSACTION = re.compile(
-        rf"{_BLANKS}({_ENDS}|BEGIN(?!\s+NOT)|START|TRUNCATE|ALTER|RENAME|LOCK"
-        r"|(CREATE|DROP)(?!\s+(OR\s+REPLACE\s+)?TEMPORARY))\b",
-        re.I,
-    )
+    _ENDS_TRANSACTION = MYSQL_ENDS
     _END_METHODS = Ends(
         lambda connection: getattr(connection, "server_status", 1) & 1,  # mysqlclient hides it
         commits=("commit", "begin", "autocommit"),
@@ -631,18 +677,27 @@ class MySQLState(DriverState):
         refuse_early_end()
 
     @contextmanager
-    def _revoking(self) -> Iterator[str]:
-        """Yield the statement. A lost connection is left alone, because the application's close() would then raise."""
+    def _revoking(self) -> Iterator[None]:
+        """A lost connection is left alone, because the application's close() would then raise."""
         try:
-            yield statement("mysql", "clear", None)
+            yield
         except Exception as error:
             if getattr(self.connection, "open", True) and error.args[:1] not in self._DISCONNECTED:
                 with suppress(Exception):
                     self.connection.close()
-        self.has_permission = False
+
+    @abstractmethod
+    def restore_permission(self, sql: str) -> Any:
+        """Send this statement, or else close the connection."""
+
+    def _admit_query(self, sql: str | bytes) -> str | None:
+        """Return a statement that must be sent before this one, or None."""
+        if (self._has_ended and not is_restoring(sql)) or self._is_end(sql):
+            self._end()
+        return self.ledger.note(sql) if self.ledger else None
 
     def _note_error(self, error: Exception) -> None:
-        self._has_ended = error.args[:1] in (*ROLLED_BACK, *self._DISCONNECTED)
+        self._has_ended |= error.args[:1] in (*ROLLED_BACK, *self._DISCONNECTED)
 
     @abstractmethod
     def _query(self, send: Callable[..., Any], sql: str | bytes, *args: object, **kwargs: object) -> object: ...
@@ -664,13 +719,18 @@ class _MySQL(MySQLState, Driver):
 
     def revoke_permission(self) -> None:
         if self.has_permission:
-            with self._revoking() as sql:
-                self.execute(sql)
+            self.restore_permission(statement("mysql", "clear", None))
+            self.has_permission = False
+
+    def restore_permission(self, sql: str) -> None:
+        with self._revoking():
+            self.execute(sql)
 
     def _query(self, send: Callable[..., Any], sql: str | bytes, *args: object, **kwargs: object) -> object:
-        if self._has_ended or self._is_end(sql):
-            self._end()
+        restore = self._admit_query(sql)
         try:
+            if restore:
+                self.execute(restore)
             return send(sql, *args, **kwargs)
         except Exception as error:
             self._note_error(error)

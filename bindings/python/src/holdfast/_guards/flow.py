@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from itertools import count
 from typing import Any, NoReturn, Protocol
-from weakref import WeakValueDictionary
+from weakref import WeakValueDictionary, ref
 
 from .._caller import Caller
 from .._errors import Busy, BusyDeadlock, Error, SerializationFailure, TransactionError
@@ -17,6 +17,7 @@ from . import saves, take_over, upgrades
 from .databases import database_of, for_async_with
 from .drivers import Row
 from .joins import Held, Joins
+from .ledger import restoring
 from .pipelines import with_pipelines
 from .refusals import (
     TIMEOUTS_ROLL_BACK,
@@ -39,19 +40,24 @@ from .waits import DEFAULT_WAIT_MS, Waits
 _TRIES = 10
 _WAIT_MAX_MS = 2**31 - 1
 _ADVICE = (
-    "What it has read may be out of date. Inside a transaction of Django or SQLAlchemy, use lock.join(db); "
-    "holdfast.once_in(db, key) works inside any, and leaves the commit to you. Threads must not share a connection. "
+    "What it has read may be out of date. Inside a transaction, use holdfast.lock_in(db, name) or lock.join(db); "
+    "holdfast.once_in(db, key) works there too, and leaves the commit to you. Threads must not share a connection. "
     'In the outer transaction of a test, give the Session join_transaction_mode="create_savepoint"'
 )
 _QUERIES = ("mark", "try_once", "open", "answer")  # the statements that answer
 _CLOSINGS = ("complete", "close", "end")  # those that only the commit follows
 # The statements that take a time limit, and its position.
 _BOUNDED = {"join": 1, "join_v2": 1, "try_once": 3, "open": 5, "begin": 5, "begin_v2": 5}
+_PERMIT = (  # lets a join write to MySQL's protected tables
+    "SELECT IF(LOCATE(_binary'{0}', @holdfast_passed) > 0, @holdfast_passed, "
+    "CONCAT_WS(_binary',', @holdfast_passed, _binary'{0}')) INTO @holdfast_passed"
+)
 _NO_WAIT = Deadline(0)
 
 Opening = Callable[..., Awaitable[object]]
 
 _joined: WeakValueDictionary[object, Joins] = WeakValueDictionary()  # by stamp, pool and runner
+_blocks: dict[int, list[ref[Flow]]] = {}  # by the id of the driver's connection, from the outermost
 
 
 class Named(Protocol):
@@ -80,7 +86,7 @@ class Flow:
     _waits_for_itself = False
     _obstacle: str | None = None  # why a join on MySQL could not take over
     has_started_over = False
-    has_guard = False
+    stamps: Sequence[str] = ()  # those that the block has guarded
     has_begun_block = False
     may_have_committed = False  # although the commit has raised
 
@@ -94,6 +100,8 @@ class Flow:
         self.database, self.call = database_of(db, awaited)
         self.objects = tuple(refresh)
         self.grants: list[Grant] = []  # of the call's locks
+        self.holder: tuple[Any, Grant] | None = None  # the block's lock, and its grant
+        self.at_end: list[Callable[[], Awaitable[None]]] = []  # these follow the block's commit or rollback
         self.is_enclosed = self.database.is_enclosed()
         self.is_retrying = retrying  # whether `retries` is given, even as 0
         self.is_strict = retrying or total_ms is not None  # these select the refusals that older programs do not expect
@@ -132,6 +140,12 @@ class Flow:
         elif self._wait_ms:
             self._deadline = Deadline(self.limit(self._wait_ms))
 
+    def left_ms(self) -> int:
+        return min(self._deadline.left_ms(), _WAIT_MAX_MS)
+
+    def extend_wait(self, wait_ms: int) -> None:
+        self._deadline = Deadline(max(wait_ms, self.left_ms()))
+
     @contextmanager
     def waiting_at_most(self, wait_ms: int) -> Iterator[None]:
         """Shorten the waits of the statements in this block."""
@@ -141,6 +155,34 @@ class Flow:
             yield
         finally:
             self._deadline = whole
+
+    # Blocks
+
+    def note_lock(self, lock: object, grant: Grant) -> None:
+        self.grants.append(grant)
+        self.holder = lock, grant
+
+    def begin_block(self) -> None:
+        self.has_begun_block = True
+        _blocks.setdefault(self.database.block_driver.identity, []).append(ref(self))
+
+    def _end_block(self) -> None:
+        """This precedes the commit or rollback, after which a pool may lend the connection to other code."""
+        key = self.database.block_driver.identity if self.has_begun_block else 0
+        if ref(self) in (blocks := _blocks.get(key, [])):
+            blocks.remove(ref(self))
+            if not blocks:
+                _blocks.pop(key, None)
+
+    def enclosing(self) -> list[Flow]:
+        """Return the flows whose blocks are open in this transaction, from the outermost."""
+        flows = [block() for block in _blocks.get(self.database.driver().identity, ())]
+        return [flow for flow in flows if flow and flow.database.is_block_open()]
+
+    def guarded_stamps(self) -> list[str]:
+        joins = self.database.joins()
+        joined = [stamp for hold in joins.holds for stamp in hold.stamps.values()] if joins else []
+        return joined + [stamp for flow in self.enclosing() for stamp in flow.stamps]
 
     # Joins
 
@@ -157,16 +199,29 @@ class Flow:
         """The transaction's end releases `new`. If this raises, the caller must."""
         database = self.database
         self.start(lock)
-        await self._guard_inside([*stamps, *new.stamps.values()] if new else stamps)
+        stamps = [*stamps, *new.stamps.values()] if new else stamps
+        await self._guard_inside(stamps)
+        if database.dialect == "mysql":
+            await self.call(self._permit, stamps)
         await self.load(expire=True)
         joins = database.watch_end(self.awaited)
         if new:
-            if saves.is_enabled:
-                joins.at_end.append(database.check_saves())
-            joins.at_end.append(database.watch_escapes())
+            self.watch_work()
             joins.holds.append(new)
             for stamp in new.stamps.values() if database.pool else ():
                 _joined[self._place_of(stamp)] = joins
+
+    def watch_work(self) -> None:
+        """Check the saves and the writes to other databases, until the transaction ends."""
+        joins = self.database.watch_end(self.awaited)
+        if saves.is_enabled:
+            joins.at_end.append(self.database.check_saves())
+        joins.at_end.append(self.database.watch_escapes())
+
+    def _permit(self, stamps: Sequence[str]) -> None:
+        (length,) = self.database.execute_quietly(statement("mysql", "passed", None))
+        self.database.open_ledger(self.awaited).announce(restoring(length))
+        self.database.execute_quietly(_PERMIT.format(",".join(sorted(stamps))))
 
     async def _guard_inside(self, stamps: Sequence[str]) -> None:
         """A framework's savepoint costs two round trips. It makes several guards one step, and flushes a session."""
@@ -247,6 +302,7 @@ class Flow:
 
     async def end(self, error: BaseException | None) -> None:
         """Commit what has begun, or with an error roll it back."""
+        self._end_block()
         manager, self._manager = self._manager, None
         exception = (None, None, None) if error is None else (type(error), error, error.__traceback__)
         if manager and self.awaited:
@@ -273,7 +329,7 @@ class Flow:
 
     def note_take_over(self, error: BaseException) -> None:
         """Let an error of the block or of its commit say if take-over can be its cause."""
-        can_be_ended = self.database.dialect == "postgresql" or (self.database.dialect == "mysql" and self.has_guard)
+        can_be_ended = self.database.dialect == "postgresql" or (self.database.dialect == "mysql" and self.stamps)
         if can_be_ended and self.has_begun_block and now_ms() - self.started_ms >= take_over.SHORTEST_SILENCE_MS:
             take_over.note_ended(error)
 
@@ -355,7 +411,7 @@ class Flow:
         database, dialect = self.database, self.database.dialect
         sql = statement(dialect, name, database.placeholder)
         if name in _BOUNDED:
-            left_ms = min(self._deadline.left_ms(), _WAIT_MAX_MS) if self.is_bounded else None
+            left_ms = self.left_ms() if self.is_bounded else None
             if dialect == "sqlite":
                 return self.call(database.send_within, left_ms, self._send, sql, values)
             position = _BOUNDED[name]

@@ -13,6 +13,7 @@ from functools import partial
 from typing import Any, Protocol
 
 from .blocking import complete
+from .ledger import Ledger
 from .replacing import Around
 
 _ATTRIBUTE = "_holdfast_joins"
@@ -32,6 +33,7 @@ class Held(Protocol):
 class Joins:
     """The frameworks have no hook that follows every end of a transaction, so these replace a connection's methods."""
 
+    ledger: Ledger | None = None
     depth = 1  # in Django: how many atomic() blocks are open, down to the one that is the transaction
 
     def __init__(

@@ -47,6 +47,10 @@ def refuse_early_end() -> NoReturn:
     )
 
 
+def refuse_autocommit() -> NoReturn:
+    raise TransactionError("lock_in() needs an open transaction, because the lock ends with it; begin one first")
+
+
 def refuse_closed() -> NoReturn:
     raise TransactionError(_CLOSED)
 
@@ -91,7 +95,11 @@ def _lacks_schema(error: Exception) -> bool:
     return is_missing and "holdfast_" in line
 
 
-def raise_if_refusal(error: Exception, name: str) -> None:
+def lacks_lock(error: Exception) -> bool:
+    return is_missing_routine(error) or _lacks_schema(error)
+
+
+def raise_if_refusal(error: Exception, name: str, routine: str = "guard") -> None:
     text, code = text_of(error), _refusal_code(error)
     if code == "LK012":  # a protected table has refused the work's own write, in a deferred trigger
         return
@@ -104,7 +112,7 @@ def raise_if_refusal(error: Exception, name: str) -> None:
         ) from error
     if code:
         reason = text.partition(f"holdfast {code}: ")[2].partition("\n")[0]
-        raise _CLASSES.get(code, Error)(f"the guard of {name!r} says: {reason} ({code})") from error
+        raise _CLASSES.get(code, Error)(f"the {routine} of {name!r} says: {reason} ({code})") from error
     if _has_code(error, (), (1449,)):
         raise TransactionError(f"{text}; create that account, and grant it rights on this database") from error
     if _lacks_schema(error):
@@ -158,6 +166,12 @@ def is_conflict(error: BaseException) -> bool:
     """Return whether the server has rolled the transaction back because of another one."""
     conflict = _state(error) in ("40001", "40P01") or _of_driver(error).args[:1] in ROLLED_BACK
     return conflict and not isinstance(error, Error)
+
+
+def ends_mysql_transaction(error: BaseException) -> bool:
+    """holdfast_lock also has LK008 for errors after which the server has rolled back."""
+    number, text = _of_driver(error).args[:1], text_of(error)
+    return number in ROLLED_BACK or (number == (31008,) and ("has missed a holder" in text or "has rolled" in text))
 
 
 def is_from_protected_table(error: BaseException) -> bool:

@@ -67,7 +67,7 @@ class _Scope(Generic[T]):
             value = await self._open()
             if saves.is_enabled:
                 self._stop_checks = flow.database.check_saves()
-            flow.has_begun_block = True
+            flow.begin_block()
             return value
         except BaseException as error:
             await self.__aexit__(None, error, None)
@@ -76,7 +76,7 @@ class _Scope(Generic[T]):
     async def _open_bracket(self, stamps: Sequence[str], mark: Mark | None = None) -> None:
         is_own = not self._is_nested or self._flow.is_enclosed  # a test's transaction does not exist in production
         self._bracket = await open_bracket(self._flow, stamps, mark, is_own)
-        self._flow.has_guard = bool(stamps)
+        self._flow.stamps = stamps
 
     async def _close_bracket(self, stored: bytes = b"") -> None:
         await self._flow.call(self._flow.database.prepare_close, self._must_commit_alone)
@@ -107,6 +107,8 @@ class _Scope(Generic[T]):
                 _users.pop(flow.database.identity, None)
             if self._stop_checks:
                 self._stop_checks()
+            while flow.at_end:
+                await flow.at_end.pop(0)()
 
 
 class Guarded(_Scope[Any]):

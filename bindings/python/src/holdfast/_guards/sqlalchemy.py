@@ -11,7 +11,7 @@ from typing import Any
 
 from .._errors import TransactionError
 from .._guarded import guarded
-from . import escapes, saves
+from . import escapes, permissions, saves
 from .async_drivers import AsyncDriver, async_driver_class
 from .attempt import attempt
 from .binds import commit_last
@@ -19,6 +19,7 @@ from .blocking import complete
 from .drivers import LATE_STATEMENTS_MAX, Database, Driver, DriverState, Row, driver_class, undoing
 from .hooks import checking_connection_hooks, run_session_hooks, skipping_session_hooks
 from .joins import Joins, replacing_ends
+from .ledger import Ledger
 from .lost import refuse_sqlalchemy_commit
 from .refusals import is_aborted, is_conflict, refuse_early_end, refuse_other_task
 from .replacing import Around, replacing
@@ -55,13 +56,20 @@ def _end(joins: Joins, awaited: bool) -> Coroutine[Any, Any, None]:
     return joins.end(awaited)
 
 
+def _revoke_before(joins: Joins, method: Callable[[], object]) -> object:
+    permissions.revoke_in_sqlalchemy(joins.connection())
+    return method()
+
+
 def _end_now(joins: Joins, _journal: object) -> None:
+    with suppress(Exception):  # only an interruption has left anything to revoke
+        permissions.revoke_in_sqlalchemy(joins.connection())
     complete(_end(joins, awaited=False))
 
 
 @guarded(_end_now)
 def _end_after(joins: Joins, journal: list[object], method: Callable[[], object], /) -> object:
-    outcome = method()
+    outcome = _revoke_before(joins, method)
     _end_now(joins, journal)
     return outcome
 
@@ -73,7 +81,7 @@ def _end_after_async(joins: Joins, method: Callable[[], object]) -> object:
 
     async def end() -> object:
         try:
-            return await greenlet_spawn(method)
+            return await greenlet_spawn(_revoke_before, joins, method)
         finally:
             await _end(joins, awaited=True)
 
@@ -143,6 +151,7 @@ def _watching_mysql(connection: Any, driver: DriverState) -> Around:
 
 
 class SQLAlchemyConnection(Database):
+    pool: Any
     _block: Any  # the transaction or savepoint of the block
     _block_connection: Any
 
@@ -151,9 +160,9 @@ class SQLAlchemyConnection(Database):
         self.identity = id(source)
         bind = self._bind()
         dialect, self.pool = bind.dialect, bind.engine.pool
-        self.origin = self.pool
+        self.origin = self.server = self.pool
         self.dialect = dialect.name.replace("mariadb", "mysql")
-        self._is_async: bool = dialect.is_async
+        self.is_async = dialect.is_async
         self.hides_failure = self._is_asyncpg = dialect.driver == "asyncpg"
         self.placeholder = "?" if self.dialect == "sqlite" else None if "numeric" in dialect.paramstyle else "%s"
 
@@ -163,9 +172,9 @@ class SQLAlchemyConnection(Database):
     def _connection(self) -> Any:
         return self._source
 
-    def _driver(self) -> Driver | AsyncDriver:
+    def driver(self) -> Driver | AsyncDriver:
         pooled = self._connection().connection
-        if self._is_async and (kind := async_driver_class(pooled.driver_connection.__class__)):
+        if self.is_async and (kind := async_driver_class(pooled.driver_connection.__class__)):
             return kind(pooled.driver_connection)
         return driver_class(pooled.dbapi_connection.__class__)(pooled.dbapi_connection)
 
@@ -177,7 +186,7 @@ class SQLAlchemyConnection(Database):
 
     def _expect_commit_of(self, owner: Any, ends: Ends, job: Work) -> None:
         wrapper = None
-        if self._is_async:
+        if self.is_async:
             from sqlalchemy.ext.asyncio.base import ReversibleProxy
 
             wrapper = ReversibleProxy._retrieve_proxy_for_target(owner, regenerate=False)
@@ -195,7 +204,7 @@ class SQLAlchemyConnection(Database):
         return driver.autocommits()
 
     def _begin_on_server(self) -> DriverState:
-        driver = self._driver()
+        driver = self.driver()
         if self._autocommits(driver):
             raise TransactionError("a guard protects nothing with the isolation level AUTOCOMMIT; choose another")
         if self.dialect == "sqlite" and not driver.connection.in_transaction:
@@ -242,6 +251,9 @@ class SQLAlchemyConnection(Database):
         finally:
             stop()
         self.end_block()
+
+    def is_block_open(self) -> bool:
+        return bool(self._block.is_active)
 
     def end_block(self) -> None:
         if not self._block.is_active:
@@ -294,7 +306,7 @@ class SQLAlchemyConnection(Database):
 
         if isinstance(self.pool, StaticPool):  # its creator may return the caller's own connection
             raise TransactionError("a StaticPool has only one connection")
-        pool = self._bind().engine.pool.recreate()
+        pool = self.pool.recreate()
         try:
             with closing(pool.connect()) as connection:
                 yield connection
@@ -303,7 +315,7 @@ class SQLAlchemyConnection(Database):
 
     def execute_alone(self, sql: str) -> None:
         with self._source.begin():
-            _wait_for(self._driver().execute_alone(sql))
+            _wait_for(self.driver().execute_alone(sql))
 
     def query_catalog(self, sql: str) -> Row | None:
         with self._source.begin():
@@ -311,6 +323,25 @@ class SQLAlchemyConnection(Database):
 
     def begin_join(self, strict: bool) -> None:
         """SQLAlchemy begins a transaction by itself."""
+
+    def begin_lock(self) -> bool:
+        return not self._source.in_transaction()
+
+    def cancel_lock(self) -> None:
+        self._source.get_transaction().close()
+
+    def note_rollback(self) -> None:
+        refuse_sqlalchemy_commit(self._connection())
+
+    def open_ledger(self, awaited: bool) -> Ledger:
+        connection = self._connection()
+        joins = self.watch_end(awaited)
+        if not joins.ledger:
+            permissions.watch_sqlalchemy(connection)
+            if self.dialect == "mysql" and not self.is_async:  # SQLAlchemy closes a dropped async connection itself
+                joins.at_end.append(permissions.close_if_dropped(connection))
+            joins.ledger = Ledger()
+        return joins.ledger
 
     def joins(self) -> Joins | None:
         return Joins.of(self._connection())
@@ -412,6 +443,14 @@ class SQLAlchemySession(SQLAlchemyConnection):
         self._has_begun = not (self._source.in_transaction() or self._has_outer_transaction())
         self._connection()
 
+    def begin_lock(self) -> bool:
+        self.begin_join(strict=True)
+        return self._has_begun
+
+    def flush(self) -> None:
+        if self.has_changes():
+            self._source.flush()
+
     def has_changes(self) -> bool:
         return not self._source._is_clean()
 
@@ -466,11 +505,11 @@ class SQLAlchemySession(SQLAlchemyConnection):
     def check_saves(self) -> Callable[[], None]:
         return saves.watch(self._source)
 
-    def refuse_changes(self) -> None:
-        """The join would flush them, although they may rest on old values."""
+    def refuse_changes(self, call: str) -> None:
+        """The call would flush them, although they may rest on old values."""
         for instance in self._source.dirty if self._source.identity_map.check_modified() else ():
             if self._source.is_modified(instance):
                 raise TransactionError(
                     f"an object of {type(instance).__name__} has changes from before the lock, which may rest on old "
-                    "values; change it after join(), or call flush() first if this lock does not protect it"
+                    f"values; change it after {call}, or call flush() first if this lock does not protect it"
                 )

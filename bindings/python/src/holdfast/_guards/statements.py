@@ -10,6 +10,16 @@ from itertools import count
 
 from .. import _native
 
+# The lookahead rejects most statements at their first letters.
+BLANKS = r"(?!SE|UP|IN|DE|CA)(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
+_ENDS = r"COMMIT|END|ABORT|ROLLBACK(?!\s+((WORK|TRANSACTION)\s+)?TO)"
+ENDS = re.compile(rf"{BLANKS}({_ENDS})\b", re.I)
+MYSQL_ENDS = re.compile(
+    rf"{BLANKS}({_ENDS}|BEGIN(?!\s+NOT)|START|TRUNCATE|ALTER|RENAME|LOCK"
+    r"|(CREATE|DROP)(?!\s+(OR\s+REPLACE\s+)?TEMPORARY))\b",
+    re.I,
+)
+
 _TEXT = {
     "postgresql": "convert_from(decode({}, 'hex'), 'UTF8')",
     "mysql": "CONVERT(UNHEX(CONVERT({} USING ascii)) USING utf8mb4)",

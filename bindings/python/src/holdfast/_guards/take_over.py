@@ -22,10 +22,10 @@ _HINT = (
 log = logging.getLogger("holdfast")
 
 
-def advice(timeout: Exception) -> str:
+def advice(timeout: Exception, otherwise: str = _HINT) -> str:
     """The server's message mentions take-over only if that is on, and applies to this wait."""
     found = re.search("take-over .*", text_of(timeout))
-    return found[0] if found else _HINT
+    return found[0] if found else otherwise
 
 
 def note_ended(error: BaseException) -> None:
@@ -49,7 +49,7 @@ def warn_of(text: str) -> None:
 
 
 def is_asked_for(error: Exception) -> bool:
-    """Return whether a join has waited in vain while take-over is on."""
+    """Return whether a join or a transaction lock has waited in vain while take-over is on."""
     return "CALL holdfast_end_silent" in text_of(error)
 
 

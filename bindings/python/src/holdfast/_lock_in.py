@@ -1,0 +1,192 @@
+# SPDX-License-Identifier: MIT
+"""A lock that belongs to its transaction."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Coroutine, Generator, Iterable, Sequence
+from contextlib import AbstractContextManager, suppress
+from typing import Any
+
+from . import _aio
+from ._caller import Caller
+from ._errors import InvalidArgument, TransactionError
+from ._guards.blocking import complete
+from ._guards.databases import is_async
+from ._guards.flow import Flow
+from ._guards.locking import Locking
+from ._guards.waits import DEFAULT_WAIT_MS, waits_of
+from ._options import Name, Seconds, encode_name
+
+_NAME_MAX = 1024
+
+log = logging.getLogger("holdfast")
+
+
+def lock_in(
+    db: Any,
+    *names: Name,
+    refresh: Iterable[object] = (),
+    within: Seconds | None = None,
+    connect: Callable[[], Any] | None = None,
+) -> AbstractContextManager[None]:
+    """Lock these names in your database, until the open transaction ends.
+
+        with transaction.atomic():
+            holdfast.lock_in(connection, "account:7", "account:8", refresh=[a, b], within=10)
+
+    The call needs the schema of `install_guards()`, but no store. A transaction may lock a name again. Only the reads
+    after the call are protected. If you roll back to a savepoint from before the call, call it again.
+
+    With a bare driver, write `with holdfast.lock_in(db, name):` around the work. Holdfast cannot see the end of that
+    driver's transaction, so a protected table of MySQL accepts writes only inside the block. The call itself takes the
+    lock, and the end of the block does not release it.
+
+    Args:
+        db: A connection of Django inside `atomic()`, a Session or Connection of SQLAlchemy, or a driver's connection.
+        names: One or more names. Pass them in one call, which takes them in the same order for all callers.
+        refresh: Objects that were loaded earlier, and are to be loaded again under the lock. That discards their
+            unsaved changes. All other objects of a Session are expired.
+        within: The longest wait for all names together. The default is 10 s. MySQL rounds it up to whole seconds.
+        connect: A function that opens a new connection of a bare driver to the same server. On MySQL, take-over needs
+            one during a long wait. Holdfast may call it in another thread, and closes the connection. Django and
+            SQLAlchemy need no such function.
+
+    Raises:
+        Busy: A name was not free in time. The transaction can go on without the locked work.
+        SerializationFailure: The server has found a deadlock, or the transaction's snapshot has missed a holder. Roll
+            the transaction back, and repeat all of it.
+        TransactionError: The message names a mistake, such as a missing transaction or schema, or unflushed changes.
+        InvalidArgument: There is no name, or a name is not valid.
+    """
+    if is_async(db):
+        raise TypeError(f"this {type(db).__name__} is async; write await holdfast.lock_in_async(...)")
+    locking = _prepare(db, names, refresh, within, connect, awaited=False)
+    complete(locking.take(for_block=False))
+    return _Block(locking)
+
+
+def lock_in_async(
+    db: Any,
+    *names: Name,
+    refresh: Iterable[object] = (),
+    within: Seconds | None = None,
+    connect: Callable[[], Any] | None = None,
+) -> _Pending:
+    """Like `lock_in()`, for asyncio, with the same `names`, `refresh` and `within`. Use await or async with.
+
+    `db` is an AsyncSession or AsyncConnection of SQLAlchemy, or an async driver's connection. The result of `connect`
+    is awaited. If you forget to await this call, Holdfast logs an error and cancels the task, which has no lock.
+    """
+    _aio.require_loop()
+    return _Pending(_prepare(db, names, refresh, within, connect, awaited=True))
+
+
+def _prepare(
+    db: Any,
+    names: Sequence[Name],
+    refresh: Iterable[object],
+    within: Seconds | None,
+    connect: Callable[[], Any] | None,
+    awaited: bool,
+) -> Locking:
+    if not names:
+        raise InvalidArgument("lock_in() needs at least one name, after the connection")
+    if connect is not None and not callable(connect):
+        raise TypeError(f"connect= takes a function that opens a connection, not {type(connect).__name__}")
+    waits = waits_of(None, DEFAULT_WAIT_MS / 1000 if within is None else within)
+    return Locking(Flow(Caller(), db, refresh, waits, awaited), [_checked(name) for name in names], connect)
+
+
+def _checked(name: Name) -> bytes:
+    encoded = encode_name(name)
+    if not 1 <= len(encoded) <= _NAME_MAX:
+        raise InvalidArgument(f"a lock needs a name of 1 to {_NAME_MAX} bytes, this one has {len(encoded)}")
+    if b"\0" in encoded:
+        raise InvalidArgument("a name may not contain a NUL byte")
+    return encoded
+
+
+def _refuse_reuse(is_used: bool) -> None:
+    if is_used:
+        raise TransactionError("the result of lock_in() was used before; make a new call for each block")
+
+
+class _Block:
+    """The optional with statement. Its entry locks again, because the call's transaction may have ended since."""
+
+    def __init__(self, locking: Locking) -> None:
+        self._locking, self._is_used = locking, False
+
+    def __enter__(self) -> None:
+        _refuse_reuse(self._is_used)
+        self._is_used = True
+        try:
+            complete(self._locking.take(for_block=True))
+        except BaseException:
+            complete(self._locking.leave())
+            raise
+
+    def __exit__(self, *exception: object) -> None:
+        complete(self._locking.leave())
+
+
+class _Pending(Coroutine[Any, Any, None]):
+    """A coroutine that also works with async with, and that stops its caller if it is dropped unused."""
+
+    def __init__(self, locking: Locking) -> None:
+        import asyncio
+
+        self._locking, self._is_used = locking, False
+        self._task, self._current_task = asyncio.current_task(), asyncio.current_task
+        self._coroutine: Coroutine[Any, Any, None] | None = None
+
+    def _start(self, for_block: bool) -> Coroutine[Any, Any, None]:
+        _refuse_reuse(self._is_used)
+        self._is_used = True
+        return self._take(for_block)
+
+    async def _take(self, for_block: bool) -> None:
+        from ._guards.shield import ENTRY_PATIENCE, finish
+
+        try:
+            await finish(self._locking.take(for_block), ENTRY_PATIENCE)
+        except GeneratorExit:
+            raise  # a coroutine that is being collected cannot await
+        except BaseException:
+            await self.__aexit__()
+            raise
+
+    def _started(self) -> Coroutine[Any, Any, None]:
+        self._coroutine = self._coroutine or self._start(for_block=False)
+        return self._coroutine
+
+    def __await__(self) -> Generator[Any, Any, None]:
+        return self._started().__await__()
+
+    def send(self, value: object) -> Any:
+        return self._started().send(value)
+
+    def throw(self, *exception: Any) -> Any:
+        return self._started().throw(*exception)
+
+    def close(self) -> None:
+        self._started().close()
+
+    async def __aenter__(self) -> None:
+        await self._start(for_block=True)
+
+    async def __aexit__(self, *exception: object) -> None:
+        from ._guards.shield import EXIT_PATIENCE, finish
+
+        if self._locking.is_in_block:
+            await finish(self._locking.leave(), EXIT_PATIENCE)
+
+    def __del__(self) -> None:
+        if self._is_used:
+            return
+        text = f"lock_in_async() of {self._locking.name!r} was never awaited, so it has locked nothing; write await"
+        log.error("%s", text)
+        with suppress(RuntimeError):  # this thread has no event loop
+            if self._task and self._task is self._current_task():
+                self._task.cancel(text)

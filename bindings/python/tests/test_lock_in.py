@@ -1,0 +1,264 @@
+# SPDX-License-Identifier: MIT
+"""Transaction locks, through each driver and framework."""
+
+import asyncio
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
+from hashlib import sha256
+from threading import Barrier
+
+import pytest
+import sqlalchemy.orm
+
+import holdfast
+from async_databases import DEPOSIT, begun, opened, run, through
+from databases import Bank, only, pgbouncer, waiters
+from support import PATIENCE, in_loop, until
+from test_join import Row, add_one, load
+
+servers = only("psycopg-plain", "psycopg-django", "pymysql-plain", "pymysql-session", "mysqldb-django")
+
+
+def is_locked(bank, name):
+    with bank.rival() as rival:
+        try:
+            holdfast.lock_in(rival.db, name, within=0)
+        except holdfast.Busy:
+            return True
+        rival.db.rollback()
+    return False
+
+
+def like(bank):
+    return closing(Bank(f"{bank.driver}-{bank.layer}", bank.url))
+
+
+@only("")
+def test_the_lock_lasts_until_the_commit_or_rollback(bank, name):
+    with bank.begun():
+        with holdfast.lock_in(bank.db, name, name + "b", name):
+            holdfast.lock_in(bank.db, name.encode())
+            bank.deposit()
+        assert is_locked(bank, name + "b")
+    assert not is_locked(bank, name)
+    with pytest.raises(KeyError), bank.begun():
+        holdfast.lock_in(bank.db, name)
+        bank.deposit()
+        raise KeyError
+    with holdfast.once_in(bank.db, name, commit=True):
+        holdfast.lock_in(bank.db, name)
+        bank.deposit()
+    assert not is_locked(bank, name) and bank.balance == 2
+
+
+@through("")
+@in_loop
+async def test_the_async_forms(bank, way, name):
+    async with opened(bank, way) as db:
+        async with begun(db):
+            await asyncio.create_task(holdfast.lock_in_async(db, name))
+            assert is_locked(bank, name)
+        async with holdfast.once_in(db, name, commit=True), holdfast.lock_in_async(db, name):
+            await run(db, DEPOSIT)
+        with bank.rival() as rival:
+            holdfast.lock_in(rival.db, name)
+            async with begun(db):
+                with pytest.raises(holdfast.Busy, match=name):
+                    await holdfast.lock_in_async(db, name, within=0)
+                rival.db.rollback()
+                await run(db, DEPOSIT)
+    assert bank.balance == 2
+
+
+@through("asyncpg-plain", "aiomysql-session", "aiosqlite-core")
+@in_loop
+async def test_a_forgotten_await_commits_nothing(bank, way, name, caplog):
+    async def forgetful(call):
+        async with opened(bank, way) as db, begun(db):
+            call(db, name)
+            await run(db, DEPOSIT)
+
+    with pytest.raises(TypeError, match="lock_in_async"):
+        await forgetful(holdfast.lock_in)
+    with pytest.raises(asyncio.CancelledError):
+        await asyncio.create_task(forgetful(holdfast.lock_in_async))
+    assert "never awaited" in caplog.text and bank.balance == 0
+
+
+@only("psycopg-plain")
+def test_a_block_that_is_entered_late_has_its_lock(bank, name):
+    block = holdfast.lock_in(bank.db, name)
+    bank.db.commit()
+    with block:
+        assert is_locked(bank, name)
+    with pytest.raises(holdfast.TransactionError, match="used before"), block:
+        pytest.fail("entered")
+
+
+@only("autocommit", "django", "core")
+def test_a_call_outside_a_transaction_is_refused(bank, name):
+    if bank.layer == "core":
+        bank.db.execution_options(isolation_level="AUTOCOMMIT")
+    with pytest.raises(holdfast.TransactionError, match=r"transaction|AUTOCOMMIT"):
+        holdfast.lock_in(bank.db, name)
+
+
+@only("sqlite3-plain")
+def test_wrong_arguments(bank):
+    for names in [], [""], ["a", "x" * 1025], ["a\0"]:
+        with pytest.raises(holdfast.InvalidArgument):
+            holdfast.lock_in(bank.db, *names)
+    for name, options in (["a"], {}), (7, {}), ("a", {"refresh": [bank]}), ("a", {"connect": 1}):
+        with pytest.raises(TypeError):
+            holdfast.lock_in(bank.db, name, **options)
+
+
+@only("sqlite3-plain", "psycopg-session", "mysqldb-django")
+def test_a_missing_routine(bank, name):
+    url = f"{bank.url}_{uuid.uuid4().hex}"
+    if bank.dialect != "sqlite":
+        bank.outside(f"CREATE DATABASE {url.rpartition('/')[2]}")
+    with closing(Bank(f"{bank.driver}-{bank.layer}", url)) as empty, empty.begun():
+        with pytest.raises(holdfast.TransactionError, match="install the schema again"):
+            holdfast.lock_in(empty.db, name)
+
+
+@only("psycopg", "pymysql-plain", "pymysql-session", "mysqldb-django")
+def test_a_caught_busy_keeps_the_earlier_writes(bank, name):
+    with bank.rival() as rival, bank.begun():
+        holdfast.lock_in(rival.db, name)
+        bank.deposit()
+        with pytest.raises(holdfast.Busy, match=name):
+            holdfast.lock_in(bank.db, name + "b", name, within=0)
+        bank.deposit()
+    assert bank.balance == 2
+
+
+@only("psycopg2-session")
+def test_behind_pgbouncer(bank, name):
+    with pgbouncer(bank.url) as url, closing(Bank("psycopg2-session", url)) as pooled:
+        test_a_caught_busy_keeps_the_earlier_writes(pooled, name)
+
+
+@only("pymysql-plain")
+@pytest.mark.parametrize("charset", ["latin1", "gbk"])
+def test_the_character_set_does_not_change_a_name(bank, name, charset):
+    bank.db.set_character_set(charset)
+    holdfast.lock_in(bank.db, name + "é账")
+    digest = sha256(f"{name}é账".encode()).hexdigest()[:32]
+    assert bank.value(f"SELECT count(*) FROM holdfast_guards WHERE name = '{digest}'") == 1
+
+
+@servers
+def test_the_loser_of_crossed_locks_cannot_commit_a_part(bank, name):
+    def cross(first, second):
+        with like(bank) as own, suppress(holdfast.TransactionError), own.begun():
+            holdfast.lock_in(own.db, f"{name}:{first}")
+            own.run(f"INSERT INTO account VALUES({first}, 0)")
+            both.wait(PATIENCE)
+            try:
+                holdfast.lock_in(own.db, f"{name}:{second}", within=PATIENCE)
+            except holdfast.SerializationFailure:
+                losers.append(first)
+                if own.layer == "django" or own.dialect == "postgresql":
+                    raise
+            own.run(f"INSERT INTO account VALUES({first + 10}, 0)")
+
+    both, losers = Barrier(2), []
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(cross, (2, 3), (3, 2)))
+    assert len(losers) == 1 and bank.outside("SELECT count(*) FROM account") == 3
+
+
+@only("pymysql-plain", "mysqldb-plain", "pymysql-session", "mysqldb-core")
+def test_the_waiters_of_a_new_name_start_over(bank, name):
+    def deposit():
+        with like(bank) as own:
+            holdfast.lock_in(own.db, name, within=PATIENCE)
+            own.deposit()
+            own.db.commit()
+
+    with ThreadPoolExecutor(3) as pool:
+        holdfast.lock_in(bank.db, name)
+        calls = [pool.submit(deposit) for _ in range(3)]
+        until(lambda: waiters(bank) == 3)
+        bank.db.rollback()
+    assert [call.result() for call in calls] == [None] * 3 and bank.balance == 3
+
+
+@only("psycopg-session", "pymysql-session")
+def test_a_snapshot_that_has_missed_a_holder(bank, name):
+    with bank.rival() as rival, pytest.raises(holdfast.SerializationFailure, match="READ COMMITTED"), bank.begun():
+        bank.db.connection(execution_options={"isolation_level": "REPEATABLE READ"})
+        bank.run("SELECT balance FROM account")
+        holdfast.lock_in(rival.db, name)
+        rival.db.commit()
+        holdfast.lock_in(bank.db, name)
+
+
+@only("sqlite3-plain", "psycopg-plain", "pymysql-plain", "django", "pymysql-session")
+def test_only_another_transaction_makes_a_stores_holder_stale(bank, local, name):
+    with local.lock(name) as lock:
+        for _ in range(2):
+            with lock.transaction(bank.db):
+                holdfast.lock_in(bank.db, name)
+            if bank.layer != "plain":
+                with bank.begun():
+                    lock.join(bank.db)
+                    holdfast.lock_in(bank.db, name)
+        with bank.begun():
+            holdfast.lock_in(bank.db, name)
+        with pytest.raises(holdfast.Stale), lock.transaction(bank.db):
+            pytest.fail("entered")
+
+
+@only("psycopg-session", "pymysql-session", "django")
+@pytest.mark.usefixtures("holdfast_check_saves")
+def test_objects_from_before_the_lock(bank, name):
+    refreshed, forgotten = load(bank), load(bank)
+    bank.outside("UPDATE account SET balance = 10")
+    with bank.begun():
+        holdfast.lock_in(bank.db, name, refresh=[refreshed])
+        add_one(bank, refreshed)
+    bank.db.close()
+    with pytest.raises(holdfast.OutdatedObject), bank.begun():
+        holdfast.lock_in(bank.db, name)
+        add_one(bank, forgotten)
+    assert bank.balance == 11
+
+
+@only("psycopg-session", "pymysql-session", "sqlite3-session")
+def test_a_session_keeps_only_changes_from_under_the_lock(bank, name):
+    with bank.begun():
+        account = bank.db.get(Row, 1)
+    bank.outside("UPDATE account SET balance = 10")
+    with bank.begun():
+        for _ in range(2):
+            holdfast.lock_in(bank.db, name)
+            account.balance += 1
+        with suppress(KeyError), bank.db.begin_nested():
+            holdfast.lock_in(bank.db, name + "b")
+            raise KeyError
+        account.balance += 1
+        with pytest.raises(holdfast.TransactionError, match="from before the lock"):
+            holdfast.lock_in(bank.db, name + "b")
+        holdfast.lock_in(bank.db, name, refresh=[account])
+    assert bank.balance == 13
+
+
+@only("core")
+def test_in_the_outer_transaction_of_a_test(bank, local, name):
+    def deposit():
+        holdfast.lock_in(session, name)
+        session.get(Row, 1).balance += 1
+
+    with closing(bank.db.begin()):
+        bank.deposit()
+        with sqlalchemy.orm.Session(bank.db, join_transaction_mode="create_savepoint") as session:
+            for _ in range(2):
+                with session.begin():
+                    deposit()
+                local.lock(name).transaction(session)(deposit)()
+        assert bank.value("SELECT balance FROM account") == 5
+    assert bank.balance == 0
