@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MIT
 package bank;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import com.zaxxer.hikari.HikariDataSource;
+import holdfast.Grant;
+import holdfast.SpringGuards;
 import holdfast.Store;
+import holdfast.spring.TransactionLocker;
 import jakarta.persistence.EntityManager;
 import java.io.IOException;
 import java.util.List;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.test.util.AopTestUtils;
 
 /** The annotations on a table whose rows each need their own lock. It shares the application of TransactionTest. */
@@ -42,19 +44,10 @@ class ProtectedTableTest {
     private EntityManager entities;
 
     @BeforeEach
-    void protect(@Autowired HikariDataSource pool) throws IOException {
+    void protect() throws IOException {
         jdbc.execute("CREATE TABLE IF NOT EXISTS account (id VARCHAR(64) PRIMARY KEY, balance INT NOT NULL)");
         jdbc.update("INSERT INTO account (id, balance) VALUES (?, 0)", id);
-        boolean isPostgresql = pool.getJdbcUrl().startsWith("jdbc:postgresql:");
-        (isPostgresql ? List.of("SELECT holdfast_protect('account', 'ROW.id')") : triggers()).forEach(jdbc::execute);
-    }
-
-    /** Leaves out the two lines that set the delimiter. */
-    private static List<String> triggers() throws IOException {
-        String holdfast = System.getenv("HOLDFAST_AGENT");
-        var command = new ProcessBuilder(holdfast, "schema", "--protect", "account", "--lock", "ROW.id", "mysql");
-        List<String> parts = List.of(new String(command.start().getInputStream().readAllBytes(), UTF_8).split(" //\n"));
-        return parts.subList(1, parts.size() - 1);
+        Support.protect(jdbc, "account", "ROW.id");
     }
 
     @AfterEach
@@ -97,6 +90,34 @@ class ProtectedTableTest {
         teller.locked("order" + id, () -> teller.locked(id, this::deposit));
         assertThatThrownBy(() -> teller.withoutLock(this::deposit)).hasMessageContaining("holdfast LK012");
         assertEquals(1, balance());
+    }
+
+    @Test
+    void eachJoinMayWriteAndLeavesNoPermission(@Autowired Store store) throws Exception {
+        teller.withoutLock(() -> teller.locked(id, this::deposit));
+        teller.withoutLock(() -> {
+            new SpringGuards(jdbc.getDataSource()).join(store, id);
+            return deposit();
+        });
+        try (Grant grant = store.lock(id)) {
+            teller.withoutLock(() -> {
+                grant.guard(DataSourceUtils.getConnection(jdbc.getDataSource()));
+                return deposit();
+            });
+        }
+        Support.assertUnpermitted(() -> teller.withoutLock(this::deposit));
+        assertEquals(3, balance());
+    }
+
+    @Test
+    void bothKindsOfLockMayMeetInOneTransaction(@Autowired TransactionLocker locker) throws Exception {
+        teller.locked("order" + id, () -> locker.lockIn(List.of(id), this::deposit));
+        locker.lockIn(List.of("order" + id), () -> teller.locked(id, this::deposit));
+        teller.withoutLock(() -> teller.locked(id, () -> {
+            locker.lockIn(id);
+            return teller.withRetries(id, this::deposit);
+        }));
+        assertEquals(3, balance());
     }
 
     @Test

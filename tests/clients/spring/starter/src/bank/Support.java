@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: MIT
 package bank;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import holdfast.HoldfastException;
 import holdfast.spring.HoldfastAutoConfiguration;
+import java.io.IOException;
+import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -95,6 +99,29 @@ final class Support {
         DriverManagerDataSource database = newDatabase();
         new JdbcTemplate(database).execute("CREATE TABLE wallet AS SELECT 1 AS id, 0 AS balance");
         return database;
+    }
+
+    static boolean isPostgresql() {
+        return System.getenv("SPRING_DATASOURCE_URL").startsWith("jdbc:postgresql:");
+    }
+
+    /** The lock is an expression over ROW. Of MySQL's script, the two lines that set the delimiter are left out. */
+    static void protect(JdbcTemplate jdbc, String table, String lock) throws IOException {
+        if (isPostgresql()) {
+            jdbc.execute("SELECT holdfast_protect('" + table + "', $$" + lock + "$$)");
+            return;
+        }
+        String holdfast = System.getenv("HOLDFAST_AGENT");
+        var command = new ProcessBuilder(holdfast, "schema", "--protect", table, "--lock", lock, "mysql");
+        List<String> parts = List.of(new String(command.start().getInputStream().readAllBytes(), UTF_8).split(" //\n"));
+        jdbc.execute((Statement statement) -> {
+            for (String part : parts.subList(1, parts.size() - 1)) statement.execute(part);
+            return null;
+        });
+    }
+
+    static void assertUnpermitted(Callable<?> write) {
+        assertThatThrownBy(write::call).hasStackTraceContaining("holdfast LK012");
     }
 
     static String depositIn(DataSource tenant) {

@@ -5,6 +5,8 @@ import static bank.Support.applicationOn;
 import static bank.Support.assertCode;
 import static bank.Support.balanceIn;
 import static bank.Support.depositIn;
+import static bank.Support.inBackground;
+import static bank.Support.inCrowd;
 import static bank.Support.newTenant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -15,10 +17,13 @@ import com.baomidou.dynamic.datasource.annotation.DSTransactional;
 import com.baomidou.dynamic.datasource.aop.DynamicDataSourceAnnotationAdvisor;
 import com.baomidou.dynamic.datasource.aop.DynamicLocalTransactionInterceptor;
 import com.baomidou.dynamic.datasource.toolkit.DynamicDataSourceContextHolder;
+import com.baomidou.dynamic.datasource.tx.DsPropagation;
 import com.baomidou.dynamic.datasource.tx.TransactionContext;
+import com.zaxxer.hikari.HikariDataSource;
 import holdfast.Store;
 import holdfast.spring.Locked;
 import holdfast.spring.Once;
+import holdfast.spring.TransactionLock;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -30,6 +35,7 @@ import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
 import org.springframework.transaction.support.TransactionSynchronization;
 
@@ -42,6 +48,15 @@ class DynamicDataSourceTest {
     private final DynamicRoutingDataSource router = new DynamicRoutingDataSource(List.of());
 
     static class Service {
+        @TransactionLock(key = "#key")
+        @DSTransactional
+        public String locked(String key, Callable<String> work) throws Exception {
+            return work.call();
+        }
+
+        @DSTransactional(propagation = DsPropagation.REQUIRES_NEW)
+        public void audit() {}
+
         @Locked(key = "#key")
         @Once(key = "#key")
         @DSTransactional
@@ -84,6 +99,45 @@ class DynamicDataSourceTest {
             assertTrue(wasLocked.get());
             assertEquals(1, balanceIn(master));
         });
+    }
+
+    @Test
+    void aTransactionLockJoinsItsTransactionAndLeavesNoPermission() {
+        application(router).withPropertyValues("holdfast.strict=true").withBean(Cashier.class).run(context -> {
+            Service service = context.getBean(Service.class);
+            Cashier cashier = context.getBean(Cashier.class);
+            Support.protect(new JdbcTemplate(master), "wallet", "CONCAT('wallet:', ROW.id)");
+            HikariDataSource pool = new HikariDataSource();
+            pool.setDataSource(master);
+            try (pool) {
+                router.addDataSource("master", pool);
+                inCrowd(4, () -> service.locked("wallet:1", this::readAndWrite));
+                service.withoutLock(() -> {
+                    cashier.locked("wallet:1", () -> {
+                        service.audit();
+                        return readAndWrite() + depositInOther();
+                    });
+                    return inBackground(() -> assertCode("HF_BUSY", () -> cashier.withoutWait("wallet:1", () -> "")))
+                            .get()
+                            .code();
+                });
+                Support.assertUnpermitted(() -> service.withoutLock(this::readAndWrite));
+            }
+            assertEquals(List.of(5, 1), List.of(balanceIn(master), balanceIn(other)));
+        });
+    }
+
+    private String readAndWrite() {
+        return "rows: " + new JdbcTemplate(router).update("UPDATE wallet SET balance = ?", balanceIn(router) + 1);
+    }
+
+    private String depositInOther() {
+        DynamicDataSourceContextHolder.push("other");
+        try {
+            return depositIn(router);
+        } finally {
+            DynamicDataSourceContextHolder.poll();
+        }
     }
 
     @Test

@@ -14,6 +14,7 @@ import holdfast.Grant;
 import holdfast.JdbcTransactions;
 import holdfast.Store;
 import holdfast.ThreadLock;
+import java.util.concurrent.Callable;
 import javax.sql.DataSource;
 import org.apache.shardingsphere.driver.api.yaml.YamlShardingSphereDataSourceFactory;
 import org.junit.jupiter.api.Test;
@@ -48,6 +49,23 @@ class ShardingTest {
                     .hasMessageContaining("several databases");
             assertEquals(0, balanceIn(first) + balanceIn(second));
         });
+    }
+
+    @Test
+    void aTransactionLockNeedsOneDatabase() throws Exception {
+        DataSource two = sharded(first, second);
+        applicationOn(two).withBean(Cashier.class).run(context -> {
+            Cashier cashier = context.getBean(Cashier.class);
+            Callable<?> deposit = () -> cashier.locked(id, () -> depositIn(two));
+            assertThatThrownBy(deposit::call).hasMessageContaining("several databases");
+            assertThatThrownBy(() -> cashier.request(deposit)).hasMessageContaining("several databases");
+        });
+        DataSource one = sharded(first);
+        applicationOn(one).withBean(Cashier.class).run(context -> {
+            Cashier cashier = context.getBean(Cashier.class);
+            cashier.locked(id, () -> cashier.locked(id, () -> depositIn(one)));
+        });
+        assertEquals(1, balanceIn(first) + balanceIn(second));
     }
 
     @Test

@@ -26,6 +26,8 @@ final class Agents {
     private final Lease.Moment opened = Lease.Moment.now();
     private final CountDownLatch closed = new CountDownLatch(1);
     private volatile Agent agent;
+    /** Whether a call has needed an agent, even if none could start. */
+    volatile boolean wasNeeded;
 
     /** An empty URL stands for the machine's store. */
     Agents(String url, Option... options) {
@@ -45,6 +47,7 @@ final class Agents {
 
     /** Returns an agent that has answered hello. If it has failed to connect, it answers each request with that. */
     Agent greeted() throws InterruptedException {
+        if (!wasNeeded) wasNeeded = true;
         boolean isBundledUntried = !greeting.isDone() && launcher.usesBundled();
         Agent live = live();
         Reply reply = await(live.ready);

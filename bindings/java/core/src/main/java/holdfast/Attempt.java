@@ -16,8 +16,14 @@ final class Attempt<X extends Transaction, T> {
     private final Terms terms;
     private final Codec<T> codec;
     private final Locks locks;
+    /** Null for a call without transaction locks. */
+    private final LockIn lockIn;
+
+    private final Turn turn = new Turn();
     private Lease.Moment locked;
     private X transaction;
+    private HeldRows rows;
+    /** Null if transaction locks are all that the call has. */
     private OwnedScope scope;
 
     /** The codec is null for a call without a key. */
@@ -26,12 +32,15 @@ final class Attempt<X extends Transaction, T> {
         this.terms = terms;
         this.codec = codec;
         locks = new Locks(terms);
+        lockIn = terms.newLockIn();
     }
 
     <E extends Exception> T run(Store store, Function<Locks, X> begin, Transactions.Work<X, T, E> work) throws E {
-        try (locks) {
+        try (locks;
+                turn) {
             byte[] done = locks.acquire(store);
             locked = Lease.Moment.now();
+            if (done == null && lockIn != null) turn.await(dataSource, lockIn);
             if (locks.needsConfirmation()) done = confirm(begin);
             if (done == null) done = open(begin);
             if (done == null) return workAndCommit(work);
@@ -68,17 +77,26 @@ final class Attempt<X extends Transaction, T> {
             try {
                 return openScope();
             } catch (HoldfastException.Retry e) {
-                if (reopenings == REOPENINGS) throw e;
+                if (!mayReopen(reopenings)) throw e;
             }
         }
+    }
+
+    /** Above READ COMMITTED, PostgreSQL refuses the waiter for a transaction lock after each holder's commit. */
+    private boolean mayReopen(int reopenings) {
+        return lockIn == null ? reopenings < REOPENINGS : reopenings == 0 || lockIn.left() > 0;
     }
 
     private byte[] openScope() {
         boolean mustRun = false;
         try {
             List<String> stamps = locks.stampsFor(transaction.connection());
-            scope = new OwnedScope(dataSource, transaction.connection(), markBeside(stamps));
-            byte[] done = scope.open(stamps, terms.databaseWait());
+            rows = transaction.rows(dataSource);
+            if (lockIn != null && !locks.needsConfirmation()) lockIn.takeFirst(rows);
+            boolean needsScope = lockIn == null || locks.mark() != null || !stamps.isEmpty();
+            scope = needsScope ? new OwnedScope(dataSource, rows, markBeside(stamps)) : null;
+            byte[] done = needsScope ? scope.open(stamps, terms.databaseWait()) : null;
+            rows.add(stamps);
             mustRun = done == null;
             return done;
         } finally {
@@ -93,11 +111,12 @@ final class Attempt<X extends Transaction, T> {
     }
 
     private void cancel() {
-        if (scope != null) scope.abandon();
+        if (rows != null) rows.revoke();
         transaction.cancel();
     }
 
     private <E extends Exception> T workAndCommit(Transactions.Work<X, T, E> work) throws E {
+        rows.atEnd = turn::close; // listeners after the commit must not delay the next call
         try {
             transaction.prepare();
             Lease.Moment began = Lease.Moment.now();
@@ -109,15 +128,19 @@ final class Attempt<X extends Transaction, T> {
             locks.complete(encoded.stored());
             return encoded.result();
         } catch (Throwable error) {
-            scope.abandon();
+            rows.revoke();
             transaction.rollBack(error);
             if (SqlErrors.isRefusal(error, "LK012")) Routine.forgetMissing(); // a protected table shows an upgrade
             if (isCommitted()) throw error;
             if (error instanceof Exception) locks.requireNoPendingRetry();
             reportConflict(error);
-            if (scope.mayBeTakenOver()) TakeOver.noteEnded(error);
+            if (mayBeTakenOver()) TakeOver.noteEnded(error);
             throw error;
         }
+    }
+
+    private boolean mayBeTakenOver() {
+        return lockIn == null ? scope.mayBeTakenOver() : locked.elapsed() >= TakeOver.SHORTEST_SILENCE;
     }
 
     private Codec.Encoded<T> encode(T result) {

@@ -86,6 +86,11 @@ final class Database {
         return call(connection::getCatalog);
     }
 
+    /** Returns a text that tells databases and their schemas apart. It may cost a round trip. */
+    String address() {
+        return call(() -> connection.getMetaData().getURL() + " " + catalog() + " " + connection.getSchema());
+    }
+
     /** Runs the action in this database of MySQL, and then goes back to the current one. */
     void inCatalog(String catalog, Runnable action) {
         String current = catalog();

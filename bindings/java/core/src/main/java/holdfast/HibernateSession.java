@@ -112,6 +112,14 @@ final class HibernateSession {
         return mode.getReleaseMode() == ConnectionReleaseMode.ON_CLOSE;
     }
 
+    boolean hasConnection() {
+        return session.getJdbcCoordinator().getLogicalConnection().isPhysicallyConnected();
+    }
+
+    void flushBeforeCommit() {
+        if (flushesAtCommit()) session.flush();
+    }
+
     /** Hibernate tells its observers of a commit last, after its flush, callbacks, interceptor and synchronizations. */
     void afterCallbacks(SpringCommit.LastStep step) {
         new BeforeCommit(session.getTransactionCoordinator(), step).register();

@@ -3,15 +3,17 @@ package holdfast;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Does work once inside a transaction on PostgreSQL, MySQL or MariaDB that the application commits itself.
- * {@link Grant#guard} guards such a transaction. If no transaction is open yet, {@link JdbcTransactions} is safer,
- * because it also checks the commit.
+ * Locks, and does work once, inside an open transaction on PostgreSQL, MySQL or MariaDB. Neither needs a store.
+ * {@link Grant#guard} guards such a transaction for a store's lock. If no transaction is open yet,
+ * {@link JdbcTransactions} is safer for work that is done once, because it also checks the commit.
  */
 public final class Jdbc {
     static final String READ_COMMITTED = "; lock before the transaction begins, or run it at READ COMMITTED, as with "
@@ -35,16 +37,89 @@ public final class Jdbc {
         String run() throws E;
     }
 
+    /**
+     * Work under a transaction lock.
+     *
+     * @param <T> the type of its result
+     * @param <E> the checked exception that it may throw
+     */
+    @FunctionalInterface
+    public interface LockedWork<T, E extends Exception> {
+        /**
+         * Does the work, on the caller's thread, without committing it.
+         *
+         * @return the result of the call
+         * @throws E if the work has failed
+         */
+        T run() throws E;
+    }
+
     private Jdbc() {}
+
+    /**
+     * Like {@link #lockIn(Connection, Collection, Option...)}, with a wait of at most 10 s.
+     *
+     * @param connection to a database with Holdfast's schema, in an open transaction
+     * @param names the names of the locks
+     */
+    public static void lockIn(Connection connection, String... names) {
+        lockIn(connection, Arrays.asList(names));
+    }
+
+    /**
+     * Locks these names until the connection's transaction ends. The database keeps the locks, so the call needs no
+     * store and no agent. A transaction may lock a name again. In a transaction of Spring, later reads through MyBatis
+     * and Hibernate see the commits of all earlier holders. An interrupt does not end the wait.
+     *
+     * <p>A protected table of MySQL accepts this call only in a transaction of Spring or of {@link Transactions}. In
+     * any other, {@linkplain #lockIn(Connection, Collection, LockedWork, Option...) give the call its work}.
+     *
+     * @param connection to a database with Holdfast's schema, in an open transaction
+     * @param names at least one name, each of 1 to 1,024 bytes in UTF-8. Their order does not matter
+     * @param options {@link Option#waitAtMost}, by default 10 s, and {@link Option#takeOverThrough}
+     * @throws HoldfastException.Busy if the wait ends first. The transaction can go on
+     * @throws HoldfastException.Retry after a deadlock, or if the transaction's snapshot hides an earlier holder's
+     *     commit, which cannot happen at READ COMMITTED. Roll back, and repeat the transaction
+     * @throws HoldfastException with {@code HF_ETRANSACTION} outside a transaction, or if the schema is too old; and
+     *     with {@code HF_WOULD_DEADLOCK} if a transaction that Spring has suspended on this thread holds a name
+     */
+    public static void lockIn(Connection connection, Collection<String> names, Option... options) {
+        lockIn(connection, names, () -> null, options);
+    }
+
+    /**
+     * Like {@link #lockIn(Connection, Collection, Option...)}, and then runs the work, which may write to protected
+     * tables in any transaction. The locks outlast the work, until the transaction ends.
+     *
+     * @param <T> the type of the result
+     * @param <E> the checked exception of the work
+     * @param connection to a database with Holdfast's schema, in an open transaction
+     * @param names the names of the locks
+     * @param work what to do under the locks
+     * @param options {@link Option#waitAtMost}, by default 10 s, and {@link Option#takeOverThrough}
+     * @return the result of the work
+     * @throws E if the work throws it. The call rolls nothing back
+     */
+    public static <T, E extends Exception> T lockIn(
+            Connection connection, Collection<String> names, LockedWork<T, E> work, Option... options) throws E {
+        return LockIn.of(names, options).around(connection, work);
+    }
 
     static void guard(Connection connection, List<String> stamps) {
         try {
             guardEach(Database.single(connection), stamps);
         } catch (HoldfastException.Retry e) {
-            if (!(e.getCause() instanceof SQLException cause) || !isOldSnapshot(cause)) throw e;
-            String problem = ". The transaction's snapshot hides an earlier holder's commit";
-            throw HoldfastException.of("HF_RETRY", e.getMessage() + problem + READ_COMMITTED, cause);
+            throw explainSnapshot(e, READ_COMMITTED);
         }
+        HeldRows rows = HeldRows.of(connection);
+        if (rows != null) rows.addAndPermit(stamps);
+    }
+
+    /** Adds the remedy to a conflict that stems from an old snapshot. */
+    static HoldfastException explainSnapshot(HoldfastException.Retry conflict, String remedy) {
+        if (!(conflict.getCause() instanceof SQLException cause) || !isOldSnapshot(cause)) return conflict;
+        String problem = ". The transaction's snapshot hides an earlier holder's commit";
+        return HoldfastException.of("HF_RETRY", conflict.getMessage() + problem + remedy, cause);
     }
 
     /** These are the guard's own refusal, MariaDB's and PostgreSQL's. A deadlock has other numbers. */
@@ -59,10 +134,9 @@ public final class Jdbc {
                 guardOnMysql(database, stamp);
             } else if (Shards.wraps(database.connection)) {
                 Shards.guardOnPostgresql(database, stamp);
-            } else if (Savepoint.needsJdbc(database)) {
-                guardUnderSavepoint(database, stamp);
             } else {
-                guardInOneTrip(database, stamp);
+                Savepoint.around(
+                        database, "SELECT holdfast_join(?, ?)", sql -> database.execute(sql, stamp, Database.WAIT));
             }
         }
     }
@@ -80,33 +154,6 @@ public final class Jdbc {
                 SpringThread.afterEnd(() -> TakeOver.endSilent(database, stamp));
             }
             throw e;
-        }
-    }
-
-    private static void guardUnderSavepoint(Database database, String stamp) {
-        Savepoint savepoint = new Savepoint(database);
-        try {
-            database.execute("SELECT holdfast_join(?, ?)", stamp, Database.WAIT);
-            savepoint.release();
-        } catch (HoldfastException e) {
-            savepoint.undo(e);
-            throw e;
-        }
-    }
-
-    private static void guardInOneTrip(Database database, String stamp) {
-        try {
-            database.execute(
-                    "SAVEPOINT holdfast_guard; SELECT holdfast_join(?, ?); RELEASE holdfast_guard",
-                    stamp,
-                    Database.WAIT);
-        } catch (HoldfastException refusal) {
-            try {
-                database.send("ROLLBACK TO SAVEPOINT holdfast_guard; RELEASE holdfast_guard");
-            } catch (HoldfastException e) {
-                refusal.addSuppressed(e); // the transaction has ended already
-            }
-            throw refusal;
         }
     }
 
@@ -133,6 +180,11 @@ public final class Jdbc {
      */
     public static <E extends Exception> String onceIn(
             Connection connection, String key, Work<E> work, Option... options) throws E {
+        return onceIn(connection, key, Codec.TEXT_OR_JSON, work::run, options);
+    }
+
+    static <T, E extends Exception> T onceIn(
+            Connection connection, String key, Codec<T> codec, LockedWork<T, E> work, Option... options) throws E {
         Map<String, Object> terms = Option.collect(options);
         if (!Set.of("request", "keep", "wait").containsAll(terms.keySet())) {
             throw HoldfastException.of("HF_EINVALID", "onceIn has only the options request, keep and waitAtMost");
@@ -144,7 +196,7 @@ public final class Jdbc {
             throw HoldfastException.of("HF_ETRANSACTION", "another thread is in onceIn on this connection");
         }
         try {
-            return once.run(work);
+            return once.run(codec, work);
         } finally {
             if (user == null) USERS.remove(connection);
         }

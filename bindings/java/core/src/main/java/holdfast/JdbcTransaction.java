@@ -9,6 +9,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import javax.sql.DataSource;
 
 /** A transaction of {@link JdbcTransactions}. It owns its connection. */
 final class JdbcTransaction extends Transaction implements OpenTransaction {
@@ -21,6 +22,7 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
 
     private final Connection connection;
     private final List<Consumer<Boolean>> endActions = new ArrayList<>();
+    private HeldRows rows;
     private boolean wasAutoCommit;
     private Integer formerIsolation;
     private boolean isCommitted;
@@ -59,13 +61,19 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
     }
 
     @Override
+    HeldRows rows(DataSource dataSource) {
+        if (rows == null) rows = new HeldRows(connection, dataSource);
+        return rows;
+    }
+
+    @Override
     void prepare() {
         CURRENT.set(this);
     }
 
     @Override
     void commit(OwnedScope scope, byte[] stored) {
-        scope.close(stored, true);
+        if (scope != null) scope.close(stored, true);
         try {
             connection.commit();
         } catch (SQLException e) {
@@ -77,7 +85,7 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
                     e);
         }
         beginRelease();
-        scope.confirm();
+        if (scope != null) scope.confirm();
         isCommitted = true;
         end();
     }
@@ -116,6 +124,7 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
 
     private void end() {
         CURRENT.remove();
+        if (rows != null) rows.end();
         if (wasAutoCommit) quietly(() -> connection.setAutoCommit(true));
         if (formerIsolation != null) quietly(() -> connection.setTransactionIsolation(formerIsolation));
         IN_USE.remove(connection);

@@ -58,10 +58,13 @@ record Mark(String key, String request, long keep) {
     }
 
     private static String digest(String hexRequest) {
-        if (hexRequest == null) return "";
+        return hexRequest == null ? "" : sha256(HexFormat.of().parseHex(hexRequest));
+    }
+
+    /** Returns the digest in hexadecimal. */
+    static String sha256(byte[] bytes) {
         try {
-            HexFormat hex = HexFormat.of();
-            return hex.formatHex(MessageDigest.getInstance("SHA-256").digest(hex.parseHex(hexRequest)));
+            return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes));
         } catch (NoSuchAlgorithmException e) {
             throw new AssertionError(e);
         }

@@ -107,7 +107,7 @@ public final class MyBatisCacheBypass {
     private record Bypass(Cache cache) implements Cache {
         @Override
         public Object getObject(Object key) {
-            if (!SpringThread.isGuarded()) return cache.getObject(key);
+            if (!SpringThread.isGuarded() && !LockIn.isInWork()) return cache.getObject(key);
             if (!(cache instanceof BlockingCache)) return null;
             String text = "the blocking cache of " + getId() + " cannot be bypassed under a guard; "
                     + "set useCache to false on this statement, or blocking to false on the cache";

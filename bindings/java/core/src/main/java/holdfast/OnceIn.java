@@ -36,15 +36,18 @@ final class OnceIn {
         isOfSpring = Libraries.HAS_SPRING && SpringThread.commits(database.connection);
     }
 
-    <E extends Exception> String run(Jdbc.Work<E> work) throws E {
+    <T, E extends Exception> T run(Codec<T> codec, Jdbc.LockedWork<T, E> work) throws E {
+        HeldRows rows = HeldRows.of(database.connection);
+        int rowsBefore = rows == null ? 0 : rows.count();
         Savepoint savepoint = new Savepoint(database);
         try {
             byte[] done = findOlderMark(savepoint);
             if (done == null) done = open(savepoint);
-            String result = done == null ? runAndComplete(work) : Codec.TEXT_OR_JSON.decode(mark.key(), done);
+            T result = done == null ? runAndComplete(codec, work) : codec.decode(mark.key(), done);
             savepoint.release();
             return result;
         } catch (Throwable error) {
+            if (rows != null) rows.rollBackTo(rowsBefore);
             undo(savepoint, error);
             throw error;
         }
@@ -111,8 +114,8 @@ final class OnceIn {
         return text.chars().filter(letter -> letter == '?').count();
     }
 
-    private <E extends Exception> String runAndComplete(Jdbc.Work<E> work) throws E {
-        Codec.Encoded<String> encoded = runWork(work);
+    private <T, E extends Exception> T runAndComplete(Codec<T> codec, Jdbc.LockedWork<T, E> work) throws E {
+        Codec.Encoded<T> encoded = runWork(codec, work);
         store(encoded.stored());
         return encoded.result();
     }
@@ -144,14 +147,14 @@ final class OnceIn {
         complete(stored);
     }
 
-    private <E extends Exception> Codec.Encoded<String> runWork(Jdbc.Work<E> work) throws E {
+    private <T, E extends Exception> Codec.Encoded<T> runWork(Codec<T> codec, Jdbc.LockedWork<T, E> work) throws E {
         DEPTH.set(DEPTH.get() + 1);
         try {
             if (isOfSpring) prepareSpring();
             hasBegun = true;
-            String result = work.run();
+            T result = work.run();
             Interrupts.requireNone(mark.key());
-            return Codec.TEXT_OR_JSON.encode(mark.key(), result);
+            return codec.encode(mark.key(), result);
         } catch (Throwable error) {
             if (scope != null) scope.forget(error);
             throw error;

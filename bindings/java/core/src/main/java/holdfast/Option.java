@@ -9,6 +9,7 @@ import java.util.HexFormat;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import javax.sql.DataSource;
 
 /**
  * Changes how one call behaves. Each static method returns one option, and says which calls take it. "A lock" there
@@ -27,6 +28,10 @@ public final class Option {
 
     /** The member with the moment whose period a postponed call belongs to. The agent gets it as "age". */
     static final String CALLED = "called";
+    /** The member with the names of the transaction locks that a call of {@link Transactions} takes first. */
+    static final String LOCK_IN = "lockIn";
+
+    static final String POOL = "takeOverThrough";
 
     private final String name;
     private final Object value;
@@ -91,6 +96,17 @@ public final class Option {
      */
     public static Option waitAtMost(Duration time) {
         return new Option("wait", Math.max(millis(time), 0));
+    }
+
+    /**
+     * Lets a waiter for a transaction lock end a silent holder on MySQL, which takes a second connection. A transaction
+     * of Spring or of {@link Transactions} needs no such option, and neither does PostgreSQL.
+     *
+     * @param pool a data source of the same database, which is used only if the call has to wait
+     * @return an option for {@link Jdbc#lockIn}
+     */
+    public static Option takeOverThrough(DataSource pool) {
+        return new Option(POOL, pool);
     }
 
     /**

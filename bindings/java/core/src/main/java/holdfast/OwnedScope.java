@@ -2,7 +2,6 @@
 package holdfast;
 
 import java.sql.Connection;
-import java.sql.SQLException;
 import java.util.List;
 import javax.sql.DataSource;
 
@@ -14,12 +13,10 @@ final class OwnedScope {
     final Database database;
 
     private final DataSource dataSource;
+    private final HeldRows rows;
     private final Scope scope;
     /** Null behind an unknown wrapper. */
     private final Connection driver;
-
-    /** The connection that may have MySQL's permission to write to protected tables, or null. */
-    private Connection permitted;
 
     /** Null if a commit that returns has succeeded, or if the schema is too old to tell. */
     private Witness witness;
@@ -28,11 +25,12 @@ final class OwnedScope {
     private Lease.Moment exposed;
 
     /** The mark may be null. */
-    OwnedScope(DataSource dataSource, Connection connection, Mark mark) {
+    OwnedScope(DataSource dataSource, HeldRows rows, Mark mark) {
         this.dataSource = dataSource;
-        database = Database.single(connection);
+        this.rows = rows;
+        database = rows.database;
         scope = new Scope(database, mark);
-        driver = Wrappers.plainDriver(connection);
+        driver = Wrappers.plainDriver(database.connection);
     }
 
     /** Returns the stored result if the work is done, or null if it must run. */
@@ -52,7 +50,7 @@ final class OwnedScope {
     private byte[] openWithoutTakeOver(List<String> stamps, long wait) {
         Routine begin = new Routine("holdfast_begin", dataSource, database.connection);
         return begin.callOr(() -> begin(begin, stamps, wait), () -> {
-            permitted = null;
+            if (rows.count() == 0) rows.afterClear();
             return scope.open(stamps, wait);
         });
     }
@@ -60,9 +58,10 @@ final class OwnedScope {
     /** MariaDB's driver logs each error, and Druid counts it, so there a repeated call must not raise one. */
     private byte[] begin(Routine routine, List<String> stamps, long wait) {
         boolean raises = driver != null && Wrappers.isConnectorJ(driver) && !database.isBehindDruid();
-        permitted = driver != null ? driver : Wrappers.unwrap(database.connection);
+        rows.expectPermission();
         byte[] done = scope.begin(routine.name(), stamps, wait, raises);
-        if (done != null) permitted = null;
+        if (done == null) rows.afterBegin(scope.nonce, stamps);
+        else rows.afterClear();
         return done;
     }
 
@@ -73,9 +72,9 @@ final class OwnedScope {
      */
     void close(byte[] stored, boolean isLast) {
         boolean needsWitness = !isLast || driver == null;
-        if (permitted != null) {
+        if (rows.hasBegun()) {
             witness = scope.end(stored, needsWitness);
-            permitted = null;
+            rows.afterClear();
         } else if (needsWitness && !database.isMysql) {
             witness = scope.closeWithWitness(stored);
         } else {
@@ -99,29 +98,8 @@ final class OwnedScope {
         return exposed != null && exposed.elapsed() >= TakeOver.SHORTEST_SILENCE;
     }
 
-    /** Extends the connection's permission to these stamps. A connection without a permission gets none. */
-    static void permit(Database database, List<String> stamps) {
-        if (!database.isMysql) return;
-        String extended = "CONCAT(@holdfast_passed, '," + String.join(",", stamps) + "')";
-        database.send("SELECT IF(@holdfast_passed IS NULL, NULL, " + extended + ") INTO @holdfast_passed");
-    }
-
     /** Takes the permission back after a failure, because no rollback does that. It may be repeated. */
     void abandon() {
-        if (permitted == null) return;
-        try {
-            database.send("SELECT NULL INTO @holdfast_passed");
-        } catch (RuntimeException e) {
-            discard(permitted);
-        }
-        permitted = null;
-    }
-
-    private static void discard(Connection connection) {
-        try (connection) {
-            connection.abort(Runnable::run);
-        } catch (SQLException | RuntimeException e) {
-            // The caller is about to report the failure that has led here.
-        }
+        rows.revoke();
     }
 }

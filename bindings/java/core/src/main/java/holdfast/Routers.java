@@ -3,6 +3,7 @@ package holdfast;
 
 import java.lang.reflect.Method;
 import javax.sql.DataSource;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.util.ReflectionUtils;
 
@@ -29,6 +30,12 @@ final class Routers {
         } catch (IllegalStateException e) {
             return null;
         }
+    }
+
+    /** Like {@link #currentTarget}, but null if that has no second connection to give. */
+    static DataSource currentPool(DataSource dataSource) {
+        DataSource target = currentTarget(dataSource);
+        return target instanceof SingleConnectionDataSource ? null : target;
     }
 
     private static Object routerOf(DataSource dataSource) {

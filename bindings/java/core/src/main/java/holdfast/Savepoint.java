@@ -2,6 +2,7 @@
 package holdfast;
 
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 
 /**
  * A savepoint in the application's transaction. It is sent as SQL, which also works in a transaction that was begun
@@ -24,7 +25,36 @@ final class Savepoint {
         }
     }
 
-    static boolean needsJdbc(Database database) {
+    /** Sends a statement to PostgreSQL so that its error leaves the transaction intact. */
+    static void around(Database database, String statement, Consumer<String> sender) {
+        if (!needsJdbc(database)) {
+            inOneTrip(database, statement, sender);
+            return;
+        }
+        Savepoint savepoint = new Savepoint(database);
+        try {
+            sender.accept(statement);
+            savepoint.release();
+        } catch (HoldfastException e) {
+            savepoint.undo(e);
+            throw e;
+        }
+    }
+
+    private static void inOneTrip(Database database, String statement, Consumer<String> sender) {
+        try {
+            sender.accept("SAVEPOINT holdfast_guard; " + statement + "; RELEASE holdfast_guard");
+        } catch (HoldfastException refusal) {
+            try {
+                database.send("ROLLBACK TO SAVEPOINT holdfast_guard; RELEASE holdfast_guard");
+            } catch (HoldfastException e) {
+                refusal.addSuppressed(e); // the transaction has ended already
+            }
+            throw refusal;
+        }
+    }
+
+    private static boolean needsJdbc(Database database) {
         return database.isBehindDruid() && !database.isAutoCommit();
     }
 

@@ -18,7 +18,7 @@ final class Scope {
 
     private final Database database;
     private final Mark mark;
-    private final String nonce = newNonce();
+    final String nonce = newNonce();
     private boolean hasNullAnswer;
 
     /** The mark may be null. */

@@ -16,9 +16,32 @@ final class Sessions {
 
     /** Keeps the sessions from answering with what they have read before the lock. */
     static void refresh() {
+        clearQueryCaches();
+        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::refresh);
+    }
+
+    /** The part of {@link #refresh} that sends nothing, and leaves entities alone. */
+    static void clearQueryCaches() {
         SpringThread.markGuarded();
         if (Libraries.HAS_MYBATIS) MyBatisSessions.clearCaches();
-        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::refresh);
+    }
+
+    /** Sends the changes of entities that the commit would send. */
+    static void flushEntities() {
+        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::flushBeforeCommit);
+    }
+
+    /** Tells whether each session of JPA is known to keep its connection beyond the commit. */
+    static boolean keepConnections() {
+        if (hasUnknown()) return false;
+        return !Libraries.HAS_RECENT_HIBERNATE
+                || HibernateSession.bound().stream().allMatch(HibernateSession::keepsConnection);
+    }
+
+    /** Tells whether a session occupies a connection, as after a read under open-in-view. */
+    static boolean occupyConnection() {
+        return Libraries.HAS_RECENT_HIBERNATE
+                && HibernateSession.bound().stream().anyMatch(HibernateSession::hasConnection);
     }
 
     /** Tells whether a session may have cached a value. */
@@ -71,13 +94,17 @@ final class Sessions {
         if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::requireWritable);
     }
 
-    /** Refuses a provider of JPA whose caches {@link #refresh} cannot reach, or whose commit Holdfast cannot check. */
-    static void requireKnown() {
+    private static boolean hasUnknown() {
         int all = Libraries.HAS_SPRING_JPA
                 ? SpringThread.resources(EntityManagerHolder.class).size()
                 : 0;
         int known = Libraries.HAS_RECENT_HIBERNATE ? HibernateSession.bound().size() : 0;
-        if (all > known) {
+        return all > known;
+    }
+
+    /** Refuses a provider of JPA whose caches {@link #refresh} cannot reach, or whose commit Holdfast cannot check. */
+    static void requireKnown() {
+        if (hasUnknown()) {
             throw HoldfastException.of(
                     "HF_ETRANSACTION",
                     "this provider of JPA could answer with values from before "

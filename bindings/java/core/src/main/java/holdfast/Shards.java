@@ -34,8 +34,12 @@ final class Shards {
             String text = "this database lacks holdfast_join, or this account may not call it; install the guards";
             throw HoldfastException.of("HF_ETRANSACTION", text);
         }
+        sendOrForbidCommit(database, () -> database.execute("SELECT holdfast_join(?, ?)", stamp, Database.WAIT));
+    }
+
+    static void sendOrForbidCommit(Database database, Runnable statement) {
         try {
-            database.execute("SELECT holdfast_join(?, ?)", stamp, Database.WAIT);
+            statement.run();
         } catch (HoldfastException e) {
             if (Libraries.HAS_SPRING && SpringThread.commits(database.connection)) SpringThread.forbidCommit(e);
             throw e;

@@ -66,6 +66,26 @@ final class SpringConnections {
         }
     }
 
+    /** Returns the data source on which the transaction has this connection, or null if it has not. */
+    static DataSource sourceOf(Connection connection) {
+        List<DataSource> sources = new ArrayList<>();
+        for (Object key : TransactionSynchronizationManager.getResourceMap().keySet()) {
+            if (!(key instanceof DataSource used) || of(used) == null) continue;
+            if (of(used) == connection) return used;
+            sources.add(used);
+        }
+        // Only a wrapper comes this far. Looking through a lazy proxy would fetch its connection.
+        return sources.stream()
+                .filter(used -> targetOf(of(used)) == targetOf(connection))
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** Tells whether the thread keeps a connection that it has used outside a transaction. */
+    static boolean occupiesAny() {
+        return !SpringThread.resources(ConnectionHolder.class).isEmpty() || Sessions.occupyConnection();
+    }
+
     static boolean commits(Connection connection) {
         return all().stream().anyMatch(bound -> bound == connection || targetOf(bound) == targetOf(connection));
     }

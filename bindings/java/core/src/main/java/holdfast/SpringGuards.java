@@ -7,6 +7,8 @@ import static org.springframework.transaction.support.TransactionSynchronization
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
@@ -29,6 +31,26 @@ public final class SpringGuards {
      */
     public SpringGuards(DataSource dataSource) {
         this.dataSource = dataSource;
+    }
+
+    /**
+     * Like {@link #lockIn(Collection, Option...)}, with a wait of at most 10 s.
+     *
+     * @param names the names of the locks
+     */
+    public void lockIn(String... names) {
+        lockIn(Arrays.asList(names));
+    }
+
+    /**
+     * Takes transaction locks in the open transaction, as {@link Jdbc#lockIn(Connection, Collection, Option...)} does.
+     * After {@link HoldfastException.Retry}, that transaction cannot commit.
+     *
+     * @param names the names of the locks
+     * @param options {@link Option#waitAtMost}, by default 10 s
+     */
+    public void lockIn(Collection<String> names, Option... options) {
+        Jdbc.lockIn(connection(), names, options);
     }
 
     /**
@@ -83,17 +105,22 @@ public final class SpringGuards {
      * @throws E if the work throws it
      */
     public <E extends Exception> String onceIn(String key, Jdbc.Work<E> work, Option... options) throws E {
+        return onceIn(key, Codec.TEXT_OR_JSON, work::run, options);
+    }
+
+    <T, E extends Exception> T onceIn(String key, Codec<T> codec, Jdbc.LockedWork<T, E> work, Option... options)
+            throws E {
         Connection connection = connection();
         AtomicBoolean hasBegun = new AtomicBoolean();
         registerSynchronization(new TooLate());
         Runnable watchRoute = RouteWatch.beforeGuard(dataSource, connection);
-        Jdbc.Work<E> watched = () -> {
+        Jdbc.LockedWork<T, E> watched = () -> {
             hasBegun.set(true);
             watchRoute.run();
             return work.run();
         };
         try {
-            return Jdbc.onceIn(connection, key, watched, options);
+            return Jdbc.onceIn(connection, key, codec, watched, options);
         } catch (Throwable error) {
             if (hasBegun.get()) SpringThread.forbidCommit(key, error);
             throw error;

@@ -65,6 +65,16 @@ public final class SpringLocks {
     }
 
     /**
+     * Tells whether a store has ever tried to start its agent.
+     *
+     * @param store a store, which may be lazy
+     * @return false for a lazy store that nothing has used
+     */
+    public static boolean wasUsed(Store store) {
+        return store.wasUsed();
+    }
+
+    /**
      * Runs an action as soon as a store can tell its URL without connecting.
      *
      * @param store a store, which may be lazy

@@ -7,6 +7,8 @@ import javax.sql.DataSource;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionStatus;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** The transaction that {@link SpringTransactions} gives to your work. Templates, mappers and repositories use it. */
 public final class SpringTransaction extends Transaction {
@@ -66,6 +68,11 @@ public final class SpringTransaction extends Transaction {
     }
 
     @Override
+    HeldRows rows(DataSource dataSource) {
+        return SpringRows.of(connection);
+    }
+
+    @Override
     void prepare() {
         TransactionLocks.current().ownBy(locks, connection);
         Sessions.refresh();
@@ -76,7 +83,20 @@ public final class SpringTransaction extends Transaction {
     @Override
     void commit(OwnedScope scope, byte[] stored) {
         requireNotRollbackOnly();
-        new SpringCommit(manager, status, scope, stored).run(this::finishWork, this::noteCommit);
+        if (scope == null) commitWithoutScope();
+        else new SpringCommit(manager, status, scope, stored).run(this::finishWork, this::noteCommit);
+    }
+
+    private void commitWithoutScope() {
+        SpringThread.beforeCommit(this::finishWork);
+        SpringConnections.checkBeforeCommit(connection);
+        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+            @Override
+            public void afterCompletion(int outcome) {
+                if (outcome == STATUS_COMMITTED) noteCommit();
+            }
+        });
+        manager.commit(status);
     }
 
     private void finishWork() {

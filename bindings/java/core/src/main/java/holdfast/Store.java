@@ -134,6 +134,10 @@ public final class Store implements AutoCloseable {
         return !agents.greeting.isDone() && !agents.wasGivenMemory();
     }
 
+    boolean wasUsed() {
+        return agents.wasNeeded;
+    }
+
     /** Runs the action now if the store has connected, and otherwise in the call that connects it. */
     void afterConnecting(Runnable action) {
         if (agents.greeting.isDone()) action.run();

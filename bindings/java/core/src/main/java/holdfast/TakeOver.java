@@ -43,7 +43,17 @@ final class TakeOver {
             database.send("CALL holdfast_end_silent('" + stamp + "')");
             warnOf(database.send("SELECT @holdfast_ended AS v"));
         } catch (HoldfastException e) {
-            System.getLogger("holdfast").log(Level.WARNING, "take-over has failed: " + e.getMessage());
+            warnOfFailure(e);
         }
+    }
+
+    /** Ends the silent holders of transaction locks. The list is the first argument of holdfast_lock. */
+    static void endSilentHolders(Database database, String list) {
+        database.send("CALL holdfast_end_silent_holders(" + list + ")");
+        warnOf(database.send("SELECT @holdfast_ended AS v"));
+    }
+
+    static void warnOfFailure(Exception error) {
+        System.getLogger("holdfast").log(Level.WARNING, "take-over has failed: " + error.getMessage());
     }
 }

@@ -31,7 +31,8 @@ final class Terms {
         this.names = List.copyOf(names);
         this.mark = mark;
         this.options = options;
-        require(!names.isEmpty() || mark != null, "a transaction needs the name of a lock, or a key");
+        boolean hasLock = !names.isEmpty() || options.containsKey(Option.LOCK_IN);
+        require(hasLock || mark != null, "a transaction needs the name of a lock, or a key");
         require(this.names.stream().allMatch(Utf8::canEncode), "the name of a lock has a lone surrogate");
         options.keySet().forEach(this::checkOption);
         require(mark == null || mark.keep() >= KEEP_MIN, "keep must be at least 100 ms");
@@ -41,7 +42,7 @@ final class Terms {
     private void checkOption(String name) {
         String option = "the option " + name;
         switch (name) {
-            case "wait", "retries", Option.CALLED -> {}
+            case "wait", "retries", Option.CALLED, Option.LOCK_IN -> {}
             case "request", "keep", "every" -> require(mark != null, option + " needs a key; call once()");
             case "zone", "offset", "period", "tries" -> require(isPeriodic(), option + " needs the option every");
             default -> {
@@ -84,6 +85,12 @@ final class Terms {
         return (Long) options.getOrDefault("wait", Database.WAIT);
     }
 
+    /** Returns the request for the transaction locks of one attempt, or null if the call has none. */
+    LockIn newLockIn() {
+        String[] locked = (String[]) options.get(Option.LOCK_IN);
+        return locked == null ? null : new LockIn(List.of(locked), databaseWait(), null);
+    }
+
     /** Returns the names that the next attempt takes before it begins. */
     List<String> namesToTake() {
         List<String> all = new ArrayList<>(names);
@@ -115,6 +122,7 @@ final class Terms {
     Map<String, Object> ofJob() {
         Map<String, Object> request = new HashMap<>(options);
         request.remove("retries");
+        request.remove(Option.LOCK_IN);
         return request;
     }
 

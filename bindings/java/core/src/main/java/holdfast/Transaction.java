@@ -3,6 +3,7 @@ package holdfast;
 
 import java.sql.Connection;
 import java.util.concurrent.CompletableFuture;
+import javax.sql.DataSource;
 
 /** The open, guarded transaction that {@link Transactions} gives to your work. It is valid until the work returns. */
 public abstract class Transaction {
@@ -48,10 +49,16 @@ public abstract class Transaction {
         locks.beginRelease();
     }
 
+    /** Returns the rows that the transaction has locked. */
+    abstract HeldRows rows(DataSource dataSource);
+
     /** Runs between the guard and the work. */
     abstract void prepare();
 
-    /** Sends what is left of the work, closes the scope, and commits. If this returns, the commit has succeeded. */
+    /**
+     * Sends what is left of the work, closes the scope, and commits. If this returns, the commit has succeeded. The
+     * scope is null if the call has only transaction locks.
+     */
     abstract void commit(OwnedScope scope, byte[] stored);
 
     /** Tells whether the commit has succeeded, although something after it may have failed. */

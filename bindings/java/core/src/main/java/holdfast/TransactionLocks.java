@@ -16,7 +16,6 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 final class TransactionLocks implements TransactionSynchronization {
     private final Set<Grant> heldAtBegin = new HashSet<>();
     private final Set<Grant> guarded = new HashSet<>();
-    private final Set<Grant> permitted = new HashSet<>();
     private final Deque<Runnable> releases = new ArrayDeque<>();
     /** Null unless a call of {@link Transactions} has begun the transaction. */
     private Locks owner;
@@ -96,8 +95,7 @@ final class TransactionLocks implements TransactionSynchronization {
     void guard(Grant grant, List<Connection> connections) {
         boolean isFirst = !guarded.contains(grant);
         if (isFirst && grant.hasOpenGuard) return; // a suspended transaction keeps the next holder waiting
-        boolean needsPermit = owner != null && permitted.add(grant);
-        for (Connection connection : connections) send(grant, connection, needsPermit);
+        connections.forEach(grant::sendGuard);
         if (isFirst && !connections.isEmpty()) Sessions.refresh();
         if (owner == null) connections.forEach(each -> SpringConnections.checkBeforeCommit(each));
         noteGuard(grant, connections);
@@ -111,11 +109,6 @@ final class TransactionLocks implements TransactionSynchronization {
         SpringThread.forbidCommit(refusal);
         noteFailure(refusal);
         return refusal;
-    }
-
-    private static void send(Grant grant, Connection connection, boolean needsPermit) {
-        grant.sendGuard(connection);
-        if (needsPermit) OwnedScope.permit(new Database(connection), grant.stamps());
     }
 
     private void noteGuard(Grant grant, List<Connection> connections) {

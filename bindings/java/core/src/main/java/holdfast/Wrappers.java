@@ -36,6 +36,16 @@ final class Wrappers {
         }
     }
 
+    /** Returns the driver's own connection, or the nearest to it that can be found. */
+    static Connection innermost(Connection connection) {
+        Connection driver = plainDriver(connection);
+        return driver != null ? driver : unwrap(connection);
+    }
+
+    static boolean isSame(Connection one, Connection other) {
+        return one == other || unwrap(one) == unwrap(other);
+    }
+
     /** Returns the layer of this type, or null if there is none, or if the type is null. */
     static <T> T find(Wrapper outer, Class<T> type) {
         try {

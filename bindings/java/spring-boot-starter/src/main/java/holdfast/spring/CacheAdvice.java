@@ -5,6 +5,7 @@ import java.lang.reflect.AccessibleObject;
 import java.lang.reflect.Method;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.Advisor;
@@ -28,12 +29,28 @@ record CacheAdvice(
         Collection<CacheOperation> operations) {
     /** Returns null unless such advice precedes this advisor. A hit of a mere {@code @Cacheable} needs no lock. */
     static CacheAdvice findBefore(Advisor next, Advised proxy, Method method, Class<?> type, BeanFactory beans) {
-        for (Advisor advisor : Arrays.copyOf(proxy.getAdvisors(), proxy.indexOf(next))) {
+        return find(
+                Arrays.copyOf(proxy.getAdvisors(), proxy.indexOf(next)),
+                method,
+                type,
+                each -> new CacheUndo(each, beans));
+    }
+
+    /** Like {@link #findBefore}, for a method with {@link TransactionLock}, and for advice in any place. */
+    static CacheAdvice findEvicting(Advised proxy, Method method, Class<?> type, BeanFactory beans) {
+        CacheAdvice advice = find(proxy.getAdvisors(), method, type, each -> new CacheEviction(each, beans));
+        if (advice == null || !advice.mayAnswer()) return advice;
+        throw new IllegalArgumentException("it both reads and changes caches; move @Cacheable to another method");
+    }
+
+    private static CacheAdvice find(
+            Advisor[] advisors, Method method, Class<?> type, Function<CacheInterceptor, CacheUndo> newUndo) {
+        for (Advisor advisor : advisors) {
             if (!(advisor.getAdvice() instanceof CacheInterceptor interceptor)) continue;
             if (!TransactionAdvice.matches(advisor, method, type)) continue;
             var operations = interceptor.getCacheOperationSource().getCacheOperations(method, type);
             if (operations == null || operations.stream().allMatch(CacheableOperation.class::isInstance)) continue;
-            Supplier<CacheUndo> undo = SingletonSupplier.of(() -> new CacheUndo(interceptor, beans));
+            Supplier<CacheUndo> undo = SingletonSupplier.of(() -> newUndo.apply(interceptor));
             return new CacheAdvice(advisor, interceptor, undo, operations);
         }
         return null;
@@ -68,6 +85,11 @@ record CacheAdvice(
     /** Call it for a change that precedes the commit of the thread's transaction, if there is one. */
     void evictOnRollback(MethodInvocation invocation, Object result) {
         if (OuterTransactions.isOpen()) replay(undo.get(), invocation, () -> result);
+    }
+
+    /** Replaces {@link #after} in the advice of {@link #findEvicting}. */
+    void evictAroundCommit(MethodInvocation invocation, Object result) {
+        replay(undo.get(), invocation, () -> result);
     }
 
     private static boolean isEarly(CacheOperation operation) {

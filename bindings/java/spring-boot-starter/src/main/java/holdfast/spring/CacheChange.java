@@ -10,11 +10,13 @@ final class CacheChange {
     /** Null if the method changes no cache. */
     private final CacheAdvice advice;
 
+    private final boolean hasTransactionLock;
     private boolean isMade;
     private RuntimeException failure;
 
-    CacheChange(CacheAdvice advice) {
+    CacheChange(CacheAdvice advice, boolean hasTransactionLock) {
         this.advice = advice;
+        this.hasTransactionLock = hasTransactionLock;
     }
 
     /** Runs the method. In its caller's transaction the cache changes at once, because that caller may read it next. */
@@ -27,7 +29,7 @@ final class CacheChange {
         }
         advice.before(invocation);
         Object result = invocation.proceed();
-        if (ownsTransaction) afterCommit(() -> make(invocation, result));
+        if (ownsTransaction && !hasTransactionLock) afterCommit(() -> make(invocation, result));
         else make(invocation, result);
         return result;
     }
@@ -42,8 +44,12 @@ final class CacheChange {
     private void make(MethodInvocation invocation, Object result) {
         isMade = true;
         try {
-            advice.evictOnRollback(invocation, result);
-            advice.after(invocation, result);
+            if (hasTransactionLock) {
+                advice.evictAroundCommit(invocation, result);
+            } else {
+                advice.evictOnRollback(invocation, result);
+                advice.after(invocation, result);
+            }
         } catch (RuntimeException e) {
             failure = e;
         }

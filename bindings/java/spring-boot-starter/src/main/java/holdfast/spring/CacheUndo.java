@@ -13,7 +13,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * evicted entries, because the transaction may have filled them again.
  */
 @SuppressWarnings("serial")
-final class CacheUndo extends CacheInterceptor {
+class CacheUndo extends CacheInterceptor {
     CacheUndo(CacheInterceptor original, BeanFactory beans) {
         configure(original::getErrorHandler, original::getKeyGenerator, original::getCacheResolver, () -> null);
         setCacheOperationSource(original.getCacheOperationSource());
@@ -33,16 +33,25 @@ final class CacheUndo extends CacheInterceptor {
 
     @Override
     protected void doEvict(Cache cache, Object key, boolean immediate) {
-        onRollback(() -> super.doEvict(cache, key, true));
+        schedule(() -> super.doEvict(cache, key, true));
     }
 
     @Override
     protected void doClear(Cache cache, boolean immediate) {
-        onRollback(() -> super.doClear(cache, true));
+        schedule(() -> super.doClear(cache, true));
     }
 
-    private static void onRollback(Runnable eviction) {
+    void schedule(Runnable eviction) {
         TransactionSynchronizationManager.registerSynchronization(new Rollback(eviction));
+    }
+
+    /** For a callback after whose exception the transaction would not be rolled back, or not be ended. */
+    static void evictOrLog(Runnable eviction) {
+        try {
+            eviction.run();
+        } catch (RuntimeException e) {
+            LogFactory.getLog(CacheUndo.class).error("A cache may keep a value that was rolled back or replaced", e);
+        }
     }
 
     /** Its order puts it before the release of the lock. */
@@ -54,11 +63,7 @@ final class CacheUndo extends CacheInterceptor {
 
         @Override
         public void savepointRollback(Object savepoint) {
-            try {
-                eviction.run();
-            } catch (RuntimeException e) { // Spring would skip the rollback
-                LogFactory.getLog(CacheUndo.class).error("A cache may keep a value that was rolled back", e);
-            }
+            evictOrLog(eviction);
         }
 
         @Override

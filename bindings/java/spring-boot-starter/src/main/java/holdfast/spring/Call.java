@@ -30,7 +30,7 @@ final class Call {
 
     Call(Settings settings, CacheAdvice cache, ProxyMethodInvocation invocation, Duration wait, Runnable beforeMethod) {
         this.invocation = invocation;
-        this.cache = new CacheChange(cache);
+        this.cache = new CacheChange(cache, settings.hasTransactionLock());
         this.wait = wait;
         this.beforeMethod = beforeMethod;
         String prefix = settings.prefixes.get().current();

@@ -128,7 +128,7 @@ final class Databases implements DisposableBean {
     }
 
     /** The managers for JDBC, JPA and Hibernate all have this getter, but no common type that declares it. */
-    private static DataSource dataSourceOf(PlatformTransactionManager manager) {
+    static DataSource dataSourceOf(PlatformTransactionManager manager) {
         Method getter = ReflectionUtils.findMethod(manager.getClass(), "getDataSource");
         if (getter != null && ReflectionUtils.invokeMethod(getter, manager) instanceof DataSource found) return found;
         throw new IllegalArgumentException(manager.getClass().getName() + " has no DataSource, so its transactions "

@@ -2,9 +2,15 @@
 package holdfast.spring;
 
 import java.lang.reflect.Method;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.regex.Pattern;
+import javax.sql.DataSource;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.aspectj.AbstractAspectJAdvice;
+import org.springframework.transaction.CannotCreateTransactionException;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
@@ -26,6 +32,39 @@ final class ForeignTransactions {
     /** Tells whether the thread is inside {@code @DSTransactional}. */
     static boolean isOpen() {
         return CURRENT_ID != null && ReflectionUtils.invokeMethod(CURRENT_ID, null) != null;
+    }
+
+    /** Like {@link #isOpen}, but false if Spring has a transaction too. */
+    static boolean isOpenAlone() {
+        return isOpen() && !TransactionSynchronizationManager.isActualTransactionActive();
+    }
+
+    /** Adds a callback to the open transaction. Older versions of the library have no callbacks. */
+    static void register(TransactionSynchronization callback) {
+        Method register = ClassUtils.getStaticMethod(
+                CURRENT_ID.getDeclaringClass(), "registerSynchronization", TransactionSynchronization.class);
+        if (register != null) ReflectionUtils.invokeMethod(register, null, callback);
+    }
+
+    /** Returns the open transaction's connection to the current database of this router. */
+    static Borrowed borrow(DataSource router) {
+        try {
+            return new Borrowed(router.getConnection());
+        } catch (SQLException e) {
+            throw new CannotCreateTransactionException("cannot connect to the database: " + e.getMessage(), e);
+        }
+    }
+
+    /** A transaction's connection ignores the close, which matters only for a data source that takes no part in it. */
+    record Borrowed(Connection connection) implements AutoCloseable {
+        @Override
+        public void close() {
+            try {
+                connection.close();
+            } catch (SQLException e) {
+                // The pool drops a broken connection.
+            }
+        }
     }
 
     private static Method findCurrentId() {

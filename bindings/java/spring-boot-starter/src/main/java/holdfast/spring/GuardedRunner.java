@@ -2,6 +2,7 @@
 package holdfast.spring;
 
 import holdfast.Option;
+import holdfast.SpringLockIn;
 import holdfast.SpringTransaction;
 import holdfast.SpringTransactions;
 import java.sql.SQLException;
@@ -46,14 +47,14 @@ final class GuardedRunner implements Runner {
     @Override
     public Object run(Call call) throws Exception {
         if (call.key != null) return runOnce(call, form);
-        Outcome outcome = transactions.run(call.names, tx -> outcomeOf(call, tx), optionsOf(call));
+        Outcome outcome = transactions.run(storeNames(call), tx -> outcomeOf(call, tx), optionsOf(call));
         if (outcome.exception != null) throw outcome.exception;
         return outcome.result;
     }
 
     /** Without another lock, the key is locked. Otherwise its duplicates would each wait on a connection. */
     private <T> Object runOnce(Call call, ResultForm<T> form) throws Exception {
-        List<String> names = call.names.isEmpty() && !isPeriodic ? List.of(call.key) : call.names;
+        List<String> names = call.names.isEmpty() && !isPeriodic ? List.of(call.key) : storeNames(call);
         T result = transactions.once(
                 names,
                 call.key,
@@ -81,13 +82,18 @@ final class GuardedRunner implements Runner {
     }
 
     private LockContext contextOf(Call call, SpringTransaction transaction) {
-        return new LockContext(call.names, manager, transaction.period(), transaction::lost);
+        return new LockContext(storeNames(call), manager, transaction.period(), transaction::lost);
+    }
+
+    private List<String> storeNames(Call call) {
+        return settings.hasTransactionLock() ? List.of() : call.names;
     }
 
     private Option[] optionsOf(Call call) {
         List<Option> options = new ArrayList<>(settings.lockOptions);
         options.addAll(call.onceOptions);
         options.add(Option.retries(settings.retries));
+        if (settings.hasTransactionLock()) options.add(SpringLockIn.first(call.names));
         return call.withWait(options);
     }
 }

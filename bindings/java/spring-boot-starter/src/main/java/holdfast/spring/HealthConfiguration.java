@@ -3,6 +3,7 @@ package holdfast.spring;
 
 import holdfast.Store;
 import java.util.Map;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.actuate.health.AbstractHealthIndicator;
 import org.springframework.boot.actuate.health.Health;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -19,7 +20,9 @@ final class HealthConfiguration {
     private HealthConfiguration() {}
 
     /** Asks for the holders of a name, which changes nothing in the store. Throws if the store does not answer. */
-    private static Map<String, Object> check(Store store) throws InterruptedException {
+    private static Map<String, Object> check(Store store, ObjectProvider<StoreOwner> owner)
+            throws InterruptedException {
+        if (owner.stream().anyMatch(StoreOwner::isUnused)) return Map.of("store", "not in use");
         store.holders("holdfast/health");
         return Map.of("url", store.url(), "shared", store.isShared());
     }
@@ -30,11 +33,11 @@ final class HealthConfiguration {
     static class Boot3 {
         @Bean(BEAN)
         @ConditionalOnMissingBean(name = BEAN)
-        AbstractHealthIndicator indicator(Store store) {
+        AbstractHealthIndicator indicator(Store store, ObjectProvider<StoreOwner> owner) {
             return new AbstractHealthIndicator() {
                 @Override
                 protected void doHealthCheck(Health.Builder health) throws InterruptedException {
-                    health.withDetails(check(store)).up();
+                    health.withDetails(check(store, owner)).up();
                 }
             };
         }
@@ -46,12 +49,13 @@ final class HealthConfiguration {
     static class Boot4 {
         @Bean(BEAN)
         @ConditionalOnMissingBean(name = BEAN)
-        org.springframework.boot.health.contributor.AbstractHealthIndicator indicator(Store store) {
+        org.springframework.boot.health.contributor.AbstractHealthIndicator indicator(
+                Store store, ObjectProvider<StoreOwner> owner) {
             return new org.springframework.boot.health.contributor.AbstractHealthIndicator() {
                 @Override
                 protected void doHealthCheck(org.springframework.boot.health.contributor.Health.Builder health)
                         throws InterruptedException {
-                    health.withDetails(check(store)).up();
+                    health.withDetails(check(store, owner)).up();
                 }
             };
         }

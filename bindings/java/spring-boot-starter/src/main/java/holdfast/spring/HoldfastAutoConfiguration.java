@@ -29,12 +29,12 @@ import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.transaction.PlatformTransactionManager;
 
 /**
- * Puts {@link Locked} and {@link Once} into effect. It also declares each of these beans, unless the application has
- * its own:
+ * Puts {@link TransactionLock}, {@link Locked} and {@link Once} into effect. It also declares each of these beans,
+ * unless the application has its own:
  *
  * <ul>
  *   <li>a {@link Store} from {@link HoldfastProperties}, which is closed after the schedulers
- *   <li>a {@link SpringTransactions}, if there is one transaction manager or a primary one
+ *   <li>a {@link SpringTransactions} and a {@link TransactionLocker}, if there is one transaction manager or a primary one
  *   <li>a {@code LockProvider} if ShedLock is present, and a {@code LockRegistry} if Spring Integration is
  *   <li>the health indicator {@code holdfast}, if the actuator is present
  * </ul>
@@ -126,6 +126,15 @@ public class HoldfastAutoConfiguration {
     @ConditionalOnSingleCandidate(PlatformTransactionManager.class)
     SpringTransactions holdfastTransactions(Databases databases, PlatformTransactionManager manager) {
         return databases.transactionsOf(manager);
+    }
+
+    @Bean
+    @Lazy
+    @ConditionalOnMissingBean
+    @ConditionalOnSingleCandidate(PlatformTransactionManager.class)
+    TransactionLocker holdfastTransactionLocker(
+            Runners runners, PlatformTransactionManager manager, Prefixes prefixes) {
+        return new TransactionLocker(runners.locking(manager), prefixes);
     }
 
     @Configuration(proxyBeanMethods = false)

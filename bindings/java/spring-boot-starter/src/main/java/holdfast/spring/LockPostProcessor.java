@@ -94,7 +94,7 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
     private Advisor advise(Object bean, Method method, Class<?> type) {
         Methods.requireLockable(method, type);
         Advised proxy = requireProxy(bean, method, type);
-        TransactionAdvice found = TransactionAdvice.find(proxy, method, type);
+        TransactionAdvice found = findOrImplyTransaction(proxy, method, type);
         TransactionAdvice transaction = found != null && found.needsTransaction() ? found : null;
         Settings settings = new Settings(method, beans, transaction != null);
         if (transaction != null) transaction.requireGuardable(settings.isOnce());
@@ -106,7 +106,9 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         Supplier<Standbys> standbys = SingletonSupplier.of(() -> beans.getBean(Standbys.class));
         Advisor next = found != null ? found.advisor() : placeholderOf(proxy);
         if (transaction == null) next = outermostTransaction(proxy, next, method, type);
-        CacheAdvice cache = CacheAdvice.findBefore(next, proxy, method, type, beans);
+        CacheAdvice cache = settings.hasTransactionLock()
+                ? CacheAdvice.findEvicting(proxy, method, type, beans)
+                : CacheAdvice.findBefore(next, proxy, method, type, beans);
         if (cache != null) exclude(proxy, cache.advisor(), method, type);
         Advisor advisor = new MethodAdvisor(method, type, new LockAdvice(settings, cache, runner, standbys));
         proxy.addAdvisor(proxy.indexOf(next), advisor);
@@ -114,9 +116,18 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         return advisor;
     }
 
+    /** An implied transaction lies inside all other advice, which may choose the database or begin a transaction. */
+    private TransactionAdvice findOrImplyTransaction(Advised proxy, Method method, Class<?> type) {
+        TransactionAdvice found = TransactionAdvice.find(proxy, method, type);
+        if (found != null || !Methods.hasTransactionLock(method)) return found;
+        proxy.addAdvisor(new MethodAdvisor(method, type, new ImpliedTransaction(beans)));
+        return TransactionAdvice.find(proxy, method, type);
+    }
+
     private void adviseTransaction(Advised proxy, TransactionAdvice transaction, Method method, Class<?> type) {
         int inside = proxy.indexOf(transaction.advisor()) + 1;
-        if (mistakes.isStrict) proxy.addAdvisor(inside, new MethodAdvisor(method, type, new RollbackWatch()));
+        boolean allowsRollbackOnly = mistakes.isStrict || Methods.hasTransactionLock(method);
+        if (allowsRollbackOnly) proxy.addAdvisor(inside, new MethodAdvisor(method, type, new RollbackWatch()));
         if (!transaction.requiresNew()) return;
         proxy.addAdvisor(inside, new MethodAdvisor(method, type, transaction.joining()));
         exclude(proxy, transaction.advisor(), method, type);
@@ -180,7 +191,8 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         try {
             return step.get();
         } catch (IllegalArgumentException e) {
-            String place = "@Locked or @Once cannot take effect on " + Methods.nameOf(method);
+            String annotation = Methods.hasTransactionLock(method) ? "@TransactionLock" : "@Locked or @Once";
+            String place = annotation + " cannot take effect on " + Methods.nameOf(method);
             throw new IllegalStateException(place + ": " + e.getMessage(), e.getCause());
         }
     }

@@ -56,7 +56,12 @@ final class Methods {
 
     static boolean isAnnotated(Method method) {
         return AnnotatedElementUtils.hasAnnotation(method, Locked.class)
-                || AnnotatedElementUtils.hasAnnotation(method, Once.class);
+                || AnnotatedElementUtils.hasAnnotation(method, Once.class)
+                || hasTransactionLock(method);
+    }
+
+    static boolean hasTransactionLock(Method method) {
+        return AnnotatedElementUtils.hasAnnotation(method, TransactionLock.class);
     }
 
     /** Tells whether the method or its class has the annotation of this name. */

@@ -30,8 +30,10 @@ import java.lang.annotation.Target;
  * and later calls fail with {@code HF_RESULT_LOST}. A field that Jackson's annotations ignore or convert may differ,
  * and {@link #json} accepts any difference.
  *
- * <p>The method may also be {@link Locked}, whose rules for keys, durations and calls from the same bean apply here
- * too. A call inside an open transaction fails with {@code HF_ETRANSACTION}, unless it has {@code REQUIRES_NEW}.
+ * <p>The method may also have {@link TransactionLock} or {@link Locked}, whose rules for keys, durations and calls from
+ * the same bean apply here too. With {@code @TransactionLock}, work that is not periodic needs no store, and can join
+ * an open transaction. Any other call inside one fails with {@code HF_ETRANSACTION}, unless it has
+ * {@code REQUIRES_NEW}.
  */
 @Documented
 @Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})

@@ -28,6 +28,7 @@ final class RollbackWatch implements MethodInterceptor {
     @Override
     public Object invoke(MethodInvocation invocation) throws Throwable {
         Object result = invocation.proceed();
+        if (ForeignTransactions.isOpenAlone()) return result;
         boolean isRequested =
                 TransactionAspectSupport.currentTransactionStatus() instanceof AbstractTransactionStatus own
                         && own.isLocalRollbackOnly();

@@ -43,14 +43,28 @@ final class Runners {
 
     /** The advice is null for a method without a transaction. Throws IllegalArgumentException if no runner fits. */
     Runner of(Settings settings, Class<?> targetClass, TransactionAdvice advice) {
-        Runner alone = outsideTransaction(settings, targetClass, advice);
-        return new JoiningRunner(locks, mistakes, outer, settings, advice != null && advice.requiresNew(), alone);
+        Type type = settings.isOnce()
+                ? GenericTypeResolver.resolveType(settings.method.getGenericReturnType(), targetClass)
+                : null;
+        ResultForm<?> form = type == null ? null : ResultForm.of(type, settings.returnsCopy(), json);
+        Runner alone = outsideTransaction(settings, type, form, advice);
+        boolean requiresNew = advice != null && advice.requiresNew();
+        // In a test on H2, the store in memory stands in for the database's locks.
+        if (settings.hasTransactionLock() && alone instanceof GuardedRunner) {
+            return new TransactionLockRunner(locking(advice.manager()), settings, form, requiresNew, alone);
+        }
+        return new JoiningRunner(locks, mistakes, outer, settings, requiresNew, alone);
     }
 
-    private Runner outsideTransaction(Settings settings, Class<?> targetClass, TransactionAdvice advice) {
-        if (!settings.isOnce()) return withForm(settings, null, advice);
-        Type type = GenericTypeResolver.resolveType(settings.method.getGenericReturnType(), targetClass);
-        Runner runner = withForm(settings, ResultForm.of(type, settings.returnsCopy(), json), advice);
+    LockingManager locking(PlatformTransactionManager manager) {
+        SpringLocks inMemory = databases.isInMemory(manager) ? locks : null;
+        return new LockingManager(
+                manager, Databases.dataSourceOf(manager), databases.transactionsOf(manager), outer, inMemory);
+    }
+
+    private Runner outsideTransaction(Settings settings, Type type, ResultForm<?> form, TransactionAdvice advice) {
+        Runner runner = withForm(settings, form, advice);
+        if (form == null) return runner;
         String problem = findUnreadable(settings.method, ResolvableType.forType(type));
         if (problem == null) return runner;
         mistakes.report(problem, IllegalStateException::new);

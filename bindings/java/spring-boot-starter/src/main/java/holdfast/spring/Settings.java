@@ -50,6 +50,7 @@ final class Settings {
 
     private final ConfigurableBeanFactory beans;
     private final Locked locked;
+    private final TransactionLock transactionLock;
     private final Once once;
     private final Set<Scheduled> schedules;
     private final List<Key> lockKeys = new ArrayList<>();
@@ -63,13 +64,20 @@ final class Settings {
         this.beans = beans;
         prefixes = SingletonSupplier.of(() -> beans.getBean(Prefixes.class));
         locked = AnnotatedElementUtils.findMergedAnnotation(method, Locked.class);
+        transactionLock = AnnotatedElementUtils.findMergedAnnotation(method, TransactionLock.class);
+        require(locked == null || transactionLock == null, "it also has @Locked; give a method one kind of lock");
         once = AnnotatedElementUtils.findMergedAnnotation(method, Once.class);
         schedules = AnnotatedElementUtils.getMergedRepeatableAnnotations(method, Scheduled.class, Schedules.class);
-        retries = locked == null ? 0 : locked.retries();
+        retries = readRetries();
         whenBusy = readWhenBusy();
         wait = readWait();
         if (locked != null) readLocked(isTransactional);
+        if (transactionLock != null) readTransactionLock(isTransactional);
         if (once != null) readOnce(isTransactional);
+    }
+
+    boolean hasTransactionLock() {
+        return transactionLock != null;
     }
 
     boolean isOnce() {
@@ -132,6 +140,7 @@ final class Settings {
 
     private Duration readWait() {
         Duration ofLocked = locked == null ? null : duration("waitAtMost", locked.waitAtMost());
+        if (transactionLock != null) ofLocked = duration("waitAtMost", transactionLock.waitAtMost());
         Duration ofOnce = once == null ? null : duration("waitAtMost", once.waitAtMost());
         require(ofLocked == null || ofOnce == null, "a call has one wait; give waitAtMost to only one annotation");
         if (ofLocked != null) return ofLocked;
@@ -140,15 +149,32 @@ final class Settings {
         return isJob() ? WAIT_OF_JOB : WAIT;
     }
 
-    private void readLocked(boolean isTransactional) {
-        require(locked.key().length > 0, "its key is empty");
+    private int readRetries() {
+        if (transactionLock != null) return transactionLock.retries();
+        return locked == null ? 0 : locked.retries();
+    }
+
+    private void readLock(String[] keys) {
+        require(keys.length > 0, "its key is empty");
         require(retries >= 0, "retries must not be negative");
+        Arrays.stream(keys).map(this::parseKey).forEach(lockKeys::add);
+    }
+
+    private void readTransactionLock(boolean isTransactional) {
+        readLock(transactionLock.key());
+        require(isTransactional, "its propagation begins no transaction; use REQUIRED or REQUIRES_NEW");
+        require(
+                once == null || once.maxHold().isEmpty() || isPeriodic(),
+                "maxHold limits a store's lock; give @Transactional a timeout instead");
+    }
+
+    private void readLocked(boolean isTransactional) {
+        readLock(locked.key());
         require(retries == 0 || isTransactional, "retries repeats a transaction; add @Transactional");
         require(
                 whenBusy != WhenBusy.SKIP || resolve(locked.minHold()).isEmpty() || !isRetryable(),
                 "minHold keeps the name taken after a failure, so @Retryable's next try would be skipped, and the call "
                         + "would return as if it had succeeded; remove minHold, skipIfBusy or @Retryable");
-        Arrays.stream(locked.key()).map(this::parseKey).forEach(lockKeys::add);
         addDuration(lockOptions, "lease", locked.lease(), Option::firmLease);
         addDuration(lockOptions, "minHold", locked.minHold(), Option::minHold);
         if (locked.fair()) lockOptions.add(Option.fair());

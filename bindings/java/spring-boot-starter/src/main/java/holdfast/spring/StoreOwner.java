@@ -23,16 +23,24 @@ final class StoreOwner implements BeanNameAware, DisposableBean {
     final Store store;
     private final ConfigurableListableBeanFactory beans;
     private final Duration shutdownTimeout;
+    private final boolean isOptional;
     private final TlsFiles tlsFiles = new TlsFiles();
 
     StoreOwner(HoldfastProperties properties, ConfigurableListableBeanFactory beans, Environment environment) {
         this.beans = beans;
         shutdownTimeout = properties.getShutdownTimeout();
         Option watchdog = Option.watchdog(properties.getWatchdog());
-        Option[] options = properties.isLazy() ? new Option[] {watchdog, Option.lazy()} : new Option[] {watchdog};
         boolean hasUrl = StringUtils.hasText(properties.getUrl());
+        isOptional = !hasUrl && StoreDemand.hasOnlyTransactionLocks(beans);
+        boolean isLazy = properties.isLazy() || isOptional;
+        Option[] options = isLazy ? new Option[] {watchdog, Option.lazy()} : new Option[] {watchdog};
         store = hasUrl ? open(properties.getUrl(), environment, options) : Store.open(options);
         if (!hasUrl) SpringLocks.afterConnecting(store, this::warnUnlessShared);
+    }
+
+    /** Tells whether the application has done without the store so far, so that no agent runs. */
+    boolean isUnused() {
+        return isOptional && !SpringLocks.wasUsed(store);
     }
 
     private void warnUnlessShared() {

@@ -44,6 +44,7 @@ record TransactionAdvice(
     /** Returns null unless the method runs in a transaction that can write. */
     static TransactionAttribute writableAttribute(Advised proxy, Method method, Class<?> targetClass) {
         TransactionAdvice advice = lookUp(proxy, method, targetClass);
+        if (advice == null && Methods.hasTransactionLock(method)) return ImpliedTransaction.ATTRIBUTE;
         boolean canWrite = advice != null && advice.needsTransaction() && !advice.attribute.isReadOnly();
         return canWrite ? advice.attribute : null;
     }

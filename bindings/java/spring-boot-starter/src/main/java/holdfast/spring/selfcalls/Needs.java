@@ -3,6 +3,7 @@ package holdfast.spring.selfcalls;
 
 import holdfast.spring.Locked;
 import holdfast.spring.Once;
+import holdfast.spring.TransactionLock;
 import java.lang.reflect.Method;
 import java.util.HashSet;
 import java.util.List;
@@ -15,6 +16,7 @@ import org.springframework.util.StringUtils;
 /** What a method gets only through its proxy, as texts that can be compared with what its caller has got. */
 final class Needs {
     static final String LOCK = "@Locked:";
+    static final String TRANSACTION_LOCK = "@TransactionLock:";
     static final String MARK = "@Once:";
     static final String TRANSACTION = "@Transactional:";
     /** Stands for the transaction of a template, whose manager and rules the code does not show. */
@@ -40,6 +42,8 @@ final class Needs {
         Locked locked = AnnotatedElementUtils.findMergedAnnotation(method, Locked.class);
         Once once = AnnotatedElementUtils.findMergedAnnotation(method, Once.class);
         if (locked != null) List.of(locked.key()).forEach(key -> given.add(LOCK + key));
+        TransactionLock lock = AnnotatedElementUtils.findMergedAnnotation(method, TransactionLock.class);
+        if (lock != null) List.of(lock.key()).forEach(key -> given.add(TRANSACTION_LOCK + key));
         if (once != null) addMark(given, once, transaction == null ? "store" : managerOf(transaction));
         if (transaction != null) {
             given.add(TRANSACTION + managerOf(transaction));
@@ -63,6 +67,6 @@ final class Needs {
     }
 
     static boolean hasKey(Set<String> needs) {
-        return has(needs, LOCK) || has(needs, MARK);
+        return has(needs, LOCK) || has(needs, TRANSACTION_LOCK) || has(needs, MARK);
     }
 }

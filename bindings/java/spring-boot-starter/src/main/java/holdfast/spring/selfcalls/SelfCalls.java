@@ -133,6 +133,7 @@ public final class SelfCalls {
         if (isNestedOnce && (frame.isRepeated || Needs.has(missing, Needs.MARK))) {
             return "where @Once has no effect" + REMEDY_OF_ONCE;
         }
+        if (Needs.has(missing, Needs.TRANSACTION_LOCK)) return "where @TransactionLock has no effect" + REMEDY;
         if (Needs.hasKey(missing)) return "where @Locked and @Once have no effect" + REMEDY;
         if (missing.isEmpty() || frame.given.contains(Needs.ANY_TRANSACTION) || !Needs.hasKey(frame.given)) return null;
         return "where @Transactional has no effect" + REMEDY;

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.sql.Connection;
+import java.util.IdentityHashMap;
+import java.util.Map;
+import javax.sql.DataSource;
+import org.springframework.core.PriorityOrdered;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** Tells {@link HeldRows} of the savepoints and the end of Spring's transaction. This class needs spring-jdbc. */
+final class SpringRows implements TransactionSynchronization, PriorityOrdered {
+    private final HeldRows rows;
+    private final Map<Object, Integer> savepoints = new IdentityHashMap<>();
+
+    private SpringRows(HeldRows rows) {
+        this.rows = rows;
+    }
+
+    /** Returns null unless Spring will commit this connection. */
+    static HeldRows of(Connection connection) {
+        DataSource source = SpringThread.canObserveEnd() ? SpringConnections.sourceOf(connection) : null;
+        if (source == null) return null;
+        Connection bound = SpringConnections.of(source);
+        HeldRows known = HeldRows.find(bound);
+        if (known != null) return known;
+        HeldRows rows = new HeldRows(bound, source);
+        TransactionSynchronizationManager.registerSynchronization(new SpringRows(rows));
+        if (rows.database.isMysql && !Sessions.keepConnections()) {
+            TransactionSynchronizationManager.registerSynchronization(new EarlyRevocation(rows));
+        }
+        return rows;
+    }
+
+    /** The application's callbacks after the commit must find no permission. */
+    @Override
+    public int getOrder() {
+        return HIGHEST_PRECEDENCE;
+    }
+
+    @Override
+    public void savepoint(Object savepoint) {
+        savepoints.put(savepoint, rows.count());
+    }
+
+    @Override
+    public void savepointRollback(Object savepoint) {
+        rows.rollBackTo(savepoints.getOrDefault(savepoint, 0));
+    }
+
+    @Override
+    public void afterCommit() {
+        rows.end();
+    }
+
+    @Override
+    public void afterCompletion(int status) {
+        rows.end();
+    }
+
+    /** For a session of JPA that returns its connection to the pool inside the commit, before any later callback. */
+    private record EarlyRevocation(HeldRows rows) implements TransactionSynchronization {
+        @Override
+        public void beforeCommit(boolean readOnly) {
+            if (rows.mayHavePermission() && !rows.hasBegun()) Sessions.flushEntities();
+        }
+
+        @Override
+        public void beforeCompletion() {
+            if (!rows.hasBegun()) rows.revoke();
+        }
+    }
+}

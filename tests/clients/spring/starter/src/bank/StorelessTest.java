@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: MIT
+package bank;
+
+import static bank.Support.assertCode;
+import static bank.Support.balanceIn;
+import static bank.Support.depositIn;
+import static bank.Support.inBackground;
+import static bank.Support.newName;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import holdfast.JdbcTransactions;
+import holdfast.Store;
+import holdfast.spring.Locked;
+import holdfast.spring.Once;
+import holdfast.spring.TransactionLock;
+import holdfast.spring.TransactionLocker;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.cache.Cache;
+import org.springframework.cache.CacheManager;
+import org.springframework.cache.annotation.CacheEvict;
+import org.springframework.cache.annotation.CachePut;
+import org.springframework.cache.annotation.EnableCaching;
+import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
+import org.springframework.cache.transaction.TransactionAwareCacheManagerProxy;
+import org.springframework.context.ApplicationContext;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.test.util.ReflectionTestUtils;
+import org.springframework.transaction.annotation.Propagation;
+import org.springframework.transaction.annotation.Transactional;
+
+/** Small applications that have transaction locks, and name no store. */
+@ExtendWith(OutputCaptureExtension.class)
+class StorelessTest {
+    private static final DriverManagerDataSource DATABASE = Support.newTenant();
+    private static final String WALLET = "wallet:1";
+
+    private final int before = balanceIn(DATABASE);
+
+    @BeforeAll
+    static void protect() throws IOException {
+        new JdbcTransactions(DATABASE).installGuards();
+        Support.protect(new JdbcTemplate(DATABASE), "wallet", "CONCAT('wallet:', ROW.id)");
+    }
+
+    private static ApplicationContextRunner application(DataSource database, Class<?>... beans) {
+        return Support.APPLICATION
+                .withPropertyValues("holdfast.url=", "holdfast.strict=true", "holdfast.guards.take-over=0")
+                .withUserConfiguration(Support.WithTransactions.class)
+                .withUserConfiguration(beans)
+                .withBean(JdbcTransactionManager.class, () -> new JdbcTransactionManager(database));
+    }
+
+    private static int deposit() {
+        depositIn(DATABASE);
+        return balanceIn(DATABASE);
+    }
+
+    private static String health(ApplicationContext context) {
+        Object health = ReflectionTestUtils.invokeMethod(context.getBean("holdfastHealthIndicator"), "health");
+        return health.toString();
+    }
+
+    @Test
+    void noAgentStartsUntilTheStoreIsUsed(CapturedOutput output) {
+        List<ProcessHandle> earlier = ProcessHandle.current().children().toList();
+        application(DATABASE, Cashier.class).run(context -> {
+            Cashier cashier = context.getBean(Cashier.class);
+            cashier.request(() -> cashier.locked(WALLET, StorelessTest::deposit));
+            assertEquals(before + 2, cashier.once(WALLET, newName(), StorelessTest::deposit));
+            assertThat(health(context)).startsWith("UP").contains("not in use");
+            assertThat(ProcessHandle.current().children()).isSubsetOf(earlier);
+            assertThat(output).doesNotContain("WARN");
+            context.getBean(Store.class).lock(newName()).close();
+            assertThat(health(context)).contains("url=sqlite:");
+            assertThat(output).contains("exclude no other machine");
+        });
+    }
+
+    record Command(TransactionLocker locker) {}
+
+    @Test
+    void theBeanNeedsNoStoreButOtherAnnotationsOpenIt(CapturedOutput output) {
+        application(DATABASE, Command.class).run(context -> assertThat(health(context)).contains("not in use"));
+        application(DATABASE, Cashier.class, Teller.class)
+                .run(context -> assertThat(output).contains("exclude no other machine"));
+    }
+
+    @Test
+    void aLazyStoreThatCannotOpenDoesNotMatter() {
+        application(DATABASE, Cashier.class).withPropertyValues("holdfast.lazy=true", "holdfast.url=none:").run(app -> {
+            assertEquals(before + 1, app.getBean(Cashier.class).once(WALLET, newName(), StorelessTest::deposit));
+            assertThat(health(app)).startsWith("DOWN");
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aRollbackToASavepointEndsOnlyLaterPermissions(boolean isOfStore) {
+        application(DATABASE, Cashier.class, Teller.class).run(context -> {
+            Cashier cashier = context.getBean(Cashier.class);
+            Callable<?> locked = isOfStore
+                    ? () -> context.getBean(Teller.class).locked(WALLET, () -> depositIn(DATABASE))
+                    : () -> cashier.locked(WALLET, StorelessTest::deposit);
+            Runnable undone = () -> assertThrows(IllegalStateException.class, () -> cashier.nested(() -> {
+                throw new IllegalStateException(cashier.locked(newName(), locked).toString());
+            }));
+            Callable<Integer> work = () -> {
+                undone.run();
+                Support.assertUnpermitted(() -> cashier.nested(StorelessTest::deposit));
+                locked.call();
+                undone.run();
+                return deposit();
+            };
+            cashier.request(work);
+            cashier.once(newName(), newName(), work);
+            assertEquals(before + 4, balanceIn(DATABASE));
+        });
+    }
+
+    @EnableCaching
+    static class Cached {
+        @TransactionLock(key = "#name")
+        @CacheEvict(cacheNames = "balances", key = "#name")
+        public Object evict(String name, Callable<?> work) throws Exception {
+            return work.call();
+        }
+
+        @TransactionLock(key = "#name")
+        @Transactional
+        @CachePut(cacheNames = "balances", key = "#name")
+        public Object put(String name, Callable<?> work) throws Exception {
+            return work.call();
+        }
+    }
+
+    @Test
+    void aCacheIsEvictedBeforeTheCommitAndAfterIt() {
+        CacheManager caches = new ConcurrentMapCacheManager();
+        Cache cache = caches.getCache("balances");
+        Callable<?> fillAroundCommit = () -> {
+            cache.put(WALLET, "old");
+            return Habits.afterCommit(() -> assertThat(cache.putIfAbsent(WALLET, "late")).isEqualTo(null));
+        };
+        application(DATABASE, Cashier.class, Cached.class)
+                .withBean(CacheManager.class, () -> new TransactionAwareCacheManagerProxy(caches))
+                .run(context -> {
+                    Cached cached = context.getBean(Cached.class);
+                    cached.evict(WALLET, fillAroundCommit);
+                    assertNull(cache.get(WALLET));
+                    cached.put(WALLET, fillAroundCommit);
+                    assertNull(cache.get(WALLET));
+                    context.getBean(Cashier.class).request(() -> {
+                        cached.evict(WALLET, () -> cache.putIfAbsent(WALLET, "old"));
+                        assertNull(cache.get(WALLET));
+                        return fillAroundCommit.call();
+                    });
+                    assertNull(cache.get(WALLET));
+                });
+    }
+
+    @Tag("slow")
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aWaiterEndsASilentHolder(boolean joins) {
+        application(DATABASE, Cashier.class).withPropertyValues("holdfast.guards.take-over=1s").run(context -> {
+            Cashier cashier = context.getBean(Cashier.class);
+            Callable<?> waiter = () -> cashier.locked(WALLET, StorelessTest::deposit);
+            assertThatThrownBy(() -> cashier.locked(WALLET, () -> {
+                        deposit();
+                        return inBackground(() -> joins ? cashier.request(waiter) : waiter.call()).get();
+                    }))
+                    .hasStackTraceContaining("take-over");
+            assertEquals(before + 1, balanceIn(DATABASE));
+        });
+    }
+
+    /** The worker that is killed. Its argument is the database's URL. */
+    static class Worker {
+        public static void main(String[] arguments) {
+            DataSource database = new DriverManagerDataSource(arguments[0]);
+            application(database, Cashier.class).run(context -> context.getBean(Cashier.class).locked(WALLET, () -> {
+                System.out.println(depositIn(database));
+                return System.in.read();
+            }));
+        }
+    }
+
+    /** The call waits for 10 seconds, which is a third of a store's lease. The worker has no agent to start. */
+    @Test
+    @Tag("slow")
+    void aKilledWorkerFreesItsName() {
+        String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+        String path = System.getProperty("java.class.path");
+        var command = new ProcessBuilder(java, "-cp", path, Worker.class.getName(), DATABASE.getUrl());
+        command.environment().put("HOLDFAST_AGENT", "missing-agent");
+        application(DATABASE, Cashier.class).run(context -> {
+            Process worker = command.redirectErrorStream(true).start();
+            try {
+                assertThat(worker.inputReader().lines().anyMatch("paid"::equals)).isTrue();
+            } finally {
+                worker.destroyForcibly();
+            }
+            long killed = System.nanoTime();
+            assertEquals(before + 1, context.getBean(Cashier.class).withRetries(WALLET, StorelessTest::deposit));
+            System.out.println("habits: next commit after a kill: " + (System.nanoTime() - killed) / 1_000_000 + " ms");
+        });
+    }
+
+    static class Job {
+        @TransactionLock(key = "'wallet:1'")
+        @Once(key = "'interest'", every = "0 0 3 1 1 *")
+        public void run() {
+            deposit();
+        }
+    }
+
+    @Test
+    void aPeriodicJobCanHaveTheLockToo() {
+        application(DATABASE, Job.class).withPropertyValues("holdfast.url=memory:").run(context -> {
+            for (int i = 0; i < 2; i++) context.getBean(Job.class).run();
+            assertEquals(before + 1, balanceIn(DATABASE));
+        });
+    }
+
+    static class BothKinds {
+        @TransactionLock(key = "'a'")
+        @Locked(key = "'b'")
+        public void run() {}
+    }
+
+    static class NoTransaction {
+        @TransactionLock(key = "'a'")
+        @Transactional(propagation = Propagation.SUPPORTS)
+        public void run() {}
+    }
+
+    static class SelfCall {
+        @TransactionLock(key = "#name")
+        public void run(String name) {}
+
+        @Locked(key = "#name")
+        @Transactional
+        public void outer(String name) {
+            run(name);
+        }
+    }
+
+    @Test
+    void aLockThatCannotTakeEffectStopsTheStart() {
+        Map<Class<?>, String> reasons = Map.of(
+                BothKinds.class, "one kind of lock",
+                NoTransaction.class, "begins no transaction",
+                SelfCall.class, "@TransactionLock has no effect");
+        reasons.forEach((bean, reason) -> application(DATABASE, bean)
+                .run(context -> assertThat(context).getFailure().hasStackTraceContaining(reason)));
+    }
+
+    @Test
+    void aMissingRoutineNamesTheRemedy() {
+        Support.applicationOn(Support.newDatabase()).withUserConfiguration(Cashier.class).run(context -> {
+            Cashier cashier = context.getBean(Cashier.class);
+            assertThat(assertCode("HF_ETRANSACTION", () -> cashier.locked(WALLET, () -> "ran")))
+                    .hasMessageContaining("install the schema again");
+        });
+    }
+}
