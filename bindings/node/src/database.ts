@@ -2,6 +2,7 @@
 /** The guard and once, in a transaction that the application has begun and will commit. */
 import { checkJsonOption, type JsonOption, type Result } from './as-json';
 import { HoldfastError } from './error';
+import { noteGuard, watchPermissions } from './lock-in/permission';
 import { decodeResult, encodeLoosely } from './result';
 import { checkSignal } from './signals';
 import { checkKey, DEFAULT_KEEP, DEFAULT_WAIT, digestOf, KEEP_MAX, wholeWait, type Mark } from './sql/mark';
@@ -48,6 +49,7 @@ export async function guard(transaction: object, stamps: string[]): Promise<void
   if (session.kind === 'driver') return join(session, stamps);
   const scope = new GuardScope(session, { stamps, wait: DEFAULT_WAIT });
   await runPart(session, scope, () => scope.close());
+  noteGuard(session, stamps);
   await session.flush?.(); // the clear would drop pending writes
   await session.clear?.();
 }
@@ -129,6 +131,7 @@ export async function onceIn(
 
 async function workAndClose(session: Session, part: Part, work: () => unknown, options: Options): Promise<unknown> {
   options.interrupt?.throwIfAborted();
+  const endPermissions = watchPermissions(session);
   try {
     const value = await work();
     await session.flush?.();
@@ -138,6 +141,7 @@ async function workAndClose(session: Session, part: Part, work: () => unknown, o
     await part.close(stored);
     return result;
   } catch (error) {
+    await endPermissions(); // undoing the work can free its transaction locks
     await session.clear?.(); // or a later flush would write the work without its mark
     throw error;
   }

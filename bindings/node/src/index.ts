@@ -13,6 +13,8 @@ export { onceIn, type Connection, type OnceInOptions } from './database';
 export { ErrorCode, hasCode, HoldfastError } from './error';
 export { Grant, type Work } from './grant';
 export type { Holder } from './holder';
+export { lockIn } from './lock-in';
+export type { LockInOptions } from './lock-in/terms';
 export type {
   LeadOptions,
   LockOptions,

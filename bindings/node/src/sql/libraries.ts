@@ -108,6 +108,10 @@ function roleOf(isTransaction: boolean, isNested: boolean): Role {
   return isNested ? 'savepoint' : 'transaction';
 }
 
+function hasRows(sql: string): boolean {
+  return sql.startsWith('SELECT') && !sql.includes(' INTO @');
+}
+
 function prismaSession(prisma: Prisma): Session {
   const depth = prisma[PRISMA_SCOPE]?.scopeState?.stack?.length ?? 0;
   return {
@@ -116,7 +120,7 @@ function prismaSession(prisma: Prisma): Session {
     role: roleOf(!hasMethod(prisma, '$connect'), depth > 1),
     identity: prisma,
     origin: prisma._engineConfig,
-    send: (sql) => (sql.startsWith('SELECT') ? prisma.$queryRawUnsafe(sql) : prisma.$executeRawUnsafe(sql)),
+    send: (sql) => (hasRows(sql) ? prisma.$queryRawUnsafe(sql) : prisma.$executeRawUnsafe(sql)),
   };
 }
 
@@ -235,7 +239,7 @@ function sequelizeSession(sequelize: Sequelize, transaction: SequelizeTransactio
     origin: sequelize,
     transactAnew: (body) => sequelize.transaction({ logging: false }, body),
     // With version 3 of mariadb, Sequelize 6 fails on the rows of a RAW query.
-    send: (sql) => sequelize.query(sql, { ...options, type: sql.startsWith('SELECT') ? 'SELECT' : 'RAW' }),
+    send: (sql) => sequelize.query(sql, { ...options, type: hasRows(sql) ? 'SELECT' : 'RAW' }),
     isIdle: () => transaction?.finished !== undefined,
     client: () => transaction?.connection,
   };

@@ -70,9 +70,14 @@ export async function runPart<T>(session: Session, part: Part, finish: Finish<T>
     // Any other failure of the opening may mean that there never was a transaction.
     const hadTransaction = hasBegun || hasCode(error, 'HF_RETRY', 'HF_BUSY');
     if (isUndone || !hadTransaction) throw error;
-    await tryToRun(session, ...SEAL[session.dialect]);
+    await seal(session);
     throw lost(error);
   }
+}
+
+/** Follows the loss of a transaction, so that no later write commits by itself. */
+export async function seal(session: Session): Promise<void> {
+  await tryToRun(session, ...SEAL[session.dialect]);
 }
 
 /** Returns false if the savepoint is gone, because the transaction has ended. */

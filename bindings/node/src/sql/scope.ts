@@ -120,6 +120,6 @@ function explainRollback(error: unknown): unknown {
 export function nested(finding: string): HoldfastError {
   return new HoldfastError(
     'HF_ETRANSACTION',
-    `${finding}; transaction() must be the outermost one, so call it outside, or use guard() and onceIn() here`,
+    `${finding}; transaction() must be the outermost one, so call it outside, or use lockIn() and onceIn() here`,
   );
 }

@@ -72,13 +72,15 @@ export function unknownAnswer(routine: string, answer: string | undefined): Hold
   );
 }
 
+export function hasMysqlTransaction(session: Session): Promise<boolean> {
+  return tryToRun(session, 'SAVEPOINT holdfast_probe', 'RELEASE SAVEPOINT holdfast_probe');
+}
+
 /** Whether a connection has an open transaction. It asks the server, unless the client knows that it has none. */
 export async function isInTransaction(session: Session): Promise<boolean> {
   if (session.role !== 'connection') return session.role !== 'pool';
   if (session.isIdle?.()) return false;
-  if (session.dialect === 'mysql') {
-    return tryToRun(session, 'SAVEPOINT holdfast_probe', 'RELEASE SAVEPOINT holdfast_probe');
-  }
+  if (session.dialect === 'mysql') return hasMysqlTransaction(session);
   if (session.kind !== 'driver') return false; // the times below differ whenever a library prepares the statement
   const nonce = newNonce();
   const response = await run(session, `SELECT 'hf1:${nonce}:' || (now() = statement_timestamp()) AS v`);

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: MIT
 /** One call of `begin`, which is the application's code, and so is not trusted. */
 import { hasCode, HoldfastError } from '../error';
+import { DEFAULT_WAIT } from '../sql/mark';
 import { forgetMissing } from '../sql/missing';
 import { transactionOf } from '../sql/recognise';
 import { codeOf, findServerError, translateConflict, translateRefusal } from '../sql/refusals';
 import { nested, type Terms } from '../sql/scope';
 import type { Hooks, Session } from '../sql/session';
+import { within } from '../timers';
 import type { Transactor } from './begin';
 import {
   askServer,
@@ -16,6 +18,7 @@ import {
   type Ending,
   type OuterScope,
 } from './commit';
+import { enclose, type Enclosing } from './enclosing';
 import { noteEnded, SHORTEST_SILENCE } from './ended';
 import { MysqlScope } from './mysql';
 import type { Pipeline } from './pipeline';
@@ -43,6 +46,7 @@ export class Attempt {
   readonly #work: Work;
   /** `begin` must return this very object, which proves that it has not swallowed the failure of the commit. */
   readonly #receipt = Object.freeze({});
+  readonly #afterEnd: Enclosing['afterEnd'] = [];
   /** `calling` lasts until `begin` returns its promise, and `waiting` until that has settled. */
   #stage: 'calling' | 'waiting' | 'over' = 'calling';
   #body?: Promise<Outcome>;
@@ -69,6 +73,7 @@ export class Attempt {
     this.#hasLostConnection = ending.status === 'rejected' && isClosedConnection(ending.reason);
     const [body] = await Promise.allSettled([this.#body]);
     const seen = this.#scope?.leave(ending.status === 'fulfilled' ? 'committed' : 'rolled back');
+    for (const step of this.#afterEnd) await within(DEFAULT_WAIT, step(this.#transactor.transact));
 
     if (this.#failure) throw this.#withNote(this.#failure.error);
     if (ending.status === 'rejected') throw this.#withNote(await this.#explainEnding(ending.reason, seen));
@@ -158,7 +163,7 @@ export class Attempt {
     this.hasWorkBegun = true;
     let outcome: Outcome;
     try {
-      outcome = await this.#work(transaction, session);
+      outcome = await this.#runWork(transaction, session, scope);
     } catch (error) {
       this.#checkNotOver();
       if (codeOf(error) === 'LK012') forgetMissing(); // a protected table shows that the schema has been upgraded
@@ -169,6 +174,14 @@ export class Attempt {
     await scope.close(outcome.stored);
     this.#isClosed = true;
     return outcome;
+  }
+
+  #runWork(transaction: unknown, session: Session, scope: OuterScope): Promise<Outcome> {
+    const work = (): Promise<Outcome> => this.#work(transaction, session);
+    if (!(scope instanceof MysqlScope)) return work();
+    const { pool } = this.#transactor;
+    const { endsPermissions } = scope;
+    return enclose(session, { pool, endsPermissions, permissions: [], afterEnd: this.#afterEnd }, work);
   }
 
   /** Once `begin` has ended, its connection may serve another caller. */

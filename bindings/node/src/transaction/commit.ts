@@ -29,10 +29,10 @@ export interface OuterScope extends Scope {
 }
 
 /** Makes the library roll the question's transaction back, with all that `begin` has written in it. */
-class Rollback extends Error {
+export class Rollback extends Error {
   override readonly name = 'HoldfastRollback';
   override readonly message =
-    'this is no failure: Holdfast rolls back the transaction in which it has checked a commit';
+    'this is no failure: Holdfast rolls back the transaction in which it has checked a commit or a holder';
 }
 
 /** If the question fails, the error is one after which no retry follows. */

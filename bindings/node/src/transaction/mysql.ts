@@ -30,6 +30,10 @@ export class MysqlScope extends Scope implements OuterScope {
     this.#needsWitness = !isOwn;
   }
 
+  get endsPermissions(): boolean {
+    return !this.#isFallback;
+  }
+
   /** MySQL cannot refuse a commit, so the work is undone here, in case `begin` swallows the error and commits. */
   async abandon(hasWorkToUndo: boolean): Promise<void> {
     if (hasWorkToUndo && !this.hasLibraryEnded) await this.undo();

@@ -74,7 +74,11 @@ function connectInTurn(name: string, target: Target): Promise<Library> {
 
 /** Declares the tests once for each database and each of the libraries that works with it; by default for all. */
 export function withLibraries(declare: Declare, ...names: string[]): void {
-  for (const target of targets) {
+  withLibrariesAt(targets, declare, ...names);
+}
+
+export function withLibrariesAt(databases: Target[], declare: Declare, ...names: string[]): void {
+  for (const target of databases) {
     for (const name of librariesFor(target).filter((each) => isChosen(each, names))) {
       describe(`${name} at ${target.url}`, { timeout: 10 * PATIENCE }, async () => {
         const library = await connectInTurn(name, target);

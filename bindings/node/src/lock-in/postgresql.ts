@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: MIT
+/**
+ * A transaction lock on PostgreSQL, where an error would fail the whole transaction. The server itself catches the
+ * error. A savepoint of the client would also undo the statements that other tasks have sent in the meantime.
+ */
+import { translateRefusal } from '../sql/refusals';
+import type { Session } from '../sql/session';
+import { findAnswer, newNonce, run } from '../sql/statements';
+import { noTransaction, type Terms } from './terms';
+
+const SETTING = "'holdfast.lock_answer'";
+
+export async function lockOnPostgresql(session: Session, { literal, wait }: Terms): Promise<void> {
+  const nonce = newNonce();
+  const answerWith = (value: string): string => `PERFORM set_config(${SETTING}, 'hf1:${nonce}:' || ${value}, true);`;
+  const block =
+    `BEGIN PERFORM holdfast_lock(${literal}, ${wait}); ${answerWith("'locked'")} ` +
+    `EXCEPTION WHEN OTHERS THEN ${answerWith('SQLSTATE || SQLERRM')} END`;
+  await run(session, `DO '${block.replaceAll("'", "''")}'`);
+  const answer = findAnswer(await run(session, `SELECT current_setting(${SETTING}, true) AS v`), nonce);
+  if (answer === undefined) throw noTransaction();
+  if (answer === 'locked') return;
+  throw translateRefusal(Object.assign(new Error(answer.slice(5)), { code: answer.slice(0, 5), severity: 'ERROR' }));
+}

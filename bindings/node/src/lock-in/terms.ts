@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: MIT
+/** Checks the names and options of `lockIn()`, before anything is sent. */
+import { HoldfastError } from '../error';
+import { checkText, DEFAULT_WAIT, digestOf, wholeWait } from '../sql/mark';
+import { findSession } from '../sql/recognise';
+import { invalid } from '../transaction/options';
+
+const NAME_MAX = 1024;
+const LISTED_MAX = 8;
+
+/** The options of `lockIn()`. */
+export interface LockInOptions {
+  /** The longest wait in milliseconds, after which the call rejects with `HF_BUSY`. The default is 10,000. */
+  wait?: number;
+  /**
+   * A pool of mysql2 or mariadb for the transaction's database. On MySQL, take-over needs a second connection to end a
+   * silent holder. The option is not needed with TypeORM, Sequelize or MikroORM, or inside `transaction()`.
+   */
+  takeOverThrough?: { getConnection: unknown };
+}
+
+export interface Terms {
+  names: string[];
+  /** The keys of the names' rows, in the order in which every client locks them. */
+  digests: string[];
+  /** The names as the routines take them, in a form that no charset can change. */
+  literal: string;
+  wait: number;
+  pool?: object;
+}
+
+export function termsOf(given: unknown, options: unknown = {}): Terms {
+  const names = (Array.isArray(given) ? Array.from(given) : [given]).map(checkName);
+  if (names.length === 0) throw invalid('lockIn() needs at least one name');
+  const digests = [...new Set(names.map((name) => digestOf(name).slice(0, 32)))].sort();
+  return { names, digests, literal: `'#holdfast-digests:${digests.join()}'`, ...checkOptions(options) };
+}
+
+function checkName(name: unknown): string {
+  if (typeof name !== 'string') throw invalid('the names must be a string or an array of strings');
+  checkText('name', name);
+  if (name !== '' && Buffer.byteLength(name) <= NAME_MAX && !name.includes('\0')) return name;
+  throw invalid(`${JSON.stringify(name.slice(0, 100))} is no name; pass 1 to ${NAME_MAX} bytes of UTF-8 without NUL`);
+}
+
+function checkOptions(options: unknown): Pick<Terms, 'wait' | 'pool'> {
+  if (Object.prototype.toString.call(options) !== '[object Object]') {
+    throw invalid('after the names, lockIn() takes a function and options; pass several names as an array');
+  }
+  const { wait = DEFAULT_WAIT, takeOverThrough: pool, ...others } = options as LockInOptions;
+  if (Object.keys(others).length > 0) throw invalid('lockIn() has only the options wait and takeOverThrough');
+  if (typeof wait !== 'number' || !(wait >= 0)) throw invalid('wait must be a number of milliseconds, from 0');
+  if (pool !== undefined && !isMysqlPool(pool)) throw invalid('takeOverThrough must be a pool of mysql2 or mariadb');
+  return { wait: wholeWait(wait), pool };
+}
+
+function isMysqlPool(pool: unknown): boolean {
+  const session = findSession(pool);
+  return session?.kind === 'driver' && session.role === 'pool' && session.dialect === 'mysql';
+}
+
+export function noTransaction(): HoldfastError {
+  return new HoldfastError('HF_ETRANSACTION', 'no transaction is open; pass one that has begun and not yet ended');
+}
+
+export function listNames({ names }: Terms): string {
+  const listed = JSON.stringify(names.slice(0, LISTED_MAX));
+  return names.length > LISTED_MAX ? `${listed} and ${names.length - LISTED_MAX} more` : listed;
+}

@@ -1,0 +1,299 @@
+// SPDX-License-Identifier: MIT
+/** The transaction lock, through each library and on a protected table. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { describe, test, type TestContext } from 'node:test';
+import { hasCode, installGuards, lockIn, onceIn, transaction, type LockInOptions } from 'holdfast-locks';
+import type { Knex } from 'knex';
+import { createConnection, createPool } from 'mysql2/promise';
+import { Client } from 'pg';
+import type { PrismaClient } from 'prisma-mysql';
+import { connect, POOL_SIZE, targetOf, type Library, type Target } from '../library.mjs';
+import { beginOf, never, newName, query, refused, store, targets, until, withLibrariesAt } from './bank.mjs';
+
+const PATIENT = { wait: 60_000 };
+
+const routine = ({ isMysql }: Target, call: string) => `${isMysql ? 'CALL' : 'SELECT'} holdfast_${call}`;
+const driverOf = (target: Target) => connect(target.isMysql ? 'mysql2' : 'pg', target);
+const times = <T,>(count: number, call: (i: number) => T) => Array.from({ length: count }, (_, i) => call(i));
+
+async function emptyDatabase(server: Target): Promise<Target> {
+  const name = `lock_${newName().slice(0, 8)}`;
+  await query(server, `CREATE DATABASE ${name}`);
+  return targetOf(new URL(name, server.url).href);
+}
+
+/** Each account needs the lock that its id names. */
+async function protectedDatabase(server: Target): Promise<Target> {
+  const target = await emptyDatabase(server);
+  const driver = await driverOf(target);
+  await installGuards(driver.database);
+  await query(target, 'CREATE TABLE account (id VARCHAR(64) PRIMARY KEY, balance INT NOT NULL)');
+  await query(target, `INSERT INTO account VALUES ${times(500, (id) => `('${id}', 0)`)}`);
+  const words = ['schema', '--protect', 'account', '--lock', 'ROW.id', 'mysql'];
+  const statements = target.isMysql
+    ? String(execFileSync(process.env.HOLDFAST_AGENT as string, words)).split(' //\n').slice(1, -1)
+    : ["SELECT holdfast_protect('account', 'ROW.id')"];
+  await driver.transact(async (db) => {
+    for (const sql of statements) await driver.sql(db, sql);
+  });
+  await driver.close();
+  return target;
+}
+
+let lastId = 0;
+
+function accountIn(library: Library, target: Target) {
+  const id = String(lastId++);
+  const deposit = async (tx: object) => {
+    await library.sql(tx, `UPDATE account SET balance = balance + 1 WHERE id = '${id}'`);
+  };
+  const isRefusal = (error: Error) => /LK012/.test(`${error} ${error.cause}`);
+  const refuses = (tx: object) => assert.rejects(deposit(tx), isRefusal);
+  async function expect(balance: number): Promise<void> {
+    if (target.isMysql) await Promise.all(times(POOL_SIZE, () => library.transact(refuses)));
+    assert.deepEqual(await query(target, `SELECT balance FROM account WHERE id = '${id}'`), [[balance]]);
+  }
+  return { id, deposit, refuses, expect };
+}
+
+async function connection(t: TestContext, { url, isMysql }: Target): Promise<Client> {
+  const db = isMysql ? ((await createConnection(url)) as never) : new Client(url);
+  if (!isMysql) await db.connect();
+  db.on('error', () => {});
+  t.after(() => db.end().catch(() => {}));
+  return db;
+}
+
+/** Locks the name in plain SQL, and returns a function that commits. */
+async function hold(t: TestContext, target: Target, name: string): Promise<() => Promise<unknown>> {
+  const db = await connection(t, target);
+  const lock = routine(target, `lock('${name}', 60000)`);
+  for (const sql of ['BEGIN', lock, 'COMMIT', 'BEGIN', lock]) await db.query(sql);
+  return () => db.query('COMMIT');
+}
+
+const banks = await Promise.all(targets.map(protectedDatabase));
+const mysqlBanks = banks.filter(({ isMysql }) => isMysql);
+
+withLibrariesAt(banks, (library, target) => {
+  test('lockIn loses no update of a crowd, with or without a key, and re-enters', async () => {
+    const { id, expect } = accountIn(library, target);
+    const add = (tx: object) => lockIn(tx, [id, `${id}b`, id], async () => {
+      const balance = await library.read(tx, id);
+      await lockIn(tx, id, () => library.write(tx, id, balance + 1));
+    }, PATIENT);
+    const once = (i: number) => transaction(beginOf(library), add, { key: `${id}/${i % 4}` });
+    await Promise.all(times(8, (i) => [library.transact(add), once(i)]).flat());
+    await expect(12);
+  });
+
+  test('lockIn refuses a pool', async () => {
+    const { id, expect } = accountIn(library, target);
+    await refused(lockIn(library.database, id, never), 'HF_ETRANSACTION');
+    await expect(0);
+  });
+
+  test('a busy lockIn keeps the writes before it and beside it', async (t) => {
+    const [free, busy] = times(2, () => accountIn(library, target));
+    await hold(t, target, busy.id);
+    await library.transact((tx) => lockIn(tx, free.id, async () => {
+      await free.deposit(tx);
+      const waiting = refused(lockIn(tx, busy.id, never, { wait: 0 }), 'HF_BUSY', new RegExp(`"${busy.id}"`));
+      await Promise.all([waiting, free.deposit(tx).then(() => free.deposit(tx))]);
+    }));
+    await free.expect(3);
+    await busy.expect(0);
+  });
+
+  test('overlapping calls of lockIn each keep their permission', async () => {
+    const [a, b] = times(2, () => accountIn(library, target));
+    await library.transact(async (tx) => {
+      const first = lockIn(tx, a.id, () => a.deposit(tx).then(() => 'first'));
+      await lockIn(tx, [a.id, b.id], () => first.then(() => a.deposit(tx)).then(() => b.deposit(tx)));
+      assert.equal(await first, 'first');
+    });
+    await a.expect(2);
+    await b.expect(1);
+  });
+
+  test('lockIn without work permits writes until transaction() ends', async () => {
+    const { id, deposit, expect } = accountIn(library, target);
+    const stopping = new AbortController();
+    const work = (tx: object) => lockIn(tx, id).then(() => deposit(tx));
+    const stop = (tx: object) => work(tx).then(() => stopping.abort());
+    const interrupted = transaction(beginOf(library), stop, { key: id, interrupt: stopping.signal });
+    await assert.rejects(interrupted, { name: 'AbortError' });
+    await expect(0);
+    await transaction(beginOf(library), work, { key: id });
+    await expect(1);
+  });
+});
+
+withLibrariesAt(mysqlBanks, (library, target) => {
+  test('no permission outlasts failed work, or a lockIn whose end nobody sees', async () => {
+    const { id, refuses } = accountIn(library, target);
+    const fail = () => Promise.reject(new RangeError());
+    await library.transact((tx) => lockIn(tx, id).then(() => refuses(tx)));
+    await transaction(beginOf(library), async (tx) => {
+      await assert.rejects(lockIn(tx, id, fail), RangeError);
+      await assert.rejects(onceIn(tx, newName(), () => lockIn(tx, id).then(fail)), RangeError);
+      await refuses(tx);
+    }, { key: id });
+  });
+});
+
+withLibrariesAt(banks, (library, target) => {
+  function crossing(accounts: ReturnType<typeof accountIn>[]) {
+    let holders = 0;
+    return (tx: object, side: number) => lockIn(tx, accounts[side].id, async () => {
+      holders++;
+      await until(() => holders >= 2);
+      await lockIn(tx, accounts[1 - side].id, () => accounts[0].deposit(tx), PATIENT).catch(async (error) => {
+        if (target.isMysql) await accounts[side].deposit(tx).catch(() => {}); // it must not commit by itself
+        throw error;
+      });
+    });
+  }
+
+  test('retries cover crossed calls of lockIn', async () => {
+    const accounts = times(2, () => accountIn(library, target));
+    const work = crossing(accounts);
+    const call = (side: number) =>
+      transaction(beginOf(library), (tx) => work(tx, side), { key: newName(), retries: 5 });
+    await Promise.all(times(2, call));
+    await accounts[0].expect(2);
+    await accounts[1].expect(0);
+  });
+}, 'pg', 'mysql2', 'prisma', 'sequelize');
+
+withLibrariesAt(banks, (library, target) => {
+  test('lockIn keeps the stamp of its own guard', () => store.withLock('guarded', async (grant) => {
+    for (let i = 0; i < 2; i++) await library.transact((tx) => grant.guard(tx).then(() => lockIn(tx, 'guarded')));
+    await library.transact((tx) => lockIn(tx, 'guarded'));
+    await refused(library.transact((tx) => grant.guard(tx)), 'HF_STALE');
+  }));
+
+  test('a rollback during the work of lockIn leaves no permission', async () => {
+    const { id, expect } = accountIn(library, target);
+    const trx = await (library.database as Knex).transaction();
+    await lockIn(trx, id, () => trx.rollback());
+    await refused(lockIn(trx, id, never), 'HF_ETRANSACTION');
+    await expect(0);
+  });
+}, 'knex');
+
+withLibrariesAt(banks, (library, target) => {
+  test('lockIn forgets the entities that were loaded before it', async (t) => {
+    const { id, expect } = accountIn(library, target);
+    const rival = await driverOf(target);
+    t.after(() => rival.close());
+    await library.inRequest?.(async () => {
+      await library.peek(id);
+      await rival.transact((db) => lockIn(db, id, () => rival.write(db, id, 1)));
+      const add = async (tx: object) => library.write(tx, id, (await library.read(tx, id)) + 1);
+      await library.transact((tx) => lockIn(tx, id, () => add(tx)));
+    });
+    await expect(2);
+  });
+}, 'mikroorm');
+
+withLibrariesAt(process.env.HF_QUICK ? [] : mysqlBanks, (library, target) => {
+  test("the next lockIn ends a permission that Prisma's timeout has left", async () => {
+    const { id, refuses } = accountIn(library, target);
+    const outlast = (tx: object) => until(() => library.read(tx, id).then(() => false, () => true));
+    const prisma = library.database as PrismaClient;
+    await assert.rejects(prisma.$transaction((tx) => lockIn(tx, id, () => outlast(tx)), { timeout: 1000 }));
+    await Promise.all(times(POOL_SIZE, () => library.transact((tx) => lockIn(tx, newName(), () => refuses(tx)))));
+  });
+}, 'prisma');
+
+for (const target of banks) {
+  describe(`lockIn at ${target.url}`, () => {
+    test('it refuses bad arguments, and a connection outside a transaction', async (t) => {
+      const db = await connection(t, target);
+      for (const names of [[], '', ['a', 7], '\0', '\ud800', 'é'.repeat(513), undefined]) {
+        await refused(lockIn(db, names as string), 'HF_EINVALID');
+      }
+      for (const options of ['b', Promise.resolve(), { wait: NaN }, { fair: true }, { takeOverThrough: db }]) {
+        await refused(lockIn(db, 'a', options as LockInOptions), 'HF_EINVALID');
+      }
+      await refused(lockIn(db, 'a', never), 'HF_ETRANSACTION');
+    });
+
+    test('it says how to get a missing routine', async (t) => {
+      const db = await connection(t, await emptyDatabase(target));
+      await db.query('BEGIN');
+      await refused(lockIn(db, 'a', never), 'HF_ETRANSACTION', /holdfast_lock.*installGuards/);
+    });
+
+    test('it waits for plain SQL in any charset', async (t) => {
+      const db = await connection(t, target);
+      await hold(t, target, 'é東京😀');
+      await db.query('BEGIN');
+      for (const charset of ['latin1', 'gbk']) {
+        await db.query(`SET NAMES '${charset}'`);
+        await refused(lockIn(db, 'é東京😀', never, { wait: 0 }), 'HF_BUSY');
+      }
+    });
+
+    test('it refuses a snapshot that has missed a holder', async (t) => {
+      const db = await connection(t, target);
+      await db.query(target.isMysql ? 'BEGIN' : 'BEGIN ISOLATION LEVEL REPEATABLE READ');
+      await db.query('SELECT COUNT(*) FROM account');
+      await hold(t, target, 'missed').then((commit) => commit());
+      await refused(lockIn(db, 'missed', never), 'HF_RETRY', /READ COMMITTED/);
+    });
+
+    test('it ends a silent holder that it waits for', async (t) => {
+      await query(target, routine(target, 'take_over(1)'));
+      const commitUnwanted = await hold(t, target, newName());
+      await Promise.all((await waitersAt(t, target)).map(async (wait) => {
+        const name = newName();
+        const commit = await hold(t, target, name);
+        await wait(name);
+        await assert.rejects(commit());
+      }));
+      await commitUnwanted();
+    });
+  });
+}
+
+type Waiter = (name: string) => Promise<unknown>;
+
+function repeating(wait: Waiter): Waiter {
+  const unlessBusy = (error: unknown) => (hasCode(error, 'HF_BUSY') ? false : Promise.reject(error));
+  return (name) => until(() => wait(name).then(() => true, unlessBusy));
+}
+
+/** One waiter for each way to a second connection. */
+async function waitersAt(t: TestContext, target: Target): Promise<Waiter[]> {
+  async function open(name: string): Promise<Library> {
+    const library = await connect(name, target);
+    t.after(() => library.close());
+    return library;
+  }
+  const inOpen = (library: Library, options: LockInOptions): Waiter =>
+    (name) => library.transact((tx) => lockIn(tx, name, options));
+  const inOwn = (begin: unknown, wait: number): Waiter =>
+    (name) => transaction(begin as Client, (tx) => lockIn(tx, name, { wait }), { key: name });
+
+  const knex = await open('knex');
+  if (!target.isMysql) return [inOpen(knex, PATIENT)];
+  await hold(t, target, 'silent');
+  await refused(inOpen(knex, { wait: 0 })('silent'), 'HF_BUSY', /takeOverThrough/);
+  const [spare, full] = times(2, () => createPool({ uri: target.url, connectionLimit: 1 }));
+  t.after(() => Promise.all([spare.end(), full.end()]));
+  const waiters = [
+    inOpen(knex, { ...PATIENT, takeOverThrough: spare }),
+    inOwn((await open('mariadb')).begin, PATIENT.wait),
+    repeating(inOwn(knex.begin, 1000)),
+    repeating(inOwn(full, 1000)),
+  ];
+  if (process.env.HF_QUICK) return waiters;
+  for (const name of ['typeorm', 'sequelize', 'mikroorm']) waiters.push(inOpen(await open(name), PATIENT));
+  for (const name of ['prisma', 'kysely', 'drizzle', 'send']) {
+    waiters.push(repeating(inOwn((await open(name)).begin, 1000)));
+  }
+  return waiters;
+}
