@@ -34,6 +34,14 @@ template <> class database<pqxx::connection>
         return {&adapter, this};
     }
 
+    // For a transaction that is already open.
+    static hf_db native(pqxx::dbtransaction &open) noexcept
+    {
+        static const hf_db_adapter adapter = {sizeof adapter, "postgresql", execute_in, is_open, {}, {}, {}, {}};
+
+        return {&adapter, &open};
+    }
+
     template <class Work> void run(hf_tx *tx, Work &work)
     {
         try {
@@ -60,6 +68,8 @@ template <> class database<pqxx::connection>
     // Also looks into the causes that std::throw_with_nested() has kept. Version 6 drops the code of a conflict.
     static std::string sqlstate_of(const std::exception &failure) // NOLINT(misc-no-recursion)
     {
+        if (const auto *own = dynamic_cast<const error *>(&failure); own != nullptr && own->status() == HF_RETRY)
+            return "40001";
         if (dynamic_cast<const pqxx::deadlock_detected *>(&failure) != nullptr)
             return "40P01";
         if (dynamic_cast<const pqxx::serialization_failure *>(&failure) != nullptr)
@@ -96,18 +106,32 @@ template <> class database<pqxx::connection>
         }
     }
 
-    // Only the library's own statements come here. They have no parameters, and one value at most.
-    static void execute(void *self, const char *sql, const hf_param * /*params*/, std::size_t /*count*/,
-                        hf_reply *reply) noexcept
+    template <class Send> static void report_errors(hf_reply *reply, Send send_statement) noexcept
     {
         try {
-            static_cast<database *>(self)->send(sql, reply);
+            send_statement();
         } catch (const pqxx::usage_error &failure) { // the work has ended the transaction
             hf_reply_error(reply, "25000", 0, failure.what());
         } catch (const std::exception &failure) {
             hf_reply_error(reply, sqlstate_of(failure).c_str(), 0, failure.what());
         }
     }
+
+    // Only the library's own statements come here. They have no parameters, and one value at most.
+    static void execute(void *self, const char *sql, const hf_param * /*params*/, std::size_t /*count*/,
+                        hf_reply *reply) noexcept
+    {
+        report_errors(reply, [&] { static_cast<database *>(self)->send(sql, reply); });
+    }
+
+    static void execute_in(void *open, const char *sql, const hf_param * /*params*/, std::size_t /*count*/,
+                           hf_reply *reply) noexcept
+    {
+        report_errors(reply, [&] { static_cast<pqxx::dbtransaction *>(open)->exec(std::string(sql)); });
+    }
+
+    // If the transaction has ended, libpqxx refuses the next statement.
+    static bool is_open(void * /*open*/) noexcept { return true; }
 
     // libpqxx has no way to ask, but it refuses a second transaction on one connection.
     static bool in_transaction(void *self) noexcept
@@ -129,5 +153,17 @@ template <> class database<pqxx::connection>
 };
 
 } // namespace holdfast::detail
+
+namespace holdfast
+{
+
+// Takes a pqxx::work of your own, or the one that transact() gives to its work.
+inline void lock_in(pqxx::dbtransaction &tx, const std::vector<std::string> &names,
+                    const lock_in_options &settings = {})
+{
+    lock_in(detail::database<pqxx::connection>::native(tx), names, settings);
+}
+
+} // namespace holdfast
 
 #endif

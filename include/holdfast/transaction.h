@@ -4,12 +4,13 @@
 
 /*
  * One call takes locks, runs your work in a transaction of your own database connection, commits, and releases.
+ * Another, hf_lock_in(), locks names inside a transaction that is already open, and needs no store.
  *
  * Include the adapter of your driver: <holdfast/libpq.h>, <holdfast/mysql.h> or <holdfast/sqlite3.h>. The database
  * needs the schema of hf_install_guards(). Locks, keys and results are shared with the other languages.
  *
  *
- * GUARANTEES
+ * GUARANTEES OF hf_transact()
  *
  *  - HF_OK means that the work is committed. No update is lost, even if a holder pauses and loses its lock.
  *  - With a key, the work commits only once. Later calls with that key get the first call's result.
@@ -152,6 +153,41 @@ HF_API void hf_outcome_free(hf_outcome *outcome);
  */
 HF_API int hf_install_guards(hf_db db, hf_error *err);
 HF_API int hf_prune_guards(hf_db db, hf_error *err);
+
+/* ------------------------------------------------------------------ a transaction lock ------------------------ */
+
+typedef struct hf_lock_in_options {
+    uint32_t    size; /* set by HF_LOCK_IN_OPTIONS */
+    hf_work_fn *work; /* runs once the names are locked; may be NULL */
+    void       *arg;
+    hf_db       spare; /* an idle second connection, for take-over on MySQL; may be left out */
+} hf_lock_in_options;
+
+#define HF_LOCK_IN_OPTIONS(...) HF_MAKE_OPTIONS_(hf_lock_in_options, __VA_ARGS__)
+
+/*
+ * Locks the names until the open transaction of `db` ends. The call neither begins, commits nor rolls back. A
+ * transaction may lock a name again. With HF_FOREVER, the wait lasts 10 s. `options` may be NULL.
+ *
+ * Inside a work, pass hf_tx_db(tx) or the work's connection. If the call fails, so does that work.
+ *
+ * A protected table on MySQL accepts writes only while options->work runs. Without that option, it accepts them until
+ * the work that has made this call returns, and outside a work not at all.
+ *
+ * HF_OK            the names are locked, and the work, if any, has succeeded.
+ * HF_BUSY          the wait has timed out. If no work has begun, the transaction can go on.
+ *
+ * After any other status, roll back:
+ *
+ * HF_RETRY         a deadlock, or the transaction's snapshot has missed an earlier holder. Start over.
+ * HF_ETRANSACTION  no transaction is open, the work has ended it, or the schema is missing or old.
+ * HF_EWORK, HF_EDATABASE, HF_EINVALID and HF_EEXHAUSTED, as for hf_transact().
+ */
+HF_API int hf_lock_in(hf_db db, const char *const names[], size_t count, int64_t wait_ms,
+                      const hf_lock_in_options *options, hf_error *err);
+
+/* Stands for the work's connection in hf_lock_in(), and in no other call. */
+HF_API hf_db hf_tx_db(hf_tx *tx);
 
 /* ------------------------------------------------------------------ inside the work --------------------------- */
 

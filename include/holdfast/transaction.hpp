@@ -2,8 +2,8 @@
 #ifndef HOLDFAST_TRANSACTION_HPP
 #define HOLDFAST_TRANSACTION_HPP
 
-// hf_transact() for C++17 and later. <holdfast/transaction.h> has the guarantees, the options and the statuses. Include
-// the adapter of your driver too. For libpqxx, include <holdfast/pqxx.hpp> instead.
+// hf_transact() and hf_lock_in() for C++17 and later. <holdfast/transaction.h> has the guarantees, the options and the
+// statuses. Include the adapter of your driver too. For libpqxx, include <holdfast/pqxx.hpp> instead.
 //
 //      holdfast::transaction_options options;
 //      options.key = "order:1001";
@@ -34,6 +34,11 @@ struct transaction_options {
     const hf_stop             *stop{};
 };
 
+struct lock_in_options {
+    timeout wait{forever}; // which stands for 10 s
+    hf_db   spare{};
+};
+
 // A result that other languages parse. The text must be valid JSON.
 struct json {
     std::string text;
@@ -53,6 +58,15 @@ inline const char *whole_c_str(const std::string &text)
     if (text.find('\0') != std::string::npos)
         throw error(HF_EINVALID, "a name, a key or a text must not contain a NUL");
     return text.c_str();
+}
+
+inline std::vector<const char *> whole_c_strs(const std::vector<std::string> &texts)
+{
+    std::vector<const char *> pointers(texts.size());
+
+    for (std::size_t i = 0; i < texts.size(); i++)
+        pointers[i] = whole_c_str(texts[i]);
+    return pointers;
 }
 
 template <class Value> hf_param to_param(const Value &value)
@@ -169,21 +183,30 @@ inline hf_tx_options native_options(const transaction_options &o, const hf_optio
 inline transaction_outcome transact(hf_client *store, const std::vector<std::string> &names, hf_db db,
                                     guarded_work work, const transaction_options &settings)
 {
-    const hf_options          lock = native_options(settings.lock);
-    const hf_tx_options       given = native_options(settings, &lock);
-    std::vector<const char *> texts(names.size());
-    hf_outcome                outcome = HF_OUTCOME_INIT;
-    hf_error                  err;
+    const hf_options    lock = native_options(settings.lock);
+    const hf_tx_options given = native_options(settings, &lock);
+    const auto          texts = whole_c_strs(names);
+    hf_outcome          outcome = HF_OUTCOME_INIT;
+    hf_error            err;
 
     const std::unique_ptr<hf_outcome, void (*)(hf_outcome *)> owner(&outcome, hf_outcome_free);
-    for (std::size_t i = 0; i < names.size(); i++)
-        texts[i] = whole_c_str(names[i]);
     const int status = hf_transact(store, texts.data(), texts.size(), settings.wait.ms(), db, guarded_work::run, &work,
                                    &given, &outcome, &err);
     if (work.thrown)
         std::rethrow_exception(work.thrown);
     check(status, err);
     return {outcome.ran, std::string(outcome.result, outcome.result_len), outcome.is_json};
+}
+
+inline void lock_in(hf_db db, const std::vector<std::string> &names, guarded_work work, const lock_in_options &settings)
+{
+    const hf_lock_in_options given = {sizeof given, work.work ? guarded_work::run : nullptr, &work, settings.spare};
+    hf_error                 err;
+
+    const int status = hf_lock_in(db, whole_c_strs(names).data(), names.size(), settings.wait.ms(), &given, &err);
+    if (work.thrown)
+        std::rethrow_exception(work.thrown);
+    check(status, err);
 }
 
 // Says how the calls below use a kind of connection. <holdfast/pqxx.hpp> adds another kind.
@@ -231,6 +254,26 @@ transaction_outcome transact(Connection &&connection, Work &&work, const transac
     detail::database_for<Connection> db(connection);
 
     return detail::transact(nullptr, {}, db.native(), {[&](hf_tx *tx) { db.run(tx, work); }}, settings);
+}
+
+// hf_lock_in(): locks the names until the open transaction ends. A failure throws holdfast::error.
+inline void lock_in(hf_db connection, const std::vector<std::string> &names, const lock_in_options &settings = {})
+{
+    detail::lock_in(connection, names, {}, settings);
+}
+
+inline void lock_in(transaction &tx, const std::vector<std::string> &names, const lock_in_options &settings = {})
+{
+    lock_in(hf_tx_db(tx.native_handle()), names, settings);
+}
+
+// Also calls work(transaction &), which may write to a protected table on MySQL. After an exception, roll back.
+template <class Work, class Result = std::invoke_result_t<Work &, transaction &>>
+void lock_in(hf_db connection, const std::vector<std::string> &names, Work &&work, const lock_in_options &settings = {})
+{
+    static_assert(std::is_void_v<Result>, "the work of lock_in() returns nothing; to fail, it throws");
+    detail::lock_in(connection, names, {[&](hf_tx *tx) { detail::database<hf_db>(connection).run(tx, work); }},
+                    settings);
 }
 
 template <class Connection> void install_guards(Connection &&connection)

@@ -3,6 +3,7 @@
 
 #include "base/error.h"
 #include "base/time/clock.h"
+#include "transaction/dialects/lock.h"
 #include "transaction/values/result.h"
 #include "transaction/work.h"
 
@@ -62,7 +63,7 @@ static int run_work(const hf__plan *plan, hf__scope *scope)
             "the store has this period of \"%.100s\" as done, but this database has no mark of it; give each "
             "database its own key. After a restore, `holdfast break` lets the period run again",
             plan->options.key);
-    int status = hf__tx_work_run(plan->session, plan->work, plan->arg, &scope->result);
+    int status = hf__tx_work_run(plan->session, scope, plan->work, plan->arg);
     if (status == HF_OK && plan->options.every != NULL && scope->result.len >= HF_RESULT_MAX)
         return hf__fail(err, HF_EINVALID, "with `every`, a result must be shorter than %d bytes, but this one has %zu",
                         HF_RESULT_MAX, scope->result.len);
@@ -111,6 +112,9 @@ int hf__tx_attempt(const hf__plan *plan, hf__stamps stamps, hf__buffer *result)
         if (status != HF_OK || scope.is_done)
             plan->dialect->roll_back(plan->session);
     }
+    if (scope.blocked.len > 0)
+        hf__end_silent_holders(plan->session, scope.blocked.bytes, &plan->session->err);
+    hf__buffer_finish(&scope.blocked);
     hf__buffer_finish(&scope.sql);
     *result = scope.result;
     return status;

@@ -20,7 +20,8 @@ typedef struct kept_text {
 
 struct hf_tx {
     hf__session *session;
-    hf__buffer  *result;
+    hf__scope   *scope; /* NULL in a transaction that the program has begun */
+    hf_tx       *outer; /* the work on another connection that this thread has interrupted, or NULL */
     kept_text   *texts;
     hf_error     failure; /* the first one; until then, its status is HF_OK */
 };
@@ -191,17 +192,24 @@ int64_t hf_tx_int(hf_tx *tx, size_t row, size_t column)
 
 /* ------------------------------------------------------------------ the result -------------------------------- */
 
+static bool require_scope(hf_tx *tx)
+{
+    return is_healthy(tx) && require(tx, tx->scope != NULL, HF_EINVALID, "only hf_transact() keeps a work's result");
+}
+
 int hf_tx_result(hf_tx *tx, const void *bytes, size_t len)
 {
-    if (require(tx, bytes != NULL || len == 0, HF_EINVALID, "the result is NULL, but its length is not 0"))
-        require_memory(tx, hf__tx_result_encode(tx->result, bytes, len));
+    if (require_scope(tx) &&
+        require(tx, bytes != NULL || len == 0, HF_EINVALID, "the result is NULL, but its length is not 0"))
+        require_memory(tx, hf__tx_result_encode(&tx->scope->result, bytes, len));
     return hf_tx_status(tx, NULL);
 }
 
 int hf_tx_result_json(hf_tx *tx, const char *json)
 {
-    if (require(tx, json != NULL && hf__text_is_utf8(json), HF_EINVALID, "the result's JSON is NULL, or not UTF-8"))
-        require_memory(tx, hf__tx_result_encode_json(tx->result, json));
+    if (require_scope(tx) &&
+        require(tx, json != NULL && hf__text_is_utf8(json), HF_EINVALID, "the result's JSON is NULL, or not UTF-8"))
+        require_memory(tx, hf__tx_result_encode_json(&tx->scope->result, json));
     return hf_tx_status(tx, NULL);
 }
 
@@ -226,10 +234,13 @@ int hf_tx_resultf(hf_tx *tx, const char *format, ...)
 int hf__tx_work_refuse_nesting(hf_error *err)
 {
     static const char text[] = "a transaction was begun inside the work of another; give all names to the outer call";
+    hf_tx            *tx = running;
 
-    if (running == NULL)
+    while (tx != NULL && tx->scope == NULL)
+        tx = tx->outer;
+    if (tx == NULL)
         return HF_OK;
-    require(running, false, HF_ETRANSACTION, text);
+    require(tx, false, HF_ETRANSACTION, text);
     return hf__fail(err, HF_ETRANSACTION, "%s", text);
 }
 
@@ -241,20 +252,71 @@ static void free_texts(kept_text *text)
     }
 }
 
-int hf__tx_work_run(hf__session *session, hf_work_fn *work, void *arg, hf__buffer *result)
+int hf__tx_work_run_inside(hf_tx *tx, hf_work_fn *work, void *arg, hf_error *err)
 {
-    hf_tx tx = {.session = session, .result = result};
+    int returned = work(tx, arg);
+
+    if (returned != 0 && is_healthy(tx)) {
+        hf__fail(&tx->failure, HF_EWORK, "the work has returned %d, so %s", returned,
+                 tx->scope != NULL ? "its transaction was rolled back" : "roll back its transaction");
+        tx->failure.sys = returned;
+    }
+    return hf__tx_require_open(tx, err);
+}
+
+int hf__tx_work_run(hf__session *session, hf__scope *scope, hf_work_fn *work, void *arg)
+{
+    hf_tx tx = {.session = session, .scope = scope, .outer = running};
 
     hf__tx_reply_clear(&session->reply);
     running = &tx;
-    int returned = work(&tx, arg);
-    running = NULL;
+    int status = hf__tx_work_run_inside(&tx, work, arg, NULL);
+    running = tx.outer;
     free_texts(tx.texts);
-    if (returned != 0 && is_healthy(&tx)) {
-        hf__fail(&tx.failure, HF_EWORK, "the work has returned %d, so its transaction was rolled back", returned);
-        tx.failure.sys = returned;
-    }
-    if (require_transaction(&tx) && result->len == 0)
+    if (status == HF_OK && scope != NULL && scope->result.len == 0)
         hf_tx_result(&tx, NULL, 0);
     return hf_tx_status(&tx, &session->err);
+}
+
+/* ------------------------------------------------------------------ for hf_lock_in() -------------------------- */
+
+/* Marks an hf_db whose connection is an hf_tx. So a work is found even on another thread. */
+static const hf_db_adapter adapter_of_work = {.size = sizeof adapter_of_work};
+
+hf_db hf_tx_db(hf_tx *tx)
+{
+    return (hf_db){&adapter_of_work, tx};
+}
+
+hf_tx *hf__tx_of(hf_db db)
+{
+    hf_tx *tx = running;
+
+    if (db.adapter == &adapter_of_work)
+        return db.connection;
+    while (tx != NULL && tx->session->connection != db.connection)
+        tx = tx->outer;
+    return tx;
+}
+
+hf_db hf__tx_connection(const hf_tx *tx)
+{
+    return (hf_db){&tx->session->adapter, tx->session->connection};
+}
+
+hf__scope *hf__tx_scope(const hf_tx *tx)
+{
+    return tx->scope;
+}
+
+int hf__tx_require_open(hf_tx *tx, hf_error *err)
+{
+    require_transaction(tx);
+    return hf_tx_status(tx, err);
+}
+
+void hf__tx_fail_with(hf_tx *tx, const hf_error *failure)
+{
+    if (is_healthy(tx))
+        tx->failure = *failure;
 }

@@ -191,6 +191,25 @@ static void transactions_carry_results_and_exceptions(const holdfast::client &a,
     holdfast::prune_guards(db);
 }
 
+static void a_transaction_lock_carries_exceptions(sqlite3 *connection)
+{
+    using holdfast::transaction;
+    const hf_db db = hf_sqlite3(connection);
+    std::size_t rows = 0;
+
+    EXPECT_THROW(HF_ETRANSACTION, holdfast::lock_in(db, {"one"}));
+    EXPECT(sqlite3_exec(connection, "BEGIN", nullptr, nullptr, nullptr) == SQLITE_OK);
+    holdfast::lock_in(db, {"one", "two"}, {3s});
+    holdfast::lock_in(db, {"one"}, [&](transaction &tx) {
+        holdfast::lock_in(tx, {"two"});
+        rows = tx.sql("SELECT 1");
+    });
+    EXPECT(rows == 1);
+    EXPECT_THROW(HF_EINVALID, holdfast::lock_in(db, {std::string("a\0b", 3)}));
+    EXPECT_THROW(HF_LOST, holdfast::lock_in(db, {"one"}, [](transaction &) { throw holdfast::error(HF_LOST, "own"); }));
+    EXPECT(sqlite3_exec(connection, "COMMIT", nullptr, nullptr, nullptr) == SQLITE_OK);
+}
+
 static void permits_and_c_options(const holdfast::client &a)
 {
     const holdfast::semaphore pool(a, "pool", 2);
@@ -218,6 +237,7 @@ try {
     permits_and_c_options(a);
     EXPECT(sqlite3_open(":memory:", &db) == SQLITE_OK);
     transactions_carry_results_and_exceptions(a, hf_sqlite3(db));
+    a_transaction_lock_carries_exceptions(db);
     return sqlite3_close(db);
 } catch (const std::exception &failure) {
     std::fprintf(stderr, "%s\n", failure.what());

@@ -11,6 +11,7 @@
 #include <holdfast/guard.h>
 
 #include "base/time/clock.h"
+#include "transaction/dialects/lock.h"
 #include "transaction/dialects/scope.h"
 
 #define KEY_HAS_MARK 31006       /* LK006 */
@@ -100,15 +101,6 @@ static int open_without_take_over(hf__scope *scope, size_t fingerprint, hf__send
     return status;
 }
 
-/* The server does not log whom it has ended. So this goes where libpq prints the same warning of PostgreSQL. */
-static void warn_of_take_over(const hf__sql_error *error)
-{
-    const char *report = strstr(error->message, "take-over has ended");
-
-    if (report != NULL)
-        fprintf(stderr, "holdfast: %s\n", report);
-}
-
 static int open_scope(hf__scope *scope)
 {
     size_t fingerprint = fingerprint_of(scope->session);
@@ -117,7 +109,7 @@ static int open_scope(hf__scope *scope)
         return open_without_take_over(scope, fingerprint, begin_and_run);
     int status = call_begin(scope, "CALL holdfast_begin_v2", begin_and_run);
     if (status == HF_RETRY || status == HF_BUSY)
-        warn_of_take_over(&scope->session->reply.error);
+        hf__warn_of_take_over(scope->session->reply.error.message);
     if (lacks_routine(scope, status) && (status = open_without_take_over(scope, fingerprint, hf__session_run)) == HF_OK)
         atomic_store(&without_v2[fingerprint % SLOTS], fingerprint);
     return status;
@@ -126,6 +118,8 @@ static int open_scope(hf__scope *scope)
 static int commit(hf__scope *scope)
 {
     if (scope->uses_older_pair) {
+        if (scope->has_locked) /* only holdfast_end clears the permission to write */
+            hf__session_clean_up(scope->session, hf_guard_statement("mysql", "clear"));
         hf__routine_begin(scope, "CALL holdfast_close");
         hf__routine_add_key(scope);
         hf__routine_add_result(scope);
@@ -187,6 +181,7 @@ const hf__scope_dialect hf__scope_mysql = {
     .open = open_scope,
     .commit = commit,
     .roll_back = roll_back,
+    .lock = hf__lock_in_mysql,
     .install = install,
     .prune = "CALL holdfast_prune()",
 };

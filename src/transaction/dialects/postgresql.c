@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The steps of a transaction on PostgreSQL. */
+#include "transaction/dialects/lock.h"
 #include "transaction/dialects/scope.h"
 
 static bool try_both(hf__session *session, const char *first, const char *second)
@@ -48,6 +49,7 @@ const hf__scope_dialect hf__scope_postgresql = {
     .open = open_scope,
     .commit = commit,
     .roll_back = hf__session_roll_back,
+    .lock = hf__lock_in_postgresql,
     .install = hf__session_run_schema,
     .prune = "CALL holdfast_prune()",
 };

@@ -34,13 +34,18 @@ typedef struct hf__scope {
     hf__buffer result;          /* in its stored form */
     hf__buffer sql;             /* the statement that is being built */
     bool       uses_older_pair; /* on MySQL: holdfast_open and holdfast_close */
+    bool       has_locked;      /* on MySQL: the work has called hf_lock_in() */
+    hf__buffer blocked;         /* on MySQL: the digests whose holders take-over examines after the rollback */
 } hf__scope;
+
+struct hf__lock_call;
 
 typedef struct hf__scope_dialect {
     const char *name;
     int (*open)(hf__scope *scope);           /* begins, guards the stamps, and opens or finds the mark */
     int (*commit)(hf__scope *scope);         /* closes the scope, and commits */
     void (*roll_back)(hf__session *session); /* follows each open() that has led to no commit, even a failed one */
+    int (*lock)(const struct hf__lock_call *call);
     int (*install)(hf__session *session);
     const char *prune; /* NULL: the tables prune themselves */
 } hf__scope_dialect;

@@ -8,6 +8,7 @@
 
 #include <holdfast/guard.h>
 
+#include "transaction/dialects/lock.h"
 #include "transaction/dialects/scope.h"
 #include "transaction/values/text.h"
 
@@ -153,5 +154,6 @@ const hf__scope_dialect hf__scope_sqlite = {
     .open = open_scope,
     .commit = commit,
     .roll_back = roll_back,
+    .lock = hf__lock_in_sqlite,
     .install = install,
 };

@@ -92,6 +92,21 @@ bool hf__sql_error_is_lost_connection(const hf__sql_error *error)
            is_mysql(error, MYSQL_GONE) || is_mysql(error, MYSQL_LOST);
 }
 
+bool hf__sql_error_needs_take_over(const hf__sql_error *error)
+{
+    return says(error, "holdfast_end_silent_holders") || (is_refusal(error, "LK008") && says(error, "while it waited"));
+}
+
+/* The server does not log whom it has ended. So this goes where libpq prints the same warning of PostgreSQL. */
+bool hf__warn_of_take_over(const char *message)
+{
+    const char *ended = strstr(message, "take-over has ended");
+
+    if (ended != NULL)
+        fprintf(stderr, "holdfast: %s\n", ended);
+    return ended != NULL;
+}
+
 /* Any other error may come from a pooler or from a server that is going down, after the commit has succeeded. */
 static bool is_certain_refusal(const hf__sql_error *error)
 {
@@ -167,4 +182,30 @@ int hf__sql_error_of_commit(const hf__sql_error *error, hf_error *err)
     if (is_certain_refusal(error))
         return hf__sql_error_of_own(error, err);
     return report(error, HF_EINDOUBT, "the commit may or may not have succeeded", err);
+}
+
+static int report_lock(const hf__sql_error *error, int status, const char *names, const char *reason, hf_error *err)
+{
+    char summary[sizeof err->text / 2];
+
+    snprintf(summary, sizeof summary, "cannot lock %s: %s", names, reason);
+    return report(error, status, summary, err);
+}
+
+int hf__sql_error_of_lock(const hf__sql_error *error, const char *names, hf_error *err)
+{
+    hf__sql_error shown = *error;
+
+    if (hf__sql_error_needs_take_over(error)) /* the rest is advice for plain SQL */
+        shown.message[strcspn(shown.message, ";")] = '\0';
+    if (is_timeout(error))
+        return report_lock(&shown, HF_BUSY, names, "the wait for another transaction has timed out", err);
+    if (is_conflict(error))
+        return report_lock(&shown, HF_RETRY, names, "after this conflict, start the whole transaction over", err);
+    if (is_refusal(error, "LK004"))
+        return report_lock(error, HF_ETRANSACTION, names, "no transaction is open; begin one first", err);
+    if (hf__sql_error_is_missing_schema(error) || (has_state(error, "42501") && says(error, "holdfast_lock")))
+        return report_lock(error, HF_ETRANSACTION, names,
+                           "install the schema again with hf_install_guards(), and grant holdfast_lock", err);
+    return hf__sql_error_of_own(error, err);
 }

@@ -19,10 +19,19 @@ bool hf__sql_error_is_missing_schema(const hf__sql_error *error);
 /* Whether its code says that an open connection was lost. */
 bool hf__sql_error_is_lost_connection(const hf__sql_error *error);
 
+/* Whether holdfast_lock on MySQL has timed out while take-over is on, or under innodb_rollback_on_timeout. */
+bool hf__sql_error_needs_take_over(const hf__sql_error *error);
+
+/* Prints a warning, and returns true, if this message of MySQL says that take-over has ended a holder. */
+bool hf__warn_of_take_over(const char *message);
+
 /* These fill `err` and return its status: for a statement of the work, for one of Holdfast's own, and for a request
  * that contains the COMMIT. */
 int hf__sql_error_of_work(const hf__sql_error *error, hf_error *err);
 int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err);
 int hf__sql_error_of_commit(const hf__sql_error *error, hf_error *err);
+
+/* The same for holdfast_lock. `names` are as a message shows them. */
+int hf__sql_error_of_lock(const hf__sql_error *error, const char *names, hf_error *err);
 
 #endif

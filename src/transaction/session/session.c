@@ -12,17 +12,22 @@
 
 #define SHORTEST_SILENCE_US (1000 * HF_US_PER_MS)
 
-int hf__session_init(hf__session *session, hf_db db)
+int hf__session_attach(hf__session *session, hf_db db)
 {
     hf_db_adapter *adapter = &session->adapter;
 
-    *session = (hf__session){.connection = db.connection};
+    *session = (hf__session){.connection = db.connection, .exposed_us = HF_NEVER_US};
     if (hf__options_copy(adapter, sizeof *adapter, db.adapter, "the fields of the adapter", &session->err) != HF_OK)
         return HF_EINVALID;
     if (db.connection == NULL || adapter->dialect == NULL || adapter->execute == NULL ||
         adapter->in_transaction == NULL)
         return hf__fail(&session->err, HF_EINVALID, "`db` needs a connection and an adapter, as from hf_libpq(conn)");
-    return hf__session_require_idle(session);
+    return HF_OK;
+}
+
+int hf__session_init(hf__session *session, hf_db db)
+{
+    return hf__session_attach(session, db) == HF_OK ? hf__session_require_idle(session) : HF_EINVALID;
 }
 
 int hf__session_require_idle(hf__session *session)
@@ -85,6 +90,12 @@ int hf__session_run_both(hf__session *session, const char *first, const char *se
     status = send_last(session, script.bytes);
     hf__buffer_finish(&script);
     return status;
+}
+
+void hf__session_expose(hf__session *session)
+{
+    if (session->exposed_us == HF_NEVER_US)
+        session->exposed_us = hf__now_us();
 }
 
 /* libpq has no SQLSTATE for a loss that it notices by itself. */

@@ -15,7 +15,8 @@ typedef struct hf__session {
     int64_t        exposed_us; /* since when take-over can end the open transaction, or HF_NEVER_US */
 } hf__session;
 
-/* Refuses a connection that is inside a transaction. Call hf__session_end() in any case. */
+/* The second also refuses a connection that is inside a transaction. Call hf__session_end() in any case. */
+int hf__session_attach(hf__session *session, hf_db db);
 int hf__session_init(hf__session *session, hf_db db);
 
 /* Fails if the connection is inside a transaction. */
@@ -39,6 +40,9 @@ int hf__session_run_commit(hf__session *session, const char *sql); /* one that c
 
 /* Takes only one round trip where the adapter can. `send_last` sends the request that contains the second statement. */
 int hf__session_run_both(hf__session *session, const char *first, const char *second, hf__send_fn *send_last);
+
+/* Records that take-over can end the open transaction from now on. */
+void hf__session_expose(hf__session *session);
 
 /* Adds a note to `err` if take-over can be the cause of this error of the work or of the commit. */
 void hf__session_note_take_over(hf__session *session, const hf__sql_error *error, hf_error *err);

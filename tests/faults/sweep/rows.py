@@ -123,7 +123,7 @@ SEND_NO_REQUEST = """
     hf_timetable_new hf_timetable_latest hf_timetable_free hf_await_release hf_wait_status hf_redact hf_redact_url
     hf_install_guards hf_prune_guards hf_outcome_free hf_reply_changed hf_reply_error hf_reply_value hf_tx_fail
     hf_tx_int hf_tx_is_null hf_tx_result hf_tx_result_json hf_tx_resultf hf_tx_rows hf_tx_sql hf_tx_status hf_tx_text
-    hf_check_guards hf_guard_triggers
+    hf_check_guards hf_guard_triggers hf_lock_in hf_tx_db
 """.split()
 
 ONLY_REPEAT_OTHER_ROWS = ["bench", "self-test", "serve", "hf_transact"]

@@ -1,18 +1,21 @@
 # What only C can get wrong in a transaction. The script `build` makes the workers for the matrix.
 
-# name, driver, its library, options of hf_test...
-function(hf_transact_test name driver library)
+# name, source, driver, its library, options of hf_test...
+function(hf_transact_test name source driver library)
   # In a static program, the driver's own allocations would fail too.
   if(TARGET ${library} AND NOT HF_STATIC AND NOT HF_SELF_CONTAINED)
-    hf_test(NAME ${name} SOURCES calls.c failing_calls.c driver_${driver}.c INTERNAL LIBS ${library} GUARDS transaction
-            TIMEOUT 240 ${ARGN})
+    hf_test(NAME ${name} SOURCES ${source} failing_calls.c driver_${driver}.c INTERNAL LIBS ${library}
+            GUARDS transaction TIMEOUT 240 ${ARGN})
     target_link_options(test_${name} PRIVATE LINKER:--wrap=malloc,--wrap=calloc,--wrap=realloc)
   endif()
 endfunction()
 
-hf_transact_test(unit-transact-sqlite sqlite3 PkgConfig::SQLITE)
-hf_transact_test(api-transact-postgresql libpq PkgConfig::POSTGRES DB postgresql)
-hf_transact_test(api-transact-mysql mysql PkgConfig::MARIADB DB mysql)
+hf_transact_test(unit-transact-sqlite calls.c sqlite3 PkgConfig::SQLITE)
+hf_transact_test(api-transact-postgresql calls.c libpq PkgConfig::POSTGRES DB postgresql)
+hf_transact_test(api-transact-mysql calls.c mysql PkgConfig::MARIADB DB mysql)
+hf_transact_test(unit-transact-sqlite-lock lock_in.c sqlite3 PkgConfig::SQLITE)
+hf_transact_test(api-transact-postgresql-lock lock_in.c libpq PkgConfig::POSTGRES DB postgresql)
+hf_transact_test(api-transact-mysql-lock lock_in.c mysql PkgConfig::MARIADB DB mysql)
 
 if(TARGET test_unit-transact-sqlite)
   hf_test(NAME unit-transact-shared-sqlite SOURCES shared_sqlite.c INTERNAL LIBS PkgConfig::SQLITE GUARDS transaction)

@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: MIT */
+#include "transaction/dialects/lock.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <holdfast/guard.h>
+
+#include "base/error.h"
+#include "transaction/values/digests.h"
+
+#define DIGESTS "'#holdfast-digests:%s'"
+#define ROLLBACK_WAIT_MS 1000 /* for the server to undo the work of a holder that was ended */
+#define PAUSE_MAX_MS 10
+
+enum { SQLITE_LOCKED = 6 };
+
+static int refuse_without_transaction(const hf__lock_call *call)
+{
+    return hf__fail(&call->session->err, HF_ETRANSACTION, "cannot lock %s: no transaction is open; begin one first",
+                    call->shown);
+}
+
+static int run_with(const hf__lock_call *call, const char *sql, const hf_param params[], size_t count)
+{
+    if (hf__session_try(call->session, sql, params, count))
+        return HF_OK;
+    return hf__sql_error_of_lock(&call->session->reply.error, call->shown, &call->session->err);
+}
+
+static int call_routine(const hf__lock_call *call, const char *verb, int64_t wait_ms)
+{
+    hf__buffer sql = {0};
+
+    hf__buffer_print(&sql, "%s holdfast_lock(" DIGESTS ", %" PRId64 ")", verb, call->digests.bytes, wait_ms);
+    int status = sql.failed ? hf__session_out_of_memory(call->session) : run_with(call, sql.bytes, NULL, 0);
+    hf__buffer_finish(&sql);
+    return status;
+}
+
+/* ------------------------------------------------------------------ PostgreSQL -------------------------------- */
+
+/* Without the savepoint, a timeout would fail the transaction, and the caller's COMMIT would roll back in silence. */
+int hf__lock_in_postgresql(const hf__lock_call *call)
+{
+    hf__session *session = call->session;
+
+    if (!session->adapter.in_transaction(session->connection))
+        return refuse_without_transaction(call);
+    if (call->scope != NULL)
+        return call_routine(call, "SELECT", call->wait_ms);
+    int status = hf__session_run(session, "SAVEPOINT holdfast_lock");
+    if (status != HF_OK)
+        return status;
+    if ((status = call_routine(call, "SELECT", call->wait_ms)) == HF_OK)
+        return hf__session_run(session, "RELEASE SAVEPOINT holdfast_lock");
+    hf__session_clean_up(session, "ROLLBACK TO SAVEPOINT holdfast_lock");
+    hf__session_clean_up(session, "RELEASE SAVEPOINT holdfast_lock");
+    return status;
+}
+
+/* ------------------------------------------------------------------ MySQL ------------------------------------- */
+
+int hf__permission_save(hf__session *session, hf__permission *saved)
+{
+    int         status = hf__session_run(session, hf_guard_statement("mysql", "passed"));
+    const char *length = hf__tx_reply_first(&session->reply);
+
+    snprintf(saved->restore, sizeof saved->restore, "SELECT LEFT(@holdfast_passed, %.20s) INTO @holdfast_passed",
+             length[0] != '\0' ? length : "NULL");
+    return status;
+}
+
+int hf__permission_restore(hf__session *session, const hf__permission *saved, int status)
+{
+    hf__session_clean_up(session, saved->restore);
+    if (status == HF_OK && session->reply.failed)
+        return hf__sql_error_of_own(&session->reply.error, &session->err);
+    return status;
+}
+
+static void add_note(hf_error *err, const char *words, const char *detail)
+{
+    size_t len = strlen(err->text);
+
+    snprintf(err->text + len, sizeof err->text - len, "; %s%s", words, detail);
+}
+
+static const char *ask_for_take_over(hf__session *idle, const char *sql)
+{
+    if (hf__session_try(idle, sql, NULL, 0) &&
+        hf__session_try(idle, "SELECT COALESCE(@holdfast_ended, @holdfast_obstacle)", NULL, 0))
+        return hf__tx_reply_first(&idle->reply);
+    return idle->reply.error.message;
+}
+
+bool hf__end_silent_holders(hf__session *idle, const char *digests, hf_error *busy)
+{
+    hf__buffer sql = {0};
+
+    hf__buffer_print(&sql, "CALL holdfast_end_silent_holders(" DIGESTS ")", digests);
+    const char *report = sql.failed ? "out of memory" : ask_for_take_over(idle, sql.bytes);
+    bool        has_ended = hf__warn_of_take_over(report);
+    hf__buffer_finish(&sql);
+    if (report[0] != '\0')
+        add_note(busy, has_ended ? "call again, since " : "take-over has ended nobody: ", report);
+    return has_ended;
+}
+
+/* A transaction cannot see who blocks it. So take-over needs a second connection, or must follow the rollback. It comes
+ * only after the whole wait, because a waiter that repeats its call loses its place in the server's queue. */
+int hf__lock_in_mysql(const hf__lock_call *call)
+{
+    hf_error *err = &call->session->err;
+
+    if (call->scope != NULL)
+        call->scope->has_locked = true;
+    int status = call_routine(call, "CALL", call->wait_ms);
+    if (status == HF_OK || !hf__sql_error_needs_take_over(&call->session->reply.error))
+        return status;
+    if (call->spare == NULL && call->scope == NULL)
+        add_note(err, "take-over needs a second connection in the option `spare`", "");
+    else if (call->spare == NULL)
+        hf__buffer_add(&call->scope->blocked, call->digests.bytes, call->digests.len);
+    else if (hf__end_silent_holders(call->spare, call->digests.bytes, err) && status == HF_BUSY)
+        return call_routine(call, "CALL", call->wait_ms > ROLLBACK_WAIT_MS ? call->wait_ms : ROLLBACK_WAIT_MS);
+    return status;
+}
+
+/* ------------------------------------------------------------------ SQLite ------------------------------------ */
+
+/* Without its stamp, the lock would make this transaction's own grant stale. */
+static const char *stamp_of(const hf__scope *scope, const char *digest)
+{
+    for (size_t i = 0; scope != NULL && i < scope->stamps.count; i++)
+        if (strstr(scope->stamps.each[i], digest) != NULL)
+            return scope->stamps.each[i];
+    return "";
+}
+
+static int insert_names(const hf__lock_call *call)
+{
+    char digest[HF_NAME_DIGITS + 1] = "";
+    int  status = HF_OK;
+
+    for (size_t at = 0; at < call->digests.len && status == HF_OK; at += sizeof digest) {
+        memcpy(digest, call->digests.bytes + at, HF_NAME_DIGITS);
+        status = run_with(call, hf_guard_statement("sqlite", "lock"),
+                          HF_PARAMS(hf_text(digest), hf_text(stamp_of(call->scope, digest))));
+    }
+    return status;
+}
+
+/* SQL has no question for this. But in each journal mode, a checkpoint is refused after the transaction has read. */
+static bool has_read(hf__session *session)
+{
+    return !hf__session_try(session, "PRAGMA main.wal_checkpoint(PASSIVE)", NULL, 0) &&
+           session->reply.error.number == SQLITE_LOCKED;
+}
+
+/* A reader must not wait: it would either keep the writer from committing, or miss that commit. */
+int hf__lock_in_sqlite(const hf__lock_call *call)
+{
+    hf__session *session = call->session;
+    hf__wait     wait = hf__wait_begin(call->wait_ms, NULL);
+
+    if (!session->adapter.in_transaction(session->connection))
+        return refuse_without_transaction(call);
+    int status = insert_names(call);
+    if (status == HF_BUSY && has_read(session))
+        return hf__fail(&session->err, HF_RETRY,
+                        "cannot lock %s: this transaction has read beside a writer; roll back and start over. To avoid "
+                        "that, lock before the first read, or use BEGIN IMMEDIATE",
+                        call->shown);
+    while (status == HF_BUSY && hf__wait_left_ms(wait) > 0) {
+        hf__wait_pause(PAUSE_MAX_MS, NULL, NULL);
+        status = insert_names(call);
+    }
+    return status;
+}

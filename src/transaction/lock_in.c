@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: MIT */
+/* hf_lock_in(): its arguments, its work, and the time for which it permits writes. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "base/name.h"
+#include "base/options.h"
+#include "transaction/dialects/dialects.h"
+#include "transaction/dialects/lock.h"
+#include "transaction/values/digests.h"
+#include "transaction/work.h"
+
+#define SHOWN_SIZE (HF_SHOWN_NAME + 40) /* with room for the count of the other names */
+
+typedef struct lock_plan {
+    hf__lock_call            call;
+    hf_lock_in_options       options;
+    const hf__scope_dialect *dialect;
+    hf_tx                   *outer; /* the work that has made this call, or NULL */
+    hf__session              session, spare;
+    char                     shown[SHOWN_SIZE];
+} lock_plan;
+
+static void show_names(char text[SHOWN_SIZE], const char *const names[], size_t count)
+{
+    char   name[HF_SHOWN_NAME];
+    size_t len = 0, i = 0;
+
+    for (; i < count; i++) {
+        hf__name_show(names[i], strlen(names[i]), name, sizeof name);
+        if (len + strlen(name) > sizeof name)
+            break;
+        len += (size_t)snprintf(text + len, SHOWN_SIZE - len, "%s\"%s\"", i > 0 ? ", " : "", name);
+    }
+    if (i < count)
+        snprintf(text + len, SHOWN_SIZE - len, " and %zu more", count - i);
+}
+
+static int attach_spare(lock_plan *plan)
+{
+    hf_db spare = plan->options.spare;
+
+    if (spare.adapter == NULL && spare.connection == NULL)
+        return HF_OK;
+    if (hf__session_init(&plan->spare, spare) != HF_OK || spare.connection == plan->session.connection ||
+        strcmp(plan->spare.adapter.dialect, plan->dialect->name) != 0)
+        return hf__fail(&plan->session.err, HF_EINVALID,
+                        "`spare` must be another connection to the same database, with no transaction open");
+    plan->call.spare = &plan->spare;
+    return HF_OK;
+}
+
+static int attach(lock_plan *plan, hf_db db, const hf_lock_in_options *options)
+{
+    hf_error *err = &plan->session.err;
+    int       status = hf__session_attach(&plan->session, plan->outer != NULL ? hf__tx_connection(plan->outer) : db);
+
+    if (status == HF_OK && plan->outer != NULL)
+        status = hf__tx_require_open(plan->outer, err);
+    if (status == HF_OK)
+        status = hf__scope_dialect_of(&plan->session, &plan->dialect);
+    if (status == HF_OK)
+        status = hf__options_copy(&plan->options, sizeof plan->options, options, "the options of hf_lock_in", err);
+    return status == HF_OK ? attach_spare(plan) : status;
+}
+
+static int prepare_call(lock_plan *plan, const char *const names[], size_t count, int64_t wait_ms)
+{
+    if (wait_ms < 0)
+        return hf__fail(&plan->session.err, HF_EINVALID, "the wait must not be negative");
+    plan->call.wait_ms = wait_ms == HF_FOREVER ? HF_DATABASE_WAIT_MS : wait_ms;
+    plan->call.scope = plan->outer != NULL ? hf__tx_scope(plan->outer) : NULL;
+    int status = hf__digests_of(&plan->call.digests, names, count, &plan->session.err);
+    if (status == HF_OK)
+        show_names(plan->shown, names, count);
+    return status;
+}
+
+static int lock_and_work(lock_plan *plan)
+{
+    int status = plan->dialect->lock(&plan->call);
+
+    if (status != HF_OK)
+        return status;
+    if (plan->dialect != &hf__scope_sqlite)
+        hf__session_expose(plan->call.scope != NULL ? plan->call.scope->session : &plan->session);
+    if (plan->options.work == NULL)
+        return HF_OK;
+    if (plan->outer != NULL)
+        return hf__tx_work_run_inside(plan->outer, plan->options.work, plan->options.arg, &plan->session.err);
+    return hf__tx_work_run(&plan->session, NULL, plan->options.work, plan->options.arg);
+}
+
+/* The permission ends with the call's work. Without one it ends with the outer work, or else at once. */
+static int run(lock_plan *plan)
+{
+    hf__permission saved;
+
+    if (plan->dialect != &hf__scope_mysql || (plan->options.work == NULL && plan->outer != NULL))
+        return lock_and_work(plan);
+    int status = hf__permission_save(&plan->session, &saved);
+    return status == HF_OK ? hf__permission_restore(&plan->session, &saved, lock_and_work(plan)) : status;
+}
+
+int hf_lock_in(hf_db db, const char *const names[], size_t count, int64_t wait_ms, const hf_lock_in_options *options,
+               hf_error *err)
+{
+    lock_plan plan = {.call = {.session = &plan.session, .shown = plan.shown}, .outer = hf__tx_of(db)};
+    int       status = attach(&plan, db, options);
+
+    if (status == HF_OK && (status = prepare_call(&plan, names, count, wait_ms)) == HF_OK)
+        status = run(&plan);
+    if (status != HF_OK && plan.outer != NULL)
+        hf__tx_fail_with(plan.outer, &plan.session.err);
+    hf__buffer_finish(&plan.call.digests);
+    hf__session_end(&plan.spare, HF_OK, NULL);
+    return hf__session_end(&plan.session, status, err);
+}

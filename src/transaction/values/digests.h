@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: MIT */
+/* The names of a transaction lock, in the form in which the database knows them. */
+#ifndef HF_TRANSACTION_DIGESTS_H
+#define HF_TRANSACTION_DIGESTS_H
+
+#include <holdfast.h>
+
+#include "base/buffer.h"
+
+#define HF_NAME_DIGITS 32 /* of a name's SHA-256, as in a stamp */
+
+/* Adds the digests to an empty buffer: sorted, without duplicates, and with commas between them. Returns HF_OK,
+ * HF_EINVALID or HF_EEXHAUSTED. */
+int hf__digests_of(hf__buffer *list, const char *const names[], size_t count, hf_error *err);
+
+#endif
