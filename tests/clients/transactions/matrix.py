@@ -25,6 +25,7 @@ from deployments import DEPLOYMENTS
 from escapes import ESCAPES
 from features import FEATURES
 from mistakes import LIMITS, MISTAKES
+from quick import is_quick_cell, is_quick_row
 from silent import pass_silent_holders
 from sqlite_file import IMPOSSIBLE_CELLS, SqliteFile
 from together import settle_together
@@ -42,21 +43,6 @@ LIBRARIES = {
 ONLY_ON = {"pg": "postgresql", "postgres.js": "postgresql", "pgx": "postgresql", "mysql2": "mysql", "mariadb": "mysql",
            "libpq": "postgresql", "libpqxx": "postgresql", "libmariadb": "mysql", "libmariadb-scripts": "mysql"}
 OWN_SERVERS = {"sqlite3": ["sqlite"], "libmysqlclient": ["mysql"]}  # version 9 cannot log in to MariaDB
-# The gate's slice has one main row for each language and dialect. Its side rows reach the clients' other ways to begin
-# and commit, and have only the cells that depend on those.
-MAIN_ROWS = """
-    java/spring-jdbc/mariadb java/datasource/postgresql python/sqlalchemy/mariadb python/dbapi/postgresql
-    node/knex/mariadb node/knex/postgresql go/sql/mariadb go/gorm/postgresql c/libmariadb/mariadb c/libpq/postgresql
-""".split()
-SIDE_ROWS = """
-    java/jpa/postgresql java/datasource/mariadb python/django/postgresql python/dbapi/mariadb
-    node/pg/postgresql node/mysql2/mariadb go/pgx/postgresql c/libmariadb-scripts/mariadb c/sqlite3/sqlite
-""".split()
-SIDE_CELLS = (r"terms:|faults:|cases: (done|inside|an?-.*mark)|features: round|mistakes: (swallowed-error|inner-roll)|"
-              r"protected: (correct|no-lock|late-error|late-roll)")
-SLOW_CELLS = r"kill-|cut-|ended-(in-the|without)|dead-(after|in)|period-cron|transfer-"  # each starts a process
-# On PostgreSQL, these cells reach no further code of a client.
-LEFT_TO_MARIADB = r"schema of 0.[56]|features: (period|install-beside)|progress: (dead|frozen-in)"
 CROWDS = {"together": settle_together, "silent-holders": pass_silent_holders}
 VERDICTS = {Wrong: "wrong", Remains: "remains", Refused: "refused", Stuck: "stuck"}
 PASSING = ("right", "limit")
@@ -89,17 +75,13 @@ def parse_options():
     return options
 
 
-def quick_name(language, library, server):
-    return f"{language}/{library}/{server.replace('mysql', 'mariadb')}"
-
-
 def is_chosen_row(options, language, library, server):
     if options.mysql:
         if server != "mysql":
             return False
     elif (options.quick or options.own_tests) and server == "mysql":
         return False
-    if options.quick and quick_name(language, library, server) not in MAIN_ROWS + SIDE_ROWS:
+    if options.quick and not is_quick_row(language, library, server):
         return False
     return re.search(rf"\b(?:{options.rows})", f"{language}/{library}/{server}")
 
@@ -139,18 +121,6 @@ def is_chosen_cell(bench, table, name):
     if bench.database.dialect == "sqlite" and (table == "protected" or re.search(IMPOSSIBLE_CELLS, name)):
         return False
     return re.search(bench.options.cells, name) and (not bench.options.quick or is_quick_cell(bench, table, name))
-
-
-def is_quick_cell(bench, table, name):
-    if quick_name(bench.language, bench.library, bench.database.dialect) in SIDE_ROWS:
-        if (bench.library, table) == ("mysql2", "schema of 0.4"):  # no ORM of Node can use that schema
-            return True
-        return re.match(SIDE_CELLS, f"{table}: {name}")
-    if table == f"schema of {list(SCHEMAS)[-1]}":
-        return re.search(r"terms-arrive|stale-3|failed-work", name)
-    if bench.database.dialect == "postgresql" and re.match(LEFT_TO_MARIADB, f"{table}: {name}"):
-        return False
-    return not re.match(SLOW_CELLS, name)
 
 
 def cells_on_schema_of(release, bench):

@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: MIT
+"""Chooses the rows and cells of --quick."""
+import re
+
+from database import SCHEMAS
+
+# The gate's slice has one main row for each language and dialect. Its side rows reach the clients' other ways to begin
+# and commit, and have only the cells that depend on those.
+MAIN_ROWS = """
+    java/spring-jdbc/mariadb java/datasource/postgresql python/sqlalchemy/mariadb python/dbapi/postgresql
+    node/knex/mariadb node/knex/postgresql go/sql/mariadb go/gorm/postgresql c/libmariadb/mariadb c/libpq/postgresql
+""".split()
+SIDE_ROWS = """
+    java/jpa/postgresql java/datasource/mariadb python/django/postgresql python/dbapi/mariadb
+    node/pg/postgresql node/mysql2/mariadb go/pgx/postgresql c/libmariadb-scripts/mariadb c/sqlite3/sqlite
+""".split()
+SIDE_CELLS = (r"terms:|faults:|cases: (done|inside|an?-.*mark)|features: round|mistakes: (swallowed-error|inner-roll)|"
+              r"protected: (correct|no-lock|late-error|late-roll)")
+SLOW_CELLS = r"kill-|cut-|ended-(in-the|without)|dead-(after|in)|period-cron|transfer-"  # each starts a process
+# On PostgreSQL, these cells reach no further code of a client.
+LEFT_TO_MARIADB = r"schema of 0.[56]|features: (period|install-beside)|progress: (dead|frozen-in)"
+
+
+def quick_name(language, library, server):
+    return f"{language}/{library}/{server.replace('mysql', 'mariadb')}"
+
+
+def is_quick_row(language, library, server):
+    return quick_name(language, library, server) in MAIN_ROWS + SIDE_ROWS
+
+
+def is_quick_cell(bench, table, name):
+    if quick_name(bench.language, bench.library, bench.database.dialect) in SIDE_ROWS:
+        if (bench.library, table) == ("mysql2", "schema of 0.4"):  # no ORM of Node can use that schema
+            return True
+        return re.match(SIDE_CELLS, f"{table}: {name}")
+    if table == f"schema of {list(SCHEMAS)[-1]}":
+        return re.search(r"terms-arrive|stale-3|failed-work", name)
+    if bench.database.dialect == "postgresql" and re.match(LEFT_TO_MARIADB, f"{table}: {name}"):
+        return False
+    return not re.match(SLOW_CELLS, name)
