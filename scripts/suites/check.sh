@@ -143,6 +143,7 @@ url = urllib.parse.urlsplit(sys.argv[1])
 print("server", pymysql.connect(host=url.hostname, port=url.port, user=url.username).get_server_info())' @URL@
     TEST_JOBS=${TEST_JOBS:-$jobs} all_of_ctest "$build" -LE "^$left_out_label\$" \
         -R '^(conformance|api|api-transact|guards)-mysql|^faults-mysql(-lost-replies|-once)?$'
+    check_python -k 'mysql and (test_service or test_lock_in or test_protected or test_take_over)'
     use_own_folder "mysql-$version"
     check_transactions --quick --mysql
 }

@@ -101,7 +101,7 @@ def deadlock(bank):
     bank.outside("CREATE TABLE IF NOT EXISTS ballast(id INT PRIMARY KEY)")
     with bank.rival() as rival, ThreadPoolExecutor() as pool:
         rival.run("INSERT INTO ballast VALUES" + ",".join(f"({n})" for n in range(99)))
-        pool.submit(lambda: (rival.deposit(), rival.db.rollback()))
+        pool.submit(lambda: (rival.run("SELECT 1 FROM account FOR UPDATE"), rival.db.rollback()))
         bank.run("INSERT INTO ballast VALUES(1)")
 
 

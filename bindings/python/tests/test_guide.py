@@ -47,6 +47,15 @@ def test_the_first_lock_keeps_a_second_caller_out(holdfast_store):
     assert log[0].endswith("for a rival") and log[1:] == ["one at a time"]
 
 
+def test_a_transaction_lock_loses_no_update():
+    code = recipe("shop.db")
+    run(code, [])
+    slow = code.replace("fetchone()", "fetchone(); import time; time.sleep(0.02)")
+    with ThreadPoolExecutor(4) as pool, closing(sqlite3.connect("shop.db")) as db:
+        list(pool.map(lambda _: run(slow, []), range(8)))
+        assert db.execute("SELECT units FROM stock").fetchall() == [(91,)]
+
+
 def test_a_transaction_sees_the_earlier_holder_and_pays_once(holdfast_store):
     def deposit(log):
         db.executescript("UPDATE account SET balance = balance + 1000")

@@ -13,7 +13,7 @@ import pytest
 import holdfast
 
 
-def interruptions(action):
+def interruptions(action, stride=1):
     """Interrupt the action at its first step, then at its second, and so on. Yield while the exception is alive."""
 
     def profile(frame, event, _):
@@ -26,7 +26,7 @@ def interruptions(action):
             if steps_left == 0:
                 raise KeyboardInterrupt
 
-    for step in itertools.count(1):
+    for step in itertools.count(1, stride):
         steps_left = step
         sys.setprofile(profile)
         try:

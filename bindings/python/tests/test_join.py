@@ -14,8 +14,9 @@ from django.db import models, router, transaction
 from django.db.migrations.recorder import MigrationRecorder
 
 import holdfast
+from async_databases import DEPOSIT, opened, run, through
 from databases import Bank, connect, only, pgbouncer
-from support import PATIENCE, is_free, server, superseded, until, waiting
+from support import PATIENCE, in_loop, is_free, server, superseded, until, waiting
 
 frameworks = only("session", "core", "django")
 orms = only("psycopg-session", "pymysql-session", "django")
@@ -553,3 +554,39 @@ def test_a_join_inside_the_block_of_a_job(bank, local, name):
             assert local.holder(name)
         assert is_free(local, name)
     assert bank.balance == 2
+
+
+@frameworks
+def test_a_join_of_names_that_the_block_guards(bank, local, name):
+    def both():
+        return local.all(name, name + "b")
+
+    for form in both().transaction(bank.db), holdfast.once_in(bank.db, name, lock=both()):
+        with form:
+            assert both().join(bank.db, within=0).owned()
+            local.lock(name).join(bank.db.connection() if bank.layer == "session" else bank.db, within=0)
+            local.all(name, name + "c").join(bank.db, within=0)
+            assert local.holder(name + "c")
+            bank.deposit()
+        assert not any(local.holder(name + each) for each in ("", "b", "c"))
+    assert bank.balance == 2
+
+
+@only("psycopg-session")
+def test_such_a_join_keeps_the_blocks_changes(bank, local, name):
+    with local.lock(name).transaction(bank.db) as lock, sqlalchemy.orm.Session(bank.engine) as second:
+        for each in lock, local.lock(name):
+            bank.db.get(Row, 1).balance += 1
+            assert each.join(bank.db).stamp == lock.stamp
+        with pytest.raises(holdfast.Busy):
+            local.lock(name).join(second, within=0)
+    assert bank.balance == 2
+
+
+@through("asyncpg-session", "aiomysql-core")
+@in_loop
+async def test_such_a_join_under_asyncio(bank, way, local, name):
+    async with opened(bank, way) as db, local.lock(name).transaction(db):
+        await local.lock(name).join_async(db, within=0)
+        await run(db, DEPOSIT)
+    assert bank.balance == 1 and not local.holder(name)

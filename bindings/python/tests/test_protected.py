@@ -2,7 +2,8 @@
 """A protected table accepts each form, and no connection keeps the permission to write to it."""
 
 import asyncio
-from contextlib import closing, suppress
+import gc
+from contextlib import ExitStack, closing, nullcontext, suppress
 from unittest.mock import patch
 
 import pytest
@@ -10,9 +11,10 @@ import sqlalchemy.orm
 from django.db.transaction import atomic
 
 import holdfast
-from async_databases import DEPOSIT, opened, run, through
-from databases import Bank, only, protect, scratch
-from support import in_loop
+from async_databases import DEPOSIT, begun, opened, run, through
+from databases import Bank, deadlock, only, protect, scratch
+from support import in_loop, variants
+from test_interruption import interruptions
 
 
 class Account(sqlalchemy.orm.declarative_base()):
@@ -73,11 +75,155 @@ def test_each_form_may_write_until_its_end(vault, local, lock, name):
     assert vault.balance == 7
 
 
-@only("psycopg-session", "psycopg-django")
-def test_postgresql_accepts_a_join(vault, lock):
-    with vault.begun():
-        lock.join(vault.db)
+@pytest.fixture(params=["lock_in", "join"])
+def take(request, local):
+    """Lock a name inside an open transaction."""
+    return holdfast.lock_in if request.param == "lock_in" else lambda db, name: local.lock(name).join(db)
+
+
+def assert_refused_inside(vault):
+    vault.run("SAVEPOINT probe")
+    with pytest.raises(Exception, match="holdfast LK012"):
         vault.deposit()
+    vault.run("ROLLBACK TO probe")
+
+
+def nested(vault):
+    return vault.begun() if vault.layer == "django" else vault.db.begin_nested()
+
+
+@only("psycopg-session", "psycopg-django", "mysql-session", "mysqldb-core", "mysqldb-django")
+def test_a_frameworks_lock_permits_until_its_end(vault, take, name):
+    with vault.begun():
+        take(vault.db, "account:2")
+        for undone in nested, lambda _: holdfast.once_in(vault.db, name):
+            with suppress(KeyError), undone(vault):
+                with nested(vault):
+                    take(vault.db, "account:1")
+                vault.deposit()
+                raise KeyError
+            assert_refused_inside(vault)
+        take(vault.db, "account:1")
+        vault.run("ROLLBACK TO SAVEPOINT probe")
+        assert_refused_inside(vault)
+        take(vault.db, "account:1")
+        with suppress(KeyError), nested(vault):
+            take(vault.db, "account:1")
+            raise KeyError
+        vault.deposit()
+    assert_refused(vault)
+    for outer in vault.begun, lambda: holdfast.once_in(vault.db, name, commit=True):
+        for fails in True, False:
+            with suppress(KeyError), outer():
+                take(vault.db, "account:1")
+                vault.deposit()
+                if fails:
+                    raise KeyError
+            assert_refused(vault)
+    assert vault.balance == 3
+
+
+@only("pymysql-session", "mysqldb-django")
+def test_an_end_past_the_framework_ends_the_permission(vault, take):
+    with vault.begun():
+        take(vault.db, "account:1")
+        vault.run("COMMIT")
+        assert_refused_inside(vault)
+    with vault.begun():
+        take(vault.db, "account:1")
+        vault.deposit()
+        with pytest.raises(Exception, match="Deadlock"):
+            deadlock(vault)
+        assert vault.value("SELECT @holdfast_passed") is None
+
+
+@only("pymysql-session")
+@pytest.mark.filterwarnings("ignore")
+@pytest.mark.parametrize("end", ["commit", "rollback", "close", None])
+@pytest.mark.parametrize("twophase", [False, True])
+def test_no_session_returns_a_permission_to_the_pool(vault, take, end, twophase):
+    session = sqlalchemy.orm.Session(vault.engine, twophase=twophase)
+    take(session, "account:1")
+    session.get(Account, 1).balance += 1
+    if end:
+        getattr(session, end)()
+    del session
+    gc.collect()
+    assert vault.engine.pool.checkedout() == 0 and vault.balance == (end == "commit")
+    assert_refused(vault)
+
+
+@only("pymysql-session", "mysqldb-core", "mysqldb-django")
+def test_a_lost_connection_fails_the_commit(vault, take, local):
+    with pytest.raises(Exception) as caught, vault.begun():
+        take(vault.db, "account:1")
+        vault.deposit()
+        vault.outside(f"KILL {vault.value('SELECT CONNECTION_ID()')}")
+    assert caught.type.__name__ == "OperationalError" and vault.balance == 0 and not local.holder("account:1")
+    assert_refused(vault)
+
+
+@only("mysql-plain", "mysqldb-plain", "mysqldb-autocommit")
+def test_a_bare_driver_may_write_inside_a_block(vault, name):
+    with vault.begun():
+        holdfast.lock_in(vault.db, "account:1")
+        assert_refused_inside(vault)
+        with suppress(KeyError), holdfast.lock_in(vault.db, "account:1"):
+            with holdfast.lock_in(vault.db, "account:1", "account:2"):
+                vault.deposit()
+            vault.deposit()
+            raise KeyError
+        assert_refused_inside(vault)
+        with ExitStack() as later:
+            with holdfast.lock_in(vault.db, "account:2"):
+                later.enter_context(holdfast.lock_in(vault.db, "account:1"))
+            vault.deposit()
+        assert vault.value("SELECT @holdfast_passed") is None
+    for key, outer in ("own", nullcontext), ("joined", vault.begun):
+        with outer(), holdfast.once_in(vault.db, name + key):
+            with suppress(KeyError), holdfast.once_in(vault.db, name):
+                holdfast.lock_in(vault.db, "account:1")
+                raise KeyError
+            assert_refused_inside(vault)
+            holdfast.lock_in(vault.db, "account:1")
+            vault.deposit()
+        assert_refused(vault)
+    assert vault.balance == 5
+
+
+@only(*variants("mysqldb-plain", "mysqldb-session", "mysqldb-django"))
+@pytest.mark.filterwarnings("ignore")
+def test_no_interruption_leaves_a_permission(vault):
+    def lock():
+        with vault.begun(), holdfast.lock_in(vault.db, "account:1"):
+            pass
+
+    for step in interruptions(lock, stride=variants(11, 1)[-1]):
+        assert vault.value("SELECT @holdfast_passed") is None, step
+        vault.db.rollback()
+
+
+@through("asyncpg-plain", "aiomysql", "asyncmy")
+@in_loop
+async def test_an_async_lock_permits_until_its_end(vault, way, lock, name):
+    async def cancelled():
+        async with begun(db), holdfast.lock_in_async(db, "account:1"):
+            await run(db, DEPOSIT)
+            asyncio.current_task().cancel()
+            await asyncio.Event().wait()
+
+    async def with_a_key():
+        async with begun(db), holdfast.once_in(db, name):
+            await (holdfast.lock_in_async(db, "account:1") if "plain" in way else lock.join_async(db))
+            await run(db, DEPOSIT)
+
+    async with opened(vault, way) as db:
+        for work in cancelled, with_a_key:
+            with suppress(asyncio.CancelledError):
+                await asyncio.create_task(work())
+            with pytest.raises(Exception, match="holdfast LK012"):
+                async with begun(db):
+                    await run(db, DEPOSIT)
     assert vault.balance == 1
 
 

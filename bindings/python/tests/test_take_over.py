@@ -2,14 +2,18 @@
 """The forms that only Python has end the transaction of a silent holder too."""
 
 import asyncio
-from contextlib import contextmanager
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager, suppress
+from functools import partial
 
 import pytest
 
+import async_databases
 import holdfast
-from async_databases import DEPOSIT, opened, run, through
-from databases import only, scratch
-from support import PATIENCE, in_loop, variants
+from async_databases import DEPOSIT, begun, opened, run, through
+from databases import Bank, connect, only, scratch
+from support import PATIENCE, in_loop, until, variants
 
 ENDED = "it may have ended this transaction"
 
@@ -86,3 +90,77 @@ async def test_an_ended_async_holder_mentions_take_over(bank, way, local, name, 
             with pytest.raises(Exception, match=ENDED):
                 await work(db)
         assert later.balance == 1
+
+
+@contextmanager
+def behind_a_transaction_lock(usual, name, silence_s=1):
+    """Like behind_a_silent_holder(), without a store."""
+    with scratch(usual) as bank, bank.rival() as silent:
+        bank.outside(f"{'CALL' if bank.dialect == 'mysql' else 'SELECT'} holdfast_take_over({silence_s})")
+        holdfast.lock_in(silent.db, name)
+        silent.db.commit()  # on MySQL, the waiters for a new name would deadlock
+        holdfast.lock_in(silent.db, name)
+        silent.run("UPDATE account SET balance = 100000")
+        yield bank
+        with pytest.raises(silent.db.OperationalError):
+            silent.db.commit()
+
+
+@only(*variants("mysqldb-django", "pymysql-session", "pymysql-plain", "psycopg-django"))
+def test_a_waiter_ends_a_silent_holder_long_before_its_timeout(bank, name, caplog):
+    second = partial(connect, bank.driver, bank.url, dicts=True) if bank.layer == "plain" else None
+    with behind_a_transaction_lock(bank, name) as later, later.begun():
+        later.run("SELECT 1")
+        holdfast.lock_in(later.db, name, name + "b", within=3600, connect=second)
+        later.deposit()
+    assert later.balance == 1
+    until(lambda: bank.dialect != "mysql" or "take-over has ended connection" in caplog.text)
+
+
+@through(*variants("aiomysql-session", "asyncmy-plain", "aiomysql-plain", "asyncpg-plain"))
+@in_loop
+async def test_an_async_waiter_does_the_same(bank, way, name):
+    second = partial(async_databases.connect, way.split("-")[0], bank.url) if "plain" in way else None
+    with behind_a_transaction_lock(bank, name) as later:
+        async with opened(later, way) as db, begun(db), holdfast.lock_in_async(db, name, within=3600, connect=second):
+            await run(db, DEPOSIT)
+    assert later.balance == 1
+
+
+@only("pymysql-plain")
+@pytest.mark.parametrize("has_key", variants(True, False))
+def test_a_bare_driver_takes_over_outside_its_transaction(bank, name, has_key):
+    def deposit():
+        holdfast.lock_in(later.db, name, within=1)
+        later.deposit()
+
+    def has_passed():
+        with suppress(holdfast.Busy):
+            holdfast.once_in(later.db, name, commit=True)(deposit)() if has_key else deposit()
+            later.db.commit()
+        return later.balance == 1
+
+    with behind_a_transaction_lock(bank, name) as later:
+        with pytest.raises(holdfast.Busy, match="pass connect="), later.begun():
+            deposit()
+        until(has_passed)
+
+
+@only(*variants("mysqldb-session", "mysqldb-django", "psycopg-django"))
+def test_a_crowd_ends_only_the_silent_holder(bank, name):
+    """The large crowd waits for longer than the silence, also behind working holders."""
+
+    def deposit():
+        with closing(Bank(f"{bank.driver}-{bank.layer}", later.url)) as own:
+            for _ in range(rounds):
+                with own.begun():
+                    holdfast.lock_in(own.db, name, within=3 * PATIENCE)
+                    balance = own.value("SELECT balance FROM account")
+                    time.sleep(0.1)
+                    own.run(f"UPDATE account SET balance = {balance + 1}")
+
+    callers, rounds = variants((8, 1), (48, 3))[-1]
+    with behind_a_transaction_lock(bank, name, silence_s=3) as later, ThreadPoolExecutor(callers) as pool:
+        for call in [pool.submit(deposit) for _ in range(callers)]:
+            call.result()
+    assert later.balance == callers * rounds

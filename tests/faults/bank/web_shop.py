@@ -74,12 +74,13 @@ class Shop(NamedTuple):
         return Answer(cents, "try again" if reply.status == 503 else "failed")
 
     def workers(self) -> list[int]:
-        """Return those that have served a request, and so have the thread that renews locks."""
+        """uvicorn has other children too, so take those that renew locks. Django's recipe has no store."""
         found = []
         for status in map(Path, glob("/proc/[0-9]*/status")):
             with suppress(OSError):
                 names = (name.read_text() for name in status.parent.glob("task/*/comm"))
-                if f"\nPPid:\t{self.pid}\n" in status.read_text() and "hf-renewer\n" in names:
+                is_worker = self.framework == "Django" or "hf-renewer\n" in names
+                if f"\nPPid:\t{self.pid}\n" in status.read_text() and is_worker:
                     found.append(int(status.parent.name))
         return found
 

@@ -11,6 +11,7 @@ from typing import Any
 from . import _aio
 from ._caller import Caller
 from ._errors import InvalidArgument, TransactionError
+from ._guarded import guarded
 from ._guards.blocking import complete
 from ._guards.databases import is_async
 from ._guards.flow import Flow
@@ -61,9 +62,9 @@ def lock_in(
     """
     if is_async(db):
         raise TypeError(f"this {type(db).__name__} is async; write await holdfast.lock_in_async(...)")
-    locking = _prepare(db, names, refresh, within, connect, awaited=False)
-    complete(locking.take(for_block=False))
-    return _Block(locking)
+    block = _Block(_prepare(db, names, refresh, within, connect, awaited=False))
+    block.lock()
+    return block
 
 
 def lock_in_async(
@@ -112,23 +113,29 @@ def _refuse_reuse(is_used: bool) -> None:
         raise TransactionError("the result of lock_in() was used before; make a new call for each block")
 
 
+def _leave(block: _Block, _journal: object) -> None:
+    complete(block.locking.leave())
+
+
 class _Block:
     """The optional with statement. Its entry locks again, because the call's transaction may have ended since."""
 
     def __init__(self, locking: Locking) -> None:
-        self._locking, self._is_used = locking, False
+        self.locking, self._is_used = locking, False
 
-    def __enter__(self) -> None:
+    @guarded(_leave)
+    def lock(self, _journal: list[object]) -> None:
+        complete(self.locking.take(for_block=False))
+
+    @guarded(_leave)
+    def __enter__(self, _journal: list[object]) -> None:
         _refuse_reuse(self._is_used)
         self._is_used = True
-        try:
-            complete(self._locking.take(for_block=True))
-        except BaseException:
-            complete(self._locking.leave())
-            raise
+        complete(self.locking.take(for_block=True))
 
-    def __exit__(self, *exception: object) -> None:
-        complete(self._locking.leave())
+    @guarded(_leave)
+    def __exit__(self, journal: list[object], kind: object, error: object, traceback: object, /) -> None:
+        _leave(self, journal)
 
 
 class _Pending(Coroutine[Any, Any, None]):
@@ -138,7 +145,7 @@ class _Pending(Coroutine[Any, Any, None]):
         import asyncio
 
         self._locking, self._is_used = locking, False
-        self._task, self._current_task = asyncio.current_task(), asyncio.current_task
+        self._task, self._current_task = asyncio.current_task(), asyncio.current_task  # __del__ cannot import
         self._coroutine: Coroutine[Any, Any, None] | None = None
 
     def _start(self, for_block: bool) -> Coroutine[Any, Any, None]:

@@ -78,15 +78,9 @@ def edit(file, old, new):
     Path(file).write_text(code.replace(old, new))
 
 
-@pytest.mark.parametrize("choice", variants(None, "non_atomic_requests", "join"))
-def test_django(db, monkeypatch, choice):
-    """The choices are those that the page gives for ATOMIC_REQUESTS."""
-    if choice == "non_atomic_requests":
-        edit("views.py", "@require_POST", "from django.db import transaction\n@transaction.non_atomic_requests")
-    elif choice == "join":
-        edit("views.py", "lock=lock, refresh=[account], ", "")
-        edit("views.py", "try:", "try:\n        lock.join(connection, refresh=[account], within=10)")
-    monkeypatch.setenv("ATOMIC_REQUESTS", choice or "")
+@pytest.mark.parametrize("atomic_requests", variants("1", ""))
+def test_django(db, monkeypatch, atomic_requests):
+    monkeypatch.setenv("ATOMIC_REQUESTS", atomic_requests)
     monkeypatch.setenv("DJANGO_SETTINGS_MODULE", "bank.settings")
     subprocess.run([sys.executable, "-m", "django", "migrate"], env=environment(), check=True, timeout=TIMEOUT)
     with gunicorn("django.core.wsgi:get_wsgi_application() --preload --workers 2 --threads 4") as http:

@@ -54,28 +54,25 @@ class Locking:
         return ", ".join(map(decode_name, self._names[:_NAMES_SHOWN])) + (f" and {more} more" if more > 0 else "")
 
     async def take(self, for_block: bool) -> None:
-        """With `for_block`, the caller must call leave(), also after an exception."""
+        """The caller must call leave() after an exception, and after the block if `for_block`."""
         flow = self._flow
         flow.start(self)
-        try:
-            while not await self._try():
-                pass
-        finally:
-            if not for_block:
-                await self.leave()
+        while not await self._try():
+            pass
+        if not for_block:
+            await self.leave()
         await flow.call(self._database.flush)
         await flow.load(expire=True)
 
     async def leave(self) -> None:
         """End the permission of a block. If blocks overlap, the later one ends that of both."""
-        if not self.is_in_block or not isinstance(driver := self._database, MySQLState):
+        self.is_in_block = False
+        if not isinstance(driver := self._database, MySQLState):
             return
-        self.is_in_block, restore = False, None
-        blocks = vars(driver.connection)[_BLOCKS]
+        blocks = vars(driver.connection).get(_BLOCKS)
         while blocks and not blocks[-1].is_in_block:
-            restore = blocks.pop()._restore
-        if restore:
-            await self._flow.call(driver.restore_permission, restore)
+            await self._flow.call(driver.restore_permission, blocks[-1]._restore)
+            blocks.pop()  # only now, so that a second call finishes an interrupted one
 
     async def _try(self) -> bool:
         """Return False if the call should start over."""
@@ -110,15 +107,18 @@ class Locking:
         if not self._is_bare:
             return self._database.open_ledger(self._flow.awaited)
         driver = self._database
-        if not isinstance(driver, MySQLState) or not (blocks := self._flow.enclosing()):
+        if not isinstance(driver, MySQLState) or not (outermost := self._outermost_block()):
             return None
-        outermost = blocks[0]
         watcher = outermost.database.block_driver
         if not watcher.ledger:
             watcher.ledger = Ledger()
             if not watcher.has_permission:  # or the block clears the variable anyway
                 outermost.at_end.append(partial(self._revoke, driver, watcher.ledger))
         return watcher.ledger
+
+    def _outermost_block(self) -> Flow | None:
+        """A framework's block does not count, because its end may return the driver's connection to a pool."""
+        return next((flow for flow in self._flow.enclosing() if isinstance(flow.database, DriverState)), None)
 
     async def _revoke(self, driver: MySQLState, ledger: Ledger) -> None:
         if ledger.restore:
@@ -217,9 +217,8 @@ class Locking:
         elif self._has_begun:
             await flow.call(self._database.cancel_lock)
             await self._look_if_idle(wait)
-        else:
-            for outermost in flow.enclosing()[:1]:
-                outermost.at_end.append(partial(self._look_if_idle, wait))
+        elif outermost := self._outermost_block():
+            outermost.at_end.append(partial(self._look_if_idle, wait))
         if wait.finding.has_ended:
             flow.extend_wait(take_over.SHORTEST_SILENCE_MS)  # for the holder's rollback
         return wait.finding.has_ended

@@ -46,25 +46,26 @@ def test_a_flush_forgets_the_marks(number):
     assert not job.done and not other.done and Account.objects.count() == 1
 
 
-def test_an_old_form_of_the_admin_keeps_a_debit(admin_client, holdfast_store):
+def test_an_old_form_of_the_admin_keeps_a_debit(admin_client):
     form = {"id": 1, "balance": 100}
     assert admin_client.post("/admin/bank/account/add/", form).status_code == 302
     with holdfast.lock("account:1").transaction(connection):
         Account.objects.update(balance=70)
     assert admin_client.post("/admin/bank/account/1/change/", form).status_code == 302
-    assert Account.objects.get().balance == 70 and not holdfast_store.holder("account:1")
+    assert Account.objects.get().balance == 70
 
 
 @pytest.mark.django_db(transaction=True)
-def test_the_admin_waits_for_a_debit(admin_client, holdfast_store):
+def test_the_admin_waits_for_a_debit(admin_client):
     def save():
         with closing(connection):  # "01" names the same row as "1", so it needs the same lock
             return admin_client.post("/admin/bank/account/01/change/", {"id": 1, "balance": 100})
 
     Account.objects.create(id=1, balance=100)
-    with ThreadPoolExecutor() as pool, holdfast.lock("account:1").transaction(connection):
+    with ThreadPoolExecutor() as pool, transaction.atomic(), connection.cursor() as cursor:
+        holdfast.lock_in(connection, "account:1")
         reply = pool.submit(save)
-        while not reply.done() and "holdfast_client_waiting 1" not in holdfast_store.metrics():
+        while not reply.done() and not cursor.execute("SELECT 1 FROM pg_locks WHERE NOT granted").fetchall():
             time.sleep(0.01)
         assert not reply.done()
         Account.objects.update(balance=70)
