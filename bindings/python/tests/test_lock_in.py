@@ -14,7 +14,7 @@ import sqlalchemy.orm
 import holdfast
 from async_databases import DEPOSIT, begun, opened, run, through
 from databases import Bank, only, pgbouncer, waiters
-from support import PATIENCE, in_loop, until
+from support import PATIENCE, in_loop, until, until_async, variants
 from test_join import Row, add_one, load
 
 servers = only("psycopg-plain", "psycopg-django", "pymysql-plain", "pymysql-session", "mysqldb-django")
@@ -84,6 +84,25 @@ async def test_a_forgotten_await_commits_nothing(bank, way, name, caplog):
     with pytest.raises(asyncio.CancelledError):
         await asyncio.create_task(forgetful(holdfast.lock_in_async))
     assert "never awaited" in caplog.text and bank.balance == 0
+
+
+@through(*variants("aiomysql-session", "asyncmy-plain", "asyncpg-plain", "psycopg-session"))
+@in_loop
+async def test_a_cancelled_waiter_holds_nothing(bank, way, name):
+    async def wait():
+        async with opened(bank, way) as db, holdfast.once_in(db, name, commit=True):
+            await holdfast.lock_in_async(db, name, within=3600)
+            await run(db, DEPOSIT)
+
+    holdfast.lock_in(bank.db, name)
+    waiter = asyncio.create_task(wait())
+    await until_async(lambda: waiters(bank))
+    waiter.cancel()
+    with pytest.raises(asyncio.CancelledError):
+        await waiter
+    bank.db.commit()
+    holdfast.lock_in(bank.db, name, within=PATIENCE)
+    assert bank.balance == 0
 
 
 @only("psycopg-plain")

@@ -121,7 +121,7 @@ class _Thread:
 
 
 _thread = _Thread()
-_tasks: dict[object, tuple[object, list[Wait]]] = {}  # by event loop
+_tasks: dict[object, tuple[Any, list[Wait]]] = {}  # by event loop
 
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_thread.reset)
@@ -143,7 +143,7 @@ def watching_in_task(wait: Wait) -> Iterator[None]:
 
 
 def _enlist(loop: Any, wait: Wait) -> None:
-    if loop not in _tasks:
+    if loop not in _tasks or _tasks[loop][0].done():  # it may have been cancelled before its start
         waits: list[Wait] = []
         _tasks[loop] = loop.create_task(_run_task(loop, waits), name="holdfast-take-over"), waits
     _tasks[loop][1].append(wait)

@@ -84,9 +84,15 @@ def revoke_in_django(connection: Any) -> None:
 
 
 def watch_sqlalchemy(connection: Any) -> None:
-    _listen_once(connection, "before_cursor_execute", _before_statement)
-    if connection.dialect.name in ("mysql", "mariadb"):
-        _listen_once(connection.dialect, "handle_error", _after_error)
+    """An engine shares its dialect and its listeners for errors with the copies that execution_options() makes."""
+    from sqlalchemy import event
+
+    if _WATCHED not in vars(connection):
+        event.listen(connection, "before_cursor_execute", _before_statement)
+        setattr(connection, _WATCHED, True)
+    if connection.dialect.name in ("mysql", "mariadb") and _WATCHED not in vars(connection.dialect):
+        event.listen(connection.engine, "handle_error", _after_error)
+        setattr(connection.dialect, _WATCHED, True)
 
 
 def close_if_dropped(connection: Any) -> Callable[[], Any]:
@@ -94,14 +100,6 @@ def close_if_dropped(connection: Any) -> Callable[[], Any]:
     finalizer = weakref.finalize(connection, connection.connection.invalidate)
     finalizer.atexit = False
     return finalizer.detach
-
-
-def _listen_once(target: object, name: str, listener: Callable[..., None]) -> None:
-    from sqlalchemy import event
-
-    if _WATCHED not in vars(target):
-        event.listen(target, name, listener)
-        setattr(target, _WATCHED, True)
 
 
 def _before_statement(connection: Any, _cursor: object, sql: str, *_: object) -> None:
