@@ -216,12 +216,13 @@ typedef struct hf_client_options {
     int64_t     pipe_wait_ms;      /* the longest wait for a password file or kubeconfig that is a pipe; 0: no bound */
     int64_t     pid;               /* listings name this process as the holder, as for an agent; 0: the caller's */
     const char *program;           /* the name of that process; NULL: the caller's */
+    int64_t     require_shared;    /* true: sqlite: and memory:, which exclude no other machine, are HF_EUNSUPPORTED */
 } hf_client_options;
 
 #define HF_CLIENT_OPTIONS(...) HF_MAKE_OPTIONS_(hf_client_options, __VA_ARGS__)
 #define HF_CLIENT_OPTIONS_INIT                                                                                         \
     {                                                                                                                  \
-        sizeof(hf_client_options), NULL, 0, 0, 0, 0, 0, NULL                                                           \
+        sizeof(hf_client_options), NULL, 0, 0, 0, 0, 0, NULL, 0                                                        \
     }
 
 /*

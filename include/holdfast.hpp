@@ -62,6 +62,7 @@ struct client_options {
     milliseconds                       drain{1000}; // for hf_close()
     // Gets a loss or failure that a release could not throw, on the releasing thread.
     std::function<void(const error &)> on_release_error{};
+    bool                               require_shared = false; // refuses sqlite: and memory:
 };
 
 struct options {
@@ -277,7 +278,7 @@ class client
         const hf_client_options *given =
             HF_CLIENT_OPTIONS(.note = detail::or_null(settings.note), .watchdog_ms = settings.watchdog.count(),
                               .server_timeout_ms = settings.server_timeout.count(), .grace_ms = settings.grace.count(),
-                              .pipe_wait_ms = settings.pipe_wait.count());
+                              .pipe_wait_ms = settings.pipe_wait.count(), .require_shared = settings.require_shared);
 
         detail::check(hf_open(&native, url.c_str(), given, &err), err);
         std::shared_ptr<hf_client> owned(native, [ms = settings.drain.count()](hf_client *c) { hf_close(c, ms); });

@@ -64,6 +64,7 @@ static void put_command_options(void)
 static void put_last_options(void)
 {
     put("      --store URL         where the lock is kept\n"
+        "      --require-shared    fail if the store is local, and so excludes no other machine\n"
         "      --server-timeout TIME\n"
         "                          how long the store may take for each reply (default: the URL's, or 2s)\n"
         "      --verbose           report the wait and its outcome\n"
@@ -179,6 +180,7 @@ void help_wait(void)
         "  -q, --quiet             do not say what is missing\n"
         "      --verbose           say what is missing whenever that changes, even without a terminal\n"
         "      --store URL         where the marks are kept\n"
+        "      --require-shared    fail if the store is local, and so excludes no other machine\n"
         "      --server-timeout TIME\n"
         "                          time limit for a reply from the store (default: 2s)\n"
         "      --help\n"

@@ -121,7 +121,7 @@ _holdfast()
     _holdfast_takes_value "$prev" && return
 
     local waiting='--nonblock --wait --queue --fair --conflict-exit-code --quiet --lease --note --verbose --server-timeout'
-    waiting+=' --supersede --sequence'
+    waiting+=' --supersede --sequence --require-shared'
     local kinds='--shared --exclusive --permits --weight'
     local running='--command --max-hold --watchdog --on-loss --on-end --grace --revocable --heed --metrics-dir'
     running+=' --reload-signal --reload-master --forking --kill-leftovers'
@@ -134,7 +134,7 @@ _holdfast()
             ;;
         wait)
             options+=' --count --every --zone --offset --period --nonblock --wait --conflict-exit-code --quiet'
-            options+=' --verbose --server-timeout'
+            options+=' --verbose --server-timeout --require-shared'
             ;;
         jobs) options+=' --check --schedule --json --expect --every --zone --offset --forget --timeout' ;;
         lock) options+=" $waiting $kinds --fence" ;;

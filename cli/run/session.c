@@ -90,6 +90,7 @@ static int open_store(struct run *run, struct outcome *outcome)
     options.note = note_of(&run->options);
     options.watchdog_ms = options_watchdog_ms(&run->options);
     options.server_timeout_ms = run->options.server_timeout_ms;
+    options.require_shared = run->options.require_shared;
     options.grace_ms = options_lead_ms(&run->options);
     options.pipe_wait_ms = store_pipe_wait_ms(run->options.wait_ms);
     bool removed = secret_was_removed(run->options.store);

@@ -45,3 +45,12 @@ def test_doctor_fails_unless_a_store_is_named(run):
     assert (done.returncode, first["severity"]) == (78, "danger") and WARNING in first["text"]
     named = run("doctor", "--store", "sqlite:")
     assert WARNING not in named.stdout + named.stderr
+
+
+@pytest.mark.parametrize("line", ["run n echo ran", "run --standby n echo ran", "once -q -E 0 -w 1h n echo ran",
+                                  "lock --lease 1m n", "wait n"])
+def test_a_local_store_can_be_refused(run, line):
+    subcommand, *rest = line.split()
+    for store in [], ["--store", "memory:"], ["--store", "SQLite3:locks.db"]:
+        done = run(subcommand, "--require-shared", *store, *rest)
+        assert (done.returncode, done.stdout) == (69, "") and "a shared store is required" in done.stderr

@@ -30,6 +30,7 @@
 
 enum {
     OPTION_STORE = 256,
+    OPTION_REQUIRE_SHARED,
     OPTION_SERVER_TIMEOUT,
     OPTION_FAIR,
     OPTION_REVOCABLE,
@@ -89,6 +90,7 @@ static const struct {
     {{"quiet", no_argument, NULL, 'q'}, LOCKING | WAIT},
     {{"verbose", no_argument, NULL, OPTION_VERBOSE}, LOCKING | WAIT},
     {{"store", required_argument, NULL, OPTION_STORE}, LOCKING | WAIT},
+    {{"require-shared", no_argument, NULL, OPTION_REQUIRE_SHARED}, LOCKING | WAIT},
     {{"server-timeout", required_argument, NULL, OPTION_SERVER_TIMEOUT}, LOCKING | WAIT},
     {{"fair", no_argument, NULL, OPTION_FAIR}, LOCKING},
     {{"revocable", no_argument, NULL, OPTION_REVOCABLE}, RUN | ONCE},
@@ -373,6 +375,9 @@ static bool parse_command_option(struct run_options *options, int option)
         return read_signals("--reload-master", &options->master_signals);
     case OPTION_FORKING:
         options->forking = true;
+        return true;
+    case OPTION_REQUIRE_SHARED:
+        options->require_shared = true;
         return true;
     case OPTION_KILL_LEFTOVERS:
         options->kill_leftovers = true;

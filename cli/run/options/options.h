@@ -33,6 +33,7 @@ struct run_options {
     bool              standby;
     bool              forking;
     bool              kill_leftovers;
+    bool              require_shared;
     bool              supersede;
     int64_t           started_ms;     /* with --supersede: the wall clock at the start of the call */
     int64_t           sequence;       /* -1: none */

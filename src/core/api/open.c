@@ -102,6 +102,16 @@ static int check_options(const hf_client_options *options, hf_error *err)
     return HF_OK;
 }
 
+static int check_shared(const hf_url *url, hf_error *err)
+{
+    if (strcmp(url->scheme, "sqlite") != 0 && strcmp(url->scheme, "memory") != 0)
+        return HF_OK;
+    return hf__fail(err, HF_EUNSUPPORTED,
+                    "the store %s: excludes no other machine, but a shared store is required; pass a server's URL, or "
+                    "put it into HOLDFAST_STORE or /etc/holdfast/store",
+                    url->scheme);
+}
+
 /* Removes server-timeout= from the URL. It applies unless the program has chosen a time. */
 static int take_server_timeout(hf_client *client, hf_url *url, hf_error *err)
 {
@@ -313,6 +323,10 @@ int hf__client_open(hf_client **client, const char *text, const hf_client_option
         (status = check_options(&options, err)) != HF_OK ||
         (status = hf__url_parse_pasted(&url, text, hf__store_is_known, err)) != HF_OK)
         return status;
+    if (options.require_shared && (status = check_shared(&url, err)) != HF_OK) {
+        hf__url_finish(&url);
+        return status;
+    }
     *client = client_new(&options, manual);
     if (*client == NULL) {
         hf__url_finish(&url);
