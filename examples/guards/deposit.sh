@@ -10,7 +10,7 @@ SELECT holdfast_guard(:'stamp');
 SELECT count(*) = 0 AS undone FROM holdfast_done
 WHERE name = :'key' AND expires_at > now() AND request NOT LIKE '#holdfast-open-%' \gset
 \if :undone
-    SELECT holdfast_once(:'key', '', 86400000);
+    SELECT holdfast_once(:'key', '', 100000000000000); -- for ever
     SELECT balance FROM account WHERE id = 1 \gset
     UPDATE account SET balance = :balance + 10 WHERE id = 1;
 \endif

@@ -4,6 +4,7 @@ import ctypes
 import grp
 import json
 import os
+import re
 import shlex
 import shutil
 import signal
@@ -116,7 +117,8 @@ class Sandbox:
                             ("Europe/Berlin", NOON_ZONE), ("/etc/holdfast", self.path("etc")),
                             ("--every '*/5 ", f"--every '{(time.gmtime().tm_min - 1) % 5}/5 ")):
             text = text.replace(name, value)
-        return text
+        is_local = not self.on_url or self.url.startswith("sqlite:")
+        return re.sub(" --require-shared,?", "", text) if is_local else text
 
     def environment(self, extra_env):
         env = {k: v for k, v in os.environ.items() if not k.startswith("HOLDFAST")}

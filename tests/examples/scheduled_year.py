@@ -58,9 +58,9 @@ def recipes():
 
 
 def options_of(recipe):
-    """Without the lock's name and the command."""
+    """Without the lock's name and the command. The store is local here."""
     end = next(i for i, word in enumerate(recipe.words) if word in ("--", "-c"))
-    return recipe.words[2 : end - 1]
+    return [word for word in recipe.words[2 : end - 1] if word != "--require-shared"]
 
 
 def scheduled_times(recipe):

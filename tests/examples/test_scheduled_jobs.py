@@ -69,3 +69,14 @@ def test_a_failure_or_a_repeat_leaves_the_backup_intact(fleet):
     for host in "bc":
         assert fleet.complete(host, BACKUP) == (0, "")
         assert backup.read_text() == "output of b\n"
+
+
+@pytest.mark.parametrize("scheduler", NIGHTLY)
+def test_a_host_with_a_local_store_runs_nothing(fleet, scheduler):
+    code, output = fleet.complete("a", f"HOLDFAST_STORE=sqlite:own.db {NIGHTLY[scheduler]}")
+    assert code == 69 and "a shared store is required" in output and not fleet.started()
+
+
+def test_the_night_outlasts_a_pause_of_the_store(fleet):
+    fleet.sh("redis-cli -u redis://locks.example CLIENT PAUSE 3000")
+    assert fleet.complete("a", NIGHTLY["cron"]) == (0, "output of a\n")
