@@ -6,15 +6,19 @@
 
 #include <holdfast/guard.h>
 
+#include "common/duration.h"
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/log.h"
 #include "common/option.h"
 #include "common/subcommands.h"
 
+#define SILENCE_MAX_MS 86400000
+
 struct request {
-    bool         guards;
-    const char  *except; /* the names that exist already, or NULL */
+    bool         guards, uninstall;
+    int          take_over_s; /* 0: the setting stays */
+    const char  *except;      /* the names that exist already, or NULL */
     bool         no_delimiter;
     bool         has_details; /* an option that belongs to --protect was given */
     hf_rule      rule;
@@ -105,6 +109,57 @@ static void print_mysql_guards(const char *except, struct script *script)
     print_statement(hf_guard_statement("mysql", "restore_wait"), script);
 }
 
+static void print_take_over(int seconds, const char *dialect, struct script *script)
+{
+    char statement[64];
+
+    snprintf(statement, sizeof statement,
+             is_dialect(dialect, "mysql") ? "CALL holdfast_take_over(%d)"
+                                          : "DO 'BEGIN PERFORM holdfast_take_over(%d); END'",
+             seconds);
+    print_statement(statement, script);
+}
+
+/* Drops each object of this type that the schema creates. */
+static void print_drops(const char *type, const char *dialect, struct script *script)
+{
+    const char *sql;
+    char        created[16], name[65], drop[128];
+
+    for (size_t i = 0; (sql = hf_guard_schema(dialect, i)) != NULL; i++) {
+        sql = strstr(sql, "CREATE ");
+        if (sql == NULL || sscanf(sql, "CREATE %15s IF NOT EXISTS %64[a-z0-9_]", created, name) != 2 ||
+            strcmp(created, type) != 0)
+            continue;
+        snprintf(drop, sizeof drop, "DROP %s IF EXISTS %s", created, name);
+        print_statement(drop, script);
+    }
+}
+
+static int print_uninstall(const struct request *request, const char *dialect)
+{
+    struct script script = script_for(request, dialect);
+
+    if (request->except != NULL || request->take_over_s != 0 || hf_guard_schema(dialect, 0) == NULL)
+        return log_usage("schema", "--uninstall is for mysql, postgresql and sqlite, without --except and --take-over");
+    puts("-- WARNING: work that is done could run again after this script, because it deletes all marks.\n"
+         "-- It removes the guards too, so a holder that has lost its lock can write again. Stop their users first.\n");
+    if (is_dialect(dialect, "postgresql")) {
+        print_statement(hf_guard_statement(dialect, "uninstall"), &script);
+    } else if (is_dialect(dialect, "mysql")) {
+        print_statement(hf_guard_statement(dialect, "limit_wait"), &script);
+        print_statement(hf_guard_statement(dialect, "uninstall"), &script);
+        print_statement("CALL holdfast_uninstall()", &script);
+        print_statement("DROP PROCEDURE holdfast_uninstall", &script);
+        print_drops("PROCEDURE", dialect, &script);
+        print_statement(hf_guard_statement(dialect, "restore_wait"), &script);
+    } else {
+        print_drops("TABLE", dialect, &script);
+        print_drops("VIEW", dialect, &script);
+    }
+    return end_script(&script);
+}
+
 static int print_guards(const struct request *request, const char *dialect)
 {
     const char   *guard = hf_guard_statement(dialect, "guard"), *statement;
@@ -112,6 +167,8 @@ static int print_guards(const struct request *request, const char *dialect)
 
     if (guard == NULL)
         return log_usage("schema", "no guards for '%s'; one of: mysql, postgresql, sqlite, redis", dialect);
+    if (request->take_over_s != 0 && !is_dialect(dialect, "mysql") && !is_dialect(dialect, "postgresql"))
+        return log_usage("schema", "only mysql and postgresql have take-over");
     if (hf_guard_schema(dialect, 0) == NULL)
         puts(guard);
     else if (is_dialect(dialect, "mysql"))
@@ -119,6 +176,8 @@ static int print_guards(const struct request *request, const char *dialect)
     else
         for (size_t i = 0; (statement = hf_guard_schema(dialect, i)) != NULL; i++)
             print_statement(statement, &script);
+    if (request->take_over_s != 0)
+        print_take_over(request->take_over_s, dialect, &script);
     return end_script(&script);
 }
 
@@ -147,12 +206,16 @@ static int print_request(const struct request *request, const char *dialect)
 {
     if (request->except != NULL && !(request->guards && is_dialect(dialect, "mysql")))
         return log_usage("schema", "--except is only for --guards mysql");
+    if ((request->take_over_s != 0 || request->uninstall) && !request->guards)
+        return log_usage("schema", "--take-over and --uninstall need --guards");
     if (request->rule.table != NULL && request->guards)
         return log_usage("schema", "--guards and --protect each need a call of their own");
     if (request->rule.table != NULL)
         return print_protection(request, dialect);
     if (request->has_details)
         return log_usage("schema", "--lock, --column, --operations and --mode need --protect TABLE");
+    if (request->uninstall)
+        return print_uninstall(request, dialect);
     return request->guards ? print_guards(request, dialect) : print_store(usual_name(dialect));
 }
 
@@ -176,12 +239,28 @@ static int take_once(const char **value, const char *option)
     return -1;
 }
 
+static int take_silence(struct request *request)
+{
+    int64_t silence_ms;
+
+    if (!duration_parse(optarg, &silence_ms) || silence_ms < 1000 || silence_ms > SILENCE_MAX_MS ||
+        silence_ms % 1000 != 0)
+        return log_usage("schema", "--take-over takes whole seconds from 1s to 1d, such as 30s, not '%s'", optarg);
+    request->take_over_s = (int)(silence_ms / 1000);
+    return -1;
+}
+
 static int take_option(struct request *request, int option)
 {
-    request->has_details |= option != 'g' && option != 'e' && option != 'p' && option != 'n';
+    request->has_details |= strchr("lcom", option) != NULL;
     switch (option) {
     case 'g':
         request->guards = true;
+        return -1;
+    case 't':
+        return take_silence(request);
+    case 'u':
+        request->uninstall = true;
         return -1;
     case 'e':
         return take_once(&request->except, "--except");
@@ -212,6 +291,8 @@ static int parse(struct request *request, int argc, char **argv)
 {
     static const struct option options[] = {
         {"guards", no_argument, NULL, 'g'},
+        {"take-over", required_argument, NULL, 't'},
+        {"uninstall", no_argument, NULL, 'u'},
         {"except", required_argument, NULL, 'e'},
         {"no-delimiter", no_argument, NULL, 'n'},
         {"protect", required_argument, NULL, 'p'},

@@ -60,12 +60,16 @@ BEGIN
 END
 ----
 -- Fails if the tables were dropped, unless the table holdfast_afresh allows new ones. Once they exist, it drops that table.
+--
+-- This procedure and holdfast_take_over have changed since 0.7.0. The name of their first variable makes the doctor of that
+-- release take them for those of another release, and not for damaged ones.
 CREATE PROCEDURE IF NOT EXISTS holdfast_check_marks()
 SQL SECURITY INVOKER
 BEGIN
+    DECLARE `X''` INT;
     DECLARE was_installed, is_afresh, has_tables BOOLEAN;
     DECLARE EXIT HANDLER FOR 1146 SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 31014, MESSAGE_TEXT =
-        'holdfast LK014: holdfast_done or holdfast_guards was dropped; restore it, or start afresh: CREATE TABLE holdfast_afresh (id int)';
+        'holdfast LK014: one of its tables was dropped; restore it, or start afresh: CREATE TABLE holdfast_afresh (id int PRIMARY KEY)';
 
     -- In this order, another installer's steps between the queries do no harm.
     SELECT COUNT(*) > 0 INTO was_installed FROM information_schema.routines
@@ -633,6 +637,7 @@ END
 CREATE PROCEDURE IF NOT EXISTS holdfast_take_over(silence_s DOUBLE)
 SQL SECURITY INVOKER
 BEGIN
+    DECLARE `X''` INT;
     DECLARE present_s INT;
     DECLARE own_wait BIGINT DEFAULT @@lock_wait_timeout;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET lock_wait_timeout = own_wait; RESIGNAL; END;
@@ -642,7 +647,7 @@ BEGIN
     END IF;
     CALL holdfast_silence(present_s);
     IF silence_s = 0 AND present_s > 0 THEN
-        DELETE FROM holdfast_take_over;
+        DELETE FROM holdfast_take_over WHERE id = 1;
         BEGIN
             DECLARE CONTINUE HANDLER FOR 1205 BEGIN END; -- a transaction has the table in use, but an empty one ends nothing
             SET lock_wait_timeout = 2;

@@ -36,7 +36,7 @@ static bool begins_with(const char *sql, const char *word)
     return strncmp(sql, word, strlen(word)) == 0;
 }
 
-/* Releases word LK002 differently, and an installation keeps the routine or trigger that it finds. */
+/* Releases word LK002 and LK014 differently, and an installation keeps the routine or trigger that it finds. */
 static size_t advice_length(const char *sql)
 {
     if (begins_with(sql, "'LK002', ") || begins_with(sql, "'holdfast LK002: ")) {
@@ -44,13 +44,15 @@ static size_t advice_length(const char *sql)
 
         return end == NULL ? 0 : (size_t)(end - sql) + strspn(end, ".md')");
     }
-    return 0;
+    return begins_with(sql, "holdfast LK014: ") ? strcspn(sql, "'") : 0;
 }
 
 /* The length of what does not count at the start of `sql`. MariaDB takes a comment that begins with M! for code. */
 static size_t filler_length(const char *sql, bool is_mariadb)
 {
-    static const char *const fillers[] = {"_ascii", "_binary", "_utf8mb4", "/*M!", "*/"};
+    /* The procedures of 0.7.0 lack the last two. */
+    static const char *const fillers[] = {"_ascii",      "_binary", "_utf8mb4", "/*M!", "*/", "DECLARE `X''` INT;",
+                                          "WHERE id = 1"};
 
     if (begins_with(sql, "-- "))
         return strcspn(sql, "\n");

@@ -192,10 +192,11 @@ DECLARE
     own_role text := current_setting('role');
     other    record;
 BEGIN
-    -- The right to end a session belongs to the account that has logged in, and not to the role of a SET ROLE.
+    -- The right to end a session belongs to the account that has logged in, and not to the role of a SET ROLE. Only a
+    -- role that may guard borrows it, because PostgREST lets anybody call this function under such a role.
     PERFORM pg_stat_clear_snapshot();
     PERFORM set_config('role', 'none', true) FROM pg_stat_activity
-    WHERE pid = blocker AND usename = session_user AND own_role <> 'none';
+    WHERE pid = blocker AND usename = session_user AND own_role <> 'none' AND has_table_privilege('holdfast_guards', 'UPDATE');
     SELECT * INTO other FROM pg_stat_activity WHERE pid = blocker;
     IF other.state = 'disabled' THEN
         obstacle := 'cannot be watched, because track_activities is off';

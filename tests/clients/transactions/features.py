@@ -88,7 +88,7 @@ def install_after_a_drop(trial):
     outcomes = [worker(command="install") for _ in range(2)]
     trial.database("CREATE TABLE holdfast_afresh (id int)")
     worker(command="install").require_ok()
-    if not all(each.code == "HF_ETRANSACTION" and "holdfast_afresh (id int)" in each.text for each in outcomes):
+    if not all(each.code == "HF_ETRANSACTION" and "holdfast_afresh (id int" in each.text for each in outcomes):
         raise Wrong(f"the marks were dropped, and the installations gave {outcomes}")
     worker(trial.key).require_ok()
 

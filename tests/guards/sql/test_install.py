@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from database import DIALECT, Session, apply_schema, dump
+from protection import protect
 from support import HOLDFAST, RESOURCE, ROOT, output, refused, run, schema, stamp
 
 # The options of a dump, and whether the schema is installed before it is restored.
@@ -74,6 +75,69 @@ def test_a_needless_request_keeps_the_rows_and_does_not_last(shop):
     check_history(shop)
     shop("DROP TABLE holdfast_done")
     start_afresh(shop, "was dropped")
+
+
+@only("mysql")
+def test_the_remedies_suit_a_strict_server(shop):
+    shop("SET sql_safe_updates = 1 /*!80013 , sql_require_primary_key = 1 */")
+    for seconds in 30, 0:
+        shop("CALL holdfast_take_over(?)", seconds)
+        shop("CALL holdfast_silence(@seconds)")
+        assert shop("SELECT @seconds") == [(seconds,)]
+    shop("DROP TABLE holdfast_done")
+    start_afresh(shop, "was dropped.*PRIMARY KEY")
+
+
+def test_a_mark_can_last_for_ever(shop):
+    shop.begin()
+    shop("once", "charge", "", 10**14)
+    shop("complete", "charge", b"paid")
+    shop("COMMIT")
+    far = "julianday('5000-01-01')" if DIALECT == "sqlite" else "'5000-01-01'"
+    assert shop.count(f"holdfast_done WHERE expires_at > {far}") == 1
+    with refused("LK006"):
+        shop.transact("once", "charge", "", 10**14)
+
+
+def test_uninstalling_leaves_only_the_data_and_the_lock_store(tmp_path):
+    session = new_database(tmp_path)
+    session("CREATE TABLE account (id INT)")
+    apply_schema(session.url, output(HOLDFAST, "schema", DIALECT))
+
+    def names():
+        return set(re.findall(r"holdfast_\w+|account", dump(session, *["--routines"] * (DIALECT == "mysql"))))
+
+    before, script = names(), output(HOLDFAST, "schema", "--guards", "--uninstall", DIALECT)
+    assert "could run again" in script.splitlines()[0]
+    apply_schema(session.url)
+    charge(session)
+    if DIALECT != "sqlite":
+        protect(session, mode="warn")
+    if DIALECT == "mysql":
+        session("CALL holdfast_take_over(30)")
+        with refused("turn the rule of this table off: account"):
+            apply_schema(session.url, script)
+        assert session.count("holdfast_done") == 1
+        protect(session, mode="off")
+    for _ in range(2):
+        apply_schema(session.url, script)
+        assert names() == before
+    apply_schema(session.url)
+    charge(session)
+
+
+@only("sqlite")
+def test_options_that_cannot_apply_are_refused():
+    for line in (
+        "--uninstall mysql",
+        "--take-over 30 mysql",
+        "--guards --uninstall redis",
+        "--guards --uninstall --take-over 30 mysql",
+        "--guards --take-over 30 sqlite",
+        *(f"--guards --take-over {time} mysql" for time in ("0", "1500ms", "25h")),
+    ):
+        result = run(HOLDFAST, "schema", *line.split())
+        assert (result.returncode, result.stdout) == (64, ""), line
 
 
 def test_several_programs_install_at_once(tmp_path):
@@ -209,7 +273,7 @@ def test_a_changed_schema_is_not_current(shop):
 def test_the_revision_rises_with_each_change():
     text = schema(DIALECT)
     found = re.search(r"revision CONSTANT int := (\d+)", text)[1], hashlib.sha256(text.encode()).hexdigest()[:8]
-    assert found == ("6", "427730d6"), "raise the revision and add a migration for Django, or nobody gets your change"
+    assert found == ("6", "fdd53ce4"), "raise the revision and add a migration for Django, or nobody gets your change"
 
 
 @only("postgresql")

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from database import DIALECT, Session, apply_schema
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
-from support import output, refused, stamp
+from support import output, refused, run, stamp
 from test_install import new_database, start_afresh
 from test_lock import deposit
 from test_scopes import Scope, done
@@ -66,6 +66,14 @@ def test_the_loss_of_the_releases_tables_is_noticed(tmp_path: Path) -> None:
     apply_schema(session.url, output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT))
     session("DROP TABLE holdfast_done")
     start_afresh(session, "was dropped")
+
+
+def test_the_releases_doctor_accepts_a_new_schema(tmp_path: Path) -> None:
+    session = new_database(tmp_path)
+    apply_schema(session.url)
+    result = run(os.environ["HF_RELEASED"], "doctor", "--guards", session.url)
+    has_option = "--guards" in output(os.environ["HF_RELEASED"], "doctor", "--help")
+    assert result.returncode == (0 if has_option else 64), result.stdout
 
 
 def test_the_doctor_accepts_the_upgraded_schema(tmp_path: Path) -> None:
