@@ -4,6 +4,8 @@
 
 #include <getopt.h>
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/clock.h"
@@ -36,6 +38,9 @@ static const struct option long_options[] = {
     {"follow", no_argument, NULL, 'F'},
     {"deadlocks", no_argument, NULL, 'd'},
     {"guards", required_argument, NULL, 'G'},
+    {"production", no_argument, NULL, 'P'},
+    {"no-store", no_argument, NULL, 'N'},
+    {"accept", required_argument, NULL, 'A'},
     {"wait", required_argument, NULL, 'w'},
     {"conflict-exit-code", required_argument, NULL, 'E'},
     {"check", no_argument, NULL, 'C'},
@@ -49,6 +54,9 @@ static const struct option long_options[] = {
     {"c", required_argument, NULL, 'c'},
     {"f", no_argument, NULL, 'f'},
     {"fo", no_argument, NULL, 'F'},
+    {"no", no_argument, NULL, 'M'},
+    {"no-", no_argument, NULL, 'M'},
+    {"p", no_argument, NULL, 'p'},
     {"s", required_argument, NULL, 'S'},
     {"st", required_argument, NULL, 'S'},
     {NULL, 0, NULL, 0},
@@ -83,6 +91,20 @@ static int parse_guards(struct admin_options *options)
         return log_usage(options->subcommand, "--guards takes the URL of one database, such as postgresql://host/shop");
     options->guards = secret_take(optarg);
     return options->guards != NULL ? -1 : CODE_SYSTEM;
+}
+
+/* The lists of several --accept add up. */
+static int parse_accept(struct admin_options *options)
+{
+    char *all;
+
+    if (*optarg == '-')
+        return log_usage(options->subcommand, "--accept takes the topics of findings, such as appendfsync,sessions");
+    if (asprintf(&all, "%s,%s", options->accepted != NULL ? options->accepted : "", optarg) < 0)
+        return log_errno("cannot start");
+    free(options->accepted);
+    options->accepted = all;
+    return -1;
 }
 
 static int parse_job_option(struct admin_options *options, int option)
@@ -120,6 +142,8 @@ static int parse_option(struct admin_options *options, int option, const char *a
         return log_usage(options->subcommand, "%s has no such option", options->subcommand);
     if (option == 'G')
         return parse_guards(options);
+    if (option == 'A')
+        return parse_accept(options);
     if (option == 'l')
         return parse_lease(options);
     if (option == 'w')
@@ -132,6 +156,8 @@ static int parse_option(struct admin_options *options, int option, const char *a
     options->stamp = options->stamp || option == 's';
     options->follow = options->follow || option == 'F';
     options->deadlocks = options->deadlocks || option == 'd';
+    options->production = options->production || option == 'P';
+    options->no_store = options->no_store || option == 'N';
     options->json = options->json || option == 'j';
     options->names = options->names || option == 'n' || option == '0';
     options->null = options->null || option == '0';
@@ -207,9 +233,10 @@ int admin_main(const struct admin_command *command, int argc, char **argv)
     if (code < 0)
         code = open_store(&client, &options);
     secret_free(options.store);
-    secret_free(options.guards);
     if (code < 0)
         code = command->run(client, &options);
+    secret_free(options.guards);
+    free(options.accepted);
     hf_close(client, 0);
     return exit_codes_apply(&options.codes, code);
 }

@@ -31,6 +31,10 @@ struct admin_options {
     bool              yes;
     bool              polite;
 
+    /* doctor */
+    bool  production, no_store;
+    char *accepted; /* topics, with commas between them */
+
     /* jobs */
     bool        check, expect, forget;
     const char *every, *zone, *schedule;
@@ -39,7 +43,8 @@ struct admin_options {
 
 /* Fills *options. Returns -1 to continue, or an exit code. `allowed` has a letter for each accepted option: j(son),
  * n(ames), 0 (null), c(laim), y(es), p(olite), m(arks), M (no marks), l(ease), f(ence), s(tamp), w(ait), E,
- * F(ollow), d(eadlocks), C(heck), x (expect), g (forget), e(very), z(one), o(ffset), u (schedule), G(uards). */
+ * F(ollow), d(eadlocks), C(heck), x (expect), g (forget), e(very), z(one), o(ffset), u (schedule), G(uards),
+ * P(roduction), N (no store), A(ccept). */
 int admin_parse(struct admin_options *options, int argc, char **argv, const char *allowed, void (*help)(void));
 
 /* Returns true, after a pause, if the status is a failure that may pass and -w allows another try. */

@@ -7,6 +7,7 @@
 #include <holdfast/guard.h>
 
 #include "admin/admin.h"
+#include "admin/production.h"
 #include "common/deadlock.h"
 #include "common/exit.h"
 #include "common/help.h"
@@ -15,39 +16,57 @@
 #include "common/subcommands.h"
 #include "common/table.h"
 
+/* Only --production has the first column. */
 static const struct table_column columns[] = {
-    {"STATE", TABLE_TEXT}, {"TOPIC", TABLE_TEXT}, {"WHAT IT MEANS", TABLE_PROSE}};
-static const struct table_column keys[] = {{"severity", TABLE_TEXT}, {"topic", TABLE_TEXT}, {"text", TABLE_TEXT}};
+    {"PART", TABLE_TEXT}, {"STATE", TABLE_TEXT}, {"TOPIC", TABLE_TEXT}, {"WHAT IT MEANS", TABLE_PROSE}};
+static const struct table_column keys[] = {
+    {"part", TABLE_TEXT}, {"severity", TABLE_TEXT}, {"topic", TABLE_TEXT}, {"text", TABLE_TEXT}};
 
-#define COUNT 3
+#define COUNT 4
 
 struct report {
-    bool         json, deadlocks;
-    int64_t      found;
-    int64_t      dangers;
-    struct table table;
+    const struct admin_options *options;
+    const char                 *part;
+    int64_t                     found;
+    int64_t                     dangers;
+    struct table                table;
 };
 
-static const char *severity_name(int severity, bool json)
+/* Takes ownership of the topic and the text. */
+static void add_row(struct report *report, const char *state, char *topic, char *text)
 {
-    if (severity == HF_DANGER)
-        return json ? "danger" : "DANGER";
-    return severity == HF_NOTABLE ? "note" : "fine";
+    if (report->options->production)
+        table_row(&report->table, (char *[]){strdup(report->part), strdup(state), topic, text});
+    else
+        table_row(&report->table, (char *[]){strdup(state), topic, text});
+}
+
+static bool is_danger(const hf_finding *finding, bool production)
+{
+    return finding->severity == HF_DANGER ||
+           (finding->severity == HF_NOTABLE && production && production_forbids(finding->topic));
+}
+
+/* Returns the finding's state, and counts it. */
+static const char *judge(const hf_finding *finding, struct report *report)
+{
+    report->found++;
+    if (!is_danger(finding, report->options->production))
+        return finding->severity == HF_NOTABLE ? "note" : "fine";
+    if (topic_is_among(finding->topic, report->options->accepted))
+        return "accepted";
+    report->dangers++;
+    return report->options->json ? "danger" : "DANGER";
 }
 
 static bool add(const hf_finding *finding, void *arg)
 {
     struct report *report = arg;
-    bool           json = report->json;
-    char          *cells[COUNT] = {
-                 strdup(severity_name(finding->severity, json)),
-                 cell_text(finding->topic, strnlen(finding->topic, sizeof(finding->topic)), json),
-                 cell_text(finding->text, strnlen(finding->text, sizeof(finding->text)), json),
-    };
+    bool           json = report->options->json;
 
-    report->found++;
-    report->dangers += finding->severity == HF_DANGER;
-    table_row(&report->table, cells);
+    add_row(report, judge(finding, report),
+            cell_text(finding->topic, strnlen(finding->topic, sizeof(finding->topic)), json),
+            cell_text(finding->text, strnlen(finding->text, sizeof(finding->text)), json));
     return true;
 }
 
@@ -59,21 +78,28 @@ static int check_deadlocks(hf_client *client, struct report *report, hf_error *e
     if (status == HF_OK && text == NULL)
         add(&(hf_finding){HF_FINE, "deadlocks", "no cycle among the waiters that the store lists"}, report);
     if (text != NULL)
-        table_row(&report->table, (char *[]){strdup("note"), strdup("deadlocks"), text});
+        add_row(report, "note", strdup("deadlocks"), text);
     return status;
 }
 
 static void add_origin(const hf_client *client, struct report *report)
 {
-    const char *origin = store_origin().name;
-    hf_finding  finding = {HF_FINE, "origin", ""};
+    const char *origin = store_origin().name, *url = hf_client_url(client);
+    bool        is_local = strncmp(url, "sqlite:", 7) == 0 || strncmp(url, "memory:", 7) == 0;
+    hf_finding  finding = {HF_NOTABLE, "origin", ""};
 
-    if (origin != NULL)
-        snprintf(finding.text, sizeof(finding.text), "%s names the store %s", origin, hf_client_url(client));
-    else
+    if (origin == NULL) {
         snprintf(finding.text, sizeof(finding.text),
                  "neither --store, HOLDFAST_STORE nor /etc/holdfast/store names a store, so this user's local default "
-                 "applies");
+                 "applies, which excludes no other machine; name your server there%s",
+                 report->options->guards != NULL ? ", or pass --no-store if you use none" : "");
+    } else if (is_local && report->options->production) {
+        snprintf(finding.text, sizeof(finding.text), "%s names a store that excludes no other machine: %s", origin,
+                 url);
+    } else {
+        finding.severity = HF_FINE;
+        snprintf(finding.text, sizeof(finding.text), "%s names the store %s", origin, url);
+    }
     add(&finding, report);
 }
 
@@ -89,63 +115,73 @@ static int print_findings(struct report *report, int status, const hf_error *err
     return report->dangers == 0 ? CODE_OK : CODE_DANGER;
 }
 
-static int check_store(hf_client *client, struct report *report)
+static int check_store(hf_client *client, struct report *report, hf_error *err)
 {
-    hf_error err;
-    int      status = hf_check(client, add, report, &err);
-
+    report->part = "store";
+    if (store_origin().empty_variable)
+        add(&(hf_finding){HF_DANGER, "environment", STORE_EMPTY_TEXT}, report);
+    int status = hf_check(client, add, report, err);
     if (status == HF_OK || report->found > 0)
         add_origin(client, report);
-    if (status == HF_OK && report->deadlocks)
-        status = check_deadlocks(client, report, &err);
-    int code = print_findings(report, status, &err);
-    if (code != CODE_DANGER)
-        return code;
-    char *store = store_describe(client);
-    log_message("%lld finding%s locks in store %s", (long long)report->dangers,
-                report->dangers == 1 ? " endangers" : "s endanger", store != NULL ? store : "?");
-    free(store);
-    return CODE_DANGER;
+    return status == HF_OK && report->options->deadlocks ? check_deadlocks(client, report, err) : status;
 }
 
+static int check_guards(struct report *report, hf_error *err)
+{
+    report->part = "database";
+    return hf_check_guards(report->options->guards, report->options->timeout_ms, add, report, err);
+}
+
+static void log_dangers(const hf_client *client, const struct report *report)
+{
+    long long   count = report->dangers;
+    const char *verb = count == 1 ? " endangers" : "s endanger";
+    char       *store = store_describe(client);
+
+    if (report->options->production)
+        log_message("not ready: %lld finding%s production; mend each danger, or pass --accept TOPIC", count, verb);
+    else if (client == NULL)
+        log_message("%lld finding%s guarded work in this database", count, verb);
+    else
+        log_message("%lld finding%s locks in store %s", count, verb, store != NULL ? store : "?");
+    free(store);
+}
+
+/* Without a client, it checks no store. */
 static int doctor(hf_client *client, const struct admin_options *options)
 {
-    struct report report = {.json = options->json, .deadlocks = options->deadlocks};
-
-    table_begin(&report.table, "findings", options->json ? keys : columns, COUNT, options->json);
-    if (store_origin().empty_variable)
-        add(&(hf_finding){HF_DANGER, "environment", STORE_EMPTY_TEXT}, &report);
-    int code = check_store(client, &report);
-    table_end(&report.table);
-    return code;
-}
-
-static int check_guards(const struct admin_options *options)
-{
-    struct report report = {.json = options->json};
+    struct report report = {.options = options};
+    size_t        first = options->production ? 0 : 1;
     hf_error      err;
 
-    table_begin(&report.table, "findings", options->json ? keys : columns, COUNT, options->json);
-    int code = print_findings(&report, hf_check_guards(options->guards, options->timeout_ms, add, &report, &err), &err);
+    table_begin(&report.table, "findings", (options->json ? keys : columns) + first, COUNT - first, options->json);
+    int status = client != NULL ? check_store(client, &report, &err) : HF_OK;
+    if (status == HF_OK && options->guards != NULL)
+        status = check_guards(&report, &err);
+    int code = print_findings(&report, status, &err);
     table_end(&report.table);
     if (code == CODE_DANGER)
-        log_message("%lld finding%s guarded work in this database", (long long)report.dangers,
-                    report.dangers == 1 ? " endangers" : "s endanger");
+        log_dangers(client, &report);
     return code;
 }
 
-/* With --guards, the command ends here, before a store is opened. */
+/* A check of the database alone ends here, before a store is opened. */
 static int check(struct admin_options *options)
 {
     if (options->operand != NULL)
         return log_usage("doctor",
                          "doctor takes no name: it examines the whole store, or with --guards URL a database");
-    if (options->guards != NULL && (options->store != NULL || options->deadlocks))
-        return log_usage("doctor", "--guards checks no store, so --store and --deadlocks need a call of their own");
-    return options->guards != NULL ? check_guards(options) : -1;
+    if (options->no_store && (options->guards == NULL || options->store != NULL || options->deadlocks))
+        return log_usage("doctor", "--no-store needs --guards URL, and excludes --store and --deadlocks");
+    if (options->guards == NULL || (options->production && !options->no_store))
+        return -1;
+    if (options->store != NULL || options->deadlocks)
+        return log_usage(
+            "doctor", "--guards checks no store, so --store and --deadlocks need --production or a call of their own");
+    return doctor(NULL, options);
 }
 
 int doctor_main(int argc, char **argv)
 {
-    return admin_main(&(struct admin_command){"jdG", help_doctor, check, doctor}, argc, argv);
+    return admin_main(&(struct admin_command){"jdGPNA", help_doctor, check, doctor}, argc, argv);
 }

@@ -52,7 +52,8 @@ _holdfast_takes_value()
             --seconds | --queue | --keep | --tries | --request | --request-file | --request-text | --metrics-dir | \
             --sort | --interval | --output | --top | --depth | --separators | --label | --every | --zone | --offset | \
             --server-timeout | --period | --reload-signal | --reload-master | --probe-file | --sequence | --after | \
-            --count | --schedule | --except | --protect | --lock | --column | --operations | --mode) ;;
+            --count | --schedule | --except | --protect | --lock | --column | --operations | --mode | --accept | \
+            --take-over) ;;
         --guards) [[ $subcommand == doctor ]] ;;
         --stamp) [[ $subcommand == guard ]] ;;
         *) return 1 ;;
@@ -142,13 +143,16 @@ _holdfast()
         unlock) options+=' --wait --conflict-exit-code --timeout' ;;
         guard) options='--help --stamp' ;;
         serve | self-test) options='--help' ;;
-        schema) options='--help --guards --except --no-delimiter --protect --lock --column --operations --mode' ;;
+        schema)
+            options='--help --guards --take-over --uninstall --except --no-delimiter'
+            options+=' --protect --lock --column --operations --mode'
+            ;;
         ls) options+=' --json --marks --no-marks --names --null --timeout' ;;
         top) options+=' --once --sort --reverse --interval --marks --timeout' ;;
         metrics) options+=' --output --top --depth --separators --label --marks --schedule --no-jobs --timeout' ;;
         bench) options+=' --json --seconds --threads --timeout' ;;
         show) options+=' --follow --json --timeout' ;;
-        doctor) options+=' --deadlocks --guards --json --timeout' ;;
+        doctor) options+=' --deadlocks --guards --production --no-store --accept --json --timeout' ;;
         probe) options='--help --leader' ;;
         break) options+=' --claim --polite --yes --timeout' ;;
         *) return ;;

@@ -119,7 +119,7 @@ HF_API int hf_guard_triggers(const hf_rule *rule, hf_statement_fn *each, void *a
 
 /*
  * Examines the guards in the database that has your data, and calls `each` for every finding on the calling thread. It
- * connects by itself, with a URL like that of a store, and changes nothing. timeout_ms is for each reply; 0: 30,000.
+ * connects by itself, with a URL like that of a store, and commits nothing. timeout_ms is for each reply; 0: 30,000.
  *
  * Returns HF_OK, whatever was found, or a failure of hf_open().
  */

@@ -54,3 +54,16 @@ def test_a_local_store_can_be_refused(run, line):
     for store in [], ["--store", "memory:"], ["--store", "SQLite3:locks.db"]:
         done = run(subcommand, "--require-shared", *store, *rest)
         assert (done.returncode, done.stdout) == (69, "") and "a shared store is required" in done.stderr
+
+
+def test_the_local_default_is_noted_and_unfit_for_production(run):
+    def origin(*options):
+        done = run("doctor", "--json", "--accept", "environment", *options)
+        (state,) = (each["severity"] for each in json.loads(done.stdout)["findings"] if each["topic"] == "origin")
+        return done.returncode, state
+
+    assert origin() == (0, "note")
+    assert origin("--store", "sqlite:") == (0, "fine")
+    assert origin("--production") == origin("--production", "--store", "sqlite:") == (78, "danger")
+    assert origin("--production", "--accept", "origin") == (0, "accepted")
+    assert run("doctor", "--production", "--no-store").returncode == 64

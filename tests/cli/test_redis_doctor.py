@@ -26,8 +26,11 @@ def notes(redis):
 )
 def test_a_late_sync_is_noted(redis, setting, value, topic):
     assert topic not in notes(redis)
+    assert redis.run("doctor", "--production").code == 0
     redis.server.command("CONFIG", "SET", setting, value)
     assert "power failure" in notes(redis)[topic]
+    assert redis.run("doctor", "--production").code == 78
+    assert redis.run("doctor", "--production", "--accept", topic).code == 0
 
 
 def test_a_user_without_info_passes(redis):

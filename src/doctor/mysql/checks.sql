@@ -76,7 +76,7 @@ FROM holdfast_done WHERE LEFT(request, 15) = '#holdfast-open-' AND expires_at > 
 SELECT IF(COUNT(*), 'note', 'fine'), IF(COUNT(*), CONCAT('marks that are overdue by more than 2 days: ', COUNT(*)), 'no mark is overdue'),
        IF(COUNT(*), 'send CALL holdfast_prune() daily', '')
 FROM holdfast_done WHERE expires_at < UTC_TIMESTAMP() - INTERVAL 2 DAY
----- pruning
+---- pruning_guards
 -- This is a query of its own, because an application needs no right to this table. A refused guard can leave a row without a time.
 SELECT 'note', CONCAT('guards that are overdue by more than 2 days: ', COUNT(*)), 'send CALL holdfast_prune() daily'
 FROM holdfast_guards WHERE used_s BETWEEN 1 AND UNIX_TIMESTAMP() - 10 * 86400 HAVING COUNT(*) > 0
@@ -86,3 +86,43 @@ SELECT IF(@silence > 0, 'fine', 'note'),
           CONCAT(IF(@silence = 0, 'take-over is off', 'this account cannot take over'), ', so a dead or frozen holder can block a name for ',
                  COALESCE(/*M! NULLIF(@@global.idle_write_transaction_timeout, 0), NULLIF(@@global.idle_transaction_timeout, 0), */ @@global.wait_timeout), ' s')),
        IF(@silence = 0, 'turn it on with CALL holdfast_take_over(30)', '')
+---- idle
+-- MySQL has only the timeout that also closes the idle connections of a pool.
+SELECT IF(idle_s <= 600, 'fine', 'note'),
+       CONCAT('the server ends an idle transaction after ', idle_s, ' s', IF(idle_s <= 600, '', ', and the rows of a dead holder stay locked that long')),
+       CASE WHEN idle_s <= 600 THEN ''
+            WHEN 0 /*M! + 1 */ THEN 'put this setting into the configuration too, and send SET GLOBAL idle_transaction_timeout = 60'
+            ELSE 'let your pools replace idle connections within 4 minutes, and send SET PERSIST wait_timeout = 300' END
+FROM (SELECT COALESCE(/*M! NULLIF(@@global.idle_write_transaction_timeout, 0), NULLIF(@@global.idle_transaction_timeout, 0), */ @@global.wait_timeout) AS idle_s) settings
+---- anonymous
+-- An application's account sees only its own rights here.
+SELECT DISTINCT 'note', CONCAT('the anonymous account ', grantee, ' can read or change marks'), 'revoke its rights on this database'
+FROM (SELECT grantee, privilege_type FROM information_schema.user_privileges
+      UNION ALL SELECT grantee, privilege_type FROM information_schema.schema_privileges WHERE DATABASE() LIKE table_schema
+      UNION ALL SELECT grantee, privilege_type FROM information_schema.table_privileges WHERE table_schema = DATABASE() AND table_name = 'holdfast_done') grants
+WHERE SUBSTRING_INDEX(grantee, '@', 1) IN (QUOTE(''), QUOTE('PUBLIC')) AND privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE')
+---- rules_definers
+-- Only a write of the user's rows could try a trigger. The catalog leaves out the rights that come from a role.
+SELECT DISTINCT IF(is_there AND has_roles, 'note', 'danger'),
+       CONCAT(target, ': the DEFINER of the rule, ', definer, ', ',
+              IF(is_there, IF(has_roles, 'needs the right TRIGGER from a role, or', 'lacks the right TRIGGER, so'), 'is missing, so'), ' each write fails'),
+       'restore that account and its rights, or protect the table again with another'
+FROM (SELECT t.*,
+             EXISTS (SELECT 1 FROM mysql.user WHERE CAST(CONCAT(user, '@', host) AS BINARY) IN (CAST(definer AS BINARY), CONCAT(account, '@'))) AS is_there,
+             RIGHT(definer, 1) = '@'
+                 /*M! OR EXISTS (SELECT 1 FROM mysql.roles_mapping WHERE CAST(user AS BINARY) IN (account, 'PUBLIC')) */
+                 /*!80000 OR EXISTS (SELECT 1 FROM mysql.role_edges WHERE CAST(to_user AS BINARY) = account) OR @@mandatory_roles <> '' */ AS has_roles
+      FROM (SELECT CONVERT(event_object_table USING utf8mb4) AS target, CONVERT(definer USING utf8mb4) AS definer,
+                   CAST(REGEXP_REPLACE(definer, '@[^@]*$', '') AS BINARY) AS account
+            FROM information_schema.triggers
+            WHERE trigger_schema = DATABASE() AND LEFT(trigger_name, 16) IN ('holdfast_insert_', 'holdfast_update_', 'holdfast_delete_') AND definer <> '') t) definers
+WHERE NOT is_there
+   OR NOT EXISTS (SELECT 1 FROM mysql.user WHERE CAST(user AS BINARY) IN (account, 'PUBLIC') AND CAST(trigger_priv AS BINARY) = 'Y')
+      AND NOT EXISTS (SELECT 1 FROM mysql.db WHERE CAST(user AS BINARY) IN (account, 'PUBLIC', '') AND DATABASE() LIKE db AND trigger_priv = 'Y')
+      AND NOT EXISTS (SELECT 1 FROM mysql.tables_priv WHERE CAST(user AS BINARY) IN (account, 'PUBLIC') AND db = DATABASE()
+                                                        AND CAST(table_name AS BINARY) = CAST(target AS BINARY) AND FIND_IN_SET('Trigger', table_priv))
+---- rules_hidden_definers
+SELECT 'note', 'this account cannot see whether the DEFINER of each rule still has its rights', 'to check that, use an administrator''s account'
+FROM information_schema.triggers
+WHERE trigger_schema = DATABASE() AND LEFT(trigger_name, 16) IN ('holdfast_insert_', 'holdfast_update_', 'holdfast_delete_')
+  AND NOT CAST(definer AS BINARY) <=> CAST(CURRENT_USER() AS BINARY) LIMIT 1

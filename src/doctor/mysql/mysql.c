@@ -7,8 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "doctor/mysql/accounts.h"
 #include "doctor/shared/definitions.h"
 #include "doctor/shared/server.h"
+#include "doctor/shared/trial.h"
 #include "stores/mysql/connect.h"
 
 enum {
@@ -75,7 +77,8 @@ static void compare_body(hf__exam *exam, const hf__object *procedure, procedures
     if (body == NULL || body[0] == '\0')
         hf__names_add(&found->hidden, procedure->name);
     else if (!hf__is_same_sql(strstr(procedure->text, "BEGIN"), body))
-        hf__names_add(strstr(body, "X''") != NULL ? &found->older : &found->altered, procedure->name);
+        hf__names_add(strstr(body, "X''") != NULL && strstr(body, "`X''`") == NULL ? &found->older : &found->altered,
+                      procedure->name);
     free(body);
 }
 
@@ -124,19 +127,46 @@ static bool takes_over(hf__exam *exam)
     return hf__exam_try(exam, "SELECT @silence", hf__sql_number_row, &seconds) && seconds > 0;
 }
 
+static bool may_read(hf__exam *exam, const char *table)
+{
+    return error_of(exam, "SELECT 1 FROM", table, " WHERE FALSE") != TABLE_DENIED;
+}
+
+/* The driver's own level, READ COMMITTED, allows no write if the binary log has statements. It sends a batch that
+ * begins with ROLLBACK unchanged. */
+static void run_trials(hf__exam *exam, const procedures *found)
+{
+    hf__exam_try(exam, "ROLLBACK; SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ", NULL, NULL);
+    if (hf__try_guard(exam, found->denied_take_over.count == 0 ? "try_begin_v2" : "try_begin") &&
+        found->denied_locks.count == 0)
+        hf__try_lock(exam);
+}
+
 static void check_rights(hf__exam *exam, const procedures *found)
 {
-    bool reads_marks = error_of(exam, "SELECT 1 FROM", "holdfast_done", " WHERE FALSE") != TABLE_DENIED;
-
     hf__names_report(&found->denied, exam, HF_DANGER, "rights", "this account lacks EXECUTE on", "grant it");
     hf__names_report(&found->denied_take_over, exam, takes_over(exam) ? HF_DANGER : HF_NOTABLE, "rights",
                      "for take-over, this account lacks EXECUTE on", "grant it");
-    hf__names_report(&found->denied_locks, exam, HF_NOTABLE, "rights",
+    hf__names_report(&found->denied_locks, exam, HF_NOTABLE, "locks",
                      "for transaction locks, this account lacks EXECUTE on", "grant it");
-    if (!reads_marks)
+    if (!may_read(exam, "holdfast_done"))
         hf__report(&exam->findings, HF_DANGER, "rights", "this account lacks SELECT on holdfast_done; grant it");
-    else if (found->denied.count == 0)
-        hf__report(&exam->findings, HF_FINE, "rights", "this account may run guarded transactions");
+    else if (found->denied.count + found->missing.count + found->altered.count == 0)
+        run_trials(exam, found);
+}
+
+/* A replica need not be read-only. MySQL shows its sources only to an account that may read performance_schema. */
+static void check_sources(hf__exam *exam)
+{
+    static const char sql[] =
+        "SELECT 0 /*M! + variable_value FROM information_schema.global_status WHERE variable_name = 'SLAVES_RUNNING' */"
+        " /*!80000 + COUNT(*) FROM performance_schema.replication_applier_status"
+        " WHERE service_state = 'ON' AND channel_name NOT LIKE 'group_replication%' */";
+    int64_t sources = 0;
+
+    if (!exam->is_read_only && hf__exam_try(exam, sql, hf__sql_number_row, &sources) && sources > 0)
+        hf__report(&exam->findings, HF_NOTABLE, "replica",
+                   "this server replicates from another, whose holders its guards do not exclude; name the primary");
 }
 
 static void check(hf__exam *exam)
@@ -151,7 +181,15 @@ static void check(hf__exam *exam)
             find_procedure(exam, &object, &found);
     report_schema(exam, &found);
     check_rights(exam, &found);
+    check_sources(exam);
+    hf__my_check_definers(exam);
     hf__exam_run_rest(exam);
+    hf__my_check_sessions(exam);
+    if (may_read(exam, "holdfast_guards"))
+        hf__exam_run(exam, "pruning_guards");
+    else
+        hf__report(&exam->findings, HF_NOTABLE, "rights",
+                   "without SELECT on holdfast_guards, only marks show whether pruning is overdue");
 }
 
 static void examine(hf__exam *exam, const hf_url *url)

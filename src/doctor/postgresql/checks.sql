@@ -20,18 +20,19 @@ SELECT 'danger', format('the trigger %s of %s is disabled', tgname, tgrelid::reg
 FROM pg_trigger
 WHERE tgrelid IN ('holdfast_guards'::regclass, 'holdfast_done'::regclass) AND starts_with(tgname, 'holdfast_') AND tgenabled IN ('D', 'R')
 ---- rights
-SELECT CASE count(*) WHEN 0 THEN 'fine' ELSE 'danger' END,
-       current_user || coalesce(' lacks ' || array_to_string((array_agg(needed))[1:6], ', '), ' may run guarded transactions')
-                    || CASE WHEN count(*) > 6 THEN format(' and %s more', count(*) - 6) ELSE '' END,
-       CASE count(*) WHEN 0 THEN '' ELSE 'grant that' END
+-- The trial names only the first right that it misses. It also meets no refusal, and writes to no protected table.
+SELECT 'danger', current_user || ' lacks ' || array_to_string((array_agg(needed))[1:6], ', ')
+                              || CASE WHEN count(*) > 6 THEN format(' and %s more', count(*) - 6) ELSE '' END, 'grant that'
 FROM (SELECT privilege || ' on ' || name
       FROM unnest('{holdfast_guards,holdfast_done}'::text[]) name, unnest('{SELECT,INSERT,UPDATE}'::text[]) privilege
       WHERE NOT has_table_privilege(name, privilege)
       UNION ALL
       SELECT 'EXECUTE on holdfast_' || name
       FROM unnest('{open,close,guard,join,open_mark,close_mark,mark_name,refuse,alone_at,is_recent,has_read,limit_wait,ms_since}'::text[]
-                  || ARRAY(SELECT 'may_write' FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_unguarded') LIMIT 1)) name
+                  || ARRAY(SELECT name FROM unnest('{may_write,may_update,has_columns}'::text[]) name WHERE to_regproc('holdfast_' || name) IN (
+                               SELECT refobjid FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND refclassid = 'pg_proc'::regclass))) name
       WHERE NOT has_function_privilege(to_regproc('holdfast_' || name), 'EXECUTE')) missing (needed)
+HAVING count(*) > 0
 ---- rights
 SELECT 'danger', format('row-level security hides all rows of %s from %s', c.oid::regclass, current_user), 'disable it, or add a policy'
 FROM pg_class c WHERE oid IN ('holdfast_guards'::regclass, 'holdfast_done'::regclass) AND row_security_active(oid)
@@ -104,7 +105,7 @@ FROM (SELECT FROM holdfast_done WHERE expires_at < now() - interval '2 days'
 ---- holders
 -- The driver changes these settings for its own session, and reset_val has what other sessions get. 0 stands for the
 -- kernel's keepalive, for which this assumes the defaults of Linux.
-SELECT CASE WHEN takes_over OR idle_s > 0 THEN 'fine' ELSE 'note' END,
+SELECT CASE WHEN takes_over THEN 'fine' ELSE 'note' END,
        CASE WHEN takes_over THEN format('take-over is on, so a dead or frozen holder blocks its name for %s s, or until its lease ends if that is later', silence_s)
             WHEN idle_s > 0 THEN format('%s, but the server ends the transaction of a dead or frozen holder after %s s', why, idle_s)
             ELSE format('%s, so a dead machine can block a name for about %s s, and a frozen process for ever', why, keepalive_s) END,
@@ -116,3 +117,25 @@ LATERAL (SELECT (SELECT substring(prosrc FROM '[0-9]+')::int FROM pg_proc WHERE 
                     + coalesce((s->>'tcp_keepalives_interval')::bigint, 75) * coalesce((s->>'tcp_keepalives_count')::int, 9) AS keepalive_s) times,
 LATERAL (SELECT silence_s > 0 AND s->>'track_activities' = 'on' AS takes_over,
                 CASE WHEN silence_s > 0 THEN 'take-over cannot watch sessions' ELSE 'take-over is off' END AS why) take_over
+---- sessions
+-- A superuser is taken for an administrator. So is the tables' owner, unless it is connected to this database.
+SELECT 'note', format('take-over cannot end the sessions of %s, which may hold locks too', left(string_agg(rolname, ', ' ORDER BY rolname), 80)),
+       format('send GRANT pg_signal_backend, pg_read_all_stats TO %I', current_user)
+FROM pg_roles r JOIN pg_class c ON c.oid = 'holdfast_guards'::regclass
+WHERE rolcanlogin AND NOT rolsuper AND has_table_privilege(r.oid, c.oid, 'UPDATE') AND rolname <> session_user AND NOT pg_has_role(r.oid, 'USAGE')
+  AND NOT (pg_has_role('pg_signal_backend', 'USAGE') AND pg_has_role('pg_read_all_stats', 'USAGE'))
+  AND (NOT pg_has_role(r.oid, relowner, 'USAGE') OR r.oid IN (SELECT usesysid FROM pg_stat_activity WHERE datname = current_database()))
+HAVING count(*) > 0
+---- sessions
+-- Only a guard that must wait calls these, so the trial does not.
+SELECT 'note', format('for take-over, %s lacks EXECUTE on %s', current_user, string_agg('holdfast_' || name, ', ')), 'grant it'
+FROM unnest('{await_name,earlier_holder,end_if_silent,lock_until,has_room,pass_unannounced}'::text[]) name
+WHERE NOT has_function_privilege(to_regproc('holdfast_' || name), 'EXECUTE') HAVING count(*) > 0
+---- idle
+SELECT CASE WHEN idle_s <= 600 THEN 'fine' ELSE 'note' END,
+       coalesce('the server ends an idle transaction after ' || idle_s || ' s',
+                'nothing limits an idle transaction, so the rows of a dead holder can stay locked for hours'),
+       CASE WHEN idle_s <= 600 THEN '' ELSE format('send ALTER ROLE %I IN DATABASE %I SET idle_in_transaction_session_timeout = ''60s''',
+                                                   session_user, current_database()) END
+FROM (SELECT ceil(min(nullif(reset_val, '0')::int) / 1000.0) AS idle_s FROM pg_settings
+      WHERE name IN ('idle_in_transaction_session_timeout', 'transaction_timeout')) settings

@@ -19,10 +19,24 @@ static int query(hf__exam *exam, const char *sql, hf__sql_row_fn *row, void *arg
     hf__reply     reply = {.row = row, .arg = arg};
     int           status = self->driver->exchange(self->conn, sql, strlen(sql), deadline_us, &reply, &exam->err);
 
-    if (status == HF_EREFUSED) /* the driver may have begun a transaction */
+    exam->was_blocked = reply.error_class == HF__ERROR_RETRY;
+    if (status == HF_EREFUSED || exam->was_blocked) /* the driver may have begun a transaction */
         self->driver->exchange(self->conn, "ROLLBACK", strlen("ROLLBACK"), deadline_us, &(hf__reply){.row = NULL},
                                NULL);
     return status;
+}
+
+static void check_writable(hf__exam *exam, const server *self)
+{
+    char    sql[HF__READ_ONLY_SQL_SIZE];
+    int64_t is_read_only = 0;
+
+    self->driver->read_only_query(self->conn, sql);
+    hf__exam_ask(exam, "replica", sql, hf__sql_number_row, &is_read_only);
+    exam->is_read_only = is_read_only != 0;
+    if (exam->is_read_only)
+        hf__report(&exam->findings, HF_NOTABLE, "replica",
+                   "this database is a replica or was made read-only, so no guard was tried; name the primary");
 }
 
 /* The drivers call each database "the lock database". */
@@ -44,6 +58,7 @@ void hf__exam_server(hf__exam *exam, const hf__driver *driver, void *target, voi
     if (exam->status == HF_OK) {
         exam->conn = &self;
         exam->query = query;
+        check_writable(exam, &self);
         check(exam);
         exam->conn = NULL;
         driver->close(self.conn);

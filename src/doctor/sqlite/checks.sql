@@ -8,4 +8,4 @@ SELECT iif(count(*), 'danger', 'fine'),
        iif(count(*), 'such work has committed halfway, so repair its data, and delete its row from holdfast_done', '')
 FROM holdfast_done WHERE request LIKE '#holdfast-open-%' AND expires_at > julianday('now')
 ---- holders
-SELECT 'note', 'a dead holder blocks nobody, but a frozen one blocks all writers until its process is ended', ''
+SELECT 'fine', 'a dead holder blocks nobody, but a frozen one blocks all writers until its process is ended', ''

@@ -7,6 +7,7 @@
 
 #include "base/time/clock.h"
 #include "base/url/tls_config.h"
+#include "stores/postgres/anonymous.h"
 #include "stores/postgres/state.h"
 #include "stores/shared/database/admin/check.h"
 
@@ -232,6 +233,17 @@ static void check_waiting(hf__db_check *c)
         hf__report(&c->findings, HF_NOTABLE, "waiting", "by polling: %s", reason);
 }
 
+static void check_anonymous(hf__db_check *c)
+{
+    static const char sql[] =
+        HF__PG_ANONYMOUS_QUERY("holdfast_lock,holdfast_claim,holdfast_mark,holdfast_meta,holdfast_view");
+    char text[256];
+
+    hf__db_check_query(c, sql, text, sizeof text);
+    if (text[0] != '\0')
+        hf__report(&c->findings, HF_NOTABLE, "anonymous", "%s", text);
+}
+
 int hf__postgres_check(hf__db *db, hf__db_conn *conn, hf_request *request)
 {
     hf__db_check c = {.db = db, .conn = conn, .request = request, .findings = hf__findings_of(request)};
@@ -243,6 +255,7 @@ int hf__postgres_check(hf__db *db, hf__db_conn *conn, hf_request *request)
     check_tls(&c);
     check_schema(&c);
     check_other_schemas(&c);
+    check_anonymous(&c);
     check_durability(&c);
     check_replication(&c);
     check_snapshots(&c);

@@ -84,12 +84,12 @@ def test_a_healthy_database_has_no_danger_and_stays_as_it_is(shop):
     before, job = contents(shop), Session(shop.url)
     job.begin()
     job("guard", stamp(2))
-    job("UPDATE holdfast_done SET request = '#holdfast-open-0'")
+    job("UPDATE holdfast_done SET request = '#holdfast-open-0' WHERE name = 'order'")
     findings = doctor(shop.url)
     job.rollback()
     assert "fine schema" in findings and "danger" not in findings and contents(shop) == before
     if DIALECT != "sqlite":
-        assert "note" not in findings and "for 45 s" in findings
+        assert re.findall(r"note (\w+)", findings) == ["idle"] and "for 45 s" in findings
         assert re.search(f"account: the rule is in force .*update.*balance.*{re.escape(OWN_LOCK)}", findings)
 
 

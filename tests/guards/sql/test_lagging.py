@@ -12,6 +12,7 @@ import pymysql
 import pytest
 from database import Session, apply_schema
 from harness import reserved_port
+from protection import doctor
 from support import eventually, output, refused, stamp
 from test_begin_end import begin, commit, state
 from test_protected_copies import database, follow, has_arrived, server
@@ -66,6 +67,7 @@ def test_a_replica_gives_no_verdict():
         apply_schema(source.url)
         source("CREATE DATABASE arrived")
         eventually(lambda: has_arrived(replica))
+        assert "note replica" in doctor(f"{replica.url.rpartition('/')[0]}/shop")
         replica("STOP REPLICA")
         replica("USE shop")
         for is_read_only in 1, 0:

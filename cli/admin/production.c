@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: MIT */
+#include "admin/production.h"
+
+#include <string.h>
+
+/* Without INFO, and with Redlock's durable=yes, nothing shows that the servers keep their writes. */
+#define LOST_WRITES "persistence,appendfsync,rewrites,durability,synchronous,replication,min-replicas,INFO,durable"
+#define OF_STORES "origin,writers,anonymous"
+#define OF_DATABASES "replica,trial,locks,pruning,holders,sessions,idle"
+
+bool production_forbids(const char *topic)
+{
+    return topic_is_among(topic, LOST_WRITES "," OF_STORES "," OF_DATABASES);
+}
+
+bool topic_is_among(const char *topic, const char *list)
+{
+    for (const char *at = list; at != NULL; at = strchr(at, ',')) {
+        at += strspn(at, ", ");
+        if (strcspn(at, ",") == strlen(topic) && strncmp(at, topic, strlen(topic)) == 0)
+            return true;
+    }
+    return false;
+}

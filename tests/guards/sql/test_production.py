@@ -1,0 +1,160 @@
+# SPDX-License-Identifier: MIT
+"""`holdfast doctor --production` names each step that was left out, and its remedies work."""
+
+import json
+import re
+import uuid
+from contextlib import closing
+
+import pytest
+from database import DIALECT, Session, apply_schema
+from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
+from support import HOLDFAST, eventually, output, run, stamp
+from test_install import charge, new_database, only
+
+
+def dangers(url, *options):
+    """Maps topics to texts."""
+    result = run(HOLDFAST, "doctor", "--production", "--json", "--guards", url, *(options or ["--no-store"]))
+    assert result.returncode in (0, 78), result.stderr
+    findings = json.loads(result.stdout)["findings"]
+    found = {each["topic"]: each["text"] for each in findings if each["severity"] == "danger"}
+    assert bool(found) == (result.returncode == 78)
+    return found
+
+
+def remedy(url, topic):
+    return dangers(url)[topic].partition(" send ")[2]
+
+
+def account(shop):
+    """Returns the name and the URL of a new account with an application's rights."""
+    name = f"web_{uuid.uuid4().hex[:8]}"
+    shop(f"CREATE USER {name}")
+    rights = ["EXECUTE ON *", "SELECT ON holdfast_done"] if IS_MYSQL else ["ALL ON holdfast_done, holdfast_guards"]
+    for right in *rights, "SELECT, UPDATE ON account":
+        shop(f"GRANT {right} TO {name}")
+    return name, shop.url.replace("app@", f"{name}@")
+
+
+@pytest.fixture
+def shop(tmp_path):
+    session = new_database(tmp_path)
+    apply_schema(session.url, output(HOLDFAST, "schema", "--guards", "--take-over", "30s", DIALECT))
+    session("CREATE TABLE account (id INT PRIMARY KEY, balance INT)")
+    session("INSERT INTO account VALUES (1, 0)")
+    with closing(session.connection):
+        yield session
+        if IS_MYSQL:
+            session("SET GLOBAL read_only = 0, wait_timeout = 28800 /*M! , idle_transaction_timeout = 0 */")
+
+
+def test_each_forgotten_step_fails_only_for_production(shop):
+    shop(remedy(shop.url, "idle"))
+    assert not dangers(shop.url)
+    assert set(dangers(shop.url, "--store", "memory:")) == {"origin"}
+    charge(shop)
+    shop("UPDATE holdfast_done SET expires_at = '2020-01-01'")
+    shop(f"{'CALL' if IS_MYSQL else 'SELECT'} holdfast_take_over(0)")
+    assert set(dangers(shop.url, "--store", "memory:")) == {"origin", "pruning", "holders"}
+    assert set(dangers(shop.url, "--no-store", "--accept", "holder,pruning")) == {"holders"}
+    assert not dangers(shop.url, "--store", "memory:", "--accept", "holders,origin", "--accept", "pruning")
+    assert "danger" not in doctor(shop.url)
+
+
+def test_the_idle_limit_frees_a_row_that_other_names_need(shop, empty_database):
+    url = f"{empty_database.rpartition('/')[0]}/{shop.url.rpartition('/')[2]}"  # perhaps behind PgBouncer
+    shop(re.sub(r"\d+(?=(s')?$)", "2", remedy(shop.url, "idle")))
+    assert not dangers(url)
+    pooled, frozen = Session(url), Session(url)
+    frozen.begin()
+    frozen("guard", stamp(1, name="order:1"))
+    frozen(DEPOSIT)
+    with guarded(shop, "order:2"):
+        shop(DEPOSIT)
+    assert shop.balance() == 10
+    if IS_MYSQL and "MariaDB" not in shop("SELECT VERSION()")[0][0]:
+        gone = f"SELECT 1 FROM information_schema.processlist WHERE id = {pooled.connection.thread_id()}"
+        eventually(lambda: not shop(gone))
+    else:
+        assert pooled.balance() == 10
+
+
+def test_a_read_only_database_is_named(shop):
+    name = shop.url.rpartition("/")[2]
+    shop("SET GLOBAL read_only = 1" if IS_MYSQL else f"ALTER DATABASE {name} SET default_transaction_read_only = on")
+    assert set(dangers(shop.url)) == {"replica", "idle"} and "danger" not in doctor(shop.url)
+
+
+def test_a_dump_only_puts_the_trial_off(shop):
+    shop("LOCK TABLES holdfast_guards READ" if IS_MYSQL else "BEGIN; LOCK holdfast_guards IN SHARE MODE")
+    findings = doctor(shop.url)
+    shop("UNLOCK TABLES" if IS_MYSQL else "ROLLBACK")
+    assert "note trial" in findings and "danger" not in findings
+
+
+def test_the_sessions_of_another_account_need_rights(shop):
+    name, url = account(shop)
+    assert IS_MYSQL or "sessions" not in dangers(url)
+    account(shop)
+    assert set(dangers(url)) == {"sessions", "idle"}
+    grant = f"GRANT PROCESS, /*M! CONNECTION ADMIN */ /*!80000 CONNECTION_ADMIN */ ON *.* TO {name}"
+    shop(grant if IS_MYSQL else remedy(url, "sessions"))
+    assert set(dangers(url)) == {"idle"}
+
+
+@only("postgresql")
+def test_the_trial_finds_a_right_that_no_list_has(shop):
+    _, url = account(shop)
+    shop("REVOKE EXECUTE ON FUNCTION holdfast_lock_rows FROM PUBLIC")
+    assert "holdfast_lock_rows" in dangers(url)["locks"] and "danger" not in doctor(url)
+    shop("REVOKE EXECUTE ON FUNCTION holdfast_announce FROM PUBLIC")
+    assert re.search("danger rights: .*holdfast_announce", doctor(url))
+    protect(shop, lock=OWN_LOCK)
+    shop("REVOKE EXECUTE ON FUNCTION holdfast_may_update FROM PUBLIC")
+    assert re.search("danger rights: .*holdfast_may_update", doctor(url))
+
+
+@only("mysql")
+def test_a_definer_that_has_lost_its_rights_is_named(tmp_path):
+    shop = new_database(tmp_path)
+    apply_schema(shop.url, "CREATE TABLE account (id INT); CREATE USER leaver; GRANT ALL ON * TO leaver;")
+    script = "".join(output(HOLDFAST, "schema", part, DIALECT) for part in ("--guards", "--protect=account"))
+    apply_schema(shop.url, re.sub("CREATE (?=PROCEDURE|TRIGGER)", "CREATE DEFINER = leaver ", script))
+    assert "danger" not in doctor(shop.url)
+    shop("REVOKE TRIGGER ON * FROM leaver")
+    assert re.search("danger rules: account: .*leaver@%, lacks the right TRIGGER", doctor(shop.url))
+    shop("REVOKE INSERT ON * FROM leaver")
+    assert re.search("danger rights: .*INSERT.*holdfast_guards", doctor(account(shop)[1]))
+    shop("DROP USER leaver")
+    assert re.search("danger rules: account: .*leaver@%, is missing", doctor(shop.url))
+
+
+@only("mysql")
+def test_an_anonymous_account_is_named(shop):
+    apply_schema(shop.url, "CREATE USER ''@'web.example'; GRANT DELETE ON * TO ''@'web.example';")
+    assert "web.example" in dangers(shop.url)["anonymous"]
+
+
+@only("postgresql")
+def test_the_default_rights_of_supabase_are_named(tmp_path):
+    shop = new_database(tmp_path)
+    shop("CREATE ROLE anon; ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO anon")
+    apply_schema(shop.url)
+    shop("ALTER TABLE holdfast_guards ENABLE ROW LEVEL SECURITY")
+    assert remedy(shop.url, "anonymous") == "REVOKE ALL ON holdfast_done FROM anon"
+    shop(remedy(shop.url, "anonymous"))
+    output(HOLDFAST, "once", "--store", shop.url, "job", "true")
+    shop(dangers(shop.url, "--store", shop.url)["anonymous"].partition(" send ")[2])
+    assert "anonymous" not in dangers(shop.url, "--store", shop.url)
+
+
+@only("postgresql")
+def test_a_role_that_may_not_guard_ends_no_session(shop):
+    name, url = account(shop)
+    shop(f"CREATE ROLE guest ROLE {name}")
+    worker, guest = Session(url), Session(url)
+    worker.begin()
+    guest("SET ROLE guest")
+    answer = guest("SELECT obstacle FROM holdfast_end_if_silent(?, 0, NULL)", worker.connection.get_backend_pid())
+    assert "may not end" in answer[0][0] and worker.balance() == 0
