@@ -92,6 +92,14 @@ class ManualTest extends Bank {
         }, Option.waitAtMost(Duration.ofSeconds(3)), Option.retries(2));
     }
 
+    static int deposit(Connection db, String id, int cents) throws SQLException {
+        return Jdbc.lockIn(db, List.of("account:" + id), () -> {
+            int balance = readBalance(db, id) + cents;
+            writeBalance(db, id, balance);
+            return balance;
+        });
+    }
+
     static String refund(Store store, DataSource pool, String order, String id, int cents) throws SQLException {
         JdbcTransactions transactions = new JdbcTransactions(store, pool);
         return transactions.once(List.of("account:" + id), "refund:" + order, Codec.TEXT, tx -> {
@@ -157,6 +165,16 @@ class ManualTest extends Bank {
     private static String charge(Connection db, String id) throws SQLException {
         writeBalance(db, id, readBalance(db, id) - 1);
         return "balance " + readBalance(db, id);
+    }
+
+    @Test
+    void aTransactionLock() throws SQLException {
+        try (Connection db = POOL.getConnection()) {
+            db.setAutoCommit(false);
+            assertEquals(5, deposit(db, id, 5));
+            db.commit();
+        }
+        assertEquals(5, balance(id));
     }
 
     @Test

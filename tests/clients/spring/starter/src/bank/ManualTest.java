@@ -6,9 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import holdfast.HoldfastException;
+import holdfast.Store;
 import holdfast.spring.LockContext;
 import holdfast.spring.Locked;
 import holdfast.spring.Once;
+import holdfast.spring.TransactionLock;
+import holdfast.spring.TransactionLocker;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,14 +47,14 @@ class ManualTest {
             System.out.println("one call at a time for order " + order);
         }
 
-        @Locked(key = "'account:' + #account")
+        @TransactionLock(key = "'account:' + #account")
         @Transactional
         public void deposit(String account, int cents) {
             int balance = readBalance(account);
             writeBalance(account, balance + cents);
         }
 
-        @Locked(key = "'account:' + #account")
+        @TransactionLock(key = "'account:' + #account")
         @Once(key = "'charge:' + #order", request = "#cents", keep = "7d")
         @Transactional
         public Receipt charge(String account, String order, int cents) {
@@ -126,6 +129,17 @@ class ManualTest {
     void aTransactionalTestMayCallALockedMethod(@Autowired Shop shop) {
         shop.deposit("7", 20);
         assertEquals(120, jdbc.queryForObject("SELECT balance FROM account", Integer.class));
+    }
+
+    @Test
+    void theBeanLocksInMemoryToo(@Autowired TransactionLocker locker, @Autowired Store store) {
+        Order order = new Order("7", 20);
+        List<?> holders = locker.lockIn(List.of("order:1"), () -> {
+            locker.lockIn("account:" + order.account());
+            return store.holders("account:7");
+        });
+        assertThat(holders).hasSize(1);
+        assertThat(store.holders("account:7")).isEmpty();
     }
 
     @RepeatedTest(2)

@@ -105,6 +105,17 @@ class RecipeTest {
     }
 
     @Test
+    void depositsAndRefundsOf24ThreadsShareAPoolOf10() throws Exception {
+        Refunds refunds = INSTANCES.get(1).getBean(Refunds.class);
+        inCrowd(24, () -> {
+            shop.deposit("7", 1);
+            refunds.refund(1);
+            return null;
+        });
+        assertEquals(148, balance());
+    }
+
+    @Test
     void anOrderIsChargedOnceUntilItsMarkIsDeleted() throws Exception {
         eightAtOnce(Shop.class, each -> assertEquals(new Receipt("1001", 70), each.charge("7", "1001", 30)));
         assertCode("HF_MISMATCH", () -> shop.charge("7", "1001", 31));

@@ -2,9 +2,11 @@
 package bank;
 
 import static bank.Support.assertCode;
+import static bank.Support.await;
 import static bank.Support.balanceIn;
 import static bank.Support.depositIn;
 import static bank.Support.inBackground;
+import static bank.Support.inCrowd;
 import static bank.Support.newName;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -12,7 +14,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import com.zaxxer.hikari.HikariDataSource;
+import holdfast.HoldfastException;
+import holdfast.Jdbc;
 import holdfast.JdbcTransactions;
+import holdfast.Option;
 import holdfast.Store;
 import holdfast.spring.Locked;
 import holdfast.spring.Once;
@@ -20,9 +26,13 @@ import holdfast.spring.TransactionLock;
 import holdfast.spring.TransactionLocker;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.Future;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -191,6 +201,51 @@ class StorelessTest {
                     }))
                     .hasStackTraceContaining("take-over");
             assertEquals(before + 1, balanceIn(DATABASE));
+        });
+    }
+
+    @Test
+    @Tag("slow")
+    void takeOverAlsoWorksIfAWaiterFillsThePool() throws Exception {
+        new JdbcTransactions(DATABASE).setTakeOver(Duration.ofSeconds(1));
+        try (HikariDataSource pool = new HikariDataSource(); Connection silent = DATABASE.getConnection()) {
+            pool.setDataSource(DATABASE);
+            pool.setMaximumPoolSize(1);
+            pool.setAutoCommit(false);
+            silent.setAutoCommit(false);
+            Jdbc.lockIn(silent, WALLET);
+            Option wait = Option.waitAtMost(Duration.ofSeconds(2));
+            if (!Support.isPostgresql()) assertThat(tryToLock(pool, wait)).contains("Option.takeOverThrough");
+            await(() -> tryToLock(pool, wait, Option.takeOverThrough(pool)).equals("locked"));
+            assertThat(silent.isValid(10)).isFalse();
+        }
+    }
+
+    private static String tryToLock(DataSource pool, Option... options) throws SQLException {
+        try (Connection db = pool.getConnection()) {
+            return Jdbc.lockIn(db, List.of(WALLET), () -> "locked", options);
+        } catch (HoldfastException.Busy e) {
+            return e.getMessage();
+        }
+    }
+
+    /** On MySQL, the two that wait in the database then deadlock. */
+    @Test
+    void waitersOutliveTheRollbackOfANamesFirstHolder() {
+        String name = newName();
+        String waiters = Support.isPostgresql()
+                ? "SELECT COUNT(*) FROM pg_stat_activity WHERE query LIKE 'SELECT holdfast_lock%'"
+                : "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'INSERT INTO holdfast_guards%'";
+        application(DATABASE, Cashier.class).run(context -> {
+            Cashier cashier = context.getBean(Cashier.class);
+            try (Connection first = DATABASE.getConnection()) {
+                first.setAutoCommit(false);
+                Jdbc.lockIn(first, name);
+                Future<List<Object>> crowd = inBackground(() -> inCrowd(2, () -> cashier.locked(name, () -> "ran")));
+                await(() -> new JdbcTemplate(DATABASE).queryForObject(waiters, Integer.class) == 2);
+                first.rollback();
+                assertThat(crowd.get()).containsExactly("ran", "ran");
+            }
         });
     }
 

@@ -56,6 +56,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
             "spring.datasource.hikari.transaction-isolation=TRANSACTION_READ_COMMITTED"
         })
 @DirtiesContext
+@Tag("slow")
 class TransactionLockTest {
     private static final DriverManagerDataSource DATABASE = Support.newDatabase();
     private static final JdbcTemplate OUTSIDE = new JdbcTemplate(DATABASE);
@@ -302,7 +303,6 @@ class TransactionLockTest {
     }
 
     @Test
-    @Tag("slow")
     void aSessionThatReturnsItsConnectionAtTheCommitLeavesNoPermission() throws Exception {
         String mode = "hibernate.connection.handling_mode=DELAYED_ACQUISITION_AND_RELEASE_AFTER_TRANSACTION";
         try (var application = new SpringApplicationBuilder(Bank.class, Cashier.class, Service.class)

@@ -55,7 +55,9 @@ class DynamicDataSourceTest {
         }
 
         @DSTransactional(propagation = DsPropagation.REQUIRES_NEW)
-        public void audit() {}
+        public int audit(DataSource router) {
+            return balanceIn(router);
+        }
 
         @Locked(key = "#key")
         @Once(key = "#key")
@@ -114,7 +116,7 @@ class DynamicDataSourceTest {
                 inCrowd(4, () -> service.locked("wallet:1", this::readAndWrite));
                 service.withoutLock(() -> {
                     cashier.locked("wallet:1", () -> {
-                        service.audit();
+                        service.audit(router);
                         return readAndWrite() + depositInOther();
                     });
                     return inBackground(() -> assertCode("HF_BUSY", () -> cashier.withoutWait("wallet:1", () -> "")))

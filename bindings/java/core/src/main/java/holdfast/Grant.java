@@ -160,7 +160,8 @@ public final class Grant implements AutoCloseable {
      * transaction. If no transaction is open yet, {@link Transactions} is safer, because it also checks the commit.
      *
      * <p>In a transaction of Spring, it also clears the cache of MyBatis' session, flushes Hibernate's session, and
-     * reads its entities again.
+     * reads its entities again. Only there, and in the work of {@link Transactions}, does it satisfy a protected table
+     * of MySQL.
      *
      * @param connection to PostgreSQL, MySQL or MariaDB with Holdfast's schema, in an open transaction
      * @throws HoldfastException.Stale if a later holder has used the database

@@ -7,6 +7,7 @@ import java.util.List;
 import javax.sql.DataSource;
 import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.jdbc.datasource.ConnectionProxy;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
@@ -71,10 +72,11 @@ final class SpringConnections {
         List<DataSource> sources = new ArrayList<>();
         for (Object key : TransactionSynchronizationManager.getResourceMap().keySet()) {
             if (!(key instanceof DataSource used) || of(used) == null) continue;
-            if (of(used) == connection) return used;
+            if (Wrappers.isSame(of(used), connection)) return used;
             sources.add(used);
         }
-        // Only a wrapper comes this far. Looking through a lazy proxy would fetch its connection.
+        // Looking through a lazy proxy fetches its connection, which a stranger's connection must not cause.
+        if (!(connection instanceof ConnectionProxy)) return null;
         return sources.stream()
                 .filter(used -> targetOf(of(used)) == targetOf(connection))
                 .findFirst()
