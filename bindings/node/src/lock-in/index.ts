@@ -3,6 +3,7 @@
 import { HoldfastError } from '../error';
 import { transactionOf } from '../sql/recognise';
 import type { Session } from '../sql/session';
+import { withFreshCache } from './cache';
 import { lockOnMysql } from './mysql';
 import type { Permission } from './permission';
 import { lockOnPostgresql } from './postgresql';
@@ -47,14 +48,11 @@ export async function lockIn(transaction: object, names: unknown, third?: unknow
     throw new HoldfastError('HF_EINVALID', 'the work of lockIn() must be a function, and precede the options');
   }
   const session = transactionOf(transaction);
-  const permission = await lockInTurn(session, termsOf(names, options));
+  const terms = termsOf(names, options);
+  const call = { manager: transaction, digests: new Set(terms.digests) };
+  const permission = await lockInTurn(session, terms);
   try {
-    await session.flush?.(); // the clear would drop pending writes
-    await session.clear?.();
-    if (!work) return undefined;
-    const result: unknown = await work();
-    await session.flush?.();
-    return result;
+    return await withFreshCache(session, call, work as (() => unknown) | undefined);
   } finally {
     await (work ? permission?.end() : permission?.endWithTransaction());
   }

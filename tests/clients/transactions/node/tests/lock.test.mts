@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { describe, test, type TestContext } from 'node:test';
+import type { EntityManager } from '@mikro-orm/core';
 import { hasCode, installGuards, lockIn, onceIn, transaction, type LockInOptions } from 'holdfast-locks';
 import type { Knex } from 'knex';
 import { createConnection, createPool } from 'mysql2/promise';
@@ -50,6 +51,7 @@ function accountIn(library: Library, target: Target) {
   };
   const isRefusal = (error: Error) => /LK012/.test(`${error} ${error.cause}`);
   const refuses = (tx: object) => assert.rejects(deposit(tx), isRefusal);
+  /** It also checks that no connection of the pool may still write. */
   async function expect(balance: number): Promise<void> {
     if (target.isMysql) await Promise.all(times(POOL_SIZE, () => library.transact(refuses)));
     assert.deepEqual(await query(target, `SELECT balance FROM account WHERE id = '${id}'`), [[balance]]);
@@ -75,6 +77,7 @@ async function hold(t: TestContext, target: Target, name: string): Promise<() =>
 
 const banks = await Promise.all(targets.map(protectedDatabase));
 const mysqlBanks = banks.filter(({ isMysql }) => isMysql);
+const chosen = process.env.HF_QUICK ? ['pg', 'mysql2', 'send'] : [];
 
 withLibrariesAt(banks, (library, target) => {
   test('lockIn loses no update of a crowd, with or without a key, and re-enters', async () => {
@@ -128,7 +131,7 @@ withLibrariesAt(banks, (library, target) => {
     await transaction(beginOf(library), work, { key: id });
     await expect(1);
   });
-});
+}, ...chosen);
 
 withLibrariesAt(mysqlBanks, (library, target) => {
   test('no permission outlasts failed work, or a lockIn whose end nobody sees', async () => {
@@ -141,7 +144,7 @@ withLibrariesAt(mysqlBanks, (library, target) => {
       await refuses(tx);
     }, { key: id });
   });
-});
+}, ...chosen);
 
 withLibrariesAt(banks, (library, target) => {
   function crossing(accounts: ReturnType<typeof accountIn>[]) {
@@ -184,15 +187,18 @@ withLibrariesAt(banks, (library, target) => {
 }, 'knex');
 
 withLibrariesAt(banks, (library, target) => {
-  test('lockIn forgets the entities that were loaded before it', async (t) => {
+  test('lockIn forgets the entities that were loaded before it, except at a re-entry', async (t) => {
     const { id, expect } = accountIn(library, target);
     const rival = await driverOf(target);
     t.after(() => rival.close());
     await library.inRequest?.(async () => {
       await library.peek(id);
       await rival.transact((db) => lockIn(db, id, () => rival.write(db, id, 1)));
-      const add = async (tx: object) => library.write(tx, id, (await library.read(tx, id)) + 1);
-      await library.transact((tx) => lockIn(tx, id, () => add(tx)));
+      await library.transact((em) => lockIn(em, id, async () => {
+        const account = await (em as EntityManager).findOneOrFail<{ id: string; balance: number }>('Account', { id });
+        await lockIn(em, id);
+        account.balance++;
+      }));
     });
     await expect(2);
   });
@@ -247,6 +253,7 @@ for (const target of banks) {
 
     test('it ends a silent holder that it waits for', async (t) => {
       await query(target, routine(target, 'take_over(1)'));
+      t.after(() => query(target, routine(target, 'take_over(0)')));
       const commitUnwanted = await hold(t, target, newName());
       await Promise.all((await waitersAt(t, target)).map(async (wait) => {
         const name = newName();
