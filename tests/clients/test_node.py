@@ -79,6 +79,8 @@ def test_node_transaction_example(run, database):
     for _ in range(2):
         run("env", f"DATABASE_URL={db.url}", "node", "examples/transaction.mjs", cwd=PACKAGE)
     assert db.value("SELECT balance FROM account WHERE id = '7'") == 90
+    run("env", f"DATABASE_URL={db.url}", "node", "examples/transaction-lock.mjs", cwd=PACKAGE)
+    assert db.value("SELECT balance FROM account WHERE id = '7'") == 290
 
 
 @slow

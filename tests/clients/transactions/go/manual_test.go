@@ -70,6 +70,23 @@ func refund(ctx context.Context, store *holdfast.Store, orm *gorm.DB, order, id 
 	}, holdfast.Key("refund:"+order))
 }
 
+func credit(ctx context.Context, tx *gorm.DB, id string, cents int) error {
+	return holdfast.LockIn(ctx, holdfast.Gorm(tx), []string{"account:" + id}, func() error {
+		customer := account{ID: id}
+		if err := tx.Take(&customer).Error; err != nil {
+			return err
+		}
+		customer.Balance += cents
+		return tx.Save(&customer).Error
+	})
+}
+
+func creditOnce(ctx context.Context, orm *gorm.DB, order, id string, cents int) error {
+	db := holdfast.FromGorm(orm, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
+	work := func(ctx context.Context, tx *gorm.DB) error { return credit(ctx, tx, id, cents) }
+	return holdfast.Transact(ctx, nil, db, nil, work, holdfast.Key("credit:"+order), holdfast.Retries(3))
+}
+
 func prepare(ctx context.Context, pool *pgxpool.Pool) error {
 	db := holdfast.FromPgx(pool)
 	if err := holdfast.InstallGuards(ctx, db); err != nil {
@@ -140,6 +157,18 @@ func TestTheManualsExampleForGorm(t *testing.T) {
 			t.expect(refund(ctx, t.store, db, t.name, t.name, 10), nil)
 		}
 		t.expectBalance(10)
+	})
+}
+
+func TestTheManualsExamplesForLockIn(t *testing.T) {
+	forEachGorm(t, func(t trial, db *gorm.DB) {
+		t.expect(together(8, func(int) error {
+			if err := creditOnce(ctx, db, t.name, t.name, 100); err != nil {
+				return err
+			}
+			return db.Transaction(func(tx *gorm.DB) error { return credit(ctx, tx, t.name, 1) })
+		}), nil)
+		t.expectBalance(108)
 	})
 }
 
