@@ -40,7 +40,8 @@
  *      hf_outcome outcome = HF_OUTCOME_INIT;
  *
  *      if (hf_transact(client, HF_NAMES("account:7"), 3000, hf_libpq(conn), charge, NULL,
- *                      HF_TX_OPTIONS(.key = "order:1001"), &outcome, &err) != HF_OK)
+ *                      HF_TX_OPTIONS(.key = "order:1001", .request = "25 EUR", .keep_ms = HF_FOREVER),
+ *                      &outcome, &err) != HF_OK)
  *          return report(err.text);
  *      puts(outcome.result);
  *      hf_outcome_free(&outcome);
@@ -87,7 +88,7 @@ typedef struct hf_tx_options {
     const char       *key;         /* the work of this key commits only once; NULL: each call runs the work */
     const void       *request;     /* binds the key to this payload, of which a digest is kept; may be NULL */
     size_t            request_len; /* in bytes; 0: the request ends with NUL */
-    int64_t           keep_ms;     /* how long the key stays done; 0: a day. At least 100 ms */
+    int64_t           keep_ms;     /* how long the key stays done; 0: a day. At least 100 ms, or HF_FOREVER */
     const char       *every;
     const char       *zone;
     int64_t           offset_ms;
@@ -153,6 +154,20 @@ HF_API void hf_outcome_free(hf_outcome *outcome);
  */
 HF_API int hf_install_guards(hf_db db, hf_error *err);
 HF_API int hf_prune_guards(hf_db db, hf_error *err);
+
+typedef struct hf_install_options {
+    uint32_t size;         /* set by HF_INSTALL_OPTIONS */
+    int64_t  take_over_ms; /* turns take-over on with this silence: whole seconds up to a day. 0: the setting stays */
+} hf_install_options;
+
+#define HF_INSTALL_OPTIONS(...) HF_MAKE_OPTIONS_(hf_install_options, __VA_ARGS__)
+#define HF_INSTALL_OPTIONS_INIT                                                                                        \
+    {                                                                                                                  \
+        sizeof(hf_install_options), 0                                                                                  \
+    }
+
+/* Like hf_install_guards(). `options` may be NULL. SQLite has no take-over (docs/operation/take-over.md). */
+HF_API int hf_install_guards_with(hf_db db, const hf_install_options *options, hf_error *err);
 
 /* ------------------------------------------------------------------ a transaction lock ------------------------ */
 

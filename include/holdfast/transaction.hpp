@@ -7,6 +7,8 @@
 //
 //      holdfast::transaction_options options;
 //      options.key = "order:1001";
+//      options.request = "25 EUR";
+//      options.keep = holdfast::forever;
 //      auto outcome = holdfast::transact(client, {"account:7"}, hf_libpq(conn), [](holdfast::transaction &tx) {
 //          tx.sql("UPDATE account SET balance = balance - $1 WHERE id = $2", 25, 7);
 //          return "paid";
@@ -281,6 +283,18 @@ template <class Connection> void install_guards(Connection &&connection)
     hf_error err;
 
     detail::check(hf_install_guards(detail::database_for<Connection>(connection).native(), &err), err);
+}
+
+struct install_options {
+    milliseconds take_over{};
+};
+
+template <class Connection> void install_guards(Connection &&connection, const install_options &settings)
+{
+    const hf_install_options given{sizeof given, settings.take_over.count()};
+    hf_error                 err;
+
+    detail::check(hf_install_guards_with(detail::database_for<Connection>(connection).native(), &given, &err), err);
 }
 
 template <class Connection> void prune_guards(Connection &&connection)

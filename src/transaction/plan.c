@@ -22,7 +22,7 @@ static const char *mistake_in_options(const hf_tx_options *options)
     if (options->request == NULL && options->request_len > 0)
         return "the request is NULL, but request_len is not 0";
     if (options->keep_ms != 0 && (options->keep_ms < KEEP_MIN_MS || options->keep_ms > KEEP_MAX_MS))
-        return "keep_ms must be from 100 to 10^14";
+        return "keep_ms must be from 100 to 10^14, or HF_FOREVER";
     if (options->every == NULL && (options->zone != NULL || options->offset_ms != 0 || options->period != NULL))
         return "`zone`, `offset_ms` and `period` need `every`";
     return options->retries < 0 ? "`retries` must not be negative" : NULL;
@@ -65,6 +65,8 @@ int hf__plan_complete(hf__plan *plan, const hf_tx_options *options)
     if (hf__options_copy(&plan->options, sizeof plan->options, options, "the options of hf_transact", err) != HF_OK ||
         hf__options_copy(&lock, sizeof lock, plan->options.lock, "the options of the locks", err) != HF_OK)
         return HF_EINVALID;
+    if (plan->options.keep_ms == HF_FOREVER)
+        plan->options.keep_ms = KEEP_MAX_MS;
     if ((mistake = mistake_in(plan, &lock)) != NULL)
         return hf__fail(err, HF_EINVALID, "%s", mistake);
     plan->mark = mark_of(&plan->options);

@@ -66,11 +66,13 @@ static int confirm_period(const hf__plan *plan, hf_lock *job, hf__buffer *result
     return hf__tx_attempt(&only_look, (hf__stamps){0}, result);
 }
 
+/* No store keeps its mark as long as the database can. */
 static int run_job(const hf__plan *plan, hf__wait wait, hf__buffer *result)
 {
     const hf_tx_options   *given = &plan->options;
+    int64_t                keep_ms = given->keep_ms < HF_LEASE_MAX_MS ? given->keep_ms : HF_LEASE_MAX_MS;
     const hf_once_options *once =
-        HF_ONCE_OPTIONS(.keep_ms = given->keep_ms, .request = given->request, .request_len = given->request_len,
+        HF_ONCE_OPTIONS(.keep_ms = keep_ms, .request = given->request, .request_len = given->request_len,
                         .every = given->every, .zone = given->zone, .offset_ms = given->offset_ms,
                         .begun_ms = plan->begun_ms, .period = given->period);
     hf_lock *job;

@@ -184,4 +184,5 @@ const hf__scope_dialect hf__scope_mysql = {
     .lock = hf__lock_in_mysql,
     .install = install,
     .prune = "CALL holdfast_prune()",
+    .take_over = "CALL holdfast_take_over",
 };

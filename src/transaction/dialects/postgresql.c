@@ -52,4 +52,5 @@ const hf__scope_dialect hf__scope_postgresql = {
     .lock = hf__lock_in_postgresql,
     .install = hf__session_run_schema,
     .prune = "CALL holdfast_prune()",
+    .take_over = "SELECT holdfast_take_over",
 };

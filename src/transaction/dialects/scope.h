@@ -47,7 +47,8 @@ typedef struct hf__scope_dialect {
     void (*roll_back)(hf__session *session); /* follows each open() that has led to no commit, even a failed one */
     int (*lock)(const struct hf__lock_call *call);
     int (*install)(hf__session *session);
-    const char *prune; /* NULL: the tables prune themselves */
+    const char *prune;     /* NULL: the tables prune themselves */
+    const char *take_over; /* the call without its argument; NULL: there is none */
 } hf__scope_dialect;
 
 extern const hf__scope_dialect hf__scope_postgresql, hf__scope_mysql, hf__scope_sqlite;

@@ -121,7 +121,8 @@ SEND_NO_REQUEST = """
     hf_client_fifo hf_store_register hf_version hf_latch_new hf_latch_is_done hf_latch_free hf_once_set_exit
     hf_timetable_join hf_timetable_set_strict
     hf_timetable_new hf_timetable_latest hf_timetable_free hf_await_release hf_wait_status hf_redact hf_redact_url
-    hf_install_guards hf_prune_guards hf_outcome_free hf_reply_changed hf_reply_error hf_reply_value hf_tx_fail
+    hf_install_guards hf_install_guards_with hf_prune_guards
+    hf_outcome_free hf_reply_changed hf_reply_error hf_reply_value hf_tx_fail
     hf_tx_int hf_tx_is_null hf_tx_result hf_tx_result_json hf_tx_resultf hf_tx_rows hf_tx_sql hf_tx_status hf_tx_text
     hf_check_guards hf_guard_triggers hf_lock_in hf_tx_db
 """.split()

@@ -350,6 +350,46 @@ static void an_older_schema_is_remembered_until_the_install(void **state)
     assert_int_equal(new_pair_calls_in(5), 5);
 }
 
+static int read_number(hf_tx *tx, void *sql)
+{
+    hf_tx_sql(tx, sql, NULL, 0);
+    return hf_tx_resultf(tx, "%" PRId64, hf_tx_int(tx, 0, 0));
+}
+
+static void a_key_can_stay_done_for_ever(void **state)
+{
+    char sql[100];
+
+    (void)state;
+    for (int i = 0; i < 2; i++) {
+        expect(HF_OK, run(add_item, NULL, HF_TX_OPTIONS(.key = "order", .keep_ms = HF_FOREVER)));
+        expect(HF_OK, run(add_item, NULL, HF_TX_OPTIONS(.key = "fee", .keep_ms = HF_FOREVER, .every = "360d")));
+    }
+    assert_int_equal(items(), 2);
+    snprintf(sql, sizeof sql, "SELECT count(*) FROM holdfast_done WHERE expires_at > %s('5000-01-01')",
+             dialect_is("sqlite") ? "julianday" : "");
+    expect(HF_OK, run(read_number, sql, NULL));
+    assert_string_equal(outcome.result, "2");
+}
+
+static void the_installer_turns_take_over_on(void **state)
+{
+    bool is_mysql = dialect_is("mysql");
+
+    (void)state;
+    expect(HF_EINVALID, hf_install_guards_with(db, HF_INSTALL_OPTIONS(.take_over_ms = 30), &err));
+    expect(dialect_is("sqlite") ? HF_EINVALID : HF_OK,
+           hf_install_guards_with(db, HF_INSTALL_OPTIONS(.take_over_ms = 30000), &err));
+    if (dialect_is("sqlite"))
+        return;
+    expect(HF_OK, hf_install_guards(db, &err));
+    expect(HF_OK,
+           run(read_number,
+               is_mysql ? TEXT("SELECT seconds FROM holdfast_take_over") : TEXT("SELECT holdfast_silence()"), NULL));
+    assert_string_equal(outcome.result, "30");
+    assert_null(driver_send(db, is_mysql ? "CALL holdfast_take_over(0)" : "SELECT holdfast_take_over(0)"));
+}
+
 /* Returns false if the call has no n-th allocation. */
 static bool survives_failure(long n, const char *every, bool is_repeat)
 {
@@ -426,6 +466,8 @@ int main(int argc, char *argv[])
         cmocka_unit_test_setup(bad_arguments_are_refused, clear),
         cmocka_unit_test_setup(no_setting_changes_how_a_transaction_begins_or_ends, clear),
         cmocka_unit_test_setup(an_older_schema_is_remembered_until_the_install, clear),
+        cmocka_unit_test_setup(a_key_can_stay_done_for_ever, clear),
+        cmocka_unit_test_setup(the_installer_turns_take_over_on, clear),
         cmocka_unit_test_setup(each_allocation_may_fail, clear),
     };
 
