@@ -119,7 +119,7 @@ check_transactions() {
 
 # Short runs of the trials and measurements of guarded deposits.
 check_bank() {
-    with_wheel tests/faults/bank/stops.py --stores redis --rounds 6 --failovers 1 --deaths 4
+    with_wheel tests/faults/bank/stops.py --stores redis --rounds 6 --failovers 1 --deaths 4 --transaction-locks 1
     with_wheel tests/faults/bank/kills.py --jobs 30 --controls 30
     with_wheel tests/faults/bank/cost.py --rounds 20 --rows 100
     with_wheel tests/faults/bank/web.py --databases postgresql --rounds 3

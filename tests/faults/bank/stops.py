@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """The bank test: holders are stopped in the middle of a deposit, and continue beside their successors. Then the
-machines of other holders die (deaths.py). No guarded deposit may be lost, and each call must finish within a bound."""
+machines of other holders die (deaths.py), and so do holders of transaction locks (transaction_locks.py). No guarded
+deposit may be lost, and each call must finish within a bound."""
 
 import argparse
 import itertools
@@ -13,6 +14,7 @@ from collections import Counter, defaultdict
 from contextlib import ExitStack, nullcontext
 
 import deaths
+import transaction_locks
 from accounts import ALONE, FENCE, GUARD, PROTECTIONS, open_account
 from servers import BOUND, DATABASES, PATIENCE, lost_in_a_failover, server
 from tellers import ACQUIRED, ENDED, LEASE, READ, WRITTEN, Teller, arrive, finish, names
@@ -134,12 +136,15 @@ def main():
     parser.add_argument("--rounds", type=int, default=22, help="stops for each store, resource and protection")
     parser.add_argument("--failovers", type=int, default=6, help="every second one repeats the fences")
     parser.add_argument("--deaths", type=int, default=8, help="dead machines for each store and resource")
+    parser.add_argument("--transaction-locks", type=int, default=5, help="faults of each kind for each database")
     parser.add_argument("--silence", type=int, default=2, help="seconds for holdfast_take_over(); 0 must fail")
     parser.add_argument("--stores", nargs="*", choices=STORES, default=list(STORES))
     options = parser.parse_args()
     faults = list(run_all(options)) if options.rounds else []
     if options.deaths:
         faults += deaths.run_all({kind: STORES[kind] for kind in options.stores}, options.deaths, options.silence)
+    if options.transaction_locks:
+        faults += transaction_locks.run_all(options.transaction_locks, options.silence)
     sys.exit("\n".join(faults) or None)
 
 

@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: MIT
+"""A process of transaction_locks.py that makes deposits until its input ends. It then prints how many were confirmed,
+and how many did not finish.
+
+    depositor.py DATABASE_URL NAME lock|none|STORE_URL
+"""
+
+import select
+import sys
+import time
+from collections import Counter
+from contextlib import contextmanager
+
+import holdfast
+from servers import BOUND, connect, execute, unguarded
+
+
+def open_database(url):
+    db = connect(url)
+    if url.startswith("postgresql"):
+        db.prepare_threshold = None  # PgBouncer may change the session
+    return db
+
+
+@contextmanager
+def locked(db, url, name):
+    with unguarded(db):
+        holdfast.lock_in(db, name, within=BOUND, connect=lambda: connect(url))
+        yield
+
+
+def deposit(db, name, pause=lambda: time.sleep(0.002)):
+    (balance,) = execute(db, f"SELECT balance FROM {name}").fetchone()
+    pause()
+    execute(db, f"UPDATE {name} SET balance = %s", balance + 1)
+
+
+def transactions(db, url, name, kind):
+    if kind == "lock":
+        return lambda: locked(db, url, name)
+    if kind == "none":
+        return lambda: unguarded(db)
+    assert not hasattr(holdfast, "lock_in"), "this is not the release's package"
+    store = holdfast.Store(kind, server_timeout=10)
+    return lambda: store.lock(name).transaction(db)
+
+
+def main(url, name, kind):
+    db, counts = open_database(url), Counter()
+    transaction = transactions(db, url, name, kind)
+    print("ready", flush=True)
+    while not select.select([sys.stdin], [], [], 0.01)[0]:
+        try:
+            with transaction():
+                deposit(db, name)
+            counts["confirmed"] += 1
+        except holdfast.Busy:
+            counts["unfinished"] += 1
+    print(counts["confirmed"], counts["unfinished"])
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
