@@ -7,8 +7,8 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Evicts the entries that Spring's advice would change, for a method with {@link TransactionLock}. The commit frees that
- * lock, so the next holder could read an entry before a later eviction, and a later put could overwrite its value.
+ * Evicts the entries that Spring's advice would change, for a method with {@link TransactionLock}. The commit frees
+ * that lock, so the next holder could read an entry before a later eviction, and a later put could overwrite its value.
  */
 @SuppressWarnings("serial")
 final class CacheEviction extends CacheUndo {

@@ -34,7 +34,8 @@ import org.springframework.transaction.PlatformTransactionManager;
  *
  * <ul>
  *   <li>a {@link Store} from {@link HoldfastProperties}, which is closed after the schedulers
- *   <li>a {@link SpringTransactions} and a {@link TransactionLocker}, if there is one transaction manager or a primary one
+ *   <li>a {@link SpringTransactions} and a {@link TransactionLocker}, if there is one transaction manager or a
+ *       primary one
  *   <li>a {@code LockProvider} if ShedLock is present, and a {@code LockRegistry} if Spring Integration is
  *   <li>the health indicator {@code holdfast}, if the actuator is present
  * </ul>
