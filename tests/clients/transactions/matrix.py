@@ -20,6 +20,7 @@ import cases
 import faults
 import progress
 import terms
+import transaction_lock
 from database import LAST_RELEASE, SCHEMAS, SERVERS, Database, serve
 from deployments import DEPLOYMENTS
 from escapes import ESCAPES
@@ -43,7 +44,8 @@ LIBRARIES = {
 ONLY_ON = {"pg": "postgresql", "postgres.js": "postgresql", "pgx": "postgresql", "mysql2": "mysql", "mariadb": "mysql",
            "libpq": "postgresql", "libpqxx": "postgresql", "libmariadb": "mysql", "libmariadb-scripts": "mysql"}
 OWN_SERVERS = {"sqlite3": ["sqlite"], "libmysqlclient": ["mysql"]}  # version 9 cannot log in to MariaDB
-CROWDS = {"together": settle_together, "silent-holders": pass_silent_holders}
+CROWDS = {"together": settle_together, "silent-holders": pass_silent_holders,
+          "lock-in-by-all": transaction_lock.lock_together}
 VERDICTS = {Wrong: "wrong", Remains: "remains", Refused: "refused", Stuck: "stuck"}
 PASSING = ("right", "limit")
 
@@ -53,6 +55,7 @@ class Cell(NamedTuple):
     name: str
     verdict: str
     reason: str
+    note: str = ""
 
 
 def parse_options():
@@ -71,6 +74,7 @@ def parse_options():
     options = parser.parse_args()
     options.form = "joined" if options.joined else "transact"
     options.only_counts = options.release or options.joined
+    options.released_workers = options.build / "transactions-released"
     options.holdfast = options.build / "cli/holdfast"
     return options
 
@@ -112,9 +116,12 @@ def cells_of(bench):
         yield from cases_of(bench, cases.CASES)
         for module in terms, faults, progress:
             yield from ((module.__name__, *cell) for cell in module.cells_of(bench))
+        yield from (("lock", *cell) for cell in transaction_lock.cells_of(bench))
     # These come last, because the table stays protected. On MySQL, that needs today's clients.
     if not bench.options.release or bench.database.dialect == "postgresql":
         yield from (("protected", name, form, function) for name, function in ESCAPES.items())
+    if not bench.options.release:
+        yield from (("protected", *cell) for cell in transaction_lock.ON_A_PROTECTED_TABLE)
 
 
 def is_chosen_cell(bench, table, name):
@@ -128,6 +135,8 @@ def cells_on_schema_of(release, bench):
         yield from ((f"schema of {release}", *cell) for cell in terms.cells_of(bench, release))
         if release == "0.4":
             yield from cases_of(bench, cases.ON_SCHEMA_OF_0_4)
+        if release == "0.7":
+            yield from (("lock", *cell) for cell in transaction_lock.ON_AN_OLD_SCHEMA)
 
 
 def cases_of(bench, all_cases):
@@ -141,8 +150,8 @@ def judge(bench, table, name, function):
     try:
         if table == "protected":
             bench.protect()
-        function(Trial(bench))
-        return Cell(table, name, "right", "")
+        function(trial := Trial(bench))
+        return Cell(table, name, "right", "", trial.note)
     except tuple(VERDICTS) as error:
         verdict = VERDICTS[type(error)]
         is_named = table == "mistakes" and verdict == "remains" and bench.database.dialect in LIMITS.get(name, ())
@@ -243,6 +252,8 @@ def report_row(row, cells):
     counts = collections.Counter(cell.verdict for cell in cells)
     lines = [f"{row:32}" + ", ".join(f"{count} {verdict}" for verdict, count in counts.most_common())]
     for cell in cells:
+        if cell.note:
+            lines.append(f"    {cell.name}: {cell.note}")
         if cell.verdict not in PASSING:
             reason = cell.reason if cell.verdict == "broken" else cell.reason[:300]
             lines.append(f"    {cell.table}: {cell.name}: {cell.verdict}: {reason}")

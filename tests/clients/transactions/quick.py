@@ -15,10 +15,12 @@ SIDE_ROWS = """
     node/pg/postgresql node/mysql2/mariadb go/pgx/postgresql c/libmariadb-scripts/mariadb c/sqlite3/sqlite
 """.split()
 SIDE_CELLS = (r"terms:|faults:|cases: (done|inside|an?-.*mark)|features: round|mistakes: (swallowed-error|inner-roll)|"
-              r"protected: (correct|no-lock|late-error|late-roll)")
-SLOW_CELLS = r"kill-|cut-|ended-(in-the|without)|dead-(after|in)|period-cron|transfer-"  # each starts a process
+              r"protected: (correct|no-lock|late-error|late-roll|lock-in-permission$)")
+LOCK_CELLS = r"lock-in-(waiter|busy|crossed-with-key|silent-sql|permission(-with-key)?)"  # of a main row
+# Each of these starts a process.
+SLOW_CELLS = r"kill-|cut-|ended-(in-the|without)|dead-(after|in)|period|transfer-|install-beside"
 # On PostgreSQL, these cells reach no further code of a client.
-LEFT_TO_MARIADB = r"schema of 0.[56]|features: (period|install-beside)|progress: (dead|frozen-in)"
+LEFT_TO_MARIADB = r"schema of 0.[56]|mistakes: charset|progress: (dead|frozen-in)"
 
 
 def quick_name(language, library, server):
@@ -34,6 +36,8 @@ def is_quick_cell(bench, table, name):
         if (bench.library, table) == ("mysql2", "schema of 0.4"):  # no ORM of Node can use that schema
             return True
         return re.match(SIDE_CELLS, f"{table}: {name}")
+    if name.startswith("lock-in-"):
+        return re.fullmatch(LOCK_CELLS, name)
     if table == f"schema of {list(SCHEMAS)[-1]}":
         return re.search(r"terms-arrive|stale-3|failed-work", name)
     if bench.database.dialect == "postgresql" and re.match(LEFT_TO_MARIADB, f"{table}: {name}"):

@@ -53,6 +53,11 @@ class Bench:
         self._others.append(self._start(database or self.database, charset))
         return self._others[-1]
 
+    def released_worker(self):
+        """The same with the client of the last release."""
+        self._others.append(self._start(self.database, folder=self.options.released_workers))
+        return self._others[-1]
+
     def holdfast(self, *arguments):
         argv = [self.options.holdfast, *arguments, "--store", self.options.store]
         return subprocess.run(argv, capture_output=True, text=True, timeout=120)
@@ -70,8 +75,8 @@ class Bench:
         while self._others:
             self._others.pop().close()
 
-    def _start(self, database, charset=None):
-        program = self.options.workers / self.language / "worker"
+    def _start(self, database, charset=None, folder=None):
+        program = (folder or self.options.workers) / self.language / "worker"
         return Worker(program, self.library, database.url, self.options.store, lambda: self.form, charset)
 
 
@@ -81,6 +86,7 @@ class Trial:
     def __init__(self, bench):
         self.bench, self.database = bench, bench.database
         self.accounts = [self.database.new_account() for _ in range(2)]
+        self.note = ""  # a measurement, for the report
         self.name = uuid.uuid4().hex
         self.lock, self.key = f"name={self.name}", f"key=order:{self.name}"
         self.own_locks = [f"name={account}" for account in self.accounts]  # that a protected table demands

@@ -96,18 +96,52 @@ static void take_step(hf_tx *tx, word step, int64_t *balance)
         getchar();
 }
 
-static int work(hf_tx *tx, void *arg)
+static int take_steps(hf_tx *tx, void *first);
+
+/* The steps after this one are the work of the lock. */
+static int lock_and_go_on(hf_tx *tx, word *step, hf_error *error)
+{
+#ifdef HF_LOCK_IN_OPTIONS
+    const char *names[WORDS_MAX];
+    size_t      count = 0;
+    char        list[1000];
+    hf_db       spare = text_of("spare") != NULL ? driver_connect(url, NULL) : (hf_db){0};
+
+    snprintf(list, sizeof list, "%s", step->value);
+    for (char *rest = list; rest != NULL && count < WORDS_MAX;)
+        names[count++] = strsep(&rest, ",");
+    int status = hf_lock_in(tx != NULL ? hf_tx_db(tx) : db, names, count, number_of("wait", HF_FOREVER),
+                            HF_LOCK_IN_OPTIONS(.work = take_steps, .arg = step + 1, .spare = spare), error);
+    if (spare.connection != NULL)
+        driver_close(spare);
+    return status;
+#else
+    (void)tx, (void)step, (void)error;
+    errx(1, "this release has no transaction lock");
+#endif
+}
+
+static int take_steps(hf_tx *tx, void *first)
 {
     int64_t balance = 0;
 
-    (void)arg;
-    puts("began");
-    for (size_t i = 0; i < word_count; i++) {
-        if (is(words[i], "fail"))
+    for (word *step = first; step < words + word_count; step++) {
+        if (is(*step, "fail"))
             return 1;
-        take_step(tx, words[i], &balance);
+        if (is(*step, "lock")) {
+            lock_and_go_on(tx, step, NULL);
+            break;
+        }
+        take_step(tx, *step, &balance);
     }
     return 0;
+}
+
+static int work(hf_tx *tx, void *arg)
+{
+    (void)arg;
+    puts("began");
+    return take_steps(tx, words);
 }
 
 static void report(int status, const char *result, const hf_error *error)
@@ -146,23 +180,39 @@ static void transact(void)
     hf_outcome_free(&outcome);
 }
 
+/* Returns NULL, or the error's message. */
+static const char *take_unguarded_step(word step)
+{
+    char sql[200];
+
+    snprintf(sql, sizeof sql, "%s WHERE id = '%s'",
+             is(step, "read") ? "SELECT balance FROM account" : "UPDATE account SET balance = balance + 1", step.value);
+    if (is(step, "pause") && puts("paused") != EOF)
+        getchar();
+    if (is(step, "read") || is(step, "write"))
+        return driver_send(db, sql);
+    return is(step, "sql") ? driver_send(db, step.value) : NULL;
+}
+
 static void write_unguarded(void)
 {
     const char *message = driver_send(db, "BEGIN");
-    char        sql[200];
     hf_error    error;
+    size_t      i = 0;
+    int         status = HF_EDATABASE;
 
-    for (size_t i = 0; i < word_count && message == NULL; i++) {
-        snprintf(sql, sizeof sql, "UPDATE account SET balance = balance + 1 WHERE id = '%s'", words[i].value);
-        if (is(words[i], "write"))
-            message = driver_send(db, sql);
-        else if (is(words[i], "sql"))
-            message = driver_send(db, words[i].value);
-    }
+    for (; i < word_count && !is(words[i], "lock") && message == NULL; i++)
+        message = take_unguarded_step(words[i]);
     if (message != NULL)
         snprintf(error.text, sizeof error.text, "%.*s", (int)strcspn(message, "\n"), message);
-    driver_send(db, message == NULL ? "COMMIT" : "ROLLBACK");
-    report(message == NULL ? HF_OK : HF_EDATABASE, "", &error);
+    else
+        status = i < word_count ? lock_and_go_on(NULL, &words[i], &error) : HF_OK;
+    do /* on SQLite, a commit must wait for the readers */
+        message = driver_send(db, status == HF_OK ? "COMMIT" : "ROLLBACK");
+    while (message != NULL && strcmp(message, "database is locked") == 0);
+    if (message != NULL && status == HF_OK)
+        errx(1, "%s", message);
+    report(status, "", &error);
 }
 
 static void run_command(char *line)

@@ -66,6 +66,20 @@ void send_elsewhere(const std::string &url, const std::string &sql)
     pqxx::nontransaction(other).exec(sql);
 }
 
+void lock([[maybe_unused]] pqxx::work &tx, const std::string &list, [[maybe_unused]] holdfast::timeout wait)
+{
+    std::istringstream       input(list);
+    std::vector<std::string> names;
+
+    for (std::string name; std::getline(input, name, ',');)
+        names.push_back(name);
+#ifdef HF_LOCK_IN_OPTIONS
+    holdfast::lock_in(tx, names, {wait});
+#else
+    throw std::runtime_error("this release has no transaction lock");
+#endif
+}
+
 struct worker {
     std::string      url;
     holdfast::client client;
@@ -98,7 +112,10 @@ struct worker {
     {
         std::cout << "began" << std::endl;
         for (const auto &[name, value] : call.steps)
-            take_step(tx, name, value);
+            if (name == "lock")
+                lock(tx, value, call.options().wait);
+            else
+                take_step(tx, name, value);
         return call.words["result"].value_or("");
     }
 

@@ -26,6 +26,7 @@ type call struct {
 	markOptions []holdfast.Option
 	peeks       []string
 	isInside    bool
+	hasSpare    bool
 	steps       []string
 	late        []string
 }
@@ -66,9 +67,11 @@ func (c *call) add(word string) error {
 		c.peeks = append(c.peeks, value)
 	case "inside":
 		c.isInside = true
+	case "spare":
+		c.hasSpare = true
 	case "late":
 		c.late = append(c.late, value)
-	case "read", "write", "sql", "try", "outside", "second", "pause", "nested", "fail":
+	case "lock", "read", "write", "sql", "try", "outside", "second", "pause", "nested", "fail":
 		c.steps = append(c.steps, word)
 	default:
 		return fmt.Errorf("unknown word %q", word)
@@ -81,10 +84,20 @@ func milliseconds(digits string) time.Duration { return must(time.ParseDuration(
 // work runs the steps of a call in tx. For the step "nested" it calls nested.
 func (w worker[T]) work(ctx context.Context, tx T, c call, nested func() error) (string, error) {
 	fmt.Println("began")
+	if err := w.takeSteps(ctx, tx, c, nested); err != nil {
+		return "", err
+	}
+	return c.result, nil
+}
+
+func (w worker[T]) takeSteps(ctx context.Context, tx T, c call, nested func() error) error {
 	accounts := map[string]account{}
-	for _, step := range c.steps {
+	for i, step := range c.steps {
 		var err error
 		switch name, value, _ := strings.Cut(step, "="); name {
+		case "lock":
+			c.steps = c.steps[i+1:]
+			return w.lock(ctx, tx, c, strings.Split(value, ","), func() error { return w.takeSteps(ctx, tx, c, nested) })
 		case "read":
 			accounts[value], err = w.library.read(ctx, tx, value)
 		case "write":
@@ -106,8 +119,8 @@ func (w worker[T]) work(ctx context.Context, tx T, c call, nested func() error) 
 			err = errApplication
 		}
 		if err != nil {
-			return "", err
+			return err
 		}
 	}
-	return c.result, nil
+	return nil
 }

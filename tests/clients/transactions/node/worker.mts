@@ -11,6 +11,7 @@ interface Call {
   peek?: string;
   late?: string;
   isInside: boolean;
+  hasSpare?: boolean;
   steps: [verb: string, text: string][];
 }
 
@@ -34,6 +35,7 @@ function parse(words: string[]): Call {
     else if (name === 'wait' || name === 'keep' || name === 'lease' || name === 'retries') call.options[name] = +text;
     else if (name === 'result' || name === 'peek' || name === 'late') call[name] = text;
     else if (name === 'inside') call.isInside = true;
+    else if (name === 'spare') call.hasSpare = true;
     else call.steps.push([name, text]);
   }
   return call;
@@ -61,9 +63,20 @@ function withLateStatement(begin: Begin, text: string): Begin {
   });
 }
 
+async function lock(call: Call, tx: object, names: string[], rest: () => Promise<void>): Promise<void> {
+  const { wait } = call.options;
+  const target = targetOf(databaseUrl, charset);
+  const needsSpare = target.isMysql && !['typeorm', 'sequelize', 'mikroorm'].includes(libraryName);
+  if (!(call.hasSpare && needsSpare)) return holdfast.lockIn(tx, names, rest, { wait });
+  const spare = await connect(libraryName === 'mariadb' ? 'mariadb' : 'mysql2', target);
+  const takeOverThrough = spare.database as holdfast.LockInOptions['takeOverThrough'];
+  return holdfast.lockIn(tx, names, rest, { wait, takeOverThrough }).finally(() => spare.close());
+}
+
 async function work(form: Form, call: Call, tx: object): Promise<Buffer | undefined> {
   const balances = new Map<string, number>();
   const steps: Record<string, (text: string) => unknown> = {
+    lock: (names) => lock(call, tx, names.split(','), takeSteps),
     read: async (id) => balances.set(id, await library.read(tx, id)),
     write: (id) => library.write(tx, id, (balances.get(id) as number) + 1),
     sql: (text) => library.sql(tx, text),
@@ -77,8 +90,12 @@ async function work(form: Form, call: Call, tx: object): Promise<Buffer | undefi
     nested: () => form({ ...call, steps: [] }, library.begin),
     fail: () => Promise.reject(new ApplicationError('the work has failed')),
   };
+  const remaining = call.steps.values();
+  async function takeSteps(): Promise<void> {
+    for (const [verb, text] of remaining) await steps[verb](text);
+  }
   console.log('began');
-  for (const [verb, text] of call.steps) await steps[verb](text);
+  await takeSteps();
   // The close enters the driver's queue behind the first of these two statements, and before the second.
   const { late } = call;
   if (late) void tryToSend(tx, 'SELECT 1').then(() => tryToSend(tx, late));

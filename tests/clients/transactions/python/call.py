@@ -3,13 +3,13 @@
 
 import sys
 from collections.abc import Callable
-from contextlib import ExitStack, suppress
+from contextlib import AbstractContextManager, ExitStack, suppress
 from typing import Any
 
 import holdfast
 from library import Library
 
-STEPS = ("read", "write", "sql", "try", "outside", "second", "late", "pause", "nested", "fail")
+STEPS = ("lock", "read", "write", "sql", "try", "outside", "second", "late", "pause", "nested", "fail")
 DEFAULT_WAIT = 10  # seconds, for the database
 
 
@@ -87,9 +87,17 @@ class Call:
 
     def _work(self) -> object:
         print("began", flush=True)
-        for step, value in self._steps:
-            self._take(step, value)
+        with ExitStack() as locks:
+            for step, value in self._steps:
+                if step == "lock":
+                    locks.enter_context(self._lock_in(value.split(",")))
+                else:
+                    self._take(step, value)
         return self._options.get("result")
+
+    def _lock_in(self, names: list[str]) -> AbstractContextManager[None]:
+        connect = getattr(self._library, "connect", None) if "spare" in self._options else None
+        return holdfast.lock_in(self._library.db, *names, within=self._seconds("wait"), connect=connect)
 
     def _take(self, step: str, value: str) -> None:
         library = self._library

@@ -19,9 +19,9 @@ class Library:
 
     def __init__(self, url: str, charset: str | None) -> None:
         self._url, self._charset = urlsplit(url), charset
-        self.db = self._connect()
+        self.db = self.connect()
 
-    def _connect(self, suffix: str = "") -> Any:
+    def connect(self, suffix: str = "") -> Any:
         url = self._url._replace(path=self._url.path + suffix)
         if url.scheme == "postgresql":
             import psycopg
@@ -42,7 +42,7 @@ class Library:
     def request(self) -> Iterator[None]:
         is_open = not self.db.closed if self._url.scheme == "postgresql" else self.db.open
         if not is_open:
-            self.db = self._connect()
+            self.db = self.connect()
         yield
 
     @contextmanager
@@ -74,7 +74,7 @@ class Library:
             cursor.execute(sql)
 
     def execute_elsewhere(self, sql: str, suffix: str) -> None:
-        with closing(self._connect(suffix)) as other, other.cursor() as cursor:
+        with closing(self.connect(suffix)) as other, other.cursor() as cursor:
             cursor.execute(sql)
             other.commit()
 

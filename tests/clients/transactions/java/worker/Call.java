@@ -8,6 +8,7 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import javax.sql.DataSource;
@@ -74,10 +75,17 @@ final class Call {
 
     /** Runs the steps, and returns the result. */
     String work(Accounts accounts, Runnable nested) throws Exception {
-        Map<String, Integer> balances = new HashMap<>();
         Worker.print("began");
-        for (Word word : words) {
+        return takeSteps(words.iterator(), accounts, nested);
+    }
+
+    private String takeSteps(Iterator<Word> steps, Accounts accounts, Runnable nested) throws Exception {
+        Map<String, Integer> balances = new HashMap<>();
+        while (steps.hasNext()) {
+            Word word = steps.next();
             switch (word.name()) {
+                case "lock" -> LockStep.run(this, pool, accounts, List.of(word.value().split(",")),
+                        () -> takeSteps(steps, accounts, nested));
                 case "read" -> balances.put(word.value(), accounts.read(word.value()));
                 case "write" -> accounts.write(word.value(), balances.get(word.value()) + 1);
                 case "sql" -> accounts.send(word.value());

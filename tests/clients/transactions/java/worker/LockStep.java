@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: MIT
+import holdfast.Jdbc;
+import holdfast.Option;
+import holdfast.SpringGuards;
+import java.util.List;
+import java.util.concurrent.Callable;
+import javax.sql.DataSource;
+
+/** Runs the rest of a work under transaction locks. */
+final class LockStep {
+    private LockStep() {}
+
+    static String run(Call call, DataSource pool, Accounts accounts, List<String> names, Callable<String> rest)
+            throws Exception {
+        List<Option> options = call.options("wait");
+        if (accounts instanceof PlainJdbc.Table table) {
+            if (call.get("spare") != null) options.add(Option.takeOverThrough(pool));
+            return Jdbc.lockIn(table.connection(), names, rest::call, options.toArray(Option[]::new));
+        }
+        new SpringGuards(pool).lockIn(names, options.toArray(Option[]::new));
+        return rest.call();
+    }
+}
