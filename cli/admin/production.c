@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-/* Without INFO, and with Redlock's durable=yes, nothing shows that the servers keep their writes. */
-#define LOST_WRITES "persistence,appendfsync,rewrites,durability,synchronous,replication,min-replicas,INFO,durable"
+/* Without INFO, nothing shows that Redis keeps its writes. */
+#define LOST_WRITES "persistence,appendfsync,rewrites,durability,synchronous,replication,min-replicas,INFO"
 #define OF_STORES "origin,writers,anonymous"
 #define OF_DATABASES "replica,trial,locks,pruning,holders,sessions,idle"
 
