@@ -18,9 +18,9 @@ static PyObject *client_new(PyTypeObject *type, PyObject *args, PyObject *Py_UNU
     long long   watchdog_ms, timeout_ms;
     Client     *self;
     hf_error    err;
-    int         status;
+    int         status, require_shared = 0;
 
-    if (!PyArg_ParseTuple(args, "zzLL:Store", &url, &note, &watchdog_ms, &timeout_ms))
+    if (!PyArg_ParseTuple(args, "zzLL|p:Store", &url, &note, &watchdog_ms, &timeout_ms, &require_shared))
         return NULL;
     self = (Client *)PyType_GenericAlloc(type, 0);
     if (self == NULL)
@@ -28,10 +28,11 @@ static PyObject *client_new(PyTypeObject *type, PyObject *args, PyObject *Py_UNU
     self->fd = -1;
     pthread_mutex_init(&self->dispatching, NULL);
     pthread_mutex_init(&self->mutex, NULL);
-    WITHOUT_GIL(status = connection_open(
-                    &self->conn, url,
-                    HF_CLIENT_OPTIONS(.note = note, .watchdog_ms = watchdog_ms, .server_timeout_ms = timeout_ms),
-                    &err));
+    WITHOUT_GIL(
+        status = connection_open(&self->conn, url,
+                                 HF_CLIENT_OPTIONS(.note = note, .watchdog_ms = watchdog_ms,
+                                                   .server_timeout_ms = timeout_ms, .require_shared = require_shared),
+                                 &err));
     if (status == HF_OK)
         return &self->base;
     Py_DECREF(&self->base);

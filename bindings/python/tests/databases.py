@@ -105,6 +105,12 @@ def deadlock(bank):
         bank.run("INSERT INTO ballast VALUES(1)")
 
 
+def silence(bank):
+    """Return the setting of take-over."""
+    is_mysql = bank.dialect == "mysql"
+    return bank.outside("SELECT seconds FROM holdfast_take_over" if is_mysql else "SELECT holdfast_silence()")
+
+
 def waiters(bank):
     """Return how many transactions wait for a transaction lock."""
     if bank.dialect == "postgresql":

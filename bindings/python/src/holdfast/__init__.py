@@ -14,7 +14,8 @@ These docstrings are the reference. The guide is docs/guide/python.md in Holdfas
   of `once()`.
 - `Store` opens a store by its URL, and inspects or breaks its locks.
 - `PerCall` states the rules of decorators.
-- `Error` is the base of the exceptions, and says which of them are worth a retry.
+- `Error` is the base of the exceptions, and says which of them are worth a retry. `is_in_doubt()` recognises a
+  commit whose outcome is unknown.
 - The modules `holdfast.testing`, `holdfast.django` and `holdfast.alembic` are for pytest, Django and Alembic.
 
 Terms:
@@ -120,6 +121,7 @@ from ._errors import (
 )
 from ._factory import Factory, Options
 from ._follow import LockState
+from ._guards.doubt import is_in_doubt
 from ._guards.escapes import allow_second_database
 from ._guards.saves import check_saves
 from ._guards.schema import install_guards, install_guards_async, prune_guards, prune_guards_async
@@ -144,16 +146,19 @@ def configure(
     note: str | None = None,
     watchdog: Seconds | None = None,
     server_timeout: Seconds | None = None,
+    require_shared: bool = False,
 ) -> Store:
     """Replace the default store, and return the new one. It connects on first use.
 
     Locks and decorators of the module's functions use the new store from their next acquire on, even if they were made
     before this call. The old store is not closed.
 
-    `url`, `note`, `watchdog` and `server_timeout` are the arguments of `Store`.
+    `url`, `note`, `watchdog`, `server_timeout` and `require_shared` are the arguments of `Store`.
     """
     global default_store
-    default_store = Store(url, note=note, watchdog=watchdog, server_timeout=server_timeout, lazy=True)
+    default_store = Store(
+        url, note=note, watchdog=watchdog, server_timeout=server_timeout, lazy=True, require_shared=require_shared
+    )
     return default_store
 
 
@@ -215,6 +220,7 @@ __all__ = [
     "fair",
     "install_guards",
     "install_guards_async",
+    "is_in_doubt",
     "lock",
     "lock_in",
     "lock_in_async",

@@ -23,11 +23,14 @@ _RETRY_MS = 250
 class Connection:
     """Opens a client on first use, and again after fork() or unpickling."""
 
-    def __init__(self, url: str | None, note: str | None, watchdog_ms: int, server_timeout_ms: int) -> None:
+    def __init__(
+        self, url: str | None, note: str | None, watchdog_ms: int, server_timeout_ms: int, require_shared: bool = False
+    ) -> None:
         self.closed = False
         self.shown_url = ""
         self._url = url
         self._options = (note, watchdog_ms, server_timeout_ms)
+        self._require_shared = require_shared
         self._client: Client | None = None
         self._mutexes: dict[int, threading.RLock] = {}  # by process, because fork() may copy a locked one
         self._failure: Error | None = None  # of the latest open that failed
@@ -36,7 +39,8 @@ class Connection:
         if self.is_private():
             text = "a memory: store cannot be pickled, because it excludes no other process"
             raise TypeError(f"{text}; use {_system.SHARED_STORE}")
-        return Connection, (self._url, *self._options)
+        newer = (True,) if self._require_shared else ()  # earlier releases can read a pickle without it
+        return Connection, (self._url, *self._options, *newer)
 
     def resolve(self) -> Connection:
         return self
@@ -104,7 +108,7 @@ class Connection:
         url = self._url or os.environ.get("HOLDFAST_STORE")
         url = url or read_store_file() or url
         _system.refuse_test_store_of_parent(url)
-        client = Client(url, *self._options)
+        client = Client(url, *self._options, self._require_shared)
         self.shown_url = os.fsdecode(client.url())
         self._warn_of_narrow_reach(url)
         # A child must open the same store, even with another environment or working directory.

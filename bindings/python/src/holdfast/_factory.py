@@ -242,7 +242,8 @@ class Factory:
                 does not matter. If the first caller gave `{"cents": 3477}`, a caller with `{"cents": 5000}`, or with no
                 request, gets Mismatch.
             keep: How long the store remembers the outcome, counted from the end of the work. The default is a day. With
-                `every`, the mark always outlasts its period, and `keep` can only make it last longer.
+                `every`, the mark always outlasts its period, and `keep` can only make it last longer. The most is
+                366 days; `once_in()` has no such limit.
             tries: How often the work may be started without a success. With `tries=3`, callers get GaveUp after three
                 failures. By default there is no limit.
             every: Makes the work a job that succeeds once in each period. With a cron expression such as "0 3 * * 1-5",

@@ -30,7 +30,15 @@ class Guarded:
 
 class Client:
     inherited: bool
-    def __init__(self, url: str | None, note: str | None, watchdog_ms: int, server_timeout_ms: int, /) -> None: ...
+    def __init__(
+        self,
+        url: str | None,
+        note: str | None,
+        watchdog_ms: int,
+        server_timeout_ms: int,
+        require_shared: bool = False,
+        /,
+    ) -> None: ...
     def close(self) -> None: ...
     def url(self) -> bytes: ...
     def fileno(self) -> int: ...

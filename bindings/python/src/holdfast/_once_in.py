@@ -21,6 +21,8 @@ from ._guards.waits import DEFAULT_WAIT_MS, waits_of
 from ._lock import Lock, check_lock
 from ._native import Claim, Client
 from ._options import (
+    DATABASE_KEEP_MAX_MS,
+    STORE_KEEP_MAX_MS,
     Name,
     Seconds,
     Spec,
@@ -96,7 +98,8 @@ class _Form:
     def _period(self, begun_ms: int = 0) -> Period | None:
         if self._calendar is None:
             return None
-        spec = self._calendar._replace(name=self._name, request=self._request, keep_ms=self._keep_ms)
+        keep_ms = min(self._keep_ms, STORE_KEEP_MAX_MS)
+        spec = self._calendar._replace(name=self._name, request=self._request, keep_ms=keep_ms)
         return _period_of(spec._replace(begun_ms=begun_ms))
 
     def _scope(
@@ -202,7 +205,7 @@ def once_in(
         key: Text or bytes that identify the work. They must be the same for each try of the work.
         request, every, zone, offset, period: These are the arguments of `once()`.
         keep: How long the key stays done. The default is a day, and with `every` the mark lasts for at least one period
-            and a day. It must cover the latest repeat that you expect.
+            and a day. It must cover the latest repeat that you expect. `math.inf` keeps the mark for ever.
         commit: If true, the work must commit by itself, so an open transaction raises TransactionError.
         lock: A lock that is acquired first, guarded in the transaction, and released after the commit. Give one if jobs
             with other keys change the same rows. It implies `commit=True`.
@@ -219,7 +222,7 @@ def once_in(
             `within` nor `retries`, a deadlock in the server raises the driver's exception instead.
         Stale, TransactionError: These have the same causes as in `Lock.transaction()`.
     """
-    keep_ms, waits = duration_ms("keep", keep), waits_of(timeout, within, DEFAULT_WAIT_MS)
+    keep_ms, waits = min(duration_ms("keep", keep), DATABASE_KEEP_MAX_MS), waits_of(timeout, within, DEFAULT_WAIT_MS)
     calendar = (
         None if (every, zone, offset, period) == (None, None, 0, None) else _calendar(every, zone, offset, period)
     )

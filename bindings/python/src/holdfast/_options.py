@@ -15,6 +15,8 @@ Name = Union[str, bytes]
 Seconds = Union[float, timedelta]
 
 FOREVER = 2**63 - 1
+STORE_KEEP_MAX_MS = 366 * 86_400_000
+DATABASE_KEEP_MAX_MS = 10**14  # over 3,000 years
 
 
 class Spec(NamedTuple):

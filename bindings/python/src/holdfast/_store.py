@@ -29,10 +29,12 @@ class Store(Factory):
         server_timeout: The longest wait for each reply of the store. The default is the URL's, or else 2 s.
         lazy: If true, the store connects on first use, and not now. An acquire then tries to connect until its timeout.
             An acquire without a timeout tries only once, so that a wrong URL cannot make it hang.
+        require_shared: If true, SQLite and "memory:" are refused, because they exclude no other machine. Use it in
+            production, so that a missing $HOLDFAST_STORE does not give each machine its own locks.
 
     Raises:
         InvalidArgument: The URL or an option is wrong.
-        Unsupported: This build does not have that kind of store.
+        Unsupported: This build does not have that kind of store, or `require_shared` has refused it.
         Unreachable: The store did not answer.
         StoreError: The store has refused the connection, for example because of a wrong password.
     """
@@ -47,10 +49,10 @@ class Store(Factory):
         watchdog: Seconds | None = None,
         server_timeout: Seconds | None = None,
         lazy: bool = False,
+        require_shared: bool = False,
     ) -> None:
-        super().__init__(
-            Connection(url, note, duration_ms("watchdog", watchdog), duration_ms("server_timeout", server_timeout))
-        )
+        times_ms = duration_ms("watchdog", watchdog), duration_ms("server_timeout", server_timeout)
+        super().__init__(Connection(url, note, *times_ms, require_shared))
         if not lazy:
             self._connection.client()
 

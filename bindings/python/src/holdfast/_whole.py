@@ -12,12 +12,11 @@ from . import _wait
 from ._connection import Connection
 from ._errors import Busy
 from ._guards.mark import Period
-from ._options import Spec
+from ._options import STORE_KEEP_MAX_MS, Spec
 
 _STEM_MAX = 960  # a longer name is cut here, and its hash is appended
 _DAY_MS = 86_400_000
 _MARGIN_MS = 3 * _DAY_MS  # covers the default `keep`, and the retention of a period's mark
-_KEEP_MAX_MS = 366 * _DAY_MS
 
 
 def _fnv1a(name: bytes) -> int:
@@ -36,7 +35,7 @@ def companion_name(job: Spec, period: Period | None, writer_pid: int) -> bytes:
 def companion_of(job: Spec, period: Period | None) -> Spec:
     """Return the job whose mark says that this process's result is whole. It outlasts the mark of the result."""
     rest_of_period_ms = -period[3] if period else 0
-    keep_ms = min(max(job.keep_ms, rest_of_period_ms) + _MARGIN_MS, _KEEP_MAX_MS)
+    keep_ms = min(max(job.keep_ms, rest_of_period_ms) + _MARGIN_MS, STORE_KEEP_MAX_MS)
     return Spec("once", companion_name(job, period, os.getpid()), keep_ms=keep_ms)
 
 

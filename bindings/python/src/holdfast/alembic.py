@@ -7,7 +7,8 @@ from collections.abc import Sequence
 
 from ._guards import rules, upgrades
 from ._guards.databases import require_dialect
-from ._guards.schema import MYSQL_EXISTING, mysql_script, statements
+from ._guards.schema import MYSQL_EXISTING, mysql_script, statements, take_over_statements
+from ._options import Seconds
 
 TABLES = frozenset(
     f"holdfast_{name}" for name in ("guards", "done", "take_over", "warnings", "lock", "claim", "mark", "meta")
@@ -23,19 +24,21 @@ def include_name(name: str | None, type_: str, parent_names: object) -> bool:
     return not (type_ == "table" and name in TABLES)
 
 
-def install_guards() -> None:
+def install_guards(*, take_over: Seconds | None = None) -> None:
     """Create or upgrade the guards' schema. Call this in a revision's `upgrade()`. It also works with `--sql`.
 
     It applies the whole schema of the installed Holdfast, so add another such revision after each upgrade of Holdfast.
+    `take_over` is the option of `holdfast.install_guards()`.
     """
     from alembic import op
 
+    setting = take_over_statements(_dialect(), take_over)
     if _dialect() != "mysql":
-        _run(list(statements(_dialect(), "")))
+        _run([*statements(_dialect(), ""), *setting])
     elif op.get_context().as_sql:
-        _run(mysql_script())
+        _run([*mysql_script(), *setting])
     else:
-        _run(list(statements("mysql", op.get_bind().exec_driver_sql(MYSQL_EXISTING).scalar())))
+        _run([*statements("mysql", op.get_bind().exec_driver_sql(MYSQL_EXISTING).scalar()), *setting])
     upgrades.forget_all()
 
 

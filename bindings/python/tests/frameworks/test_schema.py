@@ -18,7 +18,7 @@ from servers import TIMEOUT, environment, write_recipes
 
 import holdfast
 import holdfast.alembic
-from databases import Bank, only
+from databases import Bank, only, silence
 from support import variants
 
 
@@ -40,7 +40,8 @@ def test_alembic_installs_the_guards_and_keeps_all_tables(bank, name):
         context = MigrationContext.configure(new.db, opts={"include_name": holdfast.alembic.include_name})
         with new.db.begin(), Operations.context(context):
             new.run("CREATE TABLE holdfast_of_the_user(id int)")
-            holdfast.alembic.install_guards()
+            holdfast.alembic.install_guards(take_over=30 if "://" in url else None)
+        assert "://" not in url or silence(new) == 30
         assert store.once(name).transaction(new.db, timeout=5)(lambda: 1)() == 1
         changes = compare_metadata(context, sqlalchemy.MetaData())
         assert [change[1].name for change in changes] == ["holdfast_of_the_user"]

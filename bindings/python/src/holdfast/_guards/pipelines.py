@@ -11,6 +11,7 @@ import sys
 from collections.abc import Generator
 from typing import Any
 
+from .doubt import judge_commit
 from .drivers import Database, Driver, Psycopg, Row
 from .refusals import refuse_early_end
 from .replacing import Around
@@ -79,7 +80,11 @@ class _Pipelined(Psycopg):
         """A block that has failed, has ended the transaction or has left a savepoint open must not commit."""
         if not self.can_commit() or self.connection._num_transactions != 1 or self.connection.pgconn.pipeline_status:
             return self.execute(sql, parameters)
-        row = self._run((sql, parameters), ("COMMIT", ()))
+        try:
+            row = self._run((sql, parameters), ("COMMIT", ()))
+        except BaseException as error:
+            judge_commit(error)
+            raise
         self._has_committed = True
         return row
 

@@ -168,6 +168,15 @@ def is_conflict(error: BaseException) -> bool:
     return conflict and not isinstance(error, Error)
 
 
+def is_certain_refusal(error: BaseException) -> bool:
+    """Any other error of a commit may come from a pooler or from a server that is going down, after its success."""
+    # Bad data, a constraint, a failed transaction, a missing object or right, and the errors that routines raise.
+    is_of_class = str(_state(error)).startswith(("22", "23", "25", "42", "45", "LK", "P0"))
+    if is_of_class or isinstance(error, Error) or type(error).__name__ == "IntegrityError":
+        return True
+    return isinstance(error, Exception) and (wraps_conflict(error) or is_timeout(error))
+
+
 def ends_mysql_transaction(error: BaseException) -> bool:
     """holdfast_lock also has LK008 for errors after which the server has rolled back."""
     number, text = _of_driver(error).args[:1], text_of(error)

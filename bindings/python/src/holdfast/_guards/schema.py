@@ -9,7 +9,8 @@ from itertools import count
 from typing import Any
 
 from .. import _native
-from .._errors import TransactionError
+from .._errors import InvalidArgument, TransactionError, Unsupported
+from .._options import Seconds, to_ms
 from . import upgrades
 from .blocking import complete
 from .databases import database_of
@@ -37,14 +38,30 @@ def mysql_script() -> list[str]:
     return [first, *waits, *rest, _native.guard_statement("mysql", "restore_wait")]
 
 
-async def _install(db: Any, awaited: bool) -> None:
+def silence_s(take_over: Seconds) -> int:
+    seconds, rest_ms = divmod(to_ms("take_over", take_over), 1000)
+    if isinstance(take_over, bool) or rest_ms or not 1 <= seconds <= 86400:
+        raise InvalidArgument(f"take_over must be whole seconds from 1 to 86400, such as 30, not {take_over!r}")
+    return seconds
+
+
+def take_over_statements(dialect: str, take_over: Seconds | None) -> list[str]:
+    if take_over is None:
+        return []
+    if dialect == "sqlite":
+        raise Unsupported("only PostgreSQL and MySQL have take-over; on SQLite, leave out take_over")
+    return [f"{'CALL' if dialect == 'mysql' else 'SELECT'} holdfast_take_over({silence_s(take_over)})"]
+
+
+async def _install(db: Any, take_over: Seconds | None, awaited: bool) -> None:
     database, call = database_of(db, awaited)
+    setting = take_over_statements(database.dialect, take_over)
     if not await call(database.is_idle, True):
         refuse_open(_INSTALL_ADVICE)
     is_mysql = database.dialect == "mysql"
     existing = (await call(database.query_catalog, MYSQL_EXISTING))[0] if is_mysql else ""
     try:
-        for statement in statements(database.dialect, existing):
+        for statement in [*statements(database.dialect, existing), *setting]:
             await call(database.execute_alone, statement)
     except Exception as error:
         if not (repair := needed_repair(error)):
@@ -63,20 +80,24 @@ async def _prune(db: Any, awaited: bool) -> None:
         await call(database.execute_alone, "CALL holdfast_prune()")
 
 
-def install_guards(db: Any) -> None:
+def install_guards(db: Any, *, take_over: Seconds | None = None) -> None:
     """Create or upgrade the tables and routines that `transaction()`, `join()` and `once_in()` need.
 
     It is safe at each start. It raises TransactionError if the schema needs a repair, as when its tables were dropped.
 
     `db` is a blocking connection or session, as for `Lock.transaction()`. If it has an open transaction, the call
     raises TransactionError.
+
+    `take_over` lets the next holder end a transaction that has been silent for this long; see
+    docs/operation/take-over.md. It takes whole seconds from 1 to 86400. Without it, the database's setting stays.
+    SQLite has no take-over, and raises Unsupported.
     """
-    complete(_install(db, awaited=False))
+    complete(_install(db, take_over, awaited=False))
 
 
-async def install_guards_async(db: Any) -> None:
-    """Like `install_guards()`, but `db` is an async connection or session."""
-    await _install(db, awaited=True)
+async def install_guards_async(db: Any, *, take_over: Seconds | None = None) -> None:
+    """Like `install_guards()`, also with `take_over`, but `db` is an async connection or session."""
+    await _install(db, take_over, awaited=True)
 
 
 def prune_guards(db: Any) -> None:

@@ -12,7 +12,7 @@ from weakref import ref
 from .._errors import Done, TransactionError
 from .._options import now_ms
 from .._result import Outcome, for_database, why_lost
-from . import loss_rule, saves
+from . import doubt, loss_rule, saves
 from .blocking import complete
 from .brackets import Bracket, find_row, open_bracket, try_once
 from .drivers import Row
@@ -82,11 +82,21 @@ class _Scope(Generic[T]):
         await self._flow.call(self._flow.database.prepare_close, self._must_commit_alone)
         await self._bracket.close(stored)
 
+    async def _commit(self) -> None:
+        try:
+            await self._flow.commit()
+        except BaseException as error:
+            if not self._is_nested:
+                doubt.judge_commit(error)
+            raise
+
     async def _roll_back(self, error: BaseException) -> None:
         try:
             await self._flow.end(error)
         except Exception as failure:
             self._flow.note_take_over(failure)
+            if doubt.is_in_doubt(error):
+                doubt.note_doubt(failure)
             raise
         self._flow.note_take_over(error)
         self._flow.explain(error)
@@ -126,7 +136,7 @@ class Guarded(_Scope[Any]):
 
     async def _close(self) -> None:
         await self._close_bracket()
-        await self._flow.commit()
+        await self._commit()
 
 
 class _OfJob(_Scope[Job]):
@@ -157,7 +167,7 @@ class _OfJob(_Scope[Job]):
         await self._close_bracket(for_database(job._seal()))
         if flow.database.pool:
             await flow.call(flow.database.commit_last, job.name)
-        await flow.commit()
+        await self._commit()
 
     async def _discard(self) -> None:
         """Only a blocking session can load an expired object when it is used."""

@@ -14,6 +14,7 @@ from contextvars import ContextVar
 from typing import Any, Generic, TypeVar
 
 from .._aio import shield
+from .doubt import note_doubt
 
 T = TypeVar("T")
 
@@ -88,4 +89,9 @@ class Shielded(Generic[T]):
             raise
 
     async def __aexit__(self, *exception: Any) -> None:
-        await finish(self._manager.__aexit__(*exception), EXIT_PATIENCE)
+        try:
+            await finish(self._manager.__aexit__(*exception), EXIT_PATIENCE)
+        except asyncio.CancelledError as cancellation:
+            if exception[1] is None:
+                note_doubt(cancellation)
+            raise

@@ -22,6 +22,8 @@ class Protect(Operation):
     `lock` is an SQL expression such as "CONCAT('account:', ROW.id)". `operations` and `columns` choose the writes that
     need it, and `mode` is "refuse", "warn" or "off"; see docs/guide/protect.md. On SQLite, it only logs a warning.
 
+    Name another app's model as in "auth.User", and let the migration depend on the one that creates that model.
+
     It installs the guards' schema if necessary, so its migration needs no dependency on Holdfast's.
     """
 
@@ -34,22 +36,28 @@ class Protect(Operation):
         columns: Sequence[str] | None = None,
         mode: str = "refuse",
     ) -> None:
-        self.model_name = model_name.lower()
+        self._app_label, _, name = model_name.rpartition(".")
+        self.model_name = name.lower()
         self.rule = rules.Rule(lock, operations, columns, mode)
 
     def describe(self) -> str:
         return f"{'Stop protecting' if self.rule.mode == 'off' else 'Protect'} {self.model_name}"
 
     def state_forwards(self, app_label: str, state: Any) -> None:
+        app_label = self._app_label or app_label
         if (app_label, self.model_name) not in state.models:
-            raise LookupError(f"Protect needs a model of the app {app_label}, which has none named {self.model_name}")
+            raise LookupError(
+                f"Protect needs a model of the app {app_label}, which has none named {self.model_name}; name another "
+                "app's model as in 'auth.User', and add the migration that creates it to the dependencies"
+            )
         state.models[app_label, self.model_name].options[_RULE] = self.rule
 
     def database_forwards(self, app_label: str, schema_editor: Any, from_state: Any, to_state: Any) -> None:
-        self._apply(self.rule, to_state.apps.get_model(app_label, self.model_name), schema_editor)
+        self._apply(self.rule, to_state.apps.get_model(self._app_label or app_label, self.model_name), schema_editor)
 
     def database_backwards(self, app_label: str, schema_editor: Any, from_state: Any, to_state: Any) -> None:
         """If this rule has repaired one that had lost a column, it stays, because the earlier one cannot be applied."""
+        app_label = self._app_label or app_label
         model = to_state.apps.get_model(app_label, self.model_name)
         earlier = to_state.models[app_label, self.model_name].options.get(_RULE, rules.Rule(mode="off"))
         if _has_columns(model, earlier):
