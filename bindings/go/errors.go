@@ -86,6 +86,9 @@ var (
 // repeat. Without a key, look at the data first.
 var ErrCommitUnknown = errors.New("holdfast: the commit may or may not have succeeded")
 
+// IsInDoubt reports whether err is [ErrCommitUnknown]. Holdfast's packages for other languages have the same test.
+func IsInDoubt(err error) bool { return errors.Is(err, ErrCommitUnknown) }
+
 func fail(code, format string, args ...any) error {
 	return &Error{code, fmt.Errorf(format, args...)}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"time"
 )
 
 // A module cannot embed files from outside its folder, so it has copies of the schemas.
@@ -40,6 +41,29 @@ func InstallGuards[T any](ctx context.Context, db Database[T]) error {
 		return fail("HF_ETRANSACTION", "%w", err)
 	}
 	return fmt.Errorf("holdfast: cannot install the guards for %s: %w", db.Dialect, err)
+}
+
+// InstallOptions are the options of [InstallGuardsWith].
+type InstallOptions struct {
+	// TakeOver lets the next holder end a transaction that has been silent for this long; see
+	// docs/operation/take-over.md. It takes whole seconds up to a day. With 0, the database's setting stays.
+	TakeOver time.Duration
+}
+
+// InstallGuardsWith is [InstallGuards] with options.
+func InstallGuardsWith[T any](ctx context.Context, db Database[T], options InstallOptions) error {
+	silence := options.TakeOver
+	if silence < 0 || silence > 24*time.Hour || silence%time.Second != 0 {
+		return fail("HF_EINVALID", "TakeOver must be whole seconds up to a day, like 30*time.Second, not %v", silence)
+	}
+	if err := InstallGuards(ctx, db); err != nil || silence == 0 {
+		return err
+	}
+	verb := "SELECT"
+	if db.Dialect == MySQLDialect {
+		verb = "CALL"
+	}
+	return translate(db.Exec(ctx, fmt.Sprintf("%s holdfast_take_over(%d)", verb, silence/time.Second)))
 }
 
 func (db Database[T]) install(ctx context.Context) error {

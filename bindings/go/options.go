@@ -98,7 +98,8 @@ func RequireShared() Option { return func(r *request) { r.RequireShared = true }
 // [Wait] or the context's deadline has passed. It then returns [ErrUnreachable] or [ErrNoQuorum]. The end of the
 // context ends the call at once, but Wait lets an attempt that has begun run to its end, which takes up to the URL's
 // server timeout. A call with neither limit tries once, so that a wrong URL cannot make it hang, and so do
-// [Store.Holders] and [Store.Info]. [Store.Lead] goes on trying. After a failure, the next call tries again.
+// [Store.TryLock] without Wait, [Store.Holders] and [Store.Info]. [Store.Lead] logs each failure, and tries again each
+// second. Concurrent calls share one attempt, and after a failure the next call tries again.
 func Lazy() Option { return func(r *request) { r.Lazy = true } }
 
 // Wait is an option of locks. If the lock is still busy after this time, the call returns [ErrBusy]. Wait(0) tries
@@ -147,8 +148,11 @@ func Weight(permits int) Option { return func(r *request) { r.Weight = &permits 
 
 // Keep sets how long work stays done, for [Store.Once], [OnceIn], and [Transact] with a [Key]. After this time, a call
 // runs the work again. The default is a day, and the least is 100 ms. With [Every], a mark always outlasts its period,
-// and Keep can only make it last longer.
+// and Keep can only make it last longer. [Store.Once] takes at most 366 days.
 func Keep(d time.Duration) Option { return func(r *request) { r.Keep, r.hasKeep = millis(d), true } }
+
+// KeepForever is a [Keep] without an end, for a mark in a database: that of [OnceIn], or of [Transact] with a [Key].
+func KeepForever() Option { return func(r *request) { r.Keep, r.hasKeep = foreverMillis, true } }
 
 // Interruptible tells [Store.Once] that the work may stop early and still return nil when its context ends. If the work
 // returns after the end of its context, Once then writes no mark, and returns the context's error. So work that was

@@ -12,6 +12,9 @@ const (
 	defaultKeep = 24 * time.Hour
 	leastKeep   = 100 * time.Millisecond
 	keyMax      = 2048
+
+	storeKeepMax  = 366 * 24 * time.Hour
+	foreverMillis = 1e14 // over 3,000 years, and the most that the schema takes
 )
 
 // A plan has the checked arguments of Transact. Each attempt works on its own copy. Times are in milliseconds.
@@ -52,11 +55,20 @@ func newPlan(store *Store, names []string, options []Option) (plan, error) {
 	if given.Every != nil {
 		once := given
 		once.Op, once.Names, once.Key, once.Retries, once.AsJSON = "once", []string{p.key}, nil, nil, false
+		once.Keep = min(once.Keep, millis(storeKeepMax))
 		p.once = &once
 		// The job's lock is the mutex of its name, so a second request for that name would wait for the first.
 		p.mutex.Names = slices.DeleteFunc(p.mutex.Names, func(name string) bool { return name == p.key })
 	}
 	return p, nil
+}
+
+// keepInPeriod returns how long the database keeps the mark of this period, which may be longer than a store can.
+func (p plan) keepInPeriod(period reply) float64 {
+	if p.keep > millis(storeKeepMax) {
+		return max(p.keep, period.Keep)
+	}
+	return period.Keep
 }
 
 // mutexOptions returns only those options of r that a mutex has.

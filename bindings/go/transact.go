@@ -154,7 +154,7 @@ func runInPeriod[T any](ctx context.Context, p plan, db Database[T], work stored
 	if r.Key == "" || r.Keep == 0 {
 		return outcome{}, fail("HF_EUNSUPPORTED", "the agent is too old for Every in a transaction; upgrade holdfast")
 	}
-	p.key, p.keep, p.grants = r.Key, r.Keep, []*Grant{r.grant}
+	p.key, p.keep, p.grants = r.Key, p.keepInPeriod(r), []*Grant{r.grant}
 	p.mutex.spend(time.Since(began))
 	out, err := runLocked(ctx, p, db, work)
 	if err == nil {

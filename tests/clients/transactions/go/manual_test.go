@@ -84,7 +84,8 @@ func credit(ctx context.Context, tx *gorm.DB, id string, cents int) error {
 func creditOnce(ctx context.Context, orm *gorm.DB, order, id string, cents int) error {
 	db := holdfast.FromGorm(orm, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
 	work := func(ctx context.Context, tx *gorm.DB) error { return credit(ctx, tx, id, cents) }
-	return holdfast.Transact(ctx, nil, db, nil, work, holdfast.Key("credit:"+order), holdfast.Retries(3))
+	return holdfast.Transact(ctx, nil, db, nil, work, holdfast.Retries(3),
+		holdfast.Key("credit:"+order), holdfast.Request(fmt.Appendf(nil, "%s %d", id, cents)), holdfast.KeepForever())
 }
 
 func prepare(ctx context.Context, pool *pgxpool.Pool) error {

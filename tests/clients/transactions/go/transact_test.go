@@ -234,7 +234,7 @@ func TestACommitIsRefusedOrUnknown(t *testing.T) {
 		conn := t.openPgx()
 		db := hideType(holdfast.FromPgx(conn), pgxLibrary{})
 		err := call(db, "CREATE TEMP TABLE twice (n int UNIQUE INITIALLY DEFERRED); INSERT INTO twice VALUES (1), (1)")
-		if err == nil || errors.Is(err, holdfast.ErrCommitUnknown) {
+		if err == nil || holdfast.IsInDoubt(err) {
 			t.Fatalf("a deferred constraint gave %v", err)
 		}
 		t.expect(call(watch(db, func(step string) {
@@ -261,7 +261,9 @@ func TestACommitThatHangsEndsAfterItsGrace(t *testing.T) {
 		})
 		work := func(ctx context.Context, tx send) error { return tx(ctx, insert) }
 		err := holdfast.Transact(brief, t.store, db, t.names, work)
-		t.expect(err, holdfast.ErrCommitUnknown)
+		if !holdfast.IsInDoubt(err) {
+			t.Fatalf("a commit without an answer gave %v", err)
+		}
 		t.expect(err, context.Canceled)
 		t.expectEnded()
 	})
