@@ -55,7 +55,7 @@ def test_node_first_lock_waits_for_a_rival(server):
 
 
 def test_node_leader_hands_over_at_sigterm(server):
-    service, url = ["node", PACKAGE / "examples/service.mjs"], server("sqlite")
+    service, url = ["node", PACKAGE / "examples/service.mjs"], server("redis")
     with Worker(service, HOLDFAST_STORE=url) as leader:
         assert leader.line() == "sending the queued mail"
         with standing_by(service, url, "mailer") as successor:

@@ -7,7 +7,7 @@ const stopping = new AbortController();
 process.on('SIGTERM', () => stopping.abort());
 process.on('SIGINT', () => stopping.abort());
 
-const store = await open();
+const store = await open(process.env.HOLDFAST_STORE, { shared: true });
 
 async function sendMail({ signal }) {
   while (true) {

@@ -6,15 +6,15 @@ import pg from 'pg';
 
 const store = await open();
 const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL });
-await installGuards(pool); // once, when you deploy
-await pool.query('SELECT holdfast_take_over(30)'); // lets the next holder end a dead machine's transaction
+await installGuards(pool, { takeOver: 30_000 }); // when you deploy
 
 async function charge(db) {
   const { rows } = await db.query("UPDATE account SET balance = balance - 10 WHERE id = '7' RETURNING balance");
   return { balance: rows[0].balance };
 }
 
-const receipt = await store.transaction('account:7', pool, charge, { key: 'order:1001', wait: 3000, retries: 3 });
+const options = { key: 'order:1001', request: '10 from account 7', keep: Infinity, wait: 3000, retries: 3 };
+const receipt = await store.transaction('account:7', pool, charge, options);
 
 console.log(receipt);
 await pool.end();

@@ -5,7 +5,7 @@ import { HoldfastError } from './error';
 import { noteGuard, watchPermissions } from './lock-in/permission';
 import { decodeResult, encodeLoosely } from './result';
 import { checkSignal } from './signals';
-import { checkKey, DEFAULT_KEEP, DEFAULT_WAIT, digestOf, KEEP_MAX, wholeWait, type Mark } from './sql/mark';
+import { checkKey, DEFAULT_WAIT, digestOf, finiteKeep, KEEP_MAX, wholeWait, type Mark } from './sql/mark';
 import { preferring } from './sql/missing';
 import { runMarkedPart, runPart, undo, type Part } from './sql/part';
 import { transactionOf } from './sql/recognise';
@@ -20,7 +20,7 @@ export interface Connection {
 
 /** The options of `onceIn()`. Times are in milliseconds. */
 export interface OnceInOptions {
-  /** How long the work stays done. After this time, a call runs the work again. The default is a day. */
+  /** How long the work stays done, or `Infinity`. After this time, a call runs it again. The default is a day. */
   keep?: number;
   /**
    * Binds the key to this content, such as the body of an HTTP request. A later caller with the same key but other
@@ -148,16 +148,18 @@ async function workAndClose(session: Session, part: Part, work: () => unknown, o
 }
 
 function termsOf(key: string, options: Options): { mark: Mark; wait: number } {
-  const { request, keep = DEFAULT_KEEP, wait = DEFAULT_WAIT, interrupt, json, ...others } = options;
+  const { request, keep: givenKeep, wait = DEFAULT_WAIT, interrupt, json, ...others } = options;
+  const keep = finiteKeep(givenKeep);
   checkJsonOption(json);
   checkSignal('interrupt', interrupt);
   if (Object.keys(others).length > 0 || !Number.isFinite(keep + wait)) {
     throw new HoldfastError(
       'HF_EINVALID',
-      'onceIn() has only the options request, interrupt, json, and a finite keep and wait',
+      'onceIn() has only the options request, interrupt, json, a number as keep, and a finite wait',
     );
   }
-  if (keep <= 0 || keep > KEEP_MAX) throw new HoldfastError('HF_EINVALID', 'keep must be from 1 to 10^14 ms');
+  if (keep <= 0 || keep > KEEP_MAX)
+    throw new HoldfastError('HF_EINVALID', 'keep must be from 1 to 10^14 ms, or Infinity');
   if (typeof key !== 'string') throw new TypeError('the key must be a string');
   checkKey(key);
   return { mark: { key, digest: digestOf(request), keep: Math.ceil(keep) }, wait: wholeWait(wait) };

@@ -24,11 +24,12 @@ export type {
   ShutdownOptions,
   StoreOptions,
 } from './options';
-export { installGuards, pruneGuards } from './schema';
+export { installGuards, pruneGuards, type InstallOptions } from './schema';
 export { adapt } from './sql/recognise';
 export type { Dialect, Hooks } from './sql/session';
 export { open, Store } from './store';
 export { transaction } from './transaction';
+export { isInDoubt } from './transaction/doubt';
 export type {
   Begin,
   ConnectionOf,

@@ -19,8 +19,12 @@ export interface StoreOptions {
    * Connects on first use, and not in `open()`, so that a program can start while its store is down. The errors of
    * `open()`, such as that of a bad URL, then come from the first call, and the next call tries again.
    *
-   * A call that takes a lock tries to connect until its `wait` ends. Without a `wait` it tries only once, so that a
-   * wrong address cannot make it hang. `lead()` goes on trying, and reports each failure.
+   * A call that takes a lock tries to connect about four times a second, until its `wait` ends. Without a `wait` it
+   * tries only once, even with a `signal`, so that a wrong address cannot make it hang. So does `holders()`. `lead()`
+   * reports each failure, and tries again within 5 s.
+   *
+   * Concurrent calls share one attempt. `signal` and `interrupt` end a call at once, but `wait` lets an attempt run to
+   * its end, which takes up to the URL's server timeout. `store.url` and `store.shared` throw until one has succeeded.
    */
   lazy?: boolean;
 }

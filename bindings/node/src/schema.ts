@@ -5,9 +5,20 @@ import { forgetMissing } from './sql/missing';
 import { sessionOf } from './sql/recognise';
 import { findServerError } from './sql/refusals';
 import { MYSQL_EXISTING, SCHEMA } from './sql/schema.generated';
-import type { Session } from './sql/session';
+import { isObject, type Session } from './sql/session';
 import { findAnswer, isInTransaction, newNonce, run } from './sql/statements';
 
+/** The options of `installGuards()`. */
+export interface InstallOptions {
+  /**
+   * Lets the next holder end a transaction that has been silent for this many milliseconds; see
+   * docs/operation/take-over.md. It must be whole seconds, up to a day. Without it, the database's setting stays.
+   */
+  takeOver?: number;
+}
+
+/** Installs the guards as the call without options does, and can also turn take-over on. */
+export function installGuards(database: object, options: InstallOptions | undefined): Promise<void>;
 /**
  * Creates the guards' tables and routines in the database that has your data, or upgrades them. It keeps all rows, and
  * is safe at each start. It needs the right to create tables and routines, but no store and no agent.
@@ -17,7 +28,9 @@ import { findAnswer, isInTransaction, newNonce, run } from './sql/statements';
  * @throws HoldfastError `HF_ETRANSACTION` inside a transaction, which MySQL would commit, and if the schema needs a
  *   repair, as when its tables were dropped
  */
-export async function installGuards(database: object): Promise<void> {
+export function installGuards(database: object): Promise<void>;
+export async function installGuards(database: object, options?: InstallOptions, list?: unknown): Promise<void> {
+  const seconds = list ? undefined : silenceOf(options); // pools.map(installGuards) passes an index and the list
   const session = await outsideTransaction('installGuards', database);
   const existing = await existingNames(session);
   for (const statement of SCHEMA[session.dialect]) {
@@ -25,6 +38,17 @@ export async function installGuards(database: object): Promise<void> {
     if (!name || !existing.includes(`<${name}>`)) await run(session, statement);
   }
   forgetMissing();
+  if (seconds) await run(session, `${session.dialect === 'mysql' ? 'CALL' : 'SELECT'} holdfast_take_over(${seconds})`);
+}
+
+function silenceOf(options: InstallOptions = {}): number | undefined {
+  if (!isObject(options) || Object.keys(options).some((name) => name !== 'takeOver')) {
+    throw new HoldfastError('HF_EINVALID', 'installGuards() has only one option, as in { takeOver: 30_000 }');
+  }
+  if (options.takeOver === undefined) return undefined;
+  const seconds = typeof options.takeOver === 'number' ? options.takeOver / 1000 : NaN;
+  if (Number.isInteger(seconds) && seconds >= 1 && seconds <= 86_400) return seconds;
+  throw new HoldfastError('HF_EINVALID', 'takeOver must be whole seconds up to a day, in milliseconds, such as 30_000');
 }
 
 /** Lists what MySQL must not create again, because it would wait for open transactions. */

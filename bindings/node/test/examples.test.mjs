@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: MIT
-// examples/transaction.mjs needs a database, so tests/clients/test_node.py runs it.
+// tests/clients/test_node.py runs the examples that need a server.
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { newStoreUrl, notOnWindows, PATIENCE, run } from './support.mjs';
@@ -39,11 +37,7 @@ describe('the examples', { concurrency: true, timeout: 2 * PATIENCE }, () => {
     assert.equal((await runExample('daily-job', env)).match(/sent to/g).length, 3);
   });
 
-  test('service', notOnWindows('Windows has no SIGTERM'), async () => {
-    const options = { env: newEnv(), stdio: ['ignore', 'pipe', 'inherit'], timeout: PATIENCE, killSignal: 'SIGKILL' };
-    const service = spawn(process.execPath, [pathOf('service')], options);
-    await once(service.stdout, 'data');
-    service.kill('SIGTERM');
-    assert.deepEqual(await once(service, 'exit'), [0, null]);
+  test('service refuses a local store', async () => {
+    await assert.rejects(runExample('service'), /HF_EUNSUPPORTED/);
   });
 });

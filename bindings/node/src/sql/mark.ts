@@ -10,6 +10,7 @@ import { unknownAnswer } from './statements';
 export const DEFAULT_KEEP = 86_400_000;
 export const DEFAULT_WAIT = 10_000;
 export const KEEP_MAX = 1e14;
+export const STORE_KEEP_MAX = 366 * 86_400_000;
 const WAIT_MAX = 1e11;
 const KEY_MAX = 2048;
 
@@ -48,6 +49,11 @@ export function digestOf(request: string | Uint8Array | undefined): string {
 
 export function hexOf(text: string): string {
   return Buffer.from(text).toString('hex');
+}
+
+/** `KEEP_MAX` is over 3,000 years, and so can stand for Infinity. */
+export function finiteKeep(keep = DEFAULT_KEEP): number {
+  return keep === Infinity ? KEEP_MAX : keep;
 }
 
 /** A wait as the routines take it. */

@@ -18,6 +18,7 @@ import {
   type Ending,
   type OuterScope,
 } from './commit';
+import { isCertain, noteDoubt } from './doubt';
 import { enclose, type Enclosing } from './enclosing';
 import { noteEnded, SHORTEST_SILENCE } from './ended';
 import { MysqlScope } from './mysql';
@@ -78,8 +79,8 @@ export class Attempt {
     if (this.#failure) throw this.#withNote(this.#failure.error);
     if (ending.status === 'rejected') throw this.#withNote(await this.#explainEnding(ending.reason, seen));
     if (!this.#body) throw misuse('has ended without calling its function');
-    if (body.status === 'rejected') throw misuse(NO_RECEIPT, { cause: body.reason });
-    if (ending.value !== this.#receipt) throw misuse(NO_RECEIPT);
+    if (body.status === 'rejected') throw noteDoubt(misuse(NO_RECEIPT, { cause: body.reason }));
+    if (ending.value !== this.#receipt) throw noteDoubt(misuse(NO_RECEIPT));
     await this.#checkCommit(this.#scope as OuterScope, this.#session as Session, seen);
     return body.value as Outcome;
   }
@@ -95,6 +96,7 @@ export class Attempt {
   /** A conflict may also come after the commit, from a hook. A retry would then commit the work twice. */
   async #explainEnding(cause: unknown, seen: Ending | undefined): Promise<unknown> {
     const error = translateEnding(cause);
+    if ((this.#isClosed || this.#pipeline?.hasSentCommit) && !isCertain(error)) noteDoubt(error);
     if (!hasCode(error, 'HF_RETRY') || !this.#isClosed) return error;
     const ask = () => askServer(this.#scope as OuterScope, this.#session as Session, this.#transactor.transact);
     const ending = seen ?? (await ask().catch(() => undefined));

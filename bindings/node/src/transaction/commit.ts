@@ -10,6 +10,7 @@ import { codeOf, lacksRoutine, messageOf } from '../sql/refusals';
 import type { Scope } from '../sql/scope';
 import { isObject, type Session, type Transact } from '../sql/session';
 import { within } from '../timers';
+import { noteDoubt } from './doubt';
 
 /** The question queues for a connection behind all other callers, so it needs far more time than a statement. */
 const PATIENCE = 600_000;
@@ -42,12 +43,10 @@ export async function askServer(scope: OuterScope, session: Session, begin: Tran
     if (!ending) throw new Error('no answer has come in time');
     return ending;
   } catch (cause) {
-    throw new HoldfastError(
-      'HF_ETRANSACTION',
+    const message =
       'it is unknown whether the work has committed, because the server could not be asked; with a key, call again, ' +
-        `and without one, check the data. The cause: ${messageOf(cause)}`,
-      { cause },
-    );
+      `and without one, check the data. The cause: ${messageOf(cause)}`;
+    throw noteDoubt(new HoldfastError('HF_ETRANSACTION', message, { cause }));
   }
 }
 

@@ -6,7 +6,7 @@ import { hasCode, HoldfastError } from '../error';
 import type { PeriodMark } from '../protocol';
 import { decodeResult, encodeAsJson, encodeExactly, RESULT_MAX } from '../result';
 import { warnIfAborted } from '../signals';
-import { DEFAULT_KEEP, DEFAULT_WAIT, digestOf, wholeWait } from '../sql/mark';
+import { DEFAULT_WAIT, digestOf, finiteKeep, STORE_KEEP_MAX, wholeWait } from '../sql/mark';
 import { nested, type Terms } from '../sql/scope';
 import type { Hooks } from '../sql/session';
 import { sleep } from '../timers';
@@ -139,10 +139,13 @@ async function withReopenings(call: Call, terms: Terms, work: Work): Promise<Out
 }
 
 function termsOf(options: TransactionOptions, stamps: string[], periodMark: PeriodMark | undefined): Terms {
-  const { key, request, keep = DEFAULT_KEEP, wait = DEFAULT_WAIT } = options;
+  const { key, request, wait = DEFAULT_WAIT } = options;
   const terms = { stamps, wait: wholeWait(wait) };
   if (key === undefined) return terms;
-  return { ...terms, mark: { key, keep: Math.ceil(keep), digest: digestOf(request), ...periodMark } };
+  const keep = Math.ceil(finiteKeep(options.keep));
+  const mark = { key, keep, digest: digestOf(request), ...periodMark };
+  if (keep > STORE_KEEP_MAX) mark.keep = Math.max(mark.keep, keep);
+  return { ...terms, mark };
 }
 
 async function perform({ work, options }: Call, locks: Locks, tx: unknown, hooks: Hooks): Promise<Outcome> {

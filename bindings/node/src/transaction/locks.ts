@@ -8,6 +8,7 @@ import type { Holdings } from '../nesting';
 import type { LockOptions, OnceOptions } from '../options';
 import type { PeriodMark } from '../protocol';
 import { fitIntoStore } from '../result';
+import { STORE_KEEP_MAX } from '../sql/mark';
 import type { TransactionContext, TransactionOptions } from './types';
 
 /** The store's word that the work is done. It has no `periodMark` if the period is over, or the agent is old. */
@@ -32,7 +33,8 @@ export class Locks {
 
   /** Returns the store's result if the period's work is done. `release()` must follow, even after an error. */
   async acquire(locker: Locker, names: string[], options: TransactionOptions): Promise<Done | undefined> {
-    const { key, request, keep, every, zone, offset, period } = options;
+    const { key, request, every, zone, offset, period } = options;
+    const keep = options.keep && Math.min(options.keep, STORE_KEEP_MAX);
     const { signal, interrupt, wait = Infinity, fair, lease, unattended, maxHold, minHold, note } = options;
     const ofMutex = { signal, interrupt, wait, fair, lease, unattended, maxHold, minHold, note };
     this.#holdings = locker.holdings;

@@ -4,7 +4,7 @@ import { types } from 'node:util';
 import { checkJsonOption, type JsonOption } from '../as-json';
 import { HoldfastError } from '../error';
 import { checkSignal } from '../signals';
-import { checkKey, checkText, KEEP_MAX } from '../sql/mark';
+import { checkKey, checkText, finiteKeep, KEEP_MAX } from '../sql/mark';
 import { warnOnce } from '../warning';
 import type { TransactionOptions } from './types';
 
@@ -85,8 +85,8 @@ function checkMark(options: Options): void {
   checkKey(key);
   if (typeof request === 'string') checkText('request', request);
   else if (!types.isUint8Array(request)) throw invalid('a request must be a string or bytes');
-  if (typeof keep !== 'number' || !(keep >= KEEP_MIN && keep <= KEEP_MAX)) {
-    throw invalid(`keep must be from ${KEEP_MIN} to 10^14 ms`);
+  if (typeof keep !== 'number' || !(keep >= KEEP_MIN && finiteKeep(keep) <= KEEP_MAX)) {
+    throw invalid(`keep must be from ${KEEP_MIN} to 10^14 ms, or Infinity`);
   }
 }
 

@@ -24,6 +24,7 @@ interface Wire {
 
 /** The beginning and the end of one transaction. */
 export class Pipeline {
+  hasSentCommit = false;
   hasCommitted = false;
   readonly #client: Client;
 
@@ -54,6 +55,7 @@ export class Pipeline {
   /** An error of the COMMIT stays the driver's own, since it comes from the application's constraints or triggers. */
   async runAndCommit(sql: string): Promise<unknown> {
     const batch = new Batch([sql, 'COMMIT']);
+    this.hasSentCommit = true;
     try {
       const rows = await batch.sendThrough(this.#client);
       this.hasCommitted = true;

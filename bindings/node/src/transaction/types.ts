@@ -63,7 +63,7 @@ export interface KeyOptions {
   request?: string | Uint8Array;
   /**
    * How long the work stays done. After this time, a call runs the work again. The default is a day, and the least is
-   * 100.
+   * 100. `Infinity` keeps the mark for ever.
    */
   keep?: number;
   /**
