@@ -106,7 +106,7 @@ class ManualTest extends Bank {
             int balance = readBalance(tx.connection(), id) + cents;
             writeBalance(tx.connection(), id, balance);
             return "the new balance is " + balance;
-        });
+        }, Option.request((id + " " + cents).getBytes(UTF_8)), Option.keepForever());
     }
 
     String chargeDailyFee(String id) {

@@ -35,7 +35,7 @@ import org.springframework.transaction.annotation.Transactional;
 /** The examples of docs/guide/spring.md, word for word, in the set-up of its tests. RecipeTest runs them on servers. */
 @TestPropertySource(properties = {"spring.datasource.url=jdbc:h2:mem:manual", "holdfast.strict=true"})
 @Import(ManualTest.Shop.class)
-@SpringBootTest(properties = "holdfast.url=memory:")
+@SpringBootTest(properties = {"holdfast.url=memory:", "holdfast.require-shared=false"})
 class ManualTest {
     record Receipt(String order, int balance) {}
 
@@ -55,7 +55,7 @@ class ManualTest {
         }
 
         @TransactionLock(key = "'account:' + #account")
-        @Once(key = "'charge:' + #order", request = "#cents", keep = "7d")
+        @Once(key = "'charge:' + #order", request = "#cents", keep = "forever")
         @Transactional
         public Receipt charge(String account, String order, int cents) {
             int balance = readBalance(account) - cents;

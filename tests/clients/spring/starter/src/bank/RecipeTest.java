@@ -50,7 +50,9 @@ class RecipeTest {
                 .filter(line -> line.matches("(holdfast|spring)\\.\\S+=\\S+") && !line.startsWith("holdfast.url"))
                 .toArray(String[]::new);
         String[] servers = {
-            "--holdfast.url=sqlite:" + folder + "/locks.db", "--spring.datasource.url=" + DATABASE.getUrl()
+            "--holdfast.url=sqlite:" + folder + "/locks.db",
+            "--holdfast.require-shared=false",
+            "--spring.datasource.url=" + DATABASE.getUrl()
         };
         for (int i = 0; i < 2; i++) {
             INSTANCES.add(new SpringApplicationBuilder(Bank.class, Shop.class, Refunds.class)

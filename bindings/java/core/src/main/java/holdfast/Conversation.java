@@ -65,8 +65,20 @@ final class Conversation {
     }
 
     void begin(Map<String, Object> hello) {
-        send(hello, this::greeted);
+        Map<String, Object> request = new HashMap<>(hello);
+        boolean mustBeShared = request.remove(Option.REQUIRE_SHARED) != null;
+        send(request, greeting -> greeted(mustBeShared ? refuseLocal(greeting) : greeting));
         process.listen(this::receive, this::disconnected);
+    }
+
+    private static Reply refuseLocal(Reply greeting) {
+        if (!greeting.is("HF_OK") || greeting.number("shared") != 0) return greeting;
+        String text = greeting.has("shared")
+                ? "the store " + greeting.text("url") + " excludes no other machine, but a shared store is required; "
+                        + "name a server in the URL or in HOLDFAST_STORE"
+                : HoldfastException.oldAgent("telling whether the store is shared")
+                        .getMessage();
+        return Reply.failure("HF_EUNSUPPORTED", text);
     }
 
     private synchronized void greeted(Reply greeting) {

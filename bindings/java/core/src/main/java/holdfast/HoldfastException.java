@@ -43,7 +43,7 @@ package holdfast;
  *   <li>{@code HF_EUNREACHABLE}: The store has not answered in time. Try later.
  *   <li>{@code HF_ENOQUORUM}: Too few of the store's servers have answered. Try later.
  *   <li>{@code HF_EREFUSED}: The store or the database has refused the request, for example because the account lacks a
- *       right. The message has the reason.
+ *       right. The message has the reason. A commit that {@linkplain #isInDoubt is in doubt} can have this code too.
  *   <li>{@code HF_EEXHAUSTED}: Memory, disk space or file descriptors have run out, or the program holds more locks
  *       than the agent can renew.
  *   <li>{@code HF_EUNSUPPORTED}: The store lacks the feature, or the agent is too old for it. The message says which.
@@ -102,7 +102,7 @@ public class HoldfastException extends RuntimeException {
     /** Too few of the store's servers have answered. */
     public static final String HF_ENOQUORUM = "HF_ENOQUORUM";
 
-    /** The store or the database has refused the request. */
+    /** The store or the database has refused the request, or a commit {@linkplain #isInDoubt is in doubt}. */
     public static final String HF_EREFUSED = "HF_EREFUSED";
 
     /** A resource has run out. */
@@ -150,6 +150,17 @@ public class HoldfastException extends RuntimeException {
      */
     public static HoldfastException of(String code, String message, Throwable cause) {
         return (HoldfastException) of(code, message).initCause(cause);
+    }
+
+    /**
+     * Tells whether an error has ended a transaction of Holdfast whose commit may or may not have succeeded, as when
+     * the connection breaks. A call with a key is safe to repeat. Without a key, look at the data first.
+     *
+     * @param error what the call has thrown, which may be Spring's own exception, or an exception that wraps it
+     * @return true if the outcome is unknown
+     */
+    public static boolean isInDoubt(Throwable error) {
+        return SqlErrors.withCauses(error).anyMatch(Doubt::isNotedOn);
     }
 
     /** Reports an interrupt from a call that declares no InterruptedException. The thread stays interrupted. */

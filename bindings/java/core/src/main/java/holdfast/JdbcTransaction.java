@@ -78,11 +78,11 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
             connection.commit();
         } catch (SQLException e) {
             if (SqlErrors.conflictOf(e) != null) throw SqlErrors.translate(e);
-            throw HoldfastException.of(
+            throw Doubt.noteUnlessRefused(HoldfastException.of(
                     "HF_EREFUSED",
                     "the commit has failed: " + SqlErrors.firstLine(e)
                             + "; if the connection has broken, the work may have been committed",
-                    e);
+                    e));
         }
         beginRelease();
         if (scope != null) scope.confirm();

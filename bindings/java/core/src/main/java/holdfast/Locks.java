@@ -49,7 +49,7 @@ final class Locks implements AutoCloseable {
     private byte[] acquireJob(Store store) throws InterruptedException {
         Grant grant = store.acquire("once", List.of(terms.mark.key()), terms.ofJob());
         boolean hasMark = grant.reply.text("key") != null && grant.reply.number("keep") != 0;
-        if (hasMark) mark = new Mark(grant.reply.text("key"), terms.mark.request(), grant.reply.number("keep"));
+        if (hasMark) mark = terms.mark.inPeriod(grant.reply.text("key"), grant.reply.number("keep"));
         if (grant.reply.is("HF_DONE")) {
             needsConfirmation = hasMark;
             return HexFormat.of().parseHex(grant.reply.text("result"));

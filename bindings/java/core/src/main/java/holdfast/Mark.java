@@ -17,6 +17,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 record Mark(String key, String request, long keep) {
     private static final int KEY_MAX = 2048;
     private static final long DAY = 86_400_000;
+    /** Over 3,000 years, and the most that the schema takes. */
+    static final long FOREVER = 100_000_000_000_000L;
+
+    static final long STORE_KEEP_MAX = 366 * DAY;
     private static final AtomicBoolean HAS_WARNED = new AtomicBoolean();
 
     /** Checks the key, and takes the options request and keep. */
@@ -25,6 +29,11 @@ record Mark(String key, String request, long keep) {
             throw HoldfastException.of("HF_EINVALID", "a key needs 1 to 2,048 bytes in UTF-8, and no lone surrogate");
         }
         return new Mark(key, digest((String) options.get("request")), (Long) options.getOrDefault("keep", DAY));
+    }
+
+    /** Returns the mark of one period, as the agent describes it. A database can keep it longer than a store. */
+    Mark inPeriod(String periodKey, long periodKeep) {
+        return new Mark(periodKey, request, keep > STORE_KEEP_MAX ? Math.max(keep, periodKeep) : periodKeep);
     }
 
     static boolean isKey(String key) {

@@ -26,6 +26,9 @@ public final class Option {
     /** The member that makes a store lazy. The store takes it out of hello, and the agent refuses it elsewhere. */
     static final String LAZY = "lazy";
 
+    /** The member that refuses a local store. It is taken out of hello too. */
+    static final String REQUIRE_SHARED = "requireShared";
+
     /** The member with the moment whose period a postponed call belongs to. The agent gets it as "age". */
     static final String CALLED = "called";
     /** The member with the names of the transaction locks that a call of {@link Transactions} takes first. */
@@ -77,14 +80,26 @@ public final class Option {
      *
      * <p>While the store is unreachable, an acquisition whose wait has a limit tries to connect four times a second. At
      * that limit it fails with {@code HF_EUNREACHABLE} or {@code HF_ENOQUORUM}. An attempt that has begun runs to its
-     * end, which takes up to the URL's server timeout, unless an interrupt ends the wait. Any other call tries once.
-     * So does a wait without a limit, so that a wrong URL cannot make it hang. After a failure, the next call tries
-     * again.
+     * end, which takes up to the URL's server timeout, unless an interrupt or a close ends the wait.
+     *
+     * <p>Any other call tries once. So does a wait without a limit, so that a wrong URL cannot make it hang. Concurrent
+     * calls share one attempt, and after a failure the next call tries again.
      *
      * @return an option for {@link Store#open(String, Option...)}
      */
     public static Option lazy() {
         return new Option(LAZY, true);
+    }
+
+    /**
+     * Refuses SQLite and {@code memory:} with {@code HF_EUNSUPPORTED}, because they exclude no other machine. Use it in
+     * production, so that a missing {@code $HOLDFAST_STORE} does not give each machine its own locks. With
+     * {@link #lazy}, each call that uses such a store fails.
+     *
+     * @return an option for {@link Store#open(String, Option...)}
+     */
+    public static Option requireShared() {
+        return new Option(REQUIRE_SHARED, true);
     }
 
     /**
@@ -187,11 +202,20 @@ public final class Option {
     /**
      * Sets how long work is remembered as done. The mark of a period lasts at least as long as that period.
      *
-     * @param time from 100 ms to 366 days. The default is a day
+     * @param time at least 100 ms, and for {@link Store#once} at most 366 days. The default is a day
      * @return an option for work that is done once
      */
     public static Option keep(Duration time) {
         return new Option("keep", time);
+    }
+
+    /**
+     * Remembers the work as done for ever, which only a mark in a database can do.
+     *
+     * @return an option for {@link Transactions#once} and {@link Jdbc#onceIn}
+     */
+    public static Option keepForever() {
+        return new Option("keep", Mark.FOREVER);
     }
 
     /**

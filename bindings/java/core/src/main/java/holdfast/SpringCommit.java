@@ -56,7 +56,8 @@ final class SpringCommit {
         try {
             manager.commit(status);
         } catch (RuntimeException e) {
-            if (failure == null) throw e;
+            boolean isUnsettled = hasTakenLastStep && !isCommitted && !(e instanceof HoldfastException);
+            if (failure == null) throw isUnsettled ? Doubt.noteUnlessRefused(e) : e;
         }
         if (failure != null) throw failure;
         if (!isCommitted) throw skippedClose();
@@ -135,7 +136,7 @@ final class SpringCommit {
     private static HoldfastException skippedClose() {
         String text = "the manager has skipped the callbacks of its commit, so the outcome is unknown; "
                 + "use one of Spring's managers for JDBC, JPA or Hibernate";
-        return HoldfastException.of("HF_ETRANSACTION", text);
+        return Doubt.note(HoldfastException.of("HF_ETRANSACTION", text));
     }
 
     /** Settles the outcome before the application's callbacks learn of it. */

@@ -18,6 +18,7 @@ public final class SpringTransaction extends Transaction {
     private final TransactionStatus status;
     private Connection connection;
     private Runnable watchRoute;
+    private boolean hasReachedCommit;
     private boolean isCommitted;
 
     SpringTransaction(
@@ -92,11 +93,22 @@ public final class SpringTransaction extends Transaction {
         SpringConnections.checkBeforeCommit(connection);
         TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
             @Override
+            public void beforeCommit(boolean readOnly) {
+                hasReachedCommit = true;
+            }
+
+            @Override
             public void afterCompletion(int outcome) {
                 if (outcome == STATUS_COMMITTED) noteCommit();
             }
         });
-        manager.commit(status);
+        try {
+            manager.commit(status);
+        } catch (RuntimeException e) {
+            // JPA flushes inside the commit, and has errors of its own there, such as that of an outdated version.
+            boolean isOfDriver = SqlErrors.withCauses(e).anyMatch(SQLException.class::isInstance);
+            throw hasReachedCommit && !isCommitted && isOfDriver ? Doubt.noteUnlessRefused(e) : e;
+        }
     }
 
     private void finishWork() {

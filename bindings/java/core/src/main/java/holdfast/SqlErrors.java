@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** Gives Holdfast's codes to the errors of a database. */
 final class SqlErrors {
@@ -74,6 +75,14 @@ final class SqlErrors {
         return find(error, cause -> codeOf(cause).equals(code)) != null;
     }
 
+    /** Any other error of a commit may come from a pooler or from a server that is going down, after its success. */
+    static boolean isCertainRefusal(Throwable error) {
+        // Bad data, a constraint, a failed transaction, a missing object or right, and the errors that routines raise.
+        Predicate<SQLException> isOfClass =
+                cause -> String.valueOf(cause.getSQLState()).matches("(22|23|25|42|45|LK|P0)...");
+        return find(error, isOfClass.or(SqlErrors::isConflict)) != null;
+    }
+
     /** Tells whether this error stems from the loss of an open connection. */
     static boolean isLostConnection(Throwable error) {
         return find(error, SqlErrors::reportsLoss) != null;
@@ -107,11 +116,15 @@ final class SqlErrors {
     }
 
     private static SQLException find(Throwable error, Predicate<SQLException> test) {
+        return (SQLException) withCauses(error)
+                .filter(cause -> cause instanceof SQLException found && test.test(found))
+                .findFirst()
+                .orElse(null);
+    }
+
+    static Stream<Throwable> withCauses(Throwable error) {
         Set<Throwable> seen = Collections.newSetFromMap(new IdentityHashMap<>());
-        for (Throwable cause = error; cause != null && seen.add(cause); cause = causeOf(cause)) {
-            if (cause instanceof SQLException found && test.test(found)) return found;
-        }
-        return null;
+        return Stream.iterate(error, cause -> cause != null && seen.add(cause), SqlErrors::causeOf);
     }
 
     private static Throwable causeOf(Throwable error) {

@@ -73,7 +73,7 @@ public final class Store implements AutoCloseable {
      * Opens the machine's store: {@code $HOLDFAST_STORE}, or else the URL in {@code /etc/holdfast/store}, or else a
      * local file that excludes no other machine.
      *
-     * @param options {@link Option#watchdog} and {@link Option#lazy}
+     * @param options {@link Option#requireShared}, {@link Option#lazy} and {@link Option#watchdog}
      * @return the store, which is connected unless it is lazy
      * @throws HoldfastException as {@link #open(String, Option...)} does
      */
@@ -93,7 +93,7 @@ public final class Store implements AutoCloseable {
      * folder for that start.
      *
      * @param url such as {@code redis://host}, {@code postgresql://user@host/db}, or {@code memory:} for tests
-     * @param options {@link Option#watchdog} and {@link Option#lazy}
+     * @param options {@link Option#requireShared}, {@link Option#lazy} and {@link Option#watchdog}
      * @return the store, which is connected unless it is lazy
      * @throws HoldfastException with {@code HF_EAGENT} if the agent cannot start, {@code HF_EINVALID} for a wrong URL,
      *     and {@code HF_EUNREACHABLE} or {@code HF_EREFUSED} if the server does not answer or refuses. A

@@ -121,6 +121,7 @@ final class Terms {
     /** Returns the options of the agent's "once". */
     Map<String, Object> ofJob() {
         Map<String, Object> request = new HashMap<>(options);
+        if (mark.keep() > Mark.STORE_KEEP_MAX) request.put("keep", Mark.STORE_KEEP_MAX);
         request.remove("retries");
         request.remove(Option.LOCK_IN);
         return request;

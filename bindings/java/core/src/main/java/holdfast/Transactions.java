@@ -32,6 +32,7 @@ import javax.sql.DataSource;
  * </ul>
  *
  * <p>If the connection breaks during the commit, the work may have been committed. A call with a key is safe to repeat.
+ * {@link HoldfastException#isInDoubt} recognises that case.
  *
  * @param <X> the transaction that the work gets
  */
@@ -155,6 +156,20 @@ public abstract class Transactions<X extends Transaction> {
     public void installGuards() {
         requireNoTransaction("installGuards()");
         Schema.install(dataSource);
+    }
+
+    /**
+     * Installs the guards as {@link #installGuards()} does, and then {@linkplain #setTakeOver turns take-over on}.
+     *
+     * @param takeOver the silence after which the next holder ends a transaction, in whole seconds from 1 s to a day
+     */
+    public void installGuardsWithTakeOver(Duration takeOver) {
+        if (takeOver.getNano() != 0 || takeOver.toSeconds() < 1 || takeOver.toSeconds() > 86_400) {
+            throw HoldfastException.of(
+                    "HF_EINVALID", "takeOver must be whole seconds from 1 s to a day, not " + takeOver);
+        }
+        installGuards();
+        setTakeOver(takeOver);
     }
 
     /**

@@ -26,7 +26,7 @@ record Witness(String id, String catalog) {
         } catch (SQLException | RuntimeException e) {
             String text = "the work may have been committed, but the database has not confirmed that; "
                     + "repeat a call that has a key, or else look at the data: ";
-            throw HoldfastException.of("HF_EREFUSED", text + SqlErrors.firstLine(e), e);
+            throw Doubt.note(HoldfastException.of("HF_EREFUSED", text + SqlErrors.firstLine(e), e));
         }
         if (!isCommitted) throw notCommitted();
     }

@@ -23,6 +23,9 @@ public class HoldfastProperties {
      */
     private boolean lazy;
 
+    /** Whether to refuse SQLite and the store in memory, which exclude no other machine. */
+    private boolean requireShared;
+
     /**
      * Whether to refuse a call from the same bean, to guard each transaction under a lock, and to keep a lock until its
      * transaction ends. Turn it on: the mode without it is superseded, and only gives each such place one warning.
@@ -75,6 +78,20 @@ public class HoldfastProperties {
      */
     public void setLazy(boolean lazy) {
         this.lazy = lazy;
+    }
+
+    /** {@return whether a store that excludes no other machine is refused} */
+    public boolean isRequireShared() {
+        return requireShared;
+    }
+
+    /**
+     * Sets {@code holdfast.require-shared}.
+     *
+     * @param requireShared whether a store that excludes no other machine is refused
+     */
+    public void setRequireShared(boolean requireShared) {
+        this.requireShared = requireShared;
     }
 
     /** {@return whether the usual mistakes with locks are made safe or refused} */

@@ -63,7 +63,8 @@ public @interface Once {
     boolean json() default false;
 
     /**
-     * How long the work stays done. It must cover the latest repeat that you expect.
+     * How long the work stays done. It must cover the latest repeat that you expect. With {@code @Transactional}, it
+     * may be {@code "forever"}. Without a transaction, the most is 366 days.
      *
      * @return a duration. The default is a day. With {@link #every}, the default is the period and its retention, which
      *     for a daily job is another 48 hours

@@ -7,6 +7,8 @@ import holdfast.Option;
 import holdfast.SpringLocks;
 import holdfast.Store;
 import holdfast.ThreadLock;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import org.springframework.util.Assert;
 
@@ -55,7 +57,10 @@ class PlainRunner implements Runner {
     }
 
     private <T> Object runOnce(Call call, ResultForm<T> form) throws Exception {
-        Option[] options = call.withWait(call.onceOptions);
+        List<Option> ofStore = new ArrayList<>(call.onceOptions);
+        // In a test on H2, the store stands in for the database, and can keep no mark longer than this.
+        if (settings.keepsForever()) ofStore.add(Option.keep(Duration.ofDays(366)));
+        Option[] options = call.withWait(ofStore);
         T result = store.once(call.key, form.codec(), job -> form.wrap().apply(lockAndRun(call, job)), options);
         if (call.loss != null) throw call.loss;
         return form.unwrap().apply(result);

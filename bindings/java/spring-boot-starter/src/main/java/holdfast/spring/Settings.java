@@ -58,6 +58,7 @@ final class Settings {
     private Key onceKey;
     private Key request;
     private boolean isTurnedOff;
+    private boolean keepsForever;
 
     Settings(Method method, ConfigurableBeanFactory beans, boolean isTransactional) {
         this.method = method;
@@ -82,6 +83,10 @@ final class Settings {
 
     boolean isOnce() {
         return once != null;
+    }
+
+    boolean keepsForever() {
+        return keepsForever;
     }
 
     boolean returnsCopy() {
@@ -183,7 +188,7 @@ final class Settings {
     private void readOnce(boolean isTransactional) {
         onceKey = parseKey(once.key());
         if (!once.request().isEmpty()) request = parseKey(once.request());
-        addDuration(onceOptions, "keep", once.keep(), Option::keep);
+        readKeep(isTransactional);
         addDuration(onceOptions, "maxHold", once.maxHold(), Option::maxHold);
         require(once.tries() >= 0, "tries must not be negative");
         if (once.tries() > 0) onceOptions.add(Option.tries(once.tries()));
@@ -196,6 +201,16 @@ final class Settings {
         require(
                 !isJob() || !once.keep().isEmpty(),
                 "after one success it would be skipped for 24 hours, whatever its schedule; give its period as every");
+    }
+
+    private void readKeep(boolean isTransactional) {
+        keepsForever = resolve(once.keep()).equals("forever");
+        if (keepsForever) {
+            require(isTransactional, "only a database keeps a mark for ever; add @Transactional, or give up to 366d");
+            onceOptions.add(Option.keepForever());
+        } else {
+            addDuration(onceOptions, "keep", once.keep(), Option::keep);
+        }
     }
 
     /** With keep and without every, the work stays done for that time, whatever its schedule. */
@@ -213,6 +228,7 @@ final class Settings {
         Duration offset = signedDuration("offset", once.offset());
         Periods periods = Periods.of(every, offset == null ? Duration.ZERO : offset);
         ZoneId zone = once.zone().isEmpty() ? zoneOfScheduler(zoneOfSchedules()) : parseZone(resolve(once.zone()));
+        if (schedules.stream().anyMatch(this::isTurnedOn)) Zones.requireKnown(zone);
         onceOptions.add(Option.every(every));
         onceOptions.add(Option.zone(zone));
         if (offset != null) onceOptions.add(Option.offset(offset));
@@ -229,6 +245,10 @@ final class Settings {
     /** Leaves out fixed rates, and expressions that never fire, such as "-". */
     private List<Scheduled> firingSchedules() {
         return schedules.stream().filter(each -> fires(resolve(each.cron()))).toList();
+    }
+
+    private boolean isTurnedOn(Scheduled schedule) {
+        return resolve(schedule.cron()).isEmpty() || fires(resolve(schedule.cron()));
     }
 
     private static boolean fires(String cron) {

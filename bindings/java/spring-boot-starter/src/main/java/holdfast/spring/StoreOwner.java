@@ -5,6 +5,7 @@ import holdfast.Option;
 import holdfast.SpringLocks;
 import holdfast.Store;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executor;
 import org.apache.commons.logging.Log;
@@ -29,13 +30,18 @@ final class StoreOwner implements BeanNameAware, DisposableBean {
     StoreOwner(HoldfastProperties properties, ConfigurableListableBeanFactory beans, Environment environment) {
         this.beans = beans;
         shutdownTimeout = properties.getShutdownTimeout();
-        Option watchdog = Option.watchdog(properties.getWatchdog());
         boolean hasUrl = StringUtils.hasText(properties.getUrl());
         isOptional = !hasUrl && StoreDemand.hasOnlyTransactionLocks(beans);
-        boolean isLazy = properties.isLazy() || isOptional;
-        Option[] options = isLazy ? new Option[] {watchdog, Option.lazy()} : new Option[] {watchdog};
+        Option[] options = optionsOf(properties);
         store = hasUrl ? open(properties.getUrl(), environment, options) : Store.open(options);
         if (!hasUrl) SpringLocks.afterConnecting(store, this::warnUnlessShared);
+    }
+
+    private Option[] optionsOf(HoldfastProperties properties) {
+        List<Option> options = new ArrayList<>(List.of(Option.watchdog(properties.getWatchdog())));
+        if (properties.isLazy() || isOptional) options.add(Option.lazy());
+        if (properties.isRequireShared()) options.add(Option.requireShared());
+        return options.toArray(Option[]::new);
     }
 
     /** Tells whether the application has done without the store so far, so that no agent runs. */
