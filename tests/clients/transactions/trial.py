@@ -130,10 +130,11 @@ class Trial:
             raise Refused(f"expected {summary} after {runs} runs of the work, but got {outcome}")
 
     def judge_unknown(self, outcome):
-        """The caller may not know whether it has committed. It must neither guess, nor repeat the work."""
+        """The caller may not know whether it has committed. It must say so, and not repeat the work."""
         self.database.await_idle()
         balances = self.balances()
-        possible = [[1, 1]] if outcome.ok else [[0, 0]] if outcome.invites_retry else [[0, 0], [1, 1]]
+        is_in_doubt = "may or may not have succeeded" in outcome.text and not outcome.invites_retry
+        possible = [[1, 1]] if outcome.ok else [[0, 0], [1, 1]] if is_in_doubt else [[0, 0]]
         if balances not in possible or outcome.runs != 1:
             raise Wrong(f"the balances are {balances}, and the outcome is {outcome}")
 

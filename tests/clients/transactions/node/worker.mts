@@ -156,7 +156,8 @@ function describe(error: unknown): string {
   if (error instanceof ApplicationError) return 'failed';
   const isOwn = error instanceof holdfast.HoldfastError;
   const line = isOwn ? `${error.code} ${error.message}` : `other ${withCauses(error)}`;
-  return line.replace(/\s+/g, ' ');
+  const doubt = holdfast.isInDoubt?.(error) ? '; it may or may not have succeeded' : ''; // a release lacks it
+  return line.replace(/\s+/g, ' ') + doubt;
 }
 
 console.log('ready');

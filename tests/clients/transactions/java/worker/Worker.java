@@ -48,15 +48,18 @@ final class Worker {
         try {
             return "ok " + library.inRequest(() -> execute(words.get(0), call));
         } catch (HoldfastException e) {
-            return e.code() + " " + e.getMessage();
+            return e.code() + " " + e.getMessage() + suppressedBy(e);
         } catch (Exception e) {
             return e == call.failure ? "failed" : "other " + withCauses(e);
         }
     }
 
+    private static String suppressedBy(Throwable error) {
+        return error.getSuppressed().length == 0 ? "" : " " + List.of(error.getSuppressed());
+    }
+
     private static String withCauses(Throwable error) {
-        String suppressed = error.getSuppressed().length == 0 ? "" : " " + List.of(error.getSuppressed());
-        return error + suppressed + (error.getCause() == null ? "" : "; " + withCauses(error.getCause()));
+        return error + suppressedBy(error) + (error.getCause() == null ? "" : "; " + withCauses(error.getCause()));
     }
 
     private String execute(String command, Call call) throws Exception {
