@@ -23,7 +23,7 @@ test('bad names and options are refused before anything begins', async () => {
     [[], { key: 'k', lease: 1000 }],
     ...['', 7, null, '\ud800', 'é'.repeat(1025)].map((key) => ['a', { key }]),
     ...[{}, null, 'a\udc00'].map((request) => ['a', { key: 'k', request }]),
-    ...[99, NaN, Infinity, '1000'].map((keep) => ['a', { key: 'k', keep }]),
+    ...[99, NaN, 1e15, '1000'].map((keep) => ['a', { key: 'k', keep }]),
     ...[-1, NaN, '1s', null].map((wait) => ['a', { wait }]),
     ...[-1, 0.5, Infinity].map((retries) => ['a', { retries }]),
     ['a', { signal: {} }],
