@@ -93,7 +93,7 @@ check_clients() {
     all_of_pytest tests/clients/run "$build" "$@"
 }
 
-# The two suites for Spring that follow.
+# The suites spring-examples and spring-starter.
 check_spring() {
     [ "${1:-}" = --quick ] || check_spring_examples
     check_spring_starter "$@"
@@ -109,6 +109,14 @@ check_spring_examples() {
 check_spring_starter() {
     need spring tests
     tests/clients/spring/starter/run "$build" "$@"
+}
+
+# The example with a payment gateway under faults, and the wallet's migration, with Druid on MySQL 8.4.
+check_spring_gateway() {
+    local mysql
+    need spring tests
+    mysql=$(scripts/tools/conda-packages mysql-{server,client}=8.4)
+    HF_MYSQLD=$mysql/bin/mysqld tests/clients/spring/run "$build" --druid "$@"
 }
 
 # Each database library of each language against each mistake.
