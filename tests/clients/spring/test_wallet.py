@@ -1,25 +1,36 @@
 # SPDX-License-Identifier: MIT
-"""A wallet moves from Redisson as docs/guide/migration.md says. Each version but the first is a patch in wallet/."""
+"""A wallet moves from Redisson as docs/guide/migration.md says.
 
+A version is "redisson", or a list of the patches in wallet/, such as "annotated,one-connection". A plus sign joins the
+versions of instances that serve together. Each pool has its default size.
+"""
+
+import functools
 import itertools
 import re
 import shutil
+import signal
 import subprocess
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from urllib.parse import urlsplit
 
 import psycopg2
 import pymysql
 import pytest
-from workers import BUILD, DIES_WITH_US, FOLDER, PATIENCE, Worker, numbers, server
+from workers import BUILD, DIES_WITH_US, FOLDER, PATIENCE, Worker, background, numbers, server, wait_for
 
 SOURCE = Path(__file__).parent / "wallet"
-JARS = BUILD / "spring-examples/tests/clients/spring/wallet/target/dependency"
-ABSENT_LIBRARY = {"redisson": "holdfast", "prepared": "holdfast", "as-lock": "redisson", "annotated": "redisson"}
-THREADS = 8
+PAGE = (SOURCE.parents[3] / "docs/guide/migration.md").read_text()
+SECTION = PAGE.partition("### In Spring Boot")[2].partition("\n## ")[0]
+[READ_COMMITTED] = re.findall(r"(?m)^jdbc:mysql:.*\?(.*)", SECTION)
+PROJECT = BUILD / "spring-examples/tests/clients/spring/wallet"
+JARS = {"hikari": PROJECT / "target/dependency", "druid": PROJECT / "druid/target/dependency"}
+URL_PROPERTY = {"hikari": "spring.datasource.url", "druid": "spring.datasource.dynamic.datasource.master.url"}
+THREADS = 7  # Druid has 8 connections, and the listener needs one beside its caller's
+CROWD = 32
 ORDERS = range(1, 161)
 REFUNDED = ORDERS[::4]
 CALLS = len(ORDERS) + len(REFUNDED)
@@ -31,12 +42,15 @@ TABLES = {
 }
 
 
-def compile_version(version):
+@functools.cache
+def compile_version(version, pool):
     """Returns its class path."""
-    folder = shutil.copytree(SOURCE / "src/main", FOLDER / f"wallet-{version}")
-    if version != "redisson":
-        subprocess.run(["patch", "-sp1", "-i", SOURCE / f"{version}.patch"], cwd=folder, check=True)
-    jars = [str(jar) for jar in JARS.iterdir() if not jar.name.startswith(ABSENT_LIBRARY[version])]
+    folder = shutil.copytree(SOURCE / "src/main", FOLDER / f"wallet-{next(numbers)}")
+    patches = [] if version == "redisson" else version.split(",")
+    for patch in patches:
+        subprocess.run(["patch", "-sp1", "-i", SOURCE / f"{patch}.patch"], cwd=folder, check=True)
+    absent = "holdfast" if version.startswith(("redisson", "prepared")) else "redisson"
+    jars = [str(jar) for jar in JARS[pool].iterdir() if not jar.name.startswith(absent)]
     path = ":".join([f"{folder}/resources", *jars])
     javac = ["javac", "-J-XX:TieredStopAtLevel=1", "-parameters", "-proc:none", "-cp", path, "-d", folder / "resources"]
     subprocess.run([*javac, *folder.rglob("*.java")], check=True)
@@ -51,6 +65,13 @@ class Database:
         self.connection = driver.connect(host=at.hostname, port=at.port, user=at.username, database=at.path[1:])
         for table, columns in TABLES.items():
             self.rows(f"CREATE TABLE {table} ({columns})")
+        [[self.version]] = self.rows("SELECT version()")
+
+    def migrated_url(self):
+        if self.jdbc_url.startswith("jdbc:postgresql"):
+            return self.jdbc_url
+        variable = "tx_isolation" if self.version.startswith("10.") else "transaction_isolation"
+        return f"{self.jdbc_url}&{READ_COMMITTED.replace('transaction_isolation', variable)}"
 
     def rows(self, statement):
         with self.connection.cursor() as cursor:
@@ -79,10 +100,10 @@ class Database:
 
 
 class Instance(Worker):
-    def __init__(self, path, db, redis_url):
+    def __init__(self, path, data_source, redis_url):
         redis = urlsplit(redis_url)
         command = [*DIES_WITH_US, "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", path]
-        command += ["wallet.Main", f"--spring.datasource.url={db.jdbc_url}"]
+        command += ["wallet.Main", data_source]
         command += [f"--spring.data.redis.host={redis.hostname}", f"--spring.data.redis.port={redis.port}"]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         self.replies, self.log = {}, []
@@ -104,34 +125,56 @@ class Instance(Worker):
         return reply.result(PATIENCE)
 
 
-@pytest.fixture(scope="module")
-def class_paths():
-    return {version: compile_version(version) for version in ABSENT_LIBRARY}
+class Deployment:
+    def __init__(self, db, pool, redis_url, stack):
+        self.db, self.pool, self.redis_url, self.stack = db, pool, redis_url, stack
+        self.instances = {}
+
+    def instance(self, version):
+        """Starts it at its first use, which empties the tables."""
+        if version not in self.instances:
+            url = self.db.jdbc_url if version == "redisson" else self.db.migrated_url()
+            new = Instance(compile_version(version, self.pool), f"--{URL_PROPERTY[self.pool]}={url}", self.redis_url)
+            self.instances[version] = self.stack.enter_context(closing(new))
+            assert new.ask("balance", self.db.new_wallet()) == str(OPENING_BALANCE)
+            assert f"{self.pool.title()}DataSource" in "".join(new.log)
+        return self.instances[version]
 
 
-@pytest.fixture(scope="module", params=["mysql", "postgresql"])
-def deployment(request, class_paths, redis_url):
-    with server(request.param) as url, ExitStack() as stack:
+@contextmanager
+def deploy(database, pool, redis_url):
+    with server(database) as url, ExitStack() as stack:
         db = Database(url)
-        print(f"\nthe wallet on {request.param}: {db.rows('SELECT version()')[0][0][:16]}")
-        instances = {}
-        for version, path in class_paths.items():
-            instances[version] = stack.enter_context(closing(Instance(path, db, redis_url)))
-            assert instances[version].ask("balance", db.new_wallet()) == str(OPENING_BALANCE)
-        yield db, instances
+        print(f"\nthe wallet with {pool} on {database}: {db.version[:16]}")
+        yield Deployment(db, pool, redis_url, stack)
 
 
-def pay_and_refund(deployment, versions):
+@pytest.fixture(scope="module")
+def druid(redis_url):
+    with deploy("mysql", "druid", redis_url) as deployment:
+        yield deployment
+
+
+@pytest.fixture(scope="module", params=["mysql", "postgresql", "druid"])
+def deployment(request, redis_url):
+    if request.param == "druid":
+        yield request.getfixturevalue("druid")
+    else:
+        with deploy(request.param, "hikari", redis_url) as deployment:
+            yield deployment
+
+
+def pay_and_refund(deployment, versions, callers=THREADS):
     """Returns the failures, the number of wrong rows, and whether the cache has the row's balance."""
-    db, instances = deployment
-    serving = [instances[version] for version in versions.split("+")]
+    db = deployment.db
+    serving = [deployment.instance(version) for version in versions.split("+")]
     wallet = db.new_wallet()
 
     def customer(order):
         verbs = ["pay", "refund"] if order in REFUNDED else ["pay"]
         return [serving[(order + i) % len(serving)].ask(verb, order) for i, verb in enumerate(verbs)]
 
-    with ThreadPoolExecutor(THREADS) as threads:
+    with ThreadPoolExecutor(callers) as threads:
         failures = [reply for replies in threads.map(customer, ORDERS) for reply in replies if reply != "done"]
     wrong = db.count_wrong_rows()
     print(f"  {versions}: {CALLS - len(failures)} of {CALLS} calls succeeded, {wrong} rows are wrong")
@@ -141,20 +184,49 @@ def pay_and_refund(deployment, versions):
 @pytest.mark.parametrize("versions", ["as-lock", "annotated", "prepared+as-lock", "prepared+annotated"])
 def test_each_call_succeeds_with_exact_rows(deployment, versions):
     assert pay_and_refund(deployment, versions) == ([], 0, True)
-    assert [line for line in deployment[1][versions.split("+")[-1]].log if re.search(" (WARN|ERROR) ", line)] == []
+    log = deployment.instance(versions.split("+")[-1]).log
+    assert [line for line in log if re.search(" (WARN|ERROR) ", line)] == []
 
 
 @pytest.mark.parametrize("versions", ["redisson", "redisson+annotated"])
 def test_no_call_fails_beside_an_early_unlock(deployment, versions):
-    """The first version unlocks before its commit. How many rows that spoils depends on a race."""
+    """The first version reads before it locks, and unlocks before it commits. A race decides what that spoils."""
     assert pay_and_refund(deployment, versions)[0] == []
 
 
+@pytest.mark.parametrize(
+    "versions",
+    [
+        "as-lock,one-connection",
+        "prepared,one-connection+annotated,one-connection",
+        "annotated,one-connection+annotated,transaction-lock,one-connection",
+    ],
+)
+def test_more_callers_than_druid_has_connections(druid, versions):
+    assert pay_and_refund(druid, versions, CROWD) == ([], 0, True)
+
+
+def test_a_frozen_instance_with_druid_is_taken_over(druid):
+    """The page's own times apply, so this takes half a minute."""
+    db, frozen, other = druid.db, druid.instance("as-lock"), druid.instance("annotated")
+    db.new_wallet()
+    with db.connection.cursor() as cursor:
+        cursor.execute("SELECT * FROM wallets FOR UPDATE")
+        payment = background.submit(frozen.ask, "pay", 1)
+        wait_for(lambda: cursor.execute("SELECT 1 FROM information_schema.processlist WHERE info LIKE 'UPDATE wal%'"))
+        frozen.freeze()
+    db.connection.commit()
+    try:
+        wait_for(lambda: other.ask("pay", 2) == "done")
+    finally:
+        frozen.process.send_signal(signal.SIGCONT)
+    assert payment.result() != "done"
+    assert db.rows("SELECT order_id, balance FROM ledger") == [(2, OPENING_BALANCE - 2)]
+
+
 def test_the_patches_have_the_code_of_the_page():
-    page = (SOURCE.parents[3] / "docs/guide/migration.md").read_text()
-    section = page.partition("### In Spring Boot")[2].partition("\n## ")[0]
     added = "".join(line for patch in SOURCE.glob("*.patch") for line in re.findall(r"(?m)^\+(.*)", patch.read_text()))
-    blocks = re.findall(r"```\w+(.*?)```", section, re.DOTALL)
+    blocks = re.findall(r"```(?:java|properties)(.*?)```", SECTION, re.DOTALL)
     assert blocks
     for block in blocks:
         assert "".join(block.split()) in "".join(added.split())

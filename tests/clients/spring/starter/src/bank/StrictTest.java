@@ -146,7 +146,7 @@ class StrictTest extends NestedCalls {
         underLock(() -> teller.atRepeatableRead(inner));
         assertThat(output).doesNotContain(warning);
         for (int i = 0; i < 2; i++) teller.atRepeatableRead(inner);
-        assertThat(output).containsOnlyOnce(warning).contains("StrictTest.java", "TRANSACTION_READ_COMMITTED");
+        assertThat(output).containsOnlyOnce(warning).contains("StrictTest.java", "to the JDBC URL");
     }
 
     @Test

@@ -16,8 +16,9 @@ import java.util.concurrent.ConcurrentHashMap;
  * {@link JdbcTransactions} is safer for work that is done once, because it also checks the commit.
  */
 public final class Jdbc {
-    static final String READ_COMMITTED = "; lock before the transaction begins, or run it at READ COMMITTED, as with "
-            + "spring.datasource.hikari.transaction-isolation=TRANSACTION_READ_COMMITTED";
+    static final String READ_COMMITTED = "; lock before the transaction begins, or run it at READ COMMITTED. "
+            + "On MySQL, add sessionVariables=transaction_isolation='READ-COMMITTED' to the JDBC URL "
+            + "(tx_isolation before MariaDB 11.1)";
 
     private static final Map<Connection, Thread> USERS = new ConcurrentHashMap<>();
 

@@ -22,8 +22,8 @@ public class Wallets {
     @Transactional
     @CachePut(cacheNames = "balances", key = "#wallet")
     public long book(long wallet, long order, long cents) {
+        long balance = tables.balance(wallet) + cents;
         return locks.run("wallet:" + wallet, () -> {
-            long balance = tables.balance(wallet) + cents;
             tables.setBalance(wallet, balance);
             tables.addEntry(order, cents, balance);
             return balance;
