@@ -29,6 +29,7 @@ import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.interceptor.TransactionAspectSupport;
+import org.springframework.transaction.support.TransactionTemplate;
 import org.springframework.util.function.ThrowingConsumer;
 
 /** Spring's caches change after the commit, and before the release. */
@@ -165,6 +166,20 @@ class CacheTest {
             wallets.once();
         });
         assertThat(changes).containsExactly("evict at 2, unlocked");
+    }
+
+    @Test
+    void aRollbackToASavepointEvictsWhatAJoiningCallHasPut() {
+        run(cache, context -> context.getBean(Teller.class).withoutLock(() -> {
+            var nested = new TransactionTemplate(context.getBean(JdbcTransactionManager.class));
+            nested.setPropagationBehavior(Propagation.NESTED.value());
+            return nested.execute(status -> {
+                String result = context.getBean(Wallets.class).joinAndPut();
+                status.setRollbackOnly();
+                return result;
+            });
+        }));
+        assertThat(changes).containsExactly("put paid at 0", "evict at 0");
     }
 
     @Test

@@ -23,7 +23,7 @@ class OutdatedTest {
     @Test
     void strictModeDoesNotStart() {
         application.withPropertyValues("holdfast.strict=true")
-                .run(context -> assertThat(context).getFailure().hasMessageContaining("Spring Boot 3.4"));
+                .run(context -> assertThat(context).getFailure().hasMessageContaining("Spring Boot 3.2"));
     }
 
     @Test
@@ -37,7 +37,7 @@ class OutdatedTest {
             Store store = context.getBean(Store.class);
             Store.Work<RuntimeException> insert = grant -> "rows: " + jdbc.update("INSERT INTO orders VALUES (1)");
             teller.withoutLock(() -> store.once("order", insert));
-            assertThat(output).contains("Spring Boot 3.4", "survives a rollback to a savepoint");
+            assertThat(output).contains("Spring Boot 3.2", "survives a rollback to a savepoint");
         });
     }
 }

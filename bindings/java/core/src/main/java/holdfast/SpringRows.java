@@ -10,7 +10,7 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** Tells {@link HeldRows} of the savepoints and the end of Spring's transaction. This class needs spring-jdbc. */
-final class SpringRows implements TransactionSynchronization, PriorityOrdered {
+final class SpringRows implements SpringSavepoints, PriorityOrdered {
     private final HeldRows rows;
     private final Map<Object, Integer> savepoints = new IdentityHashMap<>();
 

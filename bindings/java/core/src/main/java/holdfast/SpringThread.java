@@ -10,13 +10,11 @@ import java.util.function.Consumer;
 import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
-import org.springframework.util.ClassUtils;
 
 /** The transaction that Spring has bound to the calling thread. This class needs only spring-tx. */
 final class SpringThread implements OpenTransaction {
     private static final TransactionSynchronization GUARDED = new TransactionSynchronization() {};
-    private static final AtomicBoolean MUST_WARN_OF_SAVEPOINTS = new AtomicBoolean(
-            !ClassUtils.hasMethod(TransactionSynchronization.class, "savepointRollback", Object.class));
+    private static final AtomicBoolean MUST_WARN_OF_SAVEPOINTS = new AtomicBoolean(!SpringSavepoints.ARE_REPORTED);
 
     private SpringThread() {}
 
@@ -114,16 +112,15 @@ final class SpringThread implements OpenTransaction {
     @Override
     public void atEnd(Consumer<Boolean> action) {
         if (MUST_WARN_OF_SAVEPOINTS.getAndSet(false)) {
-            String text =
-                    "before Spring 6.2, the mark of store.once survives a rollback to a savepoint, as under NESTED; "
-                            + "upgrade Spring, or use SpringGuards.onceIn";
+            String text = "before Spring 6.2, the mark of store.once survives a rollback to a savepoint, except under "
+                    + "NESTED with the starter on Boot 3.2 or 3.3; upgrade Spring, or use SpringGuards.onceIn";
             System.getLogger("holdfast").log(System.Logger.Level.WARNING, text);
         }
         for (Connection connection : connections()) SpringConnections.checkBeforeCommit(connection);
         TransactionSynchronizationManager.registerSynchronization(new End(action));
     }
 
-    private static final class End implements TransactionSynchronization {
+    private static final class End implements SpringSavepoints {
         private final Consumer<Boolean> action;
         private final Set<Object> laterSavepoints = new HashSet<>();
         private boolean hasRun;

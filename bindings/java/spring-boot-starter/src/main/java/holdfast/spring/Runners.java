@@ -43,9 +43,7 @@ final class Runners {
 
     /** The advice is null for a method without a transaction. Throws IllegalArgumentException if no runner fits. */
     Runner of(Settings settings, Class<?> targetClass, TransactionAdvice advice) {
-        Type type = settings.isOnce()
-                ? GenericTypeResolver.resolveType(settings.method.getGenericReturnType(), targetClass)
-                : null;
+        Type type = settings.isOnce() ? resolve(settings.method.getGenericReturnType(), targetClass) : null;
         ResultForm<?> form = type == null ? null : ResultForm.of(type, settings.returnsCopy(), json);
         Runner alone = outsideTransaction(settings, type, form, advice);
         boolean requiresNew = advice != null && advice.requiresNew();
@@ -69,6 +67,20 @@ final class Runners {
         if (problem == null) return runner;
         mistakes.report(problem, IllegalStateException::new);
         return advice == null ? runner : new Refusal(problem, runner.manager());
+    }
+
+    /** Spring 6.1 alone would make {@code Map<String, List>} of {@code Map<String, List<Long>>}. */
+    private static Type resolve(Type type, Class<?> targetClass) {
+        Type resolved = GenericTypeResolver.resolveType(type, targetClass);
+        if (resolved == type || !(type instanceof ParameterizedType declared)) return resolved;
+        ResolvableType[] arguments =
+                ResolvableType.forType(resolved).getGenerics().clone();
+        for (int i = 0; i < arguments.length; i++) {
+            Type inner = declared.getActualTypeArguments()[i];
+            if (inner instanceof ParameterizedType) arguments[i] = ResolvableType.forType(resolve(inner, targetClass));
+        }
+        Class<?> raw = (Class<?>) declared.getRawType();
+        return ResolvableType.forClassWithGenerics(raw, arguments).getType();
     }
 
     /** Stands for a transaction that could only do its work and roll it back. */

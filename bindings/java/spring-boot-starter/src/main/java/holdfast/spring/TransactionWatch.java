@@ -2,6 +2,7 @@
 package holdfast.spring;
 
 import holdfast.SpringLocks;
+import holdfast.SpringSavepoints;
 import holdfast.Store;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,12 +15,11 @@ import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.AbstractTransactionStatus;
-import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.util.ClassUtils;
 
 /** Lets each store's locks notice transactions, and each transaction manager report its begins and ends. */
 final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
-    private static final String UPGRADE = "; use Spring Boot 3.4 or later";
+    private static final String UPGRADE = "; use Spring Boot 3.2 or later";
     private static final boolean HAS_LISTENERS = ClassUtils.isPresent(
             "org.springframework.transaction.TransactionExecutionListener", TransactionWatch.class.getClassLoader());
 
@@ -34,8 +34,6 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
             String text =
                     "This Spring is too old for holdfast.strict, and for the warning of a transaction without a guard";
             mistakes.report(text + UPGRADE, IllegalStateException::new);
-        } else if (!ClassUtils.hasMethod(TransactionSynchronization.class, "savepointRollback", Object.class)) {
-            mistakes.warn("Holdfast is not tested with a Spring before 6.2" + UPGRADE);
         }
     }
 
@@ -76,6 +74,7 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
         @Override
         public void afterBegin(TransactionExecution transaction, Throwable failure) {
             stores.forEach(SpringLocks::afterConnect);
+            if (failure == null && transaction.isNested()) SpringSavepoints.report(each -> each.savepoint(transaction));
             if (failure != null || !transaction.isNewTransaction()) return;
             OuterTransactions.noteBegin(manager);
             LockContext.afterBegin();
@@ -85,6 +84,11 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
         @Override
         public void afterCommit(TransactionExecution transaction, Throwable failure) {
             if (failure == null && canWrite(transaction)) LockContext.noteCommit();
+        }
+
+        @Override
+        public void beforeRollback(TransactionExecution transaction) {
+            if (transaction.isNested()) SpringSavepoints.report(each -> each.savepointRollback(transaction));
         }
 
         @Override

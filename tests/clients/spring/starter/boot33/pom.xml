@@ -1,0 +1,41 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<!-- SPDX-License-Identifier: MIT -->
+<!-- The starter's tests, as an application of the last Spring Boot with Spring 6.1. -->
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>org.springframework.boot</groupId>
+    <artifactId>spring-boot-starter-parent</artifactId>
+    <version>3.3.13</version>
+    <relativePath/>
+  </parent>
+  <groupId>holdfast</groupId>
+  <artifactId>boot33-tests</artifactId>
+  <version>1</version>
+  <properties><junit-jupiter.version>5.12.2</junit-jupiter.version></properties>
+  <dependencies>
+    <dependency>
+      <groupId>${holdfast.group}</groupId><artifactId>holdfast-spring-boot-starter</artifactId>
+      <version>${holdfast.version}</version>
+    </dependency>
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-data-jpa</artifactId></dependency>
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-data-redis</artifactId></dependency>
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-json</artifactId></dependency>
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-actuator</artifactId></dependency>
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-test</artifactId></dependency>
+    <dependency><groupId>org.springframework.integration</groupId><artifactId>spring-integration-core</artifactId></dependency>
+    <dependency>
+      <groupId>org.springframework.retry</groupId><artifactId>spring-retry</artifactId><version>2.0.13</version>
+    </dependency>
+    <dependency>
+      <groupId>org.mybatis.spring.boot</groupId><artifactId>mybatis-spring-boot-starter</artifactId><version>3.0.5</version>
+    </dependency>
+    <dependency>
+      <groupId>net.javacrumbs.shedlock</groupId><artifactId>shedlock-spring</artifactId><version>6.6.1</version>
+    </dependency>
+    <dependency><groupId>org.postgresql</groupId><artifactId>postgresql</artifactId></dependency>
+    <dependency><groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId></dependency>
+    <dependency><groupId>com.h2database</groupId><artifactId>h2</artifactId></dependency>
+    <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-console</artifactId></dependency>
+  </dependencies>
+</project>
