@@ -18,7 +18,7 @@ SIDE_CELLS = (r"terms:|faults:|cases: (done|inside|an?-.*mark)|features: round|m
               r"protected: (correct|no-lock|late-error|late-roll|lock-in-permission$)")
 LOCK_CELLS = r"lock-in-(waiter|busy|crossed-with-key|silent-sql|permission(-with-key)?)"  # of a main row
 # Each of these starts a process.
-SLOW_CELLS = r"kill-|cut-|ended-(in-the|without)|dead-(after|in)|period|transfer-|install-beside"
+SLOW_CELLS = r"kill-|cut-|ended-(in-the|without)|dead-(after|in)|period|transfer-|install-beside|upgrade-"
 # On PostgreSQL, these cells reach no further code of a client.
 LEFT_TO_MARIADB = r"schema of 0.[56]|mistakes: charset|progress: (dead|frozen-in)"
 
