@@ -179,6 +179,13 @@ typedef struct hf_lock_in_options {
 } hf_lock_in_options;
 
 #define HF_LOCK_IN_OPTIONS(...) HF_MAKE_OPTIONS_(hf_lock_in_options, __VA_ARGS__)
+#define HF_LOCK_IN_OPTIONS_INIT                                                                                        \
+    {                                                                                                                  \
+        sizeof(hf_lock_in_options), NULL, NULL,                                                                        \
+        {                                                                                                              \
+            NULL, NULL                                                                                                 \
+        }                                                                                                              \
+    }
 
 /*
  * Locks the names until the open transaction of `db` ends. The call neither begins, commits nor rolls back. A
