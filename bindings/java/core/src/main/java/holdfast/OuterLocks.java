@@ -19,7 +19,7 @@ record OuterLocks(SpringLocks locks, Holds holds) {
     private static final Set<String> NO_GUARDS = Set.of("HF_EUNSUPPORTED", "HF_ETRANSACTION");
 
     void guard() {
-        TransactionLocks transaction = TransactionLocks.current();
+        JoinedLocks transaction = JoinedLocks.current();
         List<Hold> unguarded = holds.inUse().stream()
                 .filter(hold -> !hold.grant.hasOpenGuard && transaction.beginUnder(List.of(hold.grant)))
                 .toList();

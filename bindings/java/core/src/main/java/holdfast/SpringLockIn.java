@@ -68,7 +68,7 @@ public final class SpringLockIn {
                 else Sessions.clearQueryCaches();
             });
         } catch (HoldfastException.Retry e) {
-            throw TransactionLocks.current().refuse(e);
+            throw JoinedLocks.current().refuse(e);
         }
     }
 }

@@ -107,7 +107,7 @@ public final class SpringLocks {
      */
     public void afterBegin(List<Grant> grants, String place) {
         if (!SpringThread.canObserveEnd() || grants.stream().allMatch(grant -> grant.hasOpenGuard)) return;
-        if (!TransactionLocks.current().beginUnder(grants)) return;
+        if (!JoinedLocks.current().beginUnder(grants)) return;
         try {
             if (isStrict && SpringThread.canWrite()) guard(grants);
             else if (isStrict) Sessions.refresh();
@@ -161,7 +161,7 @@ public final class SpringLocks {
         try {
             sendGuards(grants);
         } catch (RuntimeException e) {
-            throw TransactionLocks.current().refuse(e);
+            throw JoinedLocks.current().refuse(e);
         }
     }
 
@@ -171,7 +171,7 @@ public final class SpringLocks {
 
     private void guardConnections(List<Grant> grants) {
         List<Connection> connections = connectionsToGuard();
-        for (Grant grant : grants) TransactionLocks.current().guard(grant, connections);
+        for (Grant grant : grants) JoinedLocks.current().guard(grant, connections);
     }
 
     List<Connection> connectionsToGuard() {
@@ -189,7 +189,7 @@ public final class SpringLocks {
 
     /** {@return whether the thread's transaction is guarded by a lock, and has not begun to end} */
     public boolean canJoin() {
-        return SpringThread.canObserveEnd() && TransactionLocks.current().hasGuard();
+        return SpringThread.canObserveEnd() && JoinedLocks.current().hasGuard();
     }
 
     /** {@return whether a transaction of this thread keeps a lock} */
@@ -233,7 +233,7 @@ public final class SpringLocks {
      * @param place its method
      */
     public void afterNewTransaction(List<String> names, String place) {
-        if (!SpringThread.canWrite() || !TransactionLocks.current().guardsAny(names)) return;
+        if (!SpringThread.canWrite() || !JoinedLocks.current().guardsAny(names)) return;
         try {
             Sessions.refresh();
             if (OldSnapshot.isPossible()) {
@@ -259,13 +259,13 @@ public final class SpringLocks {
     public List<Grant> join(List<String> names, Option... options) {
         Map<String, Object> request = Option.collect(options);
         long wait = (Long) request.computeIfAbsent("wait", name -> Database.WAIT);
-        boolean mayRetry = wait > 0 && TransactionLocks.current().noteJoin(names, request);
+        boolean mayRetry = wait > 0 && JoinedLocks.current().noteJoin(names, request);
         try {
             return joinAll(names, request, mayRetry);
         } catch (HoldfastException.Busy e) {
             String advice = "; that holder may be waiting for this transaction, so give the outer call retries";
             HoldfastException retry = HoldfastException.of("HF_RETRY", e.getMessage() + advice, e);
-            if (wait > 0) TransactionLocks.current().noteFailure(retry);
+            if (wait > 0) JoinedLocks.current().noteFailure(retry);
             throw retry;
         }
     }
@@ -328,7 +328,7 @@ public final class SpringLocks {
     }
 
     private Grant joinOne(String name, Map<String, Object> request, long wait) throws InterruptedException {
-        Grant owned = TransactionLocks.current().ownersGrant(name);
+        Grant owned = JoinedLocks.current().ownersGrant(name);
         if (owned != null) return owned;
         Grant kept = keptGrant(name);
         if (kept != null && holds().latest(name, Mode.MUTEX) == null) {
@@ -353,14 +353,14 @@ public final class SpringLocks {
             store.holds().lockedAfterEnd = isAfterEnd.getAsBoolean() ? lock.getName() : null;
         } catch (RuntimeException e) {
             if (e instanceof HoldfastException.Busy && SpringThread.hasTransaction()) checkPool(lock.getName());
-            if (isStrict && SpringThread.canObserveEnd()) TransactionLocks.current().lockFailure = e;
+            if (isStrict && SpringThread.canObserveEnd()) JoinedLocks.current().lockFailure = e;
             throw e;
         }
     }
 
     /** Tells whether strict mode has thrown this failure, which may be null, in the thread's transaction. */
     boolean hasRefused(RuntimeException failure) {
-        return failure != null && SpringThread.canObserveEnd() && TransactionLocks.current().lockFailure == failure;
+        return failure != null && SpringThread.canObserveEnd() && JoinedLocks.current().lockFailure == failure;
     }
 
     private void lockWithoutGuard(ThreadLock lock, Map<String, Object> request) throws InterruptedException {
@@ -387,11 +387,11 @@ public final class SpringLocks {
     /** Runs before the application gets an exclusive grant. */
     void afterGrant(Grant grant) {
         if (!SpringThread.canWrite()) forgetEarlierReads(grant);
-        else if (TransactionLocks.current().isRunning() && !isCalledByShedLock()) watchClose(grant);
+        else if (JoinedLocks.current().isRunning() && !isCalledByShedLock()) watchClose(grant);
     }
 
     private void watchClose(Grant grant) {
-        TransactionLocks transaction = TransactionLocks.current();
+        JoinedLocks transaction = JoinedLocks.current();
         EarlyClose close = isStrict ? new EarlyClose() : null;
         grant.beforeUnguardedClose = () -> {
             if (!transaction.isRunning()) return;
@@ -409,7 +409,7 @@ public final class SpringLocks {
     private void lockAndGuard(ThreadLock lock, Map<String, Object> request) throws InterruptedException {
         lock.take(request);
         boolean isNew = lock.isLastLevel();
-        TransactionLocks.current().keep(lock);
+        JoinedLocks.current().keep(lock);
         try {
             guard(List.of(lock.grant()));
             if (isNew) warnings.checkIsolation();
@@ -442,7 +442,7 @@ public final class SpringLocks {
     private static void keepEarlierLock(ThreadLock lock) {
         Grant grant = lock.grant();
         if (!grant.isHeld()) return;
-        TransactionLocks.current().keep(lock);
+        JoinedLocks.current().keep(lock);
         if (!grant.hasOpenGuard) SpringThread.beforeCommit(grant::requireHeld);
     }
 }

@@ -75,7 +75,7 @@ public final class SpringTransaction extends Transaction {
 
     @Override
     void prepare() {
-        TransactionLocks.current().ownBy(locks, connection);
+        JoinedLocks.current().ownBy(locks, connection);
         Sessions.refresh();
         entities.beginAttempt(Sessions.entityStates());
         watchRoute.run();

@@ -12,8 +12,8 @@ import java.util.Set;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** The locks that one transaction of Spring has guarded, and those that it keeps until it ends. */
-final class TransactionLocks implements TransactionSynchronization {
+/** The store's locks that one transaction of Spring has guarded, and those that it keeps until it ends. */
+final class JoinedLocks implements TransactionSynchronization {
     private final Set<Grant> heldAtBegin = new HashSet<>();
     private final Set<Grant> guarded = new HashSet<>();
     private final Deque<Runnable> releases = new ArrayDeque<>();
@@ -26,11 +26,11 @@ final class TransactionLocks implements TransactionSynchronization {
     RuntimeException lockFailure;
 
     /** Returns those of the thread's transaction, whose end must be observable. */
-    static TransactionLocks current() {
+    static JoinedLocks current() {
         for (TransactionSynchronization each : TransactionSynchronizationManager.getSynchronizations()) {
-            if (each instanceof TransactionLocks found) return found;
+            if (each instanceof JoinedLocks found) return found;
         }
-        TransactionLocks locks = new TransactionLocks();
+        JoinedLocks locks = new JoinedLocks();
         TransactionSynchronizationManager.registerSynchronization(locks);
         return locks;
     }
