@@ -232,6 +232,7 @@ check_tidy() {
 check_layers() {
     scripts/lint/check-checks
     scripts/lint/check-layers
+    scripts/lint/check-java-seam
     scripts/lint/check-clean
 }
 

@@ -30,11 +30,11 @@ public final class Grant implements AutoCloseable {
     final List<String> names;
     final Reply reply;
     final Lease.Moment granted = Lease.Moment.now();
-    /** Whether an open transaction of Spring has guarded it. A second guard would wait for that transaction. */
+    /** Whether a framework's open transaction has guarded it. A second guard would wait for that transaction. */
     volatile boolean hasOpenGuard;
     /** The connections of that transaction. */
     volatile List<Connection> guardedConnections = List.of();
-    /** Whether a transaction of Spring keeps it, also during the callbacks after its commit. */
+    /** Whether a framework's transaction keeps it, also during the callbacks after its commit. */
     volatile boolean endsWithTransaction;
     /** Whether it was taken in a read-only transaction that is still open, and that sees only older values. */
     volatile boolean hasOldSnapshot;
@@ -170,7 +170,7 @@ public final class Grant implements AutoCloseable {
      */
     public void guard(Connection connection) {
         guardDatabase(connection);
-        if (Libraries.HAS_SPRING && SpringThread.hasTransaction()) Sessions.refresh();
+        Framework.CURRENT.forgetReads();
     }
 
     void guardDatabase(Connection connection) {

@@ -42,7 +42,7 @@ final class HeldRows {
     /** Returns those of this connection's transaction, or null if Holdfast cannot see its end. */
     static HeldRows of(Connection connection) {
         HeldRows known = find(connection);
-        return known == null && Libraries.HAS_SPRING_JDBC ? SpringRows.of(connection) : known;
+        return known == null ? Framework.CURRENT.rowsOf(connection) : known;
     }
 
     /** Like {@link #of}, but it returns only those that exist already. */

@@ -50,7 +50,7 @@ final class HolderWatch {
 
     /** Runs a call of holdfast_lock whose first argument is this list. Without a data source, it watches nothing. */
     static void during(Database database, DataSource source, String list, Runnable call) {
-        DataSource pool = source != null && Libraries.HAS_SPRING_JDBC ? Routers.currentPool(source) : source;
+        DataSource pool = source == null ? null : Framework.CURRENT.poolOf(source);
         if (pool == null) {
             call.run();
             return;

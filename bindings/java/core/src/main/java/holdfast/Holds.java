@@ -35,7 +35,7 @@ final class Holds {
     /** What the thread's latest attempt to lock, or a guard since then, has thrown. It may be null. */
     RuntimeException failure;
 
-    /** The name that was locked in a completed transaction of Spring, or null once a new transaction has begun. */
+    /** The name that was locked in a completed transaction, or null once a new transaction has begun. */
     String lockedAfterEnd;
 
     private int sweepSize = LEAST_SWEEP_SIZE;

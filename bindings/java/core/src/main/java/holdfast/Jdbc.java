@@ -151,9 +151,9 @@ public final class Jdbc {
                     () -> database.send("CALL holdfast_join_v2(" + arguments + ", false)"),
                     () -> database.send("CALL holdfast_join(" + arguments + ")"));
         } catch (HoldfastException.Busy e) {
-            if (TakeOver.isAskedFor(e) && Libraries.HAS_SPRING && SpringThread.commits(database.connection)) {
-                SpringThread.afterEnd(() -> TakeOver.endSilent(database, stamp));
-            }
+            Framework.Managed managed =
+                    TakeOver.isAskedFor(e) ? Framework.CURRENT.transactionOf(database.connection) : null;
+            if (managed != null) managed.afterEnd(() -> TakeOver.endSilent(database, stamp));
             throw e;
         }
     }

@@ -24,6 +24,10 @@ final class Libraries {
 
     private Libraries() {}
 
+    static Framework framework() {
+        return HAS_SPRING ? new SpringFramework() : new Framework() {};
+    }
+
     /** Returns the class of this name, or null if the program lacks it or a class that it extends. */
     static Class<?> find(String name) {
         try {

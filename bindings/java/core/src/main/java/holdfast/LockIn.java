@@ -67,7 +67,8 @@ final class LockIn {
     <T, E extends Exception> T around(Connection connection, Jdbc.LockedWork<T, E> work) throws E {
         HeldRows rows = HeldRows.of(connection);
         if (rows == null) return permitDuring(Database.single(connection), work);
-        if (Libraries.HAS_SPRING && SpringThread.commits(connection)) SpringLockIn.takeInSpring(() -> take(rows, true));
+        Framework.Managed managed = Framework.CURRENT.transactionOf(connection);
+        if (managed != null) managed.lockIn(() -> take(rows, true));
         else take(rows, true);
         return work.run();
     }
@@ -95,7 +96,7 @@ final class LockIn {
         boolean wasInWork = isInWork();
         try {
             send(database, pool, true);
-            if (Libraries.HAS_SPRING && SpringThread.hasTransaction()) Sessions.refresh();
+            Framework.CURRENT.forgetReads();
             IS_IN_WORK.set(true);
             return work.run();
         } catch (HoldfastException.Retry e) {

@@ -23,7 +23,9 @@ final class OnceIn {
     private final Database database;
     private final Mark mark;
     private final long wait;
-    private final boolean isOfSpring;
+    /** Null unless a framework commits the connection. */
+    private final Framework.Managed managed;
+
     private boolean hasBegun;
     private List<Object> unsentBefore;
     /** Null with the older routines. */
@@ -33,7 +35,7 @@ final class OnceIn {
         this.database = database;
         this.mark = mark;
         this.wait = wait;
-        isOfSpring = Libraries.HAS_SPRING && SpringThread.commits(database.connection);
+        managed = Framework.CURRENT.transactionOf(database.connection);
     }
 
     <T, E extends Exception> T run(Codec<T> codec, Jdbc.LockedWork<T, E> work) throws E {
@@ -150,7 +152,7 @@ final class OnceIn {
     private <T, E extends Exception> Codec.Encoded<T> runWork(Codec<T> codec, Jdbc.LockedWork<T, E> work) throws E {
         DEPTH.set(DEPTH.get() + 1);
         try {
-            if (isOfSpring) prepareSpring();
+            if (managed != null) prepareManaged();
             hasBegun = true;
             T result = work.run();
             Interrupts.requireNone(mark.key());
@@ -163,10 +165,9 @@ final class OnceIn {
         }
     }
 
-    private void prepareSpring() {
-        Sessions.requireWritable();
-        SpringConnections.checkBeforeCommit(database.connection);
-        unsentBefore = Sessions.unsentWrites();
+    private void prepareManaged() {
+        managed.prepareMark(database.connection);
+        unsentBefore = managed.unsentWrites();
     }
 
     private String call(String routine, String parameters) {
@@ -177,10 +178,10 @@ final class OnceIn {
     /** Rolls the work and the mark back. If more or less than that is undone, the transaction must not go on. */
     private void undo(Savepoint savepoint, Throwable error) {
         boolean isUndone = savepoint.undo(error);
-        if (isOfSpring) {
-            // No savepoint undoes what Hibernate and MyBatis have yet to send, and it would commit without the mark.
-            boolean isWhole = isUndone && (!hasBegun || Sessions.unsentWrites().equals(unsentBefore));
-            if (!isWhole) SpringThread.forbidCommit(mark.key(), error);
+        if (managed != null) {
+            // No savepoint undoes what an ORM has yet to send, and it would commit without the mark.
+            boolean isWhole = isUndone && (!hasBegun || managed.unsentWrites().equals(unsentBefore));
+            if (!isWhole) managed.failCommit(mark.key(), error);
         } else if (!isUndone) {
             reportLostTransaction(error);
         }

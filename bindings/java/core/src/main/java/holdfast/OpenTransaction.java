@@ -7,16 +7,16 @@ import java.util.function.Consumer;
 
 /** A transaction that is open on this thread, and whose end Holdfast can observe. */
 interface OpenTransaction {
-    /** Returns the transaction of Spring or of {@link JdbcTransactions}, or null if there is none. */
+    /** Returns the transaction of the framework or of {@link JdbcTransactions}, or null if there is none. */
     static OpenTransaction current() {
-        OpenTransaction ofSpring = Libraries.HAS_SPRING ? SpringThread.current() : null;
-        return ofSpring != null ? ofSpring : JdbcTransaction.CURRENT.get();
+        OpenTransaction managed = Framework.CURRENT.transaction();
+        return managed != null ? managed : JdbcTransaction.CURRENT.get();
     }
 
     /** Returns the connections that it commits. The list is empty if they are unknown. */
     List<Connection> connections();
 
-    /** Describes the writes that Hibernate and MyBatis have yet to send, for a comparison with a later list. */
+    /** Describes the writes that an ORM has yet to send, for a comparison with a later list. */
     List<Object> unsentWrites();
 
     /** Runs the action once: with true after the commit, or with false when the writes so far are rolled back. */

@@ -41,7 +41,8 @@ final class Shards {
         try {
             statement.run();
         } catch (HoldfastException e) {
-            if (Libraries.HAS_SPRING && SpringThread.commits(database.connection)) SpringThread.forbidCommit(e);
+            Framework.Managed managed = Framework.CURRENT.transactionOf(database.connection);
+            if (managed != null) managed.failCommit(e);
             throw e;
         }
     }

@@ -85,7 +85,8 @@ public final class SpringGuards {
             store.holds().bind(grant);
             registerSynchronization(new Joined(missing, grant));
             grant.guard(connection);
-            if (store.springLocks != null) store.springLocks.warnings.checkIsolation();
+            SpringLocks locks = SpringLockHooks.of(store);
+            if (locks != null) locks.warnings.checkIsolation();
         } catch (InterruptedException e) {
             throw HoldfastException.interrupted("the wait for " + missing, e);
         }

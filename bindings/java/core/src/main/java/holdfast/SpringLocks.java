@@ -46,9 +46,10 @@ public final class SpringLocks {
      * @return an object that all threads may share
      */
     public static SpringLocks install(Store store, boolean isStrict) {
-        if (store.springLocks != null && store.springLocks.isStrict == isStrict) return store.springLocks;
+        SpringLocks installed = SpringLockHooks.of(store);
+        if (installed != null && installed.isStrict == isStrict) return installed;
         SpringLocks locks = new SpringLocks(store, isStrict);
-        store.springLocks = locks;
+        store.hooks = new SpringLockHooks(locks);
         return locks;
     }
 

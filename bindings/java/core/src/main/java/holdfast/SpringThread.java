@@ -6,13 +6,14 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** The transaction that Spring has bound to the calling thread. This class needs only spring-tx. */
-final class SpringThread implements OpenTransaction {
+final class SpringThread implements Framework.Managed {
     private static final TransactionSynchronization GUARDED = new TransactionSynchronization() {};
     private static final AtomicBoolean MUST_WARN_OF_SAVEPOINTS = new AtomicBoolean(!SpringSavepoints.ARE_REPORTED);
 
@@ -41,7 +42,7 @@ final class SpringThread implements OpenTransaction {
                 && TransactionSynchronizationManager.getSynchronizations().contains(GUARDED);
     }
 
-    static OpenTransaction current() {
+    static SpringThread current() {
         return canObserveEnd() ? new SpringThread() : null;
     }
 
@@ -90,7 +91,29 @@ final class SpringThread implements OpenTransaction {
         });
     }
 
-    static void afterEnd(Runnable action) {
+    @Override
+    public void lockIn(BooleanSupplier step) {
+        SpringLockIn.takeInSpring(step);
+    }
+
+    @Override
+    public void prepareMark(Connection connection) {
+        Sessions.requireWritable();
+        SpringConnections.checkBeforeCommit(connection);
+    }
+
+    @Override
+    public void failCommit(RuntimeException refusal) {
+        forbidCommit(refusal);
+    }
+
+    @Override
+    public void failCommit(String key, Throwable reason) {
+        forbidCommit(key, reason);
+    }
+
+    @Override
+    public void afterEnd(Runnable action) {
         TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
             @Override
             public void afterCompletion(int status) {

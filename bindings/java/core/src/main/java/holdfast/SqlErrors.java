@@ -124,11 +124,7 @@ final class SqlErrors {
 
     static Stream<Throwable> withCauses(Throwable error) {
         Set<Throwable> seen = Collections.newSetFromMap(new IdentityHashMap<>());
-        return Stream.iterate(error, cause -> cause != null && seen.add(cause), SqlErrors::causeOf);
-    }
-
-    private static Throwable causeOf(Throwable error) {
-        return Libraries.HAS_SPRING ? SpringThread.causeOf(error) : error.getCause();
+        return Stream.iterate(error, cause -> cause != null && seen.add(cause), Framework.CURRENT::causeOf);
     }
 
     static String firstLine(Throwable error) {

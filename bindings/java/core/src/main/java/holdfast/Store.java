@@ -26,8 +26,8 @@ public final class Store implements AutoCloseable {
     private final HostZone hostZone = new HostZone();
     private final AtomicBoolean hasWarnedOfOwnGrant = new AtomicBoolean();
     private final Agents agents;
-    /** Null unless the thread's locks follow Spring's transactions. */
-    volatile SpringLocks springLocks;
+    /** Null unless the thread's locks follow a framework's transactions. */
+    volatile Framework.LockHooks hooks;
 
     /**
      * Work that is done once.
@@ -427,9 +427,9 @@ public final class Store implements AutoCloseable {
     }
 
     private Grant handOut(Grant grant) {
-        SpringLocks spring = springLocks;
+        Framework.LockHooks installed = hooks;
         try {
-            if (spring != null) spring.afterGrant(grant);
+            if (installed != null) installed.afterGrant(grant);
         } catch (RuntimeException e) {
             grant.end(null);
             throw e;

@@ -166,11 +166,11 @@ public final class ThreadLock implements Lock {
     }
 
     private void enter(Map<String, Object> request) throws InterruptedException {
-        SpringLocks spring = store.springLocks;
+        Framework.LockHooks hooks = store.hooks;
         store.holds().failure = null;
         try {
-            if (spring == null || mode == Mode.READ) take(request);
-            else spring.lock(this, request);
+            if (hooks == null || mode == Mode.READ) take(request);
+            else hooks.lock(this, request);
         } catch (RuntimeException e) {
             store.holds().failure = e;
             throw e;
@@ -183,7 +183,7 @@ public final class ThreadLock implements Lock {
         Hold.Level level = Hold.Level.of(mode, request);
         Hold hold = holds.latest(name, mode);
         if (hold != null && hold.reenter(level)) return;
-        if (store.springLocks != null && holds.borrow(name, level)) return;
+        if (store.hooks != null && holds.borrow(name, level)) return;
         Grant grant = store.acquire(mode.op, List.of(name), request);
         holds.add(name, level, grant);
     }
@@ -196,13 +196,13 @@ public final class ThreadLock implements Lock {
      */
     @Override
     public void unlock() {
-        SpringLocks spring = store.springLocks;
+        Framework.LockHooks hooks = store.hooks;
         RuntimeException failure = store.holds().failure;
         try {
-            if (spring != null && mode != Mode.READ) spring.beforeUnlock(this);
+            if (hooks != null && mode != Mode.READ) hooks.beforeUnlock(this);
             store.holds().leave(name, mode);
         } catch (IllegalMonitorStateException e) {
-            if (spring == null || !spring.hasRefused(failure)) throw withCause(e, failure);
+            if (hooks == null || !hooks.hasRefused(failure)) throw withCause(e, failure);
         } catch (HoldfastException.Lost e) {
             throw withCause(e, failure);
         }

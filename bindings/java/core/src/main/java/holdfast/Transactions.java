@@ -248,11 +248,6 @@ public abstract class Transactions<X extends Transaction> {
                     what + " cannot run inside the work of another transaction; "
                             + "give all names to the outer call, or make this call after it");
         }
-        if (Libraries.HAS_SPRING && SpringThread.hasTransaction()) {
-            throw HoldfastException.of(
-                    "HF_ETRANSACTION",
-                    what + " cannot run inside a transaction of Spring, or in "
-                            + "its afterCommit(); call it outside @Transactional, or use SpringGuards");
-        }
+        Framework.CURRENT.requireNoTransaction(what);
     }
 }

@@ -32,8 +32,8 @@ final class Turn implements AutoCloseable {
 
     /** A thread that has a connection already does not wait, since the calls before it may need that connection. */
     void await(DataSource source, LockIn lock) {
-        if (HeldRows.existOnThread() || (Libraries.HAS_SPRING_JDBC && SpringConnections.occupiesAny())) return;
-        DataSource pool = Libraries.HAS_SPRING_JDBC ? Routers.currentTarget(source) : source;
+        if (HeldRows.existOnThread() || Framework.CURRENT.occupiesConnection()) return;
+        DataSource pool = Framework.CURRENT.targetOf(source);
         try {
             for (String digest : lock.digests) {
                 if (!enter(new Name(pool, digest), lock.left())) throw lock.busy("", null);

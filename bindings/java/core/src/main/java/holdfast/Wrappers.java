@@ -74,9 +74,10 @@ final class Wrappers {
                 lookThrough(get(connection, "getConnection"));
             case "com.alibaba.druid.proxy.jdbc.ConnectionProxyImpl" ->
                 hasForeignFilters(connection) ? null : lookThrough(get(connection, "getRawObject"));
-            case "org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy$LazyConnectionInvocationHandler" ->
-                lookThrough(get(connection, "getTargetConnection"));
-            default -> null;
+            default ->
+                Framework.CURRENT.isPlainProxy(nameOf(connection))
+                        ? lookThrough(get(connection, "getTargetConnection"))
+                        : null;
         };
     }
 
