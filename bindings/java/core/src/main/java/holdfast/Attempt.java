@@ -12,6 +12,9 @@ final class Attempt<X extends Transaction, T> {
     /** How often a conflict before the work begins the transaction again. */
     private static final int REOPENINGS = 10;
 
+    /** Null if the call needs no store. */
+    private final Store store;
+
     private final DataSource dataSource;
     private final Terms terms;
     private final Codec<T> codec;
@@ -27,7 +30,8 @@ final class Attempt<X extends Transaction, T> {
     private OwnedScope scope;
 
     /** The codec is null for a call without a key. */
-    Attempt(DataSource dataSource, Terms terms, Codec<T> codec) {
+    Attempt(Store store, DataSource dataSource, Terms terms, Codec<T> codec) {
+        this.store = store;
         this.dataSource = dataSource;
         this.terms = terms;
         this.codec = codec;
@@ -35,7 +39,7 @@ final class Attempt<X extends Transaction, T> {
         lockIn = terms.newLockIn();
     }
 
-    <E extends Exception> T run(Store store, Function<Locks, X> begin, Transactions.Work<X, T, E> work) throws E {
+    <E extends Exception> T run(Function<Locks, X> begin, Transactions.Work<X, T, E> work) throws E {
         try (locks;
                 turn) {
             byte[] done = locks.acquire(store);
@@ -73,13 +77,30 @@ final class Attempt<X extends Transaction, T> {
      */
     private byte[] open(Function<Locks, X> begin) {
         for (int reopenings = 0; ; reopenings++) {
-            transaction = begin.apply(locks);
+            if (locks.mayGiveWay()) beginOrGiveWay(begin);
+            else transaction = begin.apply(locks);
             try {
                 return openScope();
             } catch (HoldfastException.Retry e) {
                 if (!mayReopen(reopenings)) throw e;
             }
         }
+    }
+
+    private void beginOrGiveWay(Function<Locks, X> begin) {
+        transaction = null;
+        try {
+            if (locks.whileConnecting(store, () -> connect(begin))) locked = Lease.Moment.now();
+        } catch (RuntimeException | Error e) {
+            if (transaction != null) transaction.cancel();
+            throw e;
+        }
+    }
+
+    private void connect(Function<Locks, X> begin) {
+        transaction = begin.apply(locks);
+        Database.productOf(transaction.connection()); // a lazy proxy asks its pool only now
+        rows = transaction.rows(dataSource); // from here on, the thread counts as a joiner itself
     }
 
     /** Above READ COMMITTED, PostgreSQL refuses the waiter for a transaction lock after each holder's commit. */

@@ -75,7 +75,39 @@ final class Locks implements AutoCloseable {
             request.computeIfPresent("wait", (name, wait) -> Math.max((Long) wait - began.elapsed(), 0));
         }
         names.removeIf(name -> borrow(store, name));
-        if (names.isEmpty()) return;
+        if (!names.isEmpty()) take(store, names, request);
+    }
+
+    /** Runs a step that waits for a connection. Returns true if it had to release the names, and has them again. */
+    boolean whileConnecting(Store store, Runnable connect) {
+        PoolWaits.Connecting wait = store.poolWaits.beforeConnect(ofNames);
+        boolean isKept;
+        try {
+            connect.run();
+        } finally {
+            isKept = wait.end();
+        }
+        if (!isKept) takeAgain(store);
+        return !isKept;
+    }
+
+    boolean mayGiveWay() {
+        return ofNames != null && terms.mayGiveWay();
+    }
+
+    /** The call had its lock in time, so a short wait of its own must not fail it now. */
+    private void takeAgain(Store store) {
+        Map<String, Object> request = terms.ofMutex();
+        request.computeIfPresent("wait", (name, wait) -> Math.max((Long) wait, Database.WAIT));
+        grants.remove(ofNames);
+        try {
+            take(store, ofNames.names, request);
+        } catch (InterruptedException e) {
+            throw HoldfastException.interrupted("the wait for the lock", e);
+        }
+    }
+
+    private void take(Store store, List<String> names, Map<String, Object> request) throws InterruptedException {
         ofNames = store.acquire("mutex", names, request);
         store.holds().bind(ofNames);
         add(ofNames);

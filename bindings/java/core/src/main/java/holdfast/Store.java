@@ -26,6 +26,7 @@ public final class Store implements AutoCloseable {
     private final HostZone hostZone = new HostZone();
     private final AtomicBoolean hasWarnedOfOwnGrant = new AtomicBoolean();
     private final Agents agents;
+    final PoolWaits poolWaits = new PoolWaits();
     /** Null unless the thread's locks follow a framework's transactions. */
     volatile Framework.LockHooks hooks;
 
@@ -410,11 +411,20 @@ public final class Store implements AutoCloseable {
         Map<String, Object> request = new HashMap<>(options);
         PendingMark.limitWait(this, names, request);
         if (!request.containsKey("wait")) warnOfOwnGrant(names);
-        Grant grant = new Acquisition(agents, op, names, request).run(holds());
+        Grant grant = await(new Acquisition(agents, op, names, request), names);
         if (grant.period() != null && !options.containsKey("zone")) {
             hostZone.check(grant.names.get(0), (String) options.get("every"), grant.period());
         }
         return grant;
+    }
+
+    private Grant await(Acquisition acquisition, Collection<String> names) throws InterruptedException {
+        Runnable afterLock = poolWaits.beforeLock(names);
+        try {
+            return acquisition.run(holds());
+        } finally {
+            afterLock.run();
+        }
     }
 
     /** This wait cannot be refused, because another thread may close the grant. */

@@ -64,6 +64,11 @@ final class Terms {
         return !names.isEmpty() || isPeriodic();
     }
 
+    /** A release would cost a fair lock its turn, and would not free a lock with minHold. */
+    boolean mayGiveWay() {
+        return !options.containsKey("fair") && limitOf(options, "minHold") == Long.MAX_VALUE;
+    }
+
     int retries() {
         return (Integer) options.getOrDefault("retries", 0);
     }

@@ -214,9 +214,9 @@ public abstract class Transactions<X extends Transaction> {
             throws E {
         for (int retries = 0; ; retries++) {
             terms.mayRetry = retries < terms.retries();
-            Attempt<X, T> attempt = new Attempt<>(dataSource, terms, codec);
+            Attempt<X, T> attempt = new Attempt<>(store, dataSource, terms, codec);
             try {
-                return attempt.run(store, begin, work);
+                return attempt.run(begin, work);
             } catch (HoldfastException.Stale | HoldfastException.Retry e) {
                 if (!terms.mayRetry || attempt.isCommitted()) throw e;
             }
