@@ -46,9 +46,20 @@ class ShardingTest {
         DataSource source = sharded(first, second);
         applicationOn(source).run(context -> {
             assertThatThrownBy(() -> context.getBean(Teller.class).once(id, () -> depositIn(source)))
-                    .hasMessageContaining("several databases");
+                    .hasMessageContainingAll("several databases", "holdfast.guards.enabled=false");
             assertEquals(0, balanceIn(first) + balanceIn(second));
         });
+    }
+
+    @Test
+    void twoShardsWorkWithoutGuards() throws Exception {
+        DataSource source = sharded(first, second);
+        Clerk.withoutGuards(source).run(context -> {
+            Clerk clerk = context.getBean(Clerk.class);
+            clerk.locked(id, () -> depositIn(source));
+            clerk.request(() -> clerk.locked(id, () -> depositIn(source)));
+        });
+        assertEquals(4, balanceIn(first) + balanceIn(second));
     }
 
     @Test

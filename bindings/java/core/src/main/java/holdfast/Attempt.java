@@ -25,8 +25,9 @@ final class Attempt<X extends Transaction, T> {
     private final Turn turn = new Turn();
     private Lease.Moment locked;
     private X transaction;
+    /** Null for a call without guards. */
     private HeldRows rows;
-    /** Null if transaction locks are all that the call has. */
+    /** Null if transaction locks are all that the call has, or if it has no guards. */
     private OwnedScope scope;
 
     /** The codec is null for a call without a key. */
@@ -80,7 +81,7 @@ final class Attempt<X extends Transaction, T> {
             if (locks.mayGiveWay()) beginOrGiveWay(begin);
             else transaction = begin.apply(locks);
             try {
-                return openScope();
+                return terms.isGuarded() ? openScope() : null;
             } catch (HoldfastException.Retry e) {
                 if (!mayReopen(reopenings)) throw e;
             }
@@ -100,7 +101,7 @@ final class Attempt<X extends Transaction, T> {
     private void connect(Function<Locks, X> begin) {
         transaction = begin.apply(locks);
         Database.productOf(transaction.connection()); // a lazy proxy asks its pool only now
-        rows = transaction.rows(dataSource); // from here on, the thread counts as a joiner itself
+        if (terms.isGuarded()) rows = transaction.rows(dataSource); // the thread now counts as a joiner itself
     }
 
     /** Above READ COMMITTED, PostgreSQL refuses the waiter for a transaction lock after each holder's commit. */
@@ -137,7 +138,7 @@ final class Attempt<X extends Transaction, T> {
     }
 
     private <E extends Exception> T workAndCommit(Transactions.Work<X, T, E> work) throws E {
-        rows.atEnd = turn::close; // listeners after the commit must not delay the next call
+        if (rows != null) rows.atEnd = turn::close; // listeners after the commit must not delay the next call
         try {
             transaction.prepare();
             Lease.Moment began = Lease.Moment.now();
@@ -149,13 +150,13 @@ final class Attempt<X extends Transaction, T> {
             locks.complete(encoded.stored());
             return encoded.result();
         } catch (Throwable error) {
-            rows.revoke();
+            if (rows != null) rows.revoke();
             transaction.rollBack(error);
             if (SqlErrors.isRefusal(error, "LK012")) Routine.forgetMissing(); // a protected table shows an upgrade
             if (isCommitted()) throw error;
             if (error instanceof Exception) locks.requireNoPendingRetry();
             reportConflict(error);
-            if (mayBeTakenOver()) TakeOver.noteEnded(error);
+            if (terms.isGuarded() && mayBeTakenOver()) TakeOver.noteEnded(error);
             throw error;
         }
     }

@@ -41,7 +41,9 @@ final class Database {
         if (!isMysql && !"PostgreSQL".equals(product)) {
             String text = "this connection leads to " + product + ", but the guards need PostgreSQL, MySQL or MariaDB";
             String forTests = "; to test Spring's annotations on jdbc:h2:mem:, set holdfast.url=memory:";
-            throw HoldfastException.of("HF_ETRANSACTION", "H2".equals(product) ? text + forTests : text);
+            throw HoldfastException.of(
+                    "HF_ETRANSACTION",
+                    "H2".equals(product) ? text + forTests : text + Framework.CURRENT.adviceWithoutGuards());
         }
     }
 

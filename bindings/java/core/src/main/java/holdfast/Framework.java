@@ -86,6 +86,11 @@ interface Framework {
         return false;
     }
 
+    /** Returns the advice for a database that can have no guards, to be appended to a refusal. */
+    default String adviceWithoutGuards() {
+        return "";
+    }
+
     /** Returns the cause of an error, which the framework's exceptions may keep elsewhere. */
     default Throwable causeOf(Throwable error) {
         return error.getCause();

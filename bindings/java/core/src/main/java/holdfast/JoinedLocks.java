@@ -40,7 +40,7 @@ final class JoinedLocks implements TransactionSynchronization {
         locks.acquired().forEach(grant -> grant.endsWithTransaction = true);
         for (Grant grant : locks.grants) {
             grant.guards.incrementAndGet();
-            if (!grant.hasOpenGuard) noteGuard(grant, List.of(connection));
+            if (!grant.hasOpenGuard) noteGuard(grant, locks.terms.isGuarded() ? List.of(connection) : List.of());
         }
     }
 
@@ -99,6 +99,18 @@ final class JoinedLocks implements TransactionSynchronization {
         if (isFirst && !connections.isEmpty()) Sessions.refresh();
         if (owner == null) connections.forEach(each -> SpringConnections.checkBeforeCommit(each));
         noteGuard(grant, connections);
+    }
+
+    /** Does all that {@link #guard} does in the client, but sends no guard. */
+    void joinUnguarded(Grant grant, List<Connection> connections) {
+        SpringUnguarded.checkAtCommit(grant);
+        if (grant.hasOpenGuard) return;
+        if (!connections.isEmpty()) {
+            if (!heldAtBegin.contains(grant)) SpringUnguarded.requireNoSnapshot(grant);
+            Sessions.refresh();
+        }
+        connections.forEach(each -> SpringConnections.checkBeforeCommit(each));
+        noteGuard(grant, List.of());
     }
 
     /** Forbids the commit after a failed guard, whose deadlock may have undone earlier writes. Returns the refusal. */

@@ -130,7 +130,7 @@ final class Locks implements AutoCloseable {
 
     private void add(Grant grant) {
         grants.add(grant);
-        grant.requireStamps();
+        if (terms.isGuarded()) grant.requireStamps();
     }
 
     /** Returns the stamps to guard. A second guard in one database would wait for this thread's own transaction. */

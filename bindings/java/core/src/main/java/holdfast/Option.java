@@ -33,6 +33,8 @@ public final class Option {
     static final String CALLED = "called";
     /** The member with the names of the transaction locks that a call of {@link Transactions} takes first. */
     static final String LOCK_IN = "lockIn";
+    /** The member with which a call of {@link Transactions} that has no key sends no guard. */
+    static final String UNGUARDED = "unguarded";
 
     static final String POOL = "takeOverThrough";
 

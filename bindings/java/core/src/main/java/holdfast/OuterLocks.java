@@ -49,7 +49,7 @@ record OuterLocks(SpringLocks locks, Holds holds) {
     private void guardIfPossible(List<Grant> grants) {
         if (Libraries.HAS_SPRING_JDBC && SpringConnections.routesLazily()) {
             warn("its first statement chooses the database; choose the tenant before the call, and use @Locked");
-        } else if (OldSnapshot.isPossible()) {
+        } else if (locks.hasGuards() && OldSnapshot.isPossible()) {
             Sessions.refresh();
             grants.forEach(this::guardAtCommit);
         } else {

@@ -20,7 +20,8 @@ final class Shards {
         Object sharded = Wrappers.find(connection, CONNECTION);
         if (sharded == null || hasOneDatabase(sharded)) return;
         String text = "ShardingSphere spreads this transaction over several databases, so a guard or a mark would not "
-                + "be where the data is; use a transaction manager on the data source of one database";
+                + "be where the data is; use a transaction manager on the data source of one database"
+                + Framework.CURRENT.adviceWithoutGuards();
         throw HoldfastException.of("HF_ETRANSACTION", text);
     }
 
@@ -31,7 +32,8 @@ final class Shards {
     static void guardOnPostgresql(Database database, String stamp) {
         String probe = "SELECT has_function_privilege(to_regproc('holdfast_join'), 'EXECUTE')";
         if (!database.query(probe, row -> row.getBoolean(1))) {
-            String text = "this database lacks holdfast_join, or this account may not call it; install the guards";
+            String text = "this database lacks holdfast_join, or this account may not call it; install the guards"
+                    + Framework.CURRENT.adviceWithoutGuards();
             throw HoldfastException.of("HF_ETRANSACTION", text);
         }
         sendOrForbidCommit(database, () -> database.execute("SELECT holdfast_join(?, ?)", stamp, Database.WAIT));

@@ -56,6 +56,12 @@ final class SpringFramework implements Framework {
     }
 
     @Override
+    public String adviceWithoutGuards() {
+        return "; where guards are impossible, the starter's holdfast.guards.enabled=false "
+                + "lets @Locked work without them";
+    }
+
+    @Override
     public Throwable causeOf(Throwable error) {
         return SpringThread.causeOf(error);
     }

@@ -29,6 +29,7 @@ public final class SpringLocks {
     private final Store store;
     private final boolean isStrict;
     private final InnerWaits waits;
+    private volatile boolean hasGuards = true;
     private volatile BooleanSupplier isAfterEnd = () -> false;
 
     private SpringLocks(Store store, boolean isStrict) {
@@ -51,6 +52,20 @@ public final class SpringLocks {
         SpringLocks locks = new SpringLocks(store, isStrict);
         store.hooks = new SpringLockHooks(locks);
         return locks;
+    }
+
+    /** From now on, a transaction only keeps this store's locks until its end, and sends no guard. */
+    public void turnGuardsOff() {
+        hasGuards = false;
+    }
+
+    boolean hasGuards() {
+        return hasGuards;
+    }
+
+    /** {@return an option with which {@link SpringTransactions#run} sends no guard} */
+    public static Option unguarded() {
+        return new Option(Option.UNGUARDED, true);
     }
 
     /**
@@ -137,6 +152,9 @@ public final class SpringLocks {
     public void afterBegin() {
         Holds holds = holds();
         holds.lockedAfterEnd = null;
+        if (!hasGuards && SpringThread.canWrite()) {
+            holds.grants().filter(grant -> grant.hasOpenGuard).forEach(SpringUnguarded::checkAtCommit);
+        }
         if (SpringThread.canWrite())
             holds.grants().filter(grant -> grant.hasOldSnapshot).forEach(OldSnapshot::forbidCommit);
         List<Grant> grants = holds.grants()
@@ -172,7 +190,10 @@ public final class SpringLocks {
 
     private void guardConnections(List<Grant> grants) {
         List<Connection> connections = connectionsToGuard();
-        for (Grant grant : grants) JoinedLocks.current().guard(grant, connections);
+        for (Grant grant : grants) {
+            if (hasGuards) JoinedLocks.current().guard(grant, connections);
+            else JoinedLocks.current().joinUnguarded(grant, connections);
+        }
     }
 
     List<Connection> connectionsToGuard() {

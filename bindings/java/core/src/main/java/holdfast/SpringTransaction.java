@@ -119,6 +119,7 @@ public final class SpringTransaction extends Transaction {
         Sessions.requireCacheBypass();
         entities.requireNoLostChange();
         if (Libraries.HAS_MYBATIS) MyBatisSessions.flush();
+        if (!locks.terms.isGuarded()) locks.grants.forEach(SpringUnguarded::requireHeld);
     }
 
     private void noteCommit() {

@@ -19,9 +19,11 @@ final class SqlErrors {
             "; if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, "
                     + "lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md";
     private static final String INSTALL =
-            "; call installGuards(), or apply the output of 'holdfast schema --guards' to this database";
+            "; call installGuards(), or apply the output of 'holdfast schema --guards' to this database"
+                    + Framework.CURRENT.adviceWithoutGuards();
     private static final String GRANT =
-            "; install the guards, and grant this account the rights that docs/guards.md lists";
+            "; install the guards, and grant this account the rights that docs/guards.md lists"
+                    + Framework.CURRENT.adviceWithoutGuards();
     private static final Pattern OWN_CODE = Pattern.compile("holdfast (LK\\d+)");
 
     /** Its pattern is sought in the error's {@link #codeOf code}, a space, and its message. */

@@ -42,7 +42,7 @@ final class Terms {
     private void checkOption(String name) {
         String option = "the option " + name;
         switch (name) {
-            case "wait", "retries", Option.CALLED, Option.LOCK_IN -> {}
+            case "wait", "retries", Option.CALLED, Option.LOCK_IN, Option.UNGUARDED -> {}
             case "request", "keep", "every" -> require(mark != null, option + " needs a key; call once()");
             case "zone", "offset", "period", "tries" -> require(isPeriodic(), option + " needs the option every");
             default -> {
@@ -58,6 +58,10 @@ final class Terms {
 
     boolean isPeriodic() {
         return options.containsKey("every");
+    }
+
+    boolean isGuarded() {
+        return !options.containsKey(Option.UNGUARDED);
     }
 
     boolean needsStore() {

@@ -57,7 +57,7 @@ public abstract class Transaction {
 
     /**
      * Sends what is left of the work, closes the scope, and commits. If this returns, the commit has succeeded. The
-     * scope is null if the call has only transaction locks.
+     * scope is null if the call has only transaction locks, or no guards.
      */
     abstract void commit(OwnedScope scope, byte[] stored);
 

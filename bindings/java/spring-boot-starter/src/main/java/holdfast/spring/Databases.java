@@ -25,6 +25,7 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
 import org.springframework.transaction.CannotCreateTransactionException;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.util.Assert;
 import org.springframework.util.ReflectionUtils;
 
 /** The databases in which the application guards its transactions. It installs their schema, and prunes them. */
@@ -44,6 +45,7 @@ final class Databases implements DisposableBean {
         this.migrations = migrations;
         this.store = store;
         this.properties = properties;
+        Assert.state(properties.isEnabled() || !changesSchema(), WithoutGuards.NO_SCHEMA);
         CustomizableThreadFactory threads = new CustomizableThreadFactory("holdfast-prune-");
         threads.setDaemon(true);
         pruner = Executors.newSingleThreadScheduledExecutor(threads);
@@ -91,7 +93,7 @@ final class Databases implements DisposableBean {
 
     private SpringTransactions prepare(PlatformTransactionManager manager) {
         SpringTransactions transactions = new SpringTransactions(store, manager, dataSourceOf(manager));
-        if (isInMemory(manager)) return transactions;
+        if (!properties.isEnabled() || isInMemory(manager)) return transactions;
         if (changesSchema()) targetsOf(manager).forEach(each -> changeSchema(new JdbcTransactions(each)));
         long interval = properties.getPruneInterval().toMillis();
         if (interval > 0) {

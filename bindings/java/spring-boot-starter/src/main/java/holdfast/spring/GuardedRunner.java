@@ -3,6 +3,7 @@ package holdfast.spring;
 
 import holdfast.Option;
 import holdfast.SpringLockIn;
+import holdfast.SpringLocks;
 import holdfast.SpringTransaction;
 import holdfast.SpringTransactions;
 import java.sql.SQLException;
@@ -21,6 +22,7 @@ final class GuardedRunner implements Runner {
     private final Object manager;
     private final TransactionAttribute attribute;
     private final boolean isPeriodic;
+    private final boolean hasGuards;
 
     /** What a method has returned, or the exception after which Spring's rules let its transaction commit. */
     private record Outcome(Object result, Exception exception) {}
@@ -30,12 +32,14 @@ final class GuardedRunner implements Runner {
             Settings settings,
             ResultForm<?> form,
             Object manager,
-            TransactionAttribute attribute) {
+            TransactionAttribute attribute,
+            boolean hasGuards) {
         this.transactions = transactions.with(attribute);
         this.settings = settings;
         this.form = form;
         this.manager = manager;
         this.attribute = attribute;
+        this.hasGuards = hasGuards;
         isPeriodic = settings.isPeriodic();
     }
 
@@ -94,6 +98,7 @@ final class GuardedRunner implements Runner {
         options.addAll(call.onceOptions);
         options.add(Option.retries(settings.retries));
         if (settings.hasTransactionLock()) options.add(SpringLockIn.first(call.names));
+        if (!hasGuards) options.add(SpringLocks.unguarded());
         return call.withWait(options);
     }
 }

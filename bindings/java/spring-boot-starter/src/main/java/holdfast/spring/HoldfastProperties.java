@@ -172,6 +172,12 @@ public class HoldfastProperties {
     /** The upkeep of the guards' tables, in each database that an annotation or the bean of transactions uses. */
     public static class Guards {
         /**
+         * Whether the transactions under a lock send guards. Turn it off only if the database can have no stored
+         * routines. A lock then still lasts until the commit, but nothing refuses a holder that freezes just before it.
+         */
+        private boolean enabled = true;
+
+        /**
          * Whether to create or upgrade the guards' tables and routines at start-up. The account needs the right to
          * create them.
          */
@@ -196,6 +202,20 @@ public class HoldfastProperties {
 
         /** Creates the defaults. */
         public Guards() {}
+
+        /** {@return whether the transactions under a lock send guards} */
+        public boolean isEnabled() {
+            return enabled;
+        }
+
+        /**
+         * Sets {@code holdfast.guards.enabled}.
+         *
+         * @param enabled whether the transactions under a lock send guards
+         */
+        public void setEnabled(boolean enabled) {
+            this.enabled = enabled;
+        }
 
         /** {@return the keys of a routing data source whose databases are installed and pruned} */
         public List<String> getTargets() {

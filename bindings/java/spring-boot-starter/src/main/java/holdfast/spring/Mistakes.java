@@ -15,6 +15,7 @@ final class Mistakes {
 
     final boolean isStrict;
     final boolean checksSelfCalls;
+    final boolean hasGuards;
     private final Set<String> reported = ConcurrentHashMap.newKeySet();
 
     /** The post-processors need the mode before the bean of the properties can exist. */
@@ -23,6 +24,7 @@ final class Mistakes {
         isStrict = properties.bind("holdfast.strict", Boolean.class).orElse(false);
         checksSelfCalls =
                 properties.bind("holdfast.check-self-calls", Boolean.class).orElse(true);
+        hasGuards = properties.bind("holdfast.guards.enabled", Boolean.class).orElse(true);
     }
 
     void report(String text, Function<String, RuntimeException> refusal) {

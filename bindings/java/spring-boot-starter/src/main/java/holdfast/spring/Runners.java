@@ -13,6 +13,7 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.core.GenericTypeResolver;
 import org.springframework.core.ResolvableType;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.util.Assert;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.function.SingletonSupplier;
 
@@ -35,6 +36,7 @@ final class Runners {
             ObjectProvider<ResultJson> json) {
         this.store = store;
         locks = SpringLocks.install(store, mistakes.isStrict);
+        if (!mistakes.hasGuards) locks.turnGuardsOff();
         this.databases = databases;
         this.mistakes = mistakes;
         this.outer = outer;
@@ -43,6 +45,7 @@ final class Runners {
 
     /** The advice is null for a method without a transaction. Throws IllegalArgumentException if no runner fits. */
     Runner of(Settings settings, Class<?> targetClass, TransactionAdvice advice) {
+        if (advice != null && !mistakes.hasGuards) WithoutGuards.requirePossible(settings);
         Type type = settings.isOnce() ? resolve(settings.method.getGenericReturnType(), targetClass) : null;
         ResultForm<?> form = type == null ? null : ResultForm.of(type, settings.returnsCopy(), json);
         Runner alone = outsideTransaction(settings, type, form, advice);
@@ -55,6 +58,7 @@ final class Runners {
     }
 
     LockingManager locking(PlatformTransactionManager manager) {
+        Assert.state(mistakes.hasGuards, WithoutGuards.NO_TRANSACTION_LOCK);
         SpringLocks inMemory = databases.isInMemory(manager) ? locks : null;
         return new LockingManager(
                 manager, Databases.dataSourceOf(manager), databases.transactionsOf(manager), outer, inMemory);
@@ -98,7 +102,8 @@ final class Runners {
             LOG.info(Methods.nameOf(settings.method) + " runs without a guard, since H2 and the store are in memory");
             return new InMemoryRunner(store, locks, mistakes, settings, form, manager, advice.attribute());
         }
-        return new GuardedRunner(databases.transactionsOf(manager), settings, form, manager, advice.attribute());
+        return new GuardedRunner(
+                databases.transactionsOf(manager), settings, form, manager, advice.attribute(), mistakes.hasGuards);
     }
 
     /** Returns why no result can be stored, or null. A type argument may have no value, so it only warns. */

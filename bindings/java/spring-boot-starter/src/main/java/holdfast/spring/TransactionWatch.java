@@ -26,10 +26,13 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
     final OuterTransactions outer = new OuterTransactions();
 
     private final boolean isStrict;
+    private final boolean hasGuards;
     private final List<SpringLocks> stores = new CopyOnWriteArrayList<>();
 
     TransactionWatch(Mistakes mistakes) {
         isStrict = mistakes.isStrict;
+        hasGuards = mistakes.hasGuards;
+        if (!hasGuards) mistakes.warn(WithoutGuards.WARNING);
         if (!HAS_LISTENERS) {
             String text =
                     "This Spring is too old for holdfast.strict, and for the warning of a transaction without a guard";
@@ -52,6 +55,7 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
 
     private void watch(Store store) {
         SpringLocks locks = SpringLocks.install(store, isStrict);
+        if (!hasGuards) locks.turnGuardsOff();
         if (HAS_LISTENERS) locks.watchCompleted(() -> outer.findCompleted() != null);
         stores.add(locks);
     }
