@@ -30,6 +30,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.springframework.aop.Advisor;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -42,6 +43,9 @@ import org.springframework.transaction.support.TransactionSynchronization;
 /** The router and the transactions of dynamic-datasource. */
 @ExtendWith(OutputCaptureExtension.class)
 class DynamicDataSourceTest {
+    @RegisterExtension
+    final ClientLog log = new ClientLog();
+
     private final String id = Support.newName();
     private final DataSource master = newTenant();
     private final DataSource other = newTenant();
@@ -151,6 +155,29 @@ class DynamicDataSourceTest {
             service.withoutLock(() -> teller.withoutTransaction(id, () -> depositIn(router)));
             assertThat(output).containsOnlyOnce("withoutTransaction() was called inside @DSTransactional");
             assertEquals(1, balanceIn(master));
+        });
+    }
+
+    @Test
+    void aPlainLockInsideItsTransactionWarnsOnce() {
+        String warning = "locks inside @DSTransactional";
+        application(router).withPropertyValues("holdfast.strict=true").run(context -> {
+            Service service = context.getBean(Service.class);
+            Store store = context.getBean(Store.class);
+            Callable<String> work = () -> {
+                store.asLock(id).lock();
+                store.asLock(id).unlock();
+                return "";
+            };
+            context.getBean(Teller.class).withoutTransaction(id, () -> service.withoutLock(work));
+            assertEquals(0, log.count(warning));
+            for (int i = 0; i < 2; i++) service.withoutLock(work);
+            assertEquals(1, log.count(warning));
+            service.withoutLock(() -> {
+                store.lock(id).close();
+                return "";
+            });
+            assertEquals(2, log.count(warning));
         });
     }
 

@@ -63,6 +63,9 @@ interface Framework {
     /** Refuses a call that must begin a transaction of its own. */
     default void requireNoTransaction(String call) {}
 
+    /** Runs before work that is done once for this key. */
+    default void beforeOnce(String key) {}
+
     /** Keeps the caches of an open transaction from answering with what they have read before a lock. */
     default void forgetReads() {}
 

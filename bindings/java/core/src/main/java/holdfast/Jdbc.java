@@ -192,6 +192,7 @@ public final class Jdbc {
         }
         OnceIn once = new OnceIn(
                 Database.single(connection), Mark.of(key, terms), (Long) terms.getOrDefault("wait", Database.WAIT));
+        Framework.CURRENT.beforeOnce(key);
         Thread user = USERS.putIfAbsent(connection, Thread.currentThread());
         if (user != null && user != Thread.currentThread()) {
             throw HoldfastException.of("HF_ETRANSACTION", "another thread is in onceIn on this connection");

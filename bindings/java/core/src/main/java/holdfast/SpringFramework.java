@@ -30,6 +30,11 @@ final class SpringFramework implements Framework {
     }
 
     @Override
+    public void beforeOnce(String key) {
+        SpringSeata.checkMark(key);
+    }
+
+    @Override
     public void forgetReads() {
         if (SpringThread.hasTransaction()) Sessions.refresh();
     }

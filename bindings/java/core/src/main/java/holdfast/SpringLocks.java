@@ -31,6 +31,7 @@ public final class SpringLocks {
     private final InnerWaits waits;
     private volatile boolean hasGuards = true;
     private volatile BooleanSupplier isAfterEnd = () -> false;
+    private volatile BooleanSupplier isInForeign = () -> false;
 
     private SpringLocks(Store store, boolean isStrict) {
         this.store = store;
@@ -112,6 +113,22 @@ public final class SpringLocks {
      */
     public void watchCompleted(BooleanSupplier isAfterEnd) {
         this.isAfterEnd = isAfterEnd;
+    }
+
+    /**
+     * Turns on the warning of a lock that is taken inside {@code @DSTransactional}.
+     *
+     * @param isInForeign tells whether the calling thread is inside such a transaction
+     */
+    public void watchForeign(BooleanSupplier isInForeign) {
+        this.isInForeign = isInForeign;
+    }
+
+    private void checkForeign() {
+        if (!isInForeign.getAsBoolean() || isCalledByShedLock()) return;
+        warnings.warn(caller() + " locks inside @DSTransactional. Even strict mode cannot keep that lock until the "
+                + "commit, which can lose updates; use @TransactionLock, or put @Locked on the method that begins "
+                + "that transaction");
     }
 
     /**
@@ -368,6 +385,7 @@ public final class SpringLocks {
     /** Two transactions that keep their locks can wait for each other, so a second lock's wait needs a limit. */
     void lock(ThreadLock lock, Map<String, Object> options) throws InterruptedException {
         Map<String, Object> request = new HashMap<>(options);
+        if (!store.holds().hasTaken(lock.getName())) checkForeign();
         if (store.holds().hasKept()) request.putIfAbsent("wait", Database.WAIT);
         try {
             if (isStrict && SpringThread.canWrite()) lockAndGuard(lock, request);
@@ -408,6 +426,7 @@ public final class SpringLocks {
 
     /** Runs before the application gets an exclusive grant. */
     void afterGrant(Grant grant) {
+        checkForeign();
         if (!SpringThread.canWrite()) forgetEarlierReads(grant);
         else if (JoinedLocks.current().isRunning() && !isCalledByShedLock()) watchClose(grant);
     }

@@ -58,7 +58,7 @@ final class SpringWarnings {
     private static boolean isOfApplication(StackFrame frame) {
         String name = frame.getClassName();
         return !name.contains("$$SpringCGLIB$$")
-                && Stream.of("holdfast.", "org.springframework.", "java.", "jdk.")
+                && Stream.of("holdfast.", "org.springframework.", "java.", "jdk.", "io.seata.", "org.apache.seata.")
                         .noneMatch(name::startsWith);
     }
 }

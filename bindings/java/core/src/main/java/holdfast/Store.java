@@ -409,6 +409,7 @@ public final class Store implements AutoCloseable {
     /** Returns a grant that is held, or for "once" perhaps one whose reply is HF_DONE. */
     Grant acquire(String op, Collection<String> names, Map<String, Object> options) throws InterruptedException {
         Map<String, Object> request = new HashMap<>(options);
+        if (op.equals("once")) names.forEach(Framework.CURRENT::beforeOnce);
         PendingMark.limitWait(this, names, request);
         if (!request.containsKey("wait")) warnOfOwnGrant(names);
         Grant grant = await(new Acquisition(agents, op, names, request), names);

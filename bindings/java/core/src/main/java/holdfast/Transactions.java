@@ -201,6 +201,7 @@ public abstract class Transactions<X extends Transaction> {
             throw HoldfastException.of("HF_EINVALID", "names and the option every need a store in the constructor");
         }
         requireNoTransaction("a transaction of Holdfast");
+        if (terms.mark != null) Framework.CURRENT.beforeOnce(terms.mark.key());
         Function<Locks, X> begin = startCall();
         IS_RUNNING.set(true);
         try {

@@ -77,6 +77,7 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         if (methods.isEmpty()) return bean;
         List<String> calls = selfCallsOf(bean, type);
         for (Method method : methods) explained(method, () -> advise(bean, method, type));
+        Coroutines.check(type, methods, mistakes);
         Advised proxy = (Advised) bean;
         for (String call : calls) mistakes.report(call + SWITCH, IllegalStateException::new);
         proxy.removeAdvisor(placeholderOf(proxy));

@@ -86,7 +86,11 @@ final class Methods {
         if (isOfPackage && !method.getDeclaringClass().getPackageName().equals(type.getPackageName())) {
             throw new IllegalArgumentException("the proxy of " + type.getName() + " cannot see it; make it public");
         }
-        if (KotlinDetector.isSuspendingFunction(method) || isDeferred(method.getReturnType())) {
+        if (KotlinDetector.isSuspendingFunction(method)) {
+            throw new IllegalArgumentException(
+                    "it is a suspend function, so its work would go on after the release; " + Coroutines.REMEDY);
+        }
+        if (isDeferred(method.getReturnType())) {
             throw new IllegalArgumentException("it is reactive, asynchronous or lazy, so its work would go on after "
                     + "the release; annotate a method that returns when its work has ended");
         }
@@ -97,13 +101,13 @@ final class Methods {
     }
 
     private static boolean isDeferred(Class<?> type) {
-        return ReactiveAdapterRegistry.getSharedInstance().getAdapter(type) != null || extendsDeferred(type);
+        return ReactiveAdapterRegistry.getSharedInstance().getAdapter(type) != null || extendsAny(type, DEFERRED);
     }
 
-    private static boolean extendsDeferred(Class<?> type) {
+    static boolean extendsAny(Class<?> type, Set<String> names) {
         if (type == null) return false;
-        return DEFERRED.contains(type.getName())
-                || extendsDeferred(type.getSuperclass())
-                || Arrays.stream(type.getInterfaces()).anyMatch(Methods::extendsDeferred);
+        return names.contains(type.getName())
+                || extendsAny(type.getSuperclass(), names)
+                || Arrays.stream(type.getInterfaces()).anyMatch(each -> extendsAny(each, names));
     }
 }

@@ -57,6 +57,7 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
         SpringLocks locks = SpringLocks.install(store, isStrict);
         if (!hasGuards) locks.turnGuardsOff();
         if (HAS_LISTENERS) locks.watchCompleted(() -> outer.findCompleted() != null);
+        locks.watchForeign(ForeignTransactions::isOpen);
         stores.add(locks);
     }
 
