@@ -11,15 +11,19 @@ import holdfast.Grant;
 import holdfast.Jdbc;
 import holdfast.Option;
 import holdfast.SpringGuards;
+import holdfast.SpringLockIn;
+import holdfast.SpringTransactions;
 import java.io.IOException;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.SQLException;
+import java.util.List;
 import java.util.concurrent.Callable;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.datasource.DataSourceUtils;
+import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -186,6 +190,20 @@ class OpenTransactionTest extends Bank {
             Jdbc.onceIn(connection, id, () -> pay(connection));
             new PlainJdbc.Table(connection).send("COMMIT");
         }
+        assertEquals(1, balance(id));
+    }
+
+    @Test
+    void theEndOfALockedTransactionIsNoticedBehindDruidsWall() throws Exception {
+        assumeFalse(SERVER.isPostgresql());
+        DataSource druid = Pools.druid(SERVER);
+        var walled = new SpringTransactions(new JdbcTransactionManager(druid), druid);
+        Option lock = SpringLockIn.first(List.of(id));
+        walled.run(List.of(), transaction -> pay(transaction.connection()), lock);
+        assertCode("HF_ETRANSACTION", () -> walled.run(List.of(), transaction -> {
+            transaction.connection().rollback();
+            return pay(transaction.connection());
+        }, lock));
         assertEquals(1, balance(id));
     }
 

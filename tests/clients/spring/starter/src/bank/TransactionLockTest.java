@@ -277,6 +277,36 @@ class TransactionLockTest {
     }
 
     @Test
+    void workThatHidesADeadlockOfItsOwnStatementFails() throws Exception {
+        OUTSIDE.execute("CREATE TABLE pair (id int PRIMARY KEY, visits int)");
+        OUTSIDE.execute("INSERT INTO pair VALUES (0, 0), (1, 0)");
+        AtomicInteger callers = new AtomicInteger();
+        CountDownLatch haveOne = new CountDownLatch(2);
+        List<Object> outcomes = inCrowd(2, () -> {
+            try {
+                return cashier.locked(newName(), () -> visitBoth(callers.getAndIncrement(), haveOne));
+            } catch (HoldfastException e) {
+                return e.code();
+            }
+        });
+        assertThat(outcomes).containsExactlyInAnyOrder("visited", "HF_ETRANSACTION");
+        assertThat(OUTSIDE.queryForList("SELECT visits FROM pair", Integer.class)).containsExactly(1, 1);
+    }
+
+    private String visitBoth(int first, CountDownLatch haveOne) throws InterruptedException {
+        String visit = "UPDATE pair SET visits = visits + 1 WHERE id = ?";
+        jdbc.update(visit, first);
+        haveOne.countDown();
+        await(haveOne);
+        try {
+            jdbc.update(visit, 1 - first);
+        } catch (RuntimeException deadlock) {
+            if (!Support.isPostgresql()) jdbc.update(visit, 1 - first);
+        }
+        return "visited";
+    }
+
+    @Test
     void anOldSnapshotIsRefusedUnlessTheCallCanBeginAgain() throws Exception {
         inCrowd(8, () -> cashier.withSnapshot(id, () -> service.deposit(Library.JPA, id)));
         HoldfastException refusal = assertCode("HF_RETRY", () -> cashier.withSnapshot(newName(), () -> {

@@ -114,8 +114,9 @@ final class Attempt<X extends Transaction, T> {
         try {
             List<String> stamps = locks.stampsFor(transaction.connection());
             rows = transaction.rows(dataSource);
-            if (lockIn != null && !locks.needsConfirmation()) lockIn.takeFirst(rows);
             boolean needsScope = lockIn == null || locks.mark() != null || !stamps.isEmpty();
+            if (!needsScope && rows.database.isMysql) transaction.start = new Savepoint(rows.database);
+            if (lockIn != null && !locks.needsConfirmation()) lockIn.takeFirst(rows);
             scope = needsScope ? new OwnedScope(dataSource, rows, markBeside(stamps)) : null;
             byte[] done = needsScope ? scope.open(stamps, terms.databaseWait()) : null;
             rows.add(stamps);

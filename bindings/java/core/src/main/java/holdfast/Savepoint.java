@@ -6,7 +6,7 @@ import java.util.function.Consumer;
 
 /**
  * A savepoint in the application's transaction. It is sent as SQL, which also works in a transaction that was begun
- * by SQL, where JDBC refuses savepoints. Druid's wall filter admits only those of JDBC.
+ * by SQL, where JDBC refuses savepoints. Druid's wall filter, and ShardingSphere on MySQL, admit only those of JDBC.
  */
 final class Savepoint {
     private static final AtomicLong COUNT = new AtomicLong();
@@ -55,7 +55,8 @@ final class Savepoint {
     }
 
     private static boolean needsJdbc(Database database) {
-        return database.isBehindDruid() && !database.isAutoCommit();
+        boolean refusesSql = database.isBehindDruid() || (database.isMysql && Shards.wraps(database.connection));
+        return refusesSql && !database.isAutoCommit();
     }
 
     void release() {

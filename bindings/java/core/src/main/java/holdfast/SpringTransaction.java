@@ -90,6 +90,7 @@ public final class SpringTransaction extends Transaction {
 
     private void commitWithoutScope() {
         SpringThread.beforeCommit(this::finishWork);
+        SpringThread.beforeCommit(this::requireUnbroken);
         SpringConnections.checkBeforeCommit(connection);
         TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
             @Override
