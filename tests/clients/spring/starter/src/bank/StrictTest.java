@@ -328,7 +328,8 @@ class StrictTest extends NestedCalls {
             Support.applicationOn(pool).run(context -> {
                 Teller crowded = context.getBean(Teller.class);
                 crowded.withoutLock(() -> {
-                    var holder = inBackground(() -> crowded.withoutTransaction(id, () -> crowded.withoutLock(() -> "")));
+                    var holder = inBackground(
+                            () -> crowded.withoutTransaction(id, () -> crowded.withoutLock(() -> "")));
                     Support.await(() -> pool.getHikariPoolMXBean().getThreadsAwaitingConnection() == 1);
                     for (int i = 0; i < 2; i++) assertCode("HF_BUSY", () -> crowded.impatient(id, () -> "paid"));
                     return holder;
