@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: MIT
 """Measures the whole settlement of examples/spring: mybatis/ with Holdfast's guard, beside redisson/ without one.
 
-A third program has Holdfast's lock without a guard. Each order is locked, read and charged in one transaction of five
-statements. Redis and the database are behind proxies that delay each direction. Each program first settles orders until
-its JVM has finished compiling. The programs have the same settings, and take turns in each round. The tables have the
-median of the rounds. Afterwards the rows are checked: each order is charged once, and no update of a balance is lost.
+Further programs have a store's lock without a guard, a transaction lock, and a plain SELECT ... FOR UPDATE.
+
+Each order is locked, read and charged in one transaction of five statements. Redis and the database are behind proxies
+that delay each direction. Each program first settles orders until its JVM has finished compiling. The programs have the
+same settings, and take turns in each round. The tables have the median of the rounds. Afterwards the rows are checked:
+each order is charged once, and no update of a balance is lost.
 """
 
 import argparse
@@ -42,8 +44,10 @@ class Version:
 
 REDISSON = Version("Redisson, without a guard", "redisson", ("cabinets.Load",))
 VERSIONS = [
-    Version("Holdfast, with a guard", "mybatis", ("cabinets.Load",)),
-    Version("Holdfast, without a guard", "mybatis", ("cabinets.UnguardedLoad", "--holdfast.strict=false")),
+    Version("transaction lock", "mybatis", ("cabinets.TransactionLockLoad",)),
+    Version("FOR UPDATE", "mybatis", ("cabinets.RowLockLoad", "--holdfast.strict=false")),
+    Version("store's lock, with a guard", "mybatis", ("cabinets.Load",)),
+    Version("store's lock, without a guard", "mybatis", ("cabinets.UnguardedLoad", "--holdfast.strict=false")),
     REDISSON,
 ]
 
