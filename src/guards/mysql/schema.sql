@@ -947,7 +947,8 @@ BEGIN
 END
 ----
 -- Locks one name, or a JSON array of names, until the transaction ends. It signs their rows as holdfast_join_v2 does, and
--- appends their digests to @holdfast_passed, which the caller must restore.
+-- appends their digests to @holdfast_passed, which the caller must restore. Some clients put them there first, so it adds
+-- none twice, and never takes one there as proof of a lock.
 CREATE PROCEDURE IF NOT EXISTS holdfast_lock(lock_names LONGTEXT CHARACTER SET utf8mb4, wait_ms BIGINT)
 BEGIN
     DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
@@ -957,7 +958,7 @@ BEGIN
     DECLARE next_digest INT DEFAULT 1;
     DECLARE digests, added LONGBLOB;
     DECLARE digest VARBINARY(32);
-    DECLARE wait_s, seen BIGINT;
+    DECLARE left_ms, wait_s, seen BIGINT;
     DECLARE EXIT HANDLER FOR 1205 BEGIN SET innodb_lock_wait_timeout = own_wait; CALL holdfast_refuse_wait(); END;
     DECLARE EXIT HANDLER FOR 1020 BEGIN -- MariaDB may notice an old snapshot by itself
         SET innodb_lock_wait_timeout = own_wait;
@@ -976,7 +977,12 @@ BEGIN
     -- All rows are locked before the first read, which may fix the snapshot.
     REPEAT
         SET digest = SUBSTR(digests, next_digest, 32), next_digest = next_digest + 33,
-            wait_s = LEAST(GREATEST(CEIL((wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000) / 1000), 1 /*M! - 1 */), 100000000);
+            left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000,
+            wait_s = LEAST(GREATEST(CEIL(left_ms / 1000), 1 /*M! - 1 */), 100000000);
+        -- MySQL would wait up to a second for each further name. Free names pass, because each may take 3 ms.
+        IF left_ms < -1000 - 3 * (next_digest DIV 33) THEN
+            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205;
+        END IF;
         SET innodb_lock_wait_timeout = wait_s;
         INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
     UNTIL next_digest > LENGTH(digests) END REPEAT;
@@ -1036,7 +1042,7 @@ BEGIN
     ROLLBACK AND NO CHAIN NO RELEASE;
     CALL holdfast_digests(lock_names, digests);
     ROLLBACK AND NO CHAIN NO RELEASE;
-    SET @holdfast_ended = NULL, @holdfast_obstacle = IF(silence_s > 0, 'it has found no holder of a transaction lock', NULL);
+    SET @holdfast_ended = NULL, @holdfast_obstacle = IF(silence_s > 0, 'the holder has the name from a store, or from a call that failed or was undone', NULL);
     WHILE silence_s > 0 AND next_digest < LENGTH(digests) DO
         CALL holdfast_lock_holder(SUBSTR(digests, next_digest, 32), blocker);
         SET next_digest = next_digest + 33;

@@ -5,7 +5,7 @@ import hashlib
 import json
 import random
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import closing, contextmanager
 
 import pytest
@@ -100,16 +100,29 @@ def test_the_wait_is_limited_and_the_sessions_own_limit_stays(old, new):
     assert new.balance() == 10
 
 
+def test_the_limit_is_for_all_names_together(url, new):
+    names = sorted("abcdefghijkl", key=digest)
+    holders = [Session(url) for _ in names]
+    for holder, name in zip(holders, names):
+        hold(holder, name)
+    waiter = blocked(lambda: deposit(new, *names, wait_ms=1000))
+    for holder in holders:
+        wait([waiter], 0.6)
+        holder("COMMIT")
+    with refused(TIMEOUT):
+        waiter.result(60)
+
+
 @only("postgresql")
 def test_waiters_pass_in_the_order_of_their_arrival(url, old):
-    def wait(place):
+    def queue(place):
         with locked(Session(url), NAME):
             order.append(place)
 
     order, pool = [], ThreadPoolExecutor(6)
     hold(old, NAME)
     for place in range(6):
-        pool.submit(wait, place)
+        pool.submit(queue, place)
         eventually(lambda place=place: old.count("pg_locks WHERE NOT granted") > place)
         time.sleep(0.3)
     old("COMMIT")
