@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Transactional;
@@ -50,13 +51,20 @@ class ProductionTest {
         public void send() {}
     }
 
+    @EnableScheduling
+    static class WithScheduling {}
+
     static class Job {
         @Scheduled(cron = "0 0 2 * * *", zone = "Europe/Berlin")
         @Once(key = "'statistics'")
         public void run() {}
 
         public static void main(String[] arguments) {
-            APPLICATION.withBean(Job.class).run(context -> System.out.println(context.getStartupFailure()));
+            var unscheduled = APPLICATION.withBean(Job.class);
+            unscheduled.run(context -> System.out.println("without scheduling: " + context.getStartupFailure()));
+            unscheduled
+                    .withUserConfiguration(WithScheduling.class)
+                    .run(context -> System.out.println(context.getStartupFailure()));
         }
     }
 
@@ -128,7 +136,8 @@ class ProductionTest {
         ProcessBuilder job = new ProcessBuilder(
                 java, "-XX:TieredStopAtLevel=1", "-cp", System.getProperty("java.class.path"), Job.class.getName());
         job.redirectErrorStream(true).environment().put("TZDIR", empty.toString());
-        assertThat(new String(job.start().getInputStream().readAllBytes())).contains("Europe/Berlin", "tzdata");
+        assertThat(new String(job.start().getInputStream().readAllBytes()))
+                .contains("without scheduling: null", "Europe/Berlin", "tzdata");
         APPLICATION.withBean(Job.class).run(context -> assertThat(context).hasNotFailed());
     }
 }

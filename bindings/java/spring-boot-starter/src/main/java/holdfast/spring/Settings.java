@@ -24,6 +24,7 @@ import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.annotation.Schedules;
+import org.springframework.scheduling.config.TaskManagementConfigUtils;
 import org.springframework.scheduling.support.CronExpression;
 import org.springframework.util.function.SingletonSupplier;
 
@@ -248,6 +249,7 @@ final class Settings {
     }
 
     private boolean isTurnedOn(Scheduled schedule) {
+        if (!beans.containsBean(TaskManagementConfigUtils.SCHEDULED_ANNOTATION_PROCESSOR_BEAN_NAME)) return false;
         return resolve(schedule.cron()).isEmpty() || fires(resolve(schedule.cron()));
     }
 
