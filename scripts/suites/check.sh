@@ -154,6 +154,7 @@ print("server", pymysql.connect(host=url.hostname, port=url.port, user=url.usern
     check_python -k 'mysql and (test_service or test_lock_in or test_protected or test_take_over)'
     use_own_folder "mysql-$version"
     check_transactions --quick --mysql
+    check_spring_starter --newest
 }
 
 # The gate's tests of the Java client and of the Spring Boot starter. The default is Java 25.
