@@ -4,7 +4,7 @@
 import asyncio
 import uuid
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, suppress
+from contextlib import closing, contextmanager, suppress
 from hashlib import sha256
 from threading import Barrier
 
@@ -13,7 +13,7 @@ import sqlalchemy.orm
 
 import holdfast
 from async_databases import DEPOSIT, begun, opened, run, through
-from databases import Bank, only, pgbouncer, waiters
+from databases import Bank, deadlock, only, pgbouncer, waiters
 from support import PATIENCE, in_loop, until, until_async, variants
 from test_join import Row, add_one, load
 
@@ -148,7 +148,7 @@ def test_a_caught_busy_keeps_the_earlier_writes(bank, name):
     with bank.rival() as rival, bank.begun():
         holdfast.lock_in(rival.db, name)
         bank.deposit()
-        with pytest.raises(holdfast.Busy, match=name):
+        with pytest.raises(holdfast.Busy, match=f"one of '{name}"):
             holdfast.lock_in(bank.db, name + "b", name, within=0)
         bank.deposit()
     assert bank.balance == 2
@@ -188,6 +188,86 @@ def test_the_loser_of_crossed_locks_cannot_commit_a_part(bank, name):
     with ThreadPoolExecutor() as pool:
         list(pool.map(cross, (2, 3), (3, 2)))
     assert len(losers) == 1 and bank.outside("SELECT count(*) FROM account") == 3
+
+
+@contextmanager
+def heavy_rival(bank, name):
+    """It holds the name + "b", and asks for the name. In a deadlock, MySQL rolls the lighter transaction back."""
+    bank.outside("CREATE TABLE IF NOT EXISTS ballast(id INT PRIMARY KEY)")
+    with bank.rival() as rival, ThreadPoolExecutor() as pool:
+        holdfast.lock_in(rival.db, name + "b")
+        rival.run("INSERT INTO ballast VALUES" + ",".join(f"({n})" for n in range(99)))
+        pool.submit(lambda: (holdfast.lock_in(rival.db, name, within=PATIENCE), rival.db.rollback()))
+        yield
+
+
+def cross_in_a_savepoint(bank, name):
+    holdfast.lock_in(bank.db, name)
+    bank.deposit()
+    with heavy_rival(bank, name), bank.begun() if bank.layer == "django" else bank.db.begin_nested():
+        holdfast.lock_in(bank.db, name + "b")
+
+
+@only("mysql")
+@pytest.mark.parametrize("goes_on", [False, True])
+def test_work_that_catches_its_deadlock_commits_nothing(bank, name, goes_on):
+    with pytest.raises(holdfast.TransactionError, match="cannot commit"), bank.begun(), holdfast.lock_in(bank.db, name):
+        with heavy_rival(bank, name), pytest.raises(Exception, match="Deadlock"):
+            bank.run("SELECT * FROM ballast FOR UPDATE")
+        if goes_on:
+            with suppress(Exception):
+                bank.deposit()
+    with bank.begun(), holdfast.lock_in(bank.db, name):
+        bank.deposit()
+    assert bank.balance == 1 and not {"query", "set_rollback"} & set(vars(bank.db))
+
+
+@only("pymysql-plain", "mysqldb-plain")
+def test_no_commit_follows_a_block_with_a_deadlock(bank, name):
+    with pytest.raises(Exception, match="Deadlock"), holdfast.lock_in(bank.db, name):
+        bank.deposit()
+        deadlock(bank)
+    with pytest.raises(holdfast.TransactionError, match="cannot commit"):
+        bank.db.commit()
+
+
+@through("aiomysql-plain", "asyncmy-plain", "aiomysql-session")
+@in_loop
+async def test_async_work_that_catches_its_deadlock(bank, way, name):
+    async with opened(bank, way) as db:
+        with pytest.raises(holdfast.TransactionError, match="cannot commit"):
+            async with begun(db), holdfast.lock_in_async(db, name):
+                with heavy_rival(bank, name), pytest.raises(Exception, match="Deadlock"):
+                    await run(db, "SELECT * FROM ballast FOR UPDATE")
+        async with begun(db), holdfast.lock_in_async(db, name):
+            await run(db, DEPOSIT)
+    assert bank.balance == 1
+
+
+@only("pymysql-session", "mysqldb-core", "mysqldb-django")
+def test_a_deadlock_in_a_savepoint_fails_the_outer_transaction(bank, name):
+    with pytest.raises(holdfast.TransactionError, match="cannot commit"), bank.begun():
+        with pytest.raises(holdfast.SerializationFailure):
+            cross_in_a_savepoint(bank, name)
+    assert bank.balance == 0
+
+
+@only("pymysql-session", "mysqldb-core", "mysqldb-django")
+def test_a_deadlock_in_a_savepoint_is_retried(bank, name):
+    tries = [lambda: cross_in_a_savepoint(bank, name), bank.deposit]
+    holdfast.once_in(bank.db, name + "key", retries=1)(lambda: tries.pop(0)())()
+    assert not tries and bank.balance == 1
+
+
+@only("mysqldb-django")
+def test_atomic_may_be_told_to_roll_back_after_a_deadlock(bank, name):
+    with bank.begun():
+        with pytest.raises(holdfast.SerializationFailure):
+            cross_in_a_savepoint(bank, name)
+        with pytest.raises(holdfast.TransactionError, match="cannot commit"):
+            bank.db.set_rollback(False)
+        bank.db.set_rollback(True)
+    assert bank.balance == 0
 
 
 @only("pymysql-plain", "mysqldb-plain", "pymysql-session", "mysqldb-core")

@@ -136,6 +136,8 @@ class _Block:
     @guarded(_leave)
     def __exit__(self, journal: list[object], kind: object, error: object, traceback: object, /) -> None:
         _leave(self, journal)
+        if kind is None:
+            self.locking.raise_if_lost()
 
 
 class _Pending(Coroutine[Any, Any, None]):
@@ -160,8 +162,8 @@ class _Pending(Coroutine[Any, Any, None]):
             await finish(self._locking.take(for_block), ENTRY_PATIENCE)
         except GeneratorExit:
             raise  # a coroutine that is being collected cannot await
-        except BaseException:
-            await self.__aexit__()
+        except BaseException as error:
+            await self.__aexit__(type(error))
             raise
 
     def _started(self) -> Coroutine[Any, Any, None]:
@@ -183,11 +185,13 @@ class _Pending(Coroutine[Any, Any, None]):
     async def __aenter__(self) -> None:
         await self._start(for_block=True)
 
-    async def __aexit__(self, *exception: object) -> None:
+    async def __aexit__(self, kind: object, *_: object) -> None:
         from ._guards.shield import EXIT_PATIENCE, finish
 
         if self._locking.is_in_block:
             await finish(self._locking.leave(), EXIT_PATIENCE)
+        if kind is None:
+            self._locking.raise_if_lost()
 
     def __del__(self) -> None:
         if self._is_used:

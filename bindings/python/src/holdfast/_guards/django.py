@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
 from typing import Any, NoReturn
@@ -15,7 +16,7 @@ from .blocking import complete
 from .drivers import Database, Driver, Row, driver_class, first_row, undoing
 from .joins import Joins
 from .ledger import Ledger
-from .lost import refuse_silent_rollback
+from .lost import refuse_lost, refuse_silent_rollback
 from .refusals import TIMEOUTS_ROLL_BACK, is_conflict, is_timeout, refuse_early_end
 from .replicas import check_origin
 from .uncommitted import Ends, Work, expect_commit
@@ -37,10 +38,13 @@ def _end_if_over(joins: Joins, _journal: object) -> None:
 @guarded(_end_if_over)
 def _end_after(joins: Joins, journal: list[object], method: Callable[[], object], /) -> object:
     connection: Any = joins.connection()
-    if len(connection.atomic_blocks) < joins.depth and getattr(method, "__name__", None) != "close":
+    is_end = len(connection.atomic_blocks) < joins.depth and getattr(method, "__name__", None) != "close"
+    if is_end:
         permissions.revoke_in_django(connection)
     outcome = method()
     _end_if_over(joins, journal)
+    if is_end and joins.hides_rollback and sys.exc_info()[1] in (None, joins.handled):
+        refuse_lost()
     return outcome
 
 
@@ -182,10 +186,8 @@ class Django(Database):
         return False
 
     def note_rollback(self) -> None:
-        self._connection.needs_rollback = True
+        permissions.lose_in_django(self._connection)
         self.refuse_commit()
-        if not self._connection.in_atomic_block:
-            self.driver().note_rollback()
 
     def open_ledger(self, awaited: bool) -> Ledger:
         joins = self.watch_end(awaited)
@@ -207,5 +209,6 @@ class Django(Database):
         blocks = self._connection.atomic_blocks
         of_test = sum(block._from_testcase for block in blocks)
         joins = Joins(self._connection, _end_after, _ENDS, _SAVEPOINT_ENDS if of_test else ())
+        joins.handled = sys.exc_info()[1]
         joins.depth = max(min(of_test + 1, len(blocks)), 1)
         return joins

@@ -34,6 +34,8 @@ class Joins:
     """The frameworks have no hook that follows every end of a transaction, so these replace a connection's methods."""
 
     ledger: Ledger | None = None
+    handled: object = None  # in Django: the exception that was being handled at the first lock
+    hides_rollback = False  # in Django: whether atomic() will roll back although the program has not asked for it
     depth = 1  # in Django: how many atomic() blocks are open, down to the one that is the transaction
 
     def __init__(

@@ -24,10 +24,10 @@ def restoring(length: int | None) -> str:
 
 
 def is_restoring(sql: str | bytes) -> bool:
-    return _start_of(sql).startswith("SELECT LEFT(@holdfast_passed,")
+    return start_of(sql).startswith("SELECT LEFT(@holdfast_passed,")
 
 
-def _start_of(sql: object) -> str:
+def start_of(sql: object) -> str:
     return sql if isinstance(sql, str) else sql[:200].decode("latin-1") if isinstance(sql, bytes) else ""
 
 
@@ -37,6 +37,8 @@ class _Entry(NamedTuple):
 
 
 class Ledger:
+    is_lost = False  # whether MySQL has rolled back under a transaction lock
+
     def __init__(self) -> None:
         self.digests: set[str] = set()
         self.restore: str | None = None  # takes back all permissions, also if an earlier restore has failed
@@ -55,7 +57,7 @@ class Ledger:
 
     def note(self, sql: object) -> str | None:
         """Note a statement that is about to be sent. Return one that must be sent before it, or None."""
-        text = _start_of(sql)
+        text = start_of(sql)
         if found := _SAVEPOINT.match(text):
             is_rollback, name = found[1], found[2].lower()
             if is_rollback:
@@ -64,6 +66,11 @@ class Ledger:
         elif self.restore and MYSQL_ENDS.match(text):
             return self.forget()
         return None
+
+    def undoes_lost_savepoint(self, sql: object) -> bool:
+        """Return whether this statement rolls back to a savepoint that was lost with the transaction."""
+        found = _SAVEPOINT.match(start_of(sql)) if self.is_lost else None
+        return bool(found and found[1] and found[2].lower() not in self._savepoints)
 
     def forget(self) -> str | None:
         """The transaction has lost all its locks. Return the statement to send, or None."""

@@ -11,6 +11,7 @@ from typing import Any, NoReturn
 from .._errors import Busy, SerializationFailure, TransactionError
 from .._options import decode_name
 from . import lookout, second, take_over
+from .deadlocks import DeadlockWatch
 from .drivers import DriverState, MySQLState
 from .flow import Flow
 from .ledger import Ledger, restoring
@@ -38,6 +39,7 @@ class Locking:
     _has_begun = False  # whether this call has begun the transaction
     _restore: str | None = None  # on MySQL: takes this call's permission back
     _wait: lookout.Wait | None = None  # on MySQL
+    _watch: DeadlockWatch | None = None  # on MySQL, for the block of a bare driver
     is_in_block = False  # whether leave() has a permission to end
 
     def __init__(self, flow: Flow, names: Sequence[bytes], connect: Callable[[], Any] | None) -> None:
@@ -61,18 +63,28 @@ class Locking:
             pass
         if not for_block:
             await self.leave()
+        elif self.is_in_block and isinstance(self._database, MySQLState):
+            self._watch = DeadlockWatch(self._database, flow.awaited)
+            self._watch.start()
         await flow.call(self._database.flush)
         await flow.load(expire=True)
 
     async def leave(self) -> None:
         """End the permission of a block. If blocks overlap, the later one ends that of both."""
         self.is_in_block = False
+        if self._watch:
+            self._watch.stop()
         if not isinstance(driver := self._database, MySQLState):
             return
         blocks = vars(driver.connection).get(_BLOCKS)
         while blocks and not blocks[-1].is_in_block:
             await self._flow.call(driver.restore_permission, blocks[-1]._restore)
             blocks.pop()  # only now, so that a second call finishes an interrupted one
+
+    def raise_if_lost(self) -> None:
+        """Call this after a block that has ended normally."""
+        if self._watch:
+            self._watch.raise_if_lost()
 
     async def _try(self) -> bool:
         """Return False if the call should start over."""
@@ -181,7 +193,8 @@ class Locking:
                 "back and retry it. To avoid that, lock all names in one call, before the first read or write"
             ) from error
         if is_timeout(error):
-            raise Busy(f"another transaction still holds {name!r}; {self._advice(error)}") from error
+            one_of = "one of " if len(self._digests) > 1 else ""
+            raise Busy(f"another transaction still holds {one_of}{name!r}; {self._advice(error)}") from error
         raise error
 
     def _advice(self, timeout: Exception) -> str:

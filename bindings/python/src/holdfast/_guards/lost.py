@@ -20,7 +20,7 @@ _COMMITS = re.compile(r"\s*COMMIT\b", re.I)
 _STARTS_OVER = re.compile(r"\s*(BEGIN|START|ROLLBACK(?!\s+(WORK\s+)?TO))\b", re.I)
 
 
-def _refuse() -> NoReturn:
+def refuse_lost() -> NoReturn:
     raise TransactionError(
         "this transaction cannot commit, because it has already ended, as after a deadlock, and its earlier writes "
         "may be lost; roll it back and repeat all of it"
@@ -42,7 +42,7 @@ def refuse_mysql_commit(connection: Any) -> None:
 
     def commit() -> NoReturn:
         restore()
-        _refuse()
+        refuse_lost()
 
     def start_over(method: Callable[[], object]) -> object:
         restore()
@@ -72,7 +72,7 @@ def refuse_sqlalchemy_commit(connection: Any) -> None:
     def commit(connection: Any) -> None:
         if connection.get_transaction() is transaction:
             connection.dialect.do_rollback(connection.connection)
-            _refuse()
+            refuse_lost()
 
     if transaction := connection.get_transaction():
         event.listen(connection, "commit", commit)
@@ -91,6 +91,6 @@ def refuse_silent_rollback(connection: Any) -> None:
             connection._rollback()
         finally:  # atomic() would also hide a broken connection
             if is_silent:
-                _refuse()
+                refuse_lost()
 
     own["_rollback"] = rollback

@@ -13,9 +13,11 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from .drivers import first_row
+from .._errors import TransactionError
+from .drivers import driver_class, first_row
 from .joins import Joins
 from .ledger import Ledger
+from .lost import refuse_lost, refuse_sqlalchemy_commit
 from .refusals import ends_mysql_transaction
 
 _WATCHED = "_holdfast_has_ledger"
@@ -31,9 +33,18 @@ def _note(connection: object, sql: object) -> str | None:
     return ledger.note(sql) if ledger else None
 
 
-def _note_error(connection: object, error: BaseException) -> str | None:
+def _note_error(connection: object, error: BaseException, lose: Callable[[Any], None]) -> str | None:
     ledger = _ledger_of(connection)
-    return ledger.forget() if ledger and ledger.restore and ends_mysql_transaction(error) else None
+    if not (ledger and ledger.restore and ends_mysql_transaction(error)):
+        return None
+    if ledger.digests:
+        lose(connection)
+    return ledger.forget()
+
+
+def _undoes_lost_savepoint(connection: object, sql: object) -> bool:
+    ledger = _ledger_of(connection)
+    return bool(ledger and ledger.undoes_lost_savepoint(sql))
 
 
 def _revoke(ledger: Ledger, send: Callable[[str], object], close: Callable[[], object]) -> None:
@@ -64,9 +75,38 @@ def _around_statement(
     try:
         return execute(sql, parameters, many, context)
     except Exception as error:
-        if restore := _note_error(connection, error):
+        if restore := _note_error(connection, error, lose_in_django):
             _send_past_django(connection, restore)
+        if isinstance(error, TransactionError) and _undoes_lost_savepoint(connection, sql):
+            from django.db import DatabaseError
+
+            raise DatabaseError(str(error)) from error  # in atomic(), any other class would hide the deadlock
         raise
+
+
+def lose_in_django(connection: Any) -> None:
+    """Nothing more may commit, and atomic() may end normally only after set_rollback(True)."""
+    connection.needs_rollback = True
+    joins = Joins.of(connection)
+    if not joins or not joins.ledger or joins.ledger.is_lost:
+        return
+    joins.ledger.is_lost = True
+    if connection.in_atomic_block and connection.commit_on_exit:
+        joins.hides_rollback = True
+        joins.at_end.append(partial(vars(connection).pop, "set_rollback", None))
+        connection.set_rollback = partial(_set_rollback, joins, connection.set_rollback)
+    else:
+        driver_class(connection.connection.__class__)(connection.connection).note_rollback()
+
+
+def _set_rollback(joins: Joins, method: Callable[[bool], None], rollback: bool) -> None:
+    """Under a savepoint, the program has asked to undo only a part."""
+    if not rollback:
+        refuse_lost()
+    method(rollback)
+    connection: Any = joins.connection()
+    if not any(connection.savepoint_ids[joins.depth - 1 :]):
+        joins.hides_rollback = False
 
 
 def _send_past_django(connection: Any, sql: str) -> None:
@@ -88,7 +128,7 @@ def watch_sqlalchemy(connection: Any) -> None:
     from sqlalchemy import event
 
     if _WATCHED not in vars(connection):
-        event.listen(connection, "before_cursor_execute", _before_statement)
+        event.listen(connection, "before_cursor_execute", _before_statement, retval=True)
         setattr(connection, _WATCHED, True)
     if connection.dialect.name in ("mysql", "mariadb") and _WATCHED not in vars(connection.dialect):
         event.listen(connection.engine, "handle_error", _after_error)
@@ -102,14 +142,26 @@ def close_if_dropped(connection: Any) -> Callable[[], Any]:
     return finalizer.detach
 
 
-def _before_statement(connection: Any, _cursor: object, sql: str, *_: object) -> None:
+def _before_statement(connection: Any, _cursor: object, sql: str, parameters: object, *_: object) -> tuple[str, object]:
+    """A harmless statement replaces the rollback to a lost savepoint, whose error would hide the deadlock."""
+    ledger = _ledger_of(connection)
+    if ledger and ledger.restore and ledger.undoes_lost_savepoint(sql):
+        return ledger.restore, parameters
     if restore := _note(connection, sql):
         _send_in_sqlalchemy(connection, restore)
+    return sql, parameters
+
+
+def lose_in_sqlalchemy(connection: Any) -> None:
+    if ledger := _ledger_of(connection):
+        ledger.is_lost = True
+    refuse_sqlalchemy_commit(connection)
 
 
 def _after_error(context: Any) -> None:
-    if context.connection and (restore := _note_error(context.connection, context.original_exception)):
-        first_row(context.connection.connection.cursor(), restore, ())
+    connection = context.connection
+    if connection and (restore := _note_error(connection, context.original_exception, lose_in_sqlalchemy)):
+        first_row(connection.connection.cursor(), restore, ())
 
 
 def _send_in_sqlalchemy(connection: Any, sql: str) -> None:

@@ -331,7 +331,7 @@ class SQLAlchemyConnection(Database):
         self._source.get_transaction().close()
 
     def note_rollback(self) -> None:
-        refuse_sqlalchemy_commit(self._connection())
+        permissions.lose_in_sqlalchemy(self._connection())
 
     def open_ledger(self, awaited: bool) -> Ledger:
         connection = self._connection()

@@ -42,6 +42,7 @@ def crossing(request, first):
     try:
         return view(request)
     except holdfast.SerializationFailure:
+        transaction.set_rollback(True)
         return HttpResponse(status=503)
 
 
