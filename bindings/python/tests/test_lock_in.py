@@ -346,6 +346,21 @@ def test_a_session_keeps_only_changes_from_under_the_lock(bank, name):
     assert bank.balance == 13
 
 
+@only("psycopg-session", "sqlite3-session")
+def test_the_connection_of_a_session_stands_for_it(bank, name):
+    with sqlalchemy.orm.Session(binds={Row: bank.engine}) as session, session.begin():
+        account = session.get(Row, 1)
+        bank.outside("UPDATE account SET balance = 10")
+        connection = session.connection(bind_arguments={"mapper": Row})
+        for _ in range(2):
+            holdfast.lock_in(connection, name)
+            account.balance += 1
+        assert account.balance == 12
+        with pytest.raises(holdfast.TransactionError, match="from before the lock"):
+            holdfast.lock_in(connection, name + "b")
+    assert bank.balance == 12
+
+
 @only("core")
 def test_in_the_outer_transaction_of_a_test(bank, local, name):
     def deposit():

@@ -181,9 +181,13 @@ class Database(ABC):
         """Return the ledger of watch_end(), which now exists."""
         refuse_join()
 
-    def flush(self) -> None:
-        """Save the changes of a session's objects."""
+    def check_before_lock(self) -> None:
+        """Raise if an object has changes that a transaction lock would save."""
         return
+
+    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
+        """Like refresh(), after a transaction lock. Changes that were made under the same lock must not vanish."""
+        self.refresh(objects, expire=True, strict=True)
 
     def execute_quietly(self, sql: str) -> Any:
         """Like execute(), but Django's assertNumQueries() does not count it."""

@@ -66,8 +66,7 @@ class Locking:
         elif self.is_in_block and isinstance(self._database, MySQLState):
             self._watch = DeadlockWatch(self._database, flow.awaited)
             self._watch.start()
-        await flow.call(self._database.flush)
-        await flow.load(expire=True)
+        await flow.call(self._database.load_under_lock, flow.objects, self._digests)
 
     async def leave(self) -> None:
         """End the permission of a block. If blocks overlap, the later one ends that of both."""
@@ -94,7 +93,7 @@ class Locking:
         ledger = await flow.call(self._find_ledger)
         is_new = self._has_new_names(ledger, stamps)
         if is_new:
-            self._database.refuse_changes("lock_in()")
+            self._database.check_before_lock()
         await self._announce(ledger)
         try:
             await self._send(stamps)

@@ -150,6 +150,16 @@ def _watching_mysql(connection: Any, driver: DriverState) -> Around:
     return watching
 
 
+def _refuse_changes(session: Any, call: str) -> None:
+    """The call would flush them, although they may rest on old values."""
+    for instance in session.dirty if session.identity_map.check_modified() else ():
+        if session.is_modified(instance):
+            raise TransactionError(
+                f"an object of {type(instance).__name__} has changes from before the lock, which may rest on old "
+                f"values; change it after {call}, or call flush() first if this lock does not protect it"
+            )
+
+
 class SQLAlchemyConnection(Database):
     pool: Any
     _block: Any  # the transaction or savepoint of the block
@@ -327,6 +337,18 @@ class SQLAlchemyConnection(Database):
     def begin_lock(self) -> bool:
         return not self._source.in_transaction()
 
+    def check_before_lock(self) -> None:
+        for session in sessions_of(self._source):
+            _refuse_changes(session, "lock_in()")
+
+    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
+        """The connection may be that of a session. A hook of its flush may have called, where no second flush works."""
+        super().load_under_lock(objects, digests)
+        for session in sessions_of(self._source):
+            if any(map(session.is_modified, session.dirty)):
+                session.flush()
+            session.expire_all()
+
     def cancel_lock(self) -> None:
         self._source.get_transaction().close()
 
@@ -447,9 +469,13 @@ class SQLAlchemySession(SQLAlchemyConnection):
         self.begin_join(strict=True)
         return self._has_begun
 
-    def flush(self) -> None:
+    def check_before_lock(self) -> None:
+        self.refuse_changes("lock_in()")
+
+    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
         if self.has_changes():
             self._source.flush()
+        self.refresh(objects, expire=True, strict=True)
 
     def has_changes(self) -> bool:
         return not self._source._is_clean()
@@ -506,10 +532,4 @@ class SQLAlchemySession(SQLAlchemyConnection):
         return saves.watch(self._source)
 
     def refuse_changes(self, call: str) -> None:
-        """The call would flush them, although they may rest on old values."""
-        for instance in self._source.dirty if self._source.identity_map.check_modified() else ():
-            if self._source.is_modified(instance):
-                raise TransactionError(
-                    f"an object of {type(instance).__name__} has changes from before the lock, which may rest on old "
-                    f"values; change it after {call}, or call flush() first if this lock does not protect it"
-                )
+        _refuse_changes(self._source, call)
