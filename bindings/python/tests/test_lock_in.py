@@ -10,6 +10,7 @@ from threading import Barrier
 
 import pytest
 import sqlalchemy.orm
+from django.utils.functional import SimpleLazyObject
 
 import holdfast
 from async_databases import DEPOSIT, begun, opened, run, through
@@ -359,6 +360,27 @@ def test_the_connection_of_a_session_stands_for_it(bank, name):
         with pytest.raises(holdfast.TransactionError, match="from before the lock"):
             holdfast.lock_in(connection, name + "b")
     assert bank.balance == 12
+
+
+@only("sqlite3-django")
+@pytest.mark.parametrize("origin", ["refreshed", "lazy", "loaded"])
+def test_a_repeated_lock_discards_no_change_from_under_the_first(bank, name, origin):
+    older, early = load(bank), load(bank)
+    older.balance = early.balance = 99
+    account = SimpleLazyObject(lambda: early) if origin == "lazy" else early
+    with bank.begun():
+        holdfast.lock_in(bank.db, name, refresh=[account])
+        account = load(bank) if origin == "loaded" else account
+        account.balance += 1
+        with pytest.raises(holdfast.TransactionError, match="balance has an unsaved change"):
+            holdfast.lock_in(bank.db, name, name + "b", refresh=[account])
+        account.save()
+        bank.deposit()
+        holdfast.lock_in(bank.db, name, refresh=[account, older])
+        assert account.balance == older.balance == 2
+        account.balance = 99
+        holdfast.lock_in(bank.db, name + "c", refresh=[account])
+        assert account.balance == 2
 
 
 @only("core")

@@ -47,7 +47,8 @@ def lock_in(
         db: A connection of Django inside `atomic()`, a Session or Connection of SQLAlchemy, or a driver's connection.
         names: One or more names. Pass them in one call, which takes them in the same order for all callers.
         refresh: Objects that were loaded earlier, and are to be loaded again under the lock. That discards their
-            unsaved changes. All other objects of a Session are expired.
+            unsaved changes from before the lock. If a lock is repeated, a Session first flushes the changes that were
+            made under it, and with Django they raise TransactionError. All other objects of a Session are expired.
         within: The longest wait for all names together. The default is 10 s. MySQL rounds it up to whole seconds.
         connect: A function that opens a new connection of a bare driver to the same server. On MySQL, take-over needs
             one during a long wait. Holdfast may call it in another thread, and closes the connection. Django and

@@ -10,7 +10,7 @@ from typing import Any, NoReturn
 
 from .._errors import TransactionError, Unsupported
 from .._guarded import guarded
-from . import escapes, permissions, saves, testcase
+from . import escapes, permissions, saves, testcase, unsaved
 from .attempt import attempt
 from .blocking import complete
 from .drivers import Database, Driver, Row, driver_class, first_row, undoing
@@ -166,6 +166,14 @@ class Django(Database):
                 raise TypeError(f"refresh= takes instances of models, not {type(instance).__name__}")
             check_origin(instance, self._connection, strict)
             instance.refresh_from_db(using=self._connection.alias)  # a router might choose a replica
+
+    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
+        joins, ledger = self.watch_end(awaited=False), self.open_ledger(awaited=False)
+        joins.at_end.append(unsaved.watch(id(joins)))
+        locked_at = min(ledger.locked_at[digest] for digest in digests)
+        for instance in objects:
+            with unsaved.refreshing(instance, locked_at):
+                self.refresh([instance], expire=True, strict=True)
 
     def watch_escapes(self) -> Callable[[], None]:
         return escapes.watch_aliases(self._connection.alias)

@@ -11,6 +11,7 @@ import re
 from collections.abc import Collection
 from typing import NamedTuple
 
+from .._native import steady_ns
 from .statements import BLANKS, MYSQL_ENDS, statement
 
 _SAVEPOINT = re.compile(
@@ -41,6 +42,7 @@ class Ledger:
 
     def __init__(self) -> None:
         self.digests: set[str] = set()
+        self.locked_at: dict[str, int] = {}  # by digest
         self.restore: str | None = None  # takes back all permissions, also if an earlier restore has failed
         self._entries: list[_Entry] = []
         self._savepoints: dict[str, int] = {}  # the number of entries before each. Any other is older than all
@@ -51,6 +53,7 @@ class Ledger:
         self._entries.append(_Entry(restore, set()))
 
     def confirm(self, digests: Collection[str]) -> None:
+        self.locked_at.update(dict.fromkeys(set(digests) - self.digests, steady_ns()))
         for entry in self._entries[-1:]:
             entry.digests.update(set(digests) - self.digests)
             self.digests.update(digests)
