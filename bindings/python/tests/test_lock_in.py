@@ -14,7 +14,7 @@ from django.utils.functional import SimpleLazyObject
 
 import holdfast
 from async_databases import DEPOSIT, begun, opened, run, through
-from databases import Bank, deadlock, only, pgbouncer, waiters
+from databases import Bank, only, pgbouncer, waiters
 from support import PATIENCE, in_loop, until, until_async, variants
 from test_join import Row, add_one, load
 
@@ -194,12 +194,16 @@ def test_the_loser_of_crossed_locks_cannot_commit_a_part(bank, name):
 @contextmanager
 def heavy_rival(bank, name):
     """It holds the name + "b", and asks for the name. In a deadlock, MySQL rolls the lighter transaction back."""
-    bank.outside("CREATE TABLE IF NOT EXISTS ballast(id INT PRIMARY KEY)")
     with bank.rival() as rival, ThreadPoolExecutor() as pool:
-        holdfast.lock_in(rival.db, name + "b")
-        rival.run("INSERT INTO ballast VALUES" + ",".join(f"({n})" for n in range(99)))
+        holdfast.lock_in(rival.db, name + "b", *(f"{name}:{n}" for n in range(99)))
         pool.submit(lambda: (holdfast.lock_in(rival.db, name, within=PATIENCE), rival.db.rollback()))
         yield
+
+
+def needing_the_rival(name):
+    """The error of a range comes among its rows."""
+    digest = sha256(f"{name}b".encode()).hexdigest()[:32]
+    return f"SELECT * FROM holdfast_guards WHERE name >= '{digest}' ORDER BY name LIMIT 1 FOR UPDATE"
 
 
 def cross_in_a_savepoint(bank, name):
@@ -214,7 +218,7 @@ def cross_in_a_savepoint(bank, name):
 def test_work_that_catches_its_deadlock_commits_nothing(bank, name, goes_on):
     with pytest.raises(holdfast.TransactionError, match="cannot commit"), bank.begun(), holdfast.lock_in(bank.db, name):
         with heavy_rival(bank, name), pytest.raises(Exception, match="Deadlock"):
-            bank.run("SELECT * FROM ballast FOR UPDATE")
+            bank.run(needing_the_rival(name))
         if goes_on:
             with suppress(Exception):
                 bank.deposit()
@@ -226,8 +230,8 @@ def test_work_that_catches_its_deadlock_commits_nothing(bank, name, goes_on):
 @only("pymysql-plain", "mysqldb-plain")
 def test_no_commit_follows_a_block_with_a_deadlock(bank, name):
     with pytest.raises(Exception, match="Deadlock"), holdfast.lock_in(bank.db, name):
-        bank.deposit()
-        deadlock(bank)
+        with heavy_rival(bank, name):
+            bank.run(needing_the_rival(name))
     with pytest.raises(holdfast.TransactionError, match="cannot commit"):
         bank.db.commit()
 
@@ -239,7 +243,7 @@ async def test_async_work_that_catches_its_deadlock(bank, way, name):
         with pytest.raises(holdfast.TransactionError, match="cannot commit"):
             async with begun(db), holdfast.lock_in_async(db, name):
                 with heavy_rival(bank, name), pytest.raises(Exception, match="Deadlock"):
-                    await run(db, "SELECT * FROM ballast FOR UPDATE")
+                    await run(db, needing_the_rival(name))
         async with begun(db), holdfast.lock_in_async(db, name):
             await run(db, DEPOSIT)
     assert bank.balance == 1
@@ -295,6 +299,23 @@ def test_a_snapshot_that_has_missed_a_holder(bank, name):
         holdfast.lock_in(rival.db, name)
         rival.db.commit()
         holdfast.lock_in(bank.db, name)
+
+
+@only("mysqldb-django")
+def test_atomic_reports_the_truth_after_an_old_snapshot(bank, name):
+    """Only some servers roll back for it."""
+    bank.run("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+    commits = 0
+    with bank.rival() as rival, suppress(holdfast.TransactionError):
+        with bank.begun():
+            bank.run("SELECT balance FROM account")
+            bank.deposit()
+            holdfast.lock_in(rival.db, name)
+            rival.db.commit()
+            with pytest.raises(holdfast.SerializationFailure), bank.begun():
+                holdfast.lock_in(bank.db, name)
+        commits += 1
+    assert bank.balance == commits
 
 
 @only("sqlite3-plain", "psycopg-plain", "pymysql-plain", "django", "pymysql-session")
@@ -363,13 +384,15 @@ def test_the_connection_of_a_session_stands_for_it(bank, name):
 
 
 @only("sqlite3-django")
-@pytest.mark.parametrize("origin", ["refreshed", "lazy", "loaded"])
+@pytest.mark.parametrize("origin", ["refreshed", "lazy", "loaded", "by hand"])
 def test_a_repeated_lock_discards_no_change_from_under_the_first(bank, name, origin):
     older, early = load(bank), load(bank)
     older.balance = early.balance = 99
     account = SimpleLazyObject(lambda: early) if origin == "lazy" else early
     with bank.begun():
-        holdfast.lock_in(bank.db, name, refresh=[account])
+        holdfast.lock_in(bank.db, name, refresh=[] if origin == "by hand" else [account])
+        if origin == "by hand":
+            account.refresh_from_db()
         account = load(bank) if origin == "loaded" else account
         account.balance += 1
         with pytest.raises(holdfast.TransactionError, match="balance has an unsaved change"):

@@ -129,12 +129,15 @@ def test_an_end_past_the_framework_ends_the_permission(vault, take):
         take(vault.db, "account:1")
         vault.run("COMMIT")
         assert_refused_inside(vault)
-    with vault.begun():
+    with pytest.raises(holdfast.TransactionError) if take is holdfast.lock_in else nullcontext(), vault.begun():
         take(vault.db, "account:1")
         vault.deposit()
         with pytest.raises(Exception, match="Deadlock"):
             deadlock(vault)
-        assert vault.value("SELECT @holdfast_passed") is None
+        native = vault.db.connection if vault.layer == "django" else vault.db.connection().connection
+        with native.cursor() as cursor:
+            cursor.execute("SELECT @holdfast_passed")
+            assert cursor.fetchone() == (None,)
 
 
 @only("pymysql-session")

@@ -73,7 +73,7 @@ def _around_statement(
     if restore := _note(connection, sql):
         _send_past_django(connection, restore)
     try:
-        return execute(sql, parameters, many, context)
+        result = execute(sql, parameters, many, context)
     except Exception as error:
         if restore := _note_error(connection, error, lose_in_django):
             _send_past_django(connection, restore)
@@ -82,6 +82,11 @@ def _around_statement(
 
             raise DatabaseError(str(error)) from error  # in atomic(), any other class would hide the deadlock
         raise
+    joins = Joins.of(connection)
+    if joins and joins.ledger and joins.ledger.undoes_lost_savepoint(sql):  # so the server had kept the transaction
+        joins.ledger.is_lost = joins.hides_rollback = False
+        vars(connection).pop("set_rollback", None)
+    return result
 
 
 def lose_in_django(connection: Any) -> None:

@@ -39,13 +39,21 @@ def refreshing(instance: Any, locked_at: int) -> Iterator[None]:
             f"{instance.__class__.__name__}.{lost[0]} has an unsaved change that was made under this lock, and "
             "refresh= would discard it; call save() before you lock again, or refresh_from_db() to drop the change"
         )
-    _note(instance)
 
 
 @functools.cache
 def _listen() -> None:
-    from django.db.models import signals
+    """No signal follows refresh_from_db(), which also loads deferred fields."""
+    from django.db.models import Model, signals
 
+    refresh_from_db = Model.refresh_from_db
+
+    @functools.wraps(refresh_from_db)
+    def refresh(instance: Any, using: object = None, fields: Any = None, *args: object, **kwargs: object) -> None:
+        refresh_from_db(instance, using, fields, *args, **kwargs)
+        _note(instance, fields)
+
+    Model.refresh_from_db = refresh
     signals.post_init.connect(_note)
     signals.post_save.connect(_note)
 
