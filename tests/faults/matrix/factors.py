@@ -59,6 +59,7 @@ FLAGS = (
     Factor("talk", {"normal": "", "quiet": "--quiet", "verbose": "--verbose"}),
     Factor("note", switch("--note=matrix")),
     Factor("url-in", {"variable": "", "flag": "--store={url}"}),
+    Factor("require-shared", switch("--require-shared"), SERVERS),
     Factor("timeout-flag", switch("--server-timeout=5s")),
     Factor(
         "kind",
