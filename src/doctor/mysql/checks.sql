@@ -94,6 +94,14 @@ SELECT IF(idle_s <= 600, 'fine', 'note'),
             WHEN 0 /*M! + 1 */ THEN 'put this setting into the configuration too, and send SET GLOBAL idle_transaction_timeout = 60'
             ELSE 'let your pools replace idle connections within 4 minutes, and send SET PERSIST wait_timeout = 300' END
 FROM (SELECT COALESCE(/*M! NULLIF(@@global.idle_write_transaction_timeout, 0), NULLIF(@@global.idle_transaction_timeout, 0), */ @@global.wait_timeout) AS idle_s) settings
+---- engines
+SELECT 'note', CONCAT('tables that cannot roll back, so that a retry would repeat their writes: ', COUNT(*), ', such as ', MIN(t.table_name)),
+       'convert those that your work writes with ALTER TABLE ... ENGINE = InnoDB'
+FROM information_schema.tables t JOIN information_schema.engines e ON e.engine = t.engine
+WHERE t.table_schema = DATABASE() AND e.transactions = 'NO' HAVING COUNT(*) > 0
+---- commits
+SELECT 'note', 'a crash can lose confirmed work, together with its marks', 'set innodb_flush_log_at_trx_commit to 1'
+FROM DUAL WHERE @@innodb_flush_log_at_trx_commit IN (0, 2)
 ---- anonymous
 -- An application's account sees only its own rights here.
 SELECT DISTINCT 'note', CONCAT('the anonymous account ', grantee, ' can read or change marks'), 'revoke its rights on this database'

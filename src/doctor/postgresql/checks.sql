@@ -91,6 +91,9 @@ ORDER BY 2
 ---- rules
 SELECT 'note', 'no table is protected, so a write that forgets its lock passes', 'see docs/guide/protect.md'
 WHERE NOT EXISTS (SELECT FROM pg_trigger WHERE tgfoid IN (to_regproc('holdfast_unguarded'), to_regproc('holdfast_broken')))
+---- commits
+SELECT 'note', 'a crash can lose confirmed work, together with its marks', 'turn on ' || name
+FROM pg_settings WHERE name IN ('fsync', 'synchronous_commit') AND reset_val = 'off'
 ---- marks
 SELECT CASE count(*) WHEN 0 THEN 'fine' ELSE 'danger' END,
        coalesce(count(*) || ' unfinished, such as ' || quote_literal(left(min(name), 100)), 'no mark is unfinished'),
@@ -98,7 +101,9 @@ SELECT CASE count(*) WHEN 0 THEN 'fine' ELSE 'danger' END,
 FROM holdfast_done WHERE starts_with(request, '#holdfast-open-') AND expires_at > now()
 ---- pruning
 SELECT CASE count(*) WHEN 0 THEN 'fine' ELSE 'note' END,
-       CASE count(*) WHEN 0 THEN 'no row is overdue' ELSE 'rows that are overdue by more than 2 days: ' || count(*) END,
+       CASE count(*) WHEN 0 THEN 'no row is overdue' || CASE WHEN has_table_privilege('holdfast_done', 'DELETE') AND has_table_privilege('holdfast_guards', 'DELETE')
+                                                             THEN '' ELSE ', but this account lacks DELETE, so another one must prune' END
+                     ELSE 'rows that are overdue by more than 2 days: ' || count(*) END,
        CASE count(*) WHEN 0 THEN '' ELSE 'send CALL holdfast_prune() daily' END
 FROM (SELECT FROM holdfast_done WHERE expires_at < now() - interval '2 days'
       UNION ALL SELECT FROM holdfast_guards WHERE used_at < now() - interval '10 days') overdue

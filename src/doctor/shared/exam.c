@@ -95,7 +95,8 @@ bool hf__exam_run(hf__exam *exam, const char *name)
 
 void hf__exam_run_rest(hf__exam *exam)
 {
-    static const char *const topics[] = {"anonymous", "rules", "marks", "pruning", "holders", "sessions", "idle"};
+    static const char *const topics[] = {"engines", "commits", "anonymous", "rules", "marks",
+                                         "pruning", "holders", "sessions",  "idle"};
 
     for (size_t i = 0; i < sizeof topics / sizeof topics[0]; i++)
         hf__exam_run(exam, topics[i]);

@@ -80,6 +80,24 @@ def test_the_idle_limit_frees_a_row_that_other_names_need(shop, empty_database):
         assert pooled.balance() == 10
 
 
+@only("mysql")
+def test_a_table_that_cannot_roll_back_is_named(shop):
+    shop("ALTER TABLE account ENGINE = MyISAM")
+    assert "such as account" in dangers(shop.url)["engines"] and "danger" not in doctor(shop.url)
+
+
+def test_a_database_that_does_not_flush_gets_a_note(shop):
+    assert "note commits: a crash can lose" in doctor(shop.url)
+
+
+@only("postgresql")
+def test_an_account_that_cannot_prune_is_told(shop):
+    name, url = account(shop)
+    assert "lacks DELETE" not in doctor(url)
+    shop(f"REVOKE DELETE ON holdfast_done FROM {name}")
+    assert "lacks DELETE" in doctor(url)
+
+
 def test_a_read_only_database_is_named(shop):
     name = shop.url.rpartition("/")[2]
     shop("SET GLOBAL read_only = 1" if IS_MYSQL else f"ALTER DATABASE {name} SET default_transaction_read_only = on")
