@@ -55,7 +55,7 @@ class ManualTest {
         }
 
         @TransactionLock(key = "'account:' + #account")
-        @Once(key = "'charge:' + #order", request = "#cents", keep = "forever")
+        @Once(key = "'charge:' + #order", request = "#account + ' ' + #cents", keep = "forever")
         @Transactional
         public Receipt charge(String account, String order, int cents) {
             int balance = readBalance(account) - cents;
