@@ -18,13 +18,14 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
+import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
 import org.springframework.boot.convert.DurationStyle;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProcessor;
 import org.springframework.scheduling.annotation.Schedules;
-import org.springframework.scheduling.config.TaskManagementConfigUtils;
 import org.springframework.scheduling.support.CronExpression;
 import org.springframework.util.function.SingletonSupplier;
 
@@ -229,7 +230,7 @@ final class Settings {
         Duration offset = signedDuration("offset", once.offset());
         Periods periods = Periods.of(every, offset == null ? Duration.ZERO : offset);
         ZoneId zone = once.zone().isEmpty() ? zoneOfScheduler(zoneOfSchedules()) : parseZone(resolve(once.zone()));
-        if (schedules.stream().anyMatch(this::isTurnedOn)) Zones.requireKnown(zone);
+        if (schedules.stream().anyMatch(this::isTurnedOn) && hasScheduling()) Zones.requireKnown(zone);
         onceOptions.add(Option.every(every));
         onceOptions.add(Option.zone(zone));
         if (offset != null) onceOptions.add(Option.offset(offset));
@@ -248,8 +249,12 @@ final class Settings {
         return schedules.stream().filter(each -> fires(resolve(each.cron()))).toList();
     }
 
+    private boolean hasScheduling() {
+        return beans instanceof ListableBeanFactory all
+                && all.getBeanNamesForType(ScheduledAnnotationBeanPostProcessor.class, false, false).length > 0;
+    }
+
     private boolean isTurnedOn(Scheduled schedule) {
-        if (!beans.containsBean(TaskManagementConfigUtils.SCHEDULED_ANNOTATION_PROCESSOR_BEAN_NAME)) return false;
         return resolve(schedule.cron()).isEmpty() || fires(resolve(schedule.cron()));
     }
 
