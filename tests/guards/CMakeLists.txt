@@ -50,6 +50,7 @@ if(TARGET example_deposit)
   hf_guard_test(pgbouncer-take-over postgresql sql/test_take_over)
   hf_guard_test(pgbouncer postgresql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_postgresql
                 sql/test_protect)
-  list(APPEND env PYTEST_ADDOPTS=-kidle_limit)
-  hf_guard_test(pgbouncer-production postgresql sql/test_production)
+  hf_test_command(NAME guards-pgbouncer-production TIMEOUT 480 ENV ${env}
+                  COMMAND with_store postgresql env HF_RESOURCE=@URL@ ${pytest}
+                          ${here}/sql/test_production.py::test_the_idle_limit_frees_a_row_that_other_names_need)
 endif()
