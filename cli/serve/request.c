@@ -20,8 +20,9 @@
 
 enum type { COUNT, TIME, OFFSET, FLAG, TEXT, HEX, NAMES };
 
-static const char *const op_names[OPS] = {"hello",   "ping",  "release", "cause",  "keep",   "extend",    "downgrade",
-                                          "holders", "break", "mutex",   "reader", "writer", "semaphore", "once"};
+static const char *const op_names[OPS] = {"hello", "ping",   "stats",     "release",   "cause",
+                                          "keep",  "extend", "downgrade", "holders",   "break",
+                                          "mutex", "reader", "writer",    "semaphore", "once"};
 
 static const char *const expected[] = {
     [COUNT] = "a whole number from 1 to 2^53",

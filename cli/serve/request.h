@@ -13,6 +13,7 @@
 enum op {
     OP_HELLO,
     OP_PING,
+    OP_STATS,
 
     /* These are about a wait or a grant. */
     OP_RELEASE,
