@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * Serves hf_metrics() to Prometheus with plain sockets, while the main thread works under a lock.
+ * Serves hf_process_metrics() to Prometheus with plain sockets, while the main thread works under a lock.
  *
  *      metrics [STORE-URL [PORT]]
  *
@@ -28,8 +28,8 @@ struct server {
 
 static void respond(int peer, hf_client *client)
 {
-    char    text[16384];
-    int64_t length = hf_metrics(client, text, sizeof text);
+    static char text[128 * 1024];
+    int64_t     length = hf_process_metrics(&client, 1, text, sizeof text);
 
     if (length < 0 || length >= (int64_t)sizeof text) {
         dprintf(peer, "HTTP/1.0 500 Internal Server Error\r\n\r\n");

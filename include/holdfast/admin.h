@@ -310,6 +310,42 @@ HF_API int hf_stats(hf_client *client, hf_snapshot *snapshot);
  * `buffer` may be NULL if `size` is 0. Sends no request. */
 HF_API int64_t hf_metrics(hf_client *client, char *buffer, size_t size);
 
+#define HF_PREFIXES_MAX 41
+#define HF_PREFIX_LABEL_SIZE 264
+
+/* The waits for the names that have the same first part, such as "order" for "order:1001". */
+typedef struct hf_prefix_waits {
+    char     label[HF_PREFIX_LABEL_SIZE]; /* that part as printable UTF-8 */
+    uint64_t waiting;                     /* gauge: callers that wait now */
+    uint64_t waits;                       /* finished waits, with any outcome */
+    uint64_t waited_us;                   /* their total time */
+} hf_prefix_waits;
+
+/* Fills up to `capacity` rows with the client's waits, or with this process's waits for transaction locks if `client`
+ * is NULL. Returns the number of rows filled, which is at most HF_PREFIXES_MAX, or a status below 0. The first row has
+ * the label "(other)", and counts the prefixes that have no row of their own. */
+HF_API int hf_prefix_stats(hf_client *client, hf_prefix_waits rows[], size_t capacity);
+
+/* The counters of this process's transactions and guards, which belong to no client. A forked child begins at 0. */
+typedef struct hf_process_snapshot {
+    uint32_t size; /* set by the caller to sizeof(hf_process_snapshot); counters beyond it are left out */
+    uint64_t committed;
+    uint64_t repeated; /* the key or the period was already done */
+    uint64_t stale;    /* a guard has refused an attempt, or its lock was lost */
+    uint64_t busy;
+    uint64_t retried; /* attempts after a call's first */
+    uint64_t unknown; /* HF_EINDOUBT */
+    uint64_t failed;  /* any other error */
+    uint64_t take_overs;
+} hf_process_snapshot;
+
+/* Fills *snapshot, whose size must be set. */
+HF_API int hf_process_stats(hf_process_snapshot *snapshot);
+
+/* Like hf_metrics(), for the whole process: the sum of these clients, the waits by prefix, and the transactions.
+ * `count` may be 0. With one client or none, the text fits in 128 KiB. */
+HF_API int64_t hf_process_metrics(hf_client *const clients[], size_t count, char *buffer, size_t size);
+
 #ifdef __cplusplus
 }
 #endif

@@ -49,3 +49,18 @@ const char *hf__name_show(const char *name, size_t len, char *text, size_t size)
     text[used] = '\0';
     return text;
 }
+
+void hf__names_show(char text[HF_SHOWN_NAMES], const char *const names[], size_t count)
+{
+    char   name[HF_SHOWN_NAME];
+    size_t len = 0, i = 0;
+
+    for (; i < count; i++) {
+        hf__name_show(names[i], strlen(names[i]), name, sizeof name);
+        if (len + strlen(name) > sizeof name)
+            break;
+        len += (size_t)snprintf(text + len, HF_SHOWN_NAMES - len, "%s\"%s\"", i > 0 ? ", " : "", name);
+    }
+    if (i < count)
+        snprintf(text + len, HF_SHOWN_NAMES - len, " and %zu more", count - i);
+}

@@ -5,7 +5,8 @@
 
 #include <holdfast.h>
 
-#define HF_SHOWN_NAME 100 /* the room for a name in a message */
+#define HF_SHOWN_NAME 100                   /* the room for a name in a message */
+#define HF_SHOWN_NAMES (HF_SHOWN_NAME + 40) /* with room for the count of the other names */
 
 /* Returns HF_EINVALID unless the name has 1 to HF_NAME_MAX bytes and no NUL. */
 int hf__name_check(const char *name, size_t len, hf_error *err);
@@ -18,5 +19,8 @@ bool hf__name_has_prefix(const char *name, size_t len, const char *prefix);
 
 /* Writes the name to `text` as printable ASCII, with other bytes as \xNN. Truncates a long name with "...". */
 const char *hf__name_show(const char *name, size_t len, char *text, size_t size);
+
+/* Writes as many of the names as fit, each in quotes. */
+void hf__names_show(char text[HF_SHOWN_NAMES], const char *const names[], size_t count);
 
 #endif

@@ -13,4 +13,4 @@ target_sources(holdfast_objects PRIVATE
   drivers/job_history.c drivers/job_hosts.c drivers/job_list.c drivers/job_state.c drivers/job_timeline.c
   drivers/job_trailing.c drivers/latch.c drivers/renewer.c drivers/series.c drivers/survey.c drivers/worker.c
   api/admin.c api/async.c api/forget.c api/handle.c api/jobs.c api/latch.c api/locking.c api/metrics.c api/once.c
-  api/open.c api/store_file.c api/tokens.c)
+  api/open.c api/stats.c api/store_file.c api/tokens.c)

@@ -20,6 +20,7 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "base/os/system.h"
+#include "base/threads/process_stats.h"
 #include "guards/location.h"
 
 static const char shape[] = "hs1-xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx-ddddddddddddddddddd-ddddddddddddd-xxxxxxxxxxxxxxxx";
@@ -202,6 +203,14 @@ static int replace(const hf__location *location, const char *stamp, const void *
     return status;
 }
 
+static int finish(hf__location *location, int status)
+{
+    hf__location_close(location);
+    if (status == HF_STALE)
+        HF_COUNT(stale);
+    return status;
+}
+
 int hf_guard_file(const char *path, const char *stamp, hf_error *err)
 {
     hf__location location;
@@ -211,8 +220,7 @@ int hf_guard_file(const char *path, const char *stamp, hf_error *err)
     int status = hf__location_open(&location, path, err);
     if (status == HF_OK)
         status = enter(&location, stamp, err);
-    hf__location_close(&location);
-    return status;
+    return finish(&location, status);
 }
 
 int hf_guard_replace(const char *path, const char *stamp, const void *data, size_t size, hf_error *err)
@@ -226,6 +234,5 @@ int hf_guard_replace(const char *path, const char *stamp, const void *data, size
     int status = hf__location_open(&location, path, err);
     if (status == HF_OK)
         status = replace(&location, stamp, data, size, err);
-    hf__location_close(&location);
-    return status;
+    return finish(&location, status);
 }

@@ -85,6 +85,7 @@ static int commit(const hf__plan *plan, hf__scope *scope)
     hf__session *session = plan->session;
     int          status = plan->dialect->commit(scope);
 
+    session->has_committed = status == HF_OK;
     if (status != HF_OK && session->reply.failed)
         hf__session_note_take_over(session, &session->reply.error, &session->err);
     return status;
@@ -105,6 +106,10 @@ int hf__tx_attempt(const hf__plan *plan, hf__stamps stamps, hf__buffer *result)
     hf__scope scope = {.session = plan->session, .stamps = stamps, .mark = plan->mark};
     int       status = hf__session_require_idle(plan->session); /* the wait for the locks may have been long */
 
+    if (plan->count > 0)
+        hf__names_show(scope.awaited, plan->names, plan->count);
+    else if (plan->options.every != NULL)
+        hf__names_show(scope.awaited, &plan->options.key, 1);
     if (status == HF_OK)
         status = open_scope(plan, &scope);
     if (status == HF_OK) {
@@ -113,7 +118,7 @@ int hf__tx_attempt(const hf__plan *plan, hf__stamps stamps, hf__buffer *result)
             plan->dialect->roll_back(plan->session);
     }
     if (scope.blocked.len > 0)
-        hf__end_silent_holders(plan->session, scope.blocked.bytes, &plan->session->err);
+        hf__end_silent_holders(plan->session, scope.blocked.bytes, scope.awaited, &plan->session->err);
     hf__buffer_finish(&scope.blocked);
     hf__buffer_finish(&scope.sql);
     *result = scope.result;

@@ -1,41 +1,27 @@
 /* SPDX-License-Identifier: MIT */
 /* hf_lock_in(): its arguments, its work, and the time for which it permits writes. */
-#include <stdio.h>
 #include <string.h>
 
 #include "base/error.h"
 #include "base/name.h"
 #include "base/options.h"
+#include "base/threads/process_stats.h"
+#include "base/time/clock.h"
 #include "transaction/dialects/dialects.h"
 #include "transaction/dialects/lock.h"
 #include "transaction/values/digests.h"
 #include "transaction/work.h"
 
-#define SHOWN_SIZE (HF_SHOWN_NAME + 40) /* with room for the count of the other names */
-
 typedef struct lock_plan {
     hf__lock_call            call;
+    const char *const       *names;
+    size_t                   count;
     hf_lock_in_options       options;
     const hf__scope_dialect *dialect;
     hf_tx                   *outer; /* the work that has made this call, or NULL */
     hf__session              session, spare;
-    char                     shown[SHOWN_SIZE];
+    char                     shown[HF_SHOWN_NAMES];
 } lock_plan;
-
-static void show_names(char text[SHOWN_SIZE], const char *const names[], size_t count)
-{
-    char   name[HF_SHOWN_NAME];
-    size_t len = 0, i = 0;
-
-    for (; i < count; i++) {
-        hf__name_show(names[i], strlen(names[i]), name, sizeof name);
-        if (len + strlen(name) > sizeof name)
-            break;
-        len += (size_t)snprintf(text + len, SHOWN_SIZE - len, "%s\"%s\"", i > 0 ? ", " : "", name);
-    }
-    if (i < count)
-        snprintf(text + len, SHOWN_SIZE - len, " and %zu more", count - i);
-}
 
 static int attach_spare(lock_plan *plan)
 {
@@ -69,17 +55,34 @@ static int prepare_call(lock_plan *plan, const char *const names[], size_t count
 {
     if (wait_ms < 0)
         return hf__fail(&plan->session.err, HF_EINVALID, "the wait must not be negative");
+    plan->names = names;
+    plan->count = count;
     plan->call.wait_ms = wait_ms == HF_FOREVER ? HF_DATABASE_WAIT_MS : wait_ms;
     plan->call.scope = plan->outer != NULL ? hf__tx_scope(plan->outer) : NULL;
     int status = hf__digests_of(&plan->call.digests, names, count, &plan->session.err);
     if (status == HF_OK)
-        show_names(plan->shown, names, count);
+        hf__names_show(plan->shown, names, count);
+    return status;
+}
+
+/* An outer hf_transact() counts the outcome itself. */
+static int lock_and_count(lock_plan *plan)
+{
+    int64_t  begun_us = hf__now_us();
+    uint64_t rows = hf__prefixes_begin_wait(&hf__process_stats_lock()->prefixes, plan->names, plan->count);
+
+    hf__process_stats_unlock();
+    int                status = plan->dialect->lock(&plan->call);
+    hf__process_stats *stats = hf__process_stats_lock();
+    hf__prefixes_end_wait(&stats->prefixes, rows, plan->names, plan->count, hf__now_us() - begun_us, status);
+    stats->counters.busy += status == HF_BUSY && plan->call.scope == NULL;
+    hf__process_stats_unlock();
     return status;
 }
 
 static int lock_and_work(lock_plan *plan)
 {
-    int status = plan->dialect->lock(&plan->call);
+    int status = lock_and_count(plan);
 
     if (status != HF_OK)
         return status;

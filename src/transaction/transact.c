@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/threads/process_stats.h"
 #include "transaction/attempt.h"
 #include "transaction/locks.h"
 #include "transaction/values/result.h"
@@ -106,11 +107,29 @@ static int run_with_retries(const hf__plan *plan)
         int     status = run_once(plan);
         int64_t pause_ms = PAUSE_FIRST_MS << (retries < PAUSE_DOUBLINGS ? retries : PAUSE_DOUBLINGS);
 
+        if (status == HF_STALE || status == HF_LOST)
+            HF_COUNT(stale);
         if ((status != HF_STALE && status != HF_RETRY) || retries == plan->options.retries)
             return status;
         if (hf__wait_pause(pause_ms, plan->options.stop, &plan->session->err) != HF_OK)
             return HF_CANCELLED;
+        HF_COUNT(retried);
     }
+}
+
+/* A stale attempt is already counted. */
+static void count_outcome(const hf__session *session, int status)
+{
+    if (session->has_committed)
+        HF_COUNT(committed);
+    else if (status == HF_OK || status == HF_RESULT_LOST)
+        HF_COUNT(repeated);
+    else if (status == HF_BUSY)
+        HF_COUNT(busy);
+    else if (status == HF_EINDOUBT)
+        HF_COUNT(unknown);
+    else if (status != HF_STALE && status != HF_LOST)
+        HF_COUNT(failed);
 }
 
 static int check_and_run(hf__plan plan, hf_db db, const hf_tx_options *options, hf_error *err)
@@ -123,6 +142,7 @@ static int check_and_run(hf__plan plan, hf_db db, const hf_tx_options *options, 
     plan.session = &session;
     if ((status = hf__session_init(&session, db)) == HF_OK && (status = hf__plan_complete(&plan, options)) == HF_OK)
         status = run_with_retries(&plan);
+    count_outcome(&session, status);
     return hf__session_end(&session, status, err);
 }
 

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/unicode.h"
 #include "transaction/values/result.h"
-#include "transaction/values/text.h"
 
 /* A text that lasts until the work returns. */
 typedef struct kept_text {
@@ -208,7 +208,7 @@ int hf_tx_result(hf_tx *tx, const void *bytes, size_t len)
 int hf_tx_result_json(hf_tx *tx, const char *json)
 {
     if (require_scope(tx) &&
-        require(tx, json != NULL && hf__text_is_utf8(json), HF_EINVALID, "the result's JSON is NULL, or not UTF-8"))
+        require(tx, json != NULL && hf__is_utf8(json), HF_EINVALID, "the result's JSON is NULL, or not UTF-8"))
         require_memory(tx, hf__tx_result_encode_json(&tx->scope->result, json));
     return hf_tx_status(tx, NULL);
 }

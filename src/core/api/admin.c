@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Administration: the listings, hf_break(), hf_check() and hf_stats(). */
+/* Administration: the listings, hf_break() and hf_check(). */
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -190,27 +190,4 @@ int hf_check(hf_client *client, hf_finding_fn *each, void *arg, hf_error *err)
     if ((status = hf__client_check_fork(client, err)) != HF_OK)
         return status;
     return check_url(client, deliver_redacted, &reader) ? hf__call_admin(client, &request, err) : HF_OK;
-}
-
-int hf_stats(hf_client *client, hf_snapshot *snapshot)
-{
-    hf_snapshot now;
-    uint32_t    size;
-    int         status;
-
-    if (client == NULL || snapshot == NULL || snapshot->size < sizeof snapshot->size)
-        return HF_EINVALID;
-    status = hf__client_check_fork(client, NULL);
-    if (status != HF_OK)
-        return status;
-    size = snapshot->size;
-    hf__client_lock(client);
-    now = client->stats;
-    now.news = client->waiters.notifications;
-    now.undelivered = client->renewer.pending_count - client->renewer.optional_count;
-    now.lingers_ms = (uint64_t)hf__ms_until(client->lingers_until_us, hf__now_us());
-    hf__client_unlock(client);
-    now.size = size;
-    memcpy(snapshot, &now, size < sizeof now ? size : sizeof now);
-    return HF_OK;
 }

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* hf_metrics(): a snapshot as OpenMetrics text. docs/reference/metrics.md lists the names. */
+/* The statistics as OpenMetrics text. docs/reference/metrics.md lists the names. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
-#include <holdfast.h>
+#include "core/values/stats.h"
 
 #define PREFIX "holdfast_client_"
 #define FIRST_BUCKET 7 /* 128 microseconds; it includes the buckets below it */
@@ -98,6 +99,91 @@ static void put_counters(output *out, const hf_snapshot *stats)
     put_counter(out, "notifications", stats->news, "Notifications received from the store.");
 }
 
+static void put_snapshot(output *out, const hf_snapshot *stats)
+{
+    put_gauges(out, stats);
+    put_counters(out, stats);
+    put_histogram(out, "wait_seconds", &stats->waited, "Time from the call of an acquire to its grant.");
+    put_histogram(out, "hold_seconds", &stats->held, "Time from a grant to its release.");
+}
+
+static void put_series(output *out, const char *name, const hf_prefix_waits *row)
+{
+    put(out, PREFIX "%s{prefix=\"", name);
+    for (const char *c = row->label; *c != '\0'; c++)
+        put(out, "%s%c", *c == '\\' || *c == '"' ? "\\" : "", *c);
+    put(out, "\"} ");
+}
+
+static void put_prefixes(output *out, const hf_prefix_waits rows[], size_t count)
+{
+    put_family(out, "prefix_waiting", "gauge", "Callers that wait now, by the first part of the name.");
+    for (size_t i = 0; i < count; i++) {
+        put_series(out, "prefix_waiting", &rows[i]);
+        put(out, "%" PRIu64 "\n", rows[i].waiting);
+    }
+    put_family(out, "prefix_waits", "counter", "Finished waits, with any outcome.");
+    for (size_t i = 0; i < count; i++) {
+        put_series(out, "prefix_waits_total", &rows[i]);
+        put(out, "%" PRIu64 "\n", rows[i].waits);
+    }
+    put_seconds_family(out, "prefix_wait_seconds", "counter", "Time spent in finished waits.");
+    for (size_t i = 0; i < count; i++) {
+        put_series(out, "prefix_wait_seconds_total", &rows[i]);
+        put(out, SECONDS "\n", FROM_US(rows[i].waited_us));
+    }
+}
+
+static void put_transactions(output *out)
+{
+    hf_process_snapshot stats = {.size = sizeof stats};
+
+    hf_process_stats(&stats);
+    put_family(out, "transactions", "counter", "Transactions by outcome.");
+    put(out, PREFIX "transactions_total{outcome=\"committed\"} %" PRIu64 "\n", stats.committed);
+    put(out, PREFIX "transactions_total{outcome=\"repeated\"} %" PRIu64 "\n", stats.repeated);
+    put(out, PREFIX "transactions_total{outcome=\"stale\"} %" PRIu64 "\n", stats.stale);
+    put(out, PREFIX "transactions_total{outcome=\"busy\"} %" PRIu64 "\n", stats.busy);
+    put(out, PREFIX "transactions_total{outcome=\"retried\"} %" PRIu64 "\n", stats.retried);
+    put(out, PREFIX "transactions_total{outcome=\"unknown\"} %" PRIu64 "\n", stats.unknown);
+    put(out, PREFIX "transactions_total{outcome=\"failed\"} %" PRIu64 "\n", stats.failed);
+    put_counter(out, "take_overs", stats.take_overs, "Silent holders whose transaction this program has ended.");
+}
+
+/* `rows` has room for the prefixes of each client, and for those of transaction locks. */
+static int64_t put_process(output *out, hf_client *const clients[], size_t count, hf_prefix_waits rows[])
+{
+    hf_snapshot sum = {0}, stats = {.size = sizeof stats};
+    size_t      filled = (size_t)hf_prefix_stats(NULL, rows, HF_PREFIXES_MAX);
+
+    for (size_t i = 0; i < count; i++) {
+        int status = hf_stats(clients[i], &stats);
+        if (status != HF_OK)
+            return status;
+        hf__snapshot_merge(&sum, &stats);
+        filled += (size_t)hf_prefix_stats(clients[i], rows + filled, HF_PREFIXES_MAX);
+    }
+    put_snapshot(out, &sum);
+    put_prefixes(out, rows, hf__prefix_waits_merge(rows, filled));
+    put_transactions(out);
+    put(out, "# EOF\n");
+    return (int64_t)out->len;
+}
+
+int64_t hf_process_metrics(hf_client *const clients[], size_t count, char *buffer, size_t size)
+{
+    output out = {.buffer = buffer, .size = size};
+
+    if ((buffer == NULL && size > 0) || (clients == NULL && count > 0))
+        return HF_EINVALID;
+    if (size > 0)
+        buffer[0] = '\0';
+    hf_prefix_waits *rows = calloc(count + 1, HF_PREFIXES_MAX * sizeof *rows);
+    int64_t          len = rows != NULL ? put_process(&out, clients, count, rows) : HF_EEXHAUSTED;
+    free(rows);
+    return len;
+}
+
 int64_t hf_metrics(hf_client *client, char *buffer, size_t size)
 {
     hf_snapshot stats = {.size = sizeof stats};
@@ -110,10 +196,7 @@ int64_t hf_metrics(hf_client *client, char *buffer, size_t size)
         buffer[0] = '\0';
     if ((status = hf_stats(client, &stats)) != HF_OK)
         return status;
-    put_gauges(&out, &stats);
-    put_counters(&out, &stats);
-    put_histogram(&out, "wait_seconds", &stats.waited, "Time from the call of an acquire to its grant.");
-    put_histogram(&out, "hold_seconds", &stats.held, "Time from a grant to its release.");
+    put_snapshot(&out, &stats);
     put(&out, "# EOF\n");
     return (int64_t)out.len;
 }

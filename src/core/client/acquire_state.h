@@ -96,6 +96,7 @@ struct hf__acquire {
     int64_t  wake_us;
     int64_t  place_until_us;  /* until then the store keeps the claim queued; 0: not queued */
     int64_t  yields_until_us; /* until then each attempt yields to other clients */
+    uint64_t prefix_rows;     /* of client->prefixes, in which it counts as waiting; 0 for a re-entry */
     uint32_t seen;            /* waiter.count before the last attempt */
     unsigned failures;
     uint8_t  phase;                      /* enum hf__acquire_phase */

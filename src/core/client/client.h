@@ -14,6 +14,7 @@
 #include <holdfast/store.h>
 
 #include "base/assert.h"
+#include "base/prefixes.h"
 #include "base/threads/fork.h"
 #include "core/client/callbacks.h"
 #include "core/client/grant_state.h"
@@ -30,6 +31,7 @@ struct hf_client {
     hf__waiters     waiters;
     hf__window      window;
     hf_snapshot     stats;
+    hf__prefixes    prefixes;
 
     struct hf__acquire     *acquires; /* in progress */
     struct hf__acquire     *blocked;  /* acquires whose threads sleep; `poller` is the one in doze() */

@@ -95,6 +95,30 @@ static void count_failures(hf__acquire *a, unsigned failures)
     a->failures = failures;
 }
 
+static void count_wait(hf__acquire *a)
+{
+    const char *name = a->lock->name;
+
+    a->prefix_rows = hf__prefixes_begin_wait(&a->lock->client->prefixes, &name, 1);
+}
+
+static void count_end(const hf__acquire *a, int status)
+{
+    hf_client  *client = a->lock->client;
+    const char *name = a->lock->name;
+    int64_t     waited_us = status == HF_OK ? a->grant.waited_us : hf__now_us() - a->begun_us;
+
+    if (a->prefix_rows != 0)
+        hf__prefixes_end_wait(&client->prefixes, a->prefix_rows, &name, 1, waited_us, status);
+    client->stats.waiting--;
+    if (status == HF_BUSY)
+        client->stats.busy++;
+    else if (status == HF_CANCELLED)
+        client->stats.cancelled++;
+    else if (status < 0)
+        client->stats.failed++;
+}
+
 static int finish(hf__acquire *a, int status)
 {
     hf_client *client = a->lock->client;
@@ -120,13 +144,7 @@ static int finish(hf__acquire *a, int status)
         a->lock->occupied = false;
         hf__lock_wake_acquires(a->lock);
     }
-    client->stats.waiting--;
-    if (status == HF_BUSY)
-        client->stats.busy++;
-    else if (status == HF_CANCELLED)
-        client->stats.cancelled++;
-    else if (status < 0)
-        client->stats.failed++;
+    count_end(a, status);
     hf__client_leave(client);
     return HF__NEXT_DONE;
 }
@@ -726,15 +744,18 @@ static int enter(hf__acquire *a, int64_t now_us)
     }
     if (is_cancelled(a))
         return finish(a, hf__fail(&a->err, HF_CANCELLED, "the wait was cancelled"));
-    if (a->by_handle)
+    if (a->by_handle) {
+        count_wait(a);
         return wait_in_handle_queue(a, now_us);
+    }
     thread = hf__thread_self();
     if (thread == NULL)
         return finish(a, hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a thread's record"));
     held = hf__held_grant_find(lock->client, hf__thread_number(thread), lock->name, lock->name_len);
-    if (held == NULL)
-        return new_claim(a, now_us);
-    return finish(a, hf__reenter(held, lock, now_us, &a->grant, &a->err));
+    if (held != NULL)
+        return finish(a, hf__reenter(held, lock, now_us, &a->grant, &a->err));
+    count_wait(a);
+    return new_claim(a, now_us);
 }
 
 int hf__acquire_begin(hf__acquire *a, hf_lock *lock, int64_t wait_ms, bool by_handle, const hf__bounds *bounds)

@@ -95,17 +95,23 @@ static const char *ask_for_take_over(hf__session *idle, const char *sql)
     return idle->reply.error.message;
 }
 
-bool hf__end_silent_holders(hf__session *idle, const char *digests, hf_error *busy)
+bool hf__end_silent_holders(hf__session *idle, const char *digests, const char *names, hf_error *busy)
 {
     hf__buffer sql = {0};
 
     hf__buffer_print(&sql, "CALL holdfast_end_silent_holders(" DIGESTS ")", digests);
     const char *report = sql.failed ? "out of memory" : ask_for_take_over(idle, sql.bytes);
-    bool        has_ended = hf__warn_of_take_over(report);
+    bool        has_ended = hf__report_take_over(report, names);
     hf__buffer_finish(&sql);
     if (report[0] != '\0')
         add_note(busy, has_ended ? "call again, since " : "take-over has ended nobody: ", report);
     return has_ended;
+}
+
+static void defer_take_over(const hf__lock_call *call)
+{
+    hf__buffer_add(&call->scope->blocked, call->digests.bytes, call->digests.len);
+    snprintf(call->scope->awaited, sizeof call->scope->awaited, "%s", call->shown);
 }
 
 /* A transaction cannot see who blocks it. So take-over needs a second connection, or must follow the rollback. It comes
@@ -122,8 +128,8 @@ int hf__lock_in_mysql(const hf__lock_call *call)
     if (call->spare == NULL && call->scope == NULL)
         add_note(err, "take-over needs a second connection in the option `spare`", "");
     else if (call->spare == NULL)
-        hf__buffer_add(&call->scope->blocked, call->digests.bytes, call->digests.len);
-    else if (hf__end_silent_holders(call->spare, call->digests.bytes, err) && status == HF_BUSY)
+        defer_take_over(call);
+    else if (hf__end_silent_holders(call->spare, call->digests.bytes, call->shown, err) && status == HF_BUSY)
         return call_routine(call, "CALL", call->wait_ms > ROLLBACK_WAIT_MS ? call->wait_ms : ROLLBACK_WAIT_MS);
     return status;
 }

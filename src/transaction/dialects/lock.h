@@ -31,6 +31,6 @@ int hf__permission_restore(hf__session *session, const hf__permission *saved, in
 
 /* Take-over on MySQL, through a session without a transaction. Adds its outcome to the text of `busy`, and returns
  * whether it has ended a holder. */
-bool hf__end_silent_holders(hf__session *idle, const char *digests, hf_error *busy);
+bool hf__end_silent_holders(hf__session *idle, const char *digests, const char *names, hf_error *busy);
 
 #endif

@@ -109,7 +109,7 @@ static int open_scope(hf__scope *scope)
         return open_without_take_over(scope, fingerprint, begin_and_run);
     int status = call_begin(scope, "CALL holdfast_begin_v2", begin_and_run);
     if (status == HF_RETRY || status == HF_BUSY)
-        hf__warn_of_take_over(scope->session->reply.error.message);
+        hf__report_take_over(scope->session->reply.error.message, scope->awaited);
     if (lacks_routine(scope, status) && (status = open_without_take_over(scope, fingerprint, hf__session_run)) == HF_OK)
         atomic_store(&without_v2[fingerprint % SLOTS], fingerprint);
     return status;

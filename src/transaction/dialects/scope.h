@@ -7,6 +7,7 @@
 #define HF_TRANSACTION_SCOPE_H
 
 #include "base/id.h"
+#include "base/name.h"
 #include "transaction/session/session.h"
 #include "transaction/session/wait.h"
 #include "transaction/values/hex.h"
@@ -36,6 +37,8 @@ typedef struct hf__scope {
     bool       uses_older_pair; /* on MySQL: holdfast_open and holdfast_close */
     bool       has_locked;      /* on MySQL: the work has called hf_lock_in() */
     hf__buffer blocked;         /* on MySQL: the digests whose holders take-over examines after the rollback */
+
+    char awaited[HF_SHOWN_NAMES]; /* the locks that a warning of take-over names */
 } hf__scope;
 
 struct hf__lock_call;

@@ -8,9 +8,9 @@
 
 #include <holdfast/guard.h>
 
+#include "base/unicode.h"
 #include "transaction/dialects/lock.h"
 #include "transaction/dialects/scope.h"
-#include "transaction/values/text.h"
 
 #define OPEN_PREFIX "#holdfast-open-"
 #define DIGEST_PREFIX "#holdfast-sha256-"
@@ -78,7 +78,7 @@ static int run_named(hf__scope *scope, const char *statement, const hf_param par
 /* As on the servers, a key that is not text is replaced by its digest. */
 static hf_param mark_name(const char *key, char room[DIGEST_NAME_SIZE])
 {
-    if (hf__text_is_utf8(key))
+    if (hf__is_utf8(key))
         return hf_text(key);
     hf__hex_digest(room + snprintf(room, DIGEST_NAME_SIZE, DIGEST_PREFIX), key, strlen(key));
     return hf_text(room);

@@ -8,6 +8,7 @@
 #include <holdfast/adapter.h>
 
 #include "base/error.h"
+#include "base/threads/process_stats.h"
 
 enum { MYSQL_ROW_CHANGED = 1020, MYSQL_LOCK_TIMEOUT = 1205, MYSQL_NO_ROUTINE = 1305, MYSQL_ROUTINE_DENIED = 1370 };
 enum { MYSQL_NO_DEFINER = 1449, MYSQL_KILLED = 1927, MYSQL_GONE = 2006, MYSQL_LOST = 2013 };
@@ -98,13 +99,15 @@ bool hf__sql_error_needs_take_over(const hf__sql_error *error)
 }
 
 /* The server does not log whom it has ended. So this goes where libpq prints the same warning of PostgreSQL. */
-bool hf__warn_of_take_over(const char *message)
+bool hf__report_take_over(const char *message, const char *names)
 {
     const char *ended = strstr(message, "take-over has ended");
 
-    if (ended != NULL)
-        fprintf(stderr, "holdfast: %s\n", ended);
-    return ended != NULL;
+    if (ended == NULL)
+        return false;
+    HF_COUNT(take_overs);
+    fprintf(stderr, "holdfast: %s; this call waited for %s\n", ended, names);
+    return true;
 }
 
 /* Any other error may come from a pooler or from a server that is going down, after the commit has succeeded. */

@@ -22,8 +22,8 @@ bool hf__sql_error_is_lost_connection(const hf__sql_error *error);
 /* Whether holdfast_lock on MySQL has timed out while take-over is on, or under innodb_rollback_on_timeout. */
 bool hf__sql_error_needs_take_over(const hf__sql_error *error);
 
-/* Prints a warning, and returns true, if this message of MySQL says that take-over has ended a holder. */
-bool hf__warn_of_take_over(const char *message);
+/* If this message of MySQL says that take-over has ended a holder, counts that, warns of it, and returns true. */
+bool hf__report_take_over(const char *message, const char *names);
 
 /* These fill `err` and return its status: for a statement of the work, for one of Holdfast's own, and for a request
  * that contains the COMMIT. */

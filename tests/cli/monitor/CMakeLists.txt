@@ -1,6 +1,11 @@
 # Tests of hf_metrics(), holdfast metrics, holdfast top and --metrics-dir. They use the fixtures of tests/cli.
 # Those that need Prometheus, a large store or all servers are not listed here; the script `run` starts them.
 hf_test(NAME api-metrics SOURCES client.c GUARDS core)
+pkg_check_modules(VECTORS_JSON IMPORTED_TARGET jansson)
+if(VECTORS_JSON_FOUND)
+  hf_test(NAME api-process-metrics SOURCES process.c LIBS PkgConfig::VECTORS_JSON GUARDS core
+          ARGS ${PROJECT_SOURCE_DIR}/tests/clients/vectors/prefixes.json)
+endif()
 
 if(NOT HF_CLI OR NOT HF_EXAMPLES)
   return()

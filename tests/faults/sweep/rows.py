@@ -117,6 +117,7 @@ SEND_NO_REQUEST = """
     guard probe schema
     hf_client_url hf_dispatch hf_error_is_temporary hf_fd hf_fence hf_guard_file hf_guard_replace hf_guard_schema
     hf_guard_statement hf_left hf_left_at_most hf_lost_fd hf_metrics hf_name hf_once_period hf_parse_duration
+    hf_prefix_stats hf_process_stats
     hf_read_store_file hf_result hf_schema hf_schemes hf_stamp hf_stats hf_status_name hf_stop_requested hf_stop_reset
     hf_client_fifo hf_store_register hf_version hf_latch_new hf_latch_is_done hf_latch_free hf_once_set_exit
     hf_timetable_join hf_timetable_set_strict
@@ -124,7 +125,7 @@ SEND_NO_REQUEST = """
     hf_install_guards hf_install_guards_with hf_prune_guards
     hf_outcome_free hf_reply_changed hf_reply_error hf_reply_value hf_tx_fail
     hf_tx_int hf_tx_is_null hf_tx_result hf_tx_result_json hf_tx_resultf hf_tx_rows hf_tx_sql hf_tx_status hf_tx_text
-    hf_check_guards hf_guard_triggers hf_lock_in hf_tx_db
+    hf_check_guards hf_guard_triggers hf_lock_in hf_tx_db hf_process_metrics
 """.split()
 
 ONLY_REPEAT_OTHER_ROWS = ["bench", "self-test", "serve", "hf_transact"]

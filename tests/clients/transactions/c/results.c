@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/unicode.h"
 #include "lib/apitest.h"
 #include "transaction/values/hex.h"
 #include "transaction/values/result.h"
@@ -82,9 +83,9 @@ static void broken_text_is_recognised(void **state)
     static const char *const not_strings[] = {"", "\"", "\"\\", "\"\\u12", "\"\\ud83d\\u0041\"", "\"a\"b"};
     hf__buffer               text = {0};
 
-    assert_true(hf__text_is_utf8("Größe 東京 😀"));
+    assert_true(hf__is_utf8("Größe 東京 😀"));
     for (size_t i = 0; i < sizeof not_utf8 / sizeof not_utf8[0]; i++)
-        assert_false(hf__text_is_utf8(not_utf8[i]));
+        assert_false(hf__is_utf8(not_utf8[i]));
     for (size_t i = 0; i < sizeof not_strings / sizeof not_strings[0]; i++)
         assert_false(hf__text_add_unquoted(&text, not_strings[i]));
     hf__buffer_finish(&text);
