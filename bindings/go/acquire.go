@@ -14,7 +14,7 @@ import (
 // causePatience is how long a call waits beyond its deadline to learn why it got no lock. The agent answers at once.
 const causePatience = 250 * time.Millisecond
 
-// acquire waits for a grant. It asks again if a pause has cost the wait or its grant, and once if the agent has died.
+// acquire waits for a grant, and counts that wait.
 func (s *Store) acquire(ctx context.Context, req request) reply {
 	if err := checkNames(req.Names); err != nil {
 		return reply{err: err}
@@ -22,7 +22,23 @@ func (s *Store) acquire(ctx context.Context, req request) reply {
 	if req.Unattended && req.Lease == 0 {
 		return reply{err: fail("HF_EINVALID", "Unattended needs a Lease")}
 	}
-	called, restarted := time.Now(), false
+	wait := s.meter.beginWait(req.Names)
+	s.meter.count(acquiresWaiting)
+	r := s.keepAsking(ctx, req, wait.began)
+	s.meter.add(acquiresWaiting, -1)
+	outcome := outcomeOfWait(r.err)
+	s.meter.count(outcome)
+	waited := wait.end(outcome)
+	if r.err == nil {
+		s.meter.observe(waitHistogram, waited)
+		r.grant.beginHold(wait.began.Add(waited), &req)
+	}
+	return r
+}
+
+// keepAsking asks again if a pause has cost the wait or its grant, and once if the agent has died.
+func (s *Store) keepAsking(ctx context.Context, req request, called time.Time) reply {
+	restarted := false
 	for {
 		a, err := s.agentFor(ctx, &req)
 		if err != nil {

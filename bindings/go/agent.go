@@ -23,6 +23,7 @@ const pipeRoom = 512
 // code.
 type agent struct {
 	path    string
+	meter   *meter // of its store
 	process *os.Process
 	stdin   io.WriteCloser
 	unsent  chan struct{} // wakes the writer
@@ -42,9 +43,12 @@ type agent struct {
 	pin      *os.File
 	watchdog time.Duration
 	heartbeat
+
+	stats      agentStats      // the last answer
+	openScrape <-chan struct{} // nil unless a scrape's request is unanswered
 }
 
-func startAgent(cmd *exec.Cmd, hello request) (*agent, error) {
+func startAgent(cmd *exec.Cmd, hello request, m *meter) (*agent, error) {
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -58,6 +62,7 @@ func startAgent(cmd *exec.Cmd, hello request) (*agent, error) {
 	}
 	a := &agent{
 		path:     cmd.Path,
+		meter:    m,
 		process:  cmd.Process,
 		stdin:    stdin,
 		unsent:   make(chan struct{}, 1),
@@ -72,6 +77,7 @@ func startAgent(cmd *exec.Cmd, hello request) (*agent, error) {
 	go func() {
 		a.read(stdout)
 		a.exitErr = cmd.Wait()
+		a.reportExit(cmd.ProcessState.String())
 		close(a.exited)
 	}()
 	return a, nil
@@ -95,6 +101,7 @@ func (a *agent) greet(hello request) {
 			a.end(r.err)
 		}
 		a.watchdog, a.greeting = duration(r.Watchdog), r
+		a.reportGreeting()
 		close(a.ready)
 	})
 }
@@ -181,6 +188,9 @@ func (a *agent) read(stdout io.Reader) {
 func (a *agent) receive(r reply) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if r.stats != nil {
+		a.takeStats(*r.stats)
+	}
 	if done := a.calls[r.ID]; done != nil {
 		delete(a.calls, r.ID)
 		done(r)

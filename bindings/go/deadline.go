@@ -20,11 +20,20 @@ type deadline struct {
 	asked  instant
 	valid  time.Duration
 	margin time.Duration // a loss is signalled this long before the deadline, because timers are late
+	limit  time.Time     // by the wall clock, about when a fixed lease or MaxHold causes a loss; zero if there is none
 }
 
 func newDeadline(asked instant, r reply) deadline {
-	return deadline{asked, duration(r.Valid), duration(r.Margin)}
+	d := deadline{asked: asked, valid: duration(r.Valid), margin: duration(r.Margin)}
+	if r.Until > 0 {
+		const afterDrift = 0.97 // the library and the agent each take up to 1 % off for the drift of the clocks
+		d.limit = asked.wall.Add(duration(r.Until*afterDrift - 2*r.Margin))
+	}
+	return d
 }
+
+// isNearLimit reports whether the grant's own limit explains a loss now. It also does if the agent has not told it.
+func (d deadline) isNearLimit() bool { return time.Now().After(d.limit) }
 
 func (d deadline) left() time.Duration { return d.valid - d.asked.elapsed() }
 

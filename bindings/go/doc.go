@@ -20,6 +20,9 @@
 // makes the database refuse that program. That check in the database is called a guard. A mark is the record, in the
 // store or in the database, that some work is done.
 //
+// [Metrics] returns figures about waits, losses and transactions. Warnings, as for a lost lock, go to
+// [log/slog.Default].
+//
 // Stores and grants are safe for concurrent use. Like a [sync.Mutex], a store's lock is not re-entrant. Test errors
 // with [errors.Is]. No error, store or grant prints a password. Unit tests can open the store "memory:", which needs no
 // server.

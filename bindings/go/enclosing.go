@@ -37,7 +37,8 @@ func (t *transaction[T]) enclose(ctx context.Context) (context.Context, func()) 
 		outer.blocked.Range(func(watch, _ any) bool {
 			patient, cancel := context.WithTimeout(context.WithoutCancel(ctx), databaseWait)
 			defer cancel()
-			warnOfFailedLook(t.askInNewTransaction(patient, watch.(*holderWatch).look))
+			w := watch.(*holderWatch)
+			warnOfFailedLook(ctx, w.names, t.askInNewTransaction(patient, w.look))
 			return true
 		})
 	}

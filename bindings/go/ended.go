@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"regexp"
 	"time"
@@ -50,6 +49,6 @@ func (t *transaction[T]) noteEnded(ctx context.Context, err error) error {
 // warnIfEnded logs the note for an error of the work. Callers may compare that error with ==, so it is not wrapped.
 func (t *transaction[T]) warnIfEnded(ctx context.Context) {
 	if t.mayBeEnded(ctx, t.errOfWork) {
-		slog.Warn(fmt.Sprintf("holdfast: %v; %s", t.errOfWork, endedNote), "names", t.plan.mutex.Names)
+		endedLog.warn(ctx, fmt.Sprintf("holdfast: %v; %s", t.errOfWork, endedNote), "names", t.plan.mutex.Names)
 	}
 }

@@ -30,6 +30,7 @@ type Grant struct {
 	// Under agent.mu.
 	deadline
 	pauses   *pauseDetector // only for an unattended grant
+	hold     hold
 	granted  bool
 	released bool
 }
@@ -113,6 +114,7 @@ func (g *Grant) untilTick() time.Duration {
 
 func (g *Grant) end(cause error) {
 	delete(g.agent.grants, g.id)
+	g.endHold(cause)
 	g.cancel(cause)
 }
 
@@ -183,6 +185,7 @@ func (g *Grant) release(req request) <-chan error {
 	}
 	g.released = true
 	g.end(context.Canceled)
+	g.countRelease()
 	if g.granted {
 		g.agent.held--
 	}
@@ -193,6 +196,9 @@ func (g *Grant) release(req request) <-chan error {
 	}
 	req.Op, req.Of = "release", g.id
 	g.agent.send(req, func(r reply) {
+		if errors.Is(r.err, ErrLost) {
+			g.reportLoss(g.hold.isLeader && g.stale.Load())
+		}
 		g.settle()
 		outcome <- r.err
 	})

@@ -36,7 +36,7 @@ func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
 		}
 	}
 	if asksToEndSilent(err) {
-		tx.endSilent(ctx, stamps)
+		tx.endSilent(ctx, g, stamps)
 	}
 	if err != nil && tx.rollback != nil {
 		_ = tx.rollback()
@@ -45,7 +45,7 @@ func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
 		g.stale.Store(true)
 	}
 	g.guarded.Store(err == nil)
-	return err
+	return g.agent.meter.countRefusal(err)
 }
 
 func (tx Tx) join(ctx context.Context, stamp string) error {

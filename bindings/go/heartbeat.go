@@ -12,6 +12,7 @@ type heartbeat struct {
 	timer   *time.Timer
 	due     time.Time // of the next tick; zero if there is none
 	pinging bool
+	hasHung bool          // and was killed for it
 	silence time.Duration // the sum of the ticks since the unanswered ping, so a pause of this process counts as one
 }
 
@@ -41,6 +42,7 @@ func (a *agent) tick() {
 	}
 	a.silence += next
 	if a.silence > max(a.watchdog, leastPatience) {
+		a.hasHung = true
 		_ = a.process.Kill()
 		a.end(fail("HF_EAGENT", "the agent %s does not answer", a.path))
 	}

@@ -7,7 +7,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -15,7 +14,9 @@ import (
 
 // A holderWatch ends the silent holders of transaction locks on MySQL, which shows them only outside a transaction.
 type holderWatch struct {
+	names   []string
 	literal string
+	meter   *meter
 	// worker is the holder that the routine last saw at work, and when. The next look may use another connection.
 	worker atomic.Pointer[string]
 	report atomic.Pointer[string] // of the last look, for an error's text
@@ -25,7 +26,7 @@ var errTakeOverIsOff = errors.New("take-over is off")
 
 // withTakeOver watches the holders during the wait, if it has a pool, and once more after a wait in vain.
 func (l transactionLock) withTakeOver(ctx context.Context, wait func() error) error {
-	w := &holderWatch{literal: l.literal()}
+	w := &holderWatch{names: l.names, literal: l.literal(), meter: meterIn(ctx)}
 	outer := enclosingOf(ctx)
 	pool := l.poolForTakeOver(outer)
 	waiting, stop := context.WithCancel(ctx)
@@ -92,7 +93,7 @@ func askPool(pool *sql.DB) asker {
 func (w *holderWatch) keepLooking(ctx context.Context, ask asker) {
 	for sleep(ctx, shortestSilence) == nil {
 		if err := ask(ctx, w.look); err != nil && ctx.Err() == nil {
-			warnOfFailedLook(err)
+			warnOfFailedLook(ctx, w.names, err)
 			return
 		}
 	}
@@ -105,7 +106,7 @@ func (w *holderWatch) lookOnce(ctx context.Context, ask asker) {
 		defer stop()
 		patient, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmationWait)
 		defer cancel()
-		warnOfFailedLook(ask(patient, w.look))
+		warnOfFailedLook(patient, w.names, ask(patient, w.look))
 	}()
 	<-brief.Done()
 }
@@ -128,10 +129,10 @@ func (w *holderWatch) look(ctx context.Context, server sender) error {
 	if err != nil {
 		return err
 	}
-	return w.read(answer)
+	return w.read(ctx, answer)
 }
 
-func (w *holderWatch) read(answer string) error {
+func (w *holderWatch) read(ctx context.Context, answer string) error {
 	var connection, second int64
 	if _, err := fmt.Sscanf(answer, "%d %d;", &connection, &second); err != nil {
 		return errUnknownAnswer(answer)
@@ -142,12 +143,12 @@ func (w *holderWatch) read(answer string) error {
 		return errTakeOverIsOff
 	}
 	w.report.Store(pointer(" (" + report + ")"))
-	warnOfTakeOver(report)
+	w.meter.reportTakeOver(ctx, w.names, report)
 	return nil
 }
 
-func warnOfFailedLook(err error) {
+func warnOfFailedLook(ctx context.Context, names []string, err error) {
 	if err != nil && !errors.Is(err, errTakeOverIsOff) {
-		slog.Warn("holdfast: take-over has failed: " + err.Error())
+		failedTakeOverLog.warn(ctx, "holdfast: take-over has failed: "+err.Error(), namesAttr(names))
 	}
 }

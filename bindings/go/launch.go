@@ -24,7 +24,7 @@ func programName() string {
 }
 
 // newLauncher records all that decides which store an agent opens, so that its successors open the same.
-func newLauncher(hello request) launcher {
+func newLauncher(hello request, m *meter) launcher {
 	argv, env := agentCommand(), append(os.Environ(), "HOLDFAST_AGENT_FOR="+programName())
 	dir, _ := syscall.Getwd() // without symbolic links, which may change
 	return func() (*agent, error) {
@@ -35,7 +35,7 @@ func newLauncher(hello request) launcher {
 		if current, err := syscall.Getwd(); err == nil && current != dir {
 			cmd.Dir = dir
 		}
-		a, err := startAgent(cmd, hello)
+		a, err := startAgent(cmd, hello, m)
 		if err != nil {
 			return nil, errCannotStart(err)
 		}

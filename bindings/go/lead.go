@@ -39,6 +39,7 @@ func (s *Store) Lead(ctx context.Context, name string, work func(context.Context
 	if newRequest("", nil, options).Wait != nil {
 		return fail("HF_EINVALID", "Wait does not apply to Lead, which stands by until its context ends")
 	}
+	options = append(slices.Clip(options), func(r *request) { r.isLeader = true })
 	ctx, stop := endingWith(ctx, s.closing)
 	defer stop()
 	for ctx.Err() == nil {
@@ -50,7 +51,7 @@ func (s *Store) Lead(ctx context.Context, name string, work func(context.Context
 		if !wasLost {
 			return s.unlessStopped(ctx, name, err)
 		}
-		slog.WarnContext(ctx, "holdfast: the leader has lost its lock", "name", name, "error", err)
+		lossLog.warn(ctx, "holdfast: the leader has lost its lock", "name", name, "error", err)
 		_ = sleep(ctx, standbyPause)
 	}
 	return nil
@@ -72,7 +73,7 @@ func (s *Store) standBy(ctx context.Context, name string, options []Option) (*Gr
 		}
 		if err.Error() != logged {
 			logged = err.Error()
-			slog.WarnContext(ctx, "holdfast: the standby cannot wait for its lock yet", "name", name, "error", err)
+			standbyLog.warn(ctx, "holdfast: the standby cannot wait for its lock yet", "name", name, "error", err)
 		}
 		_ = sleep(ctx, standbyPause)
 	}

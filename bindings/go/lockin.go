@@ -93,10 +93,19 @@ func (l transactionLock) literal() string {
 	return "'#holdfast-digests:" + strings.Join(l.digests, ",") + "'"
 }
 
+// waitIn sends the statement that takes the locks, and counts its time as a wait.
+func (l transactionLock) waitIn(ctx context.Context, statement string) error {
+	wait, outcome := meterIn(ctx).beginWait(l.names), acquiresFailed
+	defer func() { wait.end(outcome) }() // a library's hook may panic
+	err := l.tx.exec(ctx, statement)
+	outcome = outcomeOfWait(err)
+	return err
+}
+
 // takeOnPostgres uses a savepoint, because a timeout would otherwise fail the whole transaction.
 func (l transactionLock) takeOnPostgres(ctx context.Context) error {
 	const statements = "SAVEPOINT %[1]s; SELECT holdfast_lock(%[2]s, %[3]d); RELEASE SAVEPOINT %[1]s"
-	err := l.tx.exec(ctx, fmt.Sprintf(statements, lockSavepoint, l.literal(), l.wait))
+	err := l.waitIn(ctx, fmt.Sprintf(statements, lockSavepoint, l.literal(), l.wait))
 	if errors.Is(err, ErrBusy) && !l.tx.undo(ctx, lockSavepoint) {
 		err = errEndedAfterWait
 	}
@@ -127,7 +136,7 @@ func (l transactionLock) runOnMySQL(ctx context.Context, work func() error) (err
 
 func (l transactionLock) takeOnMySQL(ctx context.Context) error {
 	return l.withTakeOver(ctx, func() error {
-		return l.tx.exec(ctx, fmt.Sprintf("CALL holdfast_lock(%s, %d)", l.literal(), l.wait))
+		return l.waitIn(ctx, fmt.Sprintf("CALL holdfast_lock(%s, %d)", l.literal(), l.wait))
 	})
 }
 
@@ -144,7 +153,7 @@ func (l transactionLock) failWith(ctx context.Context, err error) error {
 	var known *Error
 	switch {
 	case errors.As(err, &known):
-		return fail(known.Code, "%s: %w", failure, known.cause)
+		return meterIn(ctx).countRefusal(fail(known.Code, "%s: %w", failure, known.cause))
 	case ctx.Err() != nil && !errors.Is(err, ctx.Err()):
 		return fmt.Errorf("holdfast: %s: %w: %w", failure, ctx.Err(), err)
 	case isTxDone(err):

@@ -105,6 +105,7 @@ func (tx Tx) runOnce(ctx context.Context, key string, work func() ([]byte, error
 		return nil, err
 	}
 	if out.wasDone {
+		meterIn(ctx).count(transactionsRepeated)
 		return decodeResult(out.stored)
 	}
 	return result, nil
@@ -125,7 +126,7 @@ func (tx Tx) underMarks(ctx context.Context, names []string, req request, isOld 
 	m := &mark{scope: s, tx: tx, req: req, isOld: isOld}
 	defer m.abandon(ctx)
 	if out, err := m.open(ctx); err != nil || out.wasDone {
-		return out, err
+		return out, meterIn(ctx).countRefusal(err)
 	}
 	out, err := tx.underMarks(ctx, names[1:], req, m.isOld, work)
 	if err != nil || out.wasDone {

@@ -48,7 +48,8 @@ type request struct {
 
 	TakeOverThrough *sql.DB `json:"takeOverThrough,omitempty"`
 
-	hasKeep bool // tells Keep(0) from no Keep
+	hasKeep  bool // tells Keep(0) from no Keep
+	isLeader bool // the call is Lead
 }
 
 // An Option changes one call. Each call lists its options, and refuses any other with [ErrInvalid]. An "option of

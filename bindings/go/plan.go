@@ -114,6 +114,14 @@ func checkKey(key string) error {
 	return nil
 }
 
+// names returns the names of all grants.
+func (p plan) names() (names []string) {
+	for _, grant := range p.grants {
+		names = append(names, grant.names...)
+	}
+	return names
+}
+
 // stamps returns the stamps of all grants, sorted, so that two transactions lock their rows in the same order.
 func (p plan) stamps() []string {
 	var stamps []string

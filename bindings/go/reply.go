@@ -16,6 +16,7 @@ type reply struct {
 	Text     string        `json:"text"`
 	Valid    float64       `json:"valid"`
 	Margin   float64       `json:"margin"`
+	Until    float64       `json:"until"`
 	Fence    int64         `json:"fence,string"`
 	Stamps   []string      `json:"stamps"`
 	Period   string        `json:"period"`
@@ -31,7 +32,9 @@ type reply struct {
 	Shared   *int          `json:"shared"`
 	Holders  []holderReply `json:"holders"`
 	Waiters  int           `json:"waiters"`
+	Attempts *int64        `json:"attempts"` // only the reply to "stats" has it
 
+	stats *agentStats
 	grant *Grant
 	err   error
 }
@@ -47,6 +50,10 @@ func parseReply(line []byte) (reply, error) {
 	}
 	if r.Status != "HF_OK" {
 		r.err = fail(r.Status, "%s", r.Text)
+	}
+	if r.Attempts != nil {
+		r.stats = new(agentStats)
+		return r, json.Unmarshal(line, r.stats)
 	}
 	return r, nil
 }

@@ -59,7 +59,7 @@ func (r *mysqlRoutines) begin(ctx context.Context, p plan, raises bool) error {
 			return nil
 		}
 		if !isMissingRoutine(err) {
-			warnOfTakeOver(err.Error())
+			meterOf(p.store).reportTakeOver(ctx, p.names(), err.Error())
 			return err
 		}
 		newer.noteMissing()

@@ -113,11 +113,12 @@ func (a *agent) canExitSoon() bool {
 func (a *agent) close() (abandoned []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.reportClose()
+	a.end(ErrClosed)
 	for _, g := range a.grants {
 		abandoned = append(abandoned, g.names...)
 		g.end(ErrLost)
 	}
-	a.end(ErrClosed)
 	slices.Sort(abandoned)
 	return abandoned
 }

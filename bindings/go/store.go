@@ -14,6 +14,7 @@ import (
 // If the store's agent dies, the next call starts a new one.
 type Store struct {
 	launch   launcher
+	meter    *meter
 	isLazy   bool
 	opened   time.Time
 	greeting atomic.Pointer[reply] // the first successful answer to hello
@@ -41,9 +42,9 @@ func Open(ctx context.Context, url string, options ...Option) (*Store, error) {
 	if url == "" {
 		hello.URL = os.Getenv("HOLDFAST_STORE")
 	}
-	s := &Store{isLazy: hello.Lazy, opened: time.Now()}
+	s := &Store{meter: new(meter), isLazy: hello.Lazy, opened: time.Now()}
 	hello.Lazy = false
-	s.launch = newLauncher(hello)
+	s.launch = newLauncher(hello, s.meter)
 	s.closing, s.beginClosing = context.WithCancelCause(context.Background())
 	if s.isLazy {
 		return s, nil

@@ -6,14 +6,14 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"log/slog"
 	"strings"
 )
 
-// warnOfTakeOver logs the report of a take-over, if this text of MySQL has one. The server does not log it.
-func warnOfTakeOver(text string) {
+// reportTakeOver counts and logs a take-over, if this text of MySQL tells of one. The server does not log it.
+func (m *meter) reportTakeOver(ctx context.Context, names []string, text string) {
 	if at := strings.Index(text, "take-over has ended"); at >= 0 {
-		slog.Warn("holdfast: " + text[at:])
+		m.count(takeOvers)
+		takeOverLog.warn(ctx, "holdfast: "+text[at:], namesAttr(names))
 	}
 }
 
@@ -23,7 +23,7 @@ func asksToEndSilent(err error) bool {
 }
 
 // endSilent rolls back, and ends the transactions of earlier holders that are silent, so that the next call passes.
-func (tx Tx) endSilent(ctx context.Context, stamps []string) {
+func (tx Tx) endSilent(ctx context.Context, g *Grant, stamps []string) {
 	var report sql.NullString
 	err := tx.exec(ctx, "ROLLBACK AND NO CHAIN NO RELEASE")
 	if err == nil {
@@ -32,8 +32,6 @@ func (tx Tx) endSilent(ctx context.Context, stamps []string) {
 	if err == nil {
 		err = tx.queryRow(ctx, "SELECT @holdfast_ended").Scan(&report)
 	}
-	if err != nil {
-		slog.Warn("holdfast: take-over has failed: " + err.Error())
-	}
-	warnOfTakeOver(report.String)
+	warnOfFailedLook(ctx, g.names, err)
+	g.agent.meter.reportTakeOver(ctx, g.names, report.String)
 }

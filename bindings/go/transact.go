@@ -41,11 +41,12 @@ import (
 func Transact[T any](ctx context.Context, store *Store, db Database[T], names []string,
 	work func(ctx context.Context, tx T) error, options ...Option) error {
 	p, err := newPlan(store, names, options)
-	if err != nil {
-		return err
-	}
 	if p.asJSON {
-		return fail("HF_EINVALID", "AsJSON applies only to TransactResult")
+		err = fail("HF_EINVALID", "AsJSON applies only to TransactResult")
+	}
+	if err != nil {
+		meterOf(store).count(transactionsFailed)
+		return err
 	}
 	_, err = transact(ctx, p, db, func(ctx context.Context, tx T) ([]byte, error) {
 		return emptyResult(), work(ctx, tx)
@@ -67,6 +68,7 @@ func TransactResult[T, R any](ctx context.Context, store *Store, db Database[T],
 	var none, result R
 	p, err := newPlan(store, names, options)
 	if err != nil {
+		meterOf(store).count(transactionsFailed)
 		return none, err
 	}
 	encode, decode := encodeAs[R], decodeAs[R]
@@ -92,14 +94,23 @@ func TransactResult[T, R any](ctx context.Context, store *Store, db Database[T],
 // A storedWork is the application's work. It returns its result in the stored form.
 type storedWork[T any] func(ctx context.Context, tx T) ([]byte, error)
 
-// An outcome is the success of this call or, if wasDone, of an earlier one.
+// An outcome is the success of this call or, if wasDone, of an earlier one. Beside an error, it has what the metrics
+// cannot tell from that error.
 type outcome struct {
 	stored  []byte
 	wasDone bool
+	wasBusy bool // the wait for a lock has timed out
+	wasLost bool // a lock was lost before the attempt failed
 }
 
 // transact makes the first attempt, and the retries that the caller has allowed.
 func transact[T any](ctx context.Context, p plan, db Database[T], work storedWork[T]) (outcome, error) {
+	m, isCounted := meterOf(p.store), false
+	defer func() {
+		if !isCounted { // as after a panic of the work
+			m.count(transactionsFailed)
+		}
+	}()
 	if db.Begin == nil {
 		return outcome{}, fail("HF_EINVALID", "the Database has no Begin; set it, or use an adapter such as FromSQL")
 	}
@@ -114,11 +125,17 @@ func transact[T any](ctx context.Context, p plan, db Database[T], work storedWor
 		out, err := attempt(ctx, p, db, work)
 		canRetry := errors.Is(err, ErrStale) || errors.Is(err, ErrRetry)
 		if !canRetry || retries == p.retries {
+			m.countAttempt(out, err)
+			isCounted = true
 			return out, err
+		}
+		if outcomeOfAttempt(out, err) == transactionsStale {
+			m.countAttempt(out, err)
 		}
 		if pause(ctx, retries) != nil {
 			return outcome{}, fmt.Errorf("%w before a retry: %w", ctx.Err(), err)
 		}
+		m.count(transactionsRetried)
 	}
 }
 
@@ -148,7 +165,7 @@ func runInPeriod[T any](ctx context.Context, p plan, db Database[T], work stored
 		return confirmPeriod(ctx, p, db, r)
 	}
 	if r.err != nil {
-		return outcome{}, r.err
+		return outcome{wasBusy: outcomeOfWait(r.err) == acquiresBusy}, r.err
 	}
 	defer r.grant.Unlock()
 	if r.Key == "" || r.Keep == 0 {
@@ -185,7 +202,7 @@ func runLocked[T any](ctx context.Context, p plan, db Database[T], work storedWo
 	if len(p.mutex.Names) > 0 {
 		r := p.store.acquire(ctx, p.mutex)
 		if r.err != nil {
-			return outcome{}, r.err
+			return outcome{wasBusy: outcomeOfWait(r.err) == acquiresBusy}, r.err
 		}
 		defer r.grant.Unlock()
 		p.grants = append(p.grants, r.grant)
@@ -195,7 +212,9 @@ func runLocked[T any](ctx context.Context, p plan, db Database[T], work storedWo
 			"use a store that has fences, or a Key without names")
 	}
 	p.lockedAt = time.Now()
-	ctx, endWork := workContext(ctx, p.grants)
+	ctx, endWork := workContext(ctx, meterOf(p.store), p.grants)
 	defer endWork()
-	return runTransaction(ctx, p, db, work)
+	out, err := runTransaction(ctx, p, db, work)
+	out.wasLost = err != nil && slices.ContainsFunc(p.grants, (*Grant).isLost)
+	return out, err
 }

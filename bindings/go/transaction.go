@@ -36,6 +36,7 @@ func runTransaction[T any](ctx context.Context, p plan, db Database[T], work sto
 		if hasWorked || !errors.Is(err, ErrRetry) || conflicts == reopenings {
 			return out, err
 		}
+		meterOf(p.store).count(transactionsRetried)
 	}
 }
 

@@ -40,6 +40,7 @@ func PeriodOf(ctx context.Context) string {
 type workRun struct {
 	lost      chan struct{}
 	period    string
+	meter     *meter
 	isWatched atomic.Bool // the work has called Lost
 	hasEnded  atomic.Bool
 }
@@ -53,8 +54,8 @@ func runOf(ctx context.Context) *workRun {
 
 // workContext returns the context for work under these grants, and a function to call when its transaction has ended.
 // A loss does not cancel that context, because a driver would then abort a healthy transaction.
-func workContext(ctx context.Context, grants []*Grant) (context.Context, func()) {
-	run := &workRun{lost: make(chan struct{})}
+func workContext(ctx context.Context, m *meter, grants []*Grant) (context.Context, func()) {
+	run := &workRun{lost: make(chan struct{}), meter: m}
 	signalLoss := sync.OnceFunc(func() { close(run.lost) })
 	for _, grant := range grants {
 		watchLoss(grant, signalLoss)

@@ -30,7 +30,8 @@ def test_go_compiles_for_laptops(run, platform):
     run("env", f"GOOS={system}", f"GOARCH={processor}", "go", "vet", "./...", cwd=CLIENT / "examples")
 
 
-@pytest.mark.parametrize("module", ["examples", pytest.param("examples/gocron", marks=slow)])
+@pytest.mark.parametrize("module", ["examples", pytest.param("examples/gocron", marks=slow),
+                                    pytest.param("examples/prometheus", marks=slow)])
 def test_go_examples(run, module):
     run("go", "vet", "./...", cwd=CLIENT / module)
     run("go", "test", "-count=1", *RACE, "./...", cwd=CLIENT / module)
@@ -43,6 +44,13 @@ def test_go_manual_quotes_tested_code(page):
     assert blocks
     for block in blocks:
         assert any(block in source.read_text() for source in sources), block
+
+
+@slow
+def test_go_metrics_with_a_released_agent(run, monkeypatch):
+    release = subprocess.check_output([ROOT / "tests/compat/released/build-release", "43d2f4c7"], text=True).strip()
+    monkeypatch.setenv("HOLDFAST_AGENT", f"{release}/build/cli/holdfast")
+    run("go", "test", "-count=1", "-run=WhatTheAgentCanTell|EachOutcome|Logged", cwd=CLIENT)
 
 
 def test_go_first_lock_waits_for_a_rival(run, server):

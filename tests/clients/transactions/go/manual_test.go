@@ -109,13 +109,14 @@ func payBonus(ctx context.Context, grant *holdfast.Grant, tx *sql.Tx, id string)
 func TestTheManualHasOnlyTheseExamples(t *testing.T) {
 	manual := string(must(os.ReadFile("../../../../docs/reference/transactions/go.md")))
 	source := string(must(os.ReadFile("manual_test.go")))
+	source += string(must(os.ReadFile("../../../../bindings/go/examples/prometheus/collector.go")))
 	examples := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(manual, -1)
 	if len(examples) == 0 {
 		t.Fatal("the manual has no examples")
 	}
 	for _, example := range examples {
 		if !strings.Contains(source, example[1]) {
-			t.Errorf("this example is not in manual_test.go:\n%s", example[1])
+			t.Errorf("this example is in neither manual_test.go nor collector.go:\n%s", example[1])
 		}
 	}
 }

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+// figures maps a metric's short name, and its label's value after a space, to a number.
+type figures map[string]float64
+
+func valueIn(s Snapshot, key string) float64 {
+	name, label, _ := strings.Cut(key, " ")
+	value, ok := s.Value(metricPrefix+name, label)
+	if !ok {
+		panic(fmt.Sprintf("%s is not in:\n%v", key, s))
+	}
+	return value
+}
+
+func expectFigures(t *testing.T, s Snapshot, want figures) {
+	t.Helper()
+	for key, number := range want {
+		if got := valueIn(s, key); got != number {
+			t.Errorf("%s is %v, want %v", key, got, number)
+		}
+	}
+}
+
+func awaitFigure(t *testing.T, s *Store, key string, want float64) {
+	t.Helper()
+	until(t, fmt.Sprint(key, " = ", want), func() bool { return valueIn(s.Metrics(), key) == want })
+}
+
+func killAgent(t *testing.T, s *Store) {
+	expect(t, s.agent.process.Kill(), nil)
+	receive(t, s.agent.exited)
+}
+
+func TestMetricsCountEachOutcomeOfAnAcquire(t *testing.T) {
+	s, expect := open(t)
+	grant := must(s.LockAll(ctx, []string{"a", "b"}))
+	expect(errOf(s.Lock(ctx, "a", Wait(0))), ErrBusy)
+	expect(errOf(s.Lock(within(t, 50*time.Millisecond), "a")), context.DeadlineExceeded)
+	expect(errOf(s.ReadLock(ctx, "a")), ErrConflict)
+	waiting, cancel := context.WithCancel(ctx)
+	waiter := inBackground(t, func() error { return errOf(s.Lock(waiting, "a")) })
+	awaitFigure(t, s, "waiting", 1)
+	expectFigures(t, s.Metrics(), figures{"held": 1})
+	cancel()
+	expect(waiter(), context.Canceled)
+	expect(grant.Unlock(), nil)
+	expect(grant.Unlock(), nil)
+	must(s.Once(ctx, "job", returning("")))
+	must(s.Once(ctx, "job", returning("")))
+	expectFigures(t, s.Metrics(), figures{
+		"acquires_total acquired": 2, "acquires_total busy": 2, "acquires_total cancelled": 1,
+		"acquires_total failed": 1, "held": 0, "waiting": 0, "released_total": 2, "lost_total": 0,
+		"wait_seconds_count": 2, "hold_seconds_count": 2,
+	})
+	if held := valueIn(s.Metrics(), "hold_seconds_sum"); held < 0.05 || held > patience.Seconds() {
+		t.Errorf("the locks were held for %v s", held)
+	}
+}
+
+func TestHistogramsHaveTheBoundsOfTheLibrary(t *testing.T) {
+	m := new(meter)
+	for _, d := range []time.Duration{127 * time.Microsecond, 129 * time.Microsecond, 17 * time.Minute, time.Hour} {
+		m.observe(waitHistogram, d)
+	}
+	expectFigures(t, m.snapshot(agentGauges{}), figures{
+		"wait_seconds_bucket 0.000128": 1, "wait_seconds_bucket 0.000256": 2, "wait_seconds_bucket 536.870912": 2,
+		"wait_seconds_bucket 1073.741824": 3, "wait_seconds_bucket +Inf": 4, "wait_seconds_sum": 4620.000256,
+	})
+}
+
+func TestCountersOutliveAnAgent(t *testing.T) {
+	s, expect := open(t)
+	expect(must(s.Lock(ctx, "a")).Unlock(), nil)
+	awaitFigure(t, s, "requests_total attempt", 1)
+	killAgent(t, s)
+	expectFigures(t, s.Metrics(), figures{"requests_total attempt": 1, "agents_down": 1, "agent_restarts_total": 0})
+	expect(must(s.Lock(ctx, "a")).Unlock(), nil)
+	awaitFigure(t, s, "requests_total attempt", 2)
+	awaitFigure(t, s, "agents_down", 0)
+	killAgent(t, s)
+	s.Close()
+	expectFigures(t, s.Metrics(), figures{"acquires_total acquired": 2, "agents_down": 0, "agent_restarts_total": 1})
+}
+
+func TestAWaitThatOutlivesItsAgentCountsOnce(t *testing.T) {
+	s, expect := open(t)
+	must(s.Lock(ctx, "a"))
+	first := s.agent
+	waiter := inBackground(t, func() error { return errOf(s.Lock(ctx, "a")) })
+	until(t, "the waiter", func() bool { return claimsOn(s, "a") == [2]int{1, 1} })
+	expect(first.process.Kill(), nil)
+	expect(waiter(), nil)
+	expectFigures(t, s.Metrics(), figures{"acquires_total acquired": 2, "acquires_total failed": 0, "waiting": 0})
+}
+
+func TestTheProcessKeepsTheCountersOfClosedStores(t *testing.T) {
+	want := figures{}
+	for _, key := range []string{"acquires_total acquired", "requests_total release", "hold_seconds_count"} {
+		want[key] = valueIn(Metrics(), key) + 2
+	}
+	for i := 0; i < 2; i++ {
+		s := openAt(t, "memory:")
+		expect(t, must(s.Lock(ctx, "a")).Unlock(), nil)
+		expect(t, s.Shutdown(within(t, patience)), nil)
+		if _, isKept := openMeters.Load(s.meter); isKept {
+			t.Error("the closed store is kept alive")
+		}
+	}
+	expectFigures(t, Metrics(), want)
+}
+
+func TestMetricsOfALazyStoreInAnOutage(t *testing.T) {
+	t.Parallel()
+	server := startRedis(t)
+	server.setDown(true)
+	s := openAt(t, server.url, Lazy())
+	expectFigures(t, s.Metrics(), figures{"request_errors_total": 0, "renewed_total": 0, "agents_down": 0})
+	if s.agent != nil {
+		t.Fatal("the scrape has started an agent")
+	}
+	expect(t, errOf(s.Lock(ctx, "a")), ErrUnreachable)
+	expectFigures(t, s.Metrics(), figures{"request_errors_total": 1, "acquires_total failed": 1, "agents_down": 0})
+	waiter := inBackground(t, func() error { return errOf(s.Lock(ctx, "a", Wait(patience))) })
+	awaitFigure(t, s, "waiting", 1)
+	server.setDown(false)
+	expect(t, waiter(), nil)
+	expectFigures(t, s.Metrics(), figures{"acquires_total acquired": 1, "agent_restarts_total": 0})
+}
+
+// tests/clients/test_go.py also runs this test with the agent of a release.
+func TestMetricsHaveWhatTheAgentCanTell(t *testing.T) {
+	s, expect := open(t)
+	expect(must(s.Lock(ctx, "a")).Unlock(), nil)
+	awaitFigure(t, s, "agents_down", 0)
+	expectFigures(t, s.Metrics(), figures{"acquires_total acquired": 1, "released_total": 1})
+	for _, name := range []string{"renewed_total", "request_errors_total", "linger_seconds"} {
+		if _, ok := s.Metrics().Value(metricPrefix + name); ok != s.agent.has("stats") {
+			t.Errorf("%s is present: %v, with the features %q", name, ok, s.agent.greeting.Features)
+		}
+	}
+}
+
+func TestMetricsHaveEachFamilyOfTheLibrary(t *testing.T) {
+	source, text := string(readFromCheckout(t, "src/core/api/metrics.c")), Metrics().String()
+	families := regexp.MustCompile(`put_\w+\(&?out, "(\w+)",[^;]*"([A-Z][^"]+\.)"\);`).FindAllStringSubmatch(source, -1)
+	if len(families) < 15 {
+		t.Fatalf("found only %q", families)
+	}
+	for _, family := range families {
+		if !strings.Contains(text, fmt.Sprintf("# HELP %s%s %s\n", metricPrefix, family[1], family[2])) {
+			t.Errorf("%s is missing, or has another help text", family[1])
+		}
+	}
+}
