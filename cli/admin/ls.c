@@ -15,6 +15,7 @@
 #include "common/help.h"
 #include "common/job.h"
 #include "common/log.h"
+#include "common/store.h"
 #include "common/subcommands.h"
 #include "common/table.h"
 #include "common/text.h"
@@ -35,7 +36,7 @@ struct listing {
     struct table                table;
     struct table                marks; /* used for JSON only */
     struct table_stream         stream;
-    bool                        unprintable;
+    bool                        unprintable, has_locks;
     struct progress             progress;
     const char                 *stage;                 /* "locks" or "marks" */
     char                        name[HF_NAME_MAX + 1]; /* the current name */
@@ -51,6 +52,7 @@ static void add_text_row(struct listing *listing)
     char *cells[COUNT(columns)] = {cell_text(listing->name, listing->name_len, false), strdup(kind_name(listing->kind)),
                                    cell_number(listing->held), cell_number(listing->waiting)};
 
+    listing->has_locks = true;
     if (listing->held > 0)
         cells_holder_text(cells + COUNT(columns) - HOLDER_CELLS, &listing->holder, listing->detached);
     table_row(&listing->table, cells);
@@ -245,6 +247,8 @@ static int ls(hf_client *client, const struct admin_options *options)
     bool printed = table_stream_end(&listing.stream, code < 0 && (options->names || print_rows(&listing)));
     if (code < 0)
         code = printed ? CODE_OK : log_errno("cannot print the list");
+    if (code == CODE_OK && listing.has_locks && !json && !options->names)
+        store_note_hidden_waiters(client);
     table_end(&listing.table);
     table_end(&listing.marks);
     return code;

@@ -277,6 +277,8 @@ static int print(hf_client *client, const char *name, struct listing *listing, c
         printf("\n%s", listing->leftovers_text);
     if (deadlock != NULL && !listing->json)
         printf("\n%s\n", deadlock);
+    if (listing->seen > 0 && listing->job.name_len == 0 && !listing->json)
+        store_note_hidden_waiters(client);
     return CODE_OK;
 }
 

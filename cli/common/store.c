@@ -105,3 +105,14 @@ char *store_describe(const hf_client *client)
 
     return text_escape(url, strlen(url));
 }
+
+bool store_hides_waiters(const char *url)
+{
+    return strncmp(url, "redis", strlen("redis")) == 0 || strncmp(url, "redlock", strlen("redlock")) == 0;
+}
+
+void store_note_hidden_waiters(const hf_client *client)
+{
+    if (store_hides_waiters(hf_client_url(client)) && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO))
+        log_message(STORE_HIDDEN_WAITERS_TEXT);
+}

@@ -41,4 +41,12 @@ int store_log_open_error(const hf_error *err, bool removed);
  * each user has a separate default store. */
 char *store_describe(const hf_client *client);
 
+#define STORE_HIDDEN_WAITERS_TEXT "more may wait inside each program; see its metric holdfast_client_waiting"
+
+/* Returns true for Redis and Redlock, which do not see the callers in a client's local queue. */
+bool store_hides_waiters(const char *url);
+
+/* Says so below a listing, but only on a terminal, since scripts read the table and cron mails each message. */
+void store_note_hidden_waiters(const hf_client *client);
+
 #endif

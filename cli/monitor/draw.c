@@ -11,6 +11,7 @@
 #include <wchar.h>
 
 #include "common/holder.h"
+#include "common/store.h"
 #include "common/text.h"
 
 #define HEADING_LINE 2
@@ -186,6 +187,15 @@ static void draw_header(const struct session *session)
                  view->filter);
 }
 
+/* Another library records no process id. */
+static bool shows_own_client(const struct view *view)
+{
+    for (size_t i = 0; i < view->count; i++)
+        if (view->rows[i].lock->usage.held > 0 && view->rows[i].lock->claims[0].holder.pid > 0)
+            return true;
+    return false;
+}
+
 static void draw_footer(const struct session *session)
 {
     if (*session->message != '\0')
@@ -194,6 +204,8 @@ static void draw_footer(const struct session *session)
         put_line(LINES - 2, A_BOLD, "%s", session->list_error.text);
     else if (session->view.inventory.deadlock != NULL)
         put_line(LINES - 2, A_BOLD, "%s", session->view.inventory.deadlock);
+    else if (store_hides_waiters(session->store) && shows_own_client(&session->view))
+        put_line(LINES - 2, A_DIM, "Note: " STORE_HIDDEN_WAITERS_TEXT);
     if (session->question != NULL)
         put_line(LINES - 1, A_BOLD, "Break %s? [y/N] ", session->question->name);
     else if (session->editing)

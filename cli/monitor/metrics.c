@@ -13,6 +13,7 @@
 #include "common/log.h"
 #include "common/schedule_file.h"
 #include "common/secret.h"
+#include "common/store.h"
 #include "common/subcommands.h"
 #include "monitor/clock.h"
 #include "monitor/jobs.h"
@@ -227,7 +228,8 @@ static void print_locks(FILE *out, const struct scrape *scrape)
     print_gauge(out, scrape, "holdfast_store_names", (double)scrape->names, "Names that are held or waited for.");
     print_by_prefix(out, scrape, "holdfast_store_held", held, "Grants held now.");
     print_by_prefix(out, scrape, "holdfast_store_detached", detached, "Grants held by a token.");
-    print_by_prefix(out, scrape, "holdfast_store_waiting", waiting, "Claims waiting now.");
+    print_by_prefix(out, scrape, "holdfast_store_waiting", waiting,
+                    "Claims waiting now. On Redis, " STORE_HIDDEN_WAITERS_TEXT ".");
     print_by_prefix(out, scrape, "holdfast_store_oldest_holder_age_seconds", holder_age, "Age of the oldest holder.");
     print_by_prefix(out, scrape, "holdfast_store_oldest_waiter_age_seconds", waiter_age, "Age of the oldest waiter.");
     if (!scrape->options->marks)

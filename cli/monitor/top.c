@@ -8,6 +8,7 @@
 #include "common/exit.h"
 #include "common/log.h"
 #include "common/secret.h"
+#include "common/store.h"
 #include "common/subcommands.h"
 #include "common/text.h"
 #include "monitor/screen.h"
@@ -62,6 +63,8 @@ static int print_once(struct monitor_options *options)
         return code;
     view_init(&view, options);
     code = list_and_print(&view, client, options->marks);
+    if (code == CODE_OK && view.total.held > 0)
+        store_note_hidden_waiters(client);
     view_finish(&view);
     hf_close(client, 0);
     return code;

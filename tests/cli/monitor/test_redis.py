@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: MIT
 """`holdfast metrics` on a server that is unsafe, restricted, silent or down."""
 import json
+import os
+import pty
 import signal
 
 from monitoring import add_foreign_locks, scrape
@@ -45,3 +47,15 @@ def test_an_option_with_two_values_is_a_finding(redis):
     for query, severity in ("news=on&news=off", 2), ("news=on&news=on", None):
         samples = scrape(redis, "--store", redis.store + ("&" if "?" in redis.store else "?") + query)
         assert samples.by("topic", "store_finding_severity").get("url") == severity
+
+
+def test_a_listing_tells_a_person_where_the_other_waiters_are(redis):
+    redis.hold("name")
+    for command in ["ls"], ["show", "name"]:
+        screen, terminal = pty.openpty()
+        assert redis.wait(redis.start(*command, stdout=terminal, stderr=terminal)) == 0
+        os.close(terminal)
+        with open(screen, "rb") as lines:
+            assert any(b"holdfast_client_waiting" in line for line in lines)
+        piped = redis.run(*command)
+        assert b"holdfast_client_waiting" not in piped.out and not piped.err

@@ -37,6 +37,7 @@ def test_break_spares_a_holder_that_enters_during_the_question(redis):
     holder = redis.hold("name")
     top = Top(redis, columns=160)
     top.shows("^name ")
+    top.shows("more may wait inside each program")
     top.press("b").shows("Break name")
     holder.terminate()
     successor = redis.hold("name")
