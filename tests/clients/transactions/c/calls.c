@@ -220,6 +220,52 @@ static void a_commit_in_doubt_is_settled_by_its_key(void **state)
     assert_int_equal(items(), 1);
 }
 
+static hf_process_snapshot counters(void)
+{
+    hf_process_snapshot now = {.size = sizeof now};
+
+    assert_int_equal(hf_process_stats(&now), HF_OK);
+    return now;
+}
+
+static int refusals;
+
+/* Lets a later holder pass the guard, just before the call's own transaction begins. */
+static void let_a_rival_in(void *connection, const char *sql, const hf_param params[], size_t count, hf_reply *reply)
+{
+    if (refusals-- > 0) {
+        hf_db  rival = driver_connect(url, NULL);
+        size_t rows;
+        expect(HF_OK, hf_break(client, "c", NULL, NULL, &err));
+        expect(HF_OK, hf_transact(client, HF_NAMES("c"), 0, rival, count_rows, &rows,
+                                  HF_TX_OPTIONS(.lock = HF_OPTIONS(.owner = HF_OWNER_HANDLE)), NULL, &err));
+        driver_close(rival);
+    }
+    db.adapter->execute(connection, sql, params, count, reply);
+}
+
+static void outcomes_are_counted(void **state)
+{
+    hf_process_snapshot before = counters();
+    hf_db_adapter       slow = *db.adapter;
+    size_t              rows;
+    int                 runs = 0;
+
+    a_commit_in_doubt_is_settled_by_its_key(state);
+    expect(HF_RETRY, run(report_a_deadlock, &runs, HF_TX_OPTIONS(.retries = 2)));
+    slow.execute = let_a_rival_in;
+    slow.execute_both = NULL;
+    refusals = 1;
+    expect(HF_OK, hf_transact(client, HF_NAMES("c"), WAIT_MS, (hf_db){&slow, db.connection}, count_rows, &rows,
+                              HF_TX_OPTIONS(.retries = 1), NULL, &err));
+    assert_int_equal(counters().unknown - before.unknown, 1);
+    assert_int_equal(counters().repeated - before.repeated, 1);
+    assert_int_equal(counters().committed - before.committed, 3);
+    assert_int_equal(counters().failed - before.failed, 1);
+    assert_int_equal(counters().stale - before.stale, 1);
+    assert_int_equal(counters().retried - before.retried, 3);
+}
+
 static void a_refused_commit_is_not_in_doubt(void **state)
 {
     (void)state;
@@ -460,6 +506,7 @@ int main(int argc, char *argv[])
         cmocka_unit_test_setup(an_unread_result_leaves_no_transaction, clear),
         cmocka_unit_test_setup(retries_are_bounded, clear),
         cmocka_unit_test_setup(a_commit_in_doubt_is_settled_by_its_key, clear),
+        cmocka_unit_test_setup(outcomes_are_counted, clear),
         cmocka_unit_test_setup(a_refused_commit_is_not_in_doubt, clear),
         cmocka_unit_test_setup(a_period_is_checked_in_the_database_unless_it_is_over, clear),
         cmocka_unit_test_setup(a_stop_ends_the_wait_for_a_key_or_a_lock, clear),

@@ -2,6 +2,8 @@
 /* Tests what only C can get wrong in hf_lock_in(). The matrix has the rest. The program takes the URL of a database. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <holdfast/guard.h>
 
@@ -129,6 +131,27 @@ static void a_timeout_keeps_the_earlier_writes(void **state)
     expect(HF_BUSY, lock("b", 0, send_sql, TEXT(DEPOSIT("b"))));
     must_send(db, "COMMIT");
     assert_int_equal(new_deposits(), 1);
+}
+
+static void a_wait_counts_once_for_each_prefix_and_not_in_a_child(void **state)
+{
+    (void)state;
+    hf_process_snapshot before = {.size = sizeof before}, after = before;
+    hf_prefix_waits     rows[HF_PREFIXES_MAX];
+    int                 status;
+
+    rival_holds("stock:1");
+    hf_process_stats(&before);
+    must_send(db, "BEGIN");
+    expect(HF_BUSY, hf_lock_in(db, HF_NAMES("stock:1", "stock:2"), 0, NULL, &err));
+    hf_process_stats(&after);
+    assert_int_equal(after.busy - before.busy, 1);
+    const hf_prefix_waits *last = &rows[hf_prefix_stats(NULL, rows, HF_PREFIXES_MAX) - 1];
+    assert_string_equal(last->label, "stock");
+    assert_true(last->waits == 2 && last->waiting == 0);
+    if (fork() == 0)
+        _exit(hf_process_stats(&after) != HF_OK || after.busy != 0);
+    assert_true(wait(&status) > 0 && status == 0);
 }
 
 static int nest(hf_tx *tx, void *arg)
@@ -372,6 +395,7 @@ int main(int argc, char *argv[])
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(the_lock_outlasts_its_work_and_ends_with_the_transaction, reconnect),
         cmocka_unit_test_setup(a_timeout_keeps_the_earlier_writes, reconnect),
+        cmocka_unit_test_setup(a_wait_counts_once_for_each_prefix_and_not_in_a_child, reconnect),
         cmocka_unit_test_setup(an_inner_call_keeps_the_permission_of_the_outer, reconnect),
         cmocka_unit_test_setup(a_guarded_transaction_keeps_its_stamp, reconnect),
         cmocka_unit_test_setup(nothing_commits_after_an_ignored_failure, reconnect),
