@@ -124,3 +124,67 @@ groups:
           action: >-
             Run "holdfast metrics"; its message names the cause. Let its account read marks, or raise --timeout. If the
             store has no periodic jobs, add --no-jobs.
+
+  - name: holdfast-services
+    rules:
+      - alert: HoldfastLockHot
+        # Five callers wait on average, each for more than half a second. During an outage, all locks would look hot.
+        expr: >-
+          sum by (job, prefix) (avg_over_time(holdfast_client_prefix_waiting{prefix!~"leader"}[1m])) >= 5
+          > 0.5 * sum by (job, prefix) (rate(holdfast_client_prefix_waits_total[1m]))
+          unless on (job) sum by (job) (rate(holdfast_client_request_errors_total[1m]))
+          > 0.1 * sum by (job) (rate(holdfast_client_acquires_total{outcome="acquired"}[1m]))
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value | humanize }} callers of {{ $labels.job }} wait for locks under {{ $labels.prefix }}"
+          action: >-
+            Find the lock and its holder, as "My service is slow" in the manual's troubleshooting page shows. If the
+            holder never changes, its work hangs. Otherwise shorten the work under the lock, or split the lock.
+
+      - alert: HoldfastStoreUnreachable
+        expr: rate(holdfast_client_request_errors_total[1m]) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Requests of {{ $labels.instance }} to its lock store keep failing"
+          action: Run "holdfast doctor" on that host, with the service's store. Its message names the cause.
+
+      - alert: HoldfastAgentDied
+        expr: >-
+          increase(holdfast_client_agent_restarts_total[15m]) > 0 or min_over_time(holdfast_client_agents_down[1m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "The agent of {{ $labels.instance }} has died, or does not answer"
+          action: >-
+            The service's log says how it ended. Look for a memory limit, or a script that ends unknown processes. The
+            names that it held stay taken until their leases end.
+
+      - alert: HoldfastStaleHolder
+        expr: increase(holdfast_client_transactions_total{outcome="stale"}[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has tried to write after its lock had passed on, and was refused"
+          action: >-
+            The guarded data is right. Check what else that work does, such as calls of other services. Then look for
+            a pause of the process, or an outage of the store.
+
+      - alert: HoldfastTakeOver
+        expr: increase(holdfast_client_take_overs_total[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has ended the transaction of a silent holder"
+          action: Its log names the lock and that connection. Find out whether the holder has died, or was only slow.
+
+      - alert: HoldfastCommitUnknown
+        expr: increase(holdfast_client_transactions_total{outcome="unknown"}[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} does not know whether a transaction has committed"
+          action: Repeat that call if it has a key. Otherwise look at its rows first.

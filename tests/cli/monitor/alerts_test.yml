@@ -119,3 +119,49 @@ tests:
         exp_samples:
           - {labels: '{alertname="HoldfastOutputLost", name="cut"}', value: 1}
           - {labels: '{alertname="HoldfastClockWrong", host="behind"}', value: 1}
+
+  - interval: 15s
+    input_series:
+      - {series: 'holdfast_client_prefix_waiting{job="hot", prefix="stock"}', values: 40x20}
+      - {series: 'holdfast_client_prefix_waits_total{job="hot", prefix="stock"}', values: 0+150x20}
+      - {series: 'holdfast_client_prefix_waiting{job="stuck", prefix="stock"}', values: 6x20}
+      - {series: 'holdfast_client_prefix_waits_total{job="stuck", prefix="stock"}', values: 7x20}
+      - {series: 'holdfast_client_prefix_waiting{job="quick", prefix="stock"}', values: 40x20}
+      - {series: 'holdfast_client_prefix_waits_total{job="quick", prefix="stock"}', values: 0+90000x20}
+      - {series: 'holdfast_client_prefix_waiting{job="burst", prefix="stock"}', values: 0x16 40x3}
+      - {series: 'holdfast_client_prefix_waits_total{job="burst", prefix="stock"}', values: 0+150x20}
+      - {series: 'holdfast_client_prefix_waiting{job="standby", prefix="leader"}', values: 9x20}
+      - {series: 'holdfast_client_prefix_waits_total{job="standby", prefix="leader"}', values: 1x20}
+      - {series: 'holdfast_client_prefix_waiting{job="outage", prefix="stock"}', values: 40x20}
+      - {series: 'holdfast_client_prefix_waits_total{job="outage", prefix="stock"}', values: 0+15x20}
+      - {series: 'holdfast_client_request_errors_total{job="outage"}', values: 0+30x20}
+      - {series: 'holdfast_client_acquires_total{job="outage", outcome="acquired"}', values: 5x20}
+      - {series: 'holdfast_client_request_errors_total{job="hot"}', values: 0x18 1 1}
+      - {series: 'holdfast_client_acquires_total{job="hot", outcome="acquired"}', values: 0+150x20}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="HoldfastLockHot", job="hot"}', value: 1}
+          - {labels: '{alertname="HoldfastLockHot", job="stuck"}', value: 1}
+          - {labels: '{alertname="HoldfastStoreUnreachable", job="outage"}', value: 1}
+
+  - interval: 15s
+    input_series:
+      - {series: 'holdfast_client_agent_restarts_total{job="restarted"}', values: 0x9 1x10}
+      - {series: 'holdfast_client_agent_restarts_total{job="long ago"}', values: 1x20}
+      - {series: 'holdfast_client_agents_down{job="dead"}', values: 0x9 1x10}
+      - {series: 'holdfast_client_agents_down{job="slow once"}', values: 0x19 1}
+      - {series: 'holdfast_client_take_overs_total{job="waiter"}', values: 0x9 1x10}
+      - {series: 'holdfast_client_transactions_total{job="stale", outcome="stale"}', values: 0x9 1x10}
+      - {series: 'holdfast_client_transactions_total{job="unknown", outcome="unknown"}', values: 0x9 1x10}
+      - {series: 'holdfast_client_transactions_total{job="repeated", outcome="repeated"}', values: 0x9 1x10}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="HoldfastAgentDied", job="restarted"}', value: 1}
+          - {labels: '{alertname="HoldfastAgentDied", job="dead"}', value: 1}
+          - {labels: '{alertname="HoldfastTakeOver", job="waiter"}', value: 1}
+          - {labels: '{alertname="HoldfastStaleHolder", job="stale"}', value: 1}
+          - {labels: '{alertname="HoldfastCommitUnknown", job="unknown"}', value: 1}
