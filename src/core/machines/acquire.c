@@ -82,7 +82,7 @@ bool hf__bounds_cancel(const hf__bounds *bounds)
            (bounds->cancels != NULL && atomic_load(bounds->cancels) != bounds->cancels_seen);
 }
 
-static bool is_cancelled(const hf__acquire *a)
+static bool hf__claim_is_cancelled(const hf__acquire *a)
 {
     return a->cancelled || a->stopped || hf__bounds_cancel(&a->bounds);
 }
@@ -149,7 +149,7 @@ static int finish(hf__acquire *a, int status)
     return HF__NEXT_DONE;
 }
 
-static int64_t request_deadline(const hf__acquire *a, int64_t now_us)
+static int64_t hf__claim_request_deadline(const hf__acquire *a, int64_t now_us)
 {
     const hf_client *client = a->lock->client;
     int64_t          deadline_us = hf__after_ms(now_us, client->server_timeout_ms);
@@ -159,8 +159,8 @@ static int64_t request_deadline(const hf__acquire *a, int64_t now_us)
     return client->close_by_us < deadline_us ? client->close_by_us : deadline_us;
 }
 
-static void copy_mark(hf_request *request, const hf_mark *mark, const unsigned char digest[HF_DIGEST_SIZE],
-                      const void *result)
+static void hf__claim_copy_mark(hf_request *request, const hf_mark *mark, const unsigned char digest[HF_DIGEST_SIZE],
+                                const void *result)
 {
     hf__acquire *a = (hf__acquire *)((char *)request - offsetof(hf__acquire, request));
 
@@ -188,13 +188,13 @@ static bool choose_to_stay(hf__acquire *a, int64_t now_us)
     return false;
 }
 
-static int send_attempt(hf__acquire *a, int64_t now_us)
+static int hf__claim_send_attempt(hf__acquire *a, int64_t now_us)
 {
     a->phase = HF__PHASE_ATTEMPT;
     a->far_back = a->far_back && a->seen == a->waiter.count;
     a->seen = a->waiter.count;
-    hf__held_grant_fill_attempt(a->held, &a->request, request_deadline(a, now_us), now_us);
-    a->request.marked = copy_mark;
+    hf__held_grant_fill_attempt(a->held, &a->request, hf__claim_request_deadline(a, now_us), now_us);
+    a->request.marked = hf__claim_copy_mark;
     a->request.queue = a->until_us > now_us && may_queue(a);
     a->request.may_stay = a->request.queue && choose_to_stay(a, now_us);
     a->request.yield = a->yields || now_us < a->yields_until_us;
@@ -204,14 +204,14 @@ static int send_attempt(hf__acquire *a, int64_t now_us)
     return HF__NEXT_SEND;
 }
 
-static bool holds_period(const hf__acquire *a)
+static bool hf__claim_holds_period(const hf__acquire *a)
 {
     return a->lock->calendar != NULL && a->job.grant != NULL;
 }
 
-static bool is_probing(const hf__acquire *a)
+static bool hf__claim_is_probing(const hf__acquire *a)
 {
-    return holds_period(a) && a->job.probe.step != HF__PROBE_NONE;
+    return hf__claim_holds_period(a) && a->job.probe.step != HF__PROBE_NONE;
 }
 
 /* Makes the acquire ready for another claim. */
@@ -225,37 +225,37 @@ static void drop_claim(hf__acquire *a)
     a->place_until_us = 0;
 }
 
-static int send_undo(hf__acquire *a, int64_t now_us)
+static int hf__claim_send_undo(hf__acquire *a, int64_t now_us)
 {
     a->phase = HF__PHASE_UNDO;
     a->sent_us = now_us;
-    hf__held_grant_fill_release(a->held, &a->request, request_deadline(a, now_us));
+    hf__held_grant_fill_release(a->held, &a->request, hf__claim_request_deadline(a, now_us));
     return HF__NEXT_SEND;
 }
 
 /* Ends the acquire with a->status. First releases the claim if the store may have it, and then a job's period. */
-static int give_up(hf__acquire *a, int64_t now_us)
+static int hf__claim_give_up(hf__acquire *a, int64_t now_us)
 {
     hf__window_leave(a->lock->client, &a->entry, false, now_us);
     hf__local_queue_leave(a, NULL); /* the other members need not wait for the undo */
     if (!a->needs_undo) {
-        if (!holds_period(a))
+        if (!hf__claim_holds_period(a))
             return finish(a, a->status);
         drop_claim(a);
         a->held = hf__job_acquire_drop(&a->job, now_us);
     }
-    return send_undo(a, now_us);
+    return hf__claim_send_undo(a, now_us);
 }
 
 static int out_of_memory(hf__acquire *a, int64_t now_us)
 {
     a->status = hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a claim");
-    return give_up(a, now_us);
+    return hf__claim_give_up(a, now_us);
 }
 
-static bool is_interrupted(hf__acquire *a)
+static bool hf__claim_is_interrupted(hf__acquire *a)
 {
-    if (is_cancelled(a))
+    if (hf__claim_is_cancelled(a))
         a->status = hf__fail(&a->err, HF_CANCELLED, "the wait was cancelled");
     else if (a->lock->client->closed)
         a->status = hf__fail(&a->err, HF_ECLOSED, "the client was closed");
@@ -267,7 +267,7 @@ static bool is_interrupted(hf__acquire *a)
 /* Returns true if the wait must end now. A wait that times out keeps the status of the last reply. */
 static bool is_over(hf__acquire *a, int64_t now_us)
 {
-    return is_interrupted(a) || now_us >= a->until_us;
+    return hf__claim_is_interrupted(a) || now_us >= a->until_us;
 }
 
 static int wait_until(hf__acquire *a, int64_t wake_us, int phase)
@@ -277,7 +277,7 @@ static int wait_until(hf__acquire *a, int64_t wake_us, int phase)
     return HF__NEXT_SLEEP;
 }
 
-static bool lease_is_short(const hf__acquire *a)
+static bool hf__claim_lease_is_short(const hf__acquire *a)
 {
     return a->held->claim.lease_ms < hf__lock_lease_ms(a->lock);
 }
@@ -286,7 +286,7 @@ static bool lease_is_short(const hf__acquire *a)
  * try that gets its whole lease only then, because its mark must outlast that lease. */
 static void defer_count(hf__acquire *a)
 {
-    if (a->held->once != NULL && (a->lock->terms.tries > 0 || lease_is_short(a)) &&
+    if (a->held->once != NULL && (a->lock->terms.tries > 0 || hf__claim_lease_is_short(a)) &&
         hf__client_can(a->lock->client, HF_CAP_TRIES))
         a->held->once->terms.counted = false;
 }
@@ -311,11 +311,11 @@ static int attempt_through_window(hf__acquire *a, int64_t now_us)
 {
     hf_client *client = a->lock->client;
 
-    if (a->serial || a->refused || (a->needs_undo && a->failures == 0) || holds_period(a))
-        return send_attempt(a, now_us);
+    if (a->serial || a->refused || (a->needs_undo && a->failures == 0) || hf__claim_holds_period(a))
+        return hf__claim_send_attempt(a, now_us);
     a->entry.wake = on_admission;
     if (hf__window_enter(client, &a->entry, HF__WINDOW_ATTEMPT, now_us))
-        return send_attempt(a, now_us);
+        return hf__claim_send_attempt(a, now_us);
     a->phase = HF__PHASE_WINDOW;
     a->wake_us = a->failures > 0 ? a->until_us : hf__window_wait_until(client, a->budget_us);
     return HF__NEXT_SLEEP;
@@ -323,16 +323,16 @@ static int attempt_through_window(hf__acquire *a, int64_t now_us)
 
 static int wait_for_window(hf__acquire *a, int64_t now_us)
 {
-    if (is_interrupted(a))
-        return give_up(a, now_us);
+    if (hf__claim_is_interrupted(a))
+        return hf__claim_give_up(a, now_us);
     if (a->entry.state == HF__WINDOW_WAITING && now_us < a->wake_us)
         return HF__NEXT_SLEEP;
     if (a->entry.state != HF__WINDOW_WAITING && now_us < a->budget_us)
-        return send_attempt(a, now_us);
+        return hf__claim_send_attempt(a, now_us);
     if (a->failures == 0)
         a->status = hf__window_fail(a->lock->client, now_us, &a->err);
     hf__local_queue_save_status(a, now_us);
-    return give_up(a, now_us);
+    return hf__claim_give_up(a, now_us);
 }
 
 /* Registers the acquire for notifications if it may wait, and prepares its first attempt. */
@@ -359,7 +359,7 @@ static int refuse_further_claims(hf__acquire *a, int64_t now_us)
                          "this client holds %u locks, and cannot renew more in time; release some, or use a longer "
                          "watchdog or more clients",
                          HASH_COUNT(a->lock->client->grants));
-    return give_up(a, now_us);
+    return hf__claim_give_up(a, now_us);
 }
 
 /* The owner does not hold the name. Creates a claim, then joins the local queue or prepares an attempt. */
@@ -368,11 +368,11 @@ static int new_claim(hf__acquire *a, int64_t now_us)
     hf_lock    *lock = a->lock;
     hf__thread *thread = a->by_handle ? NULL : hf__thread_self();
 
-    if (now_us < lock->client->renewer.behind_until_us && !holds_period(a) && lock->forced == NULL)
+    if (now_us < lock->client->renewer.behind_until_us && !hf__claim_holds_period(a) && lock->forced == NULL)
         return refuse_further_claims(a, now_us);
-    if (lock->calendar != NULL && !holds_period(a))
+    if (lock->calendar != NULL && !hf__claim_holds_period(a))
         a->held = hf__job_acquire_claim(&a->job, now_us);
-    else if (is_probing(a))
+    else if (hf__claim_is_probing(a))
         a->held = hf__job_edit_probe(&a->job);
     else
         a->held = hf__held_grant_new(lock, a->by_handle ? lock->number : hf__thread_number(thread), thread);
@@ -390,23 +390,23 @@ static int new_claim(hf__acquire *a, int64_t now_us)
     return wait_in_local_queue(a, now_us);
 }
 
-static int out_of_time(hf__acquire *a, int64_t now_us)
+static int hf__claim_out_of_time(hf__acquire *a, int64_t now_us)
 {
     a->status = hf__fail(&a->err, HF_EUNREACHABLE, "the store's replies came too late to finish the acquire");
     hf__client_name_timeout(a->lock->client, a->begun_us, &a->err);
-    return give_up(a, now_us);
+    return hf__claim_give_up(a, now_us);
 }
 
 /* For a job that has its period. */
-static int next_claim(hf__acquire *a, int64_t now_us)
+static int hf__claim_next_claim(hf__acquire *a, int64_t now_us)
 {
     a->job.probe.is_answered = false;
     drop_claim(a);
     count_failures(a, 0);
-    return now_us < a->budget_us ? new_claim(a, now_us) : out_of_time(a, now_us);
+    return now_us < a->budget_us ? new_claim(a, now_us) : hf__claim_out_of_time(a, now_us);
 }
 
-static int on_undo_reply(hf__acquire *a, int64_t now_us)
+static int hf__claim_on_undo_reply(hf__acquire *a, int64_t now_us)
 {
     if (a->request.status != HF_OK) {
         a->lock->client->stats.server_errors++;
@@ -418,11 +418,11 @@ static int on_undo_reply(hf__acquire *a, int64_t now_us)
             hf__client_name_timeout(a->lock->client, a->sent_us, &a->err);
         }
     }
-    if (holds_period(a) && a->job.probe.is_answered)
-        return next_claim(a, now_us);
+    if (hf__claim_holds_period(a) && a->job.probe.is_answered)
+        return hf__claim_next_claim(a, now_us);
     drop_claim(a);
-    if (a->lock->calendar == NULL || !a->job.restart || holds_period(a) || is_over(a, now_us))
-        return give_up(a, now_us);
+    if (a->lock->calendar == NULL || !a->job.restart || hf__claim_holds_period(a) || is_over(a, now_us))
+        return hf__claim_give_up(a, now_us);
     a->job.restart = false;
     return new_claim(a, now_us);
 }
@@ -432,18 +432,19 @@ static bool is_provisional(const hf__acquire *a)
 {
     if (a->held->derived)
         return false;
-    return lease_is_short(a) || (a->held->once != NULL && a->held->once->terms.counted != a->lock->terms.counted);
+    return hf__claim_lease_is_short(a) ||
+           (a->held->once != NULL && a->held->once->terms.counted != a->lock->terms.counted);
 }
 
 static int send_final_attempt(hf__acquire *a, int64_t now_us)
 {
     if (now_us >= a->budget_us)
-        return out_of_time(a, now_us);
+        return hf__claim_out_of_time(a, now_us);
     if (a->held->once != NULL)
         a->held->once->terms.counted = a->lock->terms.counted;
     a->held->claim.lease_ms = hf__lock_lease_ms(a->lock);
     a->place_until_us = 0;
-    return send_attempt(a, now_us);
+    return hf__claim_send_attempt(a, now_us);
 }
 
 /* A job has its period, and goes on to its probes and its name. The confirmation will count the try. */
@@ -452,14 +453,14 @@ static int claim_name(hf__acquire *a, int64_t now_us)
     a->job.grant = hf__held_grant_ref(a->held);
     a->held->once->terms.counted = a->lock->terms.counted;
     hf__job_edit_begin(&a->job);
-    return next_claim(a, now_us);
+    return hf__claim_next_claim(a, now_us);
 }
 
 static int succeed(hf__acquire *a, int64_t now_us)
 {
     hf__held_grant *held = a->held;
 
-    if (holds_period(a))
+    if (hf__claim_holds_period(a))
         hf__held_grant_pair(held, a->job.grant);
     hf__local_queue_leave(a, held);
     a->held = NULL; /* the table owns the reference now */
@@ -470,17 +471,17 @@ static int succeed(hf__acquire *a, int64_t now_us)
     return finish(a, HF_OK);
 }
 
-static int activate(hf__acquire *a, const hf_verdict *verdict, int64_t now_us)
+static int hf__claim_activate(hf__acquire *a, const hf_verdict *verdict, int64_t now_us)
 {
     hf__held_grant *held = a->held;
     int64_t         lease_ms = verdict->lease_ms < held->claim.lease_ms ? verdict->lease_ms : held->claim.lease_ms;
 
     if (hf__held_grant_deadline(held, lease_ms, a->sent_us) <= now_us) { /* already expired: a retry renews it */
         if (now_us < a->budget_us)
-            return send_attempt(a, now_us);
+            return hf__claim_send_attempt(a, now_us);
         a->status =
             hf__fail(&a->err, HF_EUNREACHABLE, "the store's replies take longer than the lease; use a longer lease");
-        return give_up(a, now_us);
+        return hf__claim_give_up(a, now_us);
     }
     held->issue = (hf__issue){held->client->epoch, (hf__wall_us() - (hf__now_us() - a->sent_us)) / HF_US_PER_MS};
     if (!hf__held_grant_activate(held, verdict, a->sent_us, now_us))
@@ -495,7 +496,7 @@ static int on_period_lost(hf__acquire *a, int64_t now_us)
         &a->err, HF_EUNREACHABLE,
         "the claim on the period %s expired or was broken before the work began; try again, or use a longer lease",
         a->job.period.label);
-    return give_up(a, now_us);
+    return hf__claim_give_up(a, now_us);
 }
 
 /* Judges by the attempt that got the name whether the rest of a job's acquire fits its budget and its lease. */
@@ -507,22 +508,23 @@ static bool time_is_short(const hf__acquire *a, int64_t now_us)
 }
 
 /* A job has its name. It writes its record if there is time, and then confirms its period. */
-static int continue_job(hf__acquire *a, int64_t now_us)
+static int hf__job_steps_continue(hf__acquire *a, int64_t now_us)
 {
     a->phase = HF__PHASE_JOB;
-    if (!time_is_short(a, now_us) && hf__job_acquire_record(&a->job, &a->request, request_deadline(a, now_us), false))
+    if (!time_is_short(a, now_us) &&
+        hf__job_acquire_record(&a->job, &a->request, hf__claim_request_deadline(a, now_us), false))
         return HF__NEXT_SEND;
     if (hf__held_grant_is_lost(a->job.grant, now_us))
         return on_period_lost(a, now_us);
     if (now_us >= a->budget_us)
-        return out_of_time(a, now_us);
-    hf__job_acquire_confirm(&a->job, &a->request, request_deadline(a, now_us), now_us);
-    a->request.marked = copy_mark;
+        return hf__claim_out_of_time(a, now_us);
+    hf__job_acquire_confirm(&a->job, &a->request, hf__claim_request_deadline(a, now_us), now_us);
+    a->request.marked = hf__claim_copy_mark;
     return HF__NEXT_SEND;
 }
 
 /* Returns true if a job's wait must end, because it may have missed its period's mark. */
-static bool period_is_stale(hf__acquire *a, int64_t now_us)
+static bool hf__claim_period_is_stale(hf__acquire *a, int64_t now_us)
 {
     if (!a->held->derived || hf__job_acquire_saw_undone(&a->job, a->sent_us, now_us, &a->err) == HF_OK)
         return false;
@@ -530,27 +532,27 @@ static bool period_is_stale(hf__acquire *a, int64_t now_us)
     return true;
 }
 
-static int on_closed(hf__acquire *a, int64_t now_us)
+static int hf__claim_on_closed(hf__acquire *a, int64_t now_us)
 {
     a->status = hf__fail(&a->err, HF_ECLOSED, "the client was closed");
-    return give_up(a, now_us);
+    return hf__claim_give_up(a, now_us);
 }
 
 static int on_granted(hf__acquire *a, int64_t now_us)
 {
     a->needs_undo = true;
     if (a->lock->client->closed)
-        return on_closed(a, now_us);
-    if (period_is_stale(a, now_us))
-        return give_up(a, now_us);
+        return hf__claim_on_closed(a, now_us);
+    if (hf__claim_period_is_stale(a, now_us))
+        return hf__claim_give_up(a, now_us);
     if (is_provisional(a))
         return send_final_attempt(a, now_us);
-    if (holds_period(a)) {
+    if (hf__claim_holds_period(a)) {
         a->job.verdict = a->request.verdict;
         a->place_until_us = 0;
-        return continue_job(a, now_us);
+        return hf__job_steps_continue(a, now_us);
     }
-    return activate(a, &a->request.verdict, now_us);
+    return hf__claim_activate(a, &a->request.verdict, now_us);
 }
 
 /* The first attempt asked for the whole lease, so that a free name costs one request. */
@@ -558,7 +560,7 @@ static int queue_with_short_lease(hf__acquire *a, int64_t now_us)
 {
     a->held->claim.lease_ms = a->lock->client->watchdog_ms;
     defer_count(a);
-    return send_attempt(a, now_us);
+    return hf__claim_send_attempt(a, now_us);
 }
 
 static void note_place(hf__acquire *a)
@@ -573,7 +575,7 @@ static void note_place(hf__acquire *a)
     a->far_back = a->request.stayed || verdict->place > NEAR_PLACES;
 }
 
-static int on_refused(hf__acquire *a, int64_t now_us)
+static int hf__claim_on_refused(hf__acquire *a, int64_t now_us)
 {
     const hf_verdict *verdict = &a->request.verdict;
     int64_t           wake_us = hf__after_ms(now_us, verdict->again_ms);
@@ -586,8 +588,8 @@ static int on_refused(hf__acquire *a, int64_t now_us)
     a->status = HF_BUSY;
     note_place(a);
     hf__local_queue_save_status(a, now_us);
-    if (is_over(a, now_us) || period_is_stale(a, now_us))
-        return give_up(a, now_us);
+    if (is_over(a, now_us) || hf__claim_period_is_stale(a, now_us))
+        return hf__claim_give_up(a, now_us);
     if (!may_queue(a))
         return queue_with_short_lease(a, now_us);
     hf__local_queue_rejoin(a);
@@ -607,7 +609,7 @@ static int on_marked(hf__acquire *a, int64_t now_us)
     a->needs_undo = a->held->not_after_us != 0 || a->request.unanswered;
     a->status = hf__mark_report(&a->mark, a->lock, &a->err);
     hf__local_queue_dissolve(a);
-    return give_up(a, now_us);
+    return hf__claim_give_up(a, now_us);
 }
 
 /* Returns true if a retry may succeed soon. */
@@ -622,7 +624,7 @@ static bool outlasts_failure(const hf__acquire *a)
     return is_transient(a->request.status) || (a->status != HF_OK && hf_error_is_temporary(&a->request.err));
 }
 
-static int on_failed(hf__acquire *a, int64_t now_us)
+static int hf__claim_on_failed(hf__acquire *a, int64_t now_us)
 {
     bool goes_on = outlasts_failure(a);
 
@@ -637,21 +639,21 @@ static int on_failed(hf__acquire *a, int64_t now_us)
     if (goes_on)
         hf__local_queue_save_status(a, now_us);
     if (a->request.late && a->failures == 1 && is_transient(a->status) && now_us < a->budget_us)
-        return send_attempt(a, now_us); /* the store's clock jumped: even HF_NOWAIT gets a second attempt */
+        return hf__claim_send_attempt(a, now_us); /* the store's clock jumped: even HF_NOWAIT gets a second attempt */
     if (is_over(a, now_us) || !goes_on)
-        return give_up(a, now_us);
+        return hf__claim_give_up(a, now_us);
     return wait_until(a, hf__after_ms(now_us, backoff_ms(a->failures)), HF__PHASE_WAIT);
 }
 
 /* An account may lack access to a job's records. */
-static bool probe_has_answer(const hf_request *request)
+static bool hf__job_steps_probe_has_answer(const hf_request *request)
 {
     if (request->status != HF_OK)
         return request->status == HF_EREFUSED && !hf_error_is_temporary(&request->err);
     return request->verdict.answer == HF_GRANTED || request->verdict.answer == HF_MARKED;
 }
 
-static int on_probe_answer(hf__acquire *a, int64_t now_us)
+static int hf__job_steps_on_probe_answer(hf__acquire *a, int64_t now_us)
 {
     bool is_marked = a->request.status == HF_OK && a->request.verdict.answer == HF_MARKED;
 
@@ -660,12 +662,12 @@ static int on_probe_answer(hf__acquire *a, int64_t now_us)
         a->mark = (hf__mark){.result = a->mark.result};
     if (hf__job_edit_finds_done(&a->job, &a->mark)) {
         a->status = hf__mark_report(&a->mark, a->lock, &a->err);
-        return give_up(a, now_us);
+        return hf__claim_give_up(a, now_us);
     }
-    if (is_interrupted(a))
-        return give_up(a, now_us);
+    if (hf__claim_is_interrupted(a))
+        return hf__claim_give_up(a, now_us);
     a->job.probe.is_answered = true;
-    return a->needs_undo ? send_undo(a, now_us) : next_claim(a, now_us);
+    return a->needs_undo ? hf__claim_send_undo(a, now_us) : hf__claim_next_claim(a, now_us);
 }
 
 static int on_attempt_reply(hf__acquire *a, int64_t now_us)
@@ -673,12 +675,12 @@ static int on_attempt_reply(hf__acquire *a, int64_t now_us)
     a->far_back = false;
     if (a->request.status == HF_CANCELLED) { /* contract 14 */
         a->status = fail_removed(a->lock, &a->err);
-        return give_up(a, now_us);
+        return hf__claim_give_up(a, now_us);
     }
-    if (is_probing(a) && probe_has_answer(&a->request))
-        return on_probe_answer(a, now_us);
+    if (hf__claim_is_probing(a) && hf__job_steps_probe_has_answer(&a->request))
+        return hf__job_steps_on_probe_answer(a, now_us);
     if (a->request.status != HF_OK)
-        return on_failed(a, now_us);
+        return hf__claim_on_failed(a, now_us);
     switch (a->request.verdict.answer) {
     case HF_GRANTED:
         return on_granted(a, now_us);
@@ -687,26 +689,26 @@ static int on_attempt_reply(hf__acquire *a, int64_t now_us)
     case HF_CONFLICTED:
         a->err = a->request.err;
         a->err.status = a->status = HF_ECONFLICT;
-        return give_up(a, now_us);
+        return hf__claim_give_up(a, now_us);
     default:
-        return on_refused(a, now_us);
+        return hf__claim_on_refused(a, now_us);
     }
 }
 
 /* After a failed confirmation, the name's next attempt leads to another one. A record for which there was no time is
  * left to the renewer only after the confirmation, so that the two do not compete for a connection. */
-static int on_job_reply(hf__acquire *a, int64_t now_us)
+static int hf__job_steps_on_reply(hf__acquire *a, int64_t now_us)
 {
     if (a->job.record != NULL) {
         a->job.record = hf__job_record_on_reply(a->job.record, &a->request);
-        return a->job.record != NULL ? HF__NEXT_SEND : continue_job(a, now_us);
+        return a->job.record != NULL ? HF__NEXT_SEND : hf__job_steps_continue(a, now_us);
     }
     if (!hf__job_acquire_confirmed(&a->job, &a->request, now_us))
-        return a->request.status < 0 ? on_failed(a, now_us) : on_period_lost(a, now_us);
+        return a->request.status < 0 ? hf__claim_on_failed(a, now_us) : on_period_lost(a, now_us);
     if (a->lock->client->closed)
-        return on_closed(a, now_us);
-    hf__job_acquire_record(&a->job, &a->request, request_deadline(a, now_us), true);
-    return activate(a, &a->job.verdict, now_us);
+        return hf__claim_on_closed(a, now_us);
+    hf__job_acquire_record(&a->job, &a->request, hf__claim_request_deadline(a, now_us), true);
+    return hf__claim_activate(a, &a->job.verdict, now_us);
 }
 
 /* A handle-owned lock has one claim at a time. Further acquires wait here and send nothing to the store. */
@@ -732,7 +734,7 @@ static int wait_in_handle_queue(hf__acquire *a, int64_t now_us)
     return wait_until(a, HF_NEVER_US, HF__PHASE_HANDLE_QUEUE);
 }
 
-static int enter(hf__acquire *a, int64_t now_us)
+static int hf__claim_enter(hf__acquire *a, int64_t now_us)
 {
     hf_lock        *lock = a->lock;
     hf__thread     *thread;
@@ -742,7 +744,7 @@ static int enter(hf__acquire *a, int64_t now_us)
         lock->cancel_next = false;
         a->cancelled = true;
     }
-    if (is_cancelled(a))
+    if (hf__claim_is_cancelled(a))
         return finish(a, hf__fail(&a->err, HF_CANCELLED, "the wait was cancelled"));
     if (a->by_handle) {
         count_wait(a);
@@ -781,7 +783,7 @@ int hf__acquire_begin(hf__acquire *a, hf_lock *lock, int64_t wait_ms, bool by_ha
         client->stats.waiting++;
         DL_APPEND(lock->acquires, a);
         DL_APPEND2(client->acquires, a, client_prev, client_next);
-        next = enter(a, a->begun_us);
+        next = hf__claim_enter(a, a->begun_us);
     }
     hf__client_unlock(client);
     return next;
@@ -792,7 +794,7 @@ void hf__acquire_refresh(hf__acquire *a)
     hf__client_lock(a->lock->client);
     if (a->phase == HF__PHASE_ATTEMPT) {
         a->lock->client->stats.attempts--; /* the request that this replaces was never begun */
-        send_attempt(a, hf__now_us());
+        hf__claim_send_attempt(a, hf__now_us());
     }
     hf__client_unlock(a->lock->client);
 }
@@ -844,7 +846,7 @@ static int check_undo(hf__acquire *a, int next)
             break;
         a->request.status = HF_EUNREACHABLE;
         hf__client_lock(client);
-        next = on_undo_reply(a, now_us);
+        next = hf__claim_on_undo_reply(a, now_us);
         hf__client_unlock(client);
     }
     return next;
@@ -865,9 +867,9 @@ int hf__acquire_on_reply(hf__acquire *a)
     hf__client_lock(client);
     hf__window_leave(client, &a->entry, a->request.status == HF_OK, now_us);
     if (a->phase == HF__PHASE_UNDO)
-        next = on_undo_reply(a, now_us);
+        next = hf__claim_on_undo_reply(a, now_us);
     else if (a->phase == HF__PHASE_JOB)
-        next = on_job_reply(a, now_us);
+        next = hf__job_steps_on_reply(a, now_us);
     else
         next = on_attempt_reply(a, now_us);
     muted = a->waiter.muted;
@@ -887,10 +889,10 @@ static int end_wait(hf__acquire *a, int64_t now_us)
     if (a->phase == HF__PHASE_LOCAL_QUEUE && a->status == HF_BUSY && !hf__local_queue_load_status(a) &&
         now_us < a->budget_us)
         return first_attempt(a, now_us);
-    return give_up(a, now_us);
+    return hf__claim_give_up(a, now_us);
 }
 
-static int resume(hf__acquire *a, int64_t now_us)
+static int hf__claim_resume(hf__acquire *a, int64_t now_us)
 {
     if (a->hand_over == HF__HAND_OVER_SENT)
         return HF__NEXT_SLEEP;
@@ -918,7 +920,7 @@ int hf__acquire_on_wake(hf__acquire *a)
     if (replied)
         a->hand_over = HF__HAND_OVER_NONE;
     else
-        next = resume(a, hf__now_us());
+        next = hf__claim_resume(a, hf__now_us());
     hf__client_unlock(client);
     return replied ? hf__acquire_on_reply(a) : check_undo(a, next);
 }
@@ -941,11 +943,11 @@ static bool prepare_hand_over(hf__acquire *a, int64_t now_us)
 {
     bool asleep = a->phase == HF__PHASE_LOCAL_QUEUE || (a->phase == HF__PHASE_WAIT && a->failures == 0 && a->parked);
 
-    if (!asleep || a->hand_over != HF__HAND_OVER_NONE || is_cancelled(a) || now_us >= a->until_us)
+    if (!asleep || a->hand_over != HF__HAND_OVER_NONE || hf__claim_is_cancelled(a) || now_us >= a->until_us)
         return false;
     if (a->waiter.of_name == NULL && !hf__waiters_add(&a->lock->client->waiters, &a->waiter, &a->held->claim))
         return false;
-    send_attempt(a, now_us);
+    hf__claim_send_attempt(a, now_us);
     a->handed_over = true;
     a->hand_over = HF__HAND_OVER_SENT;
     a->wake_us = HF_NEVER_US; /* the store completes the request by its deadline */
@@ -982,7 +984,7 @@ bool hf__acquire_is_due(const hf__acquire *a, int64_t now_us)
 {
     if (a->hand_over != HF__HAND_OVER_NONE)
         return a->hand_over == HF__HAND_OVER_REPLIED;
-    if (is_cancelled(a) || a->lock->client->closed || now_us >= a->wake_us)
+    if (hf__claim_is_cancelled(a) || a->lock->client->closed || now_us >= a->wake_us)
         return true;
     if (a->phase == HF__PHASE_WINDOW)
         return a->entry.state != HF__WINDOW_WAITING;
