@@ -7,8 +7,8 @@ target_sources(holdfast_objects PRIVATE
   client/schedule.c client/waiters.c client/window.c
   grants/accessors.c grants/forced_claim.c grants/held_grant.c grants/job_entry.c grants/job_record.c
   grants/pending_release.c grants/reentry.c grants/unconfirmed.c
-  machines/acquire.c machines/job_acquire.c machines/job_edit.c machines/patience.c machines/release.c
-  machines/rounds.c machines/wait_status.c
+  machines/acquire.c machines/claim_steps.c machines/job_acquire.c machines/job_edit.c machines/job_steps.c
+  machines/patience.c machines/release.c machines/rounds.c machines/wait_status.c
   drivers/acquire_blocking.c drivers/all.c drivers/detach.c drivers/job_admin.c drivers/job_due.c drivers/job_gaps.c
   drivers/job_history.c drivers/job_hosts.c drivers/job_list.c drivers/job_state.c drivers/job_timeline.c
   drivers/job_trailing.c drivers/latch.c drivers/renewer.c drivers/series.c drivers/survey.c drivers/worker.c

@@ -11,13 +11,7 @@
 #ifndef HF_CORE_ACQUIRE_H
 #define HF_CORE_ACQUIRE_H
 
-#include "core/client/acquire_state.h"
-
-enum hf__acquire_next {
-    HF__NEXT_SEND,  /* begin acquire->request, then call hf__acquire_on_reply() */
-    HF__NEXT_SLEEP, /* sleep until acquire->wake_us or wake(), then call hf__acquire_on_wake() */
-    HF__NEXT_DONE,  /* acquire->status is final */
-};
+#include "core/machines/claim_steps.h"
 
 /* The three steps. Each returns an enum hf__acquire_next. With `by_handle` the handle owns the grant, whatever its
  * options say. `bounds` may be NULL. */
@@ -41,8 +35,5 @@ void hf__acquire_cancel(hf__acquire *acquire);
 
 /* Under the mutex. The same for each acquire of the client whose stop is requested. */
 void hf__acquires_notice_stops(hf_client *client);
-
-/* Whether the bounds cancel their acquire. */
-bool hf__bounds_cancel(const hf__bounds *bounds);
 
 #endif

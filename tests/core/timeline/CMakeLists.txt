@@ -49,7 +49,7 @@ function(timeline_mutant name rule source)
 endfunction()
 
 timeline_mutant(
-  counter-read-after-the-attempt liveness core/machines/acquire.c
+  counter-read-after-the-attempt liveness core/machines/claim_steps.c
   OLD "    a->seen = a->waiter.count;" NEW ""
   OLD2 "    count_failures(a, 0);" NEW2 "    count_failures(a, 0), a->seen = a->waiter.count;")
 timeline_mutant(no-post-on-a-fresh-watch liveness stores/memory/memory.c
@@ -64,7 +64,7 @@ timeline_mutant(deadline-counted-from-the-answer deadline core/grants/held_grant
 timeline_mutant(release-without-a-tombstone orphan stores/memory/operations.c
                 OLD "request->unanswered && !add_tombstone(table, request)"
                 NEW "false && !add_tombstone(table, request)")
-timeline_mutant(failed-attempt-is-forgotten orphan core/machines/acquire.c
+timeline_mutant(failed-attempt-is-forgotten orphan core/machines/claim_steps.c
                 OLD "    if (!a->needs_undo)" NEW "    if (true)")
 timeline_mutant(renewal-shortens-the-lease deadline stores/memory/operations.c
                 OLD "    return HF_RENEWAL_RENEWED" NEW "    row->expires_us -= 300000; return HF_RENEWAL_RENEWED")
