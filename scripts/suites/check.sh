@@ -48,6 +48,12 @@ check_prometheus() {
     all_of_pytest tests/cli/monitor/run "$build" prometheus
 }
 
+# The alerts and counts of a service in each language, through a hot lock, a freeze, a killed agent and an outage.
+check_services() {
+    need tools spring tests wheel
+    all_of_pytest tests/cli/monitor/run "$build" services
+}
+
 # The guards' schema beside Debezium, Drizzle and Prisma.
 check_schema_tools() {
     need tests

@@ -2,37 +2,17 @@
 """The programs of the Prometheus project read all three outputs, the alert rules and the dashboard's queries."""
 import json
 import pathlib
-import shutil
 import subprocess
 import time
 import urllib.parse
 
 from conftest import CLOSED_ADDRESS, SHORT_LEASE, until
-from harness import reserved_port
-from monitoring import EXAMPLE, HOSTILE, get, queue_up, start_example
-
-for program in ("promtool", "prometheus", "prometheus-node-exporter"):
-    assert shutil.which(program), f"{program} is missing; run scripts/install-packages ci"
+from monitoring import EXAMPLE, HOSTILE, queue_up, start_example
+from scraping import prometheus, serve
 
 
 def promtool(*args, input=None):
     subprocess.run(["promtool", *args], input=input, check=True)
-
-
-def serve(sandbox, ready_path, *argv):
-    """Starts a server on a reserved port, and returns its address."""
-    def is_ready():
-        assert process.poll() is None, f"{argv[0]} has ended"
-        try:
-            return get(f"http://{address}{ready_path}")
-        except OSError:
-            return False
-
-    with reserved_port() as port:
-        address = f"127.0.0.1:{port}"
-        process = sandbox.start_other(*argv, f"--web.listen-address={address}", "--log.level=error", stderr=None)
-        until(is_ready, f"{argv[0]} is ready", 60)
-    return address
 
 
 def write_textfiles(redis):
@@ -55,13 +35,7 @@ def start_prometheus(sandbox):
     exporter = serve(sandbox, "/metrics", "prometheus-node-exporter", "--collector.disable-defaults",
                      "--collector.textfile", "--collector.textfile.directory=metrics")
     targets = [exporter, urllib.parse.urlsplit(start_example(sandbox)).netloc]
-    pathlib.Path(sandbox.path("prometheus.yml")).write_text(json.dumps({
-        "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
-        "rule_files": [str(EXAMPLE / "alerts.yml")],
-        "scrape_configs": [{"job_name": "test", "static_configs": [{"targets": targets}]}]}))
-    address = serve(sandbox, "/-/ready", "prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data")
-    url = f"http://{address}/api/v1/query?query="
-    return lambda expression: json.loads(get(url + urllib.parse.quote(expression)))["data"]["result"]
+    return prometheus(sandbox, {"test": targets}, EXAMPLE / "alerts.yml")
 
 
 def test_rules():
@@ -84,6 +58,7 @@ def test_from_the_locks_to_the_dashboard(redis):
 
     panels = json.loads((EXAMPLE / "dashboard.json").read_text())["panels"]
     expressions = [target["expr"] for panel in panels for target in panel.get("targets", [])]
+    expressions = [expression for expression in expressions if "_agent_" not in expression]  # see test_services.py
     for expression in expressions:
         filled = expression.replace("$store", redis.store).replace("$__rate_interval", "1m")
         until(lambda: any(series["value"][1] != "NaN" for series in query(filled)), f"{filled} has a value")
