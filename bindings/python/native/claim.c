@@ -201,7 +201,7 @@ static PyObject *claim_acquire(Claim *self, PyObject *args)
     if (!PyArg_ParseTuple(args, "Lp", &wait_ms, &on_main_thread))
         return NULL;
     if (on_main_thread)
-        status = wait_for_lock(&self->lock, self->set, wait_ms, &self->client->granted_ms, &err);
+        status = wait_for_lock(&self->lock, self->set, wait_ms, &self->client->first, &err);
     else
         WITHOUT_GIL(status = hf_acquire(self->lock, wait_ms, NULL, &err));
     set_held(self, status == HF_OK);

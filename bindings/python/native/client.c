@@ -5,6 +5,7 @@
 #include <utlist.h>
 
 #include "call.h"
+#include "figures.h"
 #include "object.h"
 #include "status.h"
 #include "system.h"
@@ -239,35 +240,6 @@ static PyObject *client_break_lock(Client *self, PyObject *args)
     return status == HF_OK ? PyLong_FromLongLong(removed) : status_result(status, &err);
 }
 
-/* The caller frees *text, even after a failure. The text may grow between two calls of hf_metrics(). */
-static int format_metrics(hf_client *client, char **text)
-{
-    int64_t size = 0, length;
-
-    while ((length = hf_metrics(client, *text, (size_t)size)) >= size) {
-        size = 2 * length + 1;
-        free(*text);
-        if ((*text = malloc((size_t)size)) == NULL)
-            return HF_EEXHAUSTED;
-    }
-    return length < 0 ? (int)length : HF_OK;
-}
-
-static PyObject *client_metrics(Client *self, PyObject *Py_UNUSED(args))
-{
-    int       status = connection_enter(&self->conn);
-    char     *text = NULL;
-    PyObject *result;
-
-    if (status != HF_OK)
-        return status_result(status, NULL);
-    status = format_metrics(self->conn.client, &text);
-    connection_leave(&self->conn);
-    result = status == HF_OK ? PyUnicode_FromString(text) : status_result(status, NULL);
-    free(text);
-    return result;
-}
-
 static PyObject *start_latch(Client *self, const char **names, size_t count, const hf_latch_options *options,
                              int64_t wait_ms)
 {
@@ -310,7 +282,7 @@ static PyMethodDef methods[] = {
     {"fileno", (PyCFunction)client_fileno, METH_NOARGS},   {"dispatch", (PyCFunction)client_dispatch, METH_NOARGS},
     {"holder", (PyCFunction)client_holder, METH_VARARGS},  {"grants", (PyCFunction)client_grants, METH_VARARGS},
     {"records", (PyCFunction)client_records, METH_NOARGS}, {"break_lock", (PyCFunction)client_break_lock, METH_VARARGS},
-    {"metrics", (PyCFunction)client_metrics, METH_NOARGS}, {"start_wait", (PyCFunction)client_start_wait, METH_VARARGS},
+    {"figures", (PyCFunction)client_figures, METH_NOARGS}, {"start_wait", (PyCFunction)client_start_wait, METH_VARARGS},
     {"taken", (PyCFunction)client_taken, METH_VARARGS},    {NULL},
 };
 

@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 
 #include "connection.h"
+#include "wait.h"
 
 /* A non-blocking call. */
 typedef struct operation {
@@ -22,7 +23,7 @@ typedef struct operation {
 typedef struct Client {
     PyObject        base;
     connection      conn;
-    int64_t         granted_ms; /* see wait_for_lock(); only the main thread uses it */
+    first_attempts  first;
     pthread_mutex_t dispatching;
     pthread_mutex_t mutex; /* guards the fields below; taken after `dispatching` */
     operation      *finished;

@@ -106,29 +106,36 @@ static int acquire_in_helper(hf_lock **lock, lock_set *set, int64_t wait_ms, hf_
     return helper_finish(h, err);
 }
 
-static int attempt_then_wait(hf_lock **lock, lock_set *set, int64_t wait_ms, hf_error *err)
+static int attempt_then_wait(hf_lock **lock, lock_set *set, int64_t wait_ms, first_attempts *first, hf_error *err)
 {
     int64_t begun_ms = steady_ms();
     int     status;
+    bool    goes_on;
 
+    first->is_undecided = wait_ms != HF_NOWAIT;
     WITHOUT_GIL(status = hf_acquire(*lock, HF_NOWAIT, NULL, err));
-    if (wait_ms == HF_NOWAIT || (status != HF_BUSY && status != HF_EUNREACHABLE && status != HF_ENOQUORUM))
-        return status;
-    if (wait_ms != HF_FOREVER)
+    goes_on = wait_ms != HF_NOWAIT && (status == HF_BUSY || status == HF_EUNREACHABLE || status == HF_ENOQUORUM);
+    if (goes_on && wait_ms != HF_FOREVER) {
         wait_ms -= steady_ms() - begun_ms - 1; /* rounded so that the wait is never too short */
-    if (wait_ms <= 0 || PyErr_CheckSignals() != 0)
+        goes_on = wait_ms > 0;
+    }
+    if (goes_on)
+        atomic_fetch_add(status == HF_BUSY ? &first->busy : &first->failed, 1);
+    first->is_undecided = false;
+    if (!goes_on || PyErr_CheckSignals() != 0)
         return status;
     return acquire_in_helper(lock, set, wait_ms, err);
 }
 
-int wait_for_lock(hf_lock **lock, lock_set *set, int64_t wait_ms, int64_t *granted_ms, hf_error *err)
+int wait_for_lock(hf_lock **lock, lock_set *set, int64_t wait_ms, first_attempts *first, hf_error *err)
 {
     /* A failed attempt would leave a member taken for its min_hold, and the wait would begin behind that. */
     bool may_attempt = set == NULL || !set->has_min_hold;
-    bool direct = wait_ms == HF_NOWAIT || (may_attempt && steady_ms() - *granted_ms < RESPONSIVE_MS);
-    int  status = direct ? attempt_then_wait(lock, set, wait_ms, err) : acquire_in_helper(lock, set, wait_ms, err);
+    bool direct = wait_ms == HF_NOWAIT || (may_attempt && steady_ms() - first->granted_ms < RESPONSIVE_MS);
+    int  status =
+        direct ? attempt_then_wait(lock, set, wait_ms, first, err) : acquire_in_helper(lock, set, wait_ms, err);
 
     if (status == HF_OK)
-        *granted_ms = steady_ms();
+        first->granted_ms = steady_ms();
     return status;
 }

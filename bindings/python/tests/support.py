@@ -3,6 +3,7 @@ import asyncio
 import functools
 import os
 import re
+from collections import Counter
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
@@ -51,6 +52,17 @@ def in_loop(test):
 
 def waiting(store):
     return int(re.search(r"^holdfast_client_waiting (\d+)", store.metrics(), re.M)[1])
+
+
+def figure(source, name, **labels):
+    """`source` is a store, or the module holdfast."""
+    return source.metrics().value(f"holdfast_client_{name}", **labels)
+
+
+def by_label(source, name):
+    """Return the series of a family with one label, except those that are 0."""
+    (family,) = [family for family in source.metrics().families if family.name == f"holdfast_client_{name}"]
+    return +Counter({label: sample.value for sample in family.samples for label in sample.labels.values()})
 
 
 def is_free(store, name):

@@ -36,7 +36,7 @@ with store.fair("f") as lock:
         waiter.kill()
     while "holdfast_client_waiting 0" not in store.metrics():
         green.sleep(0.01)
-assert lock.acquire(False)
+assert lock.acquire(False) and holdfast.metrics().value("holdfast_client_prefix_waits_total", prefix="f") == 4
 
 with store.once("job", force=True):
     forced = green.spawn(store.once("job", force=True)(lambda: "again"))

@@ -60,7 +60,7 @@ def test_the_job_inherits_nothing_from_python(name):
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=EXAMPLE_IDS)
 def test_example_of_the_manual(example, redis_url):
-    for library in "sqlalchemy", "aiosqlite":
+    for library in "sqlalchemy", "aiosqlite", "prometheus_client":
         if library in example:
             pytest.importorskip(library)
     if "def test_" in example:

@@ -12,6 +12,7 @@ import pytest
 import holdfast
 from databases import Bank, only, scratch, silence
 from harness import Connection, Relay
+from support import by_label
 
 
 @pytest.mark.parametrize("local_url", [None, "memory:"])
@@ -82,7 +83,7 @@ def test_a_lost_reply_leaves_the_commit_in_doubt(bank, local, name):
         with pytest.raises(Exception) as caught, holdfast.once_in(far.db, name, lock=local.lock(name)):
             far.run("UPDATE account SET balance = 5")
     assert holdfast.is_in_doubt(caught.value) and not isinstance(caught.value, holdfast.Error)
-    assert bank.balance == 5
+    assert bank.balance == 5 and by_label(local, "transactions") == {"unknown": 1}
 
 
 @only("psycopg-plain", "psycopg-django", "psycopg2-session")

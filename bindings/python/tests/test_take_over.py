@@ -2,6 +2,7 @@
 """The forms that only Python has end the transaction of a silent holder too."""
 
 import asyncio
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
@@ -13,7 +14,7 @@ import async_databases
 import holdfast
 from async_databases import DEPOSIT, begun, opened, run, through
 from databases import Bank, connect, only, scratch
-from support import PATIENCE, in_loop, until, variants
+from support import PATIENCE, figure, in_loop, until, variants
 
 ENDED = "it may have ended this transaction"
 
@@ -30,19 +31,20 @@ def behind_a_silent_holder(usual, local, name, form=lambda db, lock: lock.transa
         yield bank
         with pytest.raises(Exception, match=ENDED):
             transaction.__exit__(None, None, None)
-        assert bank.balance == 1
+        assert bank.balance == 1 and figure(local, "take_overs_total") == 1
 
 
 @only("psycopg-plain", "psycopg2-plain", "pymysql-session")
-def test_a_periodic_job_in_the_database(bank, local, name):
+def test_a_periodic_job_in_the_database(bank, local, name, caplog):
     def job(db, lock):
-        return holdfast.once_in(db, name, every="360d", lock=lock, within=PATIENCE)
+        return holdfast.once_in(db, "job", every="360d", lock=lock, within=PATIENCE)
 
     with behind_a_silent_holder(bank, local, name, job) as later, job(later.db, local.lock(name)):
         later.deposit()
+    assert f"in the wait for {name!r}" in caplog.text
 
 
-@only("pymysql-session", "mysqldb-django")
+@only("pymysql-session", "mysqldb-django", "psycopg2-session")
 def test_a_join_keeps_its_earlier_writes(bank, local, name, caplog):
     with behind_a_silent_holder(bank, local, name) as later:
         later.outside("CREATE TABLE visit(id INT)")
@@ -51,7 +53,7 @@ def test_a_join_keeps_its_earlier_writes(bank, local, name, caplog):
             local.all(name, name + "b").join(later.db, within=PATIENCE)
             later.deposit()
         assert later.outside("SELECT count(*) FROM visit") == 1
-        assert "take-over has ended connection" in caplog.text
+        assert re.search(f"take-over has ended .*, in the wait for '{name}", caplog.text)
 
 
 @through("asyncpg-plain", "asyncmy-plain", "aiomysql-session")
@@ -101,7 +103,9 @@ def behind_a_transaction_lock(usual, name, silence_s=1):
         silent.db.commit()  # on MySQL, the waiters for a new name would deadlock
         holdfast.lock_in(silent.db, name)
         silent.run("UPDATE account SET balance = 100000")
+        before = figure(holdfast, "take_overs_total")
         yield bank
+        until(lambda: figure(holdfast, "take_overs_total") == before + 1)
         with pytest.raises(silent.db.OperationalError):
             silent.db.commit()
 
@@ -114,7 +118,7 @@ def test_a_waiter_ends_a_silent_holder_long_before_its_timeout(bank, name, caplo
         holdfast.lock_in(later.db, name, name + "b", within=3600, connect=second)
         later.deposit()
     assert later.balance == 1
-    until(lambda: bank.dialect != "mysql" or "take-over has ended connection" in caplog.text)
+    until(lambda: re.search(f"take-over has ended .*, in the wait for '{name}", caplog.text))
 
 
 @through(*variants("aiomysql-session", "asyncmy-plain", "aiomysql-plain", "asyncpg-plain"))

@@ -13,6 +13,7 @@ These docstrings are the reference. The guide is docs/guide/python.md in Holdfas
 - `once()` and `once_in()` do work once, with a mark in the store or in your own database. `wait()` waits for the work
   of `once()`.
 - `Store` opens a store by its URL, and inspects or breaks its locks.
+- `metrics()` returns this process's figures, which the module `holdfast.prometheus` gives to prometheus_client.
 - `PerCall` states the rules of decorators.
 - `Error` is the base of the exceptions, and says which of them are worth a retry. `is_in_doubt()` recognises a
   commit whose outcome is unknown.
@@ -129,6 +130,8 @@ from ._job import Job
 from ._lock import Lock
 from ._lock_in import lock_in, lock_in_async
 from ._loss import LostEvent
+from ._metrics.families import MetricFamily, Metrics, MetricSample
+from ._metrics.process import metrics as metrics  # not in __all__, where it would hide a program's own
 from ._once import Once
 from ._once_in import DatabaseJob, once_in
 from ._options import Seconds
@@ -195,6 +198,9 @@ __all__ = [
     "LockLost",
     "LockState",
     "LostEvent",
+    "MetricFamily",
+    "MetricSample",
+    "Metrics",
     "Mismatch",
     "MultiLock",
     "NotHeld",

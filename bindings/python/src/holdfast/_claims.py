@@ -11,6 +11,8 @@ from functools import partial
 
 from . import _aio, _green, _share
 from ._errors import Closed, Error, LockLost, Unreachable
+from ._metrics.meter import Meter
+from ._metrics.process import this_process
 from ._native import Claim
 from ._options import decode_name
 
@@ -92,11 +94,11 @@ def lost_error(name: str) -> LockLost:
     return LockLost(f"the lock {name!r} was lost before its release; another holder may have run at the same time")
 
 
-def raise_unless_committed(error: Error, committed: bool) -> None:
+def raise_unless_committed(error: Error, committed: bool, meter: Meter) -> None:
     """An exception after the commit would invite a repeat of the work."""
     if not committed:
         raise error
-    log.warning("the guarded transaction has committed, but: %s", error)
+    meter.log.warning("the guarded transaction has committed, but: %s", error)
 
 
 def _rank(error: BaseException) -> int:
@@ -112,4 +114,5 @@ def _raise_worst(failures: _Failures, result: bytes | None) -> None:
             raise lost_error(decode_name(claim.name))
         if not isinstance(error, Unreachable) or result is not None:
             raise error
-        log.warning("the release of %r is retried in the background: %s", decode_name(claim.name), error)
+        text = "the release of %r is retried in the background: %s"
+        this_process().without_store.log.warning(text, decode_name(claim.name), error)

@@ -9,11 +9,14 @@ import sys
 import threading
 import warnings
 from collections.abc import Callable
+from contextlib import AbstractContextManager, nullcontext
 from weakref import WeakSet
 
 from . import _aio, _green, _records, _system
 from ._claims import log
 from ._errors import Closed, Error, Unreachable
+from ._metrics.meter import Meter
+from ._metrics.process import this_process
 from ._native import Client, read_store_file, signal_loss
 from ._options import FOREVER, Deadline
 
@@ -34,6 +37,7 @@ class Connection:
         self._client: Client | None = None
         self._mutexes: dict[int, threading.RLock] = {}  # by process, because fork() may copy a locked one
         self._failure: Error | None = None  # of the latest open that failed
+        self._meter: Meter | None = None
 
     def __reduce__(self) -> tuple[object, ...]:
         if self.is_private():
@@ -55,28 +59,37 @@ class Connection:
     def client(self) -> Client:
         return self.current() or self._open_once(self._failure)
 
-    def open(self, wait_ms: int) -> int:
-        """Connect within a wait, and return the rest of the wait."""
+    def meter(self) -> Meter:
+        if self._meter is None or self._meter.pid != os.getpid():
+            self._meter = this_process().meter_of(self)
+        return self._meter
+
+    def open(self, wait_ms: int, name: bytes | None = None) -> int:
+        """Connect within a wait, and return the rest of the wait. An acquire passes its name, for the metrics."""
         if self.current():
             return wait_ms
         deadline = Deadline(wait_ms)
-        while not self.current():
-            try:
-                self.client()
-            except Unreachable as error:
-                _green.sleep(_pause_after(error, deadline))
+        with self._counting(name):
+            while not self.current():
+                try:
+                    self.client()
+                except Unreachable as error:
+                    _green.sleep(_pause_after(error, deadline))
         return deadline.left_ms()
 
-    async def open_async(self, wait_ms: int) -> int:
+    async def open_async(self, wait_ms: int, name: bytes | None = None) -> int:
         import asyncio
 
         _aio.require_loop()
+        if self.current():
+            return wait_ms
         deadline = Deadline(wait_ms)
-        while not self.current():
-            try:
-                await asyncio.to_thread(self._open_once, self._failure)
-            except Unreachable as error:
-                await _aio.sleep(_pause_after(error, deadline))
+        with self._counting(name):
+            while not self.current():
+                try:
+                    await asyncio.to_thread(self._open_once, self._failure)
+                except Unreachable as error:
+                    await _aio.sleep(_pause_after(error, deadline))
         return deadline.left_ms()
 
     def close(self) -> None:
@@ -85,11 +98,15 @@ class Connection:
             if client := self.current():
                 try:
                     _records.finish(client)
+                    self.meter().drop_client()
                 finally:
                     _close(client)
 
     def mutex(self) -> threading.RLock:
         return self._mutexes.setdefault(os.getpid(), threading.RLock())
+
+    def _counting(self, name: bytes | None) -> AbstractContextManager[None]:
+        return nullcontext() if name is None else self.meter().opening(name)
 
     def _open_once(self, earlier_failure: Error | None) -> Client:
         """Open the client. Callers that arrive meanwhile share the outcome, so that their timeouts do not add up."""
@@ -102,6 +119,8 @@ class Connection:
                 return self.current() or self._open()
             except Error as error:
                 self._failure = copy.copy(error)
+                if isinstance(error, Unreachable):
+                    self.meter().count("request_errors")
                 raise
 
     def _open(self) -> Client:
@@ -114,7 +133,7 @@ class Connection:
         # A child must open the same store, even with another environment or working directory.
         _, separator, parameters = (url or "").partition("?")
         self._url = self.shown_url + separator + parameters if self.shown_url.startswith("sqlite:") else url
-        self._client = client
+        self.meter().client = self._client = client
         _close_with_worker(self)
         return client
 

@@ -29,6 +29,12 @@ def unregister(grant: Grant) -> None:
     _buckets[hash(grant.targets[0][1].name) % len(_buckets)].discard(ref(grant))
 
 
+def grants_of(connection: Connection, name: bytes) -> list[Grant]:
+    """Return the grants of a name that were acquired through this connection."""
+    grants = [grant for entry in _buckets[hash(name) % len(_buckets)].copy() if (grant := entry())]
+    return [grant for grant in grants if grant.targets[0][0] is connection and grant.targets[0][1].name == name]
+
+
 def readers(connection: Connection, spec: Spec) -> list[Grant]:
     """Return this process's grants of a read lock."""
     grants = [grant for entry in _buckets[hash(spec.name) % len(_buckets)].copy() if (grant := entry())]

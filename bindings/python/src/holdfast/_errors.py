@@ -44,6 +44,7 @@ class Error(Exception):
     """
 
     holder: Holder | None = None
+    _is_counted = False  # in the metrics of transactions
 
 
 class Busy(Error, TimeoutError):

@@ -31,6 +31,7 @@ class Grant:
         "job",
         "joins",
         "loans",
+        "logs_loss",
         "owner",
         "parts",
         "pinned",
@@ -52,6 +53,7 @@ class Grant:
         self.callbacks: list[object] = []  # the on_lost functions of the watches
         self.parts: Sequence[Grant] = ()  # of `all`: the same claims, as the members' grants
         self.is_part = False
+        self.logs_loss = True  # False if a transaction logs the loss instead, or if this program has broken the lock
 
     def is_held(self) -> bool:
         """False once the grant is detached, and in a forked child."""
@@ -59,6 +61,13 @@ class Grant:
 
     def is_lost(self) -> bool:
         return any(claim.lost for claim in self.claims)
+
+    def log_loss(self, error: Exception) -> None:
+        """A program may let a fixed lease or a token run out on purpose."""
+        may_run_out = any(spec.lease_ms or spec.kind == "token" for _, spec in self.targets)
+        connection = self.targets[0][0]
+        if all(grant.logs_loss for grant in (self, *self.parts)) and not may_run_out and not connection.closed:
+            connection.meter().log.warning("%s", error)
 
     def sightings(self) -> int:
         """Return a number that rises each time the application learns of a loss from `lost`."""

@@ -16,6 +16,7 @@ from ._guards.mark import Mark
 from ._guards.resources import Stamped
 from ._lock import Lock
 from ._loss import LostEvent
+from ._metrics.meter import Meter
 from ._native import RESULT_MAX, Claim
 from ._options import Deadline, now_ms
 
@@ -133,6 +134,9 @@ class Job(_result.Outcome, Stamped):
     def _connection(self) -> Connection:
         return self._lock._resolve()[0][0]
 
+    def _meter(self) -> Meter:
+        return self._lock._meter()
+
     def _companion_to_check(self) -> bytes | None:
         """Return the name of the mark without which the result that was found counts as cut."""
         if self.done_by is None or len(self._stored or b"") < RESULT_MAX:
@@ -173,7 +177,7 @@ class Job(_result.Outcome, Stamped):
     def _forget(self) -> None:
         """Remove the job's mark, for `force`. The acquire that follows gets the rest of the wait."""
         connection, spec = self._lock._resolve()[0]
-        deadline = Deadline(connection.open(self._lock._wait_ms))
+        deadline = Deadline(connection.open(self._lock._wait_ms, spec.name))
         client = connection.client()
         claim = Claim(client, spec)
         _call.finish(call := claim.start_force(deadline.left_ms()), client)
@@ -182,7 +186,7 @@ class Job(_result.Outcome, Stamped):
 
     async def _forget_async(self) -> None:
         connection, spec = self._lock._resolve()[0]
-        deadline = Deadline(await connection.open_async(self._lock._wait_ms))
+        deadline = Deadline(await connection.open_async(self._lock._wait_ms, spec.name))
         client = connection.client()
         claim = Claim(client, spec)
         await _call.finish_async(call := claim.start_force(deadline.left_ms()), client)

@@ -6,12 +6,14 @@ from __future__ import annotations
 from collections.abc import Coroutine, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
-from . import _aio, _claims
+from . import _aio
 from ._caller import Caller, current_job, runner
 from ._errors import Busy, BusyDeadlock, Error
 from ._grants import Address, Grant
 from ._guards.flow import Flow
+from ._guards.outcomes import count_refusal
 from ._guards.waits import DEFAULT_WAIT_MS, waits_of
+from ._metrics.meter import Meter
 from ._options import FOREVER, Seconds, timeout_ms
 
 if TYPE_CHECKING:
@@ -26,6 +28,7 @@ class Joinable(Protocol):
 
     @property
     def name(self) -> str: ...
+    def _meter(self) -> Meter: ...
     def _only(self, targets: Sequence[Address]) -> Joinable: ...
     def _own(self, current: object) -> Grant | None: ...
     def _held_by(self, current: object) -> Grant | None: ...
@@ -105,13 +108,15 @@ class Hold:
 
     async def _leave(self, grant: Grant, awaited: bool) -> None:
         """Release the level. A loss is only logged, because it does not change the outcome of the transaction."""
+        if grant.depth <= 1:
+            grant.logs_loss = False
         try:
             if awaited:
                 await self.lock._exit_async(grant, None)
             else:
                 self.lock._exit(grant, None)
         except Error as error:
-            _claims.log.warning("at the end of a transaction: %s", error)
+            self.lock._meter().log.warning("at the end of a transaction: %s", error)
 
 
 def start(
@@ -119,7 +124,7 @@ def start(
 ) -> Coroutine[Any, Any, Any]:
     """Return the coroutine of a join. This is a plain function, so that it sees the calling task."""
     caller = Caller().register()
-    flow = Flow(caller, db, refresh, waits_of(timeout, within, DEFAULT_WAIT_MS), awaited)
+    flow = Flow(caller, lock._meter(), db, refresh, waits_of(timeout, within, DEFAULT_WAIT_MS), awaited)
     wait_ms = timeout_ms(timeout, DEFAULT_WAIT_MS if lock._wait_ms == FOREVER and within is None else lock._wait_ms)
     return _join(lock, flow, caller, wait_ms, awaited)
 
@@ -176,16 +181,18 @@ async def _join(lock: Joinable, flow: Flow, caller: Caller, wait_ms: int, awaite
             await _take(new, caller, flow.limit(wait_ms), awaited)
     except GeneratorExit:
         raise  # a coroutine that is being collected cannot await
-    except BaseException:
+    except BaseException as error:
         await _drop(new, awaited)
+        count_refusal(flow.meter, error)
         await flow.cancel_join()
         raise
     try:
         await _guard(flow, lock, stamps, new, awaited)
     except GeneratorExit:
         raise
-    except BaseException:
+    except BaseException as error:
         await _drop(new, awaited)
+        count_refusal(flow.meter, error)
         raise
     return new.lock if new else joined
 

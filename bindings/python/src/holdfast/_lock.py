@@ -28,6 +28,7 @@ from ._guards.resources import Stamped
 from ._guards.scopes import Guarded
 from ._guards.waits import waits_of
 from ._loss import LostEvent, Watch
+from ._metrics.meter import Meter
 from ._native import Claim
 from ._options import FOREVER, Seconds, Spec, decode_name, duration_ms, timeout_ms
 from ._transaction import Refresh, Transaction
@@ -270,8 +271,10 @@ class Lock(Stamped):
         current = runner()
         own = self._own(current)
         journal.append(_level(own))
-        claims = self._leave(own) if own else None
-        self._release(self._leave_any(current) if claims is None else claims)
+        if own and (claims := self._leave(own)) is not None:
+            self._release(own, claims)
+        else:
+            self._release(*self._leave_any(current))
 
     # The next two are plain functions, so that they see the calling task and not one that wait_for() creates.
 
@@ -297,7 +300,7 @@ class Lock(Stamped):
 
         async def release() -> None:
             _aio.require_loop()
-            await self._release_async(self._leave_any(current))
+            await self._release_async(*self._leave_any(current))
 
         return release()
 
@@ -474,6 +477,9 @@ class Lock(Stamped):
 
     # As a form of transaction
 
+    def _meter(self) -> Meter:
+        return self._targets[0][0].resolve().meter()
+
     def _check(self, function: Any) -> None:
         warn_of_template(function, self.name)
 
@@ -506,7 +512,7 @@ class Lock(Stamped):
                     yield value
                 committed = True
         except Error as error:
-            _claims.raise_unless_committed(error, committed)
+            _claims.raise_unless_committed(error, committed, flow.meter)
 
     @asynccontextmanager
     async def _around_transaction_async(self, flow: Flow) -> AsyncIterator[tuple[Self, list[str]]]:
@@ -534,7 +540,7 @@ class Lock(Stamped):
                 yield self, [claim.stamp for claim in grant.claims]
                 committed = True
         except Error as error:
-            _claims.raise_unless_committed(error, committed)
+            _claims.raise_unless_committed(error, committed, flow.meter)
 
     def _only(self, targets: Sequence[Address]) -> Lock:
         """Return a lock that has only these of this lock's targets."""
@@ -601,6 +607,7 @@ class Lock(Stamped):
         grant.depth += 1
         if block:
             self._blocks.append(block)
+        grant.targets[0][0].meter().count("acquires", "reentered")
         return grant
 
     def _acquire(self, caller: Caller, journal: Journal, wait_ms: int, pin: bool, joining: bool = False) -> Grant:
@@ -609,8 +616,8 @@ class Lock(Stamped):
         self._note_contender(caller)
         if self._reentrant and (grant := self._reenter(caller, journal, pin, _loss.in_new_thread)):
             return grant
-        for connection, _ in targets:
-            wait_ms = connection.open(wait_ms)
+        for connection, spec in targets:
+            wait_ms = connection.open(wait_ms, spec.name)
         is_futile = _deadlock.is_futile(caller, targets, wait_ms, joining)
         if wait_ms == FOREVER and not (joining and is_futile):
             _deadlock.check(caller, targets, awaits=False, signal=self._grants if pin else None)
@@ -630,8 +637,8 @@ class Lock(Stamped):
     async def _acquire_async(self, caller: Caller, wait_ms: int, pin: bool, joining: bool = False) -> Grant:
         targets = self._resolve()
         self._note_contender(caller)
-        for connection, _ in targets:
-            wait_ms = await connection.open_async(wait_ms)
+        for connection, spec in targets:
+            wait_ms = await connection.open_async(wait_ms, spec.name)
         if self._reentrant and (grant := self._reenter(caller, [], pin, _loss.in_this_loop)):
             return grant
         is_futile = _deadlock.is_futile(caller, targets, wait_ms, joining)
@@ -666,10 +673,11 @@ class Lock(Stamped):
             raise _claims.lost_error(self.name)
         return ()
 
-    def _leave_any(self, current: object) -> Sequence[Claim]:
-        while (claims := self._leave(self._found(self._releasable(current)))) is None:
-            pass
-        return claims
+    def _leave_any(self, current: object) -> tuple[Grant, Sequence[Claim]]:
+        while True:
+            grant = self._found(self._releasable(current))
+            if (claims := self._leave(grant)) is not None:
+                return grant, claims
 
     def _leave_exactly(self, grant: Grant | None) -> Sequence[Claim]:
         if grant is None or (claims := self._leave(grant)) is None:
@@ -698,26 +706,33 @@ class Lock(Stamped):
             self._remove(grant)
             _claims.undo(grant.claims)
 
-    def _release(self, claims: Sequence[Claim], result: bytes | None = None) -> None:
-        """Release the claims. After detach(), or in a child that was forked meanwhile, there is nothing to release."""
+    def _release(self, grant: Grant | None, claims: Sequence[Claim], result: bytes | None = None) -> None:
+        """Release the claims. After detach(), or in a child that was forked meanwhile, there is nothing to release.
+
+        Pass their grant to have its loss logged.
+        """
         try:
             _claims.release(claims, result)
-        except LockLost:
+        except LockLost as error:
             self._note_loss()
+            if grant:
+                grant.log_loss(error)
             raise
 
-    async def _release_async(self, claims: Sequence[Claim], result: bytes | None = None) -> None:
+    async def _release_async(self, grant: Grant | None, claims: Sequence[Claim], result: bytes | None = None) -> None:
         try:
             await _claims.release_async(claims, result)
-        except LockLost:
+        except LockLost as error:
             self._note_loss()
+            if grant:
+                grant.log_loss(error)
             raise
 
     def _exit(self, grant: Grant | None, error: BaseException | None, result: bytes | None = None) -> None:
         try:
-            self._release(self._leave_exactly(grant), result)
+            self._release(grant if error is None else None, self._leave_exactly(grant), result)
         except Error as failure:
-            _raise_or_log(failure, error)
+            _raise_or_log(failure, error, self._meter())
 
     async def _exit_async(self, grant: Grant | None, error: BaseException | None, result: bytes | None = None) -> None:
         if isinstance(error, GeneratorExit):  # a coroutine that is being collected cannot await
@@ -725,9 +740,9 @@ class Lock(Stamped):
                 self._exit(grant, error)
             return
         try:
-            await self._release_async(self._leave_exactly(grant), result)
+            await self._release_async(grant if error is None else None, self._leave_exactly(grant), result)
         except Error as failure:
-            _raise_or_log(failure, error)
+            _raise_or_log(failure, error, self._meter())
 
     # Grants, from the narrowest view to the widest
 
@@ -847,7 +862,7 @@ class _Entry:
         """If a pool's thread enters for other code, the transaction's generator is the owner, and not that thread."""
         caller = Caller() if self._caller.pooled else self._caller
         grant = self._lock._acquire(caller, journal, self._wait_ms, pin=False)
-        self._block = journal[0][2]
+        self._block, grant.logs_loss = journal[0][2], False
         if self._block:
             self._block.exits.append(None)  # no other exit may take it
         return self._lock._bind(grant) if caller.pooled else self._lock, grant
@@ -857,7 +872,9 @@ class _Entry:
         self._lock._exit(self._lock._close_block(self._block, journal), error)
 
     async def __aenter__(self) -> Grant:
-        return await self._lock._acquire_async(Caller().register(), self._wait_ms, pin=False)
+        grant = await self._lock._acquire_async(Caller().register(), self._wait_ms, pin=False)
+        grant.logs_loss = False
+        return grant
 
     async def __aexit__(self, *exception: Any) -> None:
         await self._lock.__aexit__(*exception)
@@ -882,8 +899,8 @@ def _check_reentry(grant: Grant, inner: Spec) -> None:
             warnings.warn(f"a re-entry keeps the {option} of the outermost acquire; give both the same", stacklevel=5)
 
 
-def _raise_or_log(failure: Error, error_of_block: BaseException | None) -> None:
+def _raise_or_log(failure: Error, error_of_block: BaseException | None, meter: Meter) -> None:
     """A failed release must not replace the exception that ends the block."""
     if error_of_block is None:
         raise failure
-    _claims.log.warning("%s", failure)
+    meter.log.warning("%s", failure)

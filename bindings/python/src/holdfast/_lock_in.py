@@ -17,6 +17,7 @@ from ._guards.databases import is_async
 from ._guards.flow import Flow
 from ._guards.locking import Locking
 from ._guards.waits import DEFAULT_WAIT_MS, waits_of
+from ._metrics.process import this_process
 from ._options import Name, Seconds, encode_name
 
 _NAME_MAX = 1024
@@ -97,7 +98,8 @@ def _prepare(
     if connect is not None and not callable(connect):
         raise TypeError(f"connect= takes a function that opens a connection, not {type(connect).__name__}")
     waits = waits_of(None, DEFAULT_WAIT_MS / 1000 if within is None else within)
-    return Locking(Flow(Caller(), db, refresh, waits, awaited), [_checked(name) for name in names], connect)
+    flow = Flow(Caller(), this_process().without_store, db, refresh, waits, awaited)
+    return Locking(flow, [_checked(name) for name in names], connect)
 
 
 def _checked(name: Name) -> bytes:

@@ -52,7 +52,8 @@ class Client:
     def taken(self, name: bytes, /) -> int:
         """Return the permits of a semaphore that are held."""
     def break_lock(self, name: bytes, /) -> int: ...
-    def metrics(self) -> str: ...
+    def figures(self) -> dict[tuple[str, str], int]:
+        """Return the statistics, or nothing if the client is closed."""
     def start_wait(self, spec: WaitSpec, wait_ms: int, /) -> Call: ...
 
 class Claim:

@@ -22,6 +22,7 @@ from ._guards.scopes import OnceInStore
 from ._guards.waits import waits_of
 from ._job import Job
 from ._lock import Lock, check_lock
+from ._metrics.meter import Meter
 from ._options import Seconds
 from ._transaction import Refresh, Transaction
 
@@ -171,6 +172,9 @@ class _Form:
     def _check(self, function: Any) -> Check | None:
         return self._once._check(function)
 
+    def _meter(self) -> Meter:
+        return (self._lock or self._once._template)._meter()
+
     def _begin(self, flow: Flow) -> AbstractContextManager[Job]:
         """The lock comes first, so that a failed wait for it costs the job no try."""
         attempt = partial(_attempt, Job(self._once._template))
@@ -187,7 +191,9 @@ class _Form:
 
 
 def _scope(job: Job, flow: Flow, stamps: Sequence[str]) -> OnceInStore[Job]:
-    flow.grants += job._lock._grants.snapshot()
+    for grant in job._lock._grants.snapshot():
+        grant.logs_loss = False
+        flow.grants.append(grant)
     return OnceInStore(flow, job, job._mark(), [*stamps, *job._stamps()])
 
 
@@ -201,12 +207,16 @@ def _attempt(job: Job, flow: Flow, _lock: object, stamps: Sequence[str]) -> Iter
         except (GaveUp, Mismatch):  # the store does not know of a try that died after its commit
             if not complete(find_row(flow, job, job._mark())):
                 raise
-        with _scope(job, flow, stamps):
-            yield job
+        try:
+            with _scope(job, flow, stamps):
+                yield job
+        except Exception as error:
+            job._exit(error, patience_ms=0)  # unlike _abandon(), this logs a loss
+            raise
         committed = True
         job._exit(None, patience_ms=0)  # the mark in the database prevents a repeat
     except Error as error:
-        raise_unless_committed(error, committed)
+        raise_unless_committed(error, committed, flow.meter)
     finally:
         job._abandon()
 
@@ -223,12 +233,16 @@ async def _attempt_async(job: Job, flow: Flow, stamps: Sequence[str]) -> AsyncIt
         except (GaveUp, Mismatch):
             if not await find_row(flow, job, job._mark()):
                 raise
-        async with Shielded(_scope(job, flow, stamps)):
-            yield
+        try:
+            async with Shielded(_scope(job, flow, stamps)):
+                yield
+        except Exception as error:
+            await job._exit_async(error, patience_ms=0)
+            raise
         committed = True
         await job._exit_async(None, patience_ms=0)
     except Error as error:
-        raise_unless_committed(error, committed)
+        raise_unless_committed(error, committed, flow.meter)
     finally:
         await job._abandon_async()
 

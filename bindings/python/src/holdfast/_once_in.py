@@ -19,6 +19,8 @@ from ._guards.mark import Mark, Period
 from ._guards.scopes import COMMIT_ADVICE, OnceInDatabase
 from ._guards.waits import DEFAULT_WAIT_MS, waits_of
 from ._lock import Lock, check_lock
+from ._metrics.meter import Meter
+from ._metrics.process import this_process
 from ._native import Claim, Client
 from ._options import (
     DATABASE_KEEP_MAX_MS,
@@ -94,6 +96,9 @@ class _Form:
 
     def _check(self, function: Any) -> Check | None:
         return refuse_template(function, decode_name(self._name), self._request)
+
+    def _meter(self) -> Meter:
+        return self._lock._meter() if self._lock else this_process().without_store
 
     def _period(self, begun_ms: int = 0) -> Period | None:
         if self._calendar is None:
@@ -186,7 +191,7 @@ def once_in(
 ) -> Transaction[DatabaseJob] | PerCall:
     """Return a `Transaction`: a context manager and decorator for work in a database that commits only once.
 
-        with holdfast.once_in(session, "order:1001", commit=True) as job:
+        with holdfast.once_in(session, "order:1001", commit=True, within=10) as job:
             if not job.done:
                 job.result = charge(session)
 

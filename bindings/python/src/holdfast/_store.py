@@ -5,10 +5,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from . import _deadlock
 from ._connection import Connection
 from ._errors import Holder, parse_holder
 from ._factory import Factory
 from ._follow import LockStates
+from ._metrics.families import Metrics, metrics_of
 from ._options import Name, Seconds, duration_ms, encode_name
 
 if TYPE_CHECKING:
@@ -85,11 +87,14 @@ class Store(Factory):
         Waiters stay in the queue. A holder may not notice its loss until its next renewal, so it may still be working
         when the next holder starts.
         """
-        return self._connection.client().break_lock(encode_name(name))
+        client, encoded = self._connection.client(), encode_name(name)
+        for grant in _deadlock.grants_of(self._connection, encoded):
+            grant.logs_loss = False
+        return client.break_lock(encoded)
 
-    def metrics(self) -> str:
-        """Return the counters and histograms of this process's use of the store, as text in the OpenMetrics format."""
-        return self._connection.client().metrics()
+    def metrics(self) -> Metrics:
+        """Return the `Metrics` of this process's use of the store. This sends no request, and does not connect."""
+        return metrics_of(self._connection.meter().read())
 
     def close(self) -> None:
         """Release all locks of this store, and disconnect. Calls that are waiting raise Closed, as do later calls."""

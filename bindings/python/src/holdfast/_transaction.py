@@ -16,7 +16,9 @@ from ._errors import InvalidArgument, NotHeld, SerializationFailure, Stale
 from ._guarded import guarded
 from ._guards.blocking import complete
 from ._guards.flow import Discard, Flow
+from ._guards.outcomes import count_end, count_retry
 from ._guards.waits import Waits
+from ._metrics.meter import Meter
 from ._result import Outcome
 from ._retries import check_retries, pause_after
 
@@ -30,6 +32,7 @@ class Form(Protocol[T_co]):
 
     _stores_result: bool
 
+    def _meter(self) -> Meter: ...
     def _begin(self, flow: Flow) -> AbstractContextManager[T_co]: ...
     def _begin_async(self, flow: Flow) -> AbstractAsyncContextManager[T_co]: ...
     def _check(self, function: Any) -> Check | None:
@@ -82,9 +85,13 @@ class Transaction(Generic[T]):
         self._refuse_retries()
         caller = Caller().register()
         flow = self._flow(caller, awaited=False)
-        block = Block(caller, _Use(self._form._begin(flow), flow))
-        journal.append(block)
-        held: T = block.value.manager.__enter__()
+        try:
+            block = Block(caller, _Use(self._form._begin(flow), flow))
+            journal.append(block)
+            held: T = block.value.manager.__enter__()
+        except BaseException as error:
+            count_end(flow, error)
+            raise
         self._blocks.append(block)
         return held
 
@@ -92,20 +99,36 @@ class Transaction(Generic[T]):
     def __exit__(
         self, journal: list[Block[_Use]], kind: object, error: BaseException | None, traceback: object, /
     ) -> None:
-        self._close_block(sys._getframe(), journal).__exit__(kind, error, traceback)
+        manager, flow = self._close_block(sys._getframe(), journal)
+        try:
+            manager.__exit__(kind, error, traceback)
+        except BaseException as failure:
+            count_end(flow, failure)
+            raise
+        count_end(flow, error)
 
     async def __aenter__(self) -> T:
         self._refuse_retries()
         _aio.require_loop()
         caller = Caller().register()
         flow = self._flow(caller, awaited=True)
-        block = Block(caller, _Use(self._form._begin_async(flow), flow))
-        held: T = await block.value.manager.__aenter__()
+        try:
+            block = Block(caller, _Use(self._form._begin_async(flow), flow))
+            held: T = await block.value.manager.__aenter__()
+        except BaseException as error:
+            count_end(flow, error)
+            raise
         self._blocks.append(block)
         return held
 
     async def __aexit__(self, *exception: Any) -> None:
-        await self._close_block(sys._getframe(), []).__aexit__(*exception)
+        manager, flow = self._close_block(sys._getframe(), [])
+        try:
+            await manager.__aexit__(*exception)
+        except BaseException as failure:
+            count_end(flow, failure)
+            raise
+        count_end(flow, exception[1])
 
     def __call__(self, function: Function) -> Function:
         """Decorate `function`, so that each call runs in a transaction. See `PerCall`."""
@@ -117,22 +140,24 @@ class Transaction(Generic[T]):
         return decorate(function, of_call, self._form._check(function))
 
     def _flow(self, caller: Caller, awaited: bool) -> Flow:
-        return Flow(caller, self._db, self._refresh, self._waits, awaited, retrying=self._retries is not None)
+        retrying = self._retries is not None
+        return Flow(caller, self._form._meter(), self._db, self._refresh, self._waits, awaited, retrying)
 
     def _refuse_retries(self) -> None:
         if self._retries:
             raise InvalidArgument("a with statement cannot repeat its block; for retries=, decorate a function")
 
-    def _may_retry(self, flow: Flow, failures: int) -> bool:
-        return failures <= (self._retries or 0) and not flow.may_have_committed
+    def _may_retry(self, flow: Flow, error: BaseException, failures: int) -> bool:
+        is_transient = isinstance(error, (Stale, SerializationFailure))
+        return is_transient and failures <= (self._retries or 0) and not flow.may_have_committed
 
-    def _close_block(self, method: FrameType, journal: list[Block[_Use]]) -> Any:
+    def _close_block(self, method: FrameType, journal: list[Block[_Use]]) -> _Use:
         block = self._blocks.take(method, journal)
         if block is None:
             raise NotHeld("the transaction has not begun")
         journal.append(block)
         self._blocks.discard(block)
-        return block.value.manager
+        return block.value
 
     def _run(self, work: Callable[[], object]) -> object:
         failures = 0
@@ -140,11 +165,16 @@ class Transaction(Generic[T]):
             flow = self._flow(Caller().register(), awaited=False)
             try:
                 with self._form._begin(flow) as held:
-                    return cast(Outcome, held)._perform(work) if self._stores_result else work()
-            except (Stale, SerializationFailure):
+                    result = cast(Outcome, held)._perform(work) if self._stores_result else work()
+            except BaseException as error:
                 failures += 1
-                if not self._may_retry(flow, failures):
+                if not self._may_retry(flow, error, failures):
+                    count_end(flow, error)
                     raise
+                count_retry(flow, error)
+            else:
+                count_end(flow, None)
+                return result
             _green.sleep(pause_after(failures))
 
     async def _run_async(self, work: Callable[[], Awaitable[object]]) -> object:
@@ -154,9 +184,14 @@ class Transaction(Generic[T]):
             flow = self._flow(Caller().register(), awaited=True)
             try:
                 async with self._form._begin_async(flow) as held:
-                    return await (cast(Outcome, held)._perform_async(work) if self._stores_result else work())
-            except (Stale, SerializationFailure):
+                    result = await (cast(Outcome, held)._perform_async(work) if self._stores_result else work())
+            except BaseException as error:
                 failures += 1
-                if not self._may_retry(flow, failures):
+                if not self._may_retry(flow, error, failures):
+                    count_end(flow, error)
                     raise
+                count_retry(flow, error)
+            else:
+                count_end(flow, None)
+                return result
             await _aio.sleep(pause_after(failures))

@@ -64,6 +64,7 @@ SKIPS = {
     ],
     "Windows has no guard for files": [
         "test_a_file",
+        "test_the_refusals_of_a_file_and_of_redis",
         "test_the_counters_refuse_a_late_writer",
         "test_example_of_the_manual[docs/guide/python.md#files-and-redis]",
     ],
@@ -71,6 +72,7 @@ SKIPS = {
         "test_a_writable_server_that_replicates_counts_as_a_replica",
         "test_behind_pgbouncer",
         "test_counter.py",
+        "test_prometheus.py",
         "test_django",
         "test_fastapi",
         "test_celery_with_duplicates_and_a_killed_worker",

@@ -7,7 +7,7 @@ import functools
 import sys
 from abc import abstractmethod
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager, suppress
+from contextlib import AbstractContextManager, asynccontextmanager, suppress
 from typing import Any
 
 from .._errors import TransactionError
@@ -24,6 +24,7 @@ from .drivers import (
     savepoint_statements,
     undoing,
 )
+from .notices import AsyncpgNotices, Listener
 from .refusals import is_missing_savepoint, refuse_autocommit, refuse_closed, refuse_early_end, refuse_other_task
 from .statements import statement
 from .uncommitted import Ends
@@ -120,6 +121,9 @@ class Asyncpg(AsyncDriver):
 
     def can_commit(self) -> bool:
         return not self.connection.is_closed() and bool(self.connection.is_in_transaction())
+
+    def hearing(self, listener: Listener) -> AbstractContextManager[None]:
+        return AsyncpgNotices(self.connection, listener)
 
     def end_block(self) -> None:
         if self.connection.is_closed():  # this driver notices that between two statements

@@ -15,7 +15,7 @@ from typing import NoReturn
 
 from .._errors import Done, Mismatch, TransactionError
 from .._result import Outcome
-from . import take_over, upgrades
+from . import upgrades
 from .drivers import Database, Row
 from .flow import Discard, Flow, StartOver
 from .mark import Mark
@@ -196,7 +196,7 @@ class _TakeOverBracket(_OwnMySQLBracket):
         try:
             await super().open(stamps)
         except Exception as error:
-            take_over.warn_of(text_of(error))
+            self._flow.report_take_over(text_of(error))
             raise
 
 

@@ -15,6 +15,7 @@ from .._errors import SerializationFailure, TransactionError
 from .attempt import attempt
 from .ledger import Ledger, is_restoring
 from .lost import refuse_mysql_commit
+from .notices import Listener, Psycopg2Notices, PsycopgNotices
 from .prepared import keeping_prepared
 from .refusals import ROLLED_BACK, is_conflict, is_missing_savepoint, refuse_autocommit, refuse_early_end
 from .replacing import Around, replacing
@@ -313,6 +314,10 @@ class DriverState(ABC):
         if "_holdfast_depth" not in vars(self.connection):
             refuse_mysql_commit(self.connection)
 
+    def hearing(self, listener: Listener) -> AbstractContextManager[None]:
+        """Pass PostgreSQL's warnings in this block to the listener."""
+        return nullcontext()
+
     def takes_scripts(self) -> bool:
         """Return whether one request may have several statements."""
         return False
@@ -544,6 +549,9 @@ class PsycopgState(PostgreSQLState):
     def begin_replay(self) -> AbstractContextManager[None]:
         return keeping_prepared(self.connection, self.can_commit)
 
+    def hearing(self, listener: Listener) -> AbstractContextManager[None]:
+        return PsycopgNotices(self.connection, listener)
+
     def _refuse_pipeline(self) -> None:
         if self.connection.pgconn.pipeline_status:
             raise TransactionError("a pipeline would delay the database's answer to Holdfast; open it inside the block")
@@ -631,6 +639,9 @@ class Psycopg2(_PostgreSQL):
         except self.connection.ProgrammingError as error:
             if "isn't valid anymore" in str(error):
                 refuse_early_end()
+
+    def hearing(self, listener: Listener) -> AbstractContextManager[None]:
+        return Psycopg2Notices(self.connection, listener)
 
     def _plain_cursor(self) -> Any:
         return sys.modules["psycopg2.extensions"].cursor

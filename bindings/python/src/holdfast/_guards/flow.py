@@ -12,6 +12,7 @@ from weakref import WeakValueDictionary, ref
 from .._caller import Caller
 from .._errors import Busy, BusyDeadlock, Error, SerializationFailure, TransactionError
 from .._grants import Grant
+from .._metrics.meter import Meter
 from .._options import FOREVER, Deadline, now_ms
 from . import saves, take_over, upgrades
 from .databases import database_of, for_async_with
@@ -89,14 +90,24 @@ class Flow:
     stamps: Sequence[str] = ()  # those that the block has guarded
     has_begun_block = False
     may_have_committed = False  # although the commit has raised
+    is_nested = False  # whether the block is a savepoint in a transaction that was already open
+    has_lost_lock = False  # at its rollback
+    outcome: str | None = None  # "committed" or "repeated", for the metrics
 
     def __init__(
-        self, caller: Caller, db: Any, refresh: Iterable[object], waits: Waits, awaited: bool, retrying: bool = False
+        self,
+        caller: Caller,
+        meter: Meter,
+        db: Any,
+        refresh: Iterable[object],
+        waits: Waits,
+        awaited: bool,
+        retrying: bool = False,
     ) -> None:
         if type(refresh) is not tuple and not isinstance(refresh, Iterable):
             raise TypeError(f"refresh= takes a list of objects, not {type(refresh).__name__}")
         guard_ms, total_ms = waits
-        self.caller, self.awaited = caller, awaited
+        self.caller, self.meter, self.awaited = caller, meter, awaited
         self.database, self.call = database_of(db, awaited)
         self.objects = tuple(refresh)
         self.grants: list[Grant] = []  # of the call's locks
@@ -235,7 +246,8 @@ class Flow:
     async def _join_each(self, stamps: Sequence[str]) -> None:
         database = self.database
         if database.dialect != "mysql" or not await upgrades.may_have_routines(database, self.call, "join_v2"):
-            return await self.guard(stamps)
+            with (await self.call(database.driver)).hearing(self.report_take_over):
+                return await self.guard(stamps)
         self.note_own_joins(stamps)
         try:
             for stamp in sorted(stamps):
@@ -254,7 +266,7 @@ class Flow:
         except Exception as error:
             if not take_over.is_asked_for(error):
                 raise
-            self._obstacle = await self.call(take_over.end_silent, self.database, stamp)
+            self._obstacle = await self.call(take_over.end_silent, self.database, stamp, self.report_take_over)
             if (self._obstacle and not self._deadline.left_ms()) or await self._timeouts_roll_back():
                 raise
             return False
@@ -270,6 +282,8 @@ class Flow:
             except Exception as error:
                 if not await self._may_start_over(error, tries):
                     raise
+                if not is_timeout(error):
+                    self.meter.count("transactions", "retried")
 
     async def begin_nested(self, opening: Opening, *arguments: object) -> None:
         """After Busy or a refusal, the outer transaction has lost nothing."""
@@ -326,6 +340,13 @@ class Flow:
         raise_if_early_commit(error)
         if self.is_retrying and not self.may_have_committed and wraps_conflict(error):
             raise self._conflict() from error
+
+    def report_take_over(self, text: str) -> None:
+        """Count and log a take-over, if this message of the server tells of one."""
+        if report := take_over.report_in(text):
+            self.meter.count("take_overs")
+            name = self.holder[0].name if self.holder else self._name
+            self.meter.log.warning("%s, in the wait for %r", report, name)
 
     def note_take_over(self, error: BaseException) -> None:
         """Let an error of the block or of its commit say if take-over can be its cause."""

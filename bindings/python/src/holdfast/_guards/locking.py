@@ -8,13 +8,14 @@ from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial
 from typing import Any, NoReturn
 
-from .._errors import Busy, SerializationFailure, TransactionError
+from .._errors import Busy, Error, SerializationFailure, TransactionError
 from .._options import decode_name
 from . import lookout, second, take_over
 from .deadlocks import DeadlockWatch
 from .drivers import DriverState, MySQLState
 from .flow import Flow
 from .ledger import Ledger, restoring
+from .outcomes import count_refusal
 from .refusals import (
     ends_mysql_transaction,
     is_conflict,
@@ -37,6 +38,7 @@ class Locking:
     """One call of lock_in()."""
 
     _has_begun = False  # whether this call has begun the transaction
+    _is_counted = False  # the with statement sends the lock again, which is no further wait
     _restore: str | None = None  # on MySQL: takes this call's permission back
     _wait: lookout.Wait | None = None  # on MySQL
     _watch: DeadlockWatch | None = None  # on MySQL, for the block of a bare driver
@@ -59,8 +61,15 @@ class Locking:
         """The caller must call leave() after an exception, and after the block if `for_block`."""
         flow = self._flow
         flow.start(self)
-        while not await self._try():
-            pass
+        try:
+            while not await self._try():
+                pass
+        except Error as error:
+            flow.meter.end_wait(self, was_contest=isinstance(error, Busy))
+            count_refusal(flow.meter, error)
+            raise
+        finally:
+            flow.meter.end_wait(self)
         if not for_block:
             await self.leave()
         elif self.is_in_block and isinstance(self._database, MySQLState):
@@ -94,6 +103,9 @@ class Locking:
         is_new = self._has_new_names(ledger, stamps)
         if is_new:
             self._database.check_before_lock()
+        if is_new and not self._is_counted:
+            self._is_counted = True
+            flow.meter.begin_wait(self, self._names)
         await self._announce(ledger)
         try:
             await self._send(stamps)
@@ -101,6 +113,7 @@ class Locking:
             if await self._may_start_over(error):
                 return False
             await flow.call(self._explain, error)
+        flow.meter.end_wait(self, was_contest=True)
         if ledger:
             ledger.confirm(self._digests)
         if is_new and not self._is_bare:
@@ -155,7 +168,7 @@ class Locking:
         sql = statement(database.dialect, "lock", database.placeholder)
         if database.dialect == "sqlite":
             return await self._send_to_sqlite(sql, ",".join(stamps))
-        with self._watching():
+        with self._watching(), (await flow.call(database.driver)).hearing(flow.report_take_over):
             await flow.call(database.attempt, sql, (self._argument, flow.left_ms()))
 
     async def _send_to_sqlite(self, sql: str, stamps: str) -> None:
@@ -172,6 +185,7 @@ class Locking:
             return await self._take_over(self._wait)
         if self._has_begun and (is_conflict(error) or is_outdated(error)) and flow.left_ms():
             await flow.call(self._database.cancel_lock)
+            flow.meter.count("transactions", "retried")
             return True
         return False
 
@@ -212,7 +226,8 @@ class Locking:
             connect = partial(second.of_application, self._connect, flow.awaited)
         elif not self._is_bare:
             connect = partial(second.of_framework, database, flow.call)
-        return lookout.Wait(id(self._connect) if self._connect else database.server, connect, schema, self._argument)
+        server = id(self._connect) if self._connect else database.server
+        return lookout.Wait(server, connect, schema, self._argument, flow.report_take_over)
 
     def _watching(self) -> AbstractContextManager[None]:
         """Inside SQLAlchemy's run_sync(), a thread could not use the async driver."""

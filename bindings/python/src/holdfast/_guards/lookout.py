@@ -18,7 +18,7 @@ from .._options import now_ms
 from .blocking import complete
 from .refusals import text_of
 from .statements import statement, to_bytes
-from .take_over import SHORTEST_SILENCE_MS, warn_of
+from .take_over import SHORTEST_SILENCE_MS
 
 Execute = Callable[[str], Awaitable[Any]]
 Connect = Callable[[], AbstractAsyncContextManager[Execute]]
@@ -38,8 +38,11 @@ class Finding(NamedTuple):
 class Wait:
     """One call's wait. Those with the same `server` can share a second connection."""
 
-    def __init__(self, server: Hashable, connect: Connect | None, schema: str, names: str) -> None:
+    def __init__(
+        self, server: Hashable, connect: Connect | None, schema: str, names: str, report: Callable[[str], None]
+    ) -> None:
         self.server, self.connect, self.schema, self.names = server, connect, schema, names
+        self.report = report
         self.context = copy_context()  # the application's hooks for a new connection may need it
         self.began_ms = now_ms()
         self.finding = Finding()
@@ -51,7 +54,7 @@ async def look(execute: Execute, wait: Wait) -> Finding:
     await execute(f"SELECT {wait.finding.memory} INTO {_MEMORY}")
     await execute(statement("mysql", "end_silent_holders", f"'{wait.names}'"))
     ended, obstacle, *memory = await execute(f"SELECT @holdfast_ended, @holdfast_obstacle, {_MEMORY}")
-    warn_of(to_bytes(ended).decode())
+    wait.report(to_bytes(ended).decode())
     reason = f"take-over is on, but {to_bytes(obstacle).decode()}" if obstacle and not ended else None
     return Finding(bool(ended), reason, not (ended or obstacle), ", ".join(str(int(number)) for number in memory))
 

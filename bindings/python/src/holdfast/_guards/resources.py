@@ -4,9 +4,14 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any, Union
 
 from .. import _native
+from .._errors import Stale
+from .._metrics.meter import Meter
+from .outcomes import count_refusal
 from .refusals import raise_if_refusal
 
 Path = Union[str, bytes, "os.PathLike[str]"]
@@ -23,6 +28,17 @@ class Stamped:
     def stamp(self) -> str:
         raise NotImplementedError
 
+    def _meter(self) -> Meter:
+        raise NotImplementedError
+
+    @contextmanager
+    def _counting_refusal(self) -> Iterator[None]:
+        try:
+            yield
+        except Stale as refusal:
+            count_refusal(self._meter(), refusal)
+            raise
+
     def read(self, path: Path) -> bytes:
         """Guard the file at `path`, and return its content.
 
@@ -33,7 +49,8 @@ class Stamped:
             Stale: A later holder of the lock has used the file.
             Unsupported: The grant has no stamp, or the system is Windows.
         """
-        _native.guard_file(os.fsencode(path), self.stamp, None)
+        with self._counting_refusal():
+            _native.guard_file(os.fsencode(path), self.stamp, None)
         with open(path, "rb") as file:
             return file.read()
 
@@ -47,7 +64,8 @@ class Stamped:
             Unsupported: The grant has no stamp, or the system is Windows.
         """
         content = data.encode() if isinstance(data, str) else bytes(memoryview(data))
-        _native.guard_file(os.fsencode(path), self.stamp, content)
+        with self._counting_refusal():
+            _native.guard_file(os.fsencode(path), self.stamp, content)
 
     def redis(self, client: Any, command: str, key: str | bytes, *arguments: str | bytes | float) -> Any:
         """Run one command of Redis under the guard, and return the server's reply. Send your reads this way too.
@@ -78,5 +96,6 @@ class Stamped:
         try:
             return script([key], [self.stamp, *command.split(), key, *arguments])
         except Exception as error:
-            raise_if_refusal(error, self.name)
+            with self._counting_refusal():
+                raise_if_refusal(error, self.name)
             raise

@@ -41,7 +41,6 @@ class _Scope(Generic[T]):
     _flow: Flow
     _bracket: Bracket
     _is_entered = False
-    _is_nested = False  # whether the block is a savepoint in a transaction that was already open
     _must_commit_alone: bool  # whether a second bind of a session is refused
 
     async def _open(self) -> T:
@@ -74,8 +73,9 @@ class _Scope(Generic[T]):
             raise
 
     async def _open_bracket(self, stamps: Sequence[str], mark: Mark | None = None) -> None:
-        is_own = not self._is_nested or self._flow.is_enclosed  # a test's transaction does not exist in production
-        self._bracket = await open_bracket(self._flow, stamps, mark, is_own)
+        is_own = not self._flow.is_nested or self._flow.is_enclosed  # a test's transaction does not exist in production
+        with self._flow.database.block_driver.hearing(self._flow.report_take_over):
+            self._bracket = await open_bracket(self._flow, stamps, mark, is_own)
         self._flow.stamps = stamps
 
     async def _close_bracket(self, stored: bytes = b"") -> None:
@@ -86,9 +86,11 @@ class _Scope(Generic[T]):
         try:
             await self._flow.commit()
         except BaseException as error:
-            if not self._is_nested:
+            if not self._flow.is_nested:
                 doubt.judge_commit(error)
             raise
+        if not self._flow.is_nested:
+            self._flow.outcome = "committed"
 
     async def _roll_back(self, error: BaseException) -> None:
         try:
@@ -98,6 +100,8 @@ class _Scope(Generic[T]):
             if doubt.is_in_doubt(error):
                 doubt.note_doubt(failure)
             raise
+        finally:
+            self._flow.has_lost_lock = any(grant.is_lost() for grant in self._flow.grants)
         self._flow.note_take_over(error)
         self._flow.explain(error)
 
@@ -161,6 +165,7 @@ class _OfJob(_Scope[Job]):
         flow, job = self._flow, self._job
         if job.done:
             await self._discard()
+            flow.outcome = "repeated"
             return
         if self._sightings() > self._sightings_before:
             loss_rule.apply(flow, job.name, self._began_ms)
@@ -241,8 +246,8 @@ class OnceInDatabase(_OfJob[Job]):
         if self._must_commit_alone:
             await flow.require_idle(may_ask=not self._stamps, advice=COMMIT_ADVICE)
         else:
-            self._is_nested = await self._finds_transaction()
-        if not self._is_nested:
+            flow.is_nested = await self._finds_transaction()
+        if not flow.is_nested:
             flow.use_pipelines()
             if flow.awaited:
                 flow.database.note_objects()  # the opening may have to start over
@@ -255,7 +260,7 @@ class OnceInDatabase(_OfJob[Job]):
 
     async def _begin(self) -> None:
         flow = self._flow
-        if self._is_nested:
+        if flow.is_nested:
             return await flow.begin_nested(self._opening)
         if self._any_run and self._stamps and flow.database.dialect != "sqlite" and not flow.is_enclosed:
             with suppress(Discard):
@@ -294,7 +299,7 @@ class OnceInDatabase(_OfJob[Job]):
     async def _close(self) -> None:
         await super()._close()
         flow = self._flow
-        if not self._is_nested or self._job.done:
+        if not flow.is_nested or self._job.done:
             return
         flow.database.note_success()
         if all(user() in (flow, None) for user in self._users):
@@ -302,7 +307,7 @@ class OnceInDatabase(_OfJob[Job]):
 
     async def _roll_back(self, error: BaseException) -> None:
         await super()._roll_back(error)
-        if self._is_nested and self._has_opened:
+        if self._flow.is_nested and self._has_opened:
             await self._bracket.forget()
 
 

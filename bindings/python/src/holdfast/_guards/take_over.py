@@ -3,8 +3,8 @@
 
 from __future__ import annotations
 
-import logging
 import re
+from collections.abc import Callable
 
 from .._errors import Error
 from .drivers import Database, first_row
@@ -18,8 +18,6 @@ _HINT = (
     "if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, "
     "lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md"
 )
-
-log = logging.getLogger("holdfast")
 
 
 def advice(timeout: Exception, otherwise: str = _HINT) -> str:
@@ -42,10 +40,10 @@ def _is_loss_with_message(error: BaseException) -> bool:
     return (is_of_database or isinstance(error, Error)) and has_message and is_lost_connection(error)
 
 
-def warn_of(text: str) -> None:
-    """Log the report of a take-over, if this text has one."""
-    if found := re.search(r"take-over has ended.*?(\d s|$)", text):
-        log.warning("%s", found[0])
+def report_in(text: str) -> str | None:
+    """Return the report of a take-over, if this text has one."""
+    found = re.search(r"take-over has ended.*?(\d s|$)", text)
+    return found[0] if found else None
 
 
 def is_asked_for(error: Exception) -> bool:
@@ -53,7 +51,7 @@ def is_asked_for(error: Exception) -> bool:
     return "CALL holdfast_end_silent" in text_of(error)
 
 
-def end_silent(database: Database, stamp: str) -> str | None:
+def end_silent(database: Database, stamp: str, report: Callable[[str], None]) -> str | None:
     """End an earlier holder's transaction through a second connection. Return None, or why nothing was ended."""
     try:
         (name,) = database.execute("SELECT REPLACE(DATABASE(), '`', '``')")  # the application may have chosen a tenant
@@ -64,5 +62,5 @@ def end_silent(database: Database, stamp: str) -> str | None:
             ended, obstacle = first_row(second.cursor(), "SELECT @holdfast_ended, @holdfast_obstacle", ()) or (None, "")
     except Exception as error:
         return f"take-over has failed on its second connection: {text_of(error)}"
-    warn_of(to_bytes(ended).decode())
+    report(to_bytes(ended).decode())
     return None if ended else f"take-over is on, but {to_bytes(obstacle).decode()}"

@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: MIT
+"""The sum of all meters of this process. A forked child begins at zero."""
+
+from __future__ import annotations
+
+import os
+import threading
+import weakref
+from collections.abc import Callable
+
+from .families import Metrics, metrics_of
+from .meter import Meter
+from .tally import Figures, Tally, total_of
+
+_processes: dict[int, Process] = {}  # by id, because fork() may copy a locked mutex
+_starters: list[Callable[[], object]] = []
+
+
+class Process:
+    def __init__(self) -> None:
+        self.without_store = Meter()
+        self._mutex = threading.RLock()
+        self._tally = Tally()
+        self._meters: weakref.WeakKeyDictionary[object, Meter] = weakref.WeakKeyDictionary()
+        self._seen = {self.without_store: Figures()}
+        self._orphans: list[Meter] = []  # their stores are collected, and their last figures not yet added
+
+    def meter_of(self, store: object) -> Meter:
+        with self._mutex:
+            self._add_orphans()
+            if store not in self._meters:
+                meter = Meter()
+                self._seen[meter] = Figures()
+                weakref.finalize(store, self._on_collection, meter).atexit = False
+                self._meters[store] = meter
+            return self._meters[store]
+
+    def read(self) -> Figures:
+        with self._mutex:
+            self._add_orphans()
+            gauges = [self._tally.follow(meter.read(), seen) for meter, seen in self._seen.copy().items()]
+            return total_of([*gauges, self._tally.counters])
+
+    def _on_collection(self, meter: Meter) -> None:
+        """The garbage collector may call this under another meter's mutex, so it must not take the process's."""
+        if meter.pid == os.getpid():
+            meter.drop_client()
+            self._orphans.append(meter)
+
+    def _add_orphans(self) -> None:
+        while self._orphans:
+            meter = self._orphans.pop()
+            self._tally.follow(meter.read(), self._seen.pop(meter))
+
+
+def this_process() -> Process:
+    pid = os.getpid()
+    if pid not in _processes:
+        _processes.setdefault(pid, Process())
+        for start in _starters:
+            start()
+    return _processes[pid]
+
+
+def at_first_use(start: Callable[[], object]) -> None:
+    """Call `start` at least once in this process and in each forked child, as soon as that has figures."""
+    _starters.append(start)
+    if os.getpid() in _processes:
+        start()
+
+
+def metrics() -> Metrics:
+    """Return the `Metrics` of this process: the sum of all its stores, closed ones too, and of the work without one.
+
+    The call sends no request, and connects no lazy store. A forked child begins at zero. `holdfast.prometheus` sums
+    the workers of a server.
+    """
+    return metrics_of(this_process().read())
