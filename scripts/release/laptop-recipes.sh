@@ -32,6 +32,7 @@ build_postgresql() {
     for name in "${renamed[@]}"; do
         echo "#define pthread_$name pq_pthread_$name"
     done >>src/include/pg_config_manual.h
+    sed -i 's|"/var/run/postgresql"|"/tmp"|' src/include/pg_config_manual.h # Debian's patch has moved the socket
     sed -i '/^LDFLAGS=/d' src/template/win32 # zig cc lacks these options
     sed -i 's/^\(%_shlib.o: %.c\) %.o/\1/' src/{port,common}/Makefile # or each file is compiled twice
     ./configure --build="$(uname -m)-build-linux-gnu" --host="$host" --prefix="$prefix" --sysconfdir="$folder" \
