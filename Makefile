@@ -145,8 +145,8 @@ wheel:
 portable-wheels:
 	$(step) "packages"
 	@scripts/install-packages static && scripts/install-packages wheel
-	$(step) "build the portable wheels in $(BUILD)/portable/wheels/"
-	@JOBS=$(JOBS) scripts/release/make-portable-wheels $(BUILD)
+	$(step) "build the portable wheels for $(ARCH) in $(BUILD)/portable/wheels/"
+	@JOBS=$(JOBS) scripts/release/make-portable-wheels $(BUILD) $(ARCH)-linux
 
 laptop-agents:
 	$(step) "packages"
@@ -161,10 +161,14 @@ laptop-wheels:
 	@JOBS=$(JOBS) scripts/release/make-portable-wheels $(BUILD) x86_64-windows-gnu aarch64-macos x86_64-macos || \
 	    { [ $$? -eq 77 ] && echo "LEFT OUT: the wheels for Windows and macOS, which need micromamba and conda-forge"; }
 
+dist: other_arch = $(filter-out $(ARCH),x86_64 aarch64)
 dist:
 	@$(MAKE) --no-print-directory static ARCH=x86_64
 	@$(MAKE) --no-print-directory static ARCH=aarch64
 	@$(MAKE) --no-print-directory -j 1 self-contained laptop-agents portable-wheels laptop-wheels wheel deb
+	$(step) "build the portable wheels for $(other_arch)"
+	@JOBS=$(JOBS) scripts/release/make-portable-wheels $(BUILD) $(other_arch)-linux || \
+	    { [ $$? -eq 77 ] && echo "LEFT OUT: the wheels for Linux on $(other_arch), which need micromamba and conda-forge"; }
 	$(step) "gather the files in $(BUILD)/dist/"
 	@scripts/release/make-dist $(BUILD)
 

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: MIT
 """The folder that make dist writes."""
 
+import email
 import json
 import re
 import tarfile
 import zipfile
 from pathlib import Path
+from xml.etree import ElementTree
 
 import pytest
 
@@ -51,6 +53,48 @@ def test_the_sources_have_what_the_lgpl_asks_for():
     assert {"libraries/mariadb.tar.gz", "libraries/util-linux.tar.gz", "scripts/release/static-libraries",
             "Makefile"} <= names
     assert "holdfast-VERSION-sources.tar.gz" in (DIST / "NOTICES").read_text()
+
+
+def contents(system):
+    """The components that the bill of materials gives for this system's files."""
+    bill = json.loads(next(DIST.glob("*.cdx.json")).read_text())
+    (names,) = [entry["dependsOn"] for entry in bill["dependencies"] if entry["ref"] == f"holdfast-{system}"]
+    return [part for part in bill["components"] if part["bom-ref"] in names and part["type"] == "library"]
+
+
+def licences(system):
+    terms = [part["licenses"][0] for part in contents(system)]
+    return {name for term in terms for name in (term.get("expression") or term["license"]["id"]).split(" AND ")}
+
+
+@pytest.mark.parametrize(("ending", "package"), [agent[:2] for agent in AGENTS])
+def test_the_bill_and_the_npm_package_describe_the_agent(ending, package):
+    system = ending.partition("-")[0]
+    agent = next(DIST.glob(f"holdfast-*-{ending}")).read_bytes()
+    in_notices = {version.decode() for version in re.findall(rb"\n======== .* (\d\S+) ========\n", agent)}
+    assert in_notices and in_notices == {part["version"] for part in contents(system) if "purl" in part}
+    with tarfile.open(next(DIST.glob(f"holdfast-locks-{package}-*.tgz"))) as archive:
+        assert set(json.load(archive.extractfile("package/package.json"))["license"].split(" AND ")) == licences(system)
+        assert archive.extractfile("package/NOTICES").read().startswith((ROOT / "LICENSE").read_bytes())
+
+
+@pytest.mark.parametrize(("tag", "system"), [
+    ("manylinux_2_28_x86_64", "linux"), ("musllinux_1_2_aarch64", "linux"), ("win_amd64", "windows"),
+    ("macosx_13_0_arm64", "macos"),
+])
+def test_a_wheel_declares_what_it_contains(tag, system):
+    (info,) = [part for part in zipfile.Path(next(DIST.glob(f"*-{tag}.whl"))).iterdir() if part.suffix == ".dist-info"]
+    metadata = email.message_from_bytes((info / "METADATA").read_bytes())
+    assert set(metadata["License-Expression"].split(" AND ")) == licences(system)
+    assert metadata.get_all("License-File") == ["LICENSE", "NOTICES"]
+    own = json.loads((info / "sboms/holdfast.cdx.json").read_text())["components"]
+    assert [part for part in contents(system) if part not in own] == []
+
+
+def test_the_pom_names_the_licences_of_all_agents():
+    pom = ElementTree.parse(next(DIST.glob("maven/holdfast/holdfast/*/*.pom")))
+    named = {name.text for name in pom.findall("{*}licenses/{*}license/{*}name")}
+    assert named == licences("linux") | licences("macos") | licences("windows")
 
 
 def test_pip_prefers_the_wheel_with_kerberos():

@@ -62,7 +62,8 @@ def test_the_module_works_with_the_glibc_and_the_sqlite_of_rhel_8(tmp_path):
     assert said.splitlines() == ["glibc 2.28 3.26.0", "held"]
 
 
-def test_auditwheel_confirms_the_tag():
-    (wheel,) = WHEELS.glob("*manylinux*")
+@pytest.mark.parametrize("processor", ["x86_64", "aarch64"])
+def test_auditwheel_confirms_the_tag(processor):
+    (wheel,) = WHEELS.glob(f"*manylinux*_{processor}.whl")
     report = output(prepare("python-tools") / "auditwheel", "show", wheel)
-    assert f'consistent with the following platform tag: "manylinux_2_28_{NATIVE}"' in " ".join(report.split())
+    assert f'consistent with the following platform tag: "manylinux_2_28_{processor}"' in " ".join(report.split())

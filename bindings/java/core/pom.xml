@@ -10,6 +10,22 @@
   <artifactId>holdfast</artifactId>
   <name>Holdfast</name>
   <description>Locks that hold across machines, and guards that keep your data right when a lock fails</description>
+  <licenses>
+    <license>
+      <name>MIT</name>
+      <comments>Holdfast itself. The other licences are those of the libraries in the jars with an agent.</comments>
+    </license>
+    <license><name>Apache-2.0</name><comments>only in the agent</comments></license>
+    <license><name>blessing</name><comments>only in the agent</comments></license>
+    <license><name>BSD-1-Clause</name><comments>only in the agent</comments></license>
+    <license><name>BSD-3-Clause</name><comments>only in the agent</comments></license>
+    <license><name>curl</name><comments>only in the agent</comments></license>
+    <license><name>LGPL-2.1-or-later</name><comments>only in the agent</comments></license>
+    <license><name>PostgreSQL</name><comments>only in the agent</comments></license>
+    <license><name>X11-distribute-modifications-variant</name><comments>only in the agent</comments></license>
+    <license><name>Zlib</name><comments>only in the agent</comments></license>
+    <license><name>ZPL-2.1</name><comments>only in the agent</comments></license>
+  </licenses>
   <!-- A program that uses the client gets none of these. It is compiled against those that are provided. -->
   <dependencies>
     <dependency>
