@@ -33,10 +33,10 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: make demo
       - run: env --default-signal make test
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: ubuntu-logs
@@ -53,23 +53,34 @@ jobs:
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git curl bzip2 maven default-jdk-headless libpython3.11-testsuite
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with:
           go-version: stable
           cache: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: lts/*
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: scripts/tools/unpin-libraries
       - run: env --default-signal .ci/run packages build quick_transactions python newest_starter servers
         env:
           NPM_CONFIG_FORCE: "true" # one library's newest release may not yet accept another's
+
+  # It fails when Debian has mended a library that the released files contain.
+  bundled-libraries:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    container: debian:12
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v6
+      - run: scripts/release/update-libraries --check
 
   # A release builds these files on Linux too.
   agents:
@@ -78,9 +89,9 @@ jobs:
     container: debian:12
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: make laptop-agents
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: agents
           path: build/laptops/
@@ -90,7 +101,7 @@ jobs:
     runs-on: macos-latest
     timeout-minutes: 15
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: agents
       - run: install holdfast-*-macos-aarch64 holdfast
@@ -108,7 +119,7 @@ jobs:
     runs-on: windows-latest
     timeout-minutes: 15
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: agents
       - run: cp holdfast-*-windows-x86_64.exe holdfast.exe

@@ -21,12 +21,10 @@ jobs:
     timeout-minutes: 5
     environment: release
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: scripts/release/check-tag "$GITHUB_REF_NAME"
         env: # this step learns only whether each secret is set
           SIGNING_KEY: ${{ secrets.SIGNING_KEY && 'set' }}
-          PYPI_TOKEN: ${{ secrets.PYPI_TOKEN && 'set' }}
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN && 'set' }}
           MAVEN_CENTRAL_TOKEN: ${{ secrets.MAVEN_CENTRAL_TOKEN && 'set' }}
           MAVEN_CENTRAL_URL: ${{ vars.MAVEN_CENTRAL_URL }}
 
@@ -39,29 +37,32 @@ jobs:
     needs: check
     runs-on: ubuntu-latest
     timeout-minutes: 240
-    container: debian:12 # the Debian packages and one of the wheels need the glibc that they are built with
+    container: debian:12 # the Debian packages need the glibc that they are built with
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git curl bzip2 maven default-jdk-headless
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
         with:
           go-version: stable
           cache: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: 20
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - run: scripts/release/update-libraries --check
+        if: github.run_attempt == 1 # a release that is partly out must be able to end
       - run: make dist
       - run: make docs
       - run: scripts/release/check-files build
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: dist
           path: build/dist/
-      - uses: actions/upload-pages-artifact@v3
+          overwrite: true
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: build/docs/site/
           retention-days: 30 # as long as a failed job can be run again
@@ -69,27 +70,31 @@ jobs:
   upload:
     needs: [gate, build]
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 150
     environment: release
     permissions:
       contents: write # for the release's files and the Go module's tag
-      id-token: write # for npm's provenance
+      id-token: write # for trusted publishing on npm and PyPI
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v6
+      - uses: actions/download-artifact@v8
         with:
           name: dist
           path: build/dist/
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24 # its npm knows trusted publishing
+      - run: scripts/release/resume build
+        env:
+          GH_TOKEN: ${{ github.token }}
       - run: scripts/release/sign build
         env:
           SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
           SIGNING_PASSPHRASE: ${{ secrets.SIGNING_PASSPHRASE }}
-      # Maven Central comes first, because it is the likeliest to refuse. Go's users need the agent from the files.
-      - run: scripts/release/upload build maven pypi npm files go
+      # The files come first, because they have the sources that the LGPL asks for, and the agent for Go's users.
+      - run: scripts/release/upload build files npm maven pypi go
         env:
           GH_TOKEN: ${{ github.token }}
-          PYPI_TOKEN: ${{ secrets.PYPI_TOKEN }}
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
           NPM_CONFIG_PROVENANCE: "true"
           MAVEN_CENTRAL_TOKEN: ${{ secrets.MAVEN_CENTRAL_TOKEN }}
           MAVEN_CENTRAL_URL: ${{ vars.MAVEN_CENTRAL_URL }}
@@ -104,4 +109,4 @@ jobs:
       pages: write
       id-token: write
     steps:
-      - uses: actions/deploy-pages@v4
+      - uses: actions/deploy-pages@v5

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Stands in for Maven Central: three requests of its portal's Publisher API, and the repository that they fill."""
+"""Stands in for Maven Central: four requests of its portal's Publisher API, and the repository that they fill."""
 
 import base64
 import email
@@ -52,7 +52,7 @@ class Portal(HTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}"
 
     def deploy(self, bundle):
-        """Publishes the bundle unless it has faults, and returns the deployment's id."""
+        """Validates the bundle, and returns the deployment's id."""
         staged = self.folder / str(len(self.deployments))
         zipfile.ZipFile(io.BytesIO(bundle)).extractall(staged)
         faults = []
@@ -61,10 +61,13 @@ class Portal(HTTPServer):
             if not str(name).startswith(NAMESPACE) or (self.repository / name).exists():
                 faults.append(f"{name} is outside the namespace, or exists")
             faults.extend(faults_of_file(file, self.keyring))
-        if not faults:
-            shutil.copytree(staged, self.repository, dirs_exist_ok=True)
-        self.deployments.append({"deploymentState": "FAILED" if faults else "PUBLISHED", "errors": faults})
+        self.deployments.append({"deploymentState": "FAILED" if faults else "VALIDATED", "errors": faults})
         return staged.name
+
+    def publish(self, name):
+        assert self.deployments[int(name)]["deploymentState"] == "VALIDATED"
+        shutil.copytree(self.folder / name, self.repository, dirs_exist_ok=True)
+        self.deployments[int(name)]["deploymentState"] = "PUBLISHED"
 
 
 class Handler(SimpleHTTPRequestHandler):
@@ -98,7 +101,10 @@ class Handler(SimpleHTTPRequestHandler):
             return json.dumps({"published": folder.exists()})
         if (self.command, request) == ("POST", "status"):
             return json.dumps(self.server.deployments[int(query["id"])])
-        assert (self.command, request, query["publishingType"]) == ("POST", "upload", "AUTOMATIC")
+        if self.command == "POST" and request.startswith("deployment/"):
+            self.server.publish(request.removeprefix("deployment/"))
+            return ""
+        assert (self.command, request, query["publishingType"]) == ("POST", "upload", "USER_MANAGED")
         form = f"Content-Type: {self.headers['Content-Type']}\r\n\r\n".encode() + body
         (part,) = email.message_from_bytes(form, policy=email.policy.HTTP).iter_parts()
         assert part.get_param("name", header="Content-Disposition") == "bundle"

@@ -10,8 +10,6 @@ from contextlib import contextmanager
 from pathlib import Path
 from urllib.request import Request, urlopen
 
-from portal import Portal
-
 HERE = Path(__file__).resolve().parent
 INSTALL = ("python3 -m venv venv && venv/bin/pip install --quiet -r requirements.txt && "
            "npm install --no-audit --no-fund --ignore-scripts")
@@ -76,10 +74,10 @@ def npm_token(registry):
 
 
 @contextmanager
-def maven_central(folder, keyring):
-    with Portal(folder, keyring) as portal:
-        threading.Thread(target=portal.serve_forever, daemon=True).start()
+def in_thread(server):
+    with server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
-            yield portal
+            yield server
         finally:
-            portal.shutdown()
+            server.shutdown()

@@ -13,11 +13,15 @@ from types import SimpleNamespace
 import portal
 import pytest
 import registries
+from github import GitHub
+from trust import Front
 
 TREE = Path(os.environ["HF_REHEARSED_TREE"])
 FILES = TREE / "build/signed/files"
 VERSION = subprocess.check_output([TREE / "scripts/release/setting", "version"], text=True).strip()
 IS_CANDIDATE = "-rc." in VERSION
+WORKFLOW = (TREE / ".github/workflows/release.yml").read_text()
+RESUME, SIGN, UPLOAD = re.findall(r"run: (.*)", WORKFLOW.partition("\n  upload:\n")[2])
 COMPILER = re.compile(r"(.*-)?(cc|c89|c99|gcc|c\+\+|g\+\+|clang(\+\+)?|cmake|make|ninja|as|ld|holdfast)(-[0-9.]+)?")
 POM = """<project>
   <modelVersion>4.0.0</modelVersion>
@@ -73,32 +77,78 @@ def world(folder, plain_env, signing_key):
     run("scripts/release/twine-path", TREE, os.environ)  # it comes from the machine's own index
     run(f"""git init -q --bare -b main {folder}/holdfast.git; git config remote.origin.url {folder}/holdfast.git
         git push -q origin main v{VERSION}""", TREE, plain_env)
+    gh = run("scripts/tools/conda-packages gh=2", TREE, os.environ).strip()
     with ExitStack() as stack:
         pypi = stack.enter_context(registries.python_index(folder / "pypi"))
         npm = stack.enter_context(registries.npm_registry(folder / "npm"))
-        central = stack.enter_context(registries.maven_central(folder / "central", folder / "keyring"))
+        servers = [portal.Portal(folder / "central", folder / "keyring"), GitHub(folder / "github"),
+                   Front(pypi, "minted"), Front(npm, registries.npm_token(npm))]
+        central, github, pypi_front, npm_front = (stack.enter_context(registries.in_thread(one)) for one in servers)
         env = dict(
-            plain_env, SIGNING_KEY=signing_key, SIGNING_PASSPHRASE="rehearsal",
-            TWINE_REPOSITORY_URL=pypi, PYPI_TOKEN="rehearsal",
-            npm_config_registry=npm, npm_config_update_notifier="false", NPM_TOKEN=registries.npm_token(npm),
+            plain_env | github.env | npm_front.job_env,
+            PATH=f"{gh}/bin:{registries.tools()}/node_modules/.bin:{plain_env['PATH']}",
+            SIGNING_KEY=signing_key, SIGNING_PASSPHRASE="rehearsal", TWINE_REPOSITORY_URL=pypi_front.url,
+            npm_config_registry=npm_front.url, npm_config_update_notifier="false",
             MAVEN_CENTRAL_URL=central.url, MAVEN_CENTRAL_TOKEN=portal.TOKEN,
         )
-        yield SimpleNamespace(pypi=pypi, npm=npm, central=central, env=env)
+        yield SimpleNamespace(pypi=pypi, npm=npm, central=central, github=github, pypi_front=pypi_front,
+                              npm_front=npm_front, env=env)
+
+
+def refusal(script, world):
+    ended = attempt(script, TREE, world.env)
+    assert ended.returncode != 0, ended.stdout
+    return ended.stdout + ended.stderr
+
+
+def create_npm_packages(world, folder):
+    """Follows RELEASING.md as a user who has logged in, and returns the names."""
+    (folder / "login").write_text(f"{world.npm_front.url.removeprefix('http:')}:_authToken={world.npm_front.token}")
+    steps = re.sub(r"npm trust .*", "", block("RELEASING.md", "sh", "npm trust"))
+    said = run(steps, folder, dict(world.env, npm_config_userconfig=str(folder / "login"), TMPDIR=str(folder)))
+    return re.findall(r"^\+ (.*)@0.0.0", said, re.M)
 
 
 @pytest.fixture(scope="module")
-def published(world):
-    """The first upload fails among npm's packages, and the second one completes it."""
-    upload = "scripts/release/upload build maven pypi npm go"
-    print(run(f"scripts/release/check-tag v{VERSION}; scripts/release/check-files build; scripts/release/sign build",
+def prepared(world, folder):
+    """Each registry refuses once, until its fault is mended. Nothing may be published meanwhile."""
+    print(run(f"scripts/release/check-tag v{VERSION}; scripts/release/check-files build; {RESUME}; {SIGN}",
               TREE, world.env))
-    agent = FILES / f"holdfast-locks-darwin-arm64-{VERSION}.tgz"
-    hidden = agent.rename(agent.with_suffix(".hidden"))
-    failed = attempt(upload, TREE, world.env)
-    hidden.rename(agent)
-    assert failed.returncode != 0 and "+ holdfast-locks-linux-x64@" in failed.stdout, failed.stdout + failed.stderr
-    assert attempt(f"npm view holdfast-locks@{VERSION}", world.env["HOME"], world.env).returncode != 0
-    print(run(upload, TREE, world.env))
+    assert "id-token: write" in refusal(f"ACTIONS_ID_TOKEN_REQUEST_URL= {UPLOAD}", world)
+    *others, last = create_npm_packages(world, folder)
+    world.npm_front.trusting.update(others)
+    assert f"npm does not let this workflow publish {last}." in refusal(UPLOAD, world)
+    world.npm_front.trusting.add(last)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(world.central, "keyring", os.devnull)
+        assert "no valid signature" in refusal(UPLOAD, world)
+    assert "PyPI does not let this workflow publish" in refusal(UPLOAD, world)
+    world.pypi_front.trusting.add("holdfast-locks")
+    assert not world.github.release and not list(world.central.repository.iterdir())
+    assert not list(folder.glob(f"npm/storage/*/*-{VERSION}.tgz"))
+    return world
+
+
+@pytest.fixture(scope="module")
+def published(prepared):
+    """One upload fails among GitHub's files, and one among npm's packages. The third has another build's files."""
+    world = prepared
+    world.github.refused_file = f"holdfast-{VERSION}-sources.tar.gz"
+    assert "+ holdfast-locks" not in refusal(UPLOAD, world) and world.github.release["draft"]
+    world.github.refused_file = None
+    run(f"{RESUME}; scripts/release/upload build files", TREE, world.env)
+
+    agent = f"holdfast-locks-darwin-arm64-{VERSION}.tgz"
+    (FILES / agent).unlink()
+    assert "+ holdfast-locks-linux-x64@" in refusal(UPLOAD, world)
+    refusal(f"npm view holdfast-locks@{VERSION}", world)
+
+    built = (TREE / "build/dist").rename(TREE / "build/first-dist")
+    try:
+        print(run(f"mkdir build/dist; echo other >build/dist/{agent}; {RESUME}; {SIGN}; {UPLOAD}", TREE, world.env))
+    finally:
+        shutil.rmtree(TREE / "build/dist")
+        built.rename(TREE / "build/dist")
     return world
 
 
@@ -123,8 +173,33 @@ def takes_the_lock(published, plain_env, path_without_compiler, tmp_path):
 
 
 def test_a_complete_release_can_be_uploaded_again(published):
-    said = run("scripts/release/upload build maven pypi npm go", TREE, published.env)
-    assert "+ holdfast-locks" not in said and len(published.central.deployments) == 1
+    deployments = len(published.central.deployments)
+    run("scripts/release/check-files build", TREE, published.env)
+    assert "+ holdfast-locks" not in run(UPLOAD, TREE, published.env)
+    assert len(published.central.deployments) == deployments
+
+
+def test_the_registries_have_the_files_that_github_has(published, folder):
+    files = [*folder.glob(f"npm/storage/*/*-{VERSION}.tgz"), *folder.glob("pypi/packages/*")]
+    assert len(files) == 6 + 7 + 1  # npm's packages, the portable wheels, and the source archive
+    assert [file.name for file in files if file.read_bytes() != published.github.files[file.name]] == []
+
+
+def test_a_release_of_another_commit_is_not_resumed(published, monkeypatch):
+    monkeypatch.setitem(published.github.release, "body", f"Built from the commit {'0' * 40}.")
+    assert "do not name the commit" in refusal(RESUME, published)
+
+
+def test_tokens_serve_outside_a_workflow(published):
+    tokens = f"NPM_TOKEN={published.npm_front.token} PYPI_TOKEN={published.pypi_front.token}"
+    assert "pypi has" in run(f"ACTIONS_ID_TOKEN_REQUEST_URL= {tokens} {UPLOAD}", TREE, published.env)
+
+
+def test_the_bill_of_materials_follows_its_schema(published):
+    validate = """import sys, cyclonedx.schema as schema, cyclonedx.validation.json as validation
+sys.exit(validation.JsonStrictValidator(schema.SchemaVersion.V1_6).validate_str(sys.stdin.read()))"""
+    subprocess.run([registries.tools() / "venv/bin/python", "-c", validate], check=True, timeout=600,
+                   input=published.github.files[f"holdfast-{VERSION}.cdx.json"])
 
 
 def test_a_refused_token_is_reported(published):

@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 import pytest
 
 ROOT = Path(__file__).resolve().parents[3]
-SECRETS = ["SIGNING_KEY", "PYPI_TOKEN", "NPM_TOKEN", "MAVEN_CENTRAL_TOKEN", "MAVEN_CENTRAL_URL"]
+SECRETS = ["SIGNING_KEY", "MAVEN_CENTRAL_TOKEN", "MAVEN_CENTRAL_URL"]
 VERSION = "1.250.0"
 
 
@@ -90,6 +90,12 @@ def test_a_second_run_changes_nothing(tree):
     tree.run(f"{command}; git commit -qam first; {command}; git diff --exit-code; scripts/lint/check-clean")
 
 
+def test_the_settings_may_have_the_line_ends_of_windows(tree):
+    tree.run(f"scripts/set-release --version {VERSION} {choices('first')}; sed -i 's/$/\\r/' release.conf")
+    tree.run(f"git commit -qam new; git tag -f v{VERSION}")
+    tree.run(f"{'=x '.join(SECRETS)}=x scripts/release/check-tag v{VERSION}")
+
+
 def test_another_address_leaves_no_trace_of_the_first(tree):
     tree.run(f"scripts/set-release {choices('second')}; git commit -qam second; git tag -f second")
     tree.run(f"git reset -q --hard start; scripts/set-release {choices('first')}")
@@ -152,7 +158,7 @@ def test_version_1_keeps_the_soname_and_find_package(tree, tmp_path):
     tree.run(f"""scripts/set-release --version {VERSION}
         cmake -G 'Unix Makefiles' -B {tmp_path}/build -DHF_STORES=sqlite -DHF_{{CLI,EXAMPLES,TESTS,BENCH}}=OFF""")
     assert "-soname,libholdfast.so.0 " in (tmp_path / "build/src/CMakeFiles/holdfast.dir/link.txt").read_text()
-    (tmp_path / "CMakeLists.txt").write_text("""cmake_minimum_required(VERSION 3.25)
+    (tmp_path / "CMakeLists.txt").write_text("""cmake_minimum_required(VERSION 3.22)
         project(user NONE)
         find_package(Holdfast ${OLDEST} REQUIRED PATHS ${CMAKE_SOURCE_DIR} NO_DEFAULT_PATH)""")
     tree.run(f"cd {tmp_path}; cp build/HoldfastConfigVersion.cmake .; touch HoldfastConfig.cmake")
