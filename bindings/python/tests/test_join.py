@@ -217,6 +217,73 @@ def test_a_crowd_after_a_login_query(bank, local, name):
 
 
 @only("psycopg-session")
+@pytest.mark.parametrize("expires", [True, False])
+def test_the_connection_of_a_session_stands_for_it(bank, local, name, expires, caplog):
+    bank.outside("INSERT INTO account VALUES(2, 7)")
+    with sqlalchemy.orm.Session(binds={Row: bank.engine}, expire_on_commit=expires) as session, session.begin():
+        account, unused = session.get(Row, 1), session.get(Row, 2)
+        bank.outside("UPDATE account SET balance = 10 WHERE id = 1")
+        connection = session.connection(bind_arguments={"mapper": Row})
+        for _ in range(2):
+            local.lock(name).join(connection)
+            account.balance += 1
+        assert account.balance == 12 and not caplog.text
+        local.lock(name + "b").join(connection)
+        assert "from before the lock" in caplog.text
+    assert bank.outside("SELECT balance FROM account WHERE id = 1") == 12 and (expires or unused.balance == 7)
+
+
+@only("sqlite3-session")
+@pytest.mark.parametrize("expires", [True, False])
+def test_a_reloaded_relationship_keeps_the_changes_of_its_objects(bank, local, name, expires):
+    base = sqlalchemy.orm.declarative_base()
+
+    class Card(base):
+        __tablename__ = "card"
+        id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
+        owner = sqlalchemy.Column(sqlalchemy.ForeignKey("account.id"))
+        note = sqlalchemy.Column(sqlalchemy.Text)
+
+    class Owner(base):
+        __table__ = Row.__table__.to_metadata(base.metadata)
+        cards = sqlalchemy.orm.relationship(Card, lazy="joined", cascade="all", order_by=Card.id)
+
+    bank.outside("CREATE TABLE card AS SELECT 1 AS id, 1 AS owner, 'old' AS note")
+    with sqlalchemy.orm.Session(bank.engine, autoflush=False, expire_on_commit=expires) as session:
+        owner = session.get(Owner, 1)
+        owner.cards[0].note = "edited"
+        bank.outside("INSERT INTO card VALUES(2, 1, 'new')", "UPDATE account SET balance = 10")
+        local.lock(name).join(session.connection())
+        assert owner.balance == 10 and [card.note for card in owner.cards] == ["edited", "new"]
+
+
+@through("asyncpg-session")
+@in_loop
+async def test_the_connection_of_an_async_session_stands_for_it(bank, way, local, name):
+    async with opened(bank, way) as session, session.begin():
+        session.sync_session.expire_on_commit = True
+        account = await session.get(Row, 1)
+        bank.outside("UPDATE account SET balance = 10")
+        await local.lock(name).join_async(await session.connection())
+        account.balance += 1
+    assert bank.balance == 11
+
+
+@only("sqlite3-django")
+def test_a_repeated_join_tells_of_a_change_that_it_discards(bank, local, name, caplog):
+    account = load(bank)
+    account.balance = 99
+    with bank.begun():
+        for _ in range(2):
+            local.lock(name).join(bank.db, refresh=[account])
+            add_one(bank, account)
+        assert not caplog.text
+        account.balance += 1
+        local.lock(name).join(bank.db, refresh=[account])
+    assert account.balance == 2 and "Account.balance has an unsaved change" in caplog.text
+
+
+@only("psycopg-session")
 def test_a_change_from_before_the_join_is_refused(bank, local, name):
     with bank.begun():
         account = bank.db.get(Row, 1)

@@ -10,6 +10,7 @@ from typing import Any, NoReturn
 
 from .._errors import TransactionError, Unsupported
 from .._guarded import guarded
+from .._native import steady_ns
 from . import escapes, permissions, saves, testcase, unsaved
 from .attempt import attempt
 from .blocking import complete
@@ -172,8 +173,16 @@ class Django(Database):
         joins.at_end.append(unsaved.watch(id(joins)))
         locked_at = min(ledger.locked_at[digest] for digest in digests)
         for instance in objects:
-            with unsaved.refreshing(instance, locked_at):
+            with unsaved.refreshing(instance, locked_at, refuses=True):
                 self.refresh([instance], expire=True, strict=True)
+
+    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
+        joins = self.watch_end(awaited=False)
+        joins.at_end.append(unsaved.watch(id(joins)))
+        joined_at = min(joins.joined_at.setdefault(stamp, steady_ns()) for stamp in stamps)
+        for instance in objects:
+            with unsaved.refreshing(instance, joined_at, refuses=False):
+                self.refresh([instance], expire=True, strict=strict)
 
     def watch_escapes(self) -> Callable[[], None]:
         return escapes.watch_aliases(self._connection.alias)

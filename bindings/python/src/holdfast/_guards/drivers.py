@@ -190,6 +190,10 @@ class Database(ABC):
         """Like refresh(), after a transaction lock. Changes that were made under the same lock must not vanish."""
         self.refresh(objects, expire=True, strict=True)
 
+    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
+        """Like load_under_lock(), after a join. It refuses nothing that refresh() accepts."""
+        self.refresh(objects, expire=True, strict=strict)
+
     def execute_quietly(self, sql: str) -> Any:
         """Like execute(), but Django's assertNumQueries() does not count it."""
         return self.execute(sql)

@@ -214,7 +214,7 @@ class Flow:
         await self._guard_inside(stamps)
         if database.dialect == "mysql":
             await self.call(self._permit, stamps)
-        await self.load(expire=True)
+        await self.call(database.load_under_join, self.objects, stamps, self.is_strict)
         joins = database.watch_end(self.awaited)
         if new:
             self.watch_work()

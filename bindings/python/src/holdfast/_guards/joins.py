@@ -43,6 +43,7 @@ class Joins:
     ) -> None:
         """`wrapper` gets these joins and a call of the original method. It calls end() when that is due."""
         self.holds: list[Any] = []
+        self.joined_at: dict[str, int] = {}  # in Django, by stamp
         self.at_end: list[Callable[[], None]] = []
         self.peers: list[Iterable[Any]] = []  # of each session that has joined: a live view of its connections
         self.connection = weakref.ref(connection, partial(_on_collection, id(self), self.holds))

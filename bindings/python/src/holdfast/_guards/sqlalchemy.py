@@ -11,6 +11,7 @@ from typing import Any
 
 from .._errors import TransactionError
 from .._guarded import guarded
+from .._metrics.process import this_process
 from . import escapes, permissions, saves
 from .async_drivers import AsyncDriver, async_driver_class
 from .attempt import attempt
@@ -22,6 +23,7 @@ from .joins import Joins, replacing_ends
 from .ledger import Ledger
 from .lost import refuse_sqlalchemy_commit
 from .refusals import is_aborted, is_conflict, refuse_early_end, refuse_other_task
+from .reloading import reload_unchanged
 from .replacing import Around, replacing
 from .uncommitted import Ends, Work, expect_commit
 from .unflushed import covering_sessions, sessions_of
@@ -349,6 +351,19 @@ class SQLAlchemyConnection(Database):
                 session.flush()
             session.expire_all()
 
+    def refuse_changes(self, call: str) -> None:
+        """Programs rely on a Connection's join to leave such changes alone, so this only warns."""
+        try:
+            for session in sessions_of(self._source):
+                _refuse_changes(session, call)
+        except TransactionError as error:
+            this_process().without_store.log.warning("an update may be lost: %s", error)
+
+    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
+        super().load_under_join(objects, stamps, strict)
+        for session in sessions_of(self._source):
+            reload_unchanged(session, self.is_async)
+
     def cancel_lock(self) -> None:
         self._source.get_transaction().close()
 
@@ -476,6 +491,9 @@ class SQLAlchemySession(SQLAlchemyConnection):
         if self.has_changes():
             self._source.flush()
         self.refresh(objects, expire=True, strict=True)
+
+    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
+        self.refresh(objects, expire=True, strict=strict)
 
     def has_changes(self) -> bool:
         return not self._source._is_clean()
