@@ -81,7 +81,7 @@ faults_bank_kills() {
     with_wheel tests/faults/bank/kills.py "$@"
 }
 
-# Stops workers of FastAPI and Django in the middle of a deposit.
+# Stops workers of FastAPI and Django in the middle of a deposit. With --shop, runs the recipes in a crowd.
 faults_bank_web() {
     with_wheel tests/faults/bank/web.py "$@"
 }
