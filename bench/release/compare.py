@@ -2,13 +2,15 @@
 """Runs a release beside today's code: a pair on each store, a pair through the agent, and a guarded transaction.
 
 The two versions take turns on one server, which does not flush its writes. A cell has today's figure, the release's,
-and their ratio. Times and their ratios are the medians of the rounds. The release's C code is not optimised, so the
-elapsed times flatter today's code, and so does the row of SQLite, whose "server" is the client's own process.
+and their ratio. Times and their ratios are the medians of the rounds.
+On SQLite, the "server" is the client's own process.
 The store "mysql" is MariaDB, or the server that $HF_MYSQLD names.
 """
 
 import argparse
+import shutil
 import subprocess
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing
 from functools import partial
@@ -16,7 +18,7 @@ from pathlib import Path
 from statistics import median
 
 from measure import Server, count, started, time_round
-from subjects import AgentPairs, Pairs, Subject, Transactions, Version
+from subjects import AgentPairs, LanguagePairs, Pairs, Subject, Transactions, Version
 
 ROOT = Path(__file__).resolve().parents[2]
 LAST_RELEASE = "43d2f4c7"
@@ -38,21 +40,33 @@ def parse_options() -> argparse.Namespace:
         help="of tests/clients/transactions; name none for a release before 0.5.0. "
         "Python's need scripts/tools/with-wheel",
     )
+    parser.add_argument("--languages", action="store_true", help="also a pair on Redis in Go, Node, Java and Python")
     parser.add_argument("--built", action="store_true", help="use the workers that an earlier run has built")
     parser.add_argument("--rounds", type=int, default=9, help="for each row")
     parser.add_argument("--operations", type=int, default=200, help="in a round")
     return parser.parse_args()
 
 
+def build_languages(version: Version, source: Path) -> None:
+    run = partial(subprocess.run, check=True, stdout=sys.stderr)
+    run([ROOT / "bench/peers/clients/build", version.workers, source])
+    run(["make", "-C", source, "wheel", f"BUILD={version.build}"])
+    (wheel,) = version.build.glob("wheel/*.whl")
+    shutil.unpack_archive(wheel, version.workers / "clients/python", "zip")
+
+
 def build_versions(options: argparse.Namespace) -> list[Version]:
-    build_release = ROOT / "tests/compat/released/build-release"
+    build_release = ROOT / "bench/release/build-optimised"
     source = Path(subprocess.check_output([build_release, options.release], text=True).strip())
     today = Version(options.build, options.build / "transactions")
-    release = Version(source.resolve() / "build", options.build / f"transactions-{options.release}")
+    release = Version(source.resolve() / "optimised", options.build / f"transactions-{options.release}")
     for language in () if options.built else {worker.partition("/")[0] for worker in options.workers}:
         script = ROOT / "tests/clients/transactions" / language / "build"
         subprocess.run([script, today.workers / language], check=True)
         subprocess.run([script, release.workers / language, source], check=True)
+    if options.languages and not options.built:
+        build_languages(today, ROOT)
+        build_languages(release, source)
     return [today, release]
 
 
@@ -60,6 +74,8 @@ def rows_of(store: str, options: argparse.Namespace) -> Iterator[tuple[str, Star
     yield "pair", partial(Pairs, options.build / "bench/peers/peers_agent_holdfast")
     if store == "redis":
         yield "pair through the agent", AgentPairs
+        for language in ("Go", "Node", "Java", "Python") if options.languages else ():
+            yield f"pair in {language}", partial(LanguagePairs, language)
     for worker in options.workers if store in ("postgresql", "mysql") else ():
         yield f"plain transaction, {worker}", partial(Transactions, worker, "unguarded")
         yield f"guarded transaction, {worker}", partial(Transactions, worker, "transact")

@@ -75,6 +75,24 @@ class AgentPairs(Subject):
             self._call(op="release", of=self._call(op="mutex", names=[self.name]))
 
 
+class LanguagePairs(Subject):
+    """Today's program in a language, on the version's package and agent."""
+
+    def __init__(self, language: str, version: Version, url: str) -> None:
+        here, clients = Path(__file__).parent, version.workers / "clients"
+        argv = {
+            "Go": [f"{clients}/bench/agent", "holdfast"],
+            "Node": ["node", f"{here.parent}/peers/node/agent.js", f"{clients}/node/agent.mjs"],
+            "Java": ["java", "-XX:+UseSerialGC", "-cp", f"{clients}/java/classes:{clients}/bench", "HoldfastAgent"],
+            "Python": ["python3", f"{here}/python_pairs.py"],
+        }[language]
+        super().__init__(*argv, HOLDFAST_AGENT=f"{version.build}/cli/holdfast", PYTHONPATH=f"{clients}/python")
+        self.ask(f"open {url}")
+
+    def repeat(self, times: int) -> None:
+        self.ask(f"turns {self.name} 1 {times} 0 0")
+
+
 def run_sql(url: str, sql: str) -> None:
     at = urlsplit(url)
     mariadb = ["mariadb", "--no-defaults", f"-h{at.hostname}", f"-P{at.port}", f"-u{at.username}", at.path[1:], "-e"]

@@ -42,13 +42,16 @@ class Version:
     arguments: tuple[str, ...]
 
 
-REDISSON = Version("Redisson, without a guard", "redisson", ("cabinets.Load",))
+# The last version of each list is the one that the others are compared with.
+GUARDED = Version("store's lock, with a guard", "mybatis", ("cabinets.Load",))
+RELEASE = Version("the release", "mybatis", ("cabinets.Load",))
+BESIDE_RELEASE = [GUARDED, RELEASE]
 VERSIONS = [
     Version("transaction lock", "mybatis", ("cabinets.TransactionLockLoad",)),
     Version("FOR UPDATE", "mybatis", ("cabinets.RowLockLoad", "--holdfast.strict=false")),
-    Version("store's lock, with a guard", "mybatis", ("cabinets.Load",)),
+    GUARDED,
     Version("store's lock, without a guard", "mybatis", ("cabinets.UnguardedLoad", "--holdfast.strict=false")),
-    REDISSON,
+    Version("Redisson, without a guard", "redisson", ("cabinets.Load",)),
 ]
 
 
@@ -186,11 +189,15 @@ class Bench:
 
 @contextlib.contextmanager
 def started(version: Version, folder: Path, properties: dict[str, object]) -> Iterator[Program]:
+    env = dict(os.environ)
+    if version == RELEASE:
+        folder /= "release"
+        env["HOLDFAST_AGENT"] = str(folder / "holdfast")
     target = folder / "examples/spring" / version.example / "target"
     argv = ["setpriv", "--pdeathsig", "KILL", "java", "-Xmx512m", "-cp", f"{target}/classes:{target}/dependency/*"]
     argv += ["-XX:-UseDynamicNumberOfCompilerThreads"]  # a thread that ends would take its processor time with it
     argv += [*version.arguments, *(f"--{name}={value}" for name, value in properties.items())]
-    with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
+    with subprocess.Popen(argv, env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
         yield program
 
 
@@ -215,7 +222,8 @@ def start_all(stack: contextlib.ExitStack, options: argparse.Namespace) -> tuple
         "cabinets.statistics": "-",
         "logging.level.root": "error",
     }
-    return bench, {version: stack.enter_context(started(version, folder, properties)) for version in VERSIONS}
+    versions = BESIDE_RELEASE if options.release else VERSIONS
+    return bench, {version: stack.enter_context(started(version, folder, properties)) for version in versions}
 
 
 def median(rounds: list[Result], figure: str) -> float:
@@ -226,27 +234,27 @@ def print_row(*cells: object) -> None:
     print("|", " | ".join(map(str, cells)), "|")
 
 
-def report_rates(results: Results) -> None:
-    print_row("load", "threads", "lock", "orders/s", "ratio to Redisson (range of rounds)", "p99, ms")
+def report_rates(results: Results, baseline: Version) -> None:
+    print_row("load", "threads", "lock", "orders/s", "ratio to the last (range of rounds)", "p99, ms")
     print_row("---", "--:", "---", "--:", "---", "--:")
     for (load, version), rounds in results.items():
-        ratios = [ours.rate / theirs.rate for ours, theirs in zip(rounds, results[load, REDISSON], strict=True)]
+        ratios = [ours.rate / theirs.rate for ours, theirs in zip(rounds, results[load, baseline], strict=True)]
         ratio = f"{statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
         rate, p99_ms = f"{median(rounds, 'rate'):.1f}", f"{median(rounds, 'p99_ms'):.0f}"
-        print_row(load.label, load.threads, version.label, rate, "" if version == REDISSON else ratio, p99_ms)
+        print_row(load.label, load.threads, version.label, rate, "" if version == baseline else ratio, p99_ms)
 
 
-def report_costs(results: Results) -> None:
-    processes = list(results[CROWD, REDISSON][0].processor_us)
+def report_costs(results: Results, versions: list[Version]) -> None:
+    processes = list(results[CROWD, GUARDED][0].processor_us)
     print(f"\nThe processor time for an order with {CROWD.threads} threads on {CROWD.label}, in microseconds:\n")
     print_row("lock", *processes, "all", "the compilers' share of the JVM")
     print_row("---", *["--:"] * (len(processes) + 2))
-    for version in VERSIONS:
+    for version in versions:
         rounds = results[CROWD, version]
         times = [round(statistics.median(result.processor_us[process] for result in rounds)) for process in processes]
         print_row(version.label, *times, sum(times), f"{median(rounds, 'compiling'):.0%}")
     print()
-    for version in VERSIONS:
+    for version in versions:
         redis, sql = (median(results[ALONE, version], figure) for figure in ("redis_trips", "sql_trips"))
         print(f"{version.label}: {redis:.1f} requests to Redis and {sql:.1f} to the database for an order.")
         if median(results[CROWD, version], "compiling") >= COMPILED:
@@ -256,6 +264,7 @@ def report_costs(results: Results) -> None:
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("build", type=Path)
+    parser.add_argument("--release", metavar="COMMIT", help="compare with that release instead; give this option first")
     parser.add_argument("--rounds", type=int, default=5, help="rounds of each load")
     parser.add_argument("--ms", type=int, default=3000, help="length of one measurement")
     parser.add_argument("--warm-up-ms", type=int, default=300_000, help="the limit for each program")
@@ -269,18 +278,19 @@ def main() -> None:
     results: Results = {}
     with contextlib.ExitStack() as stack:
         bench, programs = start_all(stack, options)
+        versions = list(programs)
         for version, program in programs.items():
             bench.warm_up(version, program, options.warm_up_ms / 1000)
         for turn in range(options.rounds):
             for load in LOADS:
-                for version in VERSIONS[::-1] if turn % 2 else VERSIONS:
+                for version in versions[::-1] if turn % 2 else versions:
                     results.setdefault((load, version), []).append(bench.measure(programs[version], load, options.ms))
         bench.check_rows()
         database = bench.sql("SELECT VERSION()").strip()
     print(f"{bench.redis.about}; database {database}, without fsync; {options.delay_us} us in each direction;")
     print(f"a pool of {options.pool}; {bench.settled} orders, each charged once.\n")
-    report_rates(results)
-    report_costs(results)
+    report_rates(results, versions[-1])
+    report_costs(results, versions)
 
 
 if __name__ == "__main__":
