@@ -271,11 +271,19 @@ static int failure_status(const hf_request *request, hf_error *err)
     return status;
 }
 
+/* Under the mutex. A job has two releases, and a downgrade's grant counts when it is set to lost. */
+static int count_loss(const hf__release *release, hf_error *err)
+{
+    if (release->status != HF_LOST && !release->downgrade && !release->lock->breaks_itself)
+        release->held->client->stats.lost++;
+    return lost_status(err);
+}
+
 /* Under the mutex. A claim that the store did not find before its deadline was removed by force, and counts as lost. */
 static int release_status(hf__release *release, hf_error *err)
 {
     if (release->request.status == HF_OK && !release->was_lost && !release->request.verdict.found)
-        return lost_status(err);
+        return count_loss(release, err);
     if (release->request.status != HF_OK)
         release->held->client->stats.server_errors++;
     if (release->was_lost)

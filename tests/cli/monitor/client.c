@@ -15,7 +15,7 @@ static char text[16384];
 
 static int open_client(void **state)
 {
-    return hf_open((hf_client **)state, "memory:", NULL, NULL);
+    return hf_open((hf_client **)state, "memory://metrics", NULL, NULL);
 }
 
 static int close_client(void **state)
@@ -93,6 +93,22 @@ static void counts_what_happened(void **state)
     }
 }
 
+static void counts_a_loss_that_only_the_release_finds(void **state)
+{
+    hf_client *other;
+    hf_lock   *lock;
+
+    assert_int_equal(hf_open(&other, "memory://metrics", NULL, NULL), HF_OK);
+    assert_int_equal(hf_mutex(&lock, *state, "broken", NULL, NULL), HF_OK);
+    assert_int_equal(hf_acquire(lock, HF_NOWAIT, NULL, NULL), HF_OK);
+    assert_int_equal(hf_break(other, "broken", NULL, NULL, NULL), HF_OK);
+    assert_int_equal(hf_release(lock, NULL), HF_LOST);
+    hf_metrics(*state, text, sizeof text);
+    hf_free(lock);
+    hf_close(other, 0);
+    assert_true(sample("lost_total") == 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -100,6 +116,7 @@ int main(void)
         cmocka_unit_test(fits_the_documented_size_with_any_values),
         cmocka_unit_test(refuses_bad_arguments),
         cmocka_unit_test(counts_what_happened),
+        cmocka_unit_test(counts_a_loss_that_only_the_release_finds),
     };
 
     return cmocka_run_group_tests(tests, open_client, close_client);
