@@ -15,7 +15,7 @@ static char text[16384];
 
 static int open_client(void **state)
 {
-    return hf_open((hf_client **)state, "memory://metrics", NULL, NULL);
+    return hf_open((hf_client **)state, "memory:metrics", NULL, NULL);
 }
 
 static int close_client(void **state)
@@ -98,7 +98,7 @@ static void counts_a_loss_that_only_the_release_finds(void **state)
     hf_client *other;
     hf_lock   *lock;
 
-    assert_int_equal(hf_open(&other, "memory://metrics", NULL, NULL), HF_OK);
+    assert_int_equal(hf_open(&other, "memory:metrics", NULL, NULL), HF_OK);
     assert_int_equal(hf_mutex(&lock, *state, "broken", NULL, NULL), HF_OK);
     assert_int_equal(hf_acquire(lock, HF_NOWAIT, NULL, NULL), HF_OK);
     assert_int_equal(hf_break(other, "broken", NULL, NULL, NULL), HF_OK);
