@@ -14,7 +14,7 @@ from unittest.mock import MagicMock
 
 import pdoc
 
-MODULES = ["holdfast", "holdfast.testing", "holdfast.alembic", "holdfast.django", r"!holdfast\.django\.(apps|m)"]
+MODULES = ["holdfast", "holdfast.testing", "holdfast.alembic", "holdfast.django", r"!holdfast\.django\.(_|apps|m)"]
 
 
 class Guarded:
