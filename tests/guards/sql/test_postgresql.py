@@ -98,3 +98,12 @@ def test_psql_example(new: Session, url: str) -> None:
     result = run(script, url, "third", env={**os.environ, "HOLDFAST_STAMP": stamp(1)})
     assert result.returncode != 0 and "LK001" in result.stderr
     assert new.balance() == 20
+
+
+@pytest.mark.parametrize("payload, is_done", [("", True), ("5 EUR", False)])
+def test_psql_example_honours_an_earlier_mark(new: Session, url: str, payload: str, is_done: bool) -> None:
+    for sql in ("BEGIN", f"SELECT holdfast_once('first', '{payload}', 3600000)", "COMMIT"):
+        new(sql)
+    result = run(HOLDFAST, "run", "account:1", "--", ROOT / "examples/guards/deposit.sh", url, "first")
+    assert (result.returncode == 0, "mismatch" in result.stderr) == (is_done, not is_done)
+    assert new.balance() == 0
