@@ -19,6 +19,7 @@ from pathlib import Path
 import lxml.html
 import yaml
 from check import faults
+from layout import label_cells, make_tabs
 from navigation import navigation
 from pages import REFERENCES, Page, collect, url_of
 from render import parse
@@ -83,6 +84,9 @@ def main() -> None:
     found, pictures = collect()
     found.append(Page(REFERENCES[Path("bindings/go")], parse((parts / "go.html").read_text("utf-8"))))
     pages = {page.url: page for page in found}
+    for page in found:
+        make_tabs(page, pages)
+        label_cells(page)
     with tempfile.TemporaryDirectory(dir=destination.parent) as work:
         site = run_zensical(pages, pictures, Path(work))
         add_parts(parts, site)

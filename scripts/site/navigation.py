@@ -19,10 +19,10 @@ def entry(title: str, url: str, pages: dict[str, Page]) -> Entry:
 
 
 def navigation(pages: dict[str, Page]) -> list[Entry]:
-    """Each heading gives a section, with the links of its table. A row with many links gives a group."""
+    """Each heading with a table gives a section, with that table's links. A row with many links gives a group."""
     index = pages["index.html"]
-    entries: list[Entry] = [{index.title: "index.md"}, {"What Holdfast is": "repository/index.md"}]
-    for heading in index.body.findall("h2"):
+    entries: list[Entry] = [{"Home": "index.md"}, {"Overview and limits": "repository/index.md"}]
+    for heading in index.body.xpath("table/preceding-sibling::h2[1]"):
         section: list[Entry] = []
         for row in heading.xpath("following-sibling::table[1]/tbody/tr"):
             links = [entry(link.text_content(), index.target(link), pages) for link in row.iter("a")]

@@ -71,3 +71,25 @@ def test_a_page_fits_a_telephone(built, visit, page):
     visitor.open(page)
     assert visitor.search("lease")
     assert visitor.tab.evaluate("document.documentElement.scrollWidth") <= 360
+
+
+@pytest.mark.parametrize("page", ["stores/index.html", "operation/troubleshooting.html", "reference/guards.html"])
+def test_a_telephone_cuts_no_table(built, visit, page):
+    visitor = visit(built / "site", viewport={"width": 360, "height": 700})
+    visitor.open(page)
+    edges = visitor.tab.locator("td").evaluate_all("cells => cells.map(cell => cell.getBoundingClientRect().right)")
+    assert 0 < max(edges) <= 360
+
+
+@pytest.mark.parametrize("width", [360, 1400])
+def test_each_tab_of_the_home_page_shows_the_first_lock_of_its_guide(built, visit, width):
+    visitor = visit(built / "site", viewport={"width": width, "height": 700})
+    visitor.open("index.html")
+    labels = visitor.tab.locator(".tabbed-labels label").all()
+    languages = [label.inner_text().split()[0].lower() for label in labels]
+    assert languages == ["shell", "python", "go", "node", "java", "spring", "c"]
+    for label, language in zip(labels, languages):
+        label.click()
+        guide = (built / f"tree/docs/guide/{language}.md").read_text("utf-8")
+        code = re.search(r"(?s)## The first lock\n.*?```\w+\n(.*?)```", guide)[1]
+        assert visitor.tab.locator(".tabbed-block:visible code").text_content() == code
