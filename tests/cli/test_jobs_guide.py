@@ -89,9 +89,9 @@ def test_a_failure_is_late_until_it_is_made_up(shell):
 
 def test_a_skipped_call_is_late(shell):
     shell.run(recipe("An alarm for a job that did not run"))
-    for called, checked, late in ("12:00", "12:11", False), ("12:15", "12:26", True):
-        shell.at(f"03-01 {called}").run("holdfast once --every '0 8-18 * * *' sync/prices report")
-        assert len(shell.successes()) == 1 and shell.at(f"03-01 {checked}").is_late("sync/prices") == late
+    for called, checked, late in ("09:00", "09:11", False), ("17:00", "17:11", True):
+        shell.at(f"03-02 {called}").run("holdfast once --every '0 9 * * 1-5' sync/prices report")
+        assert len(shell.successes()) == 1 and shell.at(f"03-02 {checked}").is_late("sync/prices") == late
 
 
 def test_since_and_tolerate_delay_the_alarm(shell):
@@ -108,17 +108,20 @@ def test_the_history_has_each_run_and_no_skipped_call(shell):
 
 
 def test_an_expected_job_becomes_overdue(shell):
-    expect, check, forget = recipe("Which jobs ran", 1).splitlines()
-    for when, code in ("03-01 12:00", 0), ("03-03 03:50", 0), ("03-03 04:10", 82):
-        assert shell.at(when).run(f"{expect}; {check}")[0] == code
+    expect, show, forget = recipe("Which jobs ran", 1).splitlines()
+    for when, state in ("03-01 12:00", "expected"), ("03-03 03:50", "expected"), ("03-03 04:10", "missed"):
+        assert state in shell.at(when).run(f"{expect} >/dev/null; {show}")[1].splitlines()[1]
     assert shell.run(forget)[0] == 0 and shell.jobs()["jobs"] == []
 
 
 def test_an_accepted_run_is_not_repeated(shell):
-    job, result, accept, check = recipe("A run whose output was lost").splitlines()
+    job, result, accept, repeat = recipe("A run whose output was lost").splitlines()
     job = job.replace("-- echo", """-- sh -c 'report; echo "$0"'""")
-    outputs = [shell.run(line)[1] for line in (job, job, check, result, accept, check, job)]
-    assert outputs == ["exit code 71\n", "exit code 81\n", "", "12 mails sent\n", "", "accepted\n", ""]
+    Path(shell.sandbox.path("jobs.schedule")).write_text("0 0 * * * 1h billing/mail\n")
+    assert [shell.run(line)[1] for line in (job, job, repeat)] == ["exit code 71\n", "exit code 81\n", ""]
+    assert shell.is_late("billing/mail")
+    assert [shell.run(line)[1] for line in (result, accept, repeat, job)] == ["12 mails sent\n", "", "accepted\n", ""]
+    assert not shell.is_late("billing/mail")
     assert len(shell.successes()) == 1
 
 
