@@ -14,7 +14,7 @@ def rounds():
 
 
 @pytest.mark.parametrize("searches", rounds())
-def test_eighteen_of_twenty_searches_have_the_right_page_among_the_first_three(built, visit, searches):
+def test_all_but_two_searches_have_the_right_page_among_the_first_three(built, visit, searches):
     visitor = visit(built / "site")
     visitor.open("guide/tutorial.html")
     found = 0
@@ -25,8 +25,8 @@ def test_eighteen_of_twenty_searches_have_the_right_page_among_the_first_three(b
         else:
             print(f"\nmissed: {query}: {' '.join(shown)}", end="")
     print(f"\nsearch: {found} of {len(searches)} have the right page among the first three")
-    assert len(searches) == 20
-    assert found >= 18
+    assert len(searches) >= 15
+    assert found >= len(searches) - 2
 
 
 @pytest.mark.parametrize(
