@@ -5,7 +5,7 @@ import { Channel } from './channel';
 import { HoldfastError, type ErrorCode } from './error';
 import type { Launch } from './launch';
 import { Instant, Lease, monotonicNow } from './lease';
-import { agentTooOld, failure, type Feature, type Reply } from './protocol';
+import { agentTooOld, failure, type Feature, type Reply, type Stats } from './protocol';
 import { sleep, startTimer, stopTimer, within } from './timers';
 
 const HELLO_PATIENCE = 60_000;
@@ -22,11 +22,19 @@ export const CLOSED = failure('HF_ECLOSED', 'the store was closed');
 /** The outcome of a wait. It has a lease if it is a grant. */
 export type Answer = Reply & { lease?: Lease };
 
+export interface AgentEvents {
+  /** The agent has connected to the store, or has failed to. */
+  onHello(agent: Agent, reply: Reply): void;
+  onStats(agent: Agent, stats: Stats): void;
+  onDeath(agent: Agent): void;
+}
+
 export class Agent {
   /** The reply to hello, or the failure of the start. */
   readonly ready: Promise<Reply>;
 
   readonly #channel: Channel;
+  readonly #events: AgentEvents;
   readonly #waits = new Map<number, (answer: Answer) => void>();
   readonly #leases = new Map<number, Lease>();
   #features: string[] = [];
@@ -37,7 +45,8 @@ export class Agent {
   /** The time of the ticks since the unanswered ping. A pause of this process counts as one tick. */
   #silence?: number;
 
-  constructor(launch: Launch) {
+  constructor(launch: Launch, events: AgentEvents) {
+    this.#events = events;
     this.#channel = new Channel(launch, {
       onLost: (id) => this.#leases.get(id)?.end('lost'),
       onEnd: () => this.#cleanUp(),
@@ -50,16 +59,22 @@ export class Agent {
     return this.#channel.ended !== undefined;
   }
 
+  causeOfDeath(): Promise<string> {
+    return this.#channel.causeOfDeath();
+  }
+
   #greeted(reply: Reply, launch: Launch): Reply {
     const refusal = reply.status === 'HF_OK' ? (refuseLocalStore(reply, launch) ?? this.#openPin(reply)) : reply;
     if (refusal) {
       this.#channel.abandon(refusal);
+      this.#events.onHello(this, refusal);
       return refusal;
     }
     this.#watchdog = reply.watchdog;
     this.#features = reply.features ?? [];
     this.#channel.resume();
     this.#tickWithin(this.#tickInterval);
+    this.#events.onHello(this, reply);
     return reply;
   }
 
@@ -89,6 +104,16 @@ export class Agent {
     return new Promise((resolve) => this.#send(request, resolve));
   }
 
+  /** The figures go to `onStats`. The request delays neither a shutdown nor the program's exit. */
+  askForStats(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#channel.sendInBackground({ op: 'stats' }, (reply) => {
+        if (reply.status === 'HF_OK') this.#events.onStats(this, reply as Stats);
+        resolve();
+      });
+    });
+  }
+
   #send(request: object, done: (reply: Reply) => void): number {
     this.#tickWithin(this.#tickInterval);
     return this.#channel.send(request, done);
@@ -113,6 +138,7 @@ export class Agent {
       const isFresh = reply.valid - asked.elapsed > 5 * reply.margin;
       if (reply.status !== 'HF_OK' || isFresh) return done(reply, asked);
       const again = new Instant();
+      if (reply.until !== undefined) reply.until -= asked.elapsed;
       this.#send({ op: 'ping' }, ({ grants }) => done({ ...reply, valid: new Map(grants).get(reply.id) ?? 0 }, again));
     });
   }
@@ -153,7 +179,8 @@ export class Agent {
 
   /** Ends all waits and leases. The agent keeps each grant until its promise ends, since its work may still run. */
   close(): void {
-    for (const lease of this.#leases.values()) lease.end('lost');
+    for (const lease of this.#leases.values()) lease.end('closed');
+    if (this.has('stats')) void this.askForStats(); // the process's metrics include closed stores
     this.#channel.end(CLOSED);
   }
 
@@ -191,6 +218,7 @@ export class Agent {
     const pin = this.#pin;
     if (pin !== undefined) startTimer(Math.max(lastDeadline, this.#watchdog), () => closeSync(pin)).unref();
     if (this.#leases.size === 0) void this.awaitExitBriefly();
+    if (this.#channel.ended?.status === 'HF_EAGENT') this.#events.onDeath(this);
   }
 
   get #tickInterval(): number {

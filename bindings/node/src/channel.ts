@@ -5,8 +5,11 @@ import type { Socket } from 'node:net';
 import { HoldfastError } from './error';
 import { IS_WINDOWS, whyNotStarted, type Launch } from './launch';
 import { failure, type Reply } from './protocol';
+import { within } from './timers';
 
 const EXIT_UNDELIVERED = 69;
+/** The end of the agent's output comes just before its exit. */
+const EXIT_DELAY = 250;
 
 export interface ChannelEvents {
   /** The agent has reported the loss of this grant. */
@@ -25,10 +28,12 @@ export class Channel {
   readonly #child: ChildProcess;
   readonly #events: ChannelEvents;
   readonly #pending = new Map<number, (reply: Reply) => void>();
+  readonly #inBackground = new Map<number, (reply: Reply) => void>();
   #lastId = 0;
   #partialLine = '';
   #unsent = '';
   #keepsAlive = true;
+  #wasSilent = false;
 
   constructor(launch: Launch, events: ChannelEvents) {
     const [command] = launch.argv;
@@ -69,6 +74,12 @@ export class Channel {
     return id;
   }
 
+  /** Such a request leaves the channel idle. Its reply may come after `end()`, or never. */
+  sendInBackground(request: object, done: (reply: Reply) => void): void {
+    const id = this.send(request, done);
+    if (this.#pending.delete(id)) this.#inBackground.set(id, done);
+  }
+
   /** Sends the requests so far, and holds later ones back until `resume()`. */
   pause(): void {
     this.#flush();
@@ -97,8 +108,18 @@ export class Channel {
   }
 
   killSilentAgent(): void {
+    this.#wasSilent = true;
     this.#child.kill('SIGKILL');
     this.#fail(`the agent ${this.#child.spawnfile} does not answer`);
+  }
+
+  /** Valid once the channel has failed. */
+  async causeOfDeath(): Promise<string> {
+    if (this.#wasSilent) return 'it did not answer, so this program has killed it';
+    await within(EXIT_DELAY, this.exited);
+    const { signalCode, exitCode } = this.#child;
+    if (signalCode) return `killed by ${signalCode}`;
+    return exitCode === null ? String(this.ended?.text) : `exit code ${exitCode}`;
   }
 
   #fail(text: string): void {
@@ -133,8 +154,9 @@ export class Channel {
     // The message does not quote the line, because a wrong command might echo the URL with its password.
     if (!reply) return this.#fail(`${this.#child.spawnfile} is no 'holdfast serve': its output is not JSON`);
     if (reply.lost !== undefined) return this.#events.onLost(reply.lost);
-    const done = this.#pending.get(reply.id);
-    this.#pending.delete(reply.id);
+    const requests = this.#pending.has(reply.id) ? this.#pending : this.#inBackground;
+    const done = requests.get(reply.id);
+    requests.delete(reply.id);
     done?.(reply);
   }
 }

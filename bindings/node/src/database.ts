@@ -3,6 +3,8 @@
 import { checkJsonOption, type JsonOption, type Result } from './as-json';
 import { HoldfastError } from './error';
 import { noteGuard, watchPermissions } from './lock-in/permission';
+import { countRefusal } from './metrics/outcomes';
+import { watchTakeOvers, type Waiter } from './metrics/take-overs';
 import { decodeResult, encodeLoosely } from './result';
 import { checkSignal } from './signals';
 import { checkKey, DEFAULT_WAIT, digestOf, finiteKeep, KEEP_MAX, wholeWait, type Mark } from './sql/mark';
@@ -12,6 +14,7 @@ import { transactionOf } from './sql/recognise';
 import { GuardScope } from './sql/scope';
 import type { Session } from './sql/session';
 import { run } from './sql/statements';
+import { meterAtHand } from './transaction/context';
 
 /** A client of `pg`, or a connection of `mysql2` or `mariadb`. */
 export interface Connection {
@@ -41,12 +44,28 @@ export interface OnceInOptions {
 
 type Options = OnceInOptions & JsonOption;
 
+interface Terms {
+  mark: Mark;
+  wait: number;
+}
+
 const inOnce = new WeakSet<object>();
 
-export async function guard(transaction: object, stamps: string[]): Promise<void> {
+export async function guard(transaction: object, stamps: string[], waiter: Waiter): Promise<void> {
   const session = transactionOf(transaction);
   checkStamps(stamps);
-  if (session.kind === 'driver') return join(session, stamps);
+  const stopWatching = watchTakeOvers(session, waiter);
+  try {
+    await (session.kind === 'driver' ? join(session, stamps) : guardInScope(session, stamps));
+  } catch (error) {
+    countRefusal(waiter.meter, error);
+    throw error;
+  } finally {
+    stopWatching();
+  }
+}
+
+async function guardInScope(session: Session, stamps: string[]): Promise<void> {
   const scope = new GuardScope(session, { stamps, wait: DEFAULT_WAIT });
   await runPart(session, scope, () => scope.close());
   noteGuard(session, stamps);
@@ -114,18 +133,40 @@ export async function onceIn(
   options: Options = {},
 ): Promise<unknown> {
   const session = transactionOf(transaction);
-  const { mark, wait } = termsOf(key, options);
+  const terms = termsOf(key, options);
   if (inOnce.has(session.identity)) {
     throw new HoldfastError('HF_ETRANSACTION', 'a connection can run only one onceIn() at a time');
   }
   inOnce.add(session.identity);
   try {
     await session.flush?.(); // earlier writes must not be rolled back with the work
-    return await runMarkedPart(session, mark, wait, async (earlier, part) =>
-      earlier ? decodeResult(earlier, options.json) : workAndClose(session, part, work, options),
-    );
+    return await runOnce(session, terms, work, options);
   } finally {
     inOnce.delete(session.identity);
+  }
+}
+
+async function runOnce(
+  session: Session,
+  { mark, wait }: Terms,
+  work: () => unknown,
+  options: Options,
+): Promise<unknown> {
+  const meter = meterAtHand();
+  const stopWatching = watchTakeOvers(session, { meter, names: [mark.key] });
+  let hasOpened = false;
+  try {
+    return await runMarkedPart(session, mark, wait, async (earlier, part) => {
+      hasOpened = true;
+      stopWatching();
+      if (!earlier) return workAndClose(session, part, work, options);
+      meter.countTransaction('repeated');
+      return decodeResult(earlier, options.json);
+    });
+  } catch (error) {
+    stopWatching();
+    if (!hasOpened) countRefusal(meter, error);
+    throw error;
   }
 }
 
@@ -147,7 +188,7 @@ async function workAndClose(session: Session, part: Part, work: () => unknown, o
   }
 }
 
-function termsOf(key: string, options: Options): { mark: Mark; wait: number } {
+function termsOf(key: string, options: Options): Terms {
   const { request, keep: givenKeep, wait = DEFAULT_WAIT, interrupt, json, ...others } = options;
   const keep = finiteKeep(givenKeep);
   checkJsonOption(json);

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: MIT
 import type { Agent } from './agent';
 import { guard } from './database';
-import type { Lease } from './lease';
+import { monotonicNow, type Lease } from './lease';
+import { withoutStore, type Meter } from './metrics/meter';
 import type { LockOptions } from './options';
 import { agentTooOld, errorOf, failure, periodMarkOf, type PeriodMark, type Reply } from './protocol';
 import { onAbort } from './signals';
+import { listNames, warnSparingly } from './warning';
 
 const RELEASED_BEFORE = failure('HF_NOT_OWNER', 'the grant was released before');
 const LOST_BEFORE_RELEASE = failure('HF_LOST', 'the lock was lost before its release');
@@ -23,10 +25,16 @@ export class Grant {
   readonly names: readonly string[];
   /** @internal */
   readonly hasTimeLimit: boolean;
+  /** @internal A leader reports its losses itself. */
+  warnsOfLoss = true;
 
   readonly #agent: Agent;
   readonly #reply: Reply;
   readonly #lease: Lease;
+  readonly #hasFixedLease: boolean;
+  /** It is missing until the caller gets the grant. */
+  #meter?: Meter;
+  #grantedAt = 0;
   #released = false;
   #guarded = false;
   /** An unattended grant can have time again after `left` was 0. But its work may have stopped at that 0. */
@@ -39,7 +47,34 @@ export class Grant {
     this.#agent = agent;
     this.#reply = reply;
     this.#lease = lease;
-    if (!lease.hasEnded) lease.onEnd = onAbort(options.interrupt, (reason) => lease.interrupt(reason));
+    this.#hasFixedLease = Boolean(options.lease);
+  }
+
+  /** @internal Makes the grant the caller's, unless it has ended on its way. Only then does it count. */
+  deliver(meter: Meter, interrupt: AbortSignal | undefined): boolean {
+    if (this.hasEnded) return false;
+    const lease = this.#lease;
+    this.#meter = meter;
+    this.#grantedAt = monotonicNow();
+    meter.add('held');
+    let unsubscribe = (): void => {};
+    lease.onEnd = (how) => {
+      unsubscribe(); // or the signal would keep an expired lease alive
+      meter.add('held', -1);
+      if (how === 'lost') this.#reportLoss();
+    };
+    unsubscribe = onAbort(interrupt, (reason) => lease.interrupt(reason));
+    return true;
+  }
+
+  /** A program may let a fixed lease run out on purpose. */
+  #reportLoss(): void {
+    if (!this.#meter) return;
+    this.#meter.add('lost');
+    if (!this.warnsOfLoss || (this.#hasFixedLease && !this.#lease.hasFixedTimeLeft)) return;
+    const age = Math.round(monotonicNow() - this.#grantedAt);
+    const finding = `the lock ${listNames(this.names)} was lost after ${age} ms`;
+    warnSparingly('loss', `${finding}; work without a guard may overlap with the next holder's`);
   }
 
   /**
@@ -113,7 +148,7 @@ export class Grant {
    */
   async guard(transaction: object): Promise<void> {
     this.#guarded = false;
-    await guard(transaction, this.stamps);
+    await guard(transaction, this.stamps, { meter: this.#meter ?? withoutStore, names: this.names });
     this.#guarded = true;
   }
 
@@ -162,6 +197,7 @@ export class Grant {
   async end(result?: string): Promise<Reply> {
     if (this.#released) return RELEASED_BEFORE;
     this.#released = true;
+    this.#meter?.countRelease(this.#grantedAt);
     if (result !== undefined && this.#hasShownNoTime) this.#lease.end('lost');
     if (this.hasEnded) {
       void this.#agent.release(this.#reply.id);
@@ -170,6 +206,8 @@ export class Grant {
     const isSurelyHeld = this.#lease.check() > 0;
     this.#lease.end('released');
     const reply = await this.#agent.release(this.#reply.id, result);
-    return isSurelyHeld || reply.status === 'HF_OK' ? reply : LOST_BEFORE_RELEASE;
+    const outcome = isSurelyHeld || reply.status === 'HF_OK' ? reply : LOST_BEFORE_RELEASE;
+    if (outcome.status === 'HF_LOST') this.#reportLoss();
+    return outcome;
   }
 }

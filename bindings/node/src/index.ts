@@ -15,6 +15,8 @@ export { Grant, type Work } from './grant';
 export type { Holder } from './holder';
 export { lockIn } from './lock-in';
 export type { LockInOptions } from './lock-in/terms';
+export { metrics } from './metrics';
+export type { MetricFamily, Metrics, MetricSample } from './metrics/snapshot';
 export type {
   LeadOptions,
   LockOptions,

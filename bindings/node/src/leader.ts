@@ -8,6 +8,7 @@ import type { LeadOptions, LockOptions } from './options';
 import { checkSignal, onAbort } from './signals';
 import { findServerError } from './sql/refusals';
 import { startTimer, stopTimer, TIMER_MAX } from './timers';
+import { listNames, warnSparingly } from './warning';
 
 const FIRST_PAUSE = 100;
 const PAUSE_MAX = 5000;
@@ -16,6 +17,7 @@ const PAUSE_MAX = 5000;
 type WithLock = (work: Work<unknown>, options: LockOptions) => Promise<unknown>;
 
 export class Leader {
+  readonly #name: string;
   readonly #withLock: WithLock;
   readonly #work: Work<unknown>;
   readonly #options: LeadOptions;
@@ -24,8 +26,9 @@ export class Leader {
   #hasLed = false;
   #pause = FIRST_PAUSE;
 
-  constructor(withLock: WithLock, work: Work<unknown>, options: LeadOptions, link: Link) {
+  constructor(name: string, withLock: WithLock, work: Work<unknown>, options: LeadOptions, link: Link) {
     checkOptions(work, options);
+    this.#name = name;
     this.#withLock = withLock;
     this.#work = work;
     this.#options = options;
@@ -55,6 +58,7 @@ export class Leader {
     let grant: Grant | undefined;
     const lead = async (granted: Grant) => {
       grant = granted;
+      grant.warnsOfLoss = false;
       this.#hasLed = true;
       this.#pause = FIRST_PAUSE;
       await this.#work(granted);
@@ -92,8 +96,9 @@ export class Leader {
   }
 
   #report(error: unknown): void {
-    if (this.#options.onError) this.#options.onError(error);
-    else process.emitWarning(`a leader stands by again after ${error}`, 'HoldfastWarning');
+    if (this.#options.onError) return this.#options.onError(error);
+    const kind = hasCode(error, 'HF_LOST') ? 'loss' : 'leader';
+    warnSparingly(kind, `a leader stands by again after ${error}; its lock is ${listNames([this.#name])}`);
   }
 
   async #backOff(): Promise<void> {

@@ -19,6 +19,9 @@ export class Instant {
   }
 }
 
+/** If the program has closed its store, the holder sees a loss, but nothing has gone wrong. */
+export type LeaseEnd = 'lost' | 'released' | 'closed';
+
 /**
  * The agent's promise for one grant. Its deadline is `asked` plus `valid`, because a reply may have lain in the pipe.
  * The lease counts as lost one `margin` before that deadline, because timers are late.
@@ -26,15 +29,15 @@ export class Instant {
 export class Lease {
   /** The agent keeps such a grant without pings. So a promise that ran out during a pause is no proof of a loss. */
   isUnattended = false;
-  /** Stops listening to the option `interrupt`, whose signal would otherwise keep an expired lease alive. */
-  onEnd?: () => void;
+  /** It is called at most once. */
+  onEnd?: (how: LeaseEnd) => void;
 
   private asked!: Instant;
   private valid!: number;
   private margin!: number;
   /** The end of a fixed lease, after `asked`. On etcd and ZooKeeper, `valid` is shorter: it follows the session. */
   #until = Infinity;
-  #ended?: 'lost' | 'released';
+  #ended?: LeaseEnd;
   #controller?: AbortController; // it is costly, so it is made on demand
 
   constructor(asked: Instant, reply: Reply) {
@@ -73,6 +76,11 @@ export class Lease {
     return this.isUnattended && this.#until - this.asked.elapsed > this.margin;
   }
 
+  /** Whether a fixed lease is known to be far from its end. An old agent does not tell. */
+  get hasFixedTimeLeft(): boolean {
+    return this.#until !== Infinity && this.#until - this.asked.elapsed > 2 * this.margin;
+  }
+
   /** False with `check()` at 0 means that only the agent knows whether an unattended grant is still held. */
   get hasEnded(): boolean {
     this.check();
@@ -96,13 +104,13 @@ export class Lease {
   }
 
   /** Only the first call counts. */
-  end(how: 'lost' | 'released'): void {
+  end(how: LeaseEnd): void {
     this.#ended ??= how;
-    this.onEnd?.();
+    this.onEnd?.(this.#ended);
     this.onEnd = undefined;
     if (this.#controller?.signal.aborted !== false) return;
-    const code = this.#ended === 'lost' ? 'HF_LOST' : 'HF_RELEASED';
-    this.#controller.abort(new HoldfastError(code, `the lock was ${this.#ended}`));
+    const [code, word] = this.#ended === 'released' ? ['HF_RELEASED', 'released'] : ['HF_LOST', 'lost'];
+    this.#controller.abort(new HoldfastError(code, `the lock was ${word}`));
   }
 
   /** Aborts the signal, while the lease goes on. */

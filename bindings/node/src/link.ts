@@ -3,20 +3,25 @@
 import { Agent, CLOSED } from './agent';
 import type { Launch } from './launch';
 import { monotonicNow } from './lease';
+import { AgentMonitor } from './metrics/agent-monitor';
+import { newFigures } from './metrics/figures';
+import { Meter } from './metrics/meter';
 import type { LockOptions } from './options';
-import { errorOf, type Reply } from './protocol';
+import { errorOf, isOutage, type Reply } from './protocol';
 import { onAbort } from './signals';
 import { startTimer, within } from './timers';
 import { withCause } from './wait';
 
 /** The average pause between two tries to connect. */
 const RETRY_PAUSE = 250;
-const PASSING_FAILURES = ['HF_EUNREACHABLE', 'HF_ENOQUORUM'];
 
 export class Link {
   /** The first reply to hello that was a success. A lazy store has none until a call has connected it. */
   hello?: Reply;
+  readonly figures = newFigures();
+  readonly meter = new Meter(this.figures);
 
+  readonly #monitor = new AgentMonitor(this.meter);
   readonly #prepare: () => Launch;
   readonly #closing = new AbortController();
   /** It is kept once the store has connected, so that each later agent opens the same store. */
@@ -39,7 +44,7 @@ export class Link {
     if (this.closing.aborted) throw errorOf(CLOSED);
     if (this.#agent && !this.#agent.hasEnded) return this.#agent;
     if (!this.#launch || !this.hello) this.#launch = this.#prepare();
-    this.#agent = new Agent(this.#launch);
+    this.#agent = new Agent(this.#launch, this.#monitor);
     return this.#agent;
   }
 
@@ -62,7 +67,7 @@ export class Link {
       const reply = await unlessAborted(signals, failure, () => this.tryToConnect());
       const left = deadline === undefined ? 0 : Math.max(deadline - monotonicNow(), 0);
       if (reply.status === 'HF_OK') return deadline === undefined ? wait : left;
-      if (left === 0 || !PASSING_FAILURES.includes(reply.status)) throw errorOf(reply);
+      if (left === 0 || !isOutage(reply)) throw errorOf(reply);
       failure = reply;
       const pause = unlessAborted(signals, failure, () => this.#sharedPause());
       await within(left, pause);
@@ -82,7 +87,10 @@ export class Link {
   }
 
   shutDown(timeout: number): Promise<void> {
-    this.#shutdown ??= this.#agent && this.hello ? this.#agent.shutDown(timeout) : this.abandon(timeout);
+    this.#shutdown ??=
+      this.#agent && this.hello
+        ? this.#agent.shutDown(timeout).finally(() => this.#monitor.close())
+        : this.abandon(timeout);
     this.#closing.abort(errorOf(CLOSED));
     return this.#shutdown;
   }
@@ -95,6 +103,7 @@ export class Link {
 
   close(): void {
     this.#agent?.close();
+    this.#monitor.close();
     this.#closing.abort(errorOf(CLOSED));
   }
 }

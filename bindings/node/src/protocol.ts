@@ -3,7 +3,7 @@
 import { HoldfastError, type ErrorCode } from './error';
 
 /** What an agent can do beyond the first version of the protocol. */
-export type Feature = 'extend' | 'keep' | 'holders' | 'cause' | 'releaseWait';
+export type Feature = 'extend' | 'keep' | 'holders' | 'cause' | 'releaseWait' | 'stats';
 
 /** Which members a reply has depends on its request and its status. */
 export interface Reply {
@@ -35,6 +35,20 @@ export interface Reply {
   lost?: number;
 }
 
+/** The reply to stats. The first three are gauges, and the others count since the agent's start. */
+export interface Stats extends Reply {
+  unanswered: number;
+  undelivered: number;
+  linger: number;
+  renewed: number;
+  attempts: number;
+  releases: number;
+  renewals: number;
+  errors: number;
+  notifications: number;
+  unrecorded: number;
+}
+
 /** What the store does not know is '' or 0. */
 export interface HolderReply {
   mode: 'exclusive' | 'shared' | 'counted';
@@ -56,6 +70,10 @@ export interface PeriodMark {
 /** Makes the reply for a request that the agent will not answer. */
 export function failure(status: ErrorCode, text: string): Reply {
   return { status, text } as Reply;
+}
+
+export function isOutage({ status }: Reply): boolean {
+  return status === 'HF_EUNREACHABLE' || status === 'HF_ENOQUORUM';
 }
 
 export function errorOf(reply: Reply): HoldfastError {

@@ -8,6 +8,9 @@ import { prepareLaunch } from './launch';
 import { Leader } from './leader';
 import { monotonicNow } from './lease';
 import { Link } from './link';
+import { scrape } from './metrics';
+import { outcomeOfAcquire } from './metrics/outcomes';
+import type { Metrics } from './metrics/snapshot';
 import { Holdings, type Holding } from './nesting';
 import {
   checkFlag,
@@ -171,7 +174,7 @@ export class Store {
    */
   async lead(name: string, work: Work<unknown>, options: LeadOptions = {}): Promise<void> {
     checkIsOptions(options);
-    await new Leader(this.withLock.bind(this, name), work, options, this.#link).run();
+    await new Leader(name, this.withLock.bind(this, name), work, options, this.#link).run();
   }
 
   /**
@@ -222,6 +225,7 @@ export class Store {
       lock: this.lock.bind(this),
       lockOnce: this.#lockOnce.bind(this),
       holdings: this.#holdings,
+      meter: this.#link.meter,
     };
     return runTransaction(locker, names, begin, work, options);
   }
@@ -278,6 +282,11 @@ export class Store {
     return reply.holders.map(holderOf);
   }
 
+  /** Gives the metrics of this store, even after its end. In all else it is like the package's function `metrics()`. */
+  metrics(): Promise<Metrics> {
+    return scrape(this.#link.figures);
+  }
+
   /**
    * Ends the use of the store cleanly. Await it before the program exits, above all as process 1 of a container,
    * whose exit kills the agent.
@@ -332,17 +341,29 @@ export class Store {
     return { stored: Buffer.from(grant.result, 'hex'), periodMark: periodMarkOf(grant) };
   }
 
-  /** Asks again if a pause has cost the wait or its grant, and once if the agent has died. */
   async #acquire(kind: Kind, names: Names, options: AcquireOptions = {}): Promise<Grant | Reply> {
     checkLockOptions(options);
     const list = Array.isArray(names) ? [...names] : [names as string];
-    const called = monotonicNow();
+    const { meter } = this.#link;
+    const wait = meter.beginAcquire(list);
+    try {
+      const answer = await this.#keepAsking(kind, list, options, wait.began);
+      meter.endAcquire(wait, answer instanceof Grant ? 'acquired' : undefined);
+      return answer;
+    } catch (error) {
+      meter.endAcquire(wait, outcomeOfAcquire(error, options));
+      throw error;
+    }
+  }
+
+  /** Asks again if a pause has cost the wait or its grant, and once if the agent has died. */
+  async #keepAsking(kind: Kind, names: string[], options: AcquireOptions, called: number): Promise<Grant | Reply> {
     let wait = this.#link.hello ? options.wait : await this.#link.connect(options);
     if (wait === Infinity) wait = undefined;
     let hasRestarted = false;
     for (;;) {
       const began = monotonicNow();
-      const reply = await this.#askAgent(kind, list, { ...options, wait }, called);
+      const reply = await this.#askAgent(kind, names, { ...options, wait }, called);
       if (reply instanceof Grant || reply.status === 'HF_DONE') return reply;
       const wasLostInPause = reply.status === 'HF_LOST' && wait !== 0;
       const isFirstCrash = reply.status === 'HF_EAGENT' && !hasRestarted;
@@ -378,7 +399,7 @@ export class Store {
       const kept = await grant.leaveUnattended();
       if (kept.status !== 'HF_OK') return kept;
     }
-    return grant.hasEnded ? grant.end() : grant;
+    return grant.deliver(this.#link.meter, options.interrupt) ? grant : grant.end();
   }
 
   /** A wait with a limit ends by itself. Another period of a job may be answered while the current one runs. */

@@ -118,3 +118,14 @@ test('a timeout names the failure to connect', { timeout: PATIENCE }, async (t) 
   timeout.abort(new DOMException('too late', 'TimeoutError'));
   await assert.rejects(waiting, (error) => error.name === 'TimeoutError' && error.cause.code === 'HF_EUNREACHABLE');
 });
+
+test('a scrape does not connect, but shows the callers that do, and their failure', async (t) => {
+  const { url, clients } = await brokenServer(t, { hangsUp: true });
+  const store = await openLazily(url);
+  const read = async (name) => (await store.metrics()).value(`holdfast_client_${name}`);
+  assert.deepEqual([await read('request_errors_total'), clients.length], [0, 0]);
+  const refused = assert.rejects(store.lock('a'), { code: 'HF_EUNREACHABLE' });
+  assert.equal(await read('waiting'), 1);
+  await refused;
+  assert.deepEqual([await read('request_errors_total'), await read('agents_down')], [1, 0]);
+});

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: MIT
 /** The transaction lock, which the database itself holds until the transaction ends. */
-import { HoldfastError } from '../error';
+import { hasCode, HoldfastError } from '../error';
+import { countRefusal } from '../metrics/outcomes';
+import { watchTakeOvers } from '../metrics/take-overs';
 import { transactionOf } from '../sql/recognise';
 import type { Session } from '../sql/session';
+import { listNames } from '../warning';
 import { withFreshCache } from './cache';
 import { lockOnMysql } from './mysql';
 import type { Permission } from './permission';
 import { lockOnPostgresql } from './postgresql';
-import { listNames, noTransaction, termsOf, type LockInOptions, type Terms } from './terms';
+import { noTransaction, termsOf, type LockInOptions, type Terms } from './terms';
 
 const lastCalls = new WeakMap<object, Promise<unknown>>();
 
@@ -50,11 +53,25 @@ export async function lockIn(transaction: object, names: unknown, third?: unknow
   const session = transactionOf(transaction);
   const terms = termsOf(names, options);
   const call = { manager: transaction, digests: new Set(terms.digests) };
-  const permission = await lockInTurn(session, terms);
+  const permission = await lockAndCount(session, terms);
   try {
     return await withFreshCache(session, call, work as (() => unknown) | undefined);
   } finally {
     await (work ? permission?.end() : permission?.endWithTransaction());
+  }
+}
+
+async function lockAndCount(session: Session, terms: Terms): Promise<Permission | void> {
+  const { meter, names } = terms;
+  const wait = meter.beginWait(names);
+  try {
+    const permission = await lockInTurn(session, terms);
+    meter.endWait(wait, true);
+    return permission;
+  } catch (error) {
+    meter.endWait(wait, hasCode(error, 'HF_BUSY'));
+    countRefusal(meter, error);
+    throw error;
   }
 }
 
@@ -66,11 +83,16 @@ function lockInTurn(session: Session, terms: Terms): Promise<Permission | void> 
 }
 
 async function lock(session: Session, terms: Terms): Promise<Permission | void> {
+  const stopWatching = watchTakeOvers(session, terms);
   try {
     if (session.kind === 'library' && session.isIdle?.()) throw noTransaction();
     return await (session.dialect === 'mysql' ? lockOnMysql(session, terms) : lockOnPostgresql(session, terms));
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
-    throw new HoldfastError(error.code, `cannot lock ${listNames(terms)}: ${error.message}`, { cause: error.cause });
+    throw new HoldfastError(error.code, `cannot lock ${listNames(terms.names)}: ${error.message}`, {
+      cause: error.cause,
+    });
+  } finally {
+    stopWatching();
   }
 }

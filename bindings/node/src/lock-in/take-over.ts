@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** Ends the silent holders of transaction locks on MySQL, which shows them only outside a transaction. */
 import { hasCode, HoldfastError } from '../error';
+import { noteTakeOver } from '../metrics/take-overs';
 import { sessionOf } from '../sql/recognise';
 import { messageOf } from '../sql/refusals';
 import type { Session, Transact } from '../sql/session';
@@ -23,7 +24,7 @@ export async function withTakeOver(session: Session, terms: Terms, wait: () => P
   const outer = enclosingOf(session);
   const pool = terms.pool ?? outer?.pool;
   const beside: Transact | undefined = pool ? (body) => transactOnPool(pool, body) : session.transactAnew;
-  const watch = new HolderWatch(terms.literal);
+  const watch = new HolderWatch(terms);
   if (beside) watch.keepLooking(beside);
   try {
     await wait().finally(() => watch.stop());
@@ -44,14 +45,14 @@ function withAdvice({ code, message, cause }: HoldfastError, advice: string): Ho
 class HolderWatch {
   /** Whom the last look has ended, or why nobody. It is empty if take-over is off. */
   report = '';
-  readonly #literal: string;
+  readonly #terms: Terms;
   /** The holder that the routine last saw at work, and when. The next look may use another connection. */
   #worker = '0,0';
   #timer?: NodeJS.Timeout;
   #isWaiting = true;
 
-  constructor(literal: string) {
-    this.#literal = literal;
+  constructor(terms: Terms) {
+    this.#terms = terms;
   }
 
   keepLooking(transact: Transact): void {
@@ -86,12 +87,12 @@ class HolderWatch {
     const nonce = newNonce();
     await run(session, `SELECT ${this.#worker} INTO @holdfast_worker, @holdfast_worked_s`);
     await run(session, 'ROLLBACK AND NO CHAIN NO RELEASE');
-    await run(session, `CALL holdfast_end_silent_holders(${this.#literal})`);
+    await run(session, `CALL holdfast_end_silent_holders(${this.#terms.literal})`);
     const parts = "@holdfast_worker, ',', @holdfast_worked_s, ';', COALESCE(@holdfast_ended, @holdfast_obstacle, '')";
     const answer = findAnswer(await run(session, `SELECT CONCAT('hf1:${nonce}:', ${parts}) AS v`), nonce);
     const match = answer?.match(/^(\d+,\d+);(.*)$/);
     if (!match) throw unknownAnswer('holdfast_end_silent_holders', answer);
     [, this.#worker, this.report] = match;
-    if (this.report.startsWith('take-over has ended')) process.emitWarning(this.report, 'HoldfastWarning');
+    noteTakeOver(this.#terms, this.report);
   }
 }

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MIT
 /** Checks the names and options of `lockIn()`, before anything is sent. */
 import { HoldfastError } from '../error';
+import type { Meter } from '../metrics/meter';
 import { checkText, DEFAULT_WAIT, digestOf, wholeWait } from '../sql/mark';
 import { findSession } from '../sql/recognise';
+import { meterAtHand } from '../transaction/context';
 import { invalid } from '../transaction/options';
 
 const NAME_MAX = 1024;
-const LISTED_MAX = 8;
 
 /** The options of `lockIn()`. */
 export interface LockInOptions {
@@ -21,6 +22,7 @@ export interface LockInOptions {
 
 export interface Terms {
   names: string[];
+  meter: Meter;
   /** The keys of the names' rows, in the order in which every client locks them. */
   digests: string[];
   /** The names as the routines take them, in a form that no charset can change. */
@@ -33,7 +35,13 @@ export function termsOf(given: unknown, options: unknown = {}): Terms {
   const names = (Array.isArray(given) ? Array.from(given) : [given]).map(checkName);
   if (names.length === 0) throw invalid('lockIn() needs at least one name');
   const digests = [...new Set(names.map((name) => digestOf(name).slice(0, 32)))].sort();
-  return { names, digests, literal: `'#holdfast-digests:${digests.join()}'`, ...checkOptions(options) };
+  return {
+    names,
+    meter: meterAtHand(),
+    digests,
+    literal: `'#holdfast-digests:${digests.join()}'`,
+    ...checkOptions(options),
+  };
 }
 
 function checkName(name: unknown): string {
@@ -61,9 +69,4 @@ function isMysqlPool(pool: unknown): boolean {
 
 export function noTransaction(): HoldfastError {
   return new HoldfastError('HF_ETRANSACTION', 'no transaction is open; pass one that has begun and not yet ended');
-}
-
-export function listNames({ names }: Terms): string {
-  const listed = JSON.stringify(names.slice(0, LISTED_MAX));
-  return names.length > LISTED_MAX ? `${listed} and ${names.length - LISTED_MAX} more` : listed;
 }

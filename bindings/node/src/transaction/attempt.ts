@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MIT
 /** One call of `begin`, which is the application's code, and so is not trusted. */
 import { hasCode, HoldfastError } from '../error';
+import { noteTakeOver, watchTakeOvers, type Waiter } from '../metrics/take-overs';
 import { DEFAULT_WAIT } from '../sql/mark';
 import { forgetMissing } from '../sql/missing';
 import { transactionOf } from '../sql/recognise';
-import { codeOf, findServerError, translateConflict, translateRefusal } from '../sql/refusals';
+import { codeOf, findServerError, messageOf, translateConflict, translateRefusal } from '../sql/refusals';
 import { nested, type Terms } from '../sql/scope';
 import type { Hooks, Session } from '../sql/session';
 import { within } from '../timers';
@@ -34,6 +35,8 @@ const NO_RECEIPT = 'has not returned the result of its function, so it is unknow
 export interface Outcome {
   stored?: Buffer;
   value?: unknown;
+  /** An earlier call has done the work. */
+  isRepeat?: boolean;
 }
 
 export type Work = (transaction: unknown, hooks: Hooks) => Promise<Outcome>;
@@ -45,6 +48,7 @@ export class Attempt {
   readonly #transactor: Transactor;
   readonly #terms: Terms;
   readonly #work: Work;
+  readonly #waiter: Waiter;
   /** `begin` must return this very object, which proves that it has not swallowed the failure of the commit. */
   readonly #receipt = Object.freeze({});
   readonly #afterEnd: Enclosing['afterEnd'] = [];
@@ -61,10 +65,11 @@ export class Attempt {
   /** An error of the body that says more than whatever `begin` has made of it. */
   #failure?: { error: unknown };
 
-  constructor(transactor: Transactor, terms: Terms, work: Work) {
+  constructor(transactor: Transactor, terms: Terms, work: Work, waiter: Waiter) {
     this.#transactor = transactor;
     this.#terms = terms;
     this.#work = work;
+    this.#waiter = waiter;
   }
 
   /** Returns only after a commit. It does not end while the work runs, so that the locks outlast the work. */
@@ -138,12 +143,25 @@ export class Attempt {
       const session = this.#accept(transaction);
       this.#scope = this.#newScope(session);
       this.#openedAt = Date.now();
-      const stored = await this.#scope.open();
-      return stored ? { stored } : await this.#workAndClose(transaction, session, this.#scope);
+      const stored = await this.#open(session, this.#scope);
+      return stored ? { stored, isRepeat: true } : await this.#workAndClose(transaction, session, this.#scope);
     } catch (error) {
       if (error instanceof HoldfastError && this.#stage !== 'over') this.#failure ??= { error };
       await this.#scope?.abandon(this.hasWorkBegun && this.#stage !== 'over');
       throw error;
+    }
+  }
+
+  /** PostgreSQL reports a take-over in a warning, and MySQL in the error that asks for a new transaction. */
+  async #open(session: Session, scope: OuterScope): Promise<Buffer | undefined> {
+    const stopWatching = watchTakeOvers(session, this.#waiter);
+    try {
+      return await scope.open();
+    } catch (error) {
+      if (session.dialect === 'mysql') noteTakeOver(this.#waiter, messageOf(error));
+      throw error;
+    } finally {
+      stopWatching();
     }
   }
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 /** The order of a transaction: lock, begin, open, work, close, commit, release. */
-import { AsyncLocalStorage } from 'node:async_hooks';
 import type { JsonOption, Result } from '../as-json';
 import { hasCode, HoldfastError } from '../error';
+import { withoutStore, type Meter } from '../metrics/meter';
+import { outcomeOfTransaction } from '../metrics/outcomes';
 import type { PeriodMark } from '../protocol';
 import { decodeResult, encodeAsJson, encodeExactly, RESULT_MAX } from '../result';
 import { warnIfAborted } from '../signals';
@@ -12,6 +13,7 @@ import type { Hooks } from '../sql/session';
 import { sleep } from '../timers';
 import { Attempt, type Outcome, type Work } from './attempt';
 import { transactorOf, type Transactor } from './begin';
+import { enclosingWork } from './context';
 import { Locks, type Done, type Locker } from './locks';
 import { checkNames, checkOptions, invalid, type Options } from './options';
 import type {
@@ -34,10 +36,15 @@ interface Call {
   transactor: Transactor;
   work: TransactionWork<unknown, unknown>;
   options: Options;
+  tally: Tally;
 }
 
-/** The work from which the running code descends. A timer or a task that the work has started may outlive it. */
-const enclosingWork = new AsyncLocalStorage<{ isRunning: boolean }>();
+/** What the metrics need to know about a call. */
+interface Tally {
+  meter: Meter;
+  /** The current try has failed after the loss of a lock. */
+  hasLostLock: boolean;
+}
 
 /**
  * Runs `work` in a new transaction and commits it, unless an earlier run of the key has committed. It needs no store
@@ -70,13 +77,23 @@ export async function runTransaction(
   work: unknown,
   options: Options = {},
 ): Promise<unknown> {
-  const names = checkNames(givenNames);
-  if (typeof work !== 'function') throw invalid('the work must be a function, which follows begin');
-  checkOptions(options, names, locker !== undefined);
-  if (enclosingWork.getStore()?.isRunning) throw nested('this call comes from the work of another transaction()');
-  const call = { locker, names, work: work as Call['work'], options: { ...options } };
-  const { stored, value } = await withRetries({ ...call, transactor: await transactorOf(begin) });
-  return stored ? decodeResult(stored, call.options.json) : value;
+  const tally = { meter: locker?.meter ?? withoutStore, hasLostLock: false };
+  const isNested = enclosingWork.getStore()?.isRunning;
+  try {
+    const names = checkNames(givenNames);
+    if (typeof work !== 'function') throw invalid('the work must be a function, which follows begin');
+    checkOptions(options, names, locker !== undefined);
+    if (isNested) throw nested('this call comes from the work of another transaction()');
+    const call = { locker, names, work: work as Call['work'], options: { ...options }, tally };
+    const { stored, value, isRepeat } = await withRetries({ ...call, transactor: await transactorOf(begin) });
+    const result = stored ? decodeResult(stored, call.options.json) : value;
+    tally.meter.countTransaction(isRepeat ? 'repeated' : 'committed');
+    return result;
+  } catch (error) {
+    const outcome = outcomeOfTransaction(error, tally.hasLostLock);
+    if (outcome && !isNested) tally.meter.countTransaction(outcome);
+    throw error;
+  }
 }
 
 async function withRetries(call: Call): Promise<Outcome> {
@@ -88,9 +105,16 @@ async function withRetries(call: Call): Promise<Outcome> {
       return await withLocks(call);
     } catch (error) {
       if (!hasCode(error, 'HF_STALE', 'HF_RETRY') || retry === retries) throw error;
+      countRetry(call.tally, error);
     }
     await sleep(Math.random() * Math.min(FIRST_PAUSE * 2 ** retry, PAUSE_MAX));
   }
+}
+
+function countRetry(tally: Tally, error: unknown): void {
+  if (outcomeOfTransaction(error, tally.hasLostLock) === 'stale') tally.meter.countTransaction('stale');
+  tally.meter.countTransaction('retried');
+  tally.hasLostLock = false;
 }
 
 async function withLocks(call: Call): Promise<Outcome> {
@@ -103,13 +127,14 @@ async function withLocks(call: Call): Promise<Outcome> {
     outcome = await withReopenings(call, terms, (tx, hooks) => perform(call, locks, tx, hooks));
     return outcome;
   } finally {
+    call.tally.hasLostLock = !outcome && locks.isAnyLost;
     await locks.release(outcome?.stored);
   }
 }
 
 /** The store's mark may stem from another database or a plain `once()`, so this database must have the mark too. */
 async function confirm(call: Call, { stored, periodMark }: Done): Promise<Outcome> {
-  if (!periodMark) return { stored };
+  if (!periodMark) return { stored, isRepeat: true };
   const terms = termsOf(call.options, [], periodMark);
   return withReopenings(call, terms, () => Promise.reject(doneElsewhere(call.options)));
 }
@@ -127,13 +152,15 @@ function doneElsewhere({ key }: TransactionOptions): HoldfastError {
  * back, MySQL finds a deadlock among those that have waited for it.
  */
 async function withReopenings(call: Call, terms: Terms, work: Work): Promise<Outcome> {
+  const waiter = { meter: call.tally.meter, names: call.names.length > 0 ? call.names : [call.options.key as string] };
   for (let reopenings = 0; ; reopenings++) {
-    const attempt = new Attempt(call.transactor, terms, work);
+    const attempt = new Attempt(call.transactor, terms, work, waiter);
     try {
       return await attempt.run();
     } catch (error) {
       const isCurable = hasCode(error, 'HF_RETRY') && !attempt.hasWorkBegun;
       if (!isCurable || reopenings === REOPENINGS_MAX) throw error;
+      countRetry(call.tally, error);
     }
   }
 }
@@ -148,8 +175,8 @@ function termsOf(options: TransactionOptions, stamps: string[], periodMark: Peri
   return { ...terms, mark };
 }
 
-async function perform({ work, options }: Call, locks: Locks, tx: unknown, hooks: Hooks): Promise<Outcome> {
-  const state = { isRunning: true };
+async function perform({ work, options, tally }: Call, locks: Locks, tx: unknown, hooks: Hooks): Promise<Outcome> {
+  const state = { isRunning: true, meter: tally.meter };
   const workWithHooks = async (context: TransactionContext) => {
     await hooks.clear?.();
     const value = await work(tx, context);

@@ -4,6 +4,7 @@ import { checkStamps } from '../database';
 import { HoldfastError } from '../error';
 import type { Grant } from '../grant';
 import { monotonicNow } from '../lease';
+import type { Meter } from '../metrics/meter';
 import type { Holdings } from '../nesting';
 import type { LockOptions, OnceOptions } from '../options';
 import type { PeriodMark } from '../protocol';
@@ -23,6 +24,7 @@ export interface Locker {
   /** Gives the stored result in place of a grant, if the work is done. */
   lockOnce(name: string, options: OnceOptions): Promise<Grant | Done>;
   holdings: Holdings;
+  meter: Meter;
 }
 
 export class Locks {
@@ -56,6 +58,11 @@ export class Locks {
 
   get #grants(): Grant[] {
     return [this.#ofPeriod, this.#ofNames].filter((grant) => grant !== undefined);
+  }
+
+  /** Valid until the release. */
+  get isAnyLost(): boolean {
+    return this.#grants.some((grant) => grant.hasEnded);
   }
 
   get stamps(): string[] {

@@ -5,7 +5,7 @@
  */
 import { preferring } from '../sql/missing';
 import { findSession } from '../sql/recognise';
-import { codeOf, messageOf, UPGRADE } from '../sql/refusals';
+import { codeOf, UPGRADE } from '../sql/refusals';
 import { Scope, type Answer, type Terms } from '../sql/scope';
 import type { Session } from '../sql/session';
 import { tryToRun, unknownAnswer } from '../sql/statements';
@@ -93,7 +93,6 @@ export class MysqlScope extends Scope implements OuterScope {
       return await this.call(`${routine}(${literals}, ${raises})`, raises || !this.terms.mark ? 'run' : undefined);
     } catch (error) {
       if (codeOf(error) === 'LK006') return this.select('@holdfast_answer');
-      warnOfTakeOver(error);
       throw error;
     }
   }
@@ -105,10 +104,4 @@ export class MysqlScope extends Scope implements OuterScope {
     // The statement may queue behind a slow one of that other call, so it is not awaited.
     if (!isSent && this.#connection) void tryToRun(this.#connection, sql);
   }
-}
-
-/** The server does not log whom it has ended. */
-function warnOfTakeOver(error: unknown): void {
-  const report = /take-over has ended[^;\n]*/.exec(messageOf(error));
-  if (report) process.emitWarning(report[0], 'HoldfastWarning');
 }

@@ -19,6 +19,7 @@ async function run(example: string, url: string): Promise<void> {
 }
 
 for (const [number, example] of examples.entries()) {
+  if (example.includes('prom-client')) continue; // the package's own tests run it
   for (const target of targets.filter(({ isMysql }) => isMysql === example.includes('createPool'))) {
     test(`example ${number + 1} at ${target.url}`, { timeout: 300_000 }, async () => {
       await query(target, "DELETE FROM holdfast_done WHERE name = 'order:1001'");

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: MIT
+/** Counts and logs the take-overs that a server reports to this program. */
+import type { EventEmitter } from 'node:events';
+import { messageOf } from '../sql/refusals';
+import { hasMethod, type Session } from '../sql/session';
+import { listNames, warnSparingly } from '../warning';
+import type { Meter } from './meter';
+
+/** A call that waits in the database. Its names are its locks, or else its key. */
+export interface Waiter {
+  meter: Meter;
+  names: readonly string[];
+}
+
+/** Calls that overlap on one connection all get the same notice. */
+const seen = new WeakSet<object>();
+
+/** Ignores a message that is about anything else. */
+export function noteTakeOver({ meter, names }: Waiter, message: string): void {
+  const report = /take-over has ended (process|connection) \d[^;\n]*/.exec(message);
+  if (!report) return;
+  meter.add('takeOvers');
+  warnSparingly('take-over', `${report[0]}; this program was waiting for ${listNames(names)}`);
+}
+
+/** Listens for PostgreSQL's warning until the returned function is called. Only a connection of pg emits it. */
+export function watchTakeOvers(session: Session, waiter: Waiter): () => void {
+  if (session.dialect !== 'postgresql') return () => {};
+  const onNotice = (notice: object): void => {
+    if (!seen.has(notice)) noteTakeOver(waiter, messageOf(notice));
+    seen.add(notice);
+  };
+  const listen = (client: unknown): EventEmitter | undefined =>
+    hasMethod(client, 'off') ? (client as EventEmitter).on('notice', onNotice) : undefined;
+  const client = session.client?.();
+  if (!hasMethod(client, 'then')) {
+    const emitter = listen(client);
+    return () => emitter?.off('notice', onNotice);
+  }
+  // Knex gives a promise, which rejects if the transaction has ended. The caller's own statement reports that.
+  const listening = (client as Promise<unknown>).then(listen, () => undefined);
+  return () => void listening.then((emitter) => emitter?.off('notice', onNotice));
+}
