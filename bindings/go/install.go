@@ -12,8 +12,8 @@ import (
 )
 
 // A module cannot embed files from outside its folder, so it has copies of the schemas.
-//go:generate cp ../../src/guards/postgresql/schema.sql schema/postgresql.sql
-//go:generate cp ../../src/guards/mysql/schema.sql schema/mysql.sql
+//go:generate sh -c "../../scripts/tools/join-sql ../../src/guards/postgresql/schema.sql >schema/postgresql.sql"
+//go:generate sh -c "../../scripts/tools/join-sql ../../src/guards/mysql/schema.sql >schema/mysql.sql"
 //go:generate cp ../../src/guards/mysql/existing.sql schema/mysql_existing.sql
 
 //go:embed schema/postgresql.sql schema/mysql.sql

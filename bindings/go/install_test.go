@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 )
 
@@ -19,12 +20,20 @@ func readFromCheckout(t *testing.T, path string) []byte {
 	return must(os.ReadFile(filepath.Join(root, path)))
 }
 
+// readWithParts reads an SQL file as scripts/tools/join-sql prints it.
+func readWithParts(t *testing.T, path string) []byte {
+	t.Helper()
+	return regexp.MustCompile(`(?m)^\\ir .+\n`).ReplaceAllFunc(readFromCheckout(t, path), func(line []byte) []byte {
+		return readFromCheckout(t, filepath.Join(filepath.Dir(path), string(bytes.Fields(line)[1])))
+	})
+}
+
 func TestSchemasAreCopiesOfTheirSource(t *testing.T) {
 	sources := map[string]string{
 		"postgresql": "postgresql/schema", "mysql": "mysql/schema", "mysql_existing": "mysql/existing",
 	}
 	for name, path := range sources {
-		source := readFromCheckout(t, "src/guards/"+path+".sql")
+		source := readWithParts(t, "src/guards/"+path+".sql")
 		if !bytes.Equal(source, must(os.ReadFile("schema/"+name+".sql"))) {
 			t.Errorf("schema/%s.sql differs from its source; run 'go generate' in bindings/go", name)
 		}

@@ -3,7 +3,8 @@ function(hf_embed_texts name)
   set(script ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/embed.cmake)
   set(embedded ${CMAKE_CURRENT_BINARY_DIR}/${name}_texts.c)
   list(JOIN ARGN "," files)
-  add_custom_command(OUTPUT ${embedded} DEPENDS ${script} ${ARGN} VERBATIM
+  file(GLOB parts CONFIGURE_DEPENDS */schema/*.sql)
+  add_custom_command(OUTPUT ${embedded} DEPENDS ${script} ${ARGN} ${parts} VERBATIM
                      COMMAND ${CMAKE_COMMAND} -DOUT=${embedded} -DARRAY=hf__${name}_texts
                              -DFOLDER=${CMAKE_CURRENT_SOURCE_DIR} -DFILES=${files} -P ${script})
   add_custom_target(holdfast_${name}_texts DEPENDS ${embedded})

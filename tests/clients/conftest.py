@@ -49,7 +49,8 @@ class Database:
         else:
             self.connection = pymysql.connect(host=part.hostname, port=part.port, user=part.username,
                                               database=part.path[1:], autocommit=True)
-        for statement in (GUARDS / part.scheme / "schema.sql").read_text().split("\n----\n"):
+        join = [ROOT / "scripts/tools/join-sql", GUARDS / part.scheme / "schema.sql"]
+        for statement in subprocess.check_output(join, text=True).split("\n----\n"):
             self.value(statement)
         self.value("CREATE TABLE account (id VARCHAR(32) PRIMARY KEY, balance INT)")
 

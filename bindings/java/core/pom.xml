@@ -77,6 +77,7 @@
         <includes>
           <include>postgresql/schema.sql</include>
           <include>mysql/schema.sql</include>
+          <include>*/schema/*.sql</include>
           <include>mysql/existing.sql</include>
         </includes>
       </resource>

@@ -38,6 +38,7 @@ function isUpToDate(product, sourceFolders) {
 function embedSchema() {
   const statementsOf = (dialect) =>
     readFileSync(join(guards, dialect, 'schema.sql'), 'utf8')
+      .replace(/^\\ir (.+)\r?\n/gm, (_line, part) => readFileSync(join(guards, dialect, part), 'utf8'))
       .split(/^----\r?\n/m)
       .map((statement) => statement.trim());
   const schema = { postgresql: statementsOf('postgresql'), mysql: statementsOf('mysql') };

@@ -83,7 +83,7 @@ class Database:
     def install(self, release=None):
         """Installs the schema of a release, or today's."""
         path = f"src/guards/{self.dialect}/schema.sql"
-        argv = ["git", "show", f"{release}:{path}"] if release else ["cat", path]
+        argv = ["git", "show", f"{release}:{path}"] if release else ["scripts/tools/join-sql", path]
         self(*subprocess.check_output(argv, cwd=ROOT, text=True).split("\n----\n"))
 
     def take_over(self, seconds):

@@ -15,6 +15,7 @@ import javax.sql.DataSource;
 /** Installs and prunes the guards of a database. */
 final class Schema {
     private static final Pattern CREATED_NAME = Pattern.compile("IF NOT EXISTS (holdfast_\\w+)");
+    private static final Pattern INCLUDE = Pattern.compile("(?m)^\\\\ir (.+)\\R");
 
     private Schema() {}
 
@@ -22,7 +23,7 @@ final class Schema {
         inAutoCommit(dataSource, database -> {
             Database direct = withoutFilters(database);
             String existing = database.isMysql ? direct.send(read("mysql/existing.sql")) : "";
-            String schema = read(database.isMysql ? "mysql/schema.sql" : "postgresql/schema.sql");
+            String schema = readSchema(database.isMysql ? "mysql/" : "postgresql/");
             for (String statement : schema.split("\\R----\\R")) {
                 if (isNeeded(statement, existing)) direct.send(statement);
             }
@@ -53,6 +54,11 @@ final class Schema {
     private static boolean isNeeded(String statement, String existing) {
         Matcher name = CREATED_NAME.matcher(statement);
         return !name.find() || !existing.contains("<" + name.group(1) + ">");
+    }
+
+    private static String readSchema(String folder) {
+        return INCLUDE.matcher(read(folder + "schema.sql"))
+                .replaceAll(line -> Matcher.quoteReplacement(read(folder + line.group(1))));
     }
 
     private static String read(String name) {
