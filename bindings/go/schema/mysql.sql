@@ -127,6 +127,17 @@ BEGIN
     RELEASE SAVEPOINT holdfast_probe;
 END
 ----
+-- Rolls back, and begins a transaction in which a caller that ignores an error cannot write. In autocommit it does
+-- nothing, since nobody would end that transaction.
+CREATE PROCEDURE IF NOT EXISTS holdfast_abort()
+BEGIN
+    DECLARE EXIT HANDLER FOR 31004 BEGIN END;
+
+    CALL holdfast_need_transaction();
+    ROLLBACK;
+    START TRANSACTION READ ONLY;
+END
+----
 -- Raises the reason why holdfast_guard could not store a stamp.
 CREATE PROCEDURE IF NOT EXISTS holdfast_refuse_stamp(mine VARBINARY(87))
 BEGIN
@@ -162,6 +173,35 @@ BEGIN
     -- This locks the row and leaves it unchanged. FOR UPDATE would lock the gap of a missing row, and so other names.
     INSERT INTO holdfast_guards VALUES (digest, '', 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
     -- The SELECT reads the transaction's snapshot. The UPDATE reads the newest row.
+    SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
+    UPDATE holdfast_guards SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = uses + 1
+    WHERE name = digest AND uses = seen
+      AND (stamp = mine OR stamp < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
+    IF ROW_COUNT() <> 1 THEN
+        CALL holdfast_refuse_stamp(mine);
+    END IF;
+END
+----
+-- Like holdfast_guard, but a refusal leaves the transaction open. It waits at most wait_ms for another transaction,
+-- rounded up to whole seconds. MySQL's shortest wait is one, and MariaDB's none.
+CREATE PROCEDURE IF NOT EXISTS holdfast_join(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
+BEGIN
+    DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
+    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
+    DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000);
+    DECLARE seen BIGINT;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
+
+    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+        CALL holdfast_need_transaction();
+    END IF;
+    IF (LENGTH(mine) = 87 AND mine REGEXP '^hs1-[0-9a-f]{32}-(?!0{19})[0-9]{19}-[0-9]{13}-[0-9a-f]{16}') IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
+    END IF;
+
+    SET innodb_lock_wait_timeout = wait_s;
+    INSERT INTO holdfast_guards VALUES (digest, '', 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+    SET innodb_lock_wait_timeout = own_wait;
     SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
     UPDATE holdfast_guards SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = uses + 1
     WHERE name = digest AND uses = seen
@@ -209,35 +249,6 @@ BEGIN
     END IF;
 END
 ----
--- Like holdfast_guard, but a refusal leaves the transaction open. It waits at most wait_ms for another transaction,
--- rounded up to whole seconds. MySQL's shortest wait is one, and MariaDB's none.
-CREATE PROCEDURE IF NOT EXISTS holdfast_join(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
-BEGIN
-    DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
-    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
-    DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000);
-    DECLARE seen BIGINT;
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
-
-    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-        CALL holdfast_need_transaction();
-    END IF;
-    IF (LENGTH(mine) = 87 AND mine REGEXP '^hs1-[0-9a-f]{32}-(?!0{19})[0-9]{19}-[0-9]{13}-[0-9a-f]{16}') IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
-    END IF;
-
-    SET innodb_lock_wait_timeout = wait_s;
-    INSERT INTO holdfast_guards VALUES (digest, '', 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
-    SET innodb_lock_wait_timeout = own_wait;
-    SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
-    UPDATE holdfast_guards SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = uses + 1
-    WHERE name = digest AND uses = seen
-      AND (stamp = mine OR stamp < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
-    IF ROW_COUNT() <> 1 THEN
-        CALL holdfast_refuse_stamp(mine);
-    END IF;
-END
-----
 -- Like holdfast_once, but it answers 'run', 'done' or 'mismatch', so the transaction can go on.
 CREATE PROCEDURE IF NOT EXISTS holdfast_try_once(job TEXT CHARACTER SET utf8mb4, digest TEXT CHARACTER SET utf8mb4, span_ms BIGINT,
                                                  wait_ms BIGINT)
@@ -266,35 +277,6 @@ BEGIN
         SELECT IF(request = CAST(digest AS BINARY), 'done', 'mismatch') AS state,
                IF(request = CAST(digest AS BINARY), COALESCE(result, ''), NULL) AS result
         FROM holdfast_done WHERE name = CAST(job AS BINARY) FOR UPDATE;
-    END IF;
-END
-----
--- A savepoint that a procedure sets outlives the call, and ends with the transaction. So it proves that a later call is
--- in the same transaction. Its name cannot be computed, so there are eight slots. `verb` is set, release or undo.
-CREATE PROCEDURE IF NOT EXISTS holdfast_savepoint(verb VARCHAR(7) CHARACTER SET ascii, slot INT)
-BEGIN
-    IF verb = 'undo' THEN
-        CASE slot
-            WHEN 0 THEN ROLLBACK TO holdfast_s0; WHEN 1 THEN ROLLBACK TO holdfast_s1;
-            WHEN 2 THEN ROLLBACK TO holdfast_s2; WHEN 3 THEN ROLLBACK TO holdfast_s3;
-            WHEN 4 THEN ROLLBACK TO holdfast_s4; WHEN 5 THEN ROLLBACK TO holdfast_s5;
-            WHEN 6 THEN ROLLBACK TO holdfast_s6; WHEN 7 THEN ROLLBACK TO holdfast_s7;
-        END CASE;
-    END IF;
-    IF verb = 'set' THEN
-        CASE slot
-            WHEN 0 THEN SAVEPOINT holdfast_s0; WHEN 1 THEN SAVEPOINT holdfast_s1;
-            WHEN 2 THEN SAVEPOINT holdfast_s2; WHEN 3 THEN SAVEPOINT holdfast_s3;
-            WHEN 4 THEN SAVEPOINT holdfast_s4; WHEN 5 THEN SAVEPOINT holdfast_s5;
-            WHEN 6 THEN SAVEPOINT holdfast_s6; WHEN 7 THEN SAVEPOINT holdfast_s7;
-        END CASE;
-    ELSE
-        CASE slot
-            WHEN 0 THEN RELEASE SAVEPOINT holdfast_s0; WHEN 1 THEN RELEASE SAVEPOINT holdfast_s1;
-            WHEN 2 THEN RELEASE SAVEPOINT holdfast_s2; WHEN 3 THEN RELEASE SAVEPOINT holdfast_s3;
-            WHEN 4 THEN RELEASE SAVEPOINT holdfast_s4; WHEN 5 THEN RELEASE SAVEPOINT holdfast_s5;
-            WHEN 6 THEN RELEASE SAVEPOINT holdfast_s6; WHEN 7 THEN RELEASE SAVEPOINT holdfast_s7;
-        END CASE;
     END IF;
 END
 ----
@@ -345,6 +327,35 @@ BEGIN
     END IF;
 END
 ----
+-- A savepoint that a procedure sets outlives the call, and ends with the transaction. So it proves that a later call is
+-- in the same transaction. Its name cannot be computed, so there are eight slots. `verb` is set, release or undo.
+CREATE PROCEDURE IF NOT EXISTS holdfast_savepoint(verb VARCHAR(7) CHARACTER SET ascii, slot INT)
+BEGIN
+    IF verb = 'undo' THEN
+        CASE slot
+            WHEN 0 THEN ROLLBACK TO holdfast_s0; WHEN 1 THEN ROLLBACK TO holdfast_s1;
+            WHEN 2 THEN ROLLBACK TO holdfast_s2; WHEN 3 THEN ROLLBACK TO holdfast_s3;
+            WHEN 4 THEN ROLLBACK TO holdfast_s4; WHEN 5 THEN ROLLBACK TO holdfast_s5;
+            WHEN 6 THEN ROLLBACK TO holdfast_s6; WHEN 7 THEN ROLLBACK TO holdfast_s7;
+        END CASE;
+    END IF;
+    IF verb = 'set' THEN
+        CASE slot
+            WHEN 0 THEN SAVEPOINT holdfast_s0; WHEN 1 THEN SAVEPOINT holdfast_s1;
+            WHEN 2 THEN SAVEPOINT holdfast_s2; WHEN 3 THEN SAVEPOINT holdfast_s3;
+            WHEN 4 THEN SAVEPOINT holdfast_s4; WHEN 5 THEN SAVEPOINT holdfast_s5;
+            WHEN 6 THEN SAVEPOINT holdfast_s6; WHEN 7 THEN SAVEPOINT holdfast_s7;
+        END CASE;
+    ELSE
+        CASE slot
+            WHEN 0 THEN RELEASE SAVEPOINT holdfast_s0; WHEN 1 THEN RELEASE SAVEPOINT holdfast_s1;
+            WHEN 2 THEN RELEASE SAVEPOINT holdfast_s2; WHEN 3 THEN RELEASE SAVEPOINT holdfast_s3;
+            WHEN 4 THEN RELEASE SAVEPOINT holdfast_s4; WHEN 5 THEN RELEASE SAVEPOINT holdfast_s5;
+            WHEN 6 THEN RELEASE SAVEPOINT holdfast_s6; WHEN 7 THEN RELEASE SAVEPOINT holdfast_s7;
+        END CASE;
+    END IF;
+END
+----
 -- Ends the innermost scope by this verb of holdfast_savepoint. It fails if that is another scope, or has no savepoint left.
 CREATE PROCEDURE IF NOT EXISTS holdfast_end_scope(verb VARCHAR(7) CHARACTER SET ascii, nonce LONGTEXT CHARACTER SET ascii,
                                                   hex_key LONGTEXT CHARACTER SET ascii)
@@ -361,17 +372,6 @@ BEGIN
     IF NOT is_same THEN
         CALL holdfast_refuse('LK010', 'not the transaction that was opened: the work has committed it, rolled it back or shared its connection');
     END IF;
-END
-----
--- Rolls back, and begins a transaction in which a caller that ignores an error cannot write. In autocommit it does
--- nothing, since nobody would end that transaction.
-CREATE PROCEDURE IF NOT EXISTS holdfast_abort()
-BEGIN
-    DECLARE EXIT HANDLER FOR 31004 BEGIN END;
-
-    CALL holdfast_need_transaction();
-    ROLLBACK;
-    START TRANSACTION READ ONLY;
 END
 ----
 -- Proves that this is still the transaction of holdfast_open, and its innermost scope, and completes the mark. '-'
@@ -667,6 +667,75 @@ BEGIN
     END IF;
 END
 ----
+-- The connection whose open transaction has signed this name's row with a lower fence, or NULL. It reads the committed
+-- row twice, because a commit between two reads would look like an open transaction.
+CREATE PROCEDURE IF NOT EXISTS holdfast_earlier_holder(mine VARBINARY(87), OUT blocker BIGINT)
+BEGIN
+    DECLARE digest VARBINARY(32) DEFAULT SUBSTR(mine, 5, 32);
+    DECLARE first_read, pending, second_read BIGINT;
+
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    START TRANSACTION;
+    SELECT COALESCE(MAX(uses), 0) INTO first_read FROM holdfast_guards WHERE name = digest;
+    ROLLBACK AND NO CHAIN NO RELEASE;
+    SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;
+    START TRANSACTION;
+    SELECT MAX(uses) INTO pending FROM holdfast_guards WHERE name = digest AND LEFT(stamp, 56) < LEFT(mine, 56);
+    ROLLBACK AND NO CHAIN NO RELEASE;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    START TRANSACTION;
+    SELECT COALESCE(MAX(uses), 0) INTO second_read FROM holdfast_guards WHERE name = digest;
+    ROLLBACK AND NO CHAIN NO RELEASE;
+    SET blocker = IF(first_read = second_read AND (pending >> 58) <> (first_read >> 58),
+                     ((pending >> 26) ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295, NULL);
+END
+----
+-- Ends the silent transactions of earlier holders of these stamps, with the rights of its caller. @holdfast_ended then
+-- says what it has ended, or is NULL. @holdfast_obstacle says why it has spared a transaction.
+CREATE PROCEDURE IF NOT EXISTS holdfast_end_silent(stamps LONGBLOB)
+SQL SECURITY INVOKER
+BEGIN
+    DECLARE next_stamp INT DEFAULT 1;
+    DECLARE silence_s, silent_s, blocker BIGINT;
+    DECLARE address VARCHAR(40) CHARACTER SET utf8mb4;
+    DECLARE EXIT HANDLER FOR 1568 CALL holdfast_refuse('LK003', 'call holdfast_end_silent outside a transaction');
+
+    IF (LENGTH(stamps) MOD 88 = 87 AND LEFT(stamps, 4) = 'hs1-') IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
+    END IF;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    START TRANSACTION;
+    CALL holdfast_silence(silence_s);
+    ROLLBACK AND NO CHAIN NO RELEASE;
+    SET @holdfast_ended = NULL, @holdfast_obstacle = 'it has found no earlier holder that has signed its guard';
+    WHILE silence_s > 0 AND next_stamp < LENGTH(stamps) DO
+        CALL holdfast_earlier_holder(SUBSTR(stamps, next_stamp, 87), blocker);
+        SET next_stamp = next_stamp + 88;
+        IF blocker IS NOT NULL THEN
+            BEGIN
+                DECLARE EXIT HANDLER FOR 1094 BEGIN END; -- it has just ended
+                DECLARE EXIT HANDLER FOR NOT FOUND, 1095, 1227
+                    SET @holdfast_obstacle = CONCAT('connection ', blocker, ' belongs to an account whose sessions this one may not end');
+                SELECT IF(p.command = 'Sleep' OR p.command <> 'Killed' AND p.state IN ('Sending to client', 'Writing to net'), p.time, NULL), LEFT(p.host, 40)
+                INTO silent_s, address FROM information_schema.processlist p WHERE p.id = blocker;
+                -- MySQL counts that time from the start of the last statement, however long that has run.
+                IF silent_s IS NULL THEN
+                    SET @holdfast_worker = blocker, @holdfast_worked_s = UNIX_TIMESTAMP() + 1;
+                ELSEIF blocker = @holdfast_worker THEN
+                    SET silent_s = LEAST(silent_s, UNIX_TIMESTAMP() - @holdfast_worked_s);
+                END IF;
+                IF silent_s > silence_s THEN -- the clock counts whole seconds
+                    KILL CONNECTION blocker;
+                    SET @holdfast_ended = CONCAT('take-over has ended connection ', blocker, ' (', address, '), an earlier holder that was silent for ', silent_s, ' s');
+                ELSE
+                    SET @holdfast_obstacle = CONCAT('connection ', blocker, ' has not yet been silent for ', silence_s, ' s');
+                END IF;
+            END;
+            ROLLBACK AND NO CHAIN NO RELEASE;
+        END IF;
+    END WHILE;
+END
+----
 -- Locks the name's row for holdfast_join_v2, which restores the session's timeout.
 CREATE PROCEDURE IF NOT EXISTS holdfast_await_row(digest VARBINARY(128), wait_s BIGINT, waited_s INT, yields BOOLEAN)
 BEGIN
@@ -747,75 +816,6 @@ BEGIN
         UPDATE holdfast_guards SET uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | (uses & 33554431)
         WHERE name = CAST(SUBSTR(stamps, next_stamp + 4, 32) AS BINARY);
         SET next_stamp = next_stamp + 88;
-    END WHILE;
-END
-----
--- The connection whose open transaction has signed this name's row with a lower fence, or NULL. It reads the committed
--- row twice, because a commit between two reads would look like an open transaction.
-CREATE PROCEDURE IF NOT EXISTS holdfast_earlier_holder(mine VARBINARY(87), OUT blocker BIGINT)
-BEGIN
-    DECLARE digest VARBINARY(32) DEFAULT SUBSTR(mine, 5, 32);
-    DECLARE first_read, pending, second_read BIGINT;
-
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    START TRANSACTION;
-    SELECT COALESCE(MAX(uses), 0) INTO first_read FROM holdfast_guards WHERE name = digest;
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;
-    START TRANSACTION;
-    SELECT MAX(uses) INTO pending FROM holdfast_guards WHERE name = digest AND LEFT(stamp, 56) < LEFT(mine, 56);
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    START TRANSACTION;
-    SELECT COALESCE(MAX(uses), 0) INTO second_read FROM holdfast_guards WHERE name = digest;
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET blocker = IF(first_read = second_read AND (pending >> 58) <> (first_read >> 58),
-                     ((pending >> 26) ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295, NULL);
-END
-----
--- Ends the silent transactions of earlier holders of these stamps, with the rights of its caller. @holdfast_ended then
--- says what it has ended, or is NULL. @holdfast_obstacle says why it has spared a transaction.
-CREATE PROCEDURE IF NOT EXISTS holdfast_end_silent(stamps LONGBLOB)
-SQL SECURITY INVOKER
-BEGIN
-    DECLARE next_stamp INT DEFAULT 1;
-    DECLARE silence_s, silent_s, blocker BIGINT;
-    DECLARE address VARCHAR(40) CHARACTER SET utf8mb4;
-    DECLARE EXIT HANDLER FOR 1568 CALL holdfast_refuse('LK003', 'call holdfast_end_silent outside a transaction');
-
-    IF (LENGTH(stamps) MOD 88 = 87 AND LEFT(stamps, 4) = 'hs1-') IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
-    END IF;
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    START TRANSACTION;
-    CALL holdfast_silence(silence_s);
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET @holdfast_ended = NULL, @holdfast_obstacle = 'it has found no earlier holder that has signed its guard';
-    WHILE silence_s > 0 AND next_stamp < LENGTH(stamps) DO
-        CALL holdfast_earlier_holder(SUBSTR(stamps, next_stamp, 87), blocker);
-        SET next_stamp = next_stamp + 88;
-        IF blocker IS NOT NULL THEN
-            BEGIN
-                DECLARE EXIT HANDLER FOR 1094 BEGIN END; -- it has just ended
-                DECLARE EXIT HANDLER FOR NOT FOUND, 1095, 1227
-                    SET @holdfast_obstacle = CONCAT('connection ', blocker, ' belongs to an account whose sessions this one may not end');
-                SELECT IF(p.command = 'Sleep' OR p.command <> 'Killed' AND p.state IN ('Sending to client', 'Writing to net'), p.time, NULL), LEFT(p.host, 40)
-                INTO silent_s, address FROM information_schema.processlist p WHERE p.id = blocker;
-                -- MySQL counts that time from the start of the last statement, however long that has run.
-                IF silent_s IS NULL THEN
-                    SET @holdfast_worker = blocker, @holdfast_worked_s = UNIX_TIMESTAMP() + 1;
-                ELSEIF blocker = @holdfast_worker THEN
-                    SET silent_s = LEAST(silent_s, UNIX_TIMESTAMP() - @holdfast_worked_s);
-                END IF;
-                IF silent_s > silence_s THEN -- the clock counts whole seconds
-                    KILL CONNECTION blocker;
-                    SET @holdfast_ended = CONCAT('take-over has ended connection ', blocker, ' (', address, '), an earlier holder that was silent for ', silent_s, ' s');
-                ELSE
-                    SET @holdfast_obstacle = CONCAT('connection ', blocker, ' has not yet been silent for ', silence_s, ' s');
-                END IF;
-            END;
-            ROLLBACK AND NO CHAIN NO RELEASE;
-        END IF;
     END WHILE;
 END
 ----

@@ -83,6 +83,15 @@ BEGIN
     RAISE USING ERRCODE = replace(code, 'LK008', '40001'), MESSAGE = 'holdfast ' || code || ': ' || reason;
 END $$;
 
+-- The SET clause of the calling function restores the session's own timeout, in which 0 means for ever.
+CREATE OR REPLACE FUNCTION holdfast_limit_wait(wait_ms bigint) RETURNS text LANGUAGE sql AS $$
+    SELECT set_config('lock_timeout', least(greatest(wait_ms, 1), 2147483647)::text, true)
+$$;
+
+CREATE OR REPLACE FUNCTION holdfast_ms_since(began timestamptz) RETURNS bigint LANGUAGE sql AS $$
+    SELECT (1000 * date_part('epoch', clock_timestamp() - began))::bigint
+$$;
+
 -- The time of the client's message, if that is a single statement which calls Holdfast directly. A commit within
 -- the same message is autocommit. A script or a function of the user's may rightly guard, work and commit in one message.
 CREATE OR REPLACE FUNCTION holdfast_alone_at() RETURNS timestamptz LANGUAGE sql AS $$
@@ -128,17 +137,6 @@ IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = to_regclass('holdfast_done
     CREATE CONSTRAINT TRIGGER holdfast_at_commit AFTER INSERT OR UPDATE OF alone_at ON holdfast_done
         INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION holdfast_check_commit();
 END IF;
-
--- A transaction keeps a lock on each table that it has used. System tables have ids below 16384.
-CREATE OR REPLACE FUNCTION holdfast_has_read() RETURNS boolean LANGUAGE sql AS $$
-    SELECT EXISTS (SELECT FROM pg_locks l JOIN pg_class c ON c.oid = l.relation
-                   WHERE l.pid = pg_backend_pid() AND c.oid >= 16384 AND NOT starts_with(c.relname, 'holdfast_'))
-$$;
-
--- An older grant may have had a successor whose row is pruned by now.
-CREATE OR REPLACE FUNCTION holdfast_is_recent(stamp text) RETURNS boolean LANGUAGE sql AS $$
-    SELECT date_part('epoch', clock_timestamp()) - substr(stamp, 58, 10)::float8 BETWEEN -86400 AND 7 * 86400
-$$;
 
 -- Take-over. Its setting is this function, which the planner turns into a constant. So a guard reads no table for it,
 -- and a change waits for no transaction.
@@ -331,6 +329,17 @@ END $$;
 GRANT EXECUTE ON FUNCTION holdfast_silence, holdfast_fence_base, holdfast_earlier_holder, holdfast_end_if_silent, holdfast_lock_until,
     holdfast_await_name, holdfast_has_room, holdfast_announce, holdfast_pass_unannounced, holdfast_keep_alive TO PUBLIC;
 
+-- A transaction keeps a lock on each table that it has used. System tables have ids below 16384.
+CREATE OR REPLACE FUNCTION holdfast_has_read() RETURNS boolean LANGUAGE sql AS $$
+    SELECT EXISTS (SELECT FROM pg_locks l JOIN pg_class c ON c.oid = l.relation
+                   WHERE l.pid = pg_backend_pid() AND c.oid >= 16384 AND NOT starts_with(c.relname, 'holdfast_'))
+$$;
+
+-- An older grant may have had a successor whose row is pruned by now.
+CREATE OR REPLACE FUNCTION holdfast_is_recent(stamp text) RETURNS boolean LANGUAGE sql AS $$
+    SELECT date_part('epoch', clock_timestamp()) - substr(stamp, 58, 10)::float8 BETWEEN -86400 AND 7 * 86400
+$$;
+
 -- Writes the name's row, and so locks it until the transaction ends.
 CREATE OR REPLACE FUNCTION holdfast_guard(mine text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -369,11 +378,6 @@ BEGIN
     UPDATE holdfast_guards SET stamp = mine, used_at = clock_timestamp(), alone_at = holdfast_alone_at()
     WHERE name = substr(mine, 5, 32);
 END $$;
-
--- The SET clause of the calling function restores the session's own timeout, in which 0 means for ever.
-CREATE OR REPLACE FUNCTION holdfast_limit_wait(wait_ms bigint) RETURNS text LANGUAGE sql AS $$
-    SELECT set_config('lock_timeout', least(greatest(wait_ms, 1), 2147483647)::text, true)
-$$;
 
 -- The guard for a transaction that may have read before. It waits at most wait_ms for another transaction.
 CREATE OR REPLACE FUNCTION holdfast_join(mine text, wait_ms bigint) RETURNS void LANGUAGE plpgsql SET lock_timeout = 0 AS $$
@@ -464,10 +468,6 @@ BEGIN
     END;
     RETURN '#holdfast-sha256-' || encode(sha256(key), 'hex');
 END $$;
-
-CREATE OR REPLACE FUNCTION holdfast_ms_since(began timestamptz) RETURNS bigint LANGUAGE sql AS $$
-    SELECT (1000 * date_part('epoch', clock_timestamp() - began))::bigint
-$$;
 
 -- Writes an open mark and returns 'run', or describes the mark that is there. The request of an open mark begins with
 -- '#holdfast-open-' and the nonce, so holdfast_once and holdfast_try_once take it for a mismatch, and never for done.
@@ -652,6 +652,62 @@ BEGIN
     END LOOP;
 END $$;
 
+-- Whether another transaction waits for a table that this one has locked, as in an earlier step of a migration.
+CREATE OR REPLACE FUNCTION holdfast_blocks_others() RETURNS boolean LANGUAGE sql AS $$
+    SELECT EXISTS (SELECT FROM pg_locks WHERE CASE WHEN locktype = 'relation' AND NOT granted THEN pg_backend_pid() = ANY (pg_blocking_pids(pid)) END)
+$$;
+
+-- Sleeps until the deadline, or until the transactions that are now in the way of this lock have ended. It returns early
+-- if one of them waits for a lock, because the server finds a deadlock only if this transaction waits for one too. For
+-- the same reason it does not sleep for autovacuum, which yields to a waiter.
+CREATE OR REPLACE FUNCTION holdfast_await_blockers(tables regclass[], lock_mode text, deadline timestamptz) RETURNS void
+LANGUAGE plpgsql AS $$
+DECLARE
+    blockers text[];
+    pids     text;
+BEGIN
+    SELECT array_agg(virtualtransaction), string_agg(DISTINCT pid::text, ', ') INTO blockers, pids FROM pg_locks
+    WHERE (relation = ANY (tables) OR pg_partition_root(relation) = ANY (tables)) AND granted AND pid <> pg_backend_pid()
+      AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+      AND (mode = 'RowExclusiveLock' OR lock_mode = 'ACCESS EXCLUSIVE' AND mode IN ('AccessShareLock', 'RowShareLock'));
+    IF pids IS NOT NULL THEN
+        RAISE NOTICE 'holdfast: waiting for the open transactions that use %; their processes are %', array_to_string(tables, ' or '), pids;
+    END IF;
+    WHILE (SELECT bool_and(granted) FROM pg_locks WHERE virtualtransaction = ANY (blockers)) LOOP
+        EXIT WHEN clock_timestamp() >= deadline OR deadline IS NULL AND holdfast_blocks_others();
+        PERFORM pg_sleep(0.1);
+    END LOOP;
+END $$;
+
+-- Takes the locks for a change of triggers. New transactions queue behind a waiting change of a table, so this waits in
+-- short turns, and lets them pass in between. The turns grow, or overlapping transactions could delay it for ever.
+CREATE OR REPLACE FUNCTION holdfast_lock_tables(tables regclass[], lock_mode text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    own_wait text := current_setting('lock_timeout');
+    deadline timestamptz := clock_timestamp() + nullif(own_wait::interval, '0');
+    turn_ms  bigint := 200;
+BEGIN
+    LOOP
+        BEGIN
+            PERFORM holdfast_limit_wait(least(turn_ms, -holdfast_ms_since(deadline)));
+            EXECUTE format('LOCK TABLE %s IN %s MODE', array_to_string(tables, ', '), lock_mode);
+            PERFORM set_config('lock_timeout', own_wait, true);
+            RETURN;
+        EXCEPTION WHEN lock_not_available THEN
+            IF clock_timestamp() >= deadline THEN
+                RAISE lock_not_available USING MESSAGE =
+                    format('lock timeout; an open transaction uses %s; end it, or try again later', array_to_string(tables, ' or '));
+            END IF;
+        END;
+        PERFORM pg_sleep(least(turn_ms, -holdfast_ms_since(deadline)) / 1000.0);
+        PERFORM holdfast_await_blockers(tables, lock_mode, deadline);
+        IF deadline IS NULL AND holdfast_blocks_others() THEN -- no pause lets those pass
+            deadline := clock_timestamp() + interval '5 s';
+        END IF;
+        turn_ms := turn_ms + 200;
+    END LOOP;
+END $$;
+
 -- Protected tables. The setting holdfast.passed lists the guards that this transaction has passed; a mark adds only a
 -- comma. The setting is local, so it ends with the lock on the guard's row. A trigger keeps the list, and not the
 -- routines, because an older client may put its own routines back.
@@ -743,60 +799,42 @@ BEGIN
     RETURN NEW;
 END $$;
 
--- Whether another transaction waits for a table that this one has locked, as in an earlier step of a migration.
-CREATE OR REPLACE FUNCTION holdfast_blocks_others() RETURNS boolean LANGUAGE sql AS $$
-    SELECT EXISTS (SELECT FROM pg_locks WHERE CASE WHEN locktype = 'relation' AND NOT granted THEN pg_backend_pid() = ANY (pg_blocking_pids(pid)) END)
-$$;
-
--- Sleeps until the deadline, or until the transactions that are now in the way of this lock have ended. It returns early
--- if one of them waits for a lock, because the server finds a deadlock only if this transaction waits for one too. For
--- the same reason it does not sleep for autovacuum, which yields to a waiter.
-CREATE OR REPLACE FUNCTION holdfast_await_blockers(tables regclass[], lock_mode text, deadline timestamptz) RETURNS void
-LANGUAGE plpgsql AS $$
-DECLARE
-    blockers text[];
-    pids     text;
+-- Whether the checks still have all their columns, and no other column has taken one of these names. The shortcut reads
+-- no table: in the table for which the rule was made, and not in a restored copy, each name is still at its place.
+-- IMMUTABLE makes the server evaluate a trigger's WHEN once for each statement, and not for each row.
+CREATE OR REPLACE FUNCTION holdfast_has_columns(target regclass, names text[], made_for oid, places int[]) RETURNS boolean
+LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
-    SELECT array_agg(virtualtransaction), string_agg(DISTINCT pid::text, ', ') INTO blockers, pids FROM pg_locks
-    WHERE (relation = ANY (tables) OR pg_partition_root(relation) = ANY (tables)) AND granted AND pid <> pg_backend_pid()
-      AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
-      AND (mode = 'RowExclusiveLock' OR lock_mode = 'ACCESS EXCLUSIVE' AND mode IN ('AccessShareLock', 'RowShareLock'));
-    IF pids IS NOT NULL THEN
-        RAISE NOTICE 'holdfast: waiting for the open transactions that use %; their processes are %', array_to_string(tables, ' or '), pids;
-    END IF;
-    WHILE (SELECT bool_and(granted) FROM pg_locks WHERE virtualtransaction = ANY (blockers)) LOOP
-        EXIT WHEN clock_timestamp() >= deadline OR deadline IS NULL AND holdfast_blocks_others();
-        PERFORM pg_sleep(0.1);
+    FOR i IN 1 .. cardinality(names) LOOP
+        CONTINUE WHEN target = made_for AND (pg_identify_object_as_address('pg_class'::regclass, target, places[i])).object_names[3] = names[i];
+        RETURN (SELECT count(used) = cardinality(names) AND bool_and(used IS NOT NULL OR attname <> ALL (names))
+                FROM pg_attribute LEFT JOIN (
+                    SELECT DISTINCT refobjsubid AS used FROM pg_trigger t JOIN pg_depend ON classid = t.tableoid AND objid = t.oid
+                    WHERE tgrelid = target AND starts_with(tgname, 'holdfast_protect_') AND refobjid = target) checks ON used = attnum
+                WHERE attrelid = target AND attnum > 0);
     END LOOP;
+    RETURN true;
 END $$;
 
--- Takes the locks for a change of triggers. New transactions queue behind a waiting change of a table, so this waits in
--- short turns, and lets them pass in between. The turns grow, or overlapping transactions could delay it for ever.
-CREATE OR REPLACE FUNCTION holdfast_lock_tables(tables regclass[], lock_mode text) RETURNS void LANGUAGE plpgsql AS $$
+-- Runs for each write after a rule has lost a column. Its argument is the whole rule as JSON.
+CREATE OR REPLACE FUNCTION holdfast_broken() RETURNS trigger LANGUAGE plpgsql AS $$
 DECLARE
-    own_wait text := current_setting('lock_timeout');
-    deadline timestamptz := clock_timestamp() + nullif(own_wait::interval, '0');
-    turn_ms  bigint := 200;
+    rule    json := TG_ARGV[0];
+    warned  text := coalesce(current_setting('holdfast.warned', true), '');
+    place   text := format('<%s>', TG_RELID);
+    message text := format('holdfast LK012: the rule of %I.%I is broken, because one of the columns %s was dropped or replaced; protect the table again',
+                           TG_TABLE_SCHEMA, TG_TABLE_NAME, rule->>'names');
 BEGIN
-    LOOP
-        BEGIN
-            PERFORM holdfast_limit_wait(least(turn_ms, -holdfast_ms_since(deadline)));
-            EXECUTE format('LOCK TABLE %s IN %s MODE', array_to_string(tables, ', '), lock_mode);
-            PERFORM set_config('lock_timeout', own_wait, true);
-            RETURN;
-        EXCEPTION WHEN lock_not_available THEN
-            IF clock_timestamp() >= deadline THEN
-                RAISE lock_not_available USING MESSAGE =
-                    format('lock timeout; an open transaction uses %s; end it, or try again later', array_to_string(tables, ' or '));
-            END IF;
-        END;
-        PERFORM pg_sleep(least(turn_ms, -holdfast_ms_since(deadline)) / 1000.0);
-        PERFORM holdfast_await_blockers(tables, lock_mode, deadline);
-        IF deadline IS NULL AND holdfast_blocks_others() THEN -- no pause lets those pass
-            deadline := clock_timestamp() + interval '5 s';
-        END IF;
-        turn_ms := turn_ms + 200;
-    END LOOP;
+    IF current_setting('holdfast.bypass', true) = 'true' THEN
+        NULL;
+    ELSIF rule->>'mode' = 'refuse' THEN
+        RAISE USING ERRCODE = 'LK012', MESSAGE = message, SCHEMA = TG_TABLE_SCHEMA, TABLE = TG_TABLE_NAME,
+            HINT = 'holdfast_protected() shows the rule, and holdfast_protect() replaces it.';
+    ELSIF strpos(warned, place) = 0 THEN
+        RAISE WARNING USING MESSAGE = message;
+        warned := set_config('holdfast.warned', warned || place, true);
+    END IF;
+    RETURN CASE TG_OP WHEN 'DELETE' THEN OLD ELSE NEW END;
 END $$;
 
 -- Adds or removes the triggers that keep holdfast.passed. Either change waits for the guarded transactions that are open.
@@ -897,44 +935,6 @@ BEGIN
 EXCEPTION WHEN syntax_error_or_access_rule_violation THEN
     PERFORM holdfast_refuse('LK003', format($m$the lock must be an SQL expression such as 'account:' || ROW.id, but %s gives: %s$m$,
                                             lock, SQLERRM));
-END $$;
-
--- Whether the checks still have all their columns, and no other column has taken one of these names. The shortcut reads
--- no table: in the table for which the rule was made, and not in a restored copy, each name is still at its place.
--- IMMUTABLE makes the server evaluate a trigger's WHEN once for each statement, and not for each row.
-CREATE OR REPLACE FUNCTION holdfast_has_columns(target regclass, names text[], made_for oid, places int[]) RETURNS boolean
-LANGUAGE plpgsql IMMUTABLE AS $$
-BEGIN
-    FOR i IN 1 .. cardinality(names) LOOP
-        CONTINUE WHEN target = made_for AND (pg_identify_object_as_address('pg_class'::regclass, target, places[i])).object_names[3] = names[i];
-        RETURN (SELECT count(used) = cardinality(names) AND bool_and(used IS NOT NULL OR attname <> ALL (names))
-                FROM pg_attribute LEFT JOIN (
-                    SELECT DISTINCT refobjsubid AS used FROM pg_trigger t JOIN pg_depend ON classid = t.tableoid AND objid = t.oid
-                    WHERE tgrelid = target AND starts_with(tgname, 'holdfast_protect_') AND refobjid = target) checks ON used = attnum
-                WHERE attrelid = target AND attnum > 0);
-    END LOOP;
-    RETURN true;
-END $$;
-
--- Runs for each write after a rule has lost a column. Its argument is the whole rule as JSON.
-CREATE OR REPLACE FUNCTION holdfast_broken() RETURNS trigger LANGUAGE plpgsql AS $$
-DECLARE
-    rule    json := TG_ARGV[0];
-    warned  text := coalesce(current_setting('holdfast.warned', true), '');
-    place   text := format('<%s>', TG_RELID);
-    message text := format('holdfast LK012: the rule of %I.%I is broken, because one of the columns %s was dropped or replaced; protect the table again',
-                           TG_TABLE_SCHEMA, TG_TABLE_NAME, rule->>'names');
-BEGIN
-    IF current_setting('holdfast.bypass', true) = 'true' THEN
-        NULL;
-    ELSIF rule->>'mode' = 'refuse' THEN
-        RAISE USING ERRCODE = 'LK012', MESSAGE = message, SCHEMA = TG_TABLE_SCHEMA, TABLE = TG_TABLE_NAME,
-            HINT = 'holdfast_protected() shows the rule, and holdfast_protect() replaces it.';
-    ELSIF strpos(warned, place) = 0 THEN
-        RAISE WARNING USING MESSAGE = message;
-        warned := set_config('holdfast.warned', warned || place, true);
-    END IF;
-    RETURN CASE TG_OP WHEN 'DELETE' THEN OLD ELSE NEW END;
 END $$;
 
 -- Adds the trigger that records the whole rule, and watches the columns of its checks. It depends on no column itself, so

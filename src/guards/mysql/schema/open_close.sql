@@ -1,0 +1,145 @@
+-- A savepoint that a procedure sets outlives the call, and ends with the transaction. So it proves that a later call is
+-- in the same transaction. Its name cannot be computed, so there are eight slots. `verb` is set, release or undo.
+CREATE PROCEDURE IF NOT EXISTS holdfast_savepoint(verb VARCHAR(7) CHARACTER SET ascii, slot INT)
+BEGIN
+    IF verb = 'undo' THEN
+        CASE slot
+            WHEN 0 THEN ROLLBACK TO holdfast_s0; WHEN 1 THEN ROLLBACK TO holdfast_s1;
+            WHEN 2 THEN ROLLBACK TO holdfast_s2; WHEN 3 THEN ROLLBACK TO holdfast_s3;
+            WHEN 4 THEN ROLLBACK TO holdfast_s4; WHEN 5 THEN ROLLBACK TO holdfast_s5;
+            WHEN 6 THEN ROLLBACK TO holdfast_s6; WHEN 7 THEN ROLLBACK TO holdfast_s7;
+        END CASE;
+    END IF;
+    IF verb = 'set' THEN
+        CASE slot
+            WHEN 0 THEN SAVEPOINT holdfast_s0; WHEN 1 THEN SAVEPOINT holdfast_s1;
+            WHEN 2 THEN SAVEPOINT holdfast_s2; WHEN 3 THEN SAVEPOINT holdfast_s3;
+            WHEN 4 THEN SAVEPOINT holdfast_s4; WHEN 5 THEN SAVEPOINT holdfast_s5;
+            WHEN 6 THEN SAVEPOINT holdfast_s6; WHEN 7 THEN SAVEPOINT holdfast_s7;
+        END CASE;
+    ELSE
+        CASE slot
+            WHEN 0 THEN RELEASE SAVEPOINT holdfast_s0; WHEN 1 THEN RELEASE SAVEPOINT holdfast_s1;
+            WHEN 2 THEN RELEASE SAVEPOINT holdfast_s2; WHEN 3 THEN RELEASE SAVEPOINT holdfast_s3;
+            WHEN 4 THEN RELEASE SAVEPOINT holdfast_s4; WHEN 5 THEN RELEASE SAVEPOINT holdfast_s5;
+            WHEN 6 THEN RELEASE SAVEPOINT holdfast_s6; WHEN 7 THEN RELEASE SAVEPOINT holdfast_s7;
+        END CASE;
+    END IF;
+END
+----
+-- Ends the innermost scope by this verb of holdfast_savepoint. It fails if that is another scope, or has no savepoint left.
+CREATE PROCEDURE IF NOT EXISTS holdfast_end_scope(verb VARCHAR(7) CHARACTER SET ascii, nonce LONGTEXT CHARACTER SET ascii,
+                                                  hex_key LONGTEXT CHARACTER SET ascii)
+BEGIN
+    DECLARE slot INT DEFAULT ASCII(@holdfast_scopes) MOD 8;
+    DECLARE scope VARBINARY(64) DEFAULT CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii);
+    DECLARE is_same BOOLEAN DEFAULT (SUBSTR(@holdfast_scopes, 2, 64) = scope) IS TRUE;
+    DECLARE CONTINUE HANDLER FOR 1305 SET is_same = FALSE;
+
+    IF is_same THEN
+        SET @holdfast_scopes = SUBSTR(@holdfast_scopes, 66);
+        CALL holdfast_savepoint(verb, slot);
+    END IF;
+    IF NOT is_same THEN
+        CALL holdfast_refuse('LK010', 'not the transaction that was opened: the work has committed it, rolled it back or shared its connection');
+    END IF;
+END
+----
+-- Proves that this is still the transaction of holdfast_open, and its innermost scope, and completes the mark. '-'
+-- stands for no result, which is stored as its tag.
+CREATE PROCEDURE IF NOT EXISTS holdfast_close(nonce LONGTEXT CHARACTER SET ascii, hex_key LONGTEXT CHARACTER SET ascii,
+                                              hex_result LONGTEXT CHARACTER SET ascii)
+BEGIN
+    DECLARE prefix VARBINARY(255) DEFAULT CONCAT(_ascii'#holdfast-open-', LEFT(nonce, 32));
+    DECLARE job VARBINARY(2048);
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_abort(); RESIGNAL; END;
+
+    SET @holdfast_answer = NULL;
+    CALL holdfast_end_scope('release', nonce, hex_key);
+    IF hex_key <> '-' THEN
+        IF hex_result = '-' THEN
+            SET hex_result = CONCAT('1e', HEX(_ascii'holdfast:bytes'), '0a');
+        ELSEIF (LENGTH(hex_result) > 0 AND LENGTH(UNHEX(hex_result)) * 2 = LENGTH(hex_result)) IS NOT TRUE THEN
+            CALL holdfast_refuse('LK003', 'pass the result in hexadecimal, or - for none');
+        END IF;
+        CALL holdfast_mark_name(hex_key, job);
+        UPDATE holdfast_done
+        SET request = SUBSTR(request, LENGTH(prefix) + 1), result = UNHEX(hex_result),
+            expires_at = UTC_TIMESTAMP(3) + INTERVAL keep_ms * 1000 MICROSECOND
+        WHERE name = job AND LEFT(request, LENGTH(prefix)) = prefix;
+        IF ROW_COUNT() <> 1 THEN
+            CALL holdfast_refuse('LK010', 'the work has changed or deleted its own mark; roll back');
+        END IF;
+    END IF;
+    SET @holdfast_answer = CONCAT(_ascii'hf1:', nonce, _ascii':closed');
+END
+----
+-- Rolls the work and the mark of a scope back, in a transaction that goes on. It fails if more than that was lost, as
+-- after a deadlock, or if the work has committed.
+CREATE PROCEDURE IF NOT EXISTS holdfast_undo(nonce LONGTEXT CHARACTER SET ascii, hex_key LONGTEXT CHARACTER SET ascii)
+BEGIN
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_abort(); RESIGNAL; END;
+
+    CALL holdfast_end_scope('undo', nonce, hex_key);
+END
+----
+-- Guards the stamps, in the given order, and opens the key's mark; '-' stands for none. It sets @holdfast_answer to
+-- 'hf1:NONCE:' and a state of holdfast_open_mark. Only 'run' opens a scope, which holdfast_close must close before the
+-- commit. A refusal leaves the transaction as it was.
+--
+-- @holdfast_scopes lists the open scopes, innermost first. Each has one digit for its savepoint's slot, and 64 of a hash.
+--
+-- It is created after the procedures that end a scope, so that a program which runs during an upgrade can end its own.
+CREATE PROCEDURE IF NOT EXISTS holdfast_open(nonce LONGTEXT CHARACTER SET ascii, stamps LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin,
+    hex_key LONGTEXT CHARACTER SET ascii, digest LONGTEXT CHARACTER SET ascii, span_ms BIGINT, wait_ms BIGINT)
+BEGIN
+    DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+    DECLARE slot INT DEFAULT (COALESCE(ASCII(@holdfast_scopes), 0) + 1) MOD 8;
+    DECLARE left_ms BIGINT DEFAULT wait_ms;
+    DECLARE job VARBINARY(2048);
+    DECLARE state LONGTEXT CHARACTER SET ascii DEFAULT 'run';
+
+    SET @holdfast_answer = NULL;
+    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+        CALL holdfast_need_transaction();
+    END IF;
+    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(stamps) > 0 AND (stamps <> '-' OR hex_key <> '-')
+        AND (hex_key = '-' OR LENGTH(hex_key) BETWEEN 2 AND 4096 AND LENGTH(UNHEX(hex_key)) * 2 = LENGTH(hex_key))
+        AND (digest = '-' OR LENGTH(digest) BETWEEN 1 AND 128 AND UNHEX(digest) IS NOT NULL)
+        AND span_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a nonce, stamps or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
+    END IF;
+
+    CALL holdfast_savepoint('set', slot);
+    BEGIN
+        DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
+            BEGIN
+                -- A deadlock has ended the transaction, or a timeout on a server that rolls back after one.
+                DECLARE CONTINUE HANDLER FOR 1305 BEGIN
+                    IF @@innodb_rollback_on_timeout THEN
+                        CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
+                    END IF;
+                END;
+                CALL holdfast_savepoint('undo', slot);
+            END;
+            RESIGNAL;
+        END;
+        WHILE stamps <> '-' AND LENGTH(stamps) > 0 DO
+            CALL holdfast_join(SUBSTRING_INDEX(stamps, ',', 1), left_ms);
+            SET stamps = SUBSTR(stamps, 89); -- after a stamp of 87 characters, and its comma
+            SET left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
+        END WHILE;
+        IF hex_key <> '-' THEN
+            CALL holdfast_mark_name(hex_key, job);
+            CALL holdfast_open_mark(nonce, job, IF(digest = '-', LEFT(X'00', 0), LOWER(digest)), span_ms, left_ms, state);
+        END IF;
+    END;
+
+    IF state = 'run' THEN
+        SET @holdfast_scopes = LEFT(CONCAT_WS(LEFT(X'00', 0), CHAR(48 + slot), CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii),
+                                              @holdfast_scopes), 8 * 65);
+    ELSE
+        CALL holdfast_savepoint('release', slot);
+    END IF;
+    SET @holdfast_answer = CONCAT(_ascii'hf1:', nonce, _ascii':', state);
+END

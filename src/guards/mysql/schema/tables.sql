@@ -1,0 +1,49 @@
+-- Fails if the tables were dropped, unless the table holdfast_afresh allows new ones. Once they exist, it drops that table.
+--
+-- This procedure and holdfast_take_over have changed since 0.7.0. The name of their first variable makes the doctor of that
+-- release take them for those of another release, and not for damaged ones.
+CREATE PROCEDURE IF NOT EXISTS holdfast_check_marks()
+SQL SECURITY INVOKER
+BEGIN
+    DECLARE `X''` INT;
+    DECLARE was_installed, is_afresh, has_tables BOOLEAN;
+    DECLARE EXIT HANDLER FOR 1146 SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 31014, MESSAGE_TEXT =
+        'holdfast LK014: one of its tables was dropped; restore it, or start afresh: CREATE TABLE holdfast_afresh (id int PRIMARY KEY)';
+
+    -- In this order, another installer's steps between the queries do no harm.
+    SELECT COUNT(*) > 0 INTO was_installed FROM information_schema.routines
+    WHERE routine_schema = DATABASE() AND routine_name = 'holdfast_once';
+    SELECT COUNT(*) > 0 INTO is_afresh FROM information_schema.tables
+    WHERE table_schema = DATABASE() AND table_name = 'holdfast_afresh';
+    SELECT COUNT(*) = 2 INTO has_tables FROM information_schema.tables
+    WHERE table_schema = DATABASE() AND table_name IN ('holdfast_guards', 'holdfast_done');
+
+    IF is_afresh AND has_tables THEN
+        DROP TABLE IF EXISTS holdfast_afresh;
+    ELSEIF was_installed AND NOT is_afresh AND NOT has_tables THEN
+        -- The catalog also lacks the tables that this account may not use. For those, this gives another error.
+        SELECT COUNT(*) INTO has_tables FROM holdfast_guards, holdfast_done WHERE FALSE;
+    END IF;
+    COMMIT; -- as the schema's other statements do, if autocommit is off
+END
+----
+CALL holdfast_check_marks()
+----
+-- The highest stamp of each name. `uses` counts the guards, and so reveals an old snapshot.
+CREATE TABLE IF NOT EXISTS holdfast_guards (
+    name   VARBINARY(32) PRIMARY KEY,
+    stamp  VARBINARY(87) NOT NULL,
+    used_s BIGINT NOT NULL,
+    uses   BIGINT NOT NULL
+) ENGINE = InnoDB
+----
+-- expires_at is in UTC.
+CREATE TABLE IF NOT EXISTS holdfast_done (
+    name       VARBINARY(2048) PRIMARY KEY,
+    request    VARBINARY(255) NOT NULL,
+    result     LONGBLOB,
+    keep_ms    BIGINT NOT NULL,
+    expires_at DATETIME(3) NOT NULL
+) ENGINE = InnoDB ROW_FORMAT = DYNAMIC
+----
+CALL holdfast_check_marks()

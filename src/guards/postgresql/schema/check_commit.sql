@@ -1,0 +1,45 @@
+-- The time of the client's message, if that is a single statement which calls Holdfast directly. A commit within
+-- the same message is autocommit. A script or a function of the user's may rightly guard, work and commit in one message.
+CREATE OR REPLACE FUNCTION holdfast_alone_at() RETURNS timestamptz LANGUAGE sql AS $$
+    SELECT CASE WHEN strpos(lower(current_query() COLLATE "C"), 'holdfast_') > 0
+                 AND (strpos(current_query(), ';') = 0 OR current_query() !~ E';(\\s|--[^\\n]*\\n|/\\*.*\\*/)*[\\w(]')
+                THEN statement_timestamp() END
+$$;
+
+-- An older schema may be applied later, and would put its own trigger function back under the name that it knows. The
+-- triggers follow a rename. New triggers would have to wait for every guarded transaction.
+FOR older_function IN SELECT p.oid FROM pg_trigger t JOIN pg_proc p ON p.oid = t.tgfoid
+    WHERE t.tgrelid = to_regclass('holdfast_guards') AND t.tgname = 'holdfast_at_commit' AND p.proname <> 'holdfast_check_commit'
+LOOP
+    EXECUTE format('ALTER FUNCTION %s RENAME TO holdfast_check_commit', older_function);
+END LOOP;
+
+-- This and holdfast_complete change their row by ON CONFLICT. An UPDATE would count as a read of the whole table or of
+-- an index page, and so make unrelated transactions fail at SERIALIZABLE.
+--
+-- SET CONSTRAINTS fires the triggers early, and is no commit. After it, only holdfast_close notices an early commit.
+CREATE OR REPLACE FUNCTION holdfast_check_commit() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    -- On a coarse clock, a later COMMIT can have the same time. An automatic commit has the guard's own text, or none.
+    IF NEW.alone_at = statement_timestamp() AND (current_query() COLLATE "C" ~* 'holdfast_') IS NOT FALSE THEN
+        PERFORM holdfast_refuse('LK004', 'no transaction: turn autocommit off, or send BEGIN first');
+    ELSIF current_setting('holdfast.scopes', true) <> '' AND current_query() !~* E'set\\s+constraints' THEN
+        PERFORM holdfast_refuse('LK011', 'the work tried to commit before holdfast_close, and is rolled back; remove that commit');
+    ELSIF TG_TABLE_NAME = 'holdfast_guards' THEN
+        -- The next holder compares this time with the start of its own transaction. A dump is restored without a search_path.
+        IF clock_timestamp() - NEW.used_at > interval '1 ms' AND current_schema() IS NOT NULL THEN
+            INSERT INTO holdfast_guards VALUES (NEW.name, NEW.stamp, clock_timestamp())
+            ON CONFLICT (name) DO UPDATE SET used_at = excluded.used_at;
+        END IF;
+    END IF;
+    RETURN NULL;
+END $$;
+
+IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = to_regclass('holdfast_guards') AND tgname = 'holdfast_at_commit') THEN
+    CREATE CONSTRAINT TRIGGER holdfast_at_commit AFTER INSERT OR UPDATE OF alone_at ON holdfast_guards
+        INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION holdfast_check_commit();
+END IF;
+IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = to_regclass('holdfast_done') AND tgname = 'holdfast_at_commit') THEN
+    CREATE CONSTRAINT TRIGGER holdfast_at_commit AFTER INSERT OR UPDATE OF alone_at ON holdfast_done
+        INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION holdfast_check_commit();
+END IF;

@@ -1,0 +1,68 @@
+-- A transaction keeps a lock on each table that it has used. System tables have ids below 16384.
+CREATE OR REPLACE FUNCTION holdfast_has_read() RETURNS boolean LANGUAGE sql AS $$
+    SELECT EXISTS (SELECT FROM pg_locks l JOIN pg_class c ON c.oid = l.relation
+                   WHERE l.pid = pg_backend_pid() AND c.oid >= 16384 AND NOT starts_with(c.relname, 'holdfast_'))
+$$;
+
+-- An older grant may have had a successor whose row is pruned by now.
+CREATE OR REPLACE FUNCTION holdfast_is_recent(stamp text) RETURNS boolean LANGUAGE sql AS $$
+    SELECT date_part('epoch', clock_timestamp()) - substr(stamp, 58, 10)::float8 BETWEEN -86400 AND 7 * 86400
+$$;
+
+-- Writes the name's row, and so locks it until the transaction ends.
+CREATE OR REPLACE FUNCTION holdfast_guard(mine text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    highest      text COLLATE "C";
+    is_announced boolean;
+BEGIN
+    IF (mine COLLATE "C" LIKE 'hs1-________________________________-___________________-_____________-________________'
+        AND mine COLLATE "C" ~ '^hs1-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$') IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
+    END IF;
+    is_announced := holdfast_silence() > 0 AND holdfast_announce(mine);
+
+    -- The usual case: the grant is recent, and its predecessor had finished when this transaction began.
+    IF holdfast_is_recent(mine) THEN
+        INSERT INTO holdfast_guards AS g VALUES (substr(mine, 5, 32), mine, clock_timestamp(), holdfast_alone_at())
+        ON CONFLICT (name) DO UPDATE SET stamp = mine, used_at = excluded.used_at, alone_at = excluded.alone_at
+            WHERE g.stamp <= mine AND g.used_at < now();
+        IF FOUND THEN
+            RETURN;
+        END IF;
+    END IF;
+
+    SELECT stamp INTO highest FROM holdfast_guards WHERE name = substr(mine, 5, 32) FOR UPDATE;
+    IF highest = mine THEN
+        NULL;
+    ELSIF highest > mine AND substr(highest, 58, 13) < substr(mine, 58, 13) THEN
+        PERFORM holdfast_refuse('LK002', 'fences fell: if the lock store was restored or replaced, set epoch='
+            || substr(highest, 38, 3)::int + 1 || ' or more in its URL; see docs/restore.md');
+    ELSIF highest > mine THEN
+        PERFORM holdfast_refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over');
+    ELSIF highest IS NULL OR NOT holdfast_is_recent(mine) THEN
+        PERFORM holdfast_refuse('LK005', 'the grant is over 7 days old, or the clocks differ by over a day; acquire the lock again');
+    ELSIF holdfast_has_read() THEN
+        PERFORM holdfast_refuse('LK008', 'this transaction has read before its guard, and may have missed a write; retry with the guard first');
+    END IF;
+    UPDATE holdfast_guards SET stamp = mine, used_at = clock_timestamp(), alone_at = holdfast_alone_at()
+    WHERE name = substr(mine, 5, 32);
+END $$;
+
+-- The guard for a transaction that may have read before. It waits at most wait_ms for another transaction.
+CREATE OR REPLACE FUNCTION holdfast_join(mine text, wait_ms bigint) RETURNS void LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+DECLARE
+    wait         text := holdfast_limit_wait(wait_ms);
+    is_announced boolean;
+BEGIN
+    IF mine COLLATE "C" LIKE 'hs1-________________________________-___________________-_____________-________________'
+       AND mine COLLATE "C" ~ '^hs1-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$' THEN
+        is_announced := holdfast_silence() > 0 AND holdfast_announce(mine);
+        INSERT INTO holdfast_guards AS g
+        SELECT substr(mine, 5, 32), mine, clock_timestamp(), holdfast_alone_at() WHERE holdfast_is_recent(mine)
+        ON CONFLICT (name) DO UPDATE SET stamp = mine, used_at = excluded.used_at, alone_at = excluded.alone_at
+            WHERE g.stamp <= mine;
+    END IF;
+    IF NOT FOUND THEN
+        PERFORM holdfast_guard(mine); -- it raises the refusal, or admits an old grant that has had no successor
+    END IF;
+END $$;

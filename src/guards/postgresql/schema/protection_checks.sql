@@ -1,0 +1,128 @@
+-- Protected tables. The setting holdfast.passed lists the guards that this transaction has passed; a mark adds only a
+-- comma. The setting is local, so it ends with the lock on the guard's row. A trigger keeps the list, and not the
+-- routines, because an older client may put its own routines back.
+CREATE OR REPLACE FUNCTION holdfast_note_pass() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+    passed text := coalesce(current_setting('holdfast.passed', true), '');
+    entry  text := ',';
+BEGIN
+    IF TG_TABLE_NAME = 'holdfast_guards' THEN
+        -- The old rows of a dump would make the list so long that the restore stalls.
+        entry := CASE WHEN NEW.used_at > now() - interval '1 minute' THEN NEW.name || ',' END;
+    END IF;
+    IF strpos(passed, entry) = 0 THEN
+        passed := set_config('holdfast.passed', passed || entry, true);
+    END IF;
+    RETURN NULL;
+END $$;
+
+-- Lets this transaction write to protected tables.
+CREATE OR REPLACE FUNCTION holdfast_bypass(is_on boolean DEFAULT true) RETURNS boolean LANGUAGE sql AS $$
+    SELECT set_config('holdfast.bypass', is_on::text, true) = 'true'
+$$;
+
+-- Whether this transaction has passed a guard or opened a mark, and has passed the guards of all these locks. It reads
+-- no table, so it works with any search_path.
+CREATE OR REPLACE FUNCTION holdfast_may_write(locks text[]) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    passed  text := current_setting('holdfast.passed', true);
+    has_all boolean := passed <> '';
+    lock    text;
+    checked text;
+BEGIN
+    FOREACH lock IN ARRAY locks LOOP
+        CONTINUE WHEN lock = checked;
+        has_all := has_all AND strpos(passed, left(encode(sha256(convert_to(lock, 'UTF8')), 'hex'), 32)) > 0;
+        checked := lock;
+    END LOOP;
+    RETURN (has_all OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
+END $$;
+
+-- The same for an update, which needs no lock if it changes neither a watched column nor its lock. The server prepares
+-- a trigger's WHEN for each statement, so comparing the locks there would cost a tenth of a short transaction.
+CREATE OR REPLACE FUNCTION holdfast_may_update(is_changed boolean, old_lock text, new_lock text) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    RETURN (NOT is_changed AND old_lock IS NOT DISTINCT FROM new_lock
+            OR strpos(current_setting('holdfast.passed', true), left(encode(sha256(convert_to(old_lock, 'UTF8')), 'hex'), 32)) > 0
+               AND (new_lock = old_lock
+                    OR strpos(current_setting('holdfast.passed', true), left(encode(sha256(convert_to(new_lock, 'UTF8')), 'hex'), 32)) > 0)
+            OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
+END $$;
+
+-- Runs only for a write that has failed the check. Its argument is the rule as JSON.
+CREATE OR REPLACE FUNCTION holdfast_unguarded() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+    rule    json := TG_ARGV[0];
+    warned  text := coalesce(current_setting('holdfast.warned', true), '');
+    place   text := format('<%s %s>', TG_OP, TG_RELID);
+    locks   text;
+    remedy  text := 'write inside a Holdfast transaction, through its connection';
+    message text;
+    hint    text := 'In a migration, a fixture or a repair, send SELECT holdfast_bypass() first, in the same transaction.';
+BEGIN
+    IF rule->>'mode' = 'warn' AND strpos(warned, place) > 0 THEN
+        RETURN NEW;
+    END IF;
+    IF rule->>'lock' IS NULL OR rule->>'operation' = 'insert' THEN
+        locks := 'a lock or a key';
+    ELSIF TG_OP = 'TRUNCATE' THEN
+        locks := 'the locks of all rows';
+        remedy := 'use DELETE, or holdfast_bypass()';
+    ELSE
+        BEGIN
+            EXECUTE format($q$SELECT string_agg(DISTINCT 'the lock ' || quote_nullable(name), ' and ') FROM unnest(%s) name$q$,
+                           rule->>'names') INTO locks USING OLD, NEW;
+        EXCEPTION WHEN syntax_error_or_access_rule_violation THEN
+            locks := 'the lock ' || (rule->>'lock'); -- the check follows a renamed column, but this text does not
+        END;
+    END IF;
+    IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgname = 'holdfast_note_pass') THEN -- as after a restore of this table alone
+        remedy := 'install the schema of the guards again, because its own triggers are missing';
+    END IF;
+    message := format('holdfast LK012: %s of %I.%I in the database %I needs %s; %s',
+                      TG_OP, TG_TABLE_SCHEMA, TG_TABLE_NAME, current_database(), locks, remedy);
+    IF rule->>'mode' = 'refuse' THEN
+        RAISE USING ERRCODE = 'LK012', MESSAGE = message, HINT = hint, SCHEMA = TG_TABLE_SCHEMA, TABLE = TG_TABLE_NAME;
+    END IF;
+    RAISE WARNING USING MESSAGE = message, HINT = hint, DETAIL = coalesce(left(current_query(), 200), '');
+    warned := set_config('holdfast.warned', warned || place, true);
+    RETURN NEW;
+END $$;
+
+-- Whether the checks still have all their columns, and no other column has taken one of these names. The shortcut reads
+-- no table: in the table for which the rule was made, and not in a restored copy, each name is still at its place.
+-- IMMUTABLE makes the server evaluate a trigger's WHEN once for each statement, and not for each row.
+CREATE OR REPLACE FUNCTION holdfast_has_columns(target regclass, names text[], made_for oid, places int[]) RETURNS boolean
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    FOR i IN 1 .. cardinality(names) LOOP
+        CONTINUE WHEN target = made_for AND (pg_identify_object_as_address('pg_class'::regclass, target, places[i])).object_names[3] = names[i];
+        RETURN (SELECT count(used) = cardinality(names) AND bool_and(used IS NOT NULL OR attname <> ALL (names))
+                FROM pg_attribute LEFT JOIN (
+                    SELECT DISTINCT refobjsubid AS used FROM pg_trigger t JOIN pg_depend ON classid = t.tableoid AND objid = t.oid
+                    WHERE tgrelid = target AND starts_with(tgname, 'holdfast_protect_') AND refobjid = target) checks ON used = attnum
+                WHERE attrelid = target AND attnum > 0);
+    END LOOP;
+    RETURN true;
+END $$;
+
+-- Runs for each write after a rule has lost a column. Its argument is the whole rule as JSON.
+CREATE OR REPLACE FUNCTION holdfast_broken() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+    rule    json := TG_ARGV[0];
+    warned  text := coalesce(current_setting('holdfast.warned', true), '');
+    place   text := format('<%s>', TG_RELID);
+    message text := format('holdfast LK012: the rule of %I.%I is broken, because one of the columns %s was dropped or replaced; protect the table again',
+                           TG_TABLE_SCHEMA, TG_TABLE_NAME, rule->>'names');
+BEGIN
+    IF current_setting('holdfast.bypass', true) = 'true' THEN
+        NULL;
+    ELSIF rule->>'mode' = 'refuse' THEN
+        RAISE USING ERRCODE = 'LK012', MESSAGE = message, SCHEMA = TG_TABLE_SCHEMA, TABLE = TG_TABLE_NAME,
+            HINT = 'holdfast_protected() shows the rule, and holdfast_protect() replaces it.';
+    ELSIF strpos(warned, place) = 0 THEN
+        RAISE WARNING USING MESSAGE = message;
+        warned := set_config('holdfast.warned', warned || place, true);
+    END IF;
+    RETURN CASE TG_OP WHEN 'DELETE' THEN OLD ELSE NEW END;
+END $$;

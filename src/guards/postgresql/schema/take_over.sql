@@ -1,0 +1,190 @@
+-- Take-over. Its setting is this function, which the planner turns into a constant. So a guard reads no table for it,
+-- and a change waits for no transaction.
+IF to_regproc(format('%s.holdfast_silence', here::regnamespace)) IS NULL THEN
+    CREATE OR REPLACE FUNCTION holdfast_silence() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 0';
+END IF;
+
+-- Lets a later holder end a transaction that has been silent for this many seconds. 0 turns that off.
+CREATE OR REPLACE FUNCTION holdfast_take_over(seconds numeric) RETURNS int LANGUAGE plpgsql AS $$
+DECLARE
+    guard pg_proc;
+BEGIN
+    SELECT * INTO guard FROM pg_proc WHERE oid = 'holdfast_guard(text)'::regprocedure;
+    IF (seconds BETWEEN 0 AND 86400 AND seconds = round(seconds)) IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', 'pass the silence in whole seconds, from 1 to 86400, or 0 to turn take-over off');
+    ELSIF seconds > 0 AND strpos(guard.prosrc, 'holdfast_announce') = 0 THEN
+        PERFORM holdfast_refuse('LK003', 'an older Holdfast has put its own routines back; install the schema of the guards again');
+    ELSIF seconds <> holdfast_silence() THEN
+        PERFORM pg_advisory_xact_lock(hashtext('holdfast_guards'));
+        EXECUTE format('CREATE OR REPLACE FUNCTION %s.holdfast_silence() RETURNS int LANGUAGE sql IMMUTABLE AS %L',
+                       guard.pronamespace::regnamespace, 'SELECT ' || seconds::int);
+    END IF;
+    RETURN seconds;
+END $$;
+
+-- Nobody can read an uncommitted stamp, so a transaction announces it with three advisory locks. The exclusive one stands
+-- for the name. The keys of two shared ones end with the fence's first 9 and last 10 digits, which are part 0 and part 1.
+CREATE OR REPLACE FUNCTION holdfast_fence_base(name_key bigint, part int) RETURNS bigint LANGUAGE sql IMMUTABLE AS $$
+    SELECT ((name_key & 268435455) * 2 + part) * 10000000000
+$$;
+
+-- The process that has announced this name with a lower fence, or NULL. Any other lock that happens to lie in the same
+-- range can only make that fence seem higher. A transaction lock has the fence 0, which is lower for every waiter.
+CREATE OR REPLACE FUNCTION holdfast_earlier_holder(name_key bigint, mine text) RETURNS int LANGUAGE sql AS $$
+    SELECT pid
+    FROM pg_locks, LATERAL (SELECT classid::bigint << 32 | objid::bigint AS key) keys,
+         holdfast_fence_base(name_key, 0) high, holdfast_fence_base(name_key, 1) low
+    WHERE locktype = 'advisory' AND objsubid = 1 AND granted
+      AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+    GROUP BY pid
+    HAVING bool_or(key = name_key)
+       AND max(key - high) FILTER (WHERE key BETWEEN high AND high + 9999999999) * 1e10
+           + max(key - low) FILTER (WHERE key BETWEEN low AND low + 9999999999) < greatest(substr(mine, 38, 19)::numeric, 1)
+$$;
+
+-- Ends the process if it has waited this long for its client. Otherwise it says why not, and when to look again. The
+-- server does not note when a query began to send its result, so worked_at has the last time that it was seen at work.
+CREATE OR REPLACE FUNCTION holdfast_end_if_silent(blocker int, seconds int, INOUT worked_at timestamptz, OUT obstacle text, OUT due timestamptz)
+LANGUAGE plpgsql AS $$
+DECLARE
+    own_role text := current_setting('role');
+    other    record;
+BEGIN
+    -- The right to end a session belongs to the account that has logged in, and not to the role of a SET ROLE. Only a
+    -- role that may guard borrows it, because PostgREST lets anybody call this function under such a role.
+    PERFORM pg_stat_clear_snapshot();
+    PERFORM set_config('role', 'none', true) FROM pg_stat_activity
+    WHERE pid = blocker AND usename = session_user AND own_role <> 'none' AND has_table_privilege('holdfast_guards', 'UPDATE');
+    SELECT * INTO other FROM pg_stat_activity WHERE pid = blocker;
+    IF other.state = 'disabled' THEN
+        obstacle := 'cannot be watched, because track_activities is off';
+    ELSIF FOUND AND other.state IS NULL THEN
+        RAISE insufficient_privilege;
+    ELSIF (other.wait_event_type = 'Client' AND other.state <> 'idle') IS NOT TRUE THEN
+        obstacle := 'is running a statement';
+        worked_at := clock_timestamp();
+    ELSIF greatest(other.state_change, worked_at) + seconds * interval '1 s' > clock_timestamp() THEN
+        obstacle := format('has not yet been silent for %s s', seconds);
+        due := greatest(other.state_change, worked_at) + seconds * interval '1 s';
+    ELSIF pg_terminate_backend(blocker) THEN
+        RAISE WARNING 'holdfast: take-over has ended process % (% at %), an earlier holder that was silent for % s',
+            blocker, other.usename, coalesce(host(other.client_addr), 'a local socket'),
+            floor(date_part('epoch', clock_timestamp() - other.state_change))
+            USING HINT = 'If that holder still had its lock, two lock stores or prefixes use the same name in this schema.';
+    END IF;
+    PERFORM set_config('role', own_role, true) WHERE current_setting('role') <> own_role;
+EXCEPTION WHEN insufficient_privilege THEN
+    obstacle := 'belongs to an account whose sessions this one may not end';
+END $$;
+
+-- Takes an advisory lock, and returns false if the time is up first.
+CREATE OR REPLACE FUNCTION holdfast_lock_until(key bigint, deadline timestamptz) RETURNS boolean
+LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+BEGIN
+    PERFORM holdfast_limit_wait(1 - holdfast_ms_since(deadline));
+    PERFORM pg_advisory_xact_lock(key);
+    RETURN true;
+EXCEPTION WHEN lock_not_available THEN
+    RETURN false;
+END $$;
+
+-- Waits for the name's advisory lock as long as lock_timeout allows, and ends an earlier holder that is silent.
+CREATE OR REPLACE FUNCTION holdfast_await_name(name_key bigint, mine text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    deadline timestamptz := clock_timestamp() + nullif(current_setting('lock_timeout')::interval, '0');
+    -- The server would not notice a deadlock in a shorter wait.
+    pause    interval := current_setting('deadlock_timeout')::interval + interval '200 ms';
+    blocker  int;
+    ended    int;
+    obstacle text;
+    due      timestamptz;
+    worked   timestamptz;
+BEGIN
+    -- The waiters of a transaction lock form a queue, and one that stops to look at the holder loses its place.
+    IF substr(mine, 38, 19)::numeric = 0 THEN
+        IF holdfast_has_row(substr(mine, 5, 32)) THEN -- whoever has the advisory lock is waiting for this transaction
+            RETURN;
+        ELSIF holdfast_silence() = 0 THEN
+            PERFORM pg_advisory_xact_lock(name_key);
+            RETURN;
+        END IF;
+        pause := greatest(pause, holdfast_silence() * interval '1 s' / 3);
+    END IF;
+    LOOP
+        blocker := holdfast_earlier_holder(name_key, mine);
+        due := NULL;
+        IF blocker IS NULL OR holdfast_silence() = 0 THEN
+            obstacle := NULL;
+        ELSIF blocker IS DISTINCT FROM ended THEN
+            SELECT * INTO worked, obstacle, due FROM holdfast_end_if_silent(blocker, holdfast_silence(), worked);
+            IF obstacle IS NULL THEN
+                ended := blocker;
+                obstacle := 'is still ending';
+                deadline := deadline + interval '1 s';
+            END IF;
+        END IF;
+        IF holdfast_lock_until(name_key, least(deadline, due, clock_timestamp() + pause)) THEN
+            RETURN;
+        ELSIF clock_timestamp() >= deadline THEN
+            RAISE lock_not_available USING MESSAGE = 'lock timeout; take-over is on, but ' ||
+                coalesce('process ' || blocker || ' ' || obstacle, 'it has found no earlier holder');
+        END IF;
+    END LOOP;
+END $$;
+
+-- Whether less than a quarter of the server's table of locks is in use.
+CREATE OR REPLACE FUNCTION holdfast_has_room() RETURNS boolean LANGUAGE sql AS $$
+    SELECT 4 * count(*) < current_setting('max_locks_per_transaction')::bigint * current_setting('max_connections')::int
+    FROM pg_locks WHERE NOT fastpath
+$$;
+
+-- Announces a stamp before its guard. The setting holdfast.announced counts the stamps. From 16 on, that count may double
+-- only while the server has room, so that many names cannot fill its table of locks. After that, the setting is -1.
+CREATE OR REPLACE FUNCTION holdfast_announce(mine text) RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+    -- The table's id keeps tenants apart.
+    name_key  bigint := hashtextextended(substr(mine, 5, 32) COLLATE "C", 'holdfast_guards'::regclass::oid::bigint);
+    announced int := coalesce(nullif(current_setting('holdfast.announced', true), '')::int, 0);
+BEGIN
+    IF current_setting('holdfast.announced', true) = '0' AND substr(mine, 38, 19)::numeric > 0 THEN -- holdfast_keep_alive came first
+        PERFORM set_config(name, NULL, true) FROM unnest('{tcp_keepalives_idle,tcp_keepalives_interval,tcp_keepalives_count}'::text[]) name;
+    ELSIF announced >= 16 AND announced & (announced - 1) = 0 OR announced < 0 THEN
+        IF announced < 0 OR NOT holdfast_has_room() THEN
+            PERFORM set_config('holdfast.announced', '-1', true), holdfast_pass_unannounced(name_key, mine);
+            RETURN false;
+        END IF;
+    END IF;
+    IF NOT pg_try_advisory_xact_lock(name_key) THEN
+        PERFORM holdfast_await_name(name_key, mine);
+    END IF;
+    RETURN set_config('holdfast.announced', (announced + 1)::text, true) <> ''
+        AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 0) + substr(mine, 38, 9)::bigint)
+        AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 1) + substr(mine, 47, 10)::bigint);
+END $$;
+
+-- Like holdfast_await_name, but it keeps no lock. Only a rollback can give that lock back.
+CREATE OR REPLACE FUNCTION holdfast_pass_unannounced(name_key bigint, mine text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    IF NOT pg_try_advisory_xact_lock(name_key) THEN
+        PERFORM holdfast_await_name(name_key, mine);
+    END IF;
+    RAISE raise_exception;
+EXCEPTION WHEN raise_exception THEN
+    RETURN;
+END $$;
+
+-- A key without a lock has no later holder. So for this transaction, TCP must notice a machine that no longer answers.
+-- The probes take the last two thirds of the silence. tcp_user_timeout would also end a client that reads a result slowly.
+-- In the language sql, this function would be inlined, and its callers' plans would keep an earlier silence.
+CREATE OR REPLACE FUNCTION holdfast_keep_alive() RETURNS text LANGUAGE plpgsql AS $$
+BEGIN
+    RETURN CASE WHEN holdfast_silence() > 0 AND coalesce(current_setting('holdfast.announced', true), '') = '' THEN
+        set_config('holdfast.announced', '0', true)
+        || set_config('tcp_keepalives_idle', ((holdfast_silence() + 2) / 3)::text, true)
+        || set_config('tcp_keepalives_interval', ((holdfast_silence() + 14) / 15)::text, true)
+        || set_config('tcp_keepalives_count', ceil(holdfast_silence() / 1.5 / ((holdfast_silence() + 14) / 15))::text, true) END;
+END $$;
+
+-- An account that was granted the older routines one by one must not need these. They run with their caller's rights.
+GRANT EXECUTE ON FUNCTION holdfast_silence, holdfast_fence_base, holdfast_earlier_holder, holdfast_end_if_silent, holdfast_lock_until,
+    holdfast_await_name, holdfast_has_room, holdfast_announce, holdfast_pass_unannounced, holdfast_keep_alive TO PUBLIC;

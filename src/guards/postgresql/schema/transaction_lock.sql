@@ -1,0 +1,69 @@
+-- Transaction locks. Whether this transaction has written a row that it can see, perhaps under a savepoint. `writer` is
+-- the row's xmin, which has only the low 32 bits of an id.
+CREATE OR REPLACE FUNCTION holdfast_is_own(writer xid, used_at timestamptz) RETURNS boolean LANGUAGE sql AS $$
+    SELECT CASE WHEN used_at < now() THEN false
+                ELSE txid_status(txid_current() + (writer::text::bigint - txid_current())::bit(32)::int) = 'in progress' END IS TRUE
+$$;
+
+CREATE OR REPLACE FUNCTION holdfast_has_row(digest text) RETURNS boolean LANGUAGE plpgsql SET enable_seqscan = off AS $$
+BEGIN
+    RETURN (SELECT holdfast_is_own(xmin, used_at) FROM holdfast_guards WHERE name = digest) IS TRUE;
+END $$;
+
+-- Locks the rows in the order of a guarded transaction. It announces them also without take-over, because the server
+-- grants an advisory lock in the order of arrival. A wait for the row alone would begin anew after each holder.
+CREATE OR REPLACE FUNCTION holdfast_lock_rows(digests text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+DECLARE
+    began        timestamptz := clock_timestamp();
+    alone        timestamptz := holdfast_alone_at();
+    digest       text;
+    wait         text;
+    is_announced boolean;
+BEGIN
+    SET CONSTRAINTS holdfast_at_commit DEFERRED;
+    FOR digest IN SELECT DISTINCT d COLLATE "C" FROM unnest(digests) d ORDER BY 1 LOOP
+        wait := holdfast_limit_wait(wait_ms - holdfast_ms_since(began));
+        is_announced := holdfast_announce('hs1-' || digest || '-0000000000000000000');
+        wait := holdfast_limit_wait(greatest(wait_ms - holdfast_ms_since(began), 100)); -- even a free name may wait for the table to grow
+        -- The highest id with the same fence and time refuses the last holder from a store, and admits all later ones.
+        INSERT INTO holdfast_guards AS g VALUES (digest, '', clock_timestamp(), alone)
+        ON CONFLICT (name) DO UPDATE
+            SET stamp = CASE g.stamp WHEN '' THEN '' ELSE left(g.stamp, 71) || 'ffffffffffffffff' END,
+                used_at = clock_timestamp(), alone_at = alone
+            WHERE NOT holdfast_is_own(g.xmin, g.used_at);
+    END LOOP;
+END $$;
+
+-- Locks one name until the transaction ends. Clients pass '#holdfast-digests:' and a list, which no encoding can change.
+CREATE OR REPLACE FUNCTION holdfast_lock(name text, wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    digests text[] := string_to_array(substr(name, 19), ',');
+BEGIN
+    IF name COLLATE "C" ~ '^[[{].*[]}]$' THEN -- some drivers send an array as a text
+        PERFORM holdfast_refuse('LK003', 'this name looks like a list; write ARRAY[...], or cast the parameter to text[]');
+    ELSIF starts_with(name, '#holdfast-digests:') IS NOT TRUE THEN
+        PERFORM holdfast_lock(ARRAY[name], wait_ms);
+    ELSIF (wait_ms >= 0 AND length(name) = 17 + 33 * cardinality(digests) AND substr(name, 19) COLLATE "C" !~ '[^0-9a-f,]') IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', 'pass names or their digests, and a wait_ms of 0 or more');
+    ELSIF current_setting('transaction_isolation') = 'read committed' THEN -- a handler would cost a subtransaction
+        PERFORM holdfast_lock_rows(digests, wait_ms);
+    ELSE
+        BEGIN
+            PERFORM holdfast_lock_rows(digests, wait_ms);
+        EXCEPTION WHEN serialization_failure THEN
+            PERFORM holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; use READ COMMITTED, or retry');
+        END;
+    END IF;
+END $$;
+
+CREATE OR REPLACE FUNCTION holdfast_lock(names text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    digests text;
+BEGIN
+    SELECT string_agg(left(encode(sha256(bytes), 'hex'), 32), ',') INTO digests FROM unnest(names) name, convert_to(name, 'UTF8') bytes
+    HAVING bool_and((length(bytes) BETWEEN 1 AND 1024) IS TRUE);
+    IF digests IS NULL THEN
+        PERFORM holdfast_refuse('LK003', 'pass one or more names, each of 1 to 1024 bytes and none NULL');
+    END IF;
+    PERFORM holdfast_lock('#holdfast-digests:' || digests, wait_ms);
+END $$;
