@@ -3,9 +3,10 @@
 --
 -- MySQL locks a procedure before it sees that it exists, and has no other way to create one on a condition. That lock
 -- waits for the transactions that have called the procedure, and blocks new calls. So installers leave out what exists.
---
+-- Programs may run during an upgrade, so each procedure comes after those that it calls.
+
 -- A script can neither leave a statement out nor repeat it. So it first calls this procedure, which must stay the first
--- in this file. It waits for a moment in which no transaction uses the table. New transactions queue behind that wait, so
+-- of the schema. It waits for a moment in which no transaction uses the table. New transactions queue behind that wait, so
 -- it waits in short turns, and lets them pass in between. A session with a lock_wait_timeout of its own takes no turns.
 CREATE PROCEDURE IF NOT EXISTS holdfast_await_table(target VARCHAR(64) CHARACTER SET utf8mb4)
 SQL SECURITY INVOKER
@@ -59,6 +60,8 @@ BEGIN
     END WHILE;
 END
 ----
+-- The tables, and the check that they were not lost.
+
 -- Fails if the tables were dropped, unless the table holdfast_afresh allows new ones. Once they exist, it drops that table.
 --
 -- This procedure and holdfast_take_over have changed since 0.7.0. The name of their first variable makes the doctor of that
@@ -109,6 +112,8 @@ CREATE TABLE IF NOT EXISTS holdfast_done (
 ----
 CALL holdfast_check_marks()
 ----
+-- How the other procedures refuse a call.
+
 CREATE PROCEDURE IF NOT EXISTS holdfast_refuse(code CHAR(5), reason VARCHAR(112))
 BEGIN
     DECLARE message VARCHAR(128) DEFAULT CONCAT('holdfast ', code, ': ', reason);
@@ -138,6 +143,8 @@ BEGIN
     START TRANSACTION READ ONLY;
 END
 ----
+-- Guards without take-over. holdfast_open and holdfast_begin call holdfast_join, and plain SQL may call either guard.
+
 -- Raises the reason why holdfast_guard could not store a stamp.
 CREATE PROCEDURE IF NOT EXISTS holdfast_refuse_stamp(mine VARBINARY(87))
 BEGIN
@@ -211,6 +218,9 @@ BEGIN
     END IF;
 END
 ----
+-- Superseded by open_close.sql. Released clients and plain SQL call these, and current clients only as a fall-back.
+-- They are installed early, because holdfast_check_marks takes holdfast_once as proof of an earlier installation.
+
 CREATE PROCEDURE IF NOT EXISTS holdfast_once(job TEXT CHARACTER SET utf8mb4, digest TEXT CHARACTER SET utf8mb4, span_ms BIGINT)
 BEGIN
     DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
@@ -280,6 +290,8 @@ BEGIN
     END IF;
 END
 ----
+-- The mark of a key, for each procedure that opens a scope.
+
 -- The name of a key's mark. A key that is not UTF-8, or has a NUL, is replaced by its digest, as on PostgreSQL. But
 -- holdfast_once accepts a NUL, and a mark that it has written counts.
 CREATE PROCEDURE IF NOT EXISTS holdfast_mark_name(hex_key TEXT CHARACTER SET ascii, OUT job VARBINARY(2048))
@@ -327,6 +339,8 @@ BEGIN
     END IF;
 END
 ----
+-- Scopes inside a transaction that the user has begun. A client that begins the transaction uses begin_end.sql.
+
 -- A savepoint that a procedure sets outlives the call, and ends with the transaction. So it proves that a later call is
 -- in the same transaction. Its name cannot be computed, so there are eight slots. `verb` is set, release or undo.
 CREATE PROCEDURE IF NOT EXISTS holdfast_savepoint(verb VARCHAR(7) CHARACTER SET ascii, slot INT)
@@ -473,6 +487,8 @@ BEGIN
     SET @holdfast_answer = CONCAT(_ascii'hf1:', nonce, _ascii':', state);
 END
 ----
+-- How a client learns whether its commit has succeeded.
+
 -- Fails unless the transaction that has left this witness has committed. Call it in a transaction of its own, and roll
 -- that back. It rolls back first, so that a transaction which is still open cannot confirm itself.
 CREATE PROCEDURE IF NOT EXISTS holdfast_confirm(nonce VARBINARY(255))
@@ -534,6 +550,8 @@ BEGIN
     END;
 END
 ----
+-- The scope of a whole transaction. With a lock, clients begin it with holdfast_begin_v2 of signed_guards.sql.
+
 -- The close for holdfast_begin. A witness is a row by which holdfast_confirm can tell that the commit has succeeded.
 CREATE PROCEDURE IF NOT EXISTS holdfast_end(nonce VARBINARY(255), hex_result LONGBLOB, leaves_witness BOOLEAN)
 BEGIN
@@ -619,6 +637,8 @@ BEGIN
     END IF;
 END
 ----
+-- Take-over: its setting, and how a waiter ends a silent holder.
+
 -- The setting of take-over, or 0 if that is off.
 CREATE PROCEDURE IF NOT EXISTS holdfast_silence(OUT silence_s INT)
 BEGIN
@@ -736,6 +756,8 @@ BEGIN
     END WHILE;
 END
 ----
+-- The guards that clients try first. They sign their row, so that take-over can find its holder.
+
 -- Locks the name's row for holdfast_join_v2, which restores the session's timeout.
 CREATE PROCEDURE IF NOT EXISTS holdfast_await_row(digest VARBINARY(128), wait_s BIGINT, waited_s INT, yields BOOLEAN)
 BEGIN
@@ -896,6 +918,8 @@ BEGIN
     END IF;
 END
 ----
+-- Transaction locks, which need no store.
+
 -- The sorted digests of a JSON array of names, with commas between them. It gives NULL if a name is not valid.
 CREATE PROCEDURE IF NOT EXISTS holdfast_list_digests(lock_names LONGTEXT CHARACTER SET utf8mb4, OUT digests LONGBLOB)
 BEGIN
@@ -1071,6 +1095,8 @@ BEGIN
     END WHILE;
 END
 ----
+-- Protected tables. Their triggers come from src/guards/triggers.c.
+
 -- The script that protects a table calls this first. The names of its triggers have 16 characters, and then the suffix.
 CREATE PROCEDURE IF NOT EXISTS holdfast_check_table(target VARCHAR(64) CHARACTER SET utf8mb4, suffix VARCHAR(64) CHARACTER SET utf8mb4)
 SQL SECURITY INVOKER

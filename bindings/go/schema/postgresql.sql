@@ -1,7 +1,7 @@
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
-    revision CONSTANT int := 6; -- rises with each change of this file
+    revision CONSTANT int := 6; -- rises with each change of this schema
     here     CONSTANT oid := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
     go_on    CONSTANT text := format('start afresh: CREATE TABLE %s.holdfast_afresh (id int)', here::regnamespace);
     receipt        text[];
@@ -12,6 +12,8 @@ DECLARE
     has_rows       boolean;
     older_function regprocedure;
 BEGIN
+-- Returns if the schema is current, and fails if its tables were lost.
+
 -- One query, so that it sees all or nothing of another installer's work.
 SELECT ARRAY(SELECT unnest('{holdfast_done,holdfast_guards}'::name[]) AS name
              EXCEPT SELECT relname FROM pg_class WHERE relnamespace = here ORDER BY name),
@@ -78,6 +80,8 @@ CREATE TABLE IF NOT EXISTS holdfast_done (
     alone_at   timestamptz
 );
 
+-- Refusals and waits, for all other routines.
+
 CREATE OR REPLACE FUNCTION holdfast_refuse(code text, reason text) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
     RAISE USING ERRCODE = replace(code, 'LK008', '40001'), MESSAGE = 'holdfast ' || code || ': ' || reason;
@@ -91,6 +95,8 @@ $$;
 CREATE OR REPLACE FUNCTION holdfast_ms_since(began timestamptz) RETURNS bigint LANGUAGE sql AS $$
     SELECT (1000 * date_part('epoch', clock_timestamp() - began))::bigint
 $$;
+
+-- The triggers that refuse autocommit, and a commit in the middle of the work.
 
 -- The time of the client's message, if that is a single statement which calls Holdfast directly. A commit within
 -- the same message is autocommit. A script or a function of the user's may rightly guard, work and commit in one message.
@@ -329,6 +335,8 @@ END $$;
 GRANT EXECUTE ON FUNCTION holdfast_silence, holdfast_fence_base, holdfast_earlier_holder, holdfast_end_if_silent, holdfast_lock_until,
     holdfast_await_name, holdfast_has_room, holdfast_announce, holdfast_pass_unannounced, holdfast_keep_alive TO PUBLIC;
 
+-- Guards. holdfast_open calls holdfast_join, and plain SQL may call either guard.
+
 -- A transaction keeps a lock on each table that it has used. System tables have ids below 16384.
 CREATE OR REPLACE FUNCTION holdfast_has_read() RETURNS boolean LANGUAGE sql AS $$
     SELECT EXISTS (SELECT FROM pg_locks l JOIN pg_class c ON c.oid = l.relation
@@ -398,6 +406,8 @@ BEGIN
     END IF;
 END $$;
 
+-- Superseded by open_close.sql. Released clients and plain SQL call these, and current clients only as a fall-back.
+
 CREATE OR REPLACE FUNCTION holdfast_once(job text, digest text, keep_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     span interval := keep_ms * interval '1 ms';
@@ -453,6 +463,8 @@ BEGIN
         PERFORM holdfast_refuse('LK003', 'this key has no open mark: call holdfast_once first, in the same transaction');
     END IF;
 END $$;
+
+-- The scope of a guarded transaction. Clients call holdfast_open before the work, and holdfast_close after it.
 
 -- The name of a key's mark. A key that this database's text cannot hold unchanged is replaced by its digest.
 CREATE OR REPLACE FUNCTION holdfast_mark_name(hex_key text) RETURNS text LANGUAGE plpgsql AS $$
@@ -652,6 +664,8 @@ BEGIN
     END LOOP;
 END $$;
 
+-- How a change of a rule waits for its tables without stopping the service.
+
 -- Whether another transaction waits for a table that this one has locked, as in an earlier step of a migration.
 CREATE OR REPLACE FUNCTION holdfast_blocks_others() RETURNS boolean LANGUAGE sql AS $$
     SELECT EXISTS (SELECT FROM pg_locks WHERE CASE WHEN locktype = 'relation' AND NOT granted THEN pg_backend_pid() = ANY (pg_blocking_pids(pid)) END)
@@ -836,6 +850,8 @@ BEGIN
     END IF;
     RETURN CASE TG_OP WHEN 'DELETE' THEN OLD ELSE NEW END;
 END $$;
+
+-- How holdfast_protect turns a rule into triggers. Those call the functions of protection_checks.sql.
 
 -- Adds or removes the triggers that keep holdfast.passed. Either change waits for the guarded transactions that are open.
 CREATE OR REPLACE FUNCTION holdfast_note_passes(is_on boolean) RETURNS void LANGUAGE plpgsql AS $$

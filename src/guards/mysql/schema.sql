@@ -3,7 +3,8 @@
 --
 -- MySQL locks a procedure before it sees that it exists, and has no other way to create one on a condition. That lock
 -- waits for the transactions that have called the procedure, and blocks new calls. So installers leave out what exists.
---
+-- Programs may run during an upgrade, so each procedure comes after those that it calls.
+
 \ir schema/await_table.sql
 ----
 \ir schema/tables.sql

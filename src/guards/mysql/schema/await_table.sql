@@ -1,5 +1,5 @@
 -- A script can neither leave a statement out nor repeat it. So it first calls this procedure, which must stay the first
--- in this file. It waits for a moment in which no transaction uses the table. New transactions queue behind that wait, so
+-- of the schema. It waits for a moment in which no transaction uses the table. New transactions queue behind that wait, so
 -- it waits in short turns, and lets them pass in between. A session with a lock_wait_timeout of its own takes no turns.
 CREATE PROCEDURE IF NOT EXISTS holdfast_await_table(target VARCHAR(64) CHARACTER SET utf8mb4)
 SQL SECURITY INVOKER

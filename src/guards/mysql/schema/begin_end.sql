@@ -1,3 +1,5 @@
+-- The scope of a whole transaction. With a lock, clients begin it with holdfast_begin_v2 of signed_guards.sql.
+
 -- The close for holdfast_begin. A witness is a row by which holdfast_confirm can tell that the commit has succeeded.
 CREATE PROCEDURE IF NOT EXISTS holdfast_end(nonce VARBINARY(255), hex_result LONGBLOB, leaves_witness BOOLEAN)
 BEGIN

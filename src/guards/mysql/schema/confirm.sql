@@ -1,3 +1,5 @@
+-- How a client learns whether its commit has succeeded.
+
 -- Fails unless the transaction that has left this witness has committed. Call it in a transaction of its own, and roll
 -- that back. It rolls back first, so that a transaction which is still open cannot confirm itself.
 CREATE PROCEDURE IF NOT EXISTS holdfast_confirm(nonce VARBINARY(255))

@@ -1,3 +1,5 @@
+-- Guards without take-over. holdfast_open and holdfast_begin call holdfast_join, and plain SQL may call either guard.
+
 -- Raises the reason why holdfast_guard could not store a stamp.
 CREATE PROCEDURE IF NOT EXISTS holdfast_refuse_stamp(mine VARBINARY(87))
 BEGIN

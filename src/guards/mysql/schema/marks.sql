@@ -1,3 +1,5 @@
+-- The mark of a key, for each procedure that opens a scope.
+
 -- The name of a key's mark. A key that is not UTF-8, or has a NUL, is replaced by its digest, as on PostgreSQL. But
 -- holdfast_once accepts a NUL, and a mark that it has written counts.
 CREATE PROCEDURE IF NOT EXISTS holdfast_mark_name(hex_key TEXT CHARACTER SET ascii, OUT job VARBINARY(2048))

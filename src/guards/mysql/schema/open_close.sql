@@ -1,3 +1,5 @@
+-- Scopes inside a transaction that the user has begun. A client that begins the transaction uses begin_end.sql.
+
 -- A savepoint that a procedure sets outlives the call, and ends with the transaction. So it proves that a later call is
 -- in the same transaction. Its name cannot be computed, so there are eight slots. `verb` is set, release or undo.
 CREATE PROCEDURE IF NOT EXISTS holdfast_savepoint(verb VARCHAR(7) CHARACTER SET ascii, slot INT)

@@ -1,3 +1,5 @@
+-- Protected tables. Their triggers come from src/guards/triggers.c.
+
 -- The script that protects a table calls this first. The names of its triggers have 16 characters, and then the suffix.
 CREATE PROCEDURE IF NOT EXISTS holdfast_check_table(target VARCHAR(64) CHARACTER SET utf8mb4, suffix VARCHAR(64) CHARACTER SET utf8mb4)
 SQL SECURITY INVOKER

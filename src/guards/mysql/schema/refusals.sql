@@ -1,3 +1,5 @@
+-- How the other procedures refuse a call.
+
 CREATE PROCEDURE IF NOT EXISTS holdfast_refuse(code CHAR(5), reason VARCHAR(112))
 BEGIN
     DECLARE message VARCHAR(128) DEFAULT CONCAT('holdfast ', code, ': ', reason);

@@ -1,3 +1,5 @@
+-- The guards that clients try first. They sign their row, so that take-over can find its holder.
+
 -- Locks the name's row for holdfast_join_v2, which restores the session's timeout.
 CREATE PROCEDURE IF NOT EXISTS holdfast_await_row(digest VARBINARY(128), wait_s BIGINT, waited_s INT, yields BOOLEAN)
 BEGIN

@@ -1,3 +1,6 @@
+-- Superseded by open_close.sql. Released clients and plain SQL call these, and current clients only as a fall-back.
+-- They are installed early, because holdfast_check_marks takes holdfast_once as proof of an earlier installation.
+
 CREATE PROCEDURE IF NOT EXISTS holdfast_once(job TEXT CHARACTER SET utf8mb4, digest TEXT CHARACTER SET utf8mb4, span_ms BIGINT)
 BEGIN
     DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);

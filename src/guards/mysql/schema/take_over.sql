@@ -1,3 +1,5 @@
+-- Take-over: its setting, and how a waiter ends a silent holder.
+
 -- The setting of take-over, or 0 if that is off.
 CREATE PROCEDURE IF NOT EXISTS holdfast_silence(OUT silence_s INT)
 BEGIN

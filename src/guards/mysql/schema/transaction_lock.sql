@@ -1,3 +1,5 @@
+-- Transaction locks, which need no store.
+
 -- The sorted digests of a JSON array of names, with commas between them. It gives NULL if a name is not valid.
 CREATE PROCEDURE IF NOT EXISTS holdfast_list_digests(lock_names LONGTEXT CHARACTER SET utf8mb4, OUT digests LONGBLOB)
 BEGIN

@@ -1,3 +1,5 @@
+-- Returns if the schema is current, and fails if its tables were lost.
+
 -- One query, so that it sees all or nothing of another installer's work.
 SELECT ARRAY(SELECT unnest('{holdfast_done,holdfast_guards}'::name[]) AS name
              EXCEPT SELECT relname FROM pg_class WHERE relnamespace = here ORDER BY name),

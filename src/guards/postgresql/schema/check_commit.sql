@@ -1,3 +1,5 @@
+-- The triggers that refuse autocommit, and a commit in the middle of the work.
+
 -- The time of the client's message, if that is a single statement which calls Holdfast directly. A commit within
 -- the same message is autocommit. A script or a function of the user's may rightly guard, work and commit in one message.
 CREATE OR REPLACE FUNCTION holdfast_alone_at() RETURNS timestamptz LANGUAGE sql AS $$

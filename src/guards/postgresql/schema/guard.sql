@@ -1,3 +1,5 @@
+-- Guards. holdfast_open calls holdfast_join, and plain SQL may call either guard.
+
 -- A transaction keeps a lock on each table that it has used. System tables have ids below 16384.
 CREATE OR REPLACE FUNCTION holdfast_has_read() RETURNS boolean LANGUAGE sql AS $$
     SELECT EXISTS (SELECT FROM pg_locks l JOIN pg_class c ON c.oid = l.relation

@@ -1,3 +1,5 @@
+-- Refusals and waits, for all other routines.
+
 CREATE OR REPLACE FUNCTION holdfast_refuse(code text, reason text) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
     RAISE USING ERRCODE = replace(code, 'LK008', '40001'), MESSAGE = 'holdfast ' || code || ': ' || reason;

@@ -1,3 +1,5 @@
+-- The scope of a guarded transaction. Clients call holdfast_open before the work, and holdfast_close after it.
+
 -- The name of a key's mark. A key that this database's text cannot hold unchanged is replaced by its digest.
 CREATE OR REPLACE FUNCTION holdfast_mark_name(hex_key text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE

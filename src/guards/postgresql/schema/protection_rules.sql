@@ -1,3 +1,5 @@
+-- How holdfast_protect turns a rule into triggers. Those call the functions of protection_checks.sql.
+
 -- Adds or removes the triggers that keep holdfast.passed. Either change waits for the guarded transactions that are open.
 CREATE OR REPLACE FUNCTION holdfast_note_passes(is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE

@@ -1,3 +1,5 @@
+-- Superseded by open_close.sql. Released clients and plain SQL call these, and current clients only as a fall-back.
+
 CREATE OR REPLACE FUNCTION holdfast_once(job text, digest text, keep_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     span interval := keep_ms * interval '1 ms';

@@ -1,3 +1,5 @@
+-- How a change of a rule waits for its tables without stopping the service.
+
 -- Whether another transaction waits for a table that this one has locked, as in an earlier step of a migration.
 CREATE OR REPLACE FUNCTION holdfast_blocks_others() RETURNS boolean LANGUAGE sql AS $$
     SELECT EXISTS (SELECT FROM pg_locks WHERE CASE WHEN locktype = 'relation' AND NOT granted THEN pg_backend_pid() = ANY (pg_blocking_pids(pid)) END)
