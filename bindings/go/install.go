@@ -5,6 +5,7 @@ package holdfast
 import (
 	"context"
 	"embed"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -15,12 +16,16 @@ import (
 //go:generate sh -c "../../scripts/tools/join-sql ../../src/guards/postgresql/schema.sql >schema/postgresql.sql"
 //go:generate sh -c "../../scripts/tools/join-sql ../../src/guards/mysql/schema.sql >schema/mysql.sql"
 //go:generate cp ../../src/guards/mysql/existing.sql schema/mysql_existing.sql
+//go:generate cp ../../src/guards/mysql/too_old.sql schema/mysql_too_old.sql
 
 //go:embed schema/postgresql.sql schema/mysql.sql
 var schemas embed.FS
 
 //go:embed schema/mysql_existing.sql
 var existingQuery string
+
+//go:embed schema/mysql_too_old.sql
+var tooOldQuery string
 
 var createdName = regexp.MustCompile(`IF NOT EXISTS (holdfast_\w+)`)
 
@@ -35,8 +40,8 @@ func InstallGuards[T any](ctx context.Context, db Database[T]) error {
 	defer forgetOutdated()
 	err := db.install(ctx)
 	switch {
-	case err == nil:
-		return nil
+	case err == nil || errors.Is(err, ErrUnsupported):
+		return err
 	case needsRepair.MatchString(refusalCode(err)):
 		return fail("HF_ETRANSACTION", "%w", err)
 	}
@@ -89,6 +94,7 @@ func (db Database[T]) install(ctx context.Context) error {
 }
 
 // existingNames lists what MySQL must not create again, because it would wait for open transactions.
+// It refuses a server that is too old for the schema.
 func (db Database[T]) existingNames(ctx context.Context) (string, error) {
 	if db.Dialect != MySQLDialect || db.Begin == nil {
 		return "", nil
@@ -100,6 +106,13 @@ func (db Database[T]) existingNames(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer session.Rollback(ctx)
+	answer, err := session.Query(ctx, tooOldQuery)
+	if err != nil {
+		return "", err
+	}
+	if strings.Contains(answer, "MySQL") {
+		return "", fail("HF_EUNSUPPORTED", "%s", answer)
+	}
 	return session.Query(ctx, existingQuery)
 }
 

@@ -93,11 +93,12 @@ static void print_unless_excepted(const char *statement, const char *except, str
         print_statement(statement, script);
 }
 
-/* The first statement creates the procedure that waits. A script that leaves out what exists has no need to wait. */
+/* The schema begins with the procedure that waits. A script that leaves out what exists has no need to wait. */
 static void print_mysql_guards(const char *except, struct script *script)
 {
     const char *statement;
 
+    print_statement(hf_guard_statement("mysql", "check_version"), script);
     print_unless_excepted(hf_guard_schema("mysql", 0), except, script);
     if (except == NULL) {
         print_statement(hf_guard_statement("mysql", "await_guards"), script);

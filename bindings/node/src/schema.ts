@@ -4,7 +4,7 @@ import { HoldfastError } from './error';
 import { forgetMissing } from './sql/missing';
 import { sessionOf } from './sql/recognise';
 import { findServerError } from './sql/refusals';
-import { MYSQL_EXISTING, SCHEMA } from './sql/schema.generated';
+import { MYSQL_EXISTING, MYSQL_TOO_OLD, SCHEMA } from './sql/schema.generated';
 import { isObject, type Session } from './sql/session';
 import { findAnswer, isInTransaction, newNonce, run } from './sql/statements';
 
@@ -32,7 +32,10 @@ export function installGuards(database: object): Promise<void>;
 export async function installGuards(database: object, options?: InstallOptions, list?: unknown): Promise<void> {
   const seconds = list ? undefined : silenceOf(options); // pools.map(installGuards) passes an index and the list
   const session = await outsideTransaction('installGuards', database);
-  const existing = await existingNames(session);
+  const tooOld = await askMysql(session, MYSQL_TOO_OLD);
+  if (tooOld.includes('MySQL')) throw new HoldfastError('HF_EUNSUPPORTED', tooOld);
+  // MySQL must not create these again, because it would wait for open transactions.
+  const existing = await askMysql(session, MYSQL_EXISTING);
   for (const statement of SCHEMA[session.dialect]) {
     const name = /IF NOT EXISTS (holdfast_\w+)/.exec(statement)?.[1];
     if (!name || !existing.includes(`<${name}>`)) await run(session, statement);
@@ -51,11 +54,11 @@ function silenceOf(options: InstallOptions = {}): number | undefined {
   throw new HoldfastError('HF_EINVALID', 'takeOver must be whole seconds up to a day, in milliseconds, such as 30_000');
 }
 
-/** Lists what MySQL must not create again, because it would wait for open transactions. */
-async function existingNames(session: Session): Promise<string> {
+/** Returns the query's one text, or an empty one on another database. */
+async function askMysql(session: Session, query: string): Promise<string> {
   if (session.dialect !== 'mysql') return '';
   const nonce = newNonce();
-  return findAnswer(await run(session, `SELECT CONCAT('hf1:${nonce}:', (${MYSQL_EXISTING})) AS v`), nonce) ?? '';
+  return findAnswer(await run(session, `SELECT CONCAT('hf1:${nonce}:', (${query})) AS v`), nonce) ?? '';
 }
 
 /**

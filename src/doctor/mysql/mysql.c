@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <holdfast/guard.h>
+
 #include "doctor/mysql/accounts.h"
 #include "doctor/shared/definitions.h"
 #include "doctor/shared/server.h"
@@ -44,6 +46,18 @@ static int error_of(hf__exam *exam, const char *before, const char *name, const 
 static int error_of_call(hf__exam *exam, const char *name)
 {
     return error_of(exam, "CALL", name, "(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0)");
+}
+
+static bool is_too_old(hf__exam *exam)
+{
+    char *answer = NULL;
+
+    hf__exam_try(exam, hf_guard_statement("mysql", "too_old"), hf__copy_row, &answer);
+    bool is_old = answer != NULL && strstr(answer, "MySQL") != NULL;
+    if (is_old)
+        hf__report(&exam->findings, HF_DANGER, "tables", "%s", answer);
+    free(answer);
+    return is_old;
 }
 
 static bool has_table(hf__exam *exam, const char *name)
@@ -174,6 +188,8 @@ static void check(hf__exam *exam)
     procedures found = {.missing.count = 0};
     hf__object object;
 
+    if (is_too_old(exam))
+        return;
     if (!has_table(exam, "holdfast_done") || !has_table(exam, "holdfast_guards") || !hf__exam_run(exam, "tables"))
         return;
     for (size_t i = 0; hf__next_object(exam->dialect, &i, &object);)

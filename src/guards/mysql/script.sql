@@ -1,3 +1,8 @@
+---- check_version
+-- A script cannot raise an error on a condition. This changes nothing, but fails with its reason on a server that is too old.
+SET sql_notes = REPLACE((
+\ir too_old.sql
+), '-', IF(@@sql_notes, 'ON', 'OFF'))
 ---- await_guards
 -- Unlike MariaDB, MySQL waits for the guarded transactions before it sees that a procedure exists.
 CALL holdfast_await_table(IF(LOCATE('MariaDB', VERSION()), NULL, 'holdfast_guards'))

@@ -10,6 +10,7 @@
 
 #include <holdfast/guard.h>
 
+#include "base/error.h"
 #include "base/time/clock.h"
 #include "transaction/dialects/lock.h"
 #include "transaction/dialects/scope.h"
@@ -159,7 +160,16 @@ static bool is_needed(const char *statement, const char *existing)
     return strstr(existing, entry) == NULL;
 }
 
-static int install(hf__session *session)
+static int check_version(hf__session *session)
+{
+    int status = hf__session_run(session, hf_guard_statement("mysql", "too_old"));
+
+    if (status == HF_OK && strstr(hf__tx_reply_first(&session->reply), "MySQL") != NULL)
+        return hf__fail(&session->err, HF_EUNSUPPORTED, "%s", hf__tx_reply_first(&session->reply));
+    return status;
+}
+
+static int create_missing(hf__session *session)
 {
     const char *sql;
     int         status = hf__session_run(session, hf_guard_statement("mysql", "existing"));
@@ -170,6 +180,15 @@ static int install(hf__session *session)
         if (is_needed(sql, hf__tx_reply_first(&existing)))
             status = hf__session_run(session, sql);
     hf__tx_reply_clear(&existing);
+    return status;
+}
+
+static int install(hf__session *session)
+{
+    int status = check_version(session);
+
+    if (status == HF_OK)
+        status = create_missing(session);
     if (session->adapter.in_transaction(session->connection)) /* without autocommit, the checks have begun one */
         hf__session_clean_up(session, "ROLLBACK" AND_NOTHING_ELSE);
     forget_older_schemas();

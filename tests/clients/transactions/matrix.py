@@ -26,6 +26,7 @@ from deployments import DEPLOYMENTS
 from escapes import ESCAPES
 from features import FEATURES
 from mistakes import LIMITS, MISTAKES
+from old_mysql import install_on_old_servers
 from quick import is_quick_cell, is_quick_row
 from silent import pass_silent_holders
 from sqlite_file import IMPOSSIBLE_CELLS, SqliteFile
@@ -45,7 +46,7 @@ ONLY_ON = {"pg": "postgresql", "postgres.js": "postgresql", "pgx": "postgresql",
            "libpq": "postgresql", "libpqxx": "postgresql", "libmariadb": "mysql", "libmariadb-scripts": "mysql"}
 OWN_SERVERS = {"sqlite3": ["sqlite"], "libmysqlclient": ["mysql"]}  # version 9 cannot log in to MariaDB
 CROWDS = {"together": settle_together, "silent-holders": pass_silent_holders,
-          "lock-in-by-all": transaction_lock.lock_together}
+          "lock-in-by-all": transaction_lock.lock_together, "old-mysql": install_on_old_servers}
 VERDICTS = {Wrong: "wrong", Remains: "remains", Refused: "refused", Stuck: "stuck"}
 PASSING = ("right", "limit")
 
@@ -211,7 +212,7 @@ def run_row(options, urls, row):
 def run_together(options, urls, rows, server, name):
     """Takes the first library of each language that has a row on this server."""
     libraries = {language: library for language, library, at in reversed(rows) if at == server}
-    if len(libraries) < 2:
+    if len(libraries) < 2 or (name == "old-mysql" and server != "mysql"):
         return []
     database = Database(urls[server])
     database.install()

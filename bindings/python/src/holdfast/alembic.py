@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from ._guards import rules, upgrades
 from ._guards.databases import require_dialect
-from ._guards.schema import MYSQL_EXISTING, mysql_script, statements, take_over_statements
+from ._guards.schema import MYSQL_EXISTING, MYSQL_TOO_OLD, check_version, mysql_script, statements, take_over_statements
 from ._options import Seconds
 
 TABLES = frozenset(
@@ -38,6 +38,7 @@ def install_guards(*, take_over: Seconds | None = None) -> None:
     elif op.get_context().as_sql:
         _run([*mysql_script(), *setting])
     else:
+        check_version(op.get_bind().exec_driver_sql(MYSQL_TOO_OLD).scalar())
         _run([*statements("mysql", op.get_bind().exec_driver_sql(MYSQL_EXISTING).scalar()), *setting])
     upgrades.forget_all()
 

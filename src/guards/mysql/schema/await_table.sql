@@ -1,7 +1,9 @@
 -- A script can neither leave a statement out nor repeat it. So it first calls this procedure, which must stay the first
 -- of the schema. It waits for a moment in which no transaction uses the table. New transactions queue behind that wait, so
 -- it waits in short turns, and lets them pass in between. A session with a lock_wait_timeout of its own takes no turns.
-CREATE PROCEDURE IF NOT EXISTS holdfast_await_table(target VARCHAR(64) CHARACTER SET utf8mb4)
+--
+-- An older server quotes the remark after the name in its syntax error.
+CREATE PROCEDURE IF NOT EXISTS holdfast_await_table /* needs MySQL 8.0.29 or later */ (target VARCHAR(64) CHARACTER SET utf8mb4)
 SQL SECURITY INVOKER
 BEGIN
     DECLARE own_wait BIGINT DEFAULT @@lock_wait_timeout;

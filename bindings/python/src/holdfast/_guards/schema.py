@@ -19,6 +19,13 @@ from .refusals import needed_repair
 
 _INSTALL_ADVICE = "Use engine.connect(), not begin(); in an Alembic revision, holdfast.alembic.install_guards()"
 MYSQL_EXISTING = _native.guard_statement("mysql", "existing")
+MYSQL_TOO_OLD = _native.guard_statement("mysql", "too_old")
+
+
+def check_version(answer: object) -> None:
+    """Raise Unsupported if the answer to MYSQL_TOO_OLD is a message."""
+    if "MySQL" in str(answer):
+        raise Unsupported(str(answer))
 
 
 def statements(dialect: str, existing: object) -> Iterator[str]:
@@ -32,10 +39,11 @@ def statements(dialect: str, existing: object) -> Iterator[str]:
 
 
 def mysql_script() -> list[str]:
-    """The statements for a database that cannot be asked what it has. The first creates the procedure that waits."""
+    """The statements for a database that cannot be asked what it has. `first` creates the procedure that waits."""
     first, *rest = statements("mysql", "")
     waits = [_native.guard_statement("mysql", name) for name in ("await_guards", "await_marks", "limit_wait")]
-    return [first, *waits, *rest, _native.guard_statement("mysql", "restore_wait")]
+    check, restore = (_native.guard_statement("mysql", name) for name in ("check_version", "restore_wait"))
+    return [check, first, *waits, *rest, restore]
 
 
 def silence_s(take_over: Seconds) -> int:
@@ -59,6 +67,8 @@ async def _install(db: Any, take_over: Seconds | None, awaited: bool) -> None:
     if not await call(database.is_idle, True):
         refuse_open(_INSTALL_ADVICE)
     is_mysql = database.dialect == "mysql"
+    if is_mysql:
+        check_version((await call(database.query_catalog, MYSQL_TOO_OLD))[0])
     existing = (await call(database.query_catalog, MYSQL_EXISTING))[0] if is_mysql else ""
     try:
         for statement in [*statements(database.dialect, existing), *setting]:

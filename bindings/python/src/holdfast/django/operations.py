@@ -85,6 +85,8 @@ def _install_guards(connection: Any) -> None:
     with connection.cursor() as cursor:
         existing = ""
         if connection.vendor == "mysql":
+            cursor.execute(schema.MYSQL_TOO_OLD)
+            schema.check_version(*cursor.fetchone())
             cursor.execute(schema.MYSQL_EXISTING)
             (existing,) = cursor.fetchone()
         for statement in schema.statements(connection.vendor, existing):

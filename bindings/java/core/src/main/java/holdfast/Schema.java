@@ -22,6 +22,7 @@ final class Schema {
     static void install(DataSource dataSource) {
         inAutoCommit(dataSource, database -> {
             Database direct = withoutFilters(database);
+            if (database.isMysql) checkVersion(direct);
             String existing = database.isMysql ? direct.send(read("mysql/existing.sql")) : "";
             String schema = readSchema(database.isMysql ? "mysql/" : "postgresql/");
             for (String statement : schema.split("\\R----\\R")) {
@@ -48,6 +49,11 @@ final class Schema {
         if (!database.isBehindDruid()) return database;
         return new Database(
                 Database.call(() -> database.connection.getMetaData().getConnection()));
+    }
+
+    private static void checkVersion(Database database) {
+        String answer = database.send(read("mysql/too_old.sql"));
+        if (answer.contains("MySQL")) throw HoldfastException.of("HF_EUNSUPPORTED", answer);
     }
 
     /** MySQL would wait for open transactions before it sees that a procedure exists. */
