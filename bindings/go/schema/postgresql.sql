@@ -1043,8 +1043,17 @@ END IF;
 
 -- Changes if a routine or a trigger is dropped, or if an older client puts its own routines back.
 CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUAGE sql STABLE AS $$
-    WITH routines AS (SELECT oid, proname, prosrc FROM pg_proc WHERE pronamespace = place AND starts_with(proname, 'holdfast_')),
-         triggers AS (SELECT proname FROM pg_trigger JOIN routines ON routines.oid = tgfoid)
+    WITH routines AS (SELECT oid, proname, prosrc FROM pg_proc WHERE pronamespace = place AND proname IN (
+        -- The routines of this schema and of earlier ones. A user may have others with the same prefix.
+        SELECT 'holdfast_' || unnest('{
+            add_check, add_checks, alone_at, announce, at_commit, await_blockers, await_name, before_commit,
+            blocks_others, broken, bypass, check_commit, check_rule, close, close_mark, complete, earlier_holder,
+            end_if_silent, fence_base, guard, has_columns, has_read, has_room, has_row, is_own, is_recent, join,
+            keep_alive, limit_wait, lock, lock_of, lock_rows, lock_tables, lock_until, locks_for, mark_name, may_update,
+            may_write, ms_since, note_pass, note_passes, once, open, open_mark, pass_unannounced, prepare_first_rule,
+            protect, protected, prune, record_rule, refuse, schema_digest, silence, take_over, try_once, unguarded
+        }'::text[])
+    )), triggers AS (SELECT proname FROM pg_trigger JOIN routines ON routines.oid = tgfoid)
     SELECT encode(sha256(convert_to(concat(
         (SELECT string_agg(proname || CASE proname WHEN 'holdfast_silence' THEN '' ELSE prosrc END, ',' ORDER BY proname, prosrc) FROM routines),
         count(*) FILTER (WHERE proname = 'holdfast_check_commit'),

@@ -85,7 +85,7 @@ static void compare_body(hf__exam *exam, const hf__object *procedure, procedures
 
     snprintf(sql, sizeof sql,
              "SELECT routine_definition FROM information_schema.routines "
-             "WHERE routine_schema = DATABASE() AND routine_name = '%s'",
+             "WHERE routine_schema = DATABASE() AND routine_type = 'PROCEDURE' AND routine_name = '%s'",
              procedure->name);
     hf__exam_try(exam, sql, hf__copy_row, &body);
     if (body == NULL || body[0] == '\0')

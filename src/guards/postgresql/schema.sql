@@ -40,8 +40,9 @@ BEGIN
 
 -- Changes if a routine or a trigger is dropped, or if an older client puts its own routines back.
 CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUAGE sql STABLE AS $$
-    WITH routines AS (SELECT oid, proname, prosrc FROM pg_proc WHERE pronamespace = place AND starts_with(proname, 'holdfast_')),
-         triggers AS (SELECT proname FROM pg_trigger JOIN routines ON routines.oid = tgfoid)
+    WITH routines AS (SELECT oid, proname, prosrc FROM pg_proc WHERE pronamespace = place AND proname IN (
+\ir schema/routine_names.sql
+    )), triggers AS (SELECT proname FROM pg_trigger JOIN routines ON routines.oid = tgfoid)
     SELECT encode(sha256(convert_to(concat(
         (SELECT string_agg(proname || CASE proname WHEN 'holdfast_silence' THEN '' ELSE prosrc END, ',' ORDER BY proname, prosrc) FROM routines),
         count(*) FILTER (WHERE proname = 'holdfast_check_commit'),

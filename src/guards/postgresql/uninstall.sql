@@ -2,7 +2,9 @@
 DO $uninstall$
 DECLARE
     here     CONSTANT regnamespace := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
-    routines CONSTANT regprocedure[] := ARRAY(SELECT oid FROM pg_proc WHERE pronamespace = here AND starts_with(proname, 'holdfast_'));
+    routines CONSTANT regprocedure[] := ARRAY(SELECT oid FROM pg_proc WHERE pronamespace = here AND proname IN (
+\ir schema/routine_names.sql
+    ));
     own      record;
 BEGIN
     IF routines = '{}' THEN

@@ -9,7 +9,7 @@ from database import DIALECT, Session, apply_schema
 from harness import reserved_port
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect, quoted
 from support import HOLDFAST, run, stamp
-from test_install import charge, new_database
+from test_install import add_own_routine, charge, new_database
 
 CALL = "CALL" if IS_MYSQL else "SELECT"
 EVERYWHERE = [
@@ -116,6 +116,12 @@ def test_a_database_that_cannot_be_opened(tmp_path):
 
 
 if DIALECT != "sqlite":
+
+    def test_a_users_own_routine_is_no_damage(shop):
+        add_own_routine(shop, "holdfast_report")
+        if IS_MYSQL:  # its functions and procedures may share a name
+            add_own_routine(shop, "holdfast_guard")
+        assert "fine schema: the schema is current" in doctor(shop.url)
 
     def test_the_rights_that_it_names_are_enough(shop):
         user = f"teller_{uuid.uuid4().hex[:8]}"
