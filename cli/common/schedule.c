@@ -12,6 +12,7 @@
 #include "common/text.h"
 
 #define LINE_SIZE_MAX 4096
+#define JOB_LINES_MAX 1440 /* one for each minute of a day; the time for a check grows with the square */
 #define FIELDS_MIN 5
 #define FIELDS_MAX 7               /* with Quartz's year, for which the library has a message */
 #define WORDS_MAX (FIELDS_MAX + 7) /* one more than the longest line has */
@@ -193,30 +194,66 @@ static int parse_job(struct parser *parser, char *const words[], int count, cons
     return status;
 }
 
-static hf_timetable *find_timetable(const struct schedule *schedule, const char *job)
+/* The earlier lines of a job, and those among them that have the same times as a new one. */
+struct siblings {
+    int           count, equal_count;
+    hf_timetable *first, *equal;
+};
+
+static struct siblings find_siblings(const struct schedule *schedule, const struct schedule_entry *entry)
 {
-    for (size_t i = 0; i < schedule->count; i++)
-        if (strcmp(schedule->entries[i].job, job) == 0)
-            return schedule->entries[i].timetable;
-    return NULL;
+    struct siblings found = {0};
+
+    for (const struct schedule_entry *each = schedule->entries; each != entry; each++) {
+        if (strcmp(each->job, entry->job) != 0)
+            continue;
+        if (found.count++ == 0)
+            found.first = each->timetable;
+        if (strcmp(each->times, entry->times) == 0 && found.equal_count++ == 0)
+            found.equal = each->timetable;
+    }
+    return found;
 }
 
-static int add_entry(struct parser *parser, struct schedule_entry entry, const char *job)
+/* The check of each line reads all timetables of its job, so repeated lines share one. The first repetition keeps its
+ * own, because the library judges a job with a single timetable by other rules. */
+static int join_siblings(struct parser *parser, struct schedule_entry *entry)
+{
+    struct siblings siblings = find_siblings(parser->schedule, entry);
+
+    if (siblings.count == JOB_LINES_MAX)
+        return fail(parser,
+                    "this job has more than %d lines; remove repeated ones, and join the others with lists or "
+                    "ranges, as in " EXAMPLE,
+                    JOB_LINES_MAX);
+    entry->borrows_timetable = siblings.equal_count > 1;
+    if (entry->borrows_timetable) {
+        hf_timetable_free(entry->timetable);
+        entry->timetable = siblings.equal;
+    } else {
+        hf_timetable_set_strict(entry->timetable, parser->strict);
+        hf_timetable_join(entry->timetable, siblings.first);
+    }
+    return HF_OK;
+}
+
+static int add_entry(struct parser *parser, struct schedule_entry entry, const char *job, const char *times,
+                     const char *since)
 {
     struct schedule       *schedule = parser->schedule;
     struct schedule_entry *entries = reallocarray(schedule->entries, schedule->count + 1, sizeof(entry));
 
     if (entries != NULL)
         schedule->entries = entries;
-    if (entries == NULL || (entry.job = strdup(job)) == NULL) {
+    if (entries == NULL || (entry.job = strdup(job)) == NULL ||
+        asprintf(&entry.times, "%s\n%s\n%s\n%d", times, parser->zone, since != NULL ? since : "", parser->strict) < 0) {
+        free(entry.job);
         hf_timetable_free(entry.timetable);
         return fail_memory(parser);
     }
-    hf_timetable_set_strict(entry.timetable, parser->strict);
-    hf_timetable_join(entry.timetable, find_timetable(schedule, job));
-    entries[schedule->count++] = entry;
+    entries[schedule->count] = entry;
     parser->unused_setting_line = 0;
-    return HF_OK;
+    return join_siblings(parser, &entries[schedule->count++]);
 }
 
 /* Whether a word is the time or the date of "Mon *-*-* 03:00". */
@@ -246,7 +283,7 @@ static int parse_entry(struct parser *parser, char *const words[], int count)
         return status;
     status =
         hf_timetable_new(&entry.timetable, times, parser->zone[0] != '\0' ? parser->zone : NULL, since, parser->err);
-    return status == HF_OK ? add_entry(parser, entry, words[fields + 1]) : status;
+    return status == HF_OK ? add_entry(parser, entry, words[fields + 1], times, since) : status;
 }
 
 static int parse_line(struct parser *parser, const char *bytes, size_t length)
@@ -312,7 +349,9 @@ void schedule_finish(struct schedule *schedule)
 {
     for (size_t i = 0; i < schedule->count; i++) {
         free(schedule->entries[i].job);
-        hf_timetable_free(schedule->entries[i].timetable);
+        free(schedule->entries[i].times);
+        if (!schedule->entries[i].borrows_timetable)
+            hf_timetable_free(schedule->entries[i].timetable);
     }
     free(schedule->entries);
 }

@@ -18,6 +18,8 @@
 struct schedule_entry {
     char         *job;
     hf_timetable *timetable;
+    bool          borrows_timetable; /* from an earlier entry */
+    char         *times;             /* all that the timetable was made from */
     int64_t       within_ms;
     int           misses; /* how many in a row are tolerated */
     int           line;
