@@ -30,6 +30,14 @@ const hf__url_option hf__ignored_options[] = {
      HF__IGNORED},
     {"pool-name max-pool-size min-pool-size max-idle-time register-jmx-pool pool-valid-min-delay use-reset-connection",
      HF__IGNORED},
+    /* R2DBC's pool. */
+    {"initial-size max-size min-idle acquire-retry max-acquire-time max-create-connection-time max-validation-time "
+     "validation-query validation-depth background-eviction-interval register-jmx",
+     HF__IGNORED},
+    /* AWS's wrapper for JDBC. Without its plugins, the login is the one that the URL has. */
+    {"wrapper-plugins wrapper-dialect wrapper-logger-level failover-timeout-ms failure-detection-time "
+     "failure-detection-interval failure-detection-count",
+     HF__IGNORED},
 
     /* The client's server timeout bounds every request. */
     {"timeout connect-timeout socket-timeout socket-connect-timeout read-timeout write-timeout dial-timeout "
@@ -84,7 +92,7 @@ const hf__url_option hf__ignored_options[] = {
      "cache-prep-stmts prep-stmt-cache-size prep-stmt-cache-sql-limit cache-callable-stmts cache-result-set-metadata "
      "cache-server-configuration database-metadata-cache-fields database-metadata-cache-fields-mib "
      "use-local-session-state use-local-transaction-state elide-set-auto-commits always-send-set-isolation "
-     "assume-min-server-version",
+     "assume-min-server-version server-version",
      HF__IGNORED},
     /* What it logs, and tells about itself. */
     {"debug trace logger logger-level logger-file profile-sql log-slow-queries slow-query-threshold-millis "

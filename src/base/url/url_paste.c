@@ -41,8 +41,9 @@ static const struct {
     {"zookeeper", {"zk"}},
 };
 
-/* They precede a whole URL, in Java and in Celery. */
-static const char *const wrappers[] = {"jdbc:", "r2dbc:", "db+", "sqla+"};
+/* They precede a whole URL, in Java and in Celery. The first match counts. */
+static const char *const wrappers[] = {
+    "jdbc:aws-wrapper:", "jdbc:p6spy:", "jdbc:otel:", "jdbc:", "r2dbc:pool:", "r2dbc:", "db+", "sqla+"};
 
 static const struct {
     const char *start, *why;

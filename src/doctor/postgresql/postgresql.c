@@ -67,7 +67,7 @@ static void examine(hf__exam *exam, const hf_url *url)
                                       .read_only_query = hf__pg_read_only_query};
     hf__pg_target           target = {.url = NULL};
 
-    if ((exam->status = hf__pg_target_open(&target, url, exam->timeout_ms, &exam->err)) != HF_OK)
+    if ((exam->status = hf__pg_target_open(&target, url, HF__PG_FOR_GUARDS, exam->timeout_ms, &exam->err)) != HF_OK)
         return;
     hf__exam_server(exam, &driver, &target, check);
     hf__pg_target_close(&target);

@@ -49,7 +49,7 @@ static int postgres_open(hf_store *base, const hf_url *url, hf_error *err)
 {
     hf__postgres *store = (hf__postgres *)base;
     hf__db       *db = &store->db;
-    int           status = hf__pg_target_open(&store->target, url, base->env->server_timeout_ms, err);
+    int           status = hf__pg_target_open(&store->target, url, HF__PG_FOR_LOCKS, base->env->server_timeout_ms, err);
 
     if (status != HF_OK)
         return status;

@@ -22,6 +22,8 @@
 #include "stores/shared/database/client/pool.h"
 #include "stores/shared/database/driver/system_cas.h"
 
+#define SCHEMA_LETTERS "abcdefghijklmnopqrstuvwxyz0123456789_"
+
 static const hf__url_option options[] = {
     {"create", HF__AS_FLAG(hf__pg_target, create)},
     {"connections", HF__AS_NUMBER(hf__pg_target, connections, HF__POOL_SIZE_MAX), .min = 1},
@@ -234,14 +236,15 @@ static int add_tls(hf__pg_target *target, const hf__tls_config *tls, hf_error *e
 static int check_search_path(const hf__pg_target *target, hf_error *err)
 {
     const char *path = target->search_path, *settings = value_of(target, "options");
+    const char *allowed = target->use == HF__PG_FOR_LOCKS ? SCHEMA_LETTERS : SCHEMA_LETTERS ", \"$";
 
     if (path == NULL)
         return HF_OK;
-    if (strchr(path, ',') != NULL)
+    if (strchr(path, ',') != NULL && target->use == HF__PG_FOR_LOCKS)
         return hf__fail(err, HF_EINVALID,
                         "the store URL lists several schemas, so it does not say which one has the locks; name one, as "
                         "in schema=public");
-    if (path[0] == '\0' || path[strspn(path, "abcdefghijklmnopqrstuvwxyz0123456789_")] != '\0')
+    if (path[0] == '\0' || path[strspn(path, allowed)] != '\0')
         return hf__fail(err, HF_EINVALID,
                         "the schema in the store URL may have only lower-case letters, digits and '_'; write another "
                         "as options=-csearch_path%%3D%%22Name%%22");
@@ -496,12 +499,13 @@ static int resolve_options(hf__pg_target *target, int64_t timeout_ms, hf_error *
     return status;
 }
 
-int hf__pg_target_open(hf__pg_target *target, const hf_url *url, int64_t timeout_ms, hf_error *err)
+int hf__pg_target_open(hf__pg_target *target, const hf_url *url, hf__pg_use use, int64_t timeout_ms, hf_error *err)
 {
     const char *database = url->path != NULL && url->path[0] == '/' ? url->path + 1 : url->path;
     int         status;
 
     memset(target, 0, sizeof *target);
+    target->use = use;
     target->create = target->notifications = true;
     target->connections = HF__POOL_SIZE;
     target->url = strdup(url->text);

@@ -14,7 +14,12 @@
 #define HF__PG_KEYWORDS_MAX 48
 #define HF__PG_HOSTS_MAX 32
 
+/* A store needs one schema, whereas the doctor follows the search_path of an application. */
+typedef enum hf__pg_use { HF__PG_FOR_LOCKS, HF__PG_FOR_GUARDS } hf__pg_use;
+
 typedef struct hf__pg_target {
+    hf__pg_use use;
+
     char *url; /* without secrets */
     char *keywords[HF__PG_KEYWORDS_MAX + 1];
     char *values[HF__PG_KEYWORDS_MAX + 1];
@@ -30,7 +35,7 @@ typedef struct hf__pg_target {
     const char *raised_by;     /* TLS is required only because of this option */
     const char *unused_option; /* sslmode=disable leaves it without effect */
 
-    char     *search_path; /* schema=: only lower-case letters, digits and '_'; NULL: none */
+    char     *search_path; /* schema=: safe inside an SQL literal; NULL: none */
     char     *database;    /* database=, as pgx spells dbname=; NULL: none */
     hf__login login;       /* its password counts only if it comes from a file */
 
@@ -45,7 +50,7 @@ typedef struct hf__pg_target {
 } hf__pg_target;
 
 /* The timeout is for libpq's lookups of a service and of the user. */
-int  hf__pg_target_open(hf__pg_target *target, const hf_url *url, int64_t timeout_ms, hf_error *err);
+int  hf__pg_target_open(hf__pg_target *target, const hf_url *url, hf__pg_use use, int64_t timeout_ms, hf_error *err);
 void hf__pg_target_close(hf__pg_target *target);
 
 /* Whether the URL selects a schema. */

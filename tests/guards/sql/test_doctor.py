@@ -9,7 +9,7 @@ from database import DIALECT, Session, apply_schema
 from harness import reserved_port
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect, quoted
 from support import HOLDFAST, run, stamp
-from test_install import add_own_routine, charge, new_database
+from test_install import add_own_routine, charge, new_database, only
 
 CALL = "CALL" if IS_MYSQL else "SELECT"
 EVERYWHERE = [
@@ -122,6 +122,24 @@ if DIALECT != "sqlite":
         if IS_MYSQL:  # its functions and procedures may share a name
             add_own_routine(shop, "holdfast_guard")
         assert "fine schema: the schema is current" in doctor(shop.url)
+
+    def test_the_url_of_an_application_will_do(shop):
+        for form in (
+            "jdbc:aws-wrapper:{}?wrapperPlugins=failover,efm2",
+            "jdbc:p6spy:{}",
+            "jdbc:otel:{}",
+            "r2dbc:pool:{}?initialSize=2&maxSize=20&maxLifeTime=PT30M",
+            "{}?serverVersion=16&charset=utf8",
+        ):
+            assert "fine schema" in doctor(form.format(shop.url))
+
+    @only("postgresql")
+    def test_the_url_may_list_schemas(shop):
+        shop("ALTER SCHEMA public RENAME TO shared; CREATE SCHEMA tenant")
+        for path in "tenant,shared", '"$user",+shared':
+            assert "danger" not in doctor(f"jdbc:{shop.url}?currentSchema={path}")
+        assert "missing from the search_path {tenant}" in doctor(f"jdbc:{shop.url}?currentSchema=tenant,public")
+        assert run(HOLDFAST, "doctor", "--guards", f"{shop.url}?currentSchema=a,o'brien").returncode == 64
 
     def test_the_rights_that_it_names_are_enough(shop):
         user = f"teller_{uuid.uuid4().hex[:8]}"
