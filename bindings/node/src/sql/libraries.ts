@@ -4,6 +4,7 @@
  * them, and so that a minifier may rename their classes.
  */
 import { HoldfastError } from '../error';
+import { prisma8Session } from './prisma-8';
 import { hasMethod, type Dialect, type Role, type Session, type Transact } from './session';
 
 const DRIZZLE_KIND = Symbol.for('drizzle:entityKind');
@@ -91,7 +92,7 @@ export function librarySession(object: object): Session | undefined {
     const transaction = object as SequelizeTransaction;
     return sequelizeSession(transaction.sequelize, transaction);
   }
-  return undefined;
+  return prisma8Session(object);
 }
 
 function dialectOf(library: string, name = 'unknown'): Dialect {
@@ -132,6 +133,7 @@ function postgresJsSession(postgres: PostgresJs): Session {
     role: isReserved ? 'connection' : roleOf(hasMethod(postgres, 'savepoint'), false),
     identity: postgres,
     usesPostgresJs: true,
+    hidesSavepoints: true,
     send: (sql) => postgres.unsafe(sql),
   };
 }
@@ -181,13 +183,15 @@ function kyselyDialect(kysely: Kysely): string | undefined {
 }
 
 function drizzleSession(drizzle: Drizzle): Session {
+  const usesPostgresJs = hasMethod(drizzle.session.client, 'savepoint');
   return {
     kind: 'library',
     dialect: dialectOf('Drizzle', drizzle.dialect.constructor[DRIZZLE_KIND]),
     role: roleOf(hasMethod(drizzle, 'rollback'), (drizzle.nestedIndex ?? 0) > 0),
     identity: drizzle,
     origin: drizzle.dialect,
-    usesPostgresJs: hasMethod(drizzle.session.client, 'savepoint'),
+    usesPostgresJs,
+    hidesSavepoints: usesPostgresJs,
     send: (sql) => drizzle.execute(sql),
     client: () => drizzle.session.client,
   };

@@ -32,7 +32,8 @@ export interface Session extends Hooks {
   readonly origin?: object;
   /** Runs another transaction on the same pool, for a body that rejects. It is missing if the pool is hidden. */
   readonly transactAnew?: Transact;
-  /** The driver is postgres.js, whose savepoints look like its transactions. Only the server can tell them apart. */
+  /** The library's savepoints look like its transactions. Only the server can tell them apart. */
+  readonly hidesSavepoints?: boolean;
   readonly usesPostgresJs?: boolean;
   /** Sends SQL without parameters, and returns a promise of the library's own form of the response. */
   send(sql: string): unknown;

@@ -49,7 +49,7 @@ export class PostgresqlScope extends Scope implements OuterScope {
     if (this.#pipeline) {
       return findAnswer(await this.#pipeline.beginAndRun(`SELECT holdfast_open(${literals})`), this.nonce);
     }
-    if (!this.session.usesPostgresJs) return super.sendOpen(literals);
+    if (!this.session.hidesSavepoints) return super.sendOpen(literals);
     const unlessNested = `CASE WHEN (${OWN_IDS}) > 1 THEN 'hf1:${this.nonce}:nested' ELSE state END`;
     const answer = await this.select(`(SELECT ${unlessNested} FROM holdfast_open(${literals}) AS state)`);
     if (answer === 'nested') throw nested('begin has set a savepoint in a transaction that is already open');

@@ -49,6 +49,7 @@ const LIBRARIES: Record<string, [file: string, servers: 'postgresql' | 'mysql' |
   'mikroorm': ['mikroorm', 'both'],
   'send': ['send', 'both'],
   'mysql2-callback': ['mysql2-callback', 'mysql'],
+  'prisma-8': ['prisma-8', 'postgresql'],
   'knex-2': ['knex-2', 'both'],
   'kysely-0.27': ['kysely-27', 'postgresql'],
   'postgres.js-4': ['postgres-4', 'postgresql'],

@@ -133,7 +133,7 @@ withLibraries((library, target) => {
     await store.transaction(id, begin, () => {});
     assert.equal(await balance(), 1);
   });
-}, 'kysely', 'prisma', 'postgres.js', 'send');
+}, 'kysely', 'prisma', 'prisma-8', 'postgres.js', 'send');
 
 withLibraries((library) => {
   test('begin is called only once', async (t) => {

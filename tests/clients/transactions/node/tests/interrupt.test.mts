@@ -74,4 +74,4 @@ withLibraries((library, target) => {
     const name = newName();
     await refused(store.transaction(name, begin, () => store.lock(name)), 'HF_WOULD_DEADLOCK');
   });
-}, 'pg', 'mysql2', 'knex', 'prisma');
+}, 'pg', 'mysql2', 'knex', 'prisma', 'prisma-8');

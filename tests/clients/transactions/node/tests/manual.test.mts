@@ -12,7 +12,9 @@ const manual = readFileSync(new URL('node.md', folder), 'utf8');
 const [prelude, ...examples] = Array.from(manual.matchAll(/^```js\n(.*?)^```/gms), (match) => match[1]);
 
 async function run(example: string, url: string): Promise<void> {
-  const code = example.replace("'@prisma/client'", "'prisma-postgresql'");
+  const code = example
+    .replace("'@prisma/client'", "'prisma-postgresql'")
+    .replace("'./contract.js'", "'./compiled/libraries/prisma-8.mjs'");
   const program = `const url = '${url}';\n${prelude}${code}process.exit();`;
   const env = { ...process.env, HOLDFAST_STORE: 'memory:' };
   await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], { cwd: folder, env });

@@ -14,6 +14,7 @@ import type { Sql, TransactionSql } from 'postgres';
 import type { Prisma, PrismaClient } from 'prisma-postgresql';
 import type { Sequelize, Transaction as SequelizeTransaction } from 'sequelize';
 import type { DataSource, EntityManager } from 'typeorm';
+import type { Prisma8 } from '../libraries/prisma-8.mjs';
 import type { Tables } from '../libraries/kysely.mjs';
 
 /** It refuses `any` and `never`, which would pass for every type. */
@@ -26,7 +27,7 @@ declare const pools: {
   connection: mysql2Promise.Connection;
 };
 declare const drizzle: { pg: NodePgDatabase; postgres: PostgresJsDatabase; mysql: MySql2Database };
-declare const knex: Knex, kysely: Kysely<Tables>, sql: Sql, prisma: PrismaClient;
+declare const knex: Knex, kysely: Kysely<Tables>, sql: Sql, prisma: PrismaClient, prisma8: Prisma8;
 declare const sequelize: Sequelize, source: DataSource;
 declare const other: { tx<T>(body: (unit: { any(sql: string): Promise<unknown> }) => Promise<T>): Promise<T> };
 
@@ -45,6 +46,7 @@ export const calls: Promise<number>[] = [
   store.transaction('a', (fn) => drizzle.postgres.transaction(fn), (tx) => is<{ rollback(): never }>()(tx)),
   store.transaction('a', (fn) => drizzle.mysql.transaction(fn), (tx) => is<{ rollback(): never }>()(tx)),
   store.transaction('a', (fn) => prisma.$transaction(fn), (tx) => is<PrismaClient['account']>()(tx.account)),
+  store.transaction('a', (fn) => prisma8.transaction(fn), (tx) => is<Prisma8['orm']>()(tx.orm)),
   store.transaction('a', (fn) => source.transaction(fn), (tx) => is<EntityManager>()(tx)),
   store.transaction('a', (fn) => source.transaction('SERIALIZABLE', fn), (tx) => is<EntityManager>()(tx)),
   store.transaction('a', (fn) => sequelize.transaction(fn), (tx) => is<SequelizeTransaction>()(tx)),
