@@ -42,6 +42,26 @@ def test_java_opens_lazily(run):
     run(JAVAS[-1], *junit("-c", "holdfast.LazyOpenOnRedis"))
 
 
+@pytest.mark.parametrize("release", [None, pytest.param("43d2f4c7", marks=slow)])
+def test_java_has_metrics_and_logs(run, tmp_path, release):
+    with holdfast.Store("memory:") as store:
+        lines = [line for line in store.metrics().splitlines() if "{prefix=" not in line]
+    (tmp_path / "metrics").write_text("\n".join(lines))
+    agent = HOLDFAST
+    if release:
+        agent = output(ROOT / "tests/compat/released/build-release", release) + "/build/cli/holdfast"
+    run("env", f"HOLDFAST_AGENT={agent}", JAVAS[-1], f"-Dmetrics={tmp_path}/metrics", f"-Dreleased={bool(release)}",
+        *junit("-c", "holdfast.MetricsInOwnJvm"), cwd=ROOT)
+
+
+def test_java_recipes_for_metrics_are_those_that_run():
+    for page, source in [("java", "bindings/java/core/src/test/java/holdfast/MetricsInOwnJvm.java"),
+                         ("spring", "tests/clients/monitoring/java/src/main/resources/application.properties")]:
+        text = (ROOT / f"docs/reference/transactions/{page}.md").read_text()
+        recipe = re.search(r"## Metrics and logs.*?```\w+\n(.*?)```", text, re.S)[1]
+        assert "".join(recipe.split()) in "".join((ROOT / source).read_text().split())
+
+
 def test_java_first_lock_keeps_a_second_caller_out(server):
     url = server("sqlite")
     order = ["env", f"HOLDFAST_STORE={url}", *JAVA, "-cp", CLASSES, "Order"]

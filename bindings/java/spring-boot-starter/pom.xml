@@ -45,6 +45,10 @@
       <version>${boot4.version}</version><scope>provided</scope>
     </dependency>
     <dependency>
+      <groupId>io.micrometer</groupId><artifactId>micrometer-core</artifactId><version>1.15.12</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
       <groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>2.21.4</version>
       <scope>provided</scope>
     </dependency>

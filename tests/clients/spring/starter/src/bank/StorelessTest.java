@@ -191,7 +191,8 @@ class StorelessTest {
     @Tag("slow")
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void aWaiterEndsASilentHolder(boolean joins) {
+    void aWaiterEndsASilentHolder(boolean joins, CapturedOutput output) {
+        double takeOvers = Support.takeOvers();
         application(DATABASE, Cashier.class).withPropertyValues("holdfast.guards.take-over=1s").run(context -> {
             Cashier cashier = context.getBean(Cashier.class);
             Callable<?> waiter = () -> cashier.locked(WALLET, StorelessTest::deposit);
@@ -200,6 +201,8 @@ class StorelessTest {
                         return inBackground(() -> joins ? cashier.request(waiter) : waiter.call()).get();
                     }))
                     .hasStackTraceContaining("take-over");
+            await(() -> output.getAll().contains("while this program waited for \"wallet:1\""));
+            assertEquals(takeOvers + 1, Support.takeOvers());
             assertEquals(before + 1, balanceIn(DATABASE));
         });
     }

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import holdfast.HoldfastException;
+import holdfast.HoldfastMetrics;
 import holdfast.spring.HoldfastAutoConfiguration;
 import java.io.IOException;
 import java.sql.Statement;
@@ -78,6 +79,10 @@ final class Support {
 
     static void await(CountDownLatch latch) throws InterruptedException {
         if (!latch.await(PATIENCE.toSeconds(), TimeUnit.SECONDS)) throw new AssertionError("waited in vain");
+    }
+
+    static double takeOvers() {
+        return HoldfastMetrics.ofProcess().value("holdfast_client_take_overs_total");
     }
 
     static long standbys() {

@@ -80,7 +80,9 @@ class TakeOverTest {
         try {
             assertThat(frozen.inputReader().lines().anyMatch("paid"::equals)).isTrue();
             signal(frozen, "STOP");
+            double takeOvers = Support.takeOvers();
             call(database, form, name, () -> depositIn(database));
+            assertEquals(takeOvers + 1, Support.takeOvers());
             assertEquals(1, balanceIn(database));
             signal(frozen, "CONT");
             frozen.getOutputStream().close();

@@ -3,7 +3,9 @@ package holdfast;
 
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * One agent, as the application's threads see it. They leave each step of the {@link Conversation} in an inbox, and so
@@ -11,17 +13,32 @@ import java.util.function.Consumer;
  * who queue behind that thread for a lock would wait as long.
  */
 final class Agent {
+    private static final long PROBE_PATIENCE = 1000;
+
     /** Completes with the reply to hello. */
     final CompletableFuture<Reply> ready;
+
+    final Tally tally;
+    final AgentStats stats;
 
     private final AgentProcess process;
     private final Conversation conversation;
     private final Inbox inbox = new Inbox("holdfast-inbox", this::fail);
+    private final AtomicReference<Probe> lastProbe =
+            new AtomicReference<>(new Probe(CompletableFuture.completedFuture(null), Deadline.in(0)));
 
-    Agent(Process started, Map<String, Object> hello) {
+    /** A request for the agent's figures, and the time until which a scrape waits for it. */
+    record Probe(CompletableFuture<Void> answered, Deadline deadline) {}
+
+    Agent(Process started, Map<String, Object> hello, AgentWatch watch) {
+        tally = watch.tally;
+        stats = new AgentStats(tally);
         process = new AgentProcess(started);
         conversation = new Conversation(process);
-        ready = conversation.ready;
+        ready = conversation.ready.thenApply(greeting -> {
+            watch.greeted(this, greeting);
+            return greeting;
+        });
         conversation.ended.thenRun(inbox::retire);
         inbox.execute(() -> conversation.begin(hello));
     }
@@ -32,6 +49,30 @@ final class Agent {
 
     boolean hasEnded() {
         return conversation.ended.isDone();
+    }
+
+    /** Runs the action if the agent ends without a close. It gets a description of that end, which may block. */
+    void onDeath(Consumer<Supplier<String>> action) {
+        conversation.ended.thenAccept(reason -> {
+            if (reason.is("HF_EAGENT")) action.accept(process::describeEnd);
+        });
+    }
+
+    /** Asks for the figures, unless an earlier request is unanswered. */
+    Probe probe() {
+        Probe next = new Probe(new CompletableFuture<>(), Deadline.in(PROBE_PATIENCE));
+        Probe current = lastProbe.updateAndGet(last -> last.answered.isDone() ? next : last);
+        if (current != next) return current;
+        inbox.execute(() -> conversation.probe(reply -> {
+            stats.accept(reply);
+            next.answered.complete(null);
+        }));
+        return next;
+    }
+
+    boolean isSilent() {
+        Probe last = lastProbe.get();
+        return !last.answered.isDone() && last.deadline.left() <= 0;
     }
 
     boolean has(String feature) {
@@ -69,6 +110,7 @@ final class Agent {
     CompletableFuture<Reply> release(Lease lease, Map<String, Object> members) {
         CompletableFuture<Reply> reply = ask(done -> conversation.release(lease, members, done));
         lease.end(false); // not sooner, or a closing store could see no grant left, and overtake the release
+        lease.reportRelease();
         return reply;
     }
 
@@ -90,7 +132,8 @@ final class Agent {
 
     /** Gives up all grants without releasing them, since their work may still be running. */
     void close() {
-        CompletableFuture.runAsync(conversation::close, inbox).join();
+        CompletableFuture.runAsync(() -> conversation.close(stats::accept), inbox)
+                .join();
     }
 
     /** Ends the waits, lets the holders finish, and waits for the agent's exit. Tells whether nothing was left. */

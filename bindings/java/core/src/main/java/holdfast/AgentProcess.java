@@ -16,6 +16,7 @@ final class AgentProcess {
     private final Process process;
     private final ExecutorService writer = Daemons.executor("holdfast-writer");
     private final ByteArrayOutputStream unsent = new ByteArrayOutputStream();
+    private volatile boolean wasSilent;
 
     AgentProcess(Process process) {
         this.process = process;
@@ -87,7 +88,16 @@ final class AgentProcess {
         return hasExited && process.exitValue() == 0;
     }
 
-    void kill() {
+    /** Says how an agent has ended whose replies have stopped. It waits up to a second for the exit. */
+    String describeEnd() {
+        if (wasSilent) return "it did not answer, so the client has killed it";
+        if (!Interrupts.outlast(() -> process.waitFor(1, TimeUnit.SECONDS))) return "the connection to it has broken";
+        int status = process.exitValue();
+        return status > 128 && !Platform.IS_WINDOWS ? "signal " + (status - 128) : "exit status " + status;
+    }
+
+    void killSilent() {
+        wasSilent = true;
         process.toHandle().destroyForcibly();
     }
 }

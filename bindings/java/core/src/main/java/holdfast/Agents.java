@@ -21,6 +21,8 @@ final class Agents {
     /** Completes with the first successful reply to hello. */
     final CompletableFuture<Reply> greeting = new CompletableFuture<>();
 
+    final AgentWatch watch;
+
     private final Launcher launcher = new Launcher();
     private final Map<String, Object> hello;
     private final Lease.Moment opened = Lease.Moment.now();
@@ -30,7 +32,8 @@ final class Agents {
     volatile boolean wasNeeded;
 
     /** An empty URL stands for the machine's store. */
-    Agents(String url, Option... options) {
+    Agents(Tally tally, String url, Option... options) {
+        watch = new AgentWatch(tally);
         hello = Option.collect(options);
         isLazy = hello.remove(Option.LAZY) != null;
         hello.put("op", "hello");
@@ -76,6 +79,7 @@ final class Agents {
     /** Lets no further agent start. Returns the last one, or null if none has started. */
     synchronized Agent close() {
         closed.countDown();
+        watch.close();
         return agent;
     }
 
@@ -87,7 +91,7 @@ final class Agents {
     private synchronized Agent start() {
         if (agent != null && !agent.hasEnded()) return agent;
         if (closed.getCount() == 0) Reply.CLOSED.requireOk("");
-        agent = new Agent(launcher.start(), hello);
+        agent = new Agent(launcher.start(), hello, watch);
         return agent;
     }
 

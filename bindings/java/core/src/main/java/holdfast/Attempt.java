@@ -22,6 +22,7 @@ final class Attempt<X extends Transaction, T> {
     /** Null for a call without transaction locks. */
     private final LockIn lockIn;
 
+    private final Tally tally;
     private final Turn turn = new Turn();
     private Lease.Moment locked;
     private X transaction;
@@ -29,6 +30,10 @@ final class Attempt<X extends Transaction, T> {
     private HeldRows rows;
     /** Null if transaction locks are all that the call has, or if it has no guards. */
     private OwnedScope scope;
+    /** Null until the wait for transaction locks begins. */
+    private PrefixWait lockInWait;
+
+    private boolean hasReachedCommit;
 
     /** The codec is null for a call without a key. */
     Attempt(Store store, DataSource dataSource, Terms terms, Codec<T> codec) {
@@ -37,15 +42,45 @@ final class Attempt<X extends Transaction, T> {
         this.terms = terms;
         this.codec = codec;
         locks = new Locks(terms);
-        lockIn = terms.newLockIn();
+        tally = Tally.of(store);
+        lockIn = terms.newLockIn(tally);
     }
 
     <E extends Exception> T run(Function<Locks, X> begin, Transactions.Work<X, T, E> work) throws E {
+        try {
+            T result = lockAndRun(begin, work);
+            tally.count(hasReachedCommit ? Figure.TX_COMMITTED : Figure.TX_REPEATED);
+            return result;
+        } catch (Throwable error) {
+            if (lockInWait != null) lockInWait.end(error instanceof HoldfastException.Busy);
+            countFailure(error);
+            throw error;
+        }
+    }
+
+    /** Tells whether the call starts over after this error of the attempt. */
+    boolean allowsRetry(Throwable error) {
+        boolean canMend = error instanceof HoldfastException.Stale || error instanceof HoldfastException.Retry;
+        return canMend && terms.mayRetry && !isCommitted();
+    }
+
+    private void countFailure(Throwable error) {
+        if (isCommitted()) {
+            tally.count(Figure.TX_COMMITTED);
+        } else if (hasReachedCommit && HoldfastException.isInDoubt(error)) {
+            tally.count(Figure.TX_UNKNOWN);
+        } else if (!Refusals.count(tally, error)) {
+            if (locks.hasShownLoss()) tally.count(Figure.TX_STALE);
+            else if (!allowsRetry(error)) tally.count(Figure.TX_FAILED);
+        }
+    }
+
+    private <E extends Exception> T lockAndRun(Function<Locks, X> begin, Transactions.Work<X, T, E> work) throws E {
         try (locks;
                 turn) {
             byte[] done = locks.acquire(store);
             locked = Lease.Moment.now();
-            if (done == null && lockIn != null) turn.await(dataSource, lockIn);
+            if (done == null && lockIn != null) awaitTurn();
             if (locks.needsConfirmation()) done = confirm(begin);
             if (done == null) done = open(begin);
             if (done == null) return workAndCommit(work);
@@ -54,7 +89,12 @@ final class Attempt<X extends Transaction, T> {
         }
     }
 
-    boolean isCommitted() {
+    private void awaitTurn() {
+        lockInWait = lockIn.beginWait();
+        turn.await(dataSource, lockIn);
+    }
+
+    private boolean isCommitted() {
         return transaction != null && transaction.isCommitted();
     }
 
@@ -117,14 +157,21 @@ final class Attempt<X extends Transaction, T> {
             boolean needsScope = lockIn == null || locks.mark() != null || !stamps.isEmpty();
             if (!needsScope && rows.database.isMysql) transaction.start = new Savepoint(rows.database);
             if (lockIn != null && !locks.needsConfirmation()) lockIn.takeFirst(rows);
+            if (lockInWait != null) lockInWait.end(true);
             scope = needsScope ? new OwnedScope(dataSource, rows, markBeside(stamps)) : null;
-            byte[] done = needsScope ? scope.open(stamps, terms.databaseWait()) : null;
+            byte[] done = needsScope ? guard(stamps) : null;
             rows.add(stamps);
             mustRun = done == null;
             return done;
         } finally {
             if (!mustRun) cancel();
         }
+    }
+
+    private byte[] guard(List<String> stamps) {
+        List<String> names = terms.namesToTake();
+        if (names.isEmpty() && terms.mark != null) names.add(terms.mark.key());
+        return new TakeOver(tally, names).watchAndGet(rows.database, () -> scope.open(stamps, terms.databaseWait()));
     }
 
     /** A scope needs a stamp or a key. If suspended transactions have all the guards, it gets a key that expires. */
@@ -147,6 +194,7 @@ final class Attempt<X extends Transaction, T> {
             if (terms.mark != null) Interrupts.requireNone(terms.mark.key());
             if (locks.hasShownLoss()) LossRule.apply(terms, locked, began);
             Codec.Encoded<T> encoded = encode(result);
+            hasReachedCommit = true;
             transaction.commit(scope, encoded.stored());
             locks.complete(encoded.stored());
             return encoded.result();

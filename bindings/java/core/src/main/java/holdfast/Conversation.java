@@ -181,6 +181,7 @@ final class Conversation {
         lostLeases.remove(lease);
         unansweredReleases++;
         send(request, outcome -> {
+            if (outcome.is("HF_LOST")) lease.reportLoss();
             done.accept(outcome);
             released();
         });
@@ -220,9 +221,22 @@ final class Conversation {
         return calls.remove(reply.number("id"));
     }
 
-    synchronized void close() {
+    /** Ends the conversation. Nobody waits for the agent's last figures, which the reader passes on if they come. */
+    synchronized void close(Consumer<Reply> onStats) {
+        leases.values().forEach(Lease::muteLoss);
         leases.values().forEach(lease -> lease.end(true));
+        long id = hasStats() ? send(Map.of("op", "stats"), reply -> {}) : 0;
         end(Reply.CLOSED);
+        if (id != 0) calls.put(id, onStats);
+    }
+
+    /** Asks for the agent's figures. An agent that has none shows at least that it answers. */
+    void probe(Consumer<Reply> done) {
+        send(Map.of("op", hasStats() ? "stats" : "ping"), done);
+    }
+
+    private boolean hasStats() {
+        return ready.getNow(Reply.CLOSED).list("features").contains("stats");
     }
 
     synchronized void beginClosing() {
@@ -287,7 +301,7 @@ final class Conversation {
         List.copyOf(leases.values()).forEach(this::tend);
         lostLeases.removeIf(lease -> lease.promiseLeft() <= 0);
         checkDrained();
-        if (!hasGrants() && calls.isEmpty()) return;
+        if (!hasGrants() && (calls.isEmpty() || hasEnded())) return;
         long interval = leases.values().stream()
                 .filter(lease -> !lease.hasEnded())
                 .mapToLong(Lease::untilTick)
@@ -305,6 +319,7 @@ final class Conversation {
         Thread owner = lease.owner;
         if (owner != null && !owner.isAlive()) {
             release(lease);
+            Daemons.report(lease::reportRelease);
         } else if (lease.hasEnded()) {
             if (owner == null) leases.remove(lease.id);
         } else if (lease.needsRenewal && lease.endsWithin(watchdog * 2 / 3)) {
@@ -323,7 +338,7 @@ final class Conversation {
     private void countSilence(long millis) {
         silence += millis;
         if (silence <= Math.max(watchdog, LEAST_PATIENCE)) return;
-        process.kill();
+        process.killSilent();
         end(Reply.failure("HF_EAGENT", "the agent does not answer"));
     }
 

@@ -8,7 +8,19 @@ import java.util.concurrent.TimeUnit;
 final class Daemons {
     private static final long IDLE_SECONDS = 10;
 
+    /** A logger that fails has no other place to be reported. */
+    private static final Inbox REPORTS = new Inbox("holdfast-report", failure -> {});
+
+    static {
+        REPORTS.retire(); // so it has a thread only while it has work
+    }
+
     private Daemons() {}
+
+    /** Runs a step that calls a logger or a meter of the application, for a thread that must not wait for those. */
+    static void report(Runnable step) {
+        REPORTS.execute(step);
+    }
 
     static void start(String name, Runnable task) {
         thread(name, task).start();

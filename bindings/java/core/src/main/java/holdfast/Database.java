@@ -5,8 +5,10 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.SQLWarning;
 import java.sql.Statement;
 import java.util.Objects;
+import java.util.function.Consumer;
 
 /** Sends Holdfast's own statements on a connection of the application, and translates their errors. */
 final class Database {
@@ -32,6 +34,8 @@ final class Database {
 
     final Connection connection;
     final boolean isMysql;
+    /** It gets the server's warnings, unless it is null. On MySQL, reading them would cost a round trip. */
+    Consumer<String> onWarning;
 
     /** Refuses any other database than PostgreSQL, MySQL and MariaDB. */
     Database(Connection connection) {
@@ -119,7 +123,7 @@ final class Database {
         return call(() -> {
             try (Statement statement = connection.createStatement()) {
                 statement.setEscapeProcessing(false);
-                return firstRow(statement, statement.execute(sql), row -> row.getString(1));
+                return firstRow(statement, () -> statement.execute(sql), row -> row.getString(1));
             }
         });
     }
@@ -133,15 +137,26 @@ final class Database {
         return call(() -> {
             try (PreparedStatement statement = connection.prepareStatement(sql)) {
                 for (int i = 0; i < values.length; i++) statement.setObject(i + 1, values[i]);
-                return firstRow(statement, statement.execute(), reader);
+                return firstRow(statement, statement::execute, reader);
             }
         });
     }
 
-    private static <T> T firstRow(Statement statement, boolean hasRows, Reader<T> reader) throws SQLException {
-        if (!hasRows) return null;
-        try (ResultSet rows = statement.getResultSet()) {
-            return rows.next() ? reader.read(rows) : null;
+    private <T> T firstRow(Statement statement, Call<Boolean> execute, Reader<T> reader) throws SQLException {
+        try (ResultSet rows = execute.run() ? statement.getResultSet() : null) {
+            return rows != null && rows.next() ? reader.read(rows) : null;
+        } finally {
+            if (onWarning != null) passOnWarnings(statement);
+        }
+    }
+
+    private void passOnWarnings(Statement statement) {
+        try {
+            for (SQLWarning each = statement.getWarnings(); each != null; each = each.getNextWarning()) {
+                onWarning.accept(each.getMessage());
+            }
+        } catch (SQLException | UnsupportedOperationException e) {
+            // A broken connection or a wrapper may refuse, which must not change the statement's outcome.
         }
     }
 }

@@ -181,8 +181,12 @@ public final class Grant implements AutoCloseable {
 
     void sendGuard(Connection connection) {
         requireStamps();
-        Jdbc.guard(connection, stamps());
+        Jdbc.guard(connection, stamps(), new TakeOver(tally(), names));
         guards.incrementAndGet();
+    }
+
+    Tally tally() {
+        return agent.tally;
     }
 
     void requireStamps() {

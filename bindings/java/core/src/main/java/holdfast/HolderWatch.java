@@ -25,7 +25,7 @@ final class HolderWatch {
     private final Set<Wait> waits = ConcurrentHashMap.newKeySet();
     private boolean hasWarned;
 
-    private record Rows(String catalog, String list) {}
+    private record Rows(String catalog, String list, TakeOver takeOver) {}
 
     private static final class Wait {
         final Rows rows;
@@ -34,8 +34,8 @@ final class HolderWatch {
         /** Such a wait stays for one more look, so that a repeated call passes. */
         volatile boolean hasTimedOut;
 
-        Wait(Database database, String list) {
-            rows = new Rows(database.catalog(), list);
+        Wait(Database database, String list, TakeOver takeOver) {
+            rows = new Rows(database.catalog(), list, takeOver);
             driver = Wrappers.unwrap(database.connection);
         }
 
@@ -49,13 +49,13 @@ final class HolderWatch {
     }
 
     /** Runs a call of holdfast_lock whose first argument is this list. Without a data source, it watches nothing. */
-    static void during(Database database, DataSource source, String list, Runnable call) {
+    static void during(Database database, DataSource source, String list, TakeOver takeOver, Runnable call) {
         DataSource pool = source == null ? null : Framework.CURRENT.poolOf(source);
         if (pool == null) {
             call.run();
             return;
         }
-        Wait wait = new Wait(database, list);
+        Wait wait = new Wait(database, list, takeOver);
         HolderWatch watch = add(pool, wait);
         try {
             call.run();
@@ -87,7 +87,7 @@ final class HolderWatch {
         try (Connection connection = pool.getConnection()) {
             Database database = new Database(connection);
             for (Rows rows : takeDue(Wrappers.unwrap(connection))) {
-                database.inCatalog(rows.catalog, () -> TakeOver.endSilentHolders(database, rows.list));
+                database.inCatalog(rows.catalog, () -> rows.takeOver.endSilentHolders(database, rows.list));
             }
         } catch (SQLException | RuntimeException e) {
             waits.removeIf(wait -> wait.hasTimedOut);

@@ -114,11 +114,16 @@ public class HoldfastException extends RuntimeException {
     /** The agent cannot be started, hangs or has died. */
     public static final String HF_EAGENT = "HF_EAGENT";
 
+    private static final long serialVersionUID = 3438415494903252289L;
+
     /** The name of the outcome. */
     private final String code;
 
     /** What a caller has added to the message, or null. */
     String note;
+
+    /** Whether the metrics have it as the outcome of a transaction. */
+    transient boolean isCounted;
 
     private HoldfastException(String code, String message) {
         super(message);

@@ -38,6 +38,9 @@ final class Holds {
     /** The name that was locked in a completed transaction, or null once a new transaction has begun. */
     String lockedAfterEnd;
 
+    /** The acquire that the thread is in, or null. */
+    CountedAcquire acquire;
+
     private int sweepSize = LEAST_SWEEP_SIZE;
     private int takenSweepSize = LEAST_SWEEP_SIZE;
 

@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
-/** Runs steps that never block, in order, on a thread of its own. Unlike the JDK's executors, it has no lock. */
+/** Runs steps in order, on a thread of its own. Unlike the JDK's executors, it has no lock. */
 final class Inbox implements Executor {
     private final String name;
     private final Consumer<Throwable> onFailure;

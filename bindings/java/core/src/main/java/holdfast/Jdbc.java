@@ -106,9 +106,13 @@ public final class Jdbc {
         return LockIn.of(names, options).around(connection, work);
     }
 
-    static void guard(Connection connection, List<String> stamps) {
+    static void guard(Connection connection, List<String> stamps, TakeOver takeOver) {
         try {
-            guardEach(Database.single(connection), stamps);
+            Database database = Database.single(connection);
+            takeOver.watch(database, () -> guardEach(database, stamps, takeOver));
+        } catch (HoldfastException.Stale | HoldfastException.Busy e) {
+            Refusals.count(takeOver.tally(), e);
+            throw e;
         } catch (HoldfastException.Retry e) {
             throw explainSnapshot(e, READ_COMMITTED);
         }
@@ -129,10 +133,10 @@ public final class Jdbc {
     }
 
     /** Without a savepoint, PostgreSQL would answer a commit after a refusal with a silent rollback. */
-    private static void guardEach(Database database, List<String> stamps) {
+    private static void guardEach(Database database, List<String> stamps, TakeOver takeOver) {
         for (String stamp : stamps.stream().sorted().toList()) {
             if (database.isMysql) {
-                guardOnMysql(database, stamp);
+                guardOnMysql(database, stamp, takeOver);
             } else if (Shards.wraps(database.connection)) {
                 Shards.guardOnPostgresql(database, stamp);
             } else {
@@ -143,7 +147,7 @@ public final class Jdbc {
     }
 
     /** Only the newer routine lets a later holder end this transaction. A stamp needs no escaping. */
-    private static void guardOnMysql(Database database, String stamp) {
+    private static void guardOnMysql(Database database, String stamp, TakeOver takeOver) {
         String arguments = "'" + stamp + "', " + Database.WAIT;
         Routine join = new Routine("holdfast_join_v2", null, database.connection);
         try {
@@ -153,7 +157,7 @@ public final class Jdbc {
         } catch (HoldfastException.Busy e) {
             Framework.Managed managed =
                     TakeOver.isAskedFor(e) ? Framework.CURRENT.transactionOf(database.connection) : null;
-            if (managed != null) managed.afterEnd(() -> TakeOver.endSilent(database, stamp));
+            if (managed != null) managed.afterEnd(() -> takeOver.endSilent(database, stamp));
             throw e;
         }
     }

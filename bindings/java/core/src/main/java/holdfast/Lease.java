@@ -61,6 +61,29 @@ final class Lease {
     private volatile Moment lastCheck = Moment.now();
     private volatile boolean isFirm;
 
+    /** Null until the application gets the grant. */
+    private volatile GrantWatch watch;
+
+    private volatile boolean isMuted;
+
+    void watchBy(GrantWatch added) {
+        watch = added;
+        if (state.get().phase() == Phase.LOST) reportLoss();
+    }
+
+    /** Keeps a later loss out of the log. */
+    void muteLoss() {
+        isMuted = true;
+    }
+
+    void reportLoss() {
+        if (watch != null) watch.lose(isMuted, !needsRenewal && endsWithin(2 * margin));
+    }
+
+    void reportRelease() {
+        if (watch != null) watch.tenure.release();
+    }
+
     /** Takes the times of a grant or an extension. They count from the request, since a reply may be delayed. */
     void update(Moment asked, Reply reply) {
         margin = reply.number("margin");
@@ -132,7 +155,10 @@ final class Lease {
             State old = state.get();
             State next = step.apply(old);
             if (!state.compareAndSet(old, next)) continue;
-            if (next.phase() == Phase.LOST) lost.complete(null);
+            if (next.phase() == Phase.LOST) {
+                reportLoss();
+                lost.complete(null);
+            }
             Doubt doubt = old.doubt();
             if (doubt != null && next.doubt() == null) doubt.settled().complete(null);
             return next;

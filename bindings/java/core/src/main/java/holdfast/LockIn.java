@@ -23,12 +23,15 @@ final class LockIn {
     /** The pool that the caller has given for take-over, or null. */
     private final DataSource pool;
 
-    LockIn(Collection<String> names, long wait, DataSource pool) {
+    private final Tally tally;
+
+    LockIn(Collection<String> names, long wait, DataSource pool, Tally tally) {
         if (names.isEmpty()) throw HoldfastException.of("HF_EINVALID", "lockIn needs the name of a lock");
         digests = names.stream().map(LockIn::digestOf).distinct().sorted().toList();
         this.names = List.copyOf(names);
         deadline = Deadline.in(Math.min(wait, WAIT_MAX));
         this.pool = pool;
+        this.tally = tally;
     }
 
     static LockIn of(Collection<String> names, Option... options) {
@@ -36,7 +39,8 @@ final class LockIn {
         if (!Set.of("wait", Option.POOL).containsAll(terms.keySet())) {
             throw HoldfastException.of("HF_EINVALID", "lockIn has only the options waitAtMost and takeOverThrough");
         }
-        return new LockIn(names, (Long) terms.getOrDefault("wait", Database.WAIT), (DataSource) terms.get(Option.POOL));
+        long wait = (Long) terms.getOrDefault("wait", Database.WAIT);
+        return new LockIn(names, wait, (DataSource) terms.get(Option.POOL), Tally.PROCESS);
     }
 
     private static String digestOf(String name) {
@@ -56,6 +60,10 @@ final class LockIn {
     /** Returns the milliseconds that are left of the wait. */
     long left() {
         return Math.max(deadline.left(), 0);
+    }
+
+    PrefixWait beginWait() {
+        return new PrefixWait(tally, names);
     }
 
     /** Locks in a transaction that Holdfast has just begun, and rolls back after any failure. */
@@ -82,7 +90,9 @@ final class LockIn {
         }
         rows.expectPermission();
         try {
-            send(rows.database, pool != null ? pool : rows.dataSource, joins);
+            DataSource source = pool != null ? pool : rows.dataSource;
+            if (joins) join(rows.database, source);
+            else send(rows.database, source, false);
         } catch (HoldfastException.Retry e) {
             if (rows.database.isMysql) rows.rollBackTo(0); // a deadlock has freed all rows
             throw e;
@@ -95,7 +105,7 @@ final class LockIn {
         Connection driver = Wrappers.innermost(database.connection);
         boolean wasInWork = isInWork();
         try {
-            send(database, pool, true);
+            join(database, pool);
             Framework.CURRENT.forgetReads();
             IS_IN_WORK.set(true);
             return work.run();
@@ -109,13 +119,28 @@ final class LockIn {
         }
     }
 
+    /** Locks and counts the wait. An {@link Attempt} counts its own, which begins before it has a connection. */
+    private void join(Database database, DataSource source) {
+        PrefixWait wait = beginWait();
+        try {
+            send(database, source, true);
+            wait.end(true);
+        } catch (RuntimeException | Error e) {
+            wait.end(e instanceof HoldfastException.Busy);
+            Refusals.count(tally, e);
+            throw e;
+        }
+    }
+
     private void send(Database database, DataSource source, boolean joins) {
         String list = "'#holdfast-digests:" + String.join(",", digests) + "'";
         String call = "holdfast_lock(" + list + ", " + left() + ")";
+        String sql = (database.isMysql ? "CALL " : "SELECT ") + call;
+        TakeOver takeOver = new TakeOver(tally, names);
         try {
-            if (database.isMysql) HolderWatch.during(database, source, list, () -> database.send("CALL " + call));
-            else if (joins) sendUnderSavepoint(database, "SELECT " + call);
-            else database.send("SELECT " + call);
+            if (database.isMysql) HolderWatch.during(database, source, list, takeOver, () -> database.send(sql));
+            else if (joins) takeOver.watch(database, () -> sendUnderSavepoint(database, sql));
+            else takeOver.watch(database, () -> database.send(sql));
         } catch (HoldfastException e) {
             throw explain(e, source != null);
         }

@@ -74,8 +74,9 @@ final class Locks implements AutoCloseable {
             names.removeIf(terms.mark.key()::equals);
             request.computeIfPresent("wait", (name, wait) -> Math.max((Long) wait - began.elapsed(), 0));
         }
-        names.removeIf(name -> borrow(store, name));
+        boolean hasBorrowed = names.removeIf(name -> borrow(store, name));
         if (!names.isEmpty()) take(store, names, request);
+        else if (hasBorrowed) CountedAcquire.countReentry(store);
     }
 
     /** Runs a step that waits for a connection. Returns true if it had to release the names, and has them again. */

@@ -43,16 +43,22 @@ final class OnceIn {
         int rowsBefore = rows == null ? 0 : rows.count();
         Savepoint savepoint = new Savepoint(database);
         try {
-            byte[] done = findOlderMark(savepoint);
-            if (done == null) done = open(savepoint);
+            byte[] done = Refusals.during(Tally.PROCESS, () -> findOrOpen(savepoint));
             T result = done == null ? runAndComplete(codec, work) : codec.decode(mark.key(), done);
             savepoint.release();
+            if (done != null) Tally.PROCESS.count(Figure.TX_REPEATED);
             return result;
         } catch (Throwable error) {
             if (rows != null) rows.rollBackTo(rowsBefore);
             undo(savepoint, error);
             throw error;
         }
+    }
+
+    private byte[] findOrOpen(Savepoint savepoint) {
+        byte[] done = findOlderMark(savepoint);
+        if (done != null) return done;
+        return new TakeOver(Tally.PROCESS, List.of(mark.key())).watchAndGet(database, () -> open(savepoint));
     }
 
     /** Returns the stored result if the work is done, or else writes the mark and returns null. */

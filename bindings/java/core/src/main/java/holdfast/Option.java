@@ -204,7 +204,9 @@ public final class Option {
     /**
      * Sets how long work is remembered as done. The mark of a period lasts at least as long as that period.
      *
-     * @param time at least 100 ms, and for {@link Store#once} at most 366 days. The default is a day
+     * @param time at least 100 ms, and by default a day. A mark in a store, as of {@link Store#once}, lasts at most 366
+     *     days. A mark in a database, as of {@link Transactions#once}, may last longer, or
+     *     {@linkplain #keepForever for ever}
      * @return an option for work that is done once
      */
     public static Option keep(Duration time) {

@@ -39,12 +39,7 @@ final class OwnedScope {
         if (!database.isMysql) return scope.open(stamps, wait);
         if (stamps.isEmpty()) return openWithoutTakeOver(stamps, wait);
         Routine begin = new Routine("holdfast_begin_v2", dataSource, database.connection);
-        try {
-            return begin.callOr(() -> begin(begin, stamps, wait), () -> openWithoutTakeOver(stamps, wait));
-        } catch (HoldfastException e) {
-            TakeOver.warnOf(e.getMessage());
-            throw e;
-        }
+        return begin.callOr(() -> begin(begin, stamps, wait), () -> openWithoutTakeOver(stamps, wait));
     }
 
     private byte[] openWithoutTakeOver(List<String> stamps, long wait) {

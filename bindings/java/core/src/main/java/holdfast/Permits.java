@@ -68,7 +68,8 @@ public final class Permits {
      * @return false if too few are free
      */
     public boolean tryAcquire(int permits) {
-        return Interrupts.outlast(() -> tryAcquire(permits, 0, TimeUnit.MILLISECONDS));
+        Interrupts.Wait<Boolean> attempt = () -> tryAcquire(permits, 0, TimeUnit.MILLISECONDS);
+        return CountedAcquire.around(store, List.of(name), () -> Interrupts.outlast(attempt));
     }
 
     /**

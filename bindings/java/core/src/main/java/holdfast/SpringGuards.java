@@ -81,7 +81,8 @@ public final class SpringGuards {
         if (earlier.isEmpty()) Sessions.requireUnchanged();
         if (Libraries.HAS_HIBERNATE && !Libraries.HAS_RECENT_HIBERNATE) OlderHibernate.requireNoEntities();
         try {
-            Grant grant = store.acquire("mutex", missing, Option.collect(Option.waitAtMost(Duration.ofSeconds(10))));
+            Option wait = Option.waitAtMost(Duration.ofSeconds(10));
+            Grant grant = Refusals.during(Tally.of(store), () -> store.acquire("mutex", missing, Option.collect(wait)));
             store.holds().bind(grant);
             registerSynchronization(new Joined(missing, grant));
             grant.guard(connection);

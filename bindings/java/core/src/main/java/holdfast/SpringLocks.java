@@ -338,10 +338,34 @@ public final class SpringLocks {
                 .mapToLong(grant -> grant.granted.elapsed())
                 .max()
                 .orElse(0);
-        SpringThread.forbidCommit(LossRule.refusal(place, limit, held, worked.toMillis()));
+        HoldfastException refusal = LossRule.refusal(place, limit, held, worked.toMillis());
+        SpringThread.forbidCommit(Refusals.countAs(Tally.of(store), Figure.TX_STALE, refusal));
     }
 
+    /**
+     * Lets the metrics count several locks as one acquire, or as one re-entry if the thread has them all.
+     *
+     * @param names the names of the locks
+     * @param steps takes them one by one
+     * @throws Exception if the steps throw it
+     */
+    public void acquireAsOne(List<String> names, Callable<?> steps) throws Exception {
+        if (!names.isEmpty()) CountedAcquire.around(store, names, steps::call);
+    }
+
+    /** Lets the metrics count a call whose locks an outer call has. */
+    public void countReentry() {
+        CountedAcquire.countReentry(store);
+    }
+
+    /** A call that gives way to its retry is not busy. */
     private List<Grant> joinAll(List<String> names, Map<String, Object> request, boolean mayRetry) {
+        Jdbc.LockedWork<List<Grant>, RuntimeException> join =
+                () -> CountedAcquire.around(store, names, () -> joinEach(names, request, mayRetry));
+        return mayRetry ? join.run() : Refusals.during(Tally.of(store), join);
+    }
+
+    private List<Grant> joinEach(List<String> names, Map<String, Object> request, boolean mayRetry) {
         Deadline deadline = Deadline.in((Long) request.getOrDefault("wait", Database.WAIT));
         boolean isFair = request.containsKey("fair");
         List<Grant> grants = new ArrayList<>();

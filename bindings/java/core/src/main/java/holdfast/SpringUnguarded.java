@@ -24,7 +24,7 @@ record SpringUnguarded(Grant grant) implements TransactionSynchronization {
         if (grant.isHeld()) return;
         String text = "rolled back, because the lock " + grant.names + " was lost, and the transaction has no guard; "
                 + "repeat the call, and lock without a lease";
-        throw HoldfastException.of("HF_LOST", text);
+        throw Refusals.countAs(grant.tally(), Figure.TX_STALE, HoldfastException.of("HF_LOST", text));
     }
 
     /** Only a guard could tell whether an earlier holder has committed since the snapshot. */

@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
@@ -26,6 +27,10 @@ public final class Store implements AutoCloseable {
     private final HostZone hostZone = new HostZone();
     private final AtomicBoolean hasWarnedOfOwnGrant = new AtomicBoolean();
     private final Agents agents;
+    /** The names whose holders this store is removing now. */
+    private final Collection<String> breaking = new ConcurrentLinkedQueue<>();
+
+    final Tally tally = new Tally();
     final PoolWaits poolWaits = new PoolWaits();
     /** Null unless the thread's locks follow a framework's transactions. */
     volatile Framework.LockHooks hooks;
@@ -66,7 +71,7 @@ public final class Store implements AutoCloseable {
     }
 
     private Store(String url, Option... options) {
-        agents = new Agents(url, options);
+        agents = new Agents(tally, url, options);
         if (!agents.isLazy) agents.requireGreeting();
     }
 
@@ -128,6 +133,16 @@ public final class Store implements AutoCloseable {
         Reply greeting = agents.requireGreeting();
         if (!greeting.has("shared")) throw HoldfastException.oldAgent("telling whether the store is shared");
         return greeting.number("shared") != 0;
+    }
+
+    /**
+     * Reads this store's figures, also after its close. Like {@link HoldfastMetrics#ofProcess}, which has those of the
+     * whole program, it waits at most a second, connects no lazy store, and does not fail.
+     *
+     * @return the figures, whose {@code toString()} is OpenMetrics text
+     */
+    public HoldfastMetrics metrics() {
+        return new Families(tally, List.of(agents.watch)).read();
     }
 
     /** Tells whether the store is lazy, has never connected, and was not given the URL of the store in memory. */
@@ -351,9 +366,14 @@ public final class Store implements AutoCloseable {
     /** Removes each holder by its claim, so that one who has come since the listing stays. */
     int remove(String name, List<Holder> holders) {
         long removed = 0;
-        for (Holder holder : holders) {
-            Map<String, Object> request = Map.of("op", "break", "names", List.of(name), "claim", holder.claim());
-            removed += ask("removing a holder by force", request).number("removed");
+        breaking.add(name);
+        try {
+            for (Holder holder : holders) {
+                Map<String, Object> request = Map.of("op", "break", "names", List.of(name), "claim", holder.claim());
+                removed += ask("removing a holder by force", request).number("removed");
+            }
+        } finally {
+            breaking.remove(name);
         }
         return (int) removed;
     }
@@ -412,9 +432,26 @@ public final class Store implements AutoCloseable {
         if (op.equals("once")) names.forEach(Framework.CURRENT::beforeOnce);
         PendingMark.limitWait(this, names, request);
         if (!request.containsKey("wait")) warnOfOwnGrant(names);
-        Grant grant = await(new Acquisition(agents, op, names, request), names);
+        Acquisition acquisition = new Acquisition(agents, op, names, request);
+        boolean hasFixedLease = request.get("lease") instanceof Long lease && lease > 0;
+        Grant grant = CountedAcquire.around(this, names, () -> awaitAndWatch(acquisition, names, hasFixedLease));
         if (grant.period() != null && !options.containsKey("zone")) {
             hostZone.check(grant.names.get(0), (String) options.get("every"), grant.period());
+        }
+        return grant;
+    }
+
+    /** Tries once for mutexes that serve Holdfast itself, and that neither the metrics nor the log show. */
+    Grant tryUncounted(List<String> names) throws InterruptedException {
+        return await(new Acquisition(agents, "mutex", names, Map.of("wait", 0L)), names);
+    }
+
+    private Grant awaitAndWatch(Acquisition acquisition, Collection<String> names, boolean hasFixedLease)
+            throws InterruptedException {
+        CountedAcquire counted = holds().acquire;
+        Grant grant = counted.ask(() -> await(acquisition, names));
+        if (grant.reply.is("HF_OK")) {
+            grant.lease.watchBy(new GrantWatch(counted.tenure(), grant.names, hasFixedLease, breaking));
         }
         return grant;
     }

@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
-import java.lang.System.Logger.Level;
+import java.util.List;
+import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** The client's part of take-over. MySQL logs nothing about it, and shows a blocker only outside a transaction. */
-final class TakeOver {
+/**
+ * One call's part in take-over. MySQL logs nothing about it, and shows a blocker only outside a transaction.
+ *
+ * @param names the locks that the call waits for, or else its key
+ */
+record TakeOver(Tally tally, List<String> names) {
     /** In milliseconds. */
     static final long SHORTEST_SILENCE = 1000;
 
     private static final String ENDED = "if take-over is on, it may have ended this transaction because it was silent: "
             + "see docs/operation/take-over.md";
-    private static final Pattern REPORT = Pattern.compile("take-over has ended[^;]*");
-
-    private TakeOver() {}
+    private static final Pattern REPORT = Pattern.compile("take-over has ended[^;\\n]*");
 
     /** Adds a note to the error of a lost connection. The message of another library's error cannot be changed. */
     static void noteEnded(Throwable error) {
@@ -26,10 +29,32 @@ final class TakeOver {
         else error.addSuppressed(HoldfastException.of("HF_EREFUSED", ENDED));
     }
 
-    /** Logs the report of a take-over, if this text has one. The text may be null. */
-    static void warnOf(String text) {
+    /** Runs statements that may take over. PostgreSQL reports that in a warning, and MySQL in an error. */
+    <T> T watchAndGet(Database database, Supplier<T> statements) {
+        if (!database.isMysql) database.onWarning = this::report;
+        try {
+            return statements.get();
+        } catch (HoldfastException e) {
+            if (database.isMysql) report(e.getMessage());
+            throw e;
+        } finally {
+            database.onWarning = null;
+        }
+    }
+
+    void watch(Database database, Runnable statements) {
+        watchAndGet(database, () -> {
+            statements.run();
+            return null;
+        });
+    }
+
+    /** Counts and logs a take-over, if this text reports one. The text may be null. */
+    private void report(String text) {
         Matcher report = REPORT.matcher(String.valueOf(text));
-        if (report.find()) System.getLogger("holdfast").log(Level.WARNING, report.group());
+        if (!report.find()) return;
+        tally.count(Figure.TAKE_OVERS);
+        EventLog.TAKE_OVERS.write(report.group() + ", while this program waited for " + Names.show(names));
     }
 
     /** Tells whether a guard that joins a transaction has waited in vain while take-over is on. */
@@ -38,22 +63,22 @@ final class TakeOver {
     }
 
     /** Ends the transaction of an earlier holder that is silent, so that the next call passes. */
-    static void endSilent(Database database, String stamp) {
+    void endSilent(Database database, String stamp) {
         try {
             database.send("CALL holdfast_end_silent('" + stamp + "')");
-            warnOf(database.send("SELECT @holdfast_ended AS v"));
+            report(database.send("SELECT @holdfast_ended AS v"));
         } catch (HoldfastException e) {
             warnOfFailure(e);
         }
     }
 
     /** Ends the silent holders of transaction locks. The list is the first argument of holdfast_lock. */
-    static void endSilentHolders(Database database, String list) {
+    void endSilentHolders(Database database, String list) {
         database.send("CALL holdfast_end_silent_holders(" + list + ")");
-        warnOf(database.send("SELECT @holdfast_ended AS v"));
+        report(database.send("SELECT @holdfast_ended AS v"));
     }
 
     static void warnOfFailure(Exception error) {
-        System.getLogger("holdfast").log(Level.WARNING, "take-over has failed: " + error.getMessage());
+        EventLog.FAILED_TAKE_OVERS.write("take-over has failed: " + error.getMessage());
     }
 }

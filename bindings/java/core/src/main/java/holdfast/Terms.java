@@ -95,9 +95,9 @@ final class Terms {
     }
 
     /** Returns the request for the transaction locks of one attempt, or null if the call has none. */
-    LockIn newLockIn() {
+    LockIn newLockIn(Tally tally) {
         String[] locked = (String[]) options.get(Option.LOCK_IN);
-        return locked == null ? null : new LockIn(List.of(locked), databaseWait(), null);
+        return locked == null ? null : new LockIn(List.of(locked), databaseWait(), null, tally);
     }
 
     /** Returns the names that the next attempt takes before it begins. */

@@ -85,7 +85,7 @@ public final class ThreadLock implements Lock {
      * @param unit the unit of that time
      */
     public void lock(long leaseTime, TimeUnit unit) {
-        Interrupts.outlast(() -> {
+        outlastInterrupts(() -> {
             lockInterruptibly(leaseTime, unit);
             return null;
         });
@@ -119,7 +119,11 @@ public final class ThreadLock implements Lock {
      */
     @Override
     public boolean tryLock() {
-        return Interrupts.outlast(() -> tryLock(0, TimeUnit.MILLISECONDS));
+        return outlastInterrupts(() -> tryLock(0, TimeUnit.MILLISECONDS));
+    }
+
+    private <T> T outlastInterrupts(Interrupts.Wait<T> wait) {
+        return CountedAcquire.around(store, List.of(name), () -> Interrupts.outlast(wait));
     }
 
     /**
@@ -182,8 +186,11 @@ public final class ThreadLock implements Lock {
         Holds holds = store.holds();
         Hold.Level level = Hold.Level.of(mode, request);
         Hold hold = holds.latest(name, mode);
-        if (hold != null && hold.reenter(level)) return;
-        if (store.hooks != null && holds.borrow(name, level)) return;
+        boolean hasReentered = hold != null && hold.reenter(level);
+        if (hasReentered || (store.hooks != null && holds.borrow(name, level))) {
+            CountedAcquire.countReentry(store);
+            return;
+        }
         Grant grant = store.acquire(mode.op, List.of(name), request);
         holds.add(name, level, grant);
     }

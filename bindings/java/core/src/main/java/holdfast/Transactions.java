@@ -197,17 +197,26 @@ public abstract class Transactions<X extends Transaction> {
     abstract Function<Locks, X> startCall();
 
     private <T, E extends Exception> T call(Terms terms, Codec<T> codec, Work<X, T, E> work) throws E {
-        if (store == null && terms.needsStore()) {
-            throw HoldfastException.of("HF_EINVALID", "names and the option every need a store in the constructor");
-        }
-        requireNoTransaction("a transaction of Holdfast");
-        if (terms.mark != null) Framework.CURRENT.beforeOnce(terms.mark.key());
-        Function<Locks, X> begin = startCall();
+        Function<Locks, X> begin = checkAndStart(terms);
         IS_RUNNING.set(true);
         try {
             return retry(terms, codec, begin, work);
         } finally {
             IS_RUNNING.remove();
+        }
+    }
+
+    private Function<Locks, X> checkAndStart(Terms terms) {
+        try {
+            if (store == null && terms.needsStore()) {
+                throw HoldfastException.of("HF_EINVALID", "names and the option every need a store in the constructor");
+            }
+            requireNoTransaction("a transaction of Holdfast");
+            if (terms.mark != null) Framework.CURRENT.beforeOnce(terms.mark.key());
+            return startCall();
+        } catch (RuntimeException e) {
+            Tally.of(store).count(Figure.TX_FAILED);
+            throw e;
         }
     }
 
@@ -218,19 +227,21 @@ public abstract class Transactions<X extends Transaction> {
             Attempt<X, T> attempt = new Attempt<>(store, dataSource, terms, codec);
             try {
                 return attempt.run(begin, work);
-            } catch (HoldfastException.Stale | HoldfastException.Retry e) {
-                if (!terms.mayRetry || attempt.isCommitted()) throw e;
+            } catch (HoldfastException e) {
+                if (!attempt.allowsRetry(e)) throw e;
             }
             pause(retries);
+            Tally.of(store).count(Figure.TX_RETRIED);
         }
     }
 
     /** A random pause keeps two callers that have conflicted from meeting again. */
-    private static void pause(int retries) {
+    private void pause(int retries) {
         long longest = Math.min(PAUSE_STEP * (retries + 1L), PAUSE_MAX);
         try {
             Thread.sleep(ThreadLocalRandom.current().nextLong(longest) + 1);
         } catch (InterruptedException e) {
+            Tally.of(store).count(Figure.TX_FAILED);
             throw HoldfastException.interrupted("the pause before a retry", e);
         }
     }

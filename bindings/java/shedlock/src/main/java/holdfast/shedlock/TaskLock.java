@@ -3,6 +3,7 @@ package holdfast.shedlock;
 
 import holdfast.Grant;
 import holdfast.HoldfastException;
+import holdfast.MetricsBridge;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.time.Instant;
@@ -40,6 +41,7 @@ final class TaskLock extends AbstractSimpleLock {
     }
 
     static TaskLock of(Grant grant, LockConfiguration configuration) {
+        MetricsBridge.muteLoss(grant); // the unlock warns of it
         return new TaskLock(grant, configuration, ClockProvider.now().plus(configuration.getLockAtLeastFor()));
     }
 

@@ -20,6 +20,8 @@ final class Call {
     HoldfastException loss;
     /** Whether the runner begins and commits the method's transaction. */
     boolean ownsTransaction;
+    /** It runs each time that the method begins. */
+    Runnable onBegin = () -> {};
 
     private final ProxyMethodInvocation invocation;
     private final CacheChange cache;
@@ -66,6 +68,7 @@ final class Call {
 
     /** Runs the method in the current context, whose call has all its locks. */
     Object proceed() throws Exception {
+        onBegin.run();
         hasBegun = true;
         try {
             return cache.around(invocation.invocableClone(), ownsTransaction);

@@ -39,6 +39,8 @@ import org.springframework.transaction.PlatformTransactionManager;
  *   <li>a {@code LockProvider} if ShedLock is present, and a {@code LockRegistry} if Spring Integration is
  *   <li>the health indicator {@code holdfast}, if the actuator is present
  * </ul>
+ *
+ * <p>If the application has Micrometer, its registries get the metrics, and each annotated call is an observation.
  */
 @AutoConfiguration(
         afterName = {
@@ -166,6 +168,16 @@ public class HoldfastAutoConfiguration {
                     return bean;
                 }
             };
+        }
+    }
+
+    /** Boot gives each binder its registries, so this needs no order among the auto-configurations. */
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(name = "io.micrometer.core.instrument.binder.MeterBinder")
+    static class MicrometerConfiguration {
+        @Bean
+        ClientMeters holdfastClientMeters() {
+            return new ClientMeters();
         }
     }
 

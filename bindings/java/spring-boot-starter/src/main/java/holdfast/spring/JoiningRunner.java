@@ -32,13 +32,18 @@ record JoiningRunner(
         PlatformTransactionManager completed = outer.findCompleted();
         if (completed != null) return runAfterEnd(completed, call);
         if (requiresNew) return runInNewTransaction(call);
-        if (call.key == null && LockContext.holds(call.names, manager())) return call.proceed();
+        if (call.key == null && LockContext.holds(call.names, manager())) return reenter(call);
         if (!TransactionSynchronizationManager.isActualTransactionActive()) return runAlone(call);
         if (call.key != null) throw cannotJoin("which could undo work that is marked as done");
         if (!OuterTransactions.isOpen() && !locks.canJoin()) throw cannotJoin("which may have completed already");
         if (!TransactionSynchronizationManager.isCurrentTransactionReadOnly()) return joinAndRun(call);
         if (manager() != null) throw cannotJoin("which is read-only");
         return runAlone(call);
+    }
+
+    private Object reenter(Call call) throws Exception {
+        locks.countReentry();
+        return call.proceed();
     }
 
     private Object runAfterEnd(PlatformTransactionManager completed, Call call) throws Exception {

@@ -28,13 +28,20 @@ final class LockAdvice implements MethodInterceptor {
 
     private final Supplier<Runner> runner;
     private final Supplier<Standbys> standbys;
+    private final Supplier<CallObserver> observer;
 
     /** The suppliers give beans that may not exist yet when the proxy is made. */
-    LockAdvice(Settings settings, CacheAdvice cache, Supplier<Runner> runner, Supplier<Standbys> standbys) {
+    LockAdvice(
+            Settings settings,
+            CacheAdvice cache,
+            Supplier<Runner> runner,
+            Supplier<Standbys> standbys,
+            Supplier<CallObserver> observer) {
         this.settings = settings;
         this.cache = cache;
         this.runner = runner;
         this.standbys = standbys;
+        this.observer = observer;
     }
 
     @Override
@@ -92,6 +99,10 @@ final class LockAdvice implements MethodInterceptor {
     }
 
     private Object run(Call call) throws Exception {
+        return observer.get().observe(settings, call, () -> runAndFinish(call));
+    }
+
+    private Object runAndFinish(Call call) throws Exception {
         try {
             return call.finish(runner.get().run(call));
         } catch (RollbackWatch.Requested e) {

@@ -42,6 +42,8 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
     private final Set<String> earlyBeans = ConcurrentHashMap.newKeySet();
     /** The parts to make at the end of the start, so that their errors show then. It is null afterwards. */
     private List<Supplier<?>> unchecked = new ArrayList<>();
+    /** It is chosen at the end of the start, because asking for its registry any sooner could close a circle. */
+    private volatile CallObserver observer = CallObserver.NONE;
 
     LockPostProcessor(ConfigurableListableBeanFactory beans, Mistakes mistakes) {
         this.beans = beans;
@@ -68,6 +70,7 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
     @Override
     public void afterSingletonsInstantiated() {
         takeUnchecked().forEach(Supplier::get);
+        observer = CallObserver.of(beans);
     }
 
     private Object process(Object bean, String name) {
@@ -111,7 +114,8 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
                 ? CacheAdvice.findEvicting(proxy, method, type, beans)
                 : CacheAdvice.findBefore(next, proxy, method, type, beans);
         if (cache != null) exclude(proxy, cache.advisor(), method, type);
-        Advisor advisor = new MethodAdvisor(method, type, new LockAdvice(settings, cache, runner, standbys));
+        LockAdvice advice = new LockAdvice(settings, cache, runner, standbys, () -> observer);
+        Advisor advisor = new MethodAdvisor(method, type, advice);
         proxy.addAdvisor(proxy.indexOf(next), advisor);
         if (transaction != null) adviseTransaction(proxy, transaction, method, type);
         return advisor;

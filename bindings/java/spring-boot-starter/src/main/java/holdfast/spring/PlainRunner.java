@@ -69,9 +69,7 @@ class PlainRunner implements Runner {
     /** The grant of a job is the lock of its key already. Without a job, it is null. */
     private Object lockAndRun(Call call, Grant job) throws Exception {
         try (HeldLocks held = new HeldLocks(job)) {
-            for (String name : call.names) {
-                if (!name.equals(call.key)) acquire(name, call, held);
-            }
+            acquireAll(call, held);
             String period = job == null ? null : job.period();
             LockContext context = new LockContext(call.names, manager(), period, held::lost);
             Object result = runMethod(call, context, held.grants);
@@ -88,6 +86,15 @@ class PlainRunner implements Runner {
         } catch (HoldfastException.Lost e) {
             call.loss = e;
         }
+    }
+
+    private void acquireAll(Call call, HeldLocks held) throws Exception {
+        List<String> names = new ArrayList<>(call.names);
+        names.removeIf(name -> name.equals(call.key));
+        locks.acquireAsOne(names, () -> {
+            for (String name : names) acquire(name, call, held);
+            return null;
+        });
     }
 
     /** The thread owns the lock, so the method can enter it again through {@link Store#asLock}. */

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/** Counts the end of a grant that the application has got, and logs a loss that the application has not asked for. */
+final class GrantWatch {
+    final Tenure tenure;
+
+    private final List<String> names;
+    private final boolean hasFixedLease;
+    /** The names whose holders the grant's store is removing now. */
+    private final Collection<String> breaking;
+
+    private final AtomicBoolean isKnown = new AtomicBoolean();
+
+    GrantWatch(Tenure tenure, List<String> names, boolean hasFixedLease, Collection<String> breaking) {
+        this.tenure = tenure;
+        this.names = names;
+        this.hasFixedLease = hasFixedLease;
+        this.breaking = breaking;
+    }
+
+    /** It may be repeated. The limit is the end of a fixed lease or of maxHold. */
+    void lose(boolean isMuted, boolean isAtLimit) {
+        tenure.lose();
+        if (isKnown.getAndSet(true) || isMuted) return;
+        if ((isAtLimit && hasFixedLease) || !Collections.disjoint(names, breaking)) return;
+        String advice = isAtLimit
+                ? "it has reached its maxHold"
+                : "look for a pause of this program, a dead agent, an outage of the store, or a break";
+        EventLog.LOSSES.writeLater(
+                () -> "the lock " + Names.show(names) + " was lost, so another holder may have it; " + advice);
+    }
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.math.BigDecimal;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.NoSuchElementException;
+import java.util.StringJoiner;
+
+/**
+ * The figures of {@linkplain #ofProcess the process} or of {@linkplain Store#metrics one store} at one moment, as
+ * values and as {@linkplain #toString text for Prometheus}. The manual's page {@code reference/metrics.md} lists them.
+ */
+public final class HoldfastMetrics {
+    /** The content type with which to serve the {@linkplain #toString text}. */
+    public static final String CONTENT_TYPE = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+    private final List<Family> families;
+
+    /** The type of a family. */
+    public enum Type {
+        /** A value that rises and falls. */
+        GAUGE,
+        /** A value that never falls. The name of its samples ends in {@code _total}. */
+        COUNTER,
+        /** Times, in samples whose names end in {@code _bucket}, {@code _count} and {@code _sum}. */
+        HISTOGRAM
+    }
+
+    /**
+     * One metric with all its samples.
+     *
+     * @param name such as {@code holdfast_client_acquires}
+     * @param help what it measures
+     * @param type how its values change
+     * @param samples its values
+     */
+    public record Family(String name, String help, Type type, List<Sample> samples) {}
+
+    /**
+     * One value.
+     *
+     * @param name such as {@code holdfast_client_acquires_total}
+     * @param labels such as {@code outcome=busy}. A sample has at most one
+     * @param value a count, or a time in seconds
+     */
+    public record Sample(String name, Map<String, String> labels, double value) {}
+
+    HoldfastMetrics(List<Family> families) {
+        this.families = List.copyOf(families);
+    }
+
+    /**
+     * Reads the figures of the whole process. It waits at most a second for the agents, and otherwise uses their last
+     * answers. It starts no agent, sends nothing to a store, and does not fail, even on an interrupted thread.
+     *
+     * @return the sum of all stores, including closed ones, and of the work that has had no store
+     */
+    public static HoldfastMetrics ofProcess() {
+        return new Families(Tally.PROCESS, AgentWatch.OF_PROCESS).read();
+    }
+
+    /** {@return all metrics} */
+    public List<Family> families() {
+        return families;
+    }
+
+    /**
+     * Returns the value of a sample without a label.
+     *
+     * @param name such as {@code holdfast_client_lost_total}
+     * @return its value
+     * @throws NoSuchElementException if there is no such sample, as when the agent is too old to tell it
+     */
+    public double value(String name) {
+        return find(name, List.of());
+    }
+
+    /**
+     * Returns the value of a sample with a label.
+     *
+     * @param name such as {@code holdfast_client_acquires_total}
+     * @param label the value of its label, such as {@code busy}
+     * @return its value
+     * @throws NoSuchElementException if there is no such sample, as for a prefix that has no series of its own
+     */
+    public double value(String name, String label) {
+        return find(name, List.of(label));
+    }
+
+    private double find(String name, List<String> labels) {
+        for (Family family : families) {
+            for (Sample sample : family.samples) {
+                if (sample.name.equals(name) && labels.equals(List.copyOf(sample.labels.values()))) return sample.value;
+            }
+        }
+        throw new NoSuchElementException(
+                "there is no sample " + name + " with the labels " + labels + "; see families()");
+    }
+
+    /** {@return all metrics as OpenMetrics text, whose last line is {@code # EOF}} */
+    @Override
+    public String toString() {
+        StringJoiner lines = new StringJoiner("\n", "", "\n# EOF\n");
+        for (Family family : families) {
+            lines.add("# HELP " + family.name + " " + family.help);
+            lines.add("# TYPE " + family.name + " " + family.type.name().toLowerCase(Locale.ROOT));
+            if (family.name.endsWith("_seconds")) lines.add("# UNIT " + family.name + " seconds");
+            for (Sample sample : family.samples) lines.add(lineOf(sample));
+        }
+        return lines.toString();
+    }
+
+    private static String lineOf(Sample sample) {
+        StringJoiner labels = new StringJoiner(",", "{", "}").setEmptyValue("");
+        sample.labels.forEach((name, text) -> labels.add(name + "=" + quote(text)));
+        BigDecimal value = BigDecimal.valueOf(sample.value).stripTrailingZeros();
+        return sample.name + labels + " " + value.toPlainString();
+    }
+
+    private static String quote(String label) {
+        return '"' + label.replace("\\", "\\\\").replace("\"", "\\\"") + '"';
+    }
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
+
+import java.util.List;
+
+/** The names of locks as metrics and the log show them. */
+final class Names {
+    private static final int PREFIX_BYTES_MAX = 64;
+    private static final int NAMES_IN_LINE = 5;
+
+    private Names() {}
+
+    static String prefixOf(String name) {
+        boolean isLeading = true;
+        int bytes = 0;
+        int end = 0;
+        while (end < name.length() && !name.startsWith("#holdfast-", end)) {
+            int letter = name.codePointAt(end);
+            boolean isSeparator = letter == '/' || letter == ':';
+            bytes += sizeInUtf8(letter);
+            if (bytes > PREFIX_BYTES_MAX || (isSeparator && !isLeading)) break;
+            isLeading = isSeparator;
+            end += Character.charCount(letter);
+        }
+        return name.substring(0, end);
+    }
+
+    private static int sizeInUtf8(int letter) {
+        if (letter < 0x800) return letter < 0x80 ? 1 : 2;
+        return letter < 0x10000 ? 3 : 4;
+    }
+
+    /** Returns a printable text that no other name has. */
+    static String escape(String name) {
+        boolean isText = Utf8.canEncode(name) && name.chars().noneMatch(Character::isISOControl);
+        if (isText) return name.replace("\\", "\\x5c");
+        return name.codePoints().mapToObj(Names::inAscii).collect(joining());
+    }
+
+    private static String inAscii(int letter) {
+        if (letter >= ' ' && letter <= '~' && letter != '\\') return Character.toString(letter);
+        if (Character.getType(letter) == Character.SURROGATE) { // getBytes() would make a question mark of it
+            return "\\xed\\x%02x\\x%02x".formatted(0x80 | (letter >> 6 & 0x3f), 0x80 | (letter & 0x3f));
+        }
+        StringBuilder text = new StringBuilder();
+        for (byte each : Character.toString(letter).getBytes(UTF_8)) text.append("\\x%02x".formatted(each));
+        return text.toString();
+    }
+
+    /** Returns the first few names in quotes, for a line of the log. */
+    static String show(List<String> names) {
+        String first = names.stream()
+                .limit(NAMES_IN_LINE)
+                .map(name -> '"' + escape(name).replace("\"", "\\x22") + '"')
+                .collect(joining(", "));
+        return names.size() > NAMES_IN_LINE ? first + " and " + (names.size() - NAMES_IN_LINE) + " more" : first;
+    }
+}

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+
+/** The prefixes that have their own series. The process has one table, so that the sum of its stores is bounded. */
+final class PrefixTable {
+    private static final int FIRST_COMERS = 20;
+    private static final int LATE_COMERS = 20;
+    private static final String OTHER_LABEL = "(other)";
+
+    static final int OTHER = 0;
+    static final int SIZE = 1 + FIRST_COMERS + LATE_COMERS;
+
+    private static final Map<String, Integer> INDEXES = new ConcurrentHashMap<>();
+    private static final List<String> LABELS = new CopyOnWriteArrayList<>(List.of(OTHER_LABEL));
+    /** It rises only when both collections have the new prefix. */
+    private static volatile int used = 1;
+
+    private PrefixTable() {}
+
+    /** Returns the labels by their indexes. */
+    static List<String> labels() {
+        return List.copyOf(LABELS);
+    }
+
+    static String labelOf(String prefix) {
+        return prefix.equals(OTHER_LABEL) ? "\\x28other)" : Names.escape(prefix);
+    }
+
+    /** Returns a bit for the index of each name. A hot name may take one of the places for late comers. */
+    static long indexesOf(Collection<String> names, boolean areHot) {
+        long bits = 0;
+        for (String name : names) bits |= 1L << indexOf(Names.prefixOf(name), areHot ? SIZE : 1 + FIRST_COMERS);
+        return bits;
+    }
+
+    private static int indexOf(String prefix, int limit) {
+        if (used < limit && !INDEXES.containsKey(prefix) && admit(prefix, limit)) MetricsBridge.announceSeries();
+        return INDEXES.getOrDefault(prefix, OTHER);
+    }
+
+    private static synchronized boolean admit(String prefix, int limit) {
+        if (used >= limit || INDEXES.containsKey(prefix)) return false;
+        LABELS.add(labelOf(prefix));
+        INDEXES.put(prefix, used);
+        used++;
+        return true;
+    }
+}
