@@ -92,4 +92,4 @@ def test_each_tab_of_the_home_page_shows_the_first_lock_of_its_guide(built, visi
         label.click()
         guide = (built / f"tree/docs/guide/{language}.md").read_text("utf-8")
         code = re.search(r"(?s)## The first lock\n.*?```\w+\n(.*?)```", guide)[1]
-        assert visitor.tab.locator(".tabbed-block:visible code").text_content() == code
+        assert visitor.tab.locator(".tabbed-block:visible code").text_content() == code.expandtabs(4)
