@@ -32,7 +32,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
+import java.util.logging.Logger;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -62,6 +64,7 @@ import org.springframework.transaction.annotation.Transactional;
 @ExtendWith(OutputCaptureExtension.class)
 class StorelessTest {
     private static final DriverManagerDataSource DATABASE = Support.newTenant();
+    private static final Logger LOG = Logger.getLogger("holdfast");
     private static final String WALLET = "wallet:1";
 
     private final int before = balanceIn(DATABASE);
@@ -191,7 +194,9 @@ class StorelessTest {
     @Tag("slow")
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void aWaiterEndsASilentHolder(boolean joins, CapturedOutput output) {
+    void aWaiterEndsASilentHolder(boolean joins) {
+        List<String> lines = new CopyOnWriteArrayList<>();
+        LOG.setFilter(line -> lines.add(line.getMessage()));
         double takeOvers = Support.takeOvers();
         application(DATABASE, Cashier.class).withPropertyValues("holdfast.guards.take-over=1s").run(context -> {
             Cashier cashier = context.getBean(Cashier.class);
@@ -201,10 +206,11 @@ class StorelessTest {
                         return inBackground(() -> joins ? cashier.request(waiter) : waiter.call()).get();
                     }))
                     .hasStackTraceContaining("take-over");
-            await(() -> output.getAll().contains("while this program waited for \"wallet:1\""));
+            await(() -> lines.toString().contains("while this program waited for \"wallet:1\""));
             assertEquals(takeOvers + 1, Support.takeOvers());
             assertEquals(before + 1, balanceIn(DATABASE));
         });
+        LOG.setFilter(null);
     }
 
     @Test
