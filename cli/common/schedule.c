@@ -12,7 +12,6 @@
 #include "common/text.h"
 
 #define LINE_SIZE_MAX 4096
-#define JOB_LINES_MAX 1440 /* one for each minute of a day; the time for a check grows with the square */
 #define FIELDS_MIN 5
 #define FIELDS_MAX 7               /* with Quartz's year, for which the library has a message */
 #define WORDS_MAX (FIELDS_MAX + 7) /* one more than the longest line has */
@@ -194,9 +193,9 @@ static int parse_job(struct parser *parser, char *const words[], int count, cons
     return status;
 }
 
-/* The earlier lines of a job, and those among them that have the same times as a new one. */
+/* The first line of a job, and up to two of its earlier lines that have the same times as a new one. */
 struct siblings {
-    int           count, equal_count;
+    int           equal_count;
     hf_timetable *first, *equal;
 };
 
@@ -204,10 +203,10 @@ static struct siblings find_siblings(const struct schedule *schedule, const stru
 {
     struct siblings found = {0};
 
-    for (const struct schedule_entry *each = schedule->entries; each != entry; each++) {
+    for (const struct schedule_entry *each = schedule->entries; each != entry && found.equal_count < 2; each++) {
         if (strcmp(each->job, entry->job) != 0)
             continue;
-        if (found.count++ == 0)
+        if (found.first == NULL)
             found.first = each->timetable;
         if (strcmp(each->times, entry->times) == 0 && found.equal_count++ == 0)
             found.equal = each->timetable;
@@ -217,15 +216,10 @@ static struct siblings find_siblings(const struct schedule *schedule, const stru
 
 /* The check of each line reads all timetables of its job, so repeated lines share one. The first repetition keeps its
  * own, because the library judges a job with a single timetable by other rules. */
-static int join_siblings(struct parser *parser, struct schedule_entry *entry)
+static void join_siblings(struct parser *parser, struct schedule_entry *entry)
 {
     struct siblings siblings = find_siblings(parser->schedule, entry);
 
-    if (siblings.count == JOB_LINES_MAX)
-        return fail(parser,
-                    "this job has more than %d lines; remove repeated ones, and join the others with lists or "
-                    "ranges, as in " EXAMPLE,
-                    JOB_LINES_MAX);
     entry->borrows_timetable = siblings.equal_count > 1;
     if (entry->borrows_timetable) {
         hf_timetable_free(entry->timetable);
@@ -234,7 +228,6 @@ static int join_siblings(struct parser *parser, struct schedule_entry *entry)
         hf_timetable_set_strict(entry->timetable, parser->strict);
         hf_timetable_join(entry->timetable, siblings.first);
     }
-    return HF_OK;
 }
 
 static int add_entry(struct parser *parser, struct schedule_entry entry, const char *job, const char *times,
@@ -253,7 +246,8 @@ static int add_entry(struct parser *parser, struct schedule_entry entry, const c
     }
     entries[schedule->count] = entry;
     parser->unused_setting_line = 0;
-    return join_siblings(parser, &entries[schedule->count++]);
+    join_siblings(parser, &entries[schedule->count++]);
+    return HF_OK;
 }
 
 /* Whether a word is the time or the date of "Mon *-*-* 03:00". */

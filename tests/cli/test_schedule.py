@@ -55,9 +55,9 @@ def test_the_store_keeps_a_cron_expression(box):
 
 def test_repeated_lines_keep_their_own_terms(sandbox):
     assert sandbox.code("jobs", "--expect", "--every=day", "a") == 0
-    text = "@daily 1m a\n" * 200 + f"@daily 1m a since {time.strftime('%F', time.gmtime(time.time() + 3 * 86400))}\n"
+    text = "@daily 1m a\n" * 2000 + f"@daily 1m a since {time.strftime('%F', time.gmtime(time.time() + 3 * 86400))}\n"
     jobs = json.loads(check(sandbox, text, "--json").out)["jobs"]
-    assert [job["state"] for job in jobs] == ["missed"] * 200 + ["not due"]
+    assert [job["state"] for job in jobs] == ["missed"] * 2000 + ["not due"]
 
 
 def test_lost_output_can_be_accepted(box):
@@ -125,7 +125,6 @@ BAD_FILES = {
     "invisible": ("@daily 2h a\u200b", 1, "invisible"),
     "utf-16": (EXAMPLE.encode("utf-16"), 1, "UTF-16"),
     "long line": ("@daily 2h a\n" + "#" * 5000, 2, "longer than 4096"),
-    "one job": ("@daily 2h b\n" + "@daily 2h a\n" * 70000, 1442, "more than 1440 lines"),
     "large": ("@daily 2h abcde\n" + "# fifteen bytes\n" * 70000, 65536, "larger than 1 MiB"),
 }
 
