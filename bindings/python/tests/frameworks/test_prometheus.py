@@ -108,3 +108,17 @@ def test_a_child_does_not_repeat_the_counts_of_its_parent(folder, python):
                 print(prometheus_client.REGISTRY.get_sample_value("holdfast_client_" + series))
     """
     assert python(None, script).stdout.read().split() == ["2", "1"]
+
+
+def test_the_workers_of_a_process_pool_lose_no_count(folder, python):
+    script = """
+        import concurrent.futures, multiprocessing, holdfast.prometheus, prometheus_client
+        prometheus_client.REGISTRY.register(holdfast.prometheus.Collector())
+        def work(number):
+            with store.lock(f"order:{number}"):
+                pass
+        with concurrent.futures.ProcessPoolExecutor(2, multiprocessing.get_context("fork")) as pool:
+            list(pool.map(work, range(20)))
+        print(prometheus_client.REGISTRY.get_sample_value("holdfast_client_released_total"))
+    """
+    assert python(None, script).stdout.read().split() == ["20"]
