@@ -223,7 +223,7 @@ final class Conversation {
 
     /** Ends the conversation. Nobody waits for the agent's last figures, which the reader passes on if they come. */
     synchronized void close(Consumer<Reply> onStats) {
-        leases.values().forEach(Lease::muteLoss);
+        leases.values().forEach(Lease::reportClose);
         leases.values().forEach(lease -> lease.end(true));
         long id = hasStats() ? send(Map.of("op", "stats"), reply -> {}) : 0;
         end(Reply.CLOSED);

@@ -80,6 +80,12 @@ final class Lease {
         if (watch != null) watch.lose(isMuted, !needsRenewal && endsWithin(2 * margin));
     }
 
+    /** A grant that ends because the program closes its store is neither logged nor counted as lost. */
+    void reportClose() {
+        muteLoss();
+        if (watch != null) watch.tenure.giveUp();
+    }
+
     void reportRelease() {
         if (watch != null) watch.tenure.release();
     }

@@ -12,6 +12,7 @@ final class Tenure {
     private static final int ENDED = 2;
     private static final int LOST = 4;
     private static final int RELEASED = 8;
+    private static final int GIVEN_UP = 16;
 
     private final Tally tally;
     private final AtomicInteger events = new AtomicInteger();
@@ -28,7 +29,11 @@ final class Tenure {
     }
 
     void lose() {
-        note(ENDED | LOST);
+        if ((events.get() & GIVEN_UP) == 0) note(ENDED | LOST);
+    }
+
+    void giveUp() {
+        note(ENDED | GIVEN_UP);
     }
 
     /** It adds to a histogram, so it is not for the threads that ping. */

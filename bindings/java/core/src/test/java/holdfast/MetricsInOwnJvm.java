@@ -246,7 +246,7 @@ class MetricsInOwnJvm {
         store.forceUnlock("a:3");
         store.lock("a:4");
         store.close();
-        assertEquals(4, value("lost_total"));
+        assertEquals(3, value("lost_total"));
         assertEquals(0, value("held"));
         assertEquals(List.of(), log.with(""));
     }
