@@ -65,6 +65,7 @@ groups:
           action: >-
             Check the guarded data, because the work was interrupted or overlapped with the next holder. Then look for
             an outage of the store, a paused machine, a break, or a job that outlasted its lease or --max-hold.
+            If the program lets a lease run out on purpose, let it release the lock with a minimum hold time instead.
 
       - alert: HoldfastJobLate
         # Needs "holdfast metrics --schedule FILE". It has no "for", because each line of the file has its own limit.
@@ -129,8 +130,9 @@ groups:
     rules:
       - alert: HoldfastLockHot
         # Five callers wait on average, each for more than half a second. During an outage, all locks would look hot.
+        # One waiter in each instance is no queue, because that is how the standbys of a leader or a job look.
         expr: >-
-          sum by (job, prefix) (avg_over_time(holdfast_client_prefix_waiting{prefix!~"leader"}[1m])) >= 5
+          sum by (job, prefix) (avg_over_time(holdfast_client_prefix_waiting{prefix!~"leader"}[1m]) > 1) >= 5
           > 0.5 * sum by (job, prefix) (rate(holdfast_client_prefix_waits_total[1m]))
           unless on (job) sum by (job) (rate(holdfast_client_request_errors_total[1m]))
           > 0.1 * sum by (job) (rate(holdfast_client_acquires_total{outcome="acquired"}[1m]))

@@ -132,6 +132,12 @@ tests:
       - {series: 'holdfast_client_prefix_waits_total{job="burst", prefix="stock"}', values: 0+150x20}
       - {series: 'holdfast_client_prefix_waiting{job="standby", prefix="leader"}', values: 9x20}
       - {series: 'holdfast_client_prefix_waits_total{job="standby", prefix="leader"}', values: 1x20}
+      - {series: 'holdfast_client_prefix_waiting{job="standby", prefix="mailer", instance="a"}', values: 1x20}
+      - {series: 'holdfast_client_prefix_waiting{job="standby", prefix="mailer", instance="b"}', values: 1x20}
+      - {series: 'holdfast_client_prefix_waiting{job="standby", prefix="mailer", instance="c"}', values: 1x20}
+      - {series: 'holdfast_client_prefix_waiting{job="standby", prefix="mailer", instance="d"}', values: 1x20}
+      - {series: 'holdfast_client_prefix_waiting{job="standby", prefix="mailer", instance="e"}', values: 1x20}
+      - {series: 'holdfast_client_prefix_waits_total{job="standby", prefix="mailer"}', values: 1x20}
       - {series: 'holdfast_client_prefix_waiting{job="outage", prefix="stock"}', values: 40x20}
       - {series: 'holdfast_client_prefix_waits_total{job="outage", prefix="stock"}', values: 0+15x20}
       - {series: 'holdfast_client_request_errors_total{job="outage"}', values: 0+30x20}
