@@ -77,8 +77,8 @@ def test_example_serves_openmetrics(sandbox):
 
 
 def documented_metrics():
-    """Yields the name and type of each metric in the lists of the manual."""
-    page = (ROOT / "docs/reference/metrics.md").read_text()
+    """Yields the name and type of each metric in the lists of the manual, but not those of an agent, which C lacks."""
+    page, _ = (ROOT / "docs/reference/metrics.md").read_text().split("### The agent")
     for names, meaning in re.findall(r"(?m)^- ((?:`\w+`(?:, )?)+): (.*)", page):
         for name in re.findall(r"\w+", names):
             kind = "counter" if name.endswith("_total") else "histogram" if "histogram" in meaning else "gauge"

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
 """Prometheus scrapes the services of tests/clients/monitoring, with alert rules whose times are six times shorter.
 
-Each test has a Prometheus of its own, so no alert is left from the one before. HF_LANGUAGES=go starts only that service.
+Each test has a Prometheus of its own, so no alert is left from the one before.
+HF_LANGUAGES=go starts only that service.
 """
 import itertools
 import os
@@ -150,7 +151,8 @@ def test_a_healthy_run(shop, query):
     dashboard, rules = ((EXAMPLE / file).read_text() for file in ("dashboard.json", "alerts.yml"))
     used = set(re.findall(r"holdfast_client_\w+", dashboard + rules))
     for name in used:
-        assert {each["metric"]["job"] for each in query(name)} == set(WITH_AGENT if "agent" in name else LANGUAGES), name
+        jobs = {each["metric"]["job"] for each in query(name)}
+        assert jobs == set(WITH_AGENT if "agent" in name else LANGUAGES), name
     for service in shop.services:
         expect_own_counts(query, service)
 
