@@ -8,7 +8,7 @@ import holdfast
 store = holdfast.Store(input().split()[1])
 print("ok", flush=True)
 for line in sys.stdin:
-    _, name, _, times, *_ = line.split()
+    _command, name, _threads, times = line.split()[:4]
     for _ in range(int(times)):
         with store.lock(name):
             pass
