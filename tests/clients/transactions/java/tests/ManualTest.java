@@ -203,7 +203,9 @@ class ManualTest extends Bank {
     @Test
     void theManualHasNoOtherExamples() throws Exception {
         String manual = Files.readString(Path.of("../../../../docs/reference/transactions/java.md"));
-        String source = Files.readString(Path.of("tests/ManualTest.java")).replaceAll("\\s+", " ");
+        Path metrics = Path.of("../../../../bindings/java/core/src/test/java/holdfast/MetricsInOwnJvm.java");
+        String tests = Files.readString(Path.of("tests/ManualTest.java")) + Files.readString(metrics);
+        String source = tests.replaceAll("\\s+", " ");
         List<MatchResult> examples = Pattern.compile("(?s)```java\n(.*?)```").matcher(manual).results().toList();
         assertFalse(examples.isEmpty());
         for (MatchResult example : examples) {
