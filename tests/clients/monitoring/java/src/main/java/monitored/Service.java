@@ -2,7 +2,6 @@
 package monitored;
 
 import holdfast.HoldfastException;
-import java.lang.System.Logger.Level;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
@@ -43,7 +42,6 @@ public class Service {
         if (error instanceof HoldfastException.Busy) return "busy";
         if (error instanceof HoldfastException.Lost) return "lost";
         if (error instanceof HoldfastException.Stale) return "stale";
-        System.getLogger("service").log(Level.INFO, "a request has failed: " + error);
         return "failed";
     }
 }
