@@ -26,6 +26,7 @@ def interruptions(action, stride=1):
             if steps_left == 0:
                 raise KeyboardInterrupt
 
+    gc.collect()  # Python would ignore an exception in the finalizer of an earlier test's store
     for step in itertools.count(1, stride):
         steps_left = step
         sys.setprofile(profile)
