@@ -95,8 +95,8 @@ async def test_an_ended_async_holder_mentions_take_over(bank, way, local, name, 
 
 
 @contextmanager
-def behind_a_transaction_lock(usual, name, silence_s=1):
-    """Like behind_a_silent_holder(), without a store."""
+def behind_a_transaction_lock(usual, name, silence_s=1, waiters=1):
+    """Like behind_a_silent_holder(), without a store. A waiter that is held up may report the same end again."""
     with scratch(usual) as bank, bank.rival() as silent:
         bank.outside(f"{'CALL' if bank.dialect == 'mysql' else 'SELECT'} holdfast_take_over({silence_s})")
         holdfast.lock_in(silent.db, name)
@@ -105,7 +105,7 @@ def behind_a_transaction_lock(usual, name, silence_s=1):
         silent.run("UPDATE account SET balance = 100000")
         before = figure(holdfast, "take_overs_total")
         yield bank
-        until(lambda: figure(holdfast, "take_overs_total") == before + 1)
+        until(lambda: before < figure(holdfast, "take_overs_total") <= before + waiters)
         with pytest.raises(silent.db.OperationalError):
             silent.db.commit()
 
@@ -164,7 +164,7 @@ def test_a_crowd_ends_only_the_silent_holder(bank, name):
                     own.run(f"UPDATE account SET balance = {balance + 1}")
 
     callers, rounds = variants((8, 1), (48, 3))[-1]
-    with behind_a_transaction_lock(bank, name, silence_s=3) as later, ThreadPoolExecutor(callers) as pool:
+    with behind_a_transaction_lock(bank, name, 3, callers) as later, ThreadPoolExecutor(callers) as pool:
         for call in [pool.submit(deposit) for _ in range(callers)]:
             call.result()
     assert later.balance == callers * rounds

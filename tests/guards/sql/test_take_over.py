@@ -3,6 +3,7 @@
 
 import os
 import secrets
+import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -94,6 +95,24 @@ def test_a_silent_holder_is_ended(old, new, level):
     hold(old, stamp(9_999_999_999))
     assert "take-over has ended" in enter(new, stamp(10_000_000_000), level=level)
     check_ended(old, new)
+
+
+@only("postgresql")
+def test_one_of_several_waiters_reports_the_end(url, old):
+    hold(old, stamp(1))
+    [(pid,)] = old("SELECT pg_backend_pid()")
+    waiters = [Session(url), Session(url)]
+    time.sleep(PAST_SILENCE_MS / 1000)
+    os.kill(pid, signal.SIGSTOP)  # so that both still find it
+    try:
+        for waiter in waiters:
+            waiter.begin("")
+            assert waiter(f"SELECT obstacle FROM holdfast_end_if_silent({pid}, 1, NULL)") == [(None,)]
+    finally:
+        os.kill(pid, signal.SIGCONT)
+    assert ["has ended" in " ".join(waiter.connection.notices) for waiter in waiters] == [True, False]
+    for waiter in waiters:
+        waiter.rollback()
 
 
 def test_a_caller_that_does_not_wait_takes_over_too(old, new):

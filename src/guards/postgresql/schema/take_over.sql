@@ -67,10 +67,13 @@ BEGIN
         obstacle := format('has not yet been silent for %s s', seconds);
         due := greatest(other.state_change, worked_at) + seconds * interval '1 s';
     ELSIF pg_terminate_backend(blocker) THEN
-        RAISE WARNING 'holdfast: take-over has ended process % (% at %), an earlier holder that was silent for % s',
-            blocker, other.usename, coalesce(host(other.client_addr), 'a local socket'),
-            floor(date_part('epoch', clock_timestamp() - other.state_change))
-            USING HINT = 'If that holder still had its lock, two lock stores or prefixes use the same name in this schema.';
+        -- All waiters of a transaction lock come here at once, and one of them reports it.
+        IF pg_try_advisory_xact_lock(hashtext('holdfast_take_over'), blocker) THEN
+            RAISE WARNING 'holdfast: take-over has ended process % (% at %), an earlier holder that was silent for % s',
+                blocker, other.usename, coalesce(host(other.client_addr), 'a local socket'),
+                floor(date_part('epoch', clock_timestamp() - other.state_change))
+                USING HINT = 'If that holder still had its lock, two lock stores or prefixes use the same name in this schema.';
+        END IF;
     END IF;
     PERFORM set_config('role', own_role, true) WHERE current_setting('role') <> own_role;
 EXCEPTION WHEN insufficient_privilege THEN
