@@ -19,7 +19,7 @@ type limitedLog struct {
 	leftOut int
 }
 
-var lossLog, standbyLog, takeOverLog, failedTakeOverLog, endedLog, agentDeathLog, agentReturnLog limitedLog
+var lossLog, standbyLog, failedTakeOverLog, endedLog, agentDeathLog, agentReturnLog limitedLog
 
 func (l *limitedLog) warn(ctx context.Context, message string, args ...any) {
 	if args, ok := l.admit(time.Now(), args); ok {

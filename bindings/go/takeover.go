@@ -6,6 +6,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"log/slog"
 	"strings"
 )
 
@@ -13,7 +14,7 @@ import (
 func (m *meter) reportTakeOver(ctx context.Context, names []string, text string) {
 	if at := strings.Index(text, "take-over has ended"); at >= 0 {
 		m.count(takeOvers)
-		takeOverLog.warn(ctx, "holdfast: "+text[at:], namesAttr(names))
+		slog.WarnContext(ctx, "holdfast: "+text[at:], namesAttr(names))
 	}
 }
 

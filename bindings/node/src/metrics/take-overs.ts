@@ -3,7 +3,7 @@
 import type { EventEmitter } from 'node:events';
 import { messageOf } from '../sql/refusals';
 import { hasMethod, type Session } from '../sql/session';
-import { listNames, warnSparingly } from '../warning';
+import { listNames } from '../warning';
 import type { Meter } from './meter';
 
 /** A call that waits in the database. Its names are its locks, or else its key. */
@@ -20,7 +20,7 @@ export function noteTakeOver({ meter, names }: Waiter, message: string): void {
   const report = /take-over has ended (process|connection) \d[^;\n]*/.exec(message);
   if (!report) return;
   meter.add('takeOvers');
-  warnSparingly('take-over', `${report[0]}; this program was waiting for ${listNames(names)}`);
+  process.emitWarning(`${report[0]}; this program was waiting for ${listNames(names)}`, 'HoldfastWarning');
 }
 
 /** Listens for PostgreSQL's warning until the returned function is called. Only a connection of pg emits it. */

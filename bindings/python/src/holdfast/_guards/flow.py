@@ -10,6 +10,7 @@ from typing import Any, NoReturn, Protocol
 from weakref import WeakValueDictionary, ref
 
 from .._caller import Caller
+from .._claims import log
 from .._errors import Busy, BusyDeadlock, Error, SerializationFailure, TransactionError
 from .._grants import Grant
 from .._metrics.meter import Meter
@@ -346,7 +347,7 @@ class Flow:
         if report := take_over.report_in(text):
             self.meter.count("take_overs")
             name = self.holder[0].name if self.holder else self._name
-            self.meter.log.warning("%s, in the wait for %r", report, name)
+            log.warning("%s, in the wait for %r", report, name)
 
     def note_take_over(self, error: BaseException) -> None:
         """Let an error of the block or of its commit say if take-over can be its cause."""

@@ -14,7 +14,6 @@ final class EventLog {
     private static final Duration MINUTE = Duration.ofMinutes(1);
 
     static final EventLog LOSSES = new EventLog(Level.WARNING, MINUTE);
-    static final EventLog TAKE_OVERS = new EventLog(Level.WARNING, MINUTE);
     static final EventLog FAILED_TAKE_OVERS = new EventLog(Level.WARNING, MINUTE);
     static final EventLog DEATHS = new EventLog(Level.WARNING, MINUTE);
     static final EventLog RETURNS = new EventLog(Level.INFO, MINUTE);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import java.lang.System.Logger.Level;
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
@@ -54,7 +55,8 @@ record TakeOver(Tally tally, List<String> names) {
         Matcher report = REPORT.matcher(String.valueOf(text));
         if (!report.find()) return;
         tally.count(Figure.TAKE_OVERS);
-        EventLog.TAKE_OVERS.write(report.group() + ", while this program waited for " + Names.show(names));
+        String line = report.group() + ", while this program waited for " + Names.show(names);
+        System.getLogger("holdfast").log(Level.WARNING, line);
     }
 
     /** Tells whether a guard that joins a transaction has waited in vain while take-over is on. */
