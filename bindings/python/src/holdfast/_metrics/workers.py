@@ -12,7 +12,7 @@ import atexit
 import fcntl
 import functools
 import json
-import multiprocessing
+import multiprocessing.util
 import os
 import threading
 from contextlib import suppress
@@ -38,10 +38,10 @@ class _Worker:
 
     def start(self) -> None:
         atexit.register(self.publish)
+        if multiprocessing.parent_process():  # such a worker may skip atexit; this runs after its stores are closed
+            multiprocessing.util.Finalize(None, self.publish, exitpriority=-1001)
         with suppress(RuntimeError):  # without a thread, a scrape and the exit still publish
             threading.Thread(target=self._run, name="holdfast-metrics", daemon=True).start()
-            if multiprocessing.parent_process() and not _green.library():
-                threading.Thread(target=self._publish_last, name="holdfast-last-metrics", daemon=False).start()
 
     def publish(self) -> None:
         if self._pid != os.getpid():
@@ -67,11 +67,6 @@ class _Worker:
                 _green.sleep_as_daemon(_PAUSE_S)
             else:
                 threading.Event().wait(_PAUSE_S)
-
-    def _publish_last(self) -> None:
-        """A child of multiprocessing may skip the handlers of atexit, but it waits for its threads."""
-        threading.main_thread().join()
-        self.publish()
 
     def _file_of(self, slot: int) -> Path:
         return self._folder / f"holdfast-{slot}.json"
