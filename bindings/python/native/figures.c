@@ -77,3 +77,19 @@ PyObject *client_figures(Client *self, PyObject *Py_UNUSED(unused))
     }
     return figures;
 }
+
+PyObject *figures_keep_last(PyObject *Py_UNUSED(module), PyObject *args)
+{
+    PyObject *meter, *reference, *client;
+
+    if (!PyArg_ParseTuple(args, "OO", &meter, &reference) || (client = PyObject_GetAttrString(meter, "client")) == NULL)
+        return NULL;
+    if (client == Py_None)
+        return client;
+    PyObject *figures = PyObject_CallMethod(client, "figures", NULL);
+    if (figures != NULL && (PyObject_SetAttrString(meter, "last_figures", figures) != 0 ||
+                            PyObject_SetAttrString(meter, "client", Py_None) != 0))
+        Py_CLEAR(figures);
+    Py_DECREF(client);
+    return figures;
+}

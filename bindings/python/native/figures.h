@@ -6,5 +6,6 @@
 #include "client.h"
 
 PyObject *client_figures(Client *self, PyObject *unused);
+PyObject *figures_keep_last(PyObject *module, PyObject *args);
 
 #endif

@@ -4,6 +4,7 @@
 #include "claim.h"
 #include "client.h"
 #include "connection.h"
+#include "figures.h"
 #include "guarded.h"
 #include "guards.h"
 #include "loss.h"
@@ -28,6 +29,7 @@ static PyObject *read_steady_ns(PyObject *Py_UNUSED(module), PyObject *Py_UNUSED
 }
 
 static PyMethodDef functions[] = {
+    {"keep_last_figures", figures_keep_last, METH_VARARGS},
     {"signal_loss", loss_signal, METH_NOARGS},
     {"wait_for_loss", loss_wait, METH_VARARGS},
     {"guard_schema", guards_schema, METH_VARARGS},

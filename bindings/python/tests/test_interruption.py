@@ -26,7 +26,6 @@ def interruptions(action, stride=1):
             if steps_left == 0:
                 raise KeyboardInterrupt
 
-    gc.collect()  # Python would ignore an exception in the finalizer of an earlier test's store
     for step in itertools.count(1, stride):
         steps_left = step
         sys.setprofile(profile)
@@ -117,3 +116,13 @@ def test_a_release_with_wrong_arguments_releases_nothing(memory, name):
         with pytest.raises(TypeError):
             lock.release(2)
         assert lock.owned()
+
+
+def test_the_collection_of_a_store_runs_no_code_that_could_swallow_an_interrupt():
+    gc.collect()
+    files, store = [], holdfast.Store("memory:")
+    meter = store._connection.meter()
+    sys.setprofile(lambda frame, *_: files.append(frame.f_code.co_filename))
+    del store
+    sys.setprofile(None)
+    assert set(files) == {__file__} and meter.client is None

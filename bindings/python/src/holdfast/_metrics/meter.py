@@ -19,6 +19,7 @@ class Meter:
     def __init__(self) -> None:
         self.pid = os.getpid()
         self.client: Client | None = None
+        self.last_figures: dict[tuple[str, str], int] = {}  # of a client that was collected while it was open
         self.log = ThrottledLog()
         self._mutex = threading.RLock()  # a signal handler or a finalizer may count too
         self._tally = Tally()
@@ -68,12 +69,14 @@ class Meter:
     def drop_client(self) -> None:
         """Call this before the client is closed, which releases its grants and ends its waits."""
         with self._mutex:
-            gauges, self.client = self._follow_client(), None
+            gauges = self._follow_client()
+            self.client, self.last_figures = None, {}
             self._tally.counters["released", ""] += gauges["held", ""]
             self._tally.counters["acquires", "failed"] += gauges["waiting", ""]
 
     def _follow_client(self) -> Figures:
-        return self._tally.follow(Figures(self.client.figures() if self.client else {}), self._seen)
+        client = self.client
+        return self._tally.follow(Figures(client.figures() if client else self.last_figures), self._seen)
 
     def _own_gauges(self) -> Figures:
         gauges = Figures({("waiting", ""): len(self._openers)})

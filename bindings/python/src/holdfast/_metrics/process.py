@@ -7,7 +7,9 @@ import os
 import threading
 import weakref
 from collections.abc import Callable
+from functools import partial
 
+from .._native import keep_last_figures
 from .families import Metrics, metrics_of
 from .meter import Meter
 from .tally import Figures, Tally, total_of
@@ -21,19 +23,16 @@ class Process:
         self.without_store = Meter()
         self._mutex = threading.RLock()
         self._tally = Tally()
-        self._meters: weakref.WeakKeyDictionary[object, Meter] = weakref.WeakKeyDictionary()
+        self._meters: dict[weakref.ref[object], tuple[Meter, weakref.ref[object]]] = {}  # by store
         self._seen = {self.without_store: Figures()}
-        self._orphans: list[Meter] = []  # their stores are collected, and their last figures not yet added
+        self._orphans: list[weakref.ref[object]] = []  # the collected stores whose last figures are not yet added
 
     def meter_of(self, store: object) -> Meter:
         with self._mutex:
             self._add_orphans()
-            if store not in self._meters:
-                meter = Meter()
-                self._seen[meter] = Figures()
-                weakref.finalize(store, self._on_collection, meter).atexit = False
-                self._meters[store] = meter
-            return self._meters[store]
+            if weakref.ref(store) not in self._meters:
+                self._add_meter(store)
+            return self._meters[weakref.ref(store)][0]
 
     def read(self) -> Figures:
         with self._mutex:
@@ -41,15 +40,17 @@ class Process:
             gauges = [self._tally.follow(meter.read(), seen) for meter, seen in self._seen.copy().items()]
             return total_of([*gauges, self._tally.counters])
 
-    def _on_collection(self, meter: Meter) -> None:
-        """The garbage collector may call this under another meter's mutex, so it must not take the process's."""
-        if meter.pid == os.getpid():
-            meter.drop_client()
-            self._orphans.append(meter)
+    def _add_meter(self, store: object) -> None:
+        """Both callbacks are native. In one that is written in Python, a signal handler's exception would be lost."""
+        meter = Meter()
+        self._seen[meter] = Figures()
+        finalizer = weakref.ref(store, partial(keep_last_figures, meter))
+        self._meters[weakref.ref(store, self._orphans.append)] = meter, finalizer
 
     def _add_orphans(self) -> None:
         while self._orphans:
-            meter = self._orphans.pop()
+            meter, _ = self._meters.pop(self._orphans.pop())
+            meter.drop_client()
             self._tally.follow(meter.read(), self._seen.pop(meter))
 
 
