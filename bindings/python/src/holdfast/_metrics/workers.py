@@ -101,7 +101,7 @@ class _Worker:
 
 def _save(file: Path, figures: Figures) -> None:
     draft = file.with_suffix(".new")
-    draft.write_text(json.dumps(list(figures.items())), "ascii")
+    draft.write_bytes(json.dumps(list(figures.items())).encode())  # a fork could interrupt the import of a codec
     draft.replace(file)
 
 
