@@ -5,8 +5,6 @@
 'use strict';
 const readline = require('readline');
 const { performance } = require('perf_hooks');
-const Redis = require('ioredis');
-const Redlock = require('redlock');
 
 const LEASE_MS = 30000;
 let redlock;
@@ -20,6 +18,8 @@ async function open(url) {
         redlock = await (await import(process.argv[2])).connect(url);
         return 'ok -';
     }
+    const Redis = require('ioredis');
+    const Redlock = require('redlock');
     const client = new Redis(url);
     await client.ping();
     redlock = new Redlock([client], { retryCount: -1 });
