@@ -64,6 +64,7 @@ function isChosen(name: string, names: string[]): boolean {
 }
 
 let connecting: Promise<unknown> = Promise.resolve();
+export const allConnected = (): Promise<unknown> => connecting;
 
 /** Loading a library blocks the event loop. On a busy machine, another's attempt to connect could time out. */
 function connectInTurn(name: string, target: Target): Promise<Library> {
