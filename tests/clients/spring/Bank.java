@@ -24,7 +24,7 @@ import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.servlet.config.annotation.InterceptorRegistry;
 import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
 
-/** Deposits of 1. Only guarded() and once() are right: the others are traps and controls. Do not copy them. */
+/** Deposits of 1. Copy only guarded() and once(): the others are traps and controls. */
 @RestController
 @RequestMapping("/bank/{id}")
 class Bank {
@@ -57,6 +57,19 @@ class Bank {
     @PostMapping("/once")
     String once(@PathVariable String id, @RequestParam boolean fail) throws IOException {
         return guards.once(id, Duration.ofDays(1), () -> depositUnless(fail, id));
+    }
+
+    @PostMapping("/echo-once")
+    String echoOnce(@PathVariable String id, @RequestParam String reply) {
+        return guards.once(id, Duration.ofDays(1), () -> reply);
+    }
+
+    @PostMapping("/commit-inside")
+    String commitInside(@PathVariable String id) {
+        return guards.once(id, Duration.ofDays(1), () -> {
+            sql.sql("COMMIT").update();
+            throw new IllegalStateException("the second half of the work has failed");
+        });
     }
 
     /** The control differs from guarded() only in the guard. */

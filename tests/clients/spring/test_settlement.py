@@ -65,7 +65,6 @@ def test_each_kind_waits_for_the_other(jvms, new_c_worker, extra_order):
 def test_both_kinds_count_one_fence_and_guard_one_row(db, jvms, redis_url, new_c_worker, extra_order):
     name, fences = sha256(b"settle:extra").hexdigest()[:32], []
     for worker in [new_c_worker(), jvms[0]] * 5:
-        db.rows("DELETE FROM holdfast_done WHERE name = 'settle:extra'")  # a duplicate rolls its guard back
         deliver(extra_order, [worker])
         fences.append(int(db.value("SELECT stamp FROM holdfast_guards WHERE name = %s", name).split("-")[2]))
         assert fences[-1] == int(redis.Redis.from_url(redis_url).get("redisson_lock_token:{settle:extra}"))

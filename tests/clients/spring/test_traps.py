@@ -2,6 +2,7 @@
 """Each trap does its harm, and the example's classes prevent it. Bank.java has the code."""
 
 from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import quote
 
 import pytest
 import redis
@@ -54,6 +55,19 @@ def test_retries_after_a_checked_exception(db, jvms, way, done, reply):
             assert reply in jvm.post(f"/bank/{account}/{way}?fail=false").text
     show(f"{way}: {JOBS - db.balance(accounts)} of {JOBS} failed jobs never done")
     assert db.balance(accounts) == done
+
+
+def test_a_commit_inside_the_work_leaves_no_mark(db, jvms):
+    [account] = db.new_accounts(1)
+    assert "LK011" in jvms[0].post(f"/bank/{account}/commit-inside").text
+    assert jvms[0].post(f"/bank/{account}/once?fail=false") == (200, "balance 1")
+
+
+@pytest.mark.parametrize("reply", ["", "payé", "\x1eholdfast:bytes\n!"])
+def test_a_repeat_gets_the_first_reply(db, jvms, reply):
+    [account] = db.new_accounts(1)
+    for offered in reply, "another":
+        assert jvms[0].post(f"/bank/{account}/echo-once?reply={quote(offered)}") == (200, reply)
 
 
 @pytest.mark.parametrize(("way", "expected"), [("plain-counter", JOBS), ("guarded", 0)])

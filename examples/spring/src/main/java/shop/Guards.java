@@ -5,6 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import jakarta.persistence.EntityManager;
 import java.time.Duration;
+import java.util.HexFormat;
+import java.util.UUID;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.jdbc.UncategorizedSQLException;
@@ -20,6 +22,10 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 public class Guards {
     private static final Logger LOG = LoggerFactory.getLogger(Guards.class);
     private static final int TRIES = 3;
+    private static final Duration KEY_WAIT = Duration.ofSeconds(30);
+    private static final HexFormat HEX = HexFormat.of();
+    private static final String TAG = "\u001eholdfast:";
+    private static final String BYTES_TAG = TAG + "bytes\n";
 
     public interface Work<T, E extends Exception> {
         T run() throws E;
@@ -32,10 +38,6 @@ public class Guards {
         Stale(UncategorizedSQLException refusal) {
             super(refusal.getSQLException().getMessage(), refusal);
         }
-    }
-
-    private static class Done extends RuntimeException {
-        private static final long serialVersionUID = 1;
     }
 
     private final Locks locks;
@@ -74,17 +76,33 @@ public class Guards {
 
     /** The same, but a mark commits with the work. While it is kept, a repeat returns the first result. */
     public <E extends Exception> String once(String name, Duration keep, Work<String, E> work) throws E {
-        try {
-            return transaction(name, () -> {
-                call("SELECT holdfast_once(?, '', ?)", name, keep.toMillis());
-                String result = work.run();
-                call("SELECT holdfast_complete(?, ?)", name, result.getBytes(UTF_8));
-                return result;
-            });
-        } catch (Done done) {
-            String query = "SELECT convert_from(result, 'UTF8') FROM holdfast_done WHERE name = ?";
-            return commitOrRollBack(() -> sql.sql(query).param(name).query(String.class).single());
-        }
+        String key = HEX.formatHex(name.getBytes(UTF_8));
+        return transaction(name, () -> {
+            String nonce = UUID.randomUUID().toString().replace("-", "");
+            String state = sql.sql("SELECT holdfast_open(?, '-', ?, '-', ?, ?)")
+                .params(nonce, key, keep.toMillis(), KEY_WAIT.toMillis()).query(String.class).single()
+                .replace("hf1:" + nonce + ":", "");
+            if (state.startsWith("done:")) {
+                return decode(state.substring("done:".length()));
+            }
+            if (!state.equals("run")) {
+                throw new IllegalStateException("holdfast_open has answered \"" + state + "\" for the key " + name);
+            }
+            String result = work.run();
+            call("SELECT holdfast_close(?, ?, ?)", nonce, key, encode(result));
+            return result;
+        });
+    }
+
+    /** Holdfast's form of a result: one that is empty, or that looks like a tag, has a tag before it. */
+    private static String encode(String result) {
+        String stored = result.isEmpty() || result.startsWith(TAG) ? BYTES_TAG + result : result;
+        return HEX.formatHex(stored.getBytes(UTF_8));
+    }
+
+    private static String decode(String hex) {
+        String stored = new String(HEX.parseHex(hex), UTF_8);
+        return stored.startsWith(BYTES_TAG) ? stored.substring(BYTES_TAG.length()) : stored;
     }
 
     /** Unlike @Transactional, this also rolls back after a checked exception. */
@@ -107,7 +125,6 @@ public class Guards {
         } catch (UncategorizedSQLException error) {
             throw switch (String.valueOf(error.getSQLException().getSQLState())) {
                 case "LK001", "LK002" -> new Stale(error); // after LK002 too, the next grant has a higher fence
-                case "LK006" -> new Done();
                 default -> error;
             };
         }
