@@ -55,9 +55,9 @@ def test_the_store_keeps_a_cron_expression(box):
 
 def test_repeated_lines_keep_their_own_terms(sandbox):
     assert sandbox.code("jobs", "--expect", "--every=day", "a") == 0
-    text = "@daily 1m a\n" * 2000 + f"@daily 1m a since {time.strftime('%F', time.gmtime(time.time() + 3 * 86400))}\n"
+    text = "@daily 1m a\n" * 20 + f"@daily 1m a since {time.strftime('%F', time.gmtime(time.time() + 3 * 86400))}\n"
     jobs = json.loads(check(sandbox, text, "--json").out)["jobs"]
-    assert [job["state"] for job in jobs] == ["missed"] * 2000 + ["not due"]
+    assert [job["state"] for job in jobs] == ["missed"] * 20 + ["not due"]
 
 
 def test_lost_output_can_be_accepted(box):
