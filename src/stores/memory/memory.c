@@ -65,12 +65,12 @@ static void post_all(lock_table *table)
     free(outbox);
 }
 
-static void memory_list(memory_store *store, hf_request *request, int64_t now_us)
+static void memory_list(memory_store *store, hf_request *request)
 {
     hf__listing listing = {.items = NULL};
 
     pthread_mutex_lock(&store->table->mutex);
-    hf__lock_table_list(store->table, request, &listing, now_us);
+    hf__lock_table_list(store->table, request, &listing, hf__now_us());
     pthread_mutex_unlock(&store->table->mutex);
     request->status = hf__listing_deliver(&listing, request, HF_OK);
 }
@@ -82,11 +82,12 @@ static void memory_check(const hf_request *request)
     hf__report(&findings, HF_NOTABLE, "reach", "a memory: store is visible to the threads of this process only");
 }
 
-static void apply_request(memory_store *store, hf_request *request, int64_t now_us)
+static void apply_request(memory_store *store, hf_request *request)
 {
     lock_table *table = store->table;
 
     pthread_mutex_lock(&table->mutex);
+    int64_t now_us = hf__now_us(); /* under the mutex, so that time never runs backwards for the table */
     hf__mark_table_expire(&table->marks, now_us);
     if (request->verb == HF_VERB_ATTEMPT)
         hf__lock_table_attempt(table, store, request, now_us);
@@ -106,15 +107,14 @@ static void apply_request(memory_store *store, hf_request *request, int64_t now_
 static void memory_begin(hf_store *base, hf_request *request)
 {
     memory_store *store = (memory_store *)base;
-    int64_t       now_us = hf__now_us();
 
     request->status = HF_OK;
     if (request->verb == HF_VERB_LIST || request->verb == HF_VERB_LIST_MARKS)
-        memory_list(store, request, now_us);
+        memory_list(store, request);
     else if (request->verb == HF_VERB_CHECK)
         memory_check(request);
     else
-        apply_request(store, request, now_us);
+        apply_request(store, request);
     request->done(request);
 }
 
