@@ -14,7 +14,7 @@ import async_databases
 import holdfast
 from async_databases import DEPOSIT, begun, opened, run, through
 from databases import Bank, connect, only, scratch
-from support import PATIENCE, figure, in_loop, until, variants
+from support import PATIENCE, figure, in_loop, until, until_async, variants
 
 ENDED = "it may have ended this transaction"
 
@@ -123,11 +123,12 @@ def test_a_waiter_ends_a_silent_holder_long_before_its_timeout(bank, name, caplo
 
 @through(*variants("aiomysql-session", "asyncmy-plain", "aiomysql-plain", "asyncpg-plain"))
 @in_loop
-async def test_an_async_waiter_does_the_same(bank, way, name):
+async def test_an_async_waiter_does_the_same(bank, way, name, caplog):
     second = partial(async_databases.connect, way.split("-")[0], bank.url) if "plain" in way else None
     with behind_a_transaction_lock(bank, name) as later:
         async with opened(later, way) as db, begun(db), holdfast.lock_in_async(db, name, within=3600, connect=second):
             await run(db, DEPOSIT)
+        await until_async(lambda: "take-over has ended" in caplog.text)  # the task that reports it needs this loop
     assert later.balance == 1
 
 

@@ -122,6 +122,7 @@ for (const target of targets) {
       takeOver((work) => store.transaction('of the store', pool, work, { lease: 500 })),
       takeOver((work) => store.transaction(newName(), pool, (tx) => lockIn(tx, 'of the database', work))),
     ]);
+    await until(() => warnings.length >= 2); // on MySQL, another connection gets the report
     assert.equal(await count(), before + 2);
     const names = warnings.map((line) => /^take-over has ended .*\["(.*)"]/.exec(line)?.[1] ?? line);
     assert.deepEqual(names.sort(), ['of the database', 'of the store']);
