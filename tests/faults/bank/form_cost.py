@@ -30,6 +30,7 @@ JOIN = {
 }
 COLUMNS = ["by hand µs", "transaction()", "join's SQL", "with checks", "join", "trips"]
 COUNTED_ROUNDS = 15
+PERMISSION_TRIPS = 3  # on MySQL, join() also gives and takes back the permission for protected tables
 
 Meter = Callable[[], float]
 
@@ -107,6 +108,8 @@ def row(kind: str, layer: str, lock: holdfast.Lock, url: str, rounds: int) -> st
         with Relay(url, trips.request, trips.reply) as relay:
             counted = measure(kind, layer, lock, relay.url, COUNTED_ROUNDS, lambda: trips.count)
         by_hand, with_close, *joins = counted
+        if joins and kind == "mysql":
+            joins[-1] -= PERMISSION_TRIPS
         assert max([with_close - 1, *joins]) <= by_hand, f"{kind}, {layer}: too many round trips: {counted}"
     ratios = "".join(f"{other / hand:14.2f}" for other in others)
     return f"{kind:12}{layer:>14}{1e6 * hand:14.0f}{ratios:56}{'/'.join(map(str, counted)):>14}"
