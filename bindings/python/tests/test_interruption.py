@@ -6,20 +6,24 @@ import inspect
 import itertools
 import sqlite3
 import sys
+import threading
 from contextlib import closing
 
 import pytest
 
 import holdfast
+from support import PATIENCE
 
 
 def interruptions(action, stride=1):
     """Interrupt the action at its first step, then at its second, and so on. Yield while the exception is alive."""
 
-    def profile(frame, event, _):
+    def profile(frame, event, function):
         nonlocal steps_left
         if event == "return" and frame.f_globals["__name__"] == "holdfast._guarded":
             return  # no handler runs there; see _guard_in_python()
+        if event == "c_call" and function.__qualname__ == "RLock.__exit__":
+            return  # nor between a block and the release of its mutex, which would stay locked for all later tests
         # Python ignores an exception in a generator that is being collected.
         if frame.f_globals["__name__"].startswith("holdfast.") and not frame.f_code.co_flags & inspect.CO_GENERATOR:
             steps_left -= 1
@@ -93,6 +97,19 @@ def test_an_interrupted_transaction_holds_nothing(memory, name):
         transaction = memory.lock(name).transaction(db)
         for step in interruptions(lambda: enter_and_leave(transaction)):
             assert not memory.holder(name) and not db.in_transaction, step
+
+
+@pytest.mark.usefixtures("late_collection")
+@pytest.mark.filterwarnings("ignore")
+def test_other_threads_can_read_the_metrics_after_an_interruption(name):
+    with closing(sqlite3.connect(":memory:")) as db:
+        holdfast.install_guards(db)
+        for step in interruptions(lambda: holdfast.lock_in(db, name)):
+            db.rollback()
+            reader = threading.Thread(target=holdfast.metrics, daemon=True)
+            reader.start()
+            reader.join(PATIENCE)
+            assert not reader.is_alive(), step
 
 
 def test_an_interrupted_inner_block_leaves_only_its_level(memory, name):
