@@ -611,40 +611,61 @@ static void create_folders(hf_lock *lock)
     must_release(lock);
 }
 
-/* The session survives. A caller that still waits recovers the permit. Otherwise the client removes it. */
-static void a_kazoo_permit_is_recovered_or_removed_after_a_lost_reply(void **state)
+/* Starts an acquire, and returns once the proxy holds the reply that names its new permit. Later replies wait behind
+ * it. If they arrived, the client would notice the gap and reconnect before the test resets the connection. */
+static void hold_reply_of_permit(acquirer *a, hf_lock *lock, const char *name, int64_t wait_ms)
+{
+    int rule;
+
+    create_folders(lock);
+    rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD, .match = permit_of(name)});
+    acquirer_start(a, lock, wait_ms, -1);
+    assert_true(proxy_await(server_proxy, rule, 1, 10000));
+}
+
+static void lose_held_replies(void)
+{
+    proxy_clear(server_proxy);
+    proxy_drop(server_proxy, PROXY_RST);
+}
+
+/* The session survives, so a caller that still waits recovers the permit. */
+static void a_kazoo_permit_is_recovered_after_a_lost_reply(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(server_proxy), KAZOO, 0, SHORT_TIMEOUT_MS);
+    hf_client *client = open_via_proxy(KAZOO);
     hf_lock   *lock = must_semaphore(client, "k-recovered", 2, NULL);
     acquirer   a = {0};
     char       child[300];
     int64_t    czxid;
-    int        rule;
 
-    create_folders(lock);
-    for (int i = 0; i < 2; i++) {
-        rule = proxy_add(server_proxy,
-                         &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = permit_of("k-recovered")});
-        acquirer_start(&a, lock, i == 0 ? 20000 : HF_NOWAIT, -1);
-        assert_true(proxy_await(server_proxy, rule, 1, 10000));
-        if (i == 1) { /* the dropped reply named the new permit, which the client may already have removed */
-            acquirer_join(&a);
-            net_heal_and_reset(server_proxy);
-            break;
-        }
-        assert_eventually(raw_count(raw, folder_of("k-recovered"), child, sizeof child) == 1);
-        assert_int_equal(raw_owner(raw, child, &czxid), raw_session_of(client));
-        net_heal_and_reset(server_proxy);
-        acquirer_join(&a);
-        assert_status(HF_OK, a.status);
-        assert_int_equal(a.grant.fence, czxid);
-        assert_int_equal(raw_count(raw, folder_of("k-recovered"), NULL, 0), 1);
-        must_release(lock);
-    }
+    hold_reply_of_permit(&a, lock, "k-recovered", 20000);
+    assert_eventually(raw_count(raw, folder_of("k-recovered"), child, sizeof child) == 1);
+    assert_int_equal(raw_owner(raw, child, &czxid), raw_session_of(client));
+    lose_held_replies();
+    acquirer_join(&a);
+    assert_status(HF_OK, a.status);
+    assert_int_equal(a.grant.fence, czxid);
+    assert_int_equal(raw_count(raw, folder_of("k-recovered"), NULL, 0), 1);
+    must_release(lock);
+    hf_free(lock);
+    close_client(client);
+}
+
+/* The reply is lost and the caller gives up. The client removes the permit, although the session survives. */
+static void the_kazoo_permit_of_an_abandoned_attempt_is_removed(void **state)
+{
+    (void)state;
+    hf_client *client = open_at(proxy_port(server_proxy), KAZOO, 0, SHORT_TIMEOUT_MS);
+    hf_lock   *lock = must_semaphore(client, "k-orphan", 2, NULL);
+    acquirer   a = {0};
+
+    hold_reply_of_permit(&a, lock, "k-orphan", HF_NOWAIT);
+    acquirer_join(&a);
     assert_status(HF_EUNREACHABLE, a.status);
-    assert_true(raw_await_count(raw, folder_of("k-recovered"), 0));
-    assert_true(raw_await_count(raw, "/faults/k-recovered-__lock__", 0));
+    lose_held_replies();
+    assert_true(raw_await_count(raw, folder_of("k-orphan"), 0));
+    assert_true(raw_await_count(raw, "/faults/k-orphan-__lock__", 0));
     hf_free(lock);
     close_client(client);
 }
@@ -755,7 +776,8 @@ int main(void)
         cmocka_unit_test(a_downgrade_keeps_the_next_writer_out),
         cmocka_unit_test(a_lease_that_expires_in_flight_leaves_no_node),
         cmocka_unit_test(a_reentered_lock_stays_held_until_it_is_broken),
-        cmocka_unit_test(a_kazoo_permit_is_recovered_or_removed_after_a_lost_reply),
+        cmocka_unit_test(a_kazoo_permit_is_recovered_after_a_lost_reply),
+        cmocka_unit_test(the_kazoo_permit_of_an_abandoned_attempt_is_removed),
         cmocka_unit_test(a_kazoo_permit_of_another_session_is_not_recovered),
         cmocka_unit_test(a_client_that_bypasses_the_kazoo_queue_is_detected),
     };
