@@ -22,6 +22,7 @@ ONLY = "".join(sys.argv[2:])
 RELEASES = ("96a061a", "34bf0e5", "a66eb3ff", "631dbfbf", "58983fb7", "0af40c44", "a4a24877", "43d2f4c7")
 WITH_REDIS = [BUILD / "tests/lib/with_store", "redis"]
 SKIP_CASE = BUILD / "tests/libskip_case.so"
+PATIENCE = 3600  # seconds for one run
 NEED_A_SERVER = {"test_driver_urls.py", "test_refusals.py"}
 PYTEST = ["-q", "-rfE", "-p", "no:cacheprovider", "--basetemp=tmp"]
 LEFT_OUT = ["test_the_migration_and_a_silent_rollback_of_django"]  # later tests would lack the table that it drops
@@ -88,7 +89,10 @@ def execute(run):
         os.chmod(folder, 0o755)  # some tests change their user
         env = os.environ | run.env | {"HF_TEST_DIR": folder, "HOLDFAST_STORE": f"sqlite://{folder}/default.db"}
         argv = ["env", "--default-signal", *run.argv]  # a background job would ignore some
-        done = subprocess.run(argv, cwd=folder, env=env, capture_output=True, errors="replace", timeout=1500)
+        try:
+            done = subprocess.run(argv, cwd=folder, env=env, capture_output=True, errors="replace", timeout=PATIENCE)
+        except subprocess.TimeoutExpired as late:
+            return Result(0, [f"no end within {PATIENCE} s"], (late.stdout or b"").decode(errors="replace"))
     output = done.stdout + done.stderr
     failed = re.findall(r"(?m)^(?:FAILED|ERROR) \S*?::(\w+)", output)
     failed += dict.fromkeys(re.findall(r"(?m)^\[  FAILED  \] ([a-z]\w+)$", output))
@@ -109,6 +113,7 @@ def judge(run):
         result = execute(run)
     if unlisted(run, result):
         print(f"{result.output[-6000:]}\n{run.release} {run.title}: FAILED: {', '.join(unlisted(run, result))}")
+    print(f"{run.release} {run.title}: {result.passed} passed, {len(result.failed)} differ", flush=True)
     return result
 
 
