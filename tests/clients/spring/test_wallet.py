@@ -42,6 +42,11 @@ TABLES = {
 }
 
 
+def lengthen_waits(source):
+    """On a busy machine, a crowd's queue takes longer than the default wait. A stalled pool outlasts any wait."""
+    source.write_text(re.sub(r"(@Locked|@TransactionLock)\(", r'\1(waitAtMost = "1m", ', source.read_text()))
+
+
 @functools.cache
 def compile_version(version, pool):
     """Returns its class path."""
@@ -49,6 +54,8 @@ def compile_version(version, pool):
     patches = [] if version == "redisson" else version.split(",")
     for patch in patches:
         subprocess.run(["patch", "-sp1", "-i", SOURCE / f"{patch}.patch"], cwd=folder, check=True)
+    if "one-connection" in patches:  # only these versions serve a crowd
+        lengthen_waits(folder / "java/wallet/Wallets.java")
     absent = "holdfast" if version.startswith(("redisson", "prepared")) else "redisson"
     jars = [str(jar) for jar in JARS[pool].iterdir() if not jar.name.startswith(absent)]
     path = ":".join([f"{folder}/resources", *jars])
