@@ -229,12 +229,15 @@ class MetricsInOwnJvm {
     void aLossThatOnlyTheReleaseFindsIsReported(@TempDir Path folder) throws Exception {
         store = Store.open(Support.newSharedStore(folder));
         Grant grant = store.lock("a");
-        try (Store operator = Store.open(store.url())) {
-            operator.forceUnlock("a");
-        }
+        Store operator = Store.open(store.url());
+        operator.forceUnlock("a");
         assertThrows(HoldfastException.Lost.class, grant::close);
         assertEquals(1, value("lost_total"));
         assertEquals(1, log.with("\"a\" was lost").size());
+
+        // These calls await the agents, which would otherwise write to the folder while JUnit deletes it.
+        assertTrue(operator.close(PATIENCE));
+        assertTrue(store.close(PATIENCE));
     }
 
     @Test
