@@ -17,13 +17,19 @@ BEGIN_IN_A_SCRIPT = rb"(BEGIN|START TRANSACTION)[^\0]*; SELECT holdfast_"
 ROUND_TRIPS = {"postgresql": 2, "mysql": 3}
 
 
+def on_holdfasts_connections(trips):
+    """A pool may open further connections in the background."""
+    links = {trip.link for trip in trips if re.search(OWN, trip)}
+    return [bytes(trip) for trip in trips if trip.link in links]
+
+
 def round_trips(trial):
     """Counts from Holdfast's first routine to its close, with an empty work and a warm connection."""
     worker = trial.bench.worker(0)
     for number in range(3):
         worker.proxy.round_trips.clear()
         worker(trial.lock, f"{trial.key}:{number}", "result=paid").require_ok()
-    requests = [bytes(request) for request in worker.proxy.round_trips]
+    requests = on_holdfasts_connections(worker.proxy.round_trips)
     requests = list(itertools.takewhile(lambda request: b"holdfast_confirm" not in request, requests))
     if trial.database.dialect == "postgresql" and re.search(BEGIN_IN_A_SCRIPT, requests[0]):
         raise Wrong("after a query with both BEGIN and the guard, Pgpool-II sends the work's reads to a standby")

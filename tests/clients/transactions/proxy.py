@@ -39,13 +39,21 @@ class CuttingTrap(Trap):
         link.cut()
 
 
+class RoundTrip(bytearray):
+    """The bytes of one request."""
+
+    def __init__(self, link):
+        super().__init__()
+        self.link = link
+
+
 class Link(Connection):
     trap = None  # that waits for the next reply
     round_trip = None  # that has had no reply yet
 
     def on_request(self, data):
         if (round_trip := self.round_trip) is None:
-            round_trip = self.round_trip = bytearray()
+            round_trip = self.round_trip = RoundTrip(self)
             self.relay.round_trips.append(round_trip)
         round_trip += data
         trap = self.relay.take_trap(data)
@@ -69,7 +77,7 @@ class Proxy(Relay):
     connection_class = Link
 
     def __init__(self, url):
-        self.round_trips = []  # the bytes of each request
+        self.round_trips = []
         self._trap = None
         super().__init__(url)
 
