@@ -623,12 +623,6 @@ static void hold_reply_of_permit(acquirer *a, hf_lock *lock, const char *name, i
     assert_true(proxy_await(server_proxy, rule, 1, 10000));
 }
 
-static void lose_held_replies(void)
-{
-    proxy_clear(server_proxy);
-    proxy_drop(server_proxy, PROXY_RST);
-}
-
 /* The session survives, so a caller that still waits recovers the permit. */
 static void a_kazoo_permit_is_recovered_after_a_lost_reply(void **state)
 {
@@ -642,7 +636,7 @@ static void a_kazoo_permit_is_recovered_after_a_lost_reply(void **state)
     hold_reply_of_permit(&a, lock, "k-recovered", 20000);
     assert_eventually(raw_count(raw, folder_of("k-recovered"), child, sizeof child) == 1);
     assert_int_equal(raw_owner(raw, child, &czxid), raw_session_of(client));
-    lose_held_replies();
+    net_heal_and_reset(server_proxy);
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
     assert_int_equal(a.grant.fence, czxid);
@@ -663,7 +657,7 @@ static void the_kazoo_permit_of_an_abandoned_attempt_is_removed(void **state)
     hold_reply_of_permit(&a, lock, "k-orphan", HF_NOWAIT);
     acquirer_join(&a);
     assert_status(HF_EUNREACHABLE, a.status);
-    lose_held_replies();
+    net_heal_and_reset(server_proxy);
     assert_true(raw_await_count(raw, folder_of("k-orphan"), 0));
     assert_true(raw_await_count(raw, "/faults/k-orphan-__lock__", 0));
     hf_free(lock);

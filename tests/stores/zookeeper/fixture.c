@@ -48,7 +48,7 @@ void net_drop_replies(proxy *p)
 
 void net_heal_and_reset(proxy *p)
 {
-    net_heal(p); /* first, or a new connection could lose its handshake and hang for most of a session */
+    proxy_clear(p); /* first, or a new connection could lose its handshake and hang for most of a session */
     proxy_drop(p, PROXY_RST);
 }
 

@@ -25,7 +25,7 @@ extern proxy     *server_proxy;
 extern zhandle_t *raw;
 
 /* Faults on a proxy. A partition holds all data back without closing a connection. Healing removes all rules and
- * delivers the held data. */
+ * delivers the held data. With a reset, that data is lost instead. */
 proxy *start_proxy(int port);
 proxy *start_far_proxy(int port, int64_t each_way_ms);
 void   net_partition(proxy *way);
