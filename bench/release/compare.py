@@ -21,7 +21,7 @@ from measure import Server, count, started, time_round
 from subjects import AgentPairs, LanguagePairs, Pairs, Subject, Transactions, Version
 
 ROOT = Path(__file__).resolve().parents[2]
-LAST_RELEASE = "43d2f4c7"
+LAST_RELEASE = "c59d9212"
 STORES = ["sqlite", "redis", "redlock", "postgresql", "pgbouncer", "mysql", "etcd", "zookeeper"]
 
 Start = Callable[[Version, str], Subject]

@@ -15,8 +15,8 @@ from proxy import PATIENCE
 
 SERVERS = ("postgresql", "mariadb", "mysql")
 ROOT = Path(__file__).resolve().parents[3]
-SCHEMAS = {"0.4": "58983fb7", "0.5": "0af40c44", "0.6": "a4a24877", "0.7": "43d2f4c7"}
-LAST_RELEASE = SCHEMAS["0.7"]
+SCHEMAS = {"0.4": "58983fb7", "0.5": "0af40c44", "0.6": "a4a24877", "0.7": "43d2f4c7", "0.8": "c59d9212"}
+LAST_RELEASE = SCHEMAS["0.8"]
 
 
 @contextlib.contextmanager

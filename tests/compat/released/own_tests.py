@@ -19,7 +19,7 @@ from typing import NamedTuple
 ROOT = Path(__file__).resolve().parents[3]
 BUILD = Path(sys.argv[1]).resolve()
 ONLY = "".join(sys.argv[2:])
-RELEASES = ("96a061a", "34bf0e5", "a66eb3ff", "631dbfbf", "58983fb7", "0af40c44", "a4a24877", "43d2f4c7")
+RELEASES = ("96a061a", "34bf0e5", "a66eb3ff", "631dbfbf", "58983fb7", "0af40c44", "a4a24877", "43d2f4c7", "c59d9212")
 WITH_REDIS = [BUILD / "tests/lib/with_store", "redis"]
 SKIP_CASE = BUILD / "tests/libskip_case.so"
 PATIENCE = 3600  # seconds for one run
