@@ -11,7 +11,7 @@ from typing import Any, NoReturn
 from .._errors import TransactionError, Unsupported
 from .._guarded import guarded
 from .._native import steady_ns
-from . import escapes, permissions, saves, testcase, unsaved
+from . import escapes, permissions, query_caches, reads, saves, testcase, unsaved
 from .attempt import attempt
 from .blocking import complete
 from .drivers import Database, Driver, Row, driver_class, first_row, undoing
@@ -120,6 +120,8 @@ class Django(Database):
         with ExitStack() as block:
             block.enter_context(atomic(self._connection.alias, durable=durable))
             block.callback(self.watch_escapes())
+            block.callback(reads.watch(self._connection.alias))
+            query_caches.pass_by(self._connection)
             try:
                 with driver.watch(), self._connection.execute_wrapper(admit):
                     yield
@@ -165,12 +167,18 @@ class Django(Database):
         for instance in objects:
             if not hasattr(instance, "refresh_from_db"):
                 raise TypeError(f"refresh= takes instances of models, not {type(instance).__name__}")
-            check_origin(instance, self._connection, strict)
-            instance.refresh_from_db(using=self._connection.alias)  # a router might choose a replica
+            with reads.unwatched():
+                check_origin(instance, self._connection, strict)
+            with query_caches.refreshing():
+                instance.refresh_from_db(using=self._connection.alias)  # a router might choose a replica
+
+    def _watch_objects(self, joins: Joins) -> None:
+        joins.at_end += unsaved.watch(id(joins)), reads.watch(self._connection.alias)
+        query_caches.pass_by(self._connection)
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
         joins, ledger = self.watch_end(awaited=False), self.open_ledger(awaited=False)
-        joins.at_end.append(unsaved.watch(id(joins)))
+        self._watch_objects(joins)
         locked_at = min(ledger.locked_at[digest] for digest in digests)
         for instance in objects:
             with unsaved.refreshing(instance, locked_at, refuses=True):
@@ -178,7 +186,7 @@ class Django(Database):
 
     def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
         joins = self.watch_end(awaited=False)
-        joins.at_end.append(unsaved.watch(id(joins)))
+        self._watch_objects(joins)
         joined_at = min(joins.joined_at.setdefault(stamp, steady_ns()) for stamp in stamps)
         for instance in objects:
             with unsaved.refreshing(instance, joined_at, refuses=False):

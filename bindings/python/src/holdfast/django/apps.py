@@ -7,6 +7,7 @@ from django.db.models.signals import post_migrate
 
 import holdfast
 
+from .._guards.query_caches import configure_cachalot
 from . import _settings
 from ._skipped_rules import warn_of_skipped_rules
 
@@ -14,6 +15,10 @@ from ._skipped_rules import warn_of_skipped_rules
 class HoldfastConfig(AppConfig):
     name = "holdfast.django"
     label = "holdfast"
+
+    def __init__(self, app_name: str, app_module: object) -> None:
+        super().__init__(app_name, app_module)
+        configure_cachalot()  # before any ready(), in whichever order the applications are listed
 
     def ready(self) -> None:
         _settings.configure_store()

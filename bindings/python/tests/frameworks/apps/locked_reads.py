@@ -1,0 +1,206 @@
+# SPDX-License-Identifier: MIT
+"""Scenes of a Django project that has a query cache or a replica. test_django_reads.py runs each in a process."""
+
+import logging
+import os
+import sys
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager, suppress
+
+import django
+from django.db import connection, connections, transaction
+from django.test.utils import CaptureQueriesContext
+
+import holdfast
+
+django.setup()
+from bank.models import Account, Order  # noqa: E402
+
+said = []
+logging.getLogger("holdfast").addFilter(lambda record: said.append(record.getMessage()))
+
+
+def new_name():
+    return uuid.uuid4().hex
+
+
+@transaction.atomic
+def lock_in(work, refresh):
+    with transaction.atomic():  # the lock outlasts this savepoint
+        holdfast.lock_in(connection, "account:1", refresh=refresh, within=20)
+    work()
+
+
+@transaction.atomic
+def join(work, refresh):
+    holdfast.lock("joined").join(connection, refresh=refresh, within=20)
+    work()
+
+
+def join_held(work, refresh):
+    with holdfast.lock("held") as lock, transaction.atomic():
+        lock.join(connection, refresh=refresh, within=20)
+        work()
+
+
+def in_transaction(work, refresh):
+    with holdfast.lock("own").transaction(connection, refresh=refresh, within=20):
+        work()
+
+
+def once(work, refresh):
+    with holdfast.once(new_name(), keep=60).transaction(connection, refresh=refresh, within=20):
+        work()
+
+
+def once_in(work, refresh):
+    with holdfast.once_in(connection, new_name(), refresh=refresh, within=20):
+        work()
+
+
+def decorated(work, refresh):
+    holdfast.lock("decorated").transaction(connection, refresh=lambda: refresh, within=20)(work)()
+
+
+CALLS = [lock_in, join, join_held, in_transaction, once, once_in, decorated]
+
+
+def behind_the_cache(sql):
+    """Like a holder that has committed, and has not yet invalidated the cache."""
+    with closing(connection.copy()) as other:
+        other.ensure_connection()
+        with closing(other.connection.cursor()) as cursor:
+            cursor.execute(sql)
+            return cursor.fetchone()[0] if cursor.description else None
+
+
+def balance():
+    return behind_the_cache("SELECT balance FROM account")
+
+
+def deposit(account):
+    account.balance += 1
+    account.save()
+
+
+def refreshing(call):
+    account = Account.objects.get(pk=1)
+    account.refresh_from_db()
+    yield
+    call(lambda: deposit(account), [account])
+
+
+def reading(call):
+    Account.objects.get(pk=1)
+    yield
+    call(lambda: deposit(Account.objects.get(pk=1)), [])
+
+
+def assert_cached():
+    Account.objects.get(pk=1)
+    with CaptureQueriesContext(connection) as queries:
+        Account.objects.get(pk=1)
+    assert not queries, "the cache is off"
+
+
+def assert_right(program):
+    for call in CALLS:
+        before = balance()
+        for _ in program(call):
+            behind_the_cache("UPDATE account SET balance = balance + 10")
+        assert balance() == before + 11, f"{program.__name__} in {call.__name__} has lost an update"
+        assert_cached()
+
+
+def assert_right_in_a_crowd():
+    @transaction.atomic
+    def for_update():
+        deposit(Account.objects.select_for_update().get(pk=1))
+
+    def client(program):
+        with closing(connection):
+            for _ in range(5):
+                program()
+
+    for program in for_update, lambda: list(refreshing(lock_in)), lambda: list(reading(lock_in)):
+        before = balance()
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(client, [program] * 4))
+        assert balance() == before + 20
+
+
+def cache():
+    assert_right(refreshing)
+    assert_right(reading)
+    if connection.vendor != "sqlite":
+        assert_right_in_a_crowd()
+    for call in CALLS:
+        with suppress(Account.DoesNotExist), CaptureQueriesContext(connection):
+            call(sys.exit, [Account(pk=2)])
+        assert_cached()
+    assert not said, said
+
+
+def own_cachalot_disabled():
+    from cachalot.api import cachalot_disabled
+
+    with transaction.atomic(), cachalot_disabled():
+        holdfast.lock_in(connection, "account:1", refresh=[Account(pk=1)])
+    assert_cached()
+
+
+def cachalot_without_the_application():
+    assert_right(refreshing)
+    assert len(said) == 1 and "INSTALLED_APPS" in said[0], said
+
+
+def cacheops_without_atomic():
+    transaction.set_autocommit(False)
+    Account.objects.get(pk=1)
+    holdfast.lock_in(connection, "account:1")
+    Account.objects.get(pk=1)
+    transaction.rollback()
+    assert len(said) == 1 and "inside atomic()" in said[0], said
+
+
+@contextmanager
+def warnings_of_replica(count):
+    said.clear()
+    yield
+    assert len(said) == count and all("db_for_read()" in each for each in said), said
+
+
+def replica():
+    """Each call gets a replica of its own, because the warning comes once."""
+    connections["orders"].cursor().execute("CREATE TABLE orders(id INT)")
+    for call in CALLS:
+        alias = os.environ["REPLICA"] = call.__name__
+        connections.settings[alias] = connections.settings["replica"].copy()
+        with warnings_of_replica(0):
+            account = Account.objects.get(pk=1)
+            call(Order.objects.count, [account])  # the orders have a database of their own
+            Account.objects.get(pk=1)
+        with warnings_of_replica(1):
+            call(lambda: (Account.objects.get(pk=1), Account.objects.count()), [])
+        assert f"bank.Account through the alias {alias!r}" in said[0]
+
+
+def guides_router():
+    assert Account.objects.get(pk=1)._state.db == "replica"
+    with warnings_of_replica(0):
+        for call in CALLS:
+            list(refreshing(call)), list(reading(call))
+
+
+class Router:
+    def db_for_read(self, model, **hints):
+        return "orders" if model is Order else os.environ["REPLICA"]
+
+    def db_for_write(self, model, **hints):
+        return "orders" if model is Order else "default"
+
+
+if __name__ == "__main__":
+    for scene in sys.argv[1:]:
+        globals()[scene]()
