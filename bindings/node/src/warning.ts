@@ -16,6 +16,14 @@ export function warnOnce(topic: string, message: string): void {
   process.emitWarning(message, 'HoldfastWarning');
 }
 
+export function warnOfResultCache(library: string, option: string): void {
+  warnOnce(
+    option,
+    `with ${option}, ${library} can answer a read under a lock with an old row, so an update can be lost; give each ` +
+      'such read the option cache: false',
+  );
+}
+
 /** Emits at most 10 warnings of a kind in any minute. The next one says how many were left out. */
 export function warnSparingly(kind: string, message: string, now = monotonicNow()): void {
   const { times = [], leftOut = 0 } = kinds.get(kind) ?? {};

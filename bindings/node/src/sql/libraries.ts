@@ -4,6 +4,7 @@
  * them, and so that a minifier may rename their classes.
  */
 import { HoldfastError } from '../error';
+import { warnOfResultCache } from '../warning';
 import { prisma8Session } from './prisma-8';
 import { hasMethod, type Dialect, type Role, type Session, type Transact } from './session';
 
@@ -63,7 +64,7 @@ interface TypeOrm {
 }
 
 interface TypeOrmSource {
-  options: { type: string };
+  options: { type: string; cache?: { alwaysEnabled?: boolean } };
   createQueryRunner(): TypeOrm & { release(): unknown };
 }
 
@@ -205,6 +206,7 @@ function typeOrmSession(given: TypeOrm): Session {
   const manager = managerOf(given);
   const runner = manager.queryRunner;
   const source = manager.dataSource ?? manager.connection;
+  if (runner && source?.options.cache?.alwaysEnabled) warnOfResultCache('TypeORM', 'cache.alwaysEnabled');
   return {
     kind: 'library',
     dialect: dialectOf('TypeORM', source?.options.type),
