@@ -136,7 +136,7 @@ class ManualTest extends Bank {
             Account account = entities.find(Account.class, id);
             account.balance -= cents;
             return new Receipt(order, account.balance);
-        }, Option.request((id + " " + cents).getBytes(UTF_8)));
+        }, Option.request((id + " " + cents).getBytes(UTF_8)), Option.refresh(Account.class));
     }
 
     static String settle(Store store, DataSource pool, String id, String order) throws Exception {

@@ -12,6 +12,7 @@ import holdfast.spring.Locked;
 import holdfast.spring.Once;
 import holdfast.spring.TransactionLock;
 import holdfast.spring.TransactionLocker;
+import jakarta.persistence.EntityManager;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,6 +42,7 @@ class ManualTest {
 
     static class Shop {
         @Autowired private JdbcTemplate jdbc;
+        @Autowired private EntityManager entities;
 
         @Locked(key = "'order:' + #order", waitAtMost = "3s")
         public void ship(long order) {
@@ -52,6 +54,12 @@ class ManualTest {
         public void deposit(String account, int cents) {
             int balance = readBalance(account);
             writeBalance(account, balance + cents);
+        }
+
+        @TransactionLock(key = "'account:' + #account", refresh = Account.class)
+        @Transactional
+        public void credit(String account, int cents) {
+            entities.find(Account.class, account).balance += cents;
         }
 
         @TransactionLock(key = "'account:' + #account")
@@ -128,6 +136,12 @@ class ManualTest {
     @Transactional
     void aTransactionalTestMayCallALockedMethod(@Autowired Shop shop) {
         shop.deposit("7", 20);
+        assertEquals(120, jdbc.queryForObject("SELECT balance FROM account", Integer.class));
+    }
+
+    @Test
+    void refreshIsAcceptedInMemory(@Autowired Shop shop) {
+        shop.credit("7", 20);
         assertEquals(120, jdbc.queryForObject("SELECT balance FROM account", Integer.class));
     }
 

@@ -14,6 +14,7 @@ import bank.ManualTest.Refunds;
 import bank.ManualTest.Shop;
 import holdfast.Grant;
 import holdfast.Store;
+import jakarta.persistence.EntityManagerFactory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -92,6 +93,14 @@ class RecipeTest {
         assertCode("HF_BUSY", () -> shop.ship(1001));
         first.close();
         shop.ship(1001);
+    }
+
+    @Test
+    void noCreditIsLostAndJpaHasTheSetting() throws Exception {
+        eightAtOnce(Shop.class, each -> each.credit("7", 1));
+        assertEquals(108, balance());
+        var properties = INSTANCES.get(0).getBean(EntityManagerFactory.class).getProperties();
+        assertEquals("true", properties.get("holdfast.check-versions"));
     }
 
     @Test

@@ -13,6 +13,7 @@ final class Acquisition {
     private final Map<String, Object> request;
     private final boolean isFirm;
     private final Lease.Moment called;
+    private final Refresh refresh;
 
     Acquisition(Agents agents, String op, Collection<String> names, Map<String, Object> options) {
         this.agents = agents;
@@ -20,6 +21,10 @@ final class Acquisition {
         request = new HashMap<>(options);
         request.put("op", op);
         request.put("names", this.names);
+        refresh = Refresh.of(options);
+        if (request.remove(Option.REFRESH) != null && (op.equals("once") || op.equals("semaphore"))) {
+            throw HoldfastException.of("HF_EINVALID", "the option refresh needs a lock or a transaction, not a " + op);
+        }
         isFirm = request.remove(Option.FIRM) != null;
         called = request.remove(Option.CALLED) instanceof Lease.Moment moment ? moment : Lease.Moment.now();
     }
@@ -92,7 +97,7 @@ final class Acquisition {
         if (isPeriodic && agent.has("age")) request.put("age", called.elapsed());
         Lease lease = agent.acquire(request);
         try {
-            return new Grant(agent, lease, names, Agents.await(lease.reply));
+            return new Grant(agent, lease, names, Agents.await(lease.reply), refresh);
         } catch (InterruptedException e) {
             agent.release(lease);
             throw e;

@@ -17,6 +17,14 @@ final class EarlierEntities {
 
     private final Map<Object, State> all = new IdentityHashMap<>();
     private final Map<Object, State> detached = new IdentityHashMap<>();
+    /** Null before the first attempt. */
+    private Runnable versionCheck;
+
+    /** The first attempt notes the versions. The later ones check them, because the caller's checks are not repeated. */
+    void checkVersions(Supplier<Runnable> watch) {
+        if (versionCheck == null) versionCheck = watch.get();
+        else versionCheck.run();
+    }
 
     /** Takes the entities that are managed now. Detached ones get their values back, so that any change will show. */
     void beginAttempt(Map<Object, State> managed) {

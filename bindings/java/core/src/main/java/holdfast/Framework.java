@@ -30,7 +30,7 @@ interface Framework {
     /** A transaction that the framework will commit. */
     interface Managed extends OpenTransaction {
         /** Takes transaction locks. The step returns whether any of them is new to the transaction. */
-        void lockIn(BooleanSupplier step);
+        void lockIn(BooleanSupplier step, Refresh refresh);
 
         /** Makes sure that a mark on this connection commits only together with its work. */
         void prepareMark(Connection connection);
@@ -67,7 +67,7 @@ interface Framework {
     default void beforeOnce(String key) {}
 
     /** Keeps the caches of an open transaction from answering with what they have read before a lock. */
-    default void forgetReads() {}
+    default void forgetReads(Refresh refresh) {}
 
     /** Tells whether the framework keeps a connection for the thread. */
     default boolean occupiesConnection() {

@@ -29,6 +29,7 @@ public final class Grant implements AutoCloseable {
     final Lease lease;
     final List<String> names;
     final Reply reply;
+    final Refresh refresh;
     final Lease.Moment granted = Lease.Moment.now();
     /** Whether a framework's open transaction has guarded it. A second guard would wait for that transaction. */
     volatile boolean hasOpenGuard;
@@ -50,11 +51,12 @@ public final class Grant implements AutoCloseable {
     private volatile boolean isDowngraded;
     private volatile Runnable onEnd = () -> {};
 
-    Grant(Agent agent, Lease lease, List<String> names, Reply reply) {
+    Grant(Agent agent, Lease lease, List<String> names, Reply reply, Refresh refresh) {
         this.agent = agent;
         this.lease = lease;
         this.names = names;
         this.reply = reply;
+        this.refresh = refresh;
     }
 
     /**
@@ -159,9 +161,9 @@ public final class Grant implements AutoCloseable {
      * reads what the lock protects, and close the grant after the commit. It waits at most 10 s for an earlier holder's
      * transaction. If no transaction is open yet, {@link Transactions} is safer, because it also checks the commit.
      *
-     * <p>In a transaction of Spring, it also clears the cache of MyBatis' session, flushes Hibernate's session, and
-     * reads its entities again. Only there, and in the work of {@link Transactions}, does it satisfy a protected table
-     * of MySQL.
+     * <p>In a transaction of Spring, it also clears the cache of MyBatis' session, and brings Hibernate's entities up to
+     * date, as the lock's {@link Option#refresh} says. Only there, and in the work of {@link Transactions}, does it
+     * satisfy a protected table of MySQL.
      *
      * @param connection to PostgreSQL, MySQL or MariaDB with Holdfast's schema, in an open transaction
      * @throws HoldfastException.Stale if a later holder has used the database
@@ -170,7 +172,7 @@ public final class Grant implements AutoCloseable {
      */
     public void guard(Connection connection) {
         guardDatabase(connection);
-        Framework.CURRENT.forgetReads();
+        Framework.CURRENT.forgetReads(refresh);
     }
 
     void guardDatabase(Connection connection) {

@@ -2,19 +2,17 @@
 package holdfast;
 
 import jakarta.persistence.CacheRetrieveMode;
+import jakarta.persistence.Entity;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.MappedSuperclass;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import org.hibernate.ConnectionReleaseMode;
-import org.hibernate.FlushMode;
 import org.hibernate.HibernateException;
-import org.hibernate.LockMode;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
-import org.hibernate.engine.spi.Status;
-import org.hibernate.event.spi.EventSource;
-import org.hibernate.event.spi.RefreshContext;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.resource.transaction.spi.TransactionCoordinator;
 import org.hibernate.resource.transaction.spi.TransactionObserver;
@@ -50,7 +48,8 @@ final class HibernateSession {
         changes.add(session); // it may be dirty through a collection alone
         for (var each : session.getPersistenceContextInternal().reentrantSafeEntityEntries()) {
             EntityEntry entry = each.getValue();
-            if (!hasRow(entry) || isModified(each.getKey(), entry)) {
+            HibernateEntity entity = new HibernateEntity(session, each.getKey(), entry);
+            if (!HibernateEntity.hasRow(entry) || entity.dirtyAttributes().length > 0) {
                 changes.add(Arrays.asList(entry.getPersister().getValues(each.getKey())));
             }
         }
@@ -58,9 +57,9 @@ final class HibernateSession {
     }
 
     void addStates(Map<Object, EarlierEntities.State> states) {
-        for (Map.Entry<Object, EntityEntry> each : entities()) {
-            Object entity = each.getKey();
-            EntityPersister persister = each.getValue().getPersister();
+        for (HibernateEntity each : HibernateEntity.allOf(session)) {
+            Object entity = each.object;
+            EntityPersister persister = each.persister;
             states.put(
                     entity,
                     new EarlierEntities.State(
@@ -164,45 +163,31 @@ final class HibernateSession {
         public void afterCompletion(boolean successful, boolean delayed) {}
     }
 
-    /**
-     * Reads all entities again. They stay managed: after a clear(), the application's references would keep their old
-     * values, and changes to them would be lost. Pending changes are flushed first, since a refresh would discard them.
-     */
-    void refresh() {
+    /** Brings the entities up to date after a lock. See {@link HibernateRefresh#run} for the flag. */
+    void refresh(Refresh refresh, boolean refusesOutdated) {
         bypassSharedCache();
-        if (session.isDirty()) {
-            entities().forEach(each -> requireNoLostUpdate(each.getKey(), each.getValue()));
-            if (!flushesAtCommit()) return;
-            session.flush();
-        }
-        RefreshContext handled = detachDeleted();
-        for (Map.Entry<Object, EntityEntry> each : entities()) {
-            ((EventSource) session).refresh(each.getValue().getEntityName(), each.getKey(), handled);
-        }
+        int reloads = HibernateRefresh.isChosen(session, refresh)
+                ? new HibernateRefresh(session, refresh).run(refusesOutdated)
+                : new HibernateReload(session).run();
+        SpringRefreshes all = SpringRefreshes.current();
+        if (all.count(reloads)) HibernateWarnings.ofManyLocks(session, all.reloads);
     }
 
-    /** The refresh of a deleted row would fail the transaction. The returned context keeps cascades away from them. */
-    private RefreshContext detachDeleted() {
-        RefreshContext deleted = RefreshContext.create();
-        for (Map.Entry<Object, EntityEntry> each : entities()) {
-            if (rowOf(each.getValue()) != null) continue;
-            deleted.add(each.getKey());
-            session.detach(each.getKey());
-        }
-        return deleted;
+    /** Returns the check of versions that {@link #refresh} would make, for entities that may be detached by then. */
+    Runnable watchVersions(Refresh refresh) {
+        if (!HibernateRefresh.isChosen(session, refresh)) return () -> {};
+        return new HibernateVersions(session, refresh).watchRows();
     }
 
-    /** Refuses a changed entity whose row someone else has changed too, since it was read. */
-    private void requireNoLostUpdate(Object entity, EntityEntry entry) {
-        if (isWritten(entry) || !isModified(entity, entry)) return; // a written row is locked since then
-        Object[] row = rowOf(entry);
-        if (row == null || entry.getPersister().findModified(row, entry.getLoadedState(), entity, session) != null) {
-            throw HoldfastException.of(
-                    "HF_RETRY",
-                    entry.getEntityName() + " " + entry.getId() + " was changed before "
-                            + "the guard, from values that are stale by now" + SqlErrors.REPEAT
-                            + " with the guard first");
-        }
+    static boolean isDeclaredEntity(Class<?> type) {
+        return type.isAnnotationPresent(Entity.class) || type.isAnnotationPresent(MappedSuperclass.class);
+    }
+
+    /** Tells whether any entity of the persistence unit is of this type. */
+    boolean maps(Class<?> type) {
+        EntityManager entities = session;
+        return entities.getMetamodel().getEntities().stream()
+                .anyMatch(each -> each.getJavaType() != null && type.isAssignableFrom(each.getJavaType()));
     }
 
     /** Until the transaction ends, reads go past the second-level cache, which other machines do not update. */
@@ -219,39 +204,11 @@ final class HibernateSession {
 
     /** Tells whether entities have unsaved changes, or were written in this transaction. */
     private boolean hasChanges() {
-        return session.isDirty() || entities().stream().anyMatch(each -> isWritten(each.getValue()));
-    }
-
-    private static boolean isWritten(EntityEntry entry) {
-        return entry.getLockMode() == LockMode.WRITE;
-    }
-
-    private boolean isModified(Object entity, EntityEntry entry) {
-        EntityPersister persister = entry.getPersister();
-        Object[] loaded = entry.getLoadedState(); // null for a read-only entity
-        return loaded != null && persister.findDirty(persister.getValues(entity), loaded, entity, session) != null;
-    }
-
-    private static boolean hasRow(EntityEntry entry) {
-        boolean isManaged = entry.getStatus() == Status.MANAGED || entry.getStatus() == Status.READ_ONLY;
-        return isManaged && entry.isExistsInDatabase();
+        return new HibernateChanges(session).exist()
+                || HibernateEntity.allOf(session).stream().anyMatch(HibernateEntity::isWritten);
     }
 
     private boolean flushesAtCommit() {
-        return session.isTransactionInProgress() && session.getHibernateFlushMode() != FlushMode.MANUAL;
-    }
-
-    /** Returns the values that the database has now, or null if the row is deleted. */
-    private Object[] rowOf(EntityEntry entry) {
-        return entry.getPersister().getDatabaseSnapshot(entry.getId(), session);
-    }
-
-    /** Returns the entities that have a row. */
-    private List<Map.Entry<Object, EntityEntry>> entities() {
-        List<Map.Entry<Object, EntityEntry>> entities = new ArrayList<>();
-        for (var each : session.getPersistenceContextInternal().reentrantSafeEntityEntries()) {
-            if (hasRow(each.getValue())) entities.add(each);
-        }
-        return entities;
+        return new HibernateChanges(session).flushAtCommit();
     }
 }

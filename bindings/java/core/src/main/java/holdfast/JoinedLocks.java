@@ -96,7 +96,7 @@ final class JoinedLocks implements TransactionSynchronization {
         boolean isFirst = !guarded.contains(grant);
         if (isFirst && grant.hasOpenGuard) return; // a suspended transaction keeps the next holder waiting
         connections.forEach(grant::sendGuard);
-        if (isFirst && !connections.isEmpty()) Sessions.refresh();
+        if (isFirst && !connections.isEmpty()) Sessions.refresh(grant.refresh);
         if (owner == null) connections.forEach(each -> SpringConnections.checkBeforeCommit(each));
         noteGuard(grant, connections);
     }
@@ -107,7 +107,7 @@ final class JoinedLocks implements TransactionSynchronization {
         if (grant.hasOpenGuard) return;
         if (!connections.isEmpty()) {
             if (!heldAtBegin.contains(grant)) SpringUnguarded.requireNoSnapshot(grant);
-            Sessions.refresh();
+            Sessions.refresh(grant.refresh);
         }
         connections.forEach(each -> SpringConnections.checkBeforeCommit(each));
         noteGuard(grant, List.of());

@@ -24,23 +24,26 @@ final class LockIn {
     private final DataSource pool;
 
     private final Tally tally;
+    private final Refresh refresh;
 
-    LockIn(Collection<String> names, long wait, DataSource pool, Tally tally) {
+    LockIn(Collection<String> names, long wait, DataSource pool, Tally tally, Refresh refresh) {
         if (names.isEmpty()) throw HoldfastException.of("HF_EINVALID", "lockIn needs the name of a lock");
         digests = names.stream().map(LockIn::digestOf).distinct().sorted().toList();
         this.names = List.copyOf(names);
         deadline = Deadline.in(Math.min(wait, WAIT_MAX));
         this.pool = pool;
         this.tally = tally;
+        this.refresh = refresh;
     }
 
     static LockIn of(Collection<String> names, Option... options) {
         Map<String, Object> terms = Option.collect(options);
-        if (!Set.of("wait", Option.POOL).containsAll(terms.keySet())) {
-            throw HoldfastException.of("HF_EINVALID", "lockIn has only the options waitAtMost and takeOverThrough");
+        if (!Set.of("wait", Option.POOL, Option.REFRESH).containsAll(terms.keySet())) {
+            throw HoldfastException.of(
+                    "HF_EINVALID", "lockIn has only the options waitAtMost, refresh and takeOverThrough");
         }
         long wait = (Long) terms.getOrDefault("wait", Database.WAIT);
-        return new LockIn(names, wait, (DataSource) terms.get(Option.POOL), Tally.PROCESS);
+        return new LockIn(names, wait, (DataSource) terms.get(Option.POOL), Tally.PROCESS, Refresh.of(terms));
     }
 
     private static String digestOf(String name) {
@@ -76,7 +79,7 @@ final class LockIn {
         HeldRows rows = HeldRows.of(connection);
         if (rows == null) return permitDuring(Database.single(connection), work);
         Framework.Managed managed = Framework.CURRENT.transactionOf(connection);
-        if (managed != null) managed.lockIn(() -> take(rows, true));
+        if (managed != null) managed.lockIn(() -> take(rows, true), refresh);
         else take(rows, true);
         return work.run();
     }
@@ -106,7 +109,7 @@ final class LockIn {
         boolean wasInWork = isInWork();
         try {
             join(database, pool);
-            Framework.CURRENT.forgetReads();
+            Framework.CURRENT.forgetReads(refresh);
             IS_IN_WORK.set(true);
             return work.run();
         } catch (HoldfastException.Retry e) {

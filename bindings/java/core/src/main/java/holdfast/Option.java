@@ -4,10 +4,12 @@ package holdfast;
 import java.time.Duration;
 import java.time.ZoneId;
 import java.time.ZoneOffset;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import javax.sql.DataSource;
 
@@ -37,6 +39,8 @@ public final class Option {
     static final String UNGUARDED = "unguarded";
 
     static final String POOL = "takeOverThrough";
+    /** The member with a {@link Refresh}. The agent never sees it. */
+    static final String REFRESH = "refresh";
 
     private final String name;
     private final Object value;
@@ -124,6 +128,22 @@ public final class Option {
      */
     public static Option takeOverThrough(DataSource pool) {
         return new Option(POOL, pool);
+    }
+
+    /**
+     * Names the classes of the JPA entities that a lock is for. If Spring's session has loaded such entities before the
+     * lock, they are brought up to date, with their versions and their whole collections.
+     *
+     * <p>Any other entity keeps its loaded collections, and the check of its {@code @Version}. If its row has another
+     * version by now, the call fails with Spring's {@code ObjectOptimisticLockingFailureException}, which
+     * {@link #retries} does not repeat. The property {@code holdfast.check-versions=true} of a persistence unit gives
+     * that rule to the locks without this option too. Otherwise they read all entities again.
+     *
+     * @param classes entity classes or their supertypes, which may be none
+     * @return an option for an exclusive lock, for {@link Transactions} and for {@link Jdbc#lockIn}
+     */
+    public static Option refresh(Class<?>... classes) {
+        return new Option(REFRESH, new Refresh(true, Set.copyOf(Arrays.asList(classes))));
     }
 
     /**

@@ -50,7 +50,7 @@ record OuterLocks(SpringLocks locks, Holds holds) {
         if (Libraries.HAS_SPRING_JDBC && SpringConnections.routesLazily()) {
             warn("its first statement chooses the database; choose the tenant before the call, and use @Locked");
         } else if (locks.hasGuards() && OldSnapshot.isPossible()) {
-            Sessions.refresh();
+            Sessions.refresh(Refresh.of(grants));
             grants.forEach(this::guardAtCommit);
         } else {
             for (Grant grant : grants) send(grant, () -> locks.sendGuards(List.of(grant)));

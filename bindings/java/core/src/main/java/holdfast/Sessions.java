@@ -15,9 +15,49 @@ final class Sessions {
     private Sessions() {}
 
     /** Keeps the sessions from answering with what they have read before the lock. */
-    static void refresh() {
+    static void refresh(Refresh refresh) {
+        refresh(refresh, true);
+    }
+
+    /** For the commit of a call of this thread. It is no rival, so Hibernate alone checks the versions. */
+    static void refreshAfterOwnCommit(Refresh refresh) {
+        refresh(refresh, false);
+    }
+
+    /** For a lock that the transaction has already. It only refreshes if it is for further classes. */
+    static void refreshFurther(Refresh refresh) {
+        if (refresh.classes().isEmpty()) return;
+        Refresh latest = SpringRefreshes.current().latest;
+        if (latest != null && !refresh.classes().stream().allMatch(latest::names)) refresh(latest.and(refresh));
+    }
+
+    private static void refresh(Refresh refresh, boolean refusesOutdated) {
+        refresh.classes().forEach(Sessions::requireEntity);
         clearQueryCaches();
-        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::refresh);
+        if (!Libraries.HAS_RECENT_HIBERNATE) return;
+        HibernateSession.bound().forEach(each -> each.refresh(refresh, refusesOutdated));
+        SpringRefreshes.current().latest = refresh;
+    }
+
+    /** Without a session, nothing tells whether some entity implements an interface or is mapped in XML. */
+    private static void requireEntity(Class<?> type) {
+        if (Libraries.HAS_RECENT_HIBERNATE) {
+            List<HibernateSession> sessions = HibernateSession.bound();
+            if (sessions.isEmpty() || HibernateSession.isDeclaredEntity(type)) return;
+            if (sessions.stream().anyMatch(each -> each.maps(type))) return;
+        }
+        String text = "refresh names " + type.getName() + ", which is neither an entity of JPA nor a supertype of one; "
+                + "name the entity's class, and read any other object again yourself under the lock";
+        throw HoldfastException.of("HF_EINVALID", text);
+    }
+
+    /** Returns a check of the versions that the sessions' entities have now, for the retries of a call. */
+    static Runnable watchVersions(Refresh refresh) {
+        List<Runnable> checks = new ArrayList<>();
+        if (Libraries.HAS_RECENT_HIBERNATE) {
+            HibernateSession.bound().forEach(each -> checks.add(each.watchVersions(refresh)));
+        }
+        return () -> checks.forEach(Runnable::run);
     }
 
     /** The part of {@link #refresh} that sends nothing, and leaves entities alone. */

@@ -35,8 +35,8 @@ final class SpringFramework implements Framework {
     }
 
     @Override
-    public void forgetReads() {
-        if (SpringThread.hasTransaction()) Sessions.refresh();
+    public void forgetReads(Refresh refresh) {
+        if (SpringThread.hasTransaction()) Sessions.refresh(refresh);
     }
 
     @Override

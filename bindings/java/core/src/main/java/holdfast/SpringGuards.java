@@ -10,6 +10,8 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
 import org.hibernate.Session;
@@ -47,7 +49,7 @@ public final class SpringGuards {
      * After {@link HoldfastException.Retry}, that transaction cannot commit.
      *
      * @param names the names of the locks
-     * @param options {@link Option#waitAtMost}, by default 10 s
+     * @param options {@link Option#waitAtMost}, by default 10 s, and {@link Option#refresh}
      */
     public void lockIn(Collection<String> names, Option... options) {
         Jdbc.lockIn(connection(), names, options);
@@ -66,23 +68,42 @@ public final class SpringGuards {
      *     the first join of the transaction
      */
     public void join(Store store, String... names) {
-        Connection connection = connection();
-        SpringConnections.keepingRoutes(() -> lockAndGuard(store, connection, names));
+        join(store, List.of(names));
     }
 
-    private void lockAndGuard(Store store, Connection connection, String[] names) {
-        List<String> missing = new ArrayList<>(List.of(names));
+    /**
+     * Like {@link #join(Store, String...)}, and says which entities the locks are for.
+     *
+     * @param store where the locks are kept
+     * @param names the mutexes to take
+     * @param options only {@link Option#refresh}
+     */
+    public void join(Store store, Collection<String> names, Option... options) {
+        Map<String, Object> request = Option.collect(options);
+        if (!Set.of(Option.REFRESH).containsAll(request.keySet())) {
+            throw HoldfastException.of("HF_EINVALID", "join has only the option refresh");
+        }
+        Option.waitAtMost(Duration.ofSeconds(10)).addTo(request);
+        Connection connection = connection();
+        SpringConnections.keepingRoutes(() -> lockAndGuard(store, connection, names, request));
+    }
+
+    private void lockAndGuard(
+            Store store, Connection connection, Collection<String> names, Map<String, Object> request) {
+        List<String> missing = new ArrayList<>(names);
         List<Joined> earlier = joined();
         for (Joined joined : earlier) {
             // A rollback to a savepoint may have undone the earlier guard.
             if (missing.removeAll(joined.names())) joined.grant().guardDatabase(connection);
         }
-        if (missing.isEmpty()) return;
+        if (missing.isEmpty()) {
+            Sessions.refreshFurther(Refresh.of(request));
+            return;
+        }
         if (earlier.isEmpty()) Sessions.requireUnchanged();
         if (Libraries.HAS_HIBERNATE && !Libraries.HAS_RECENT_HIBERNATE) OlderHibernate.requireNoEntities();
         try {
-            Option wait = Option.waitAtMost(Duration.ofSeconds(10));
-            Grant grant = Refusals.during(Tally.of(store), () -> store.acquire("mutex", missing, Option.collect(wait)));
+            Grant grant = Refusals.during(Tally.of(store), () -> store.acquire("mutex", missing, request));
             store.holds().bind(grant);
             registerSynchronization(new Joined(missing, grant));
             grant.guard(connection);

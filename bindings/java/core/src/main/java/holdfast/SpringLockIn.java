@@ -56,7 +56,7 @@ public final class SpringLockIn {
     }
 
     /** Takes locks in the thread's transaction. The step returns whether any of them is new to it. */
-    static void takeInSpring(BooleanSupplier step) {
+    static void takeInSpring(BooleanSupplier step, Refresh refresh) {
         if (!SpringThread.canWrite()) {
             String text = "a transaction lock is a write, but this transaction is read-only; remove its readOnly";
             throw HoldfastException.of("HF_ETRANSACTION", text);
@@ -64,8 +64,12 @@ public final class SpringLockIn {
         Sessions.requireKnown();
         try {
             SpringThread.keepingRoutes(() -> {
-                if (step.getAsBoolean()) Sessions.refresh();
-                else Sessions.clearQueryCaches();
+                if (step.getAsBoolean()) {
+                    Sessions.refresh(refresh);
+                } else {
+                    Sessions.clearQueryCaches();
+                    Sessions.refreshFurther(refresh);
+                }
             });
         } catch (HoldfastException.Retry e) {
             throw JoinedLocks.current().refuse(e);

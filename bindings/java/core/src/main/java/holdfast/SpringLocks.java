@@ -143,7 +143,7 @@ public final class SpringLocks {
         if (!JoinedLocks.current().beginUnder(grants)) return;
         try {
             if (isStrict && SpringThread.canWrite()) guard(grants);
-            else if (isStrict) Sessions.refresh();
+            else if (isStrict) Sessions.refresh(Refresh.of(grants));
             else if (SpringThread.canWrite()) SpringThread.beforeCommit(() -> warnUnlessGuarded(place));
         } catch (RuntimeException e) {
             SpringThread.forbidCommit(e);
@@ -270,11 +270,12 @@ public final class SpringLocks {
      *
      * @param names the locks of that call
      * @param place its method
+     * @param options its options, of which only {@link Option#refresh} counts
      */
-    public void afterNewTransaction(List<String> names, String place) {
+    public void afterNewTransaction(List<String> names, String place, Option... options) {
         if (!SpringThread.canWrite() || !JoinedLocks.current().guardsAny(names)) return;
         try {
-            Sessions.refresh();
+            Sessions.refreshAfterOwnCommit(Refresh.of(Option.collect(options)));
             if (OldSnapshot.isPossible()) {
                 warnings.warn(place + " shares its lock with an outer transaction whose snapshot hides its commit, "
                         + "which can lose updates; remove REQUIRES_NEW, or use READ COMMITTED");
@@ -353,9 +354,14 @@ public final class SpringLocks {
         if (!names.isEmpty()) CountedAcquire.around(store, names, steps::call);
     }
 
-    /** Lets the metrics count a call whose locks an outer call has. */
-    public void countReentry() {
+    /**
+     * Notes a call whose locks an outer call has.
+     *
+     * @param options its options, of which only {@link Option#refresh} counts
+     */
+    public void reenter(Option... options) {
         CountedAcquire.countReentry(store);
+        Sessions.refreshFurther(Refresh.of(Option.collect(options)));
     }
 
     /** A call that gives way to its retry is not busy. */
@@ -381,6 +387,7 @@ public final class SpringLocks {
                 throw HoldfastException.interrupted("the wait for " + name, e);
             }
         }
+        Sessions.refreshFurther(Refresh.of(request));
         return grants;
     }
 
@@ -442,7 +449,7 @@ public final class SpringLocks {
         if (isStrict) {
             if (SpringThread.canObserveEnd()) warnings.checkIsolation();
             OldSnapshot.watch(grant);
-            Sessions.refresh();
+            Sessions.refresh(grant.refresh);
         } else if (TransactionSynchronizationManager.isSynchronizationActive() && Sessions.mayHaveRead()) {
             warnings.warn(caller() + " locks in a session that can answer with values from before the lock" + REMEDY);
         }
@@ -478,6 +485,7 @@ public final class SpringLocks {
         try {
             guard(List.of(lock.grant()));
             if (isNew) warnings.checkIsolation();
+            else Sessions.refreshFurther(Refresh.of(request));
         } catch (RuntimeException e) {
             lock.unlock();
             throw e;

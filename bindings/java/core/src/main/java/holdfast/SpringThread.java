@@ -92,8 +92,8 @@ final class SpringThread implements Framework.Managed {
     }
 
     @Override
-    public void lockIn(BooleanSupplier step) {
-        SpringLockIn.takeInSpring(step);
+    public void lockIn(BooleanSupplier step, Refresh refresh) {
+        SpringLockIn.takeInSpring(step, refresh);
     }
 
     @Override

@@ -76,7 +76,9 @@ public final class SpringTransaction extends Transaction {
     @Override
     void prepare() {
         JoinedLocks.current().ownBy(locks, connection);
-        Sessions.refresh();
+        Refresh refresh = locks.terms.refresh().and(Refresh.of(locks.grants));
+        Sessions.refresh(refresh);
+        entities.checkVersions(() -> Sessions.watchVersions(refresh));
         entities.beginAttempt(Sessions.entityStates());
         watchRoute.run();
     }

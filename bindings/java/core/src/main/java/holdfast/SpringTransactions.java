@@ -12,9 +12,10 @@ import org.springframework.transaction.support.DefaultTransactionDefinition;
  * {@link Transactions} of a Spring transaction manager, for work with JDBC, MyBatis or Hibernate 6.6 and later. Call it
  * outside {@code @Transactional}. The work may call {@code @Transactional} methods, which join its transaction.
  *
- * <p>Under open-in-view, the entities that the request has loaded are read again after the guard, and stay managed. If
- * one has unsaved changes, the call is refused with {@code HF_ETRANSACTION}. A rollback detaches them all, as it always
- * does in Spring, so work with {@link Option#retries} must load its entities itself.
+ * <p>Under open-in-view, the entities that the request has loaded are brought up to date after the guard, as
+ * {@link Option#refresh} says, and stay managed. If one has unsaved changes, the call is refused with
+ * {@code HF_ETRANSACTION}. A rollback detaches them all, as it always does in Spring, so work with
+ * {@link Option#retries} must load its entities itself.
  *
  * <p>If a mapper of MyBatis has a second-level cache, its factory needs {@link MyBatisCacheBypass}. Without it, work
  * that uses the factory is rolled back with {@code HF_ETRANSACTION}.

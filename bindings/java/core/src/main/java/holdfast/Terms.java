@@ -42,7 +42,7 @@ final class Terms {
     private void checkOption(String name) {
         String option = "the option " + name;
         switch (name) {
-            case "wait", "retries", Option.CALLED, Option.LOCK_IN, Option.UNGUARDED -> {}
+            case "wait", "retries", Option.CALLED, Option.LOCK_IN, Option.UNGUARDED, Option.REFRESH -> {}
             case "request", "keep", "every" -> require(mark != null, option + " needs a key; call once()");
             case "zone", "offset", "period", "tries" -> require(isPeriodic(), option + " needs the option every");
             default -> {
@@ -73,6 +73,10 @@ final class Terms {
         return !options.containsKey("fair") && limitOf(options, "minHold") == Long.MAX_VALUE;
     }
 
+    Refresh refresh() {
+        return Refresh.of(options);
+    }
+
     int retries() {
         return (Integer) options.getOrDefault("retries", 0);
     }
@@ -97,7 +101,7 @@ final class Terms {
     /** Returns the request for the transaction locks of one attempt, or null if the call has none. */
     LockIn newLockIn(Tally tally) {
         String[] locked = (String[]) options.get(Option.LOCK_IN);
-        return locked == null ? null : new LockIn(List.of(locked), databaseWait(), null, tally);
+        return locked == null ? null : new LockIn(List.of(locked), databaseWait(), null, tally, refresh());
     }
 
     /** Returns the names that the next attempt takes before it begins. */
@@ -123,7 +127,7 @@ final class Terms {
     /** Returns the options of the agent's "mutex". */
     Map<String, Object> ofMutex() {
         Map<String, Object> request = new HashMap<>(options);
-        request.keySet().retainAll(OF_LOCKS);
+        request.keySet().removeIf(name -> !OF_LOCKS.contains(name) && !name.equals(Option.REFRESH));
         return request;
     }
 
@@ -133,6 +137,7 @@ final class Terms {
         if (mark.keep() > Mark.STORE_KEEP_MAX) request.put("keep", Mark.STORE_KEEP_MAX);
         request.remove("retries");
         request.remove(Option.LOCK_IN);
+        request.remove(Option.REFRESH);
         return request;
     }
 

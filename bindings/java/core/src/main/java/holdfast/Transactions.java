@@ -93,8 +93,9 @@ public abstract class Transactions<X extends Transaction> {
      * @param <E> the checked exception of the work
      * @param names the names of the locks, of which the call takes all or none
      * @param work what to do in the transaction
-     * @param options {@link Option#retries}, and those of {@link Store#lock}. {@link Option#waitAtMost} bounds the wait
-     *     for the locks, which by default has no limit, and then the wait in the database, by default 10 s
+     * @param options {@link Option#retries}, {@link Option#refresh}, and those of {@link Store#lock}.
+     *     {@link Option#waitAtMost} bounds the wait for the locks, which by default has no limit, and then the wait in
+     *     the database, by default 10 s
      * @return the result of the work, which may be anything
      * @throws E if the work throws it; the transaction is rolled back then
      */

@@ -17,7 +17,7 @@ public class Settlement {
     }
 
     /** Charges an open order to its account. A repeated request gets the order's status. */
-    @Locked(key = "'account:' + #account", waitAtMost = "3s")
+    @Locked(key = "'account:' + #account", waitAtMost = "3s", refresh = {Tables.Account.class, Tables.Order.class})
     @Transactional
     public String settle(long account, long id) {
         Tables.Order order = entities.find(Tables.Order.class, id);

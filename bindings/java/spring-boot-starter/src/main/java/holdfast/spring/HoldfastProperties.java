@@ -32,6 +32,12 @@ public class HoldfastProperties {
      */
     private boolean strict;
 
+    /**
+     * Whether a lock keeps the check of JPA's Version, and the loaded collections, for each entity whose class is not
+     * in the lock's refresh. Turn it on: without it, a lock reads all entities again, with their new versions.
+     */
+    private boolean checkVersions;
+
     /** Whether to look at start-up for calls of an annotated method from its own bean, which take no lock. */
     private boolean checkSelfCalls = true;
 
@@ -106,6 +112,20 @@ public class HoldfastProperties {
      */
     public void setStrict(boolean strict) {
         this.strict = strict;
+    }
+
+    /** {@return whether a lock keeps the check of the versions of entities} */
+    public boolean isCheckVersions() {
+        return checkVersions;
+    }
+
+    /**
+     * Sets {@code holdfast.check-versions}.
+     *
+     * @param checkVersions whether a lock keeps the check of the versions of entities
+     */
+    public void setCheckVersions(boolean checkVersions) {
+        this.checkVersions = checkVersions;
     }
 
     /** {@return whether the starter looks for calls of an annotated method from its own bean} */

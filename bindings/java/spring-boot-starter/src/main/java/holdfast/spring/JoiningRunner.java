@@ -42,7 +42,7 @@ record JoiningRunner(
     }
 
     private Object reenter(Call call) throws Exception {
-        locks.countReentry();
+        locks.reenter(call.withWait(settings.lockOptions));
         return call.proceed();
     }
 
@@ -62,7 +62,7 @@ record JoiningRunner(
         try {
             return OuterTransactions.suspend((PlatformTransactionManager) manager(), () -> runAlone(call));
         } finally {
-            if (call.hasBegun()) locks.afterNewTransaction(call.names, name());
+            if (call.hasBegun()) locks.afterNewTransaction(call.names, name(), call.withWait(settings.lockOptions));
         }
     }
 

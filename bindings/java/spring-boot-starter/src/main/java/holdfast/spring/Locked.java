@@ -68,6 +68,13 @@ public @interface Locked {
     String[] key();
 
     /**
+     * The classes of the JPA entities that the lock is for, as in {@link TransactionLock#refresh}.
+     *
+     * @return entity classes or their supertypes
+     */
+    Class<?>[] refresh() default {};
+
+    /**
      * How long a call waits for the lock, before it fails with {@link holdfast.HoldfastException.Busy}. The same limit
      * then applies to the guard's wait for an earlier holder's transaction.
      *

@@ -55,6 +55,14 @@ public @interface Once {
     String request() default "";
 
     /**
+     * The classes of the JPA entities that the key's lock is for, as in {@link TransactionLock#refresh}. It needs a
+     * transaction. Beside another lock, the classes of both annotations count.
+     *
+     * @return entity classes or their supertypes
+     */
+    Class<?>[] refresh() default {};
+
+    /**
      * Whether every caller, the first too, gets what the result's JSON decodes to, even if that is another value.
      * Where the return type says only {@code Object} or {@code ?}, the copy has maps, lists, texts and numbers.
      *

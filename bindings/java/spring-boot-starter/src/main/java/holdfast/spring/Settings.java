@@ -77,6 +77,7 @@ final class Settings {
         if (locked != null) readLocked(isTransactional);
         if (transactionLock != null) readTransactionLock(isTransactional);
         if (once != null) readOnce(isTransactional);
+        readRefresh();
     }
 
     boolean hasTransactionLock() {
@@ -190,6 +191,7 @@ final class Settings {
     private void readOnce(boolean isTransactional) {
         onceKey = parseKey(once.key());
         if (!once.request().isEmpty()) request = parseKey(once.request());
+        require(once.refresh().length == 0 || isTransactional, "refresh needs a transaction; add @Transactional");
         readKeep(isTransactional);
         addDuration(onceOptions, "maxHold", once.maxHold(), Option::maxHold);
         require(once.tries() >= 0, "tries must not be negative");
@@ -203,6 +205,14 @@ final class Settings {
         require(
                 !isJob() || !once.keep().isEmpty(),
                 "after one success it would be skipped for 24 hours, whatever its schedule; give its period as every");
+    }
+
+    private void readRefresh() {
+        List<Class<?>> classes = new ArrayList<>();
+        if (locked != null) classes.addAll(List.of(locked.refresh()));
+        if (transactionLock != null) classes.addAll(List.of(transactionLock.refresh()));
+        if (once != null) classes.addAll(List.of(once.refresh()));
+        if (!classes.isEmpty()) lockOptions.add(Option.refresh(classes.toArray(Class<?>[]::new)));
     }
 
     private void readKeep(boolean isTransactional) {

@@ -43,6 +43,15 @@ public @interface TransactionLock {
     String[] key();
 
     /**
+     * The classes of the JPA entities that the lock is for. Such entities are brought up to date if they were loaded
+     * before the lock. Any other entity keeps the check of its {@code @Version}, as {@link holdfast.Option#refresh}
+     * says. If no class is named, that rule needs {@code holdfast.check-versions=true}.
+     *
+     * @return entity classes or their supertypes
+     */
+    Class<?>[] refresh() default {};
+
+    /**
      * How long a call waits for the lock, before it fails with {@link holdfast.HoldfastException.Busy}. A transaction
      * that it has joined can then go on. MySQL rounds the wait up to whole seconds.
      *

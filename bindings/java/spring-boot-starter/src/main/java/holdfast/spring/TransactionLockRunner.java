@@ -31,8 +31,8 @@ record TransactionLockRunner(
         if (settings.isPeriodic()) {
             throw refusal("is a periodic job, which cannot join a transaction; call it outside, or use REQUIRES_NEW");
         }
-        return locking.join(
-                call.names, () -> form == null ? runMethod(call) : runOnce(call, form), call.withWait(List.of()));
+        Option[] options = call.withWait(settings.lockOptions);
+        return locking.join(call.names, () -> form == null ? runMethod(call) : runOnce(call, form), options);
     }
 
     private <T> Object runOnce(Call call, ResultForm<T> form) throws Exception {

@@ -18,6 +18,7 @@ final class Needs {
     static final String LOCK = "@Locked:";
     static final String TRANSACTION_LOCK = "@TransactionLock:";
     static final String MARK = "@Once:";
+    static final String REFRESH = "refresh:";
     static final String TRANSACTION = "@Transactional:";
     /** Stands for the transaction of a template, whose manager and rules the code does not show. */
     static final String ANY_TRANSACTION = TRANSACTION + "*";
@@ -45,11 +46,18 @@ final class Needs {
         TransactionLock lock = AnnotatedElementUtils.findMergedAnnotation(method, TransactionLock.class);
         if (lock != null) List.of(lock.key()).forEach(key -> given.add(TRANSACTION_LOCK + key));
         if (once != null) addMark(given, once, transaction == null ? "store" : managerOf(transaction));
+        if (locked != null) addRefresh(given, locked.refresh());
+        if (lock != null) addRefresh(given, lock.refresh());
+        if (once != null) addRefresh(given, once.refresh());
         if (transaction != null) {
             given.add(TRANSACTION + managerOf(transaction));
             if (once != null || transaction.rollbackOn(new Exception())) given.add(CHECKED_ROLLBACK);
         }
         return KeyTexts.of(given, method);
+    }
+
+    private static void addRefresh(Set<String> given, Class<?>[] classes) {
+        for (Class<?> type : classes) given.add(REFRESH + type.getName());
     }
 
     private static void addMark(Set<String> given, Once once, String home) {

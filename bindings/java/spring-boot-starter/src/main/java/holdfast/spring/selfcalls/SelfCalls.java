@@ -135,6 +135,7 @@ public final class SelfCalls {
         }
         if (Needs.has(missing, Needs.TRANSACTION_LOCK)) return "where @TransactionLock has no effect" + REMEDY;
         if (Needs.hasKey(missing)) return "where @Locked and @Once have no effect" + REMEDY;
+        if (Needs.has(missing, Needs.REFRESH)) return "where its refresh has no effect" + REMEDY;
         if (missing.isEmpty() || frame.given.contains(Needs.ANY_TRANSACTION) || !Needs.hasKey(frame.given)) return null;
         return "where @Transactional has no effect" + REMEDY;
     }

@@ -1,0 +1,379 @@
+// SPDX-License-Identifier: MIT
+package ledger;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import holdfast.Codec;
+import holdfast.Grant;
+import holdfast.HoldfastException;
+import holdfast.Option;
+import holdfast.SpringGuards;
+import holdfast.SpringTransactions;
+import holdfast.Store;
+import holdfast.ThreadLock;
+import holdfast.spring.HoldfastAutoConfiguration;
+import jakarta.persistence.EntityManagerFactory;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import javax.sql.DataSource;
+import ledger.Model.Cart;
+import ledger.Model.Deposit;
+import ledger.Model.Part;
+import ledger.Model.Purchase;
+import ledger.Model.Wallet;
+import ledger.Rarities.Loan;
+import ledger.Rarities.Place;
+import ledger.Rarities.Seat;
+import ledger.Rarities.Stock;
+import ledger.Rarities.Tariff;
+import org.hibernate.Hibernate;
+import org.hibernate.Session;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.mockito.Mockito;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.jdbc.datasource.DataSourceUtils;
+
+/** With holdfast.check-versions, a lock keeps the versions and the collections of the entities that it is not for. */
+class CheckedVersionsTest extends Scenes {
+    private static final Option FOR_DEPOSITS = Option.refresh(Deposit.class);
+
+    @Override
+    boolean checksVersions() {
+        return true;
+    }
+
+    private <T> T bean(Class<T> type) {
+        return ledger.context.getBean(type);
+    }
+
+    private void under(String form, Runnable work) {
+        String name = "account:" + id;
+        switch (form) {
+            case "@Once" -> bean(Refunds.class).once(name, work);
+            case "@Locked alone" -> bean(Refunds.class).withoutTransaction(name, () -> ledger.inTransaction(work));
+            case "run" -> bean(SpringTransactions.class).run(name, tx -> textAfter(work), FOR_DEPOSITS);
+            case "once" -> bean(SpringTransactions.class).once(name, Codec.TEXT, tx -> textAfter(work), FOR_DEPOSITS);
+            case "asLock outside" -> underOuterLock(name, work);
+            case "guard" -> underGuard(name, work);
+            case "join" -> ledger.inTransaction(() -> {
+                new SpringGuards(bean(DataSource.class)).join(bean(Store.class), List.of(name), FOR_DEPOSITS);
+                work.run();
+            });
+            default -> Locks.Form.valueOf(form).run(ledger.locks, name, work);
+        }
+    }
+
+    private static String textAfter(Runnable work) {
+        work.run();
+        return "done";
+    }
+
+    private void underOuterLock(String name, Runnable work) {
+        ThreadLock lock = bean(Store.class).asLock(name, FOR_DEPOSITS);
+        lock.lock();
+        try {
+            ledger.inTransaction(work);
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    private void underGuard(String name, Runnable work) {
+        try (Grant grant = bean(Store.class).lock(name, FOR_DEPOSITS)) {
+            ledger.inTransaction(() -> {
+                grant.guard(DataSourceUtils.getConnection(bean(DataSource.class)));
+                work.run();
+            });
+        } catch (InterruptedException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {
+        "TRANSACTION_LOCK", "LOCKER", "LOCKED", "AS_LOCK", "ONCE",
+        "@Once", "@Locked alone", "run", "once", "asLock outside", "guard", "join"
+    })
+    void eachFormRefusesAChangedPurchaseAndRefreshesItsAccount(String form) {
+        assertRefused(() -> ledger.inView(() -> {
+            entities.find(Purchase.class, id);
+            rivalChanges("purchase");
+            under(form, () -> ledger.pay(id, 1));
+        }));
+        ledger.inView(() -> {
+            Deposit deposit = entities.find(Deposit.class, id);
+            Cart cart = ledger.fetch(Cart.class, id, "p.amount < 10");
+            rivalChanges("deposit");
+            under(form, () -> deposit.add(cart.parts.size()));
+        });
+        assertEquals(List.of(0, 1002), List.of(ledger.amount("paid", id), ledger.amount("deposit", id)));
+        assertThat(warningsWith("check-versions")).isEmpty();
+    }
+
+    @Test
+    void aRefusalNamesItsRemedyAndForbidsTheCommitIfItIsCaught() {
+        assertRefused(() -> ledger.inTransaction(() -> {
+            entities.find(Deposit.class, id);
+            rivalChanges("deposit");
+            assertThatThrownBy(this::lock).hasMessageContainingAll("Savings " + id, "refresh");
+            ledger.pay(id, 1);
+        }));
+        assertEquals(0, ledger.amount("paid", id));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void retriesDoNotRepeatARefusal(boolean hasUnsavedChange) {
+        AtomicInteger runs = new AtomicInteger();
+        assertRefused(() -> bean(Refunds.class).withRetries("outer:" + id, () -> {
+            runs.incrementAndGet();
+            entities.find(Purchase.class, id).add(hasUnsavedChange ? 1 : 0);
+            ledger.fetch(Deposit.class, id, "p.amount > 0");
+            rivalChanges("purchase");
+            lock(FOR_DEPOSITS);
+        }));
+        assertEquals(1, runs.get());
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aRetryAfterADeadlockStillChecksWhatItsCallerHasLoaded(boolean hasRival) {
+        AtomicInteger runs = new AtomicInteger();
+        Runnable request = () -> ledger.inView(() -> {
+            entities.find(Purchase.class, id);
+            bean(Refunds.class).withRetries("account:" + id, () -> {
+                if (runs.incrementAndGet() > 1) return;
+                if (hasRival) rivalChanges("purchase");
+                throw new IllegalStateException(new SQLException("a deadlock", "40001"));
+            });
+        });
+        if (hasRival) assertRefused(request);
+        else request.run();
+        assertEquals(hasRival ? 1 : 2, runs.get());
+    }
+
+    @Test
+    void aProxyAReadOnlyEntityAndADeletedRowAreChecked() {
+        Consumer<Runnable> afterLoad = load -> assertRefused(() -> ledger.inTransaction(() -> {
+            load.run();
+            lock(FOR_DEPOSITS);
+        }));
+        afterLoad.accept(() -> {
+            entities.getReference(Purchase.class, id).amount();
+            rivalChanges("purchase");
+        });
+        afterLoad.accept(() -> {
+            entities.unwrap(Session.class).setReadOnly(entities.find(Purchase.class, id), true);
+            rivalChanges("purchase");
+        });
+        afterLoad.accept(() -> {
+            entities.find(Purchase.class, id);
+            rival("DELETE FROM part WHERE purchase = #");
+            rival("UPDATE cart SET purchase_id = NULL WHERE id = #");
+            rival("DELETE FROM purchase WHERE id = #");
+        });
+    }
+
+    @Test
+    void aNamedClassDoesNotRefreshTheVersionsThatItCascadesTo() {
+        assertRefused(() -> ledger.inTransaction(() -> {
+            entities.find(Cart.class, id);
+            rival("UPDATE cart SET amount = 5 WHERE id = #");
+            rivalChanges("purchase");
+            lock(Option.refresh(Cart.class));
+        }));
+    }
+
+    @Test
+    void aReloadKeepsTheFilteredCollectionsThatItCascadesTo() {
+        ledger.inTransaction(() -> {
+            List<Part> parts = ledger.fetch(Purchase.class, id, "p.amount < 10").parts;
+            Cart cart = entities.find(Cart.class, id);
+            rival("UPDATE cart SET amount = 5 WHERE id = #");
+            lock(FOR_DEPOSITS);
+            assertEquals(List.of(5, 1), List.of(cart.amount, cart.purchase.parts.size()));
+            assertSame(parts, cart.purchase.parts);
+            parts.add(Part.of(100));
+        });
+        assertEquals(List.of(132, 32), List.of(ledger.sumOfParts("purchase", id), ledger.sumOfParts("cart", id)));
+    }
+
+    @Test
+    void anEntityWithoutAVersionIsRefusedIfBothItsRowAndItsLoadedElementsHaveChanged() {
+        assertRefused(() -> ledger.inTransaction(() -> {
+            ledger.fetch(Cart.class, id, "p.amount > 0");
+            rival("UPDATE cart SET amount = 5 WHERE id = #");
+            rival("INSERT INTO part (cart, amount) VALUES (#, 4)");
+            lock(FOR_DEPOSITS);
+        }));
+    }
+
+    @Test
+    void aLockThatNamesNoClassWarnsOnceOfACollectionThatMayBeStale() {
+        for (int i = 0; i < 2; i++) {
+            ledger.inTransaction(() -> {
+                Cart cart = ledger.fetch(Cart.class, id, "p.amount < 10");
+                lock();
+                assertEquals(1, cart.parts.size());
+            });
+        }
+        assertThat(warningsWith("has kept")).singleElement().asString().contains("Cart.parts", "refresh");
+    }
+
+    @Test
+    void aNamedClassGetsNewElementsAndForgetsTheSizeOfACollectionThatIsNotLoaded() {
+        ledger.inTransaction(() -> {
+            Wallet wallet = ledger.fetch(Wallet.class, id, "p.amount > 0");
+            Deposit deposit = entities.find(Deposit.class, id);
+            assertEquals(2, Hibernate.size(deposit.parts));
+            rival("INSERT INTO part (wallet, deposit, amount) VALUES (#, #, 4)");
+            lock(Option.refresh(Model.Item.class));
+            assertTrue(Hibernate.isInitialized(wallet.parts));
+            assertEquals(List.of(3, 3), List.of(wallet.parts.size(), Hibernate.size(deposit.parts)));
+        });
+    }
+
+    @Test
+    void aChangeToAReplacedCollectionObjectFailsTheCommit() {
+        assertThatThrownBy(() -> ledger.inTransaction(() -> {
+                    List<Part> parts = ledger.fetch(Wallet.class, id, "p.amount > 0").parts;
+                    rival("INSERT INTO part (wallet, amount) VALUES (#, 4)");
+                    lock(Option.refresh(Wallet.class));
+                    parts.add(Part.of(100));
+                }))
+                .hasMessageContainingAll("Wallet.parts", "call its getter again");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"TRANSACTION_LOCK", "LOCKED", "AS_LOCK"})
+    void lockingANameAgainRefreshesTheClassesThatItAdds(String form) {
+        ledger.inTransaction(() -> {
+            Wallet wallet = ledger.fetch(Wallet.class, id, "p.amount > 0");
+            rival("INSERT INTO part (wallet, amount) VALUES (#, 4)");
+            if (form.equals("TRANSACTION_LOCK")) lock(Option.refresh(Purchase.class));
+            else bean(Refunds.class).forPurchases("account:" + id, () -> {});
+            under(form, () -> assertEquals(3, wallet.parts.size()));
+        });
+    }
+
+    @Test
+    void theTransactionsOwnWritesAreNoRival() {
+        ledger.inTransaction(() -> {
+            Purchase purchase = entities.find(Purchase.class, id);
+            purchase.add(1);
+            entities.flush();
+            ledger.jdbc.update("UPDATE purchase SET amount = 10, version = version + 1 WHERE id = ?", id);
+            lock(FOR_DEPOSITS);
+            purchase.add(1);
+        });
+        assertEquals(11, ledger.amount("purchase", id));
+    }
+
+    @Test
+    void neitherIsANewTransactionUnderTheSameLock() {
+        String name = "account:" + id;
+        ledger.locks.locked(name, () -> {
+            entities.find(Purchase.class, id);
+            Deposit deposit = entities.find(Deposit.class, id);
+            bean(Refunds.class).inNewTransaction(name, () -> {
+                entities.find(Purchase.class, id).add(1);
+                entities.find(Deposit.class, id).add(1);
+            });
+            deposit.add(1);
+        });
+        assertEquals(List.of(2, 3), List.of(ledger.amount("purchase", id), ledger.amount("deposit", id)));
+    }
+
+    @Test
+    void anOldVersionFromTheSecondLevelCacheFailsOnlyOneRequest() {
+        rival("INSERT INTO tariff (id, price, version) VALUES (#, 1, 0)");
+        Runnable request = () -> ledger.inTransaction(() -> {
+            Tariff tariff = entities.find(Tariff.class, id);
+            lock(FOR_DEPOSITS);
+            ledger.pay(id, tariff.price);
+        });
+        request.run();
+        assertTrue(ledger.factory.getCache().contains(Tariff.class, id));
+        rival("UPDATE tariff SET price = 10, version = 1 WHERE id = #");
+        assertRefused(request);
+        request.run();
+        assertEquals(11, ledger.amount("paid", id));
+    }
+
+    @Test
+    void entitiesWithoutAVersionAreReadAgainWhateverHasChanged() {
+        rival("INSERT INTO loan (id, paid) VALUES (#, 0)");
+        rival("INSERT INTO stock (shelf, slot, units) VALUES (#, 1, 0)");
+        rival("INSERT INTO part (loan, amount) VALUES (#, 2), (#, 30)");
+        ledger.inTransaction(() -> {
+            entities.unwrap(Session.class).enableFilter("small");
+            Loan loan = entities.find(Loan.class, id);
+            Stock stock = entities.find(Stock.class, new Place(id, 1));
+            assertEquals(1, loan.parts.size());
+            rival("INSERT INTO payout (id, loan_id) VALUES (#, #)");
+            rival("UPDATE stock SET units = 3 WHERE shelf = #");
+            lock(Option.refresh(Loan.class));
+            assertNotNull(loan.payout);
+            rival("UPDATE loan SET paid = 1 WHERE id = #");
+            lock("another:" + id, Option.refresh(Loan.class));
+            assertEquals(List.of(1, 1, 3), List.of(loan.paid, loan.parts.size(), stock.units));
+        });
+    }
+
+    @Test
+    void anEntityWithAnIdClassIsCheckedToo() {
+        rival("INSERT INTO seat (hall, seat, price, version) VALUES (#, 1, 1, 0)");
+        ledger.inTransaction(() -> {
+            entities.createQuery("FROM Seat WHERE hall = " + id, Seat.class).getSingleResult();
+            lock();
+        });
+        assertRefused(() -> ledger.inTransaction(() -> {
+            entities.createQuery("FROM Seat WHERE hall = " + id, Seat.class).getSingleResult();
+            rival("UPDATE seat SET version = 1 WHERE hall = #");
+            lock();
+        }));
+    }
+
+    @Test
+    void aClassThatIsNoEntityIsRefused() {
+        Runnable request = () -> ledger.inTransaction(() -> lock(Option.refresh(Ledger.class)));
+        HoldfastException refusal = assertThrows(HoldfastException.class, request::run);
+        assertEquals("HF_EINVALID", refusal.code());
+        assertThat(refusal).hasMessageContaining("ledger.Ledger");
+        assertThatThrownBy(() -> bean(Store.class).once("job", grant -> "", FOR_DEPOSITS))
+                .hasMessageContaining("the option refresh");
+    }
+
+    @Test
+    @Tag("slow")
+    void aSettingThatCannotTakeEffectStopsTheStart() {
+        ApplicationContextRunner application = new ApplicationContextRunner()
+                .withConfiguration(AutoConfigurations.of(HoldfastAutoConfiguration.class));
+        application
+                .withPropertyValues("holdfast.check-versions=Account")
+                .run(context -> assertThat(context).getFailure().hasStackTraceContaining("holdfast.check-versions"));
+        application
+                .withPropertyValues("holdfast.check-versions=true")
+                .withBean(EntityManagerFactory.class, () -> Mockito.mock(EntityManagerFactory.class))
+                .run(context -> assertThat(context).getFailure().hasStackTraceContaining("built by hand"));
+    }
+
+    @Test
+    @Tag("slow")
+    void fiftyLocksCostAFewStatementsEach() {
+        assertThat(payFifty(false, Option.refresh(Wallet.class))).isLessThan(300);
+        assertThat(warningsWith("one of many")).isEmpty();
+    }
+}

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: MIT
+package ledger;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Runs generated programs with FOR UPDATE and with the guides' form. -Dprograms and -Dseed choose them. */
+class ProgramsTest {
+    private final Map<Verdict, Integer> counts = new EnumMap<>(Verdict.class);
+    private final List<String> faults = new ArrayList<>();
+
+    @Test
+    @Timeout(3600)
+    void noProgramIsWorseThanWithForUpdate() {
+        long first = Long.getLong("seed", 0);
+        try (Ledger ledger = new Ledger(List.of(), "holdfast.check-versions=true")) {
+            long otherId = ledger.newItems();
+            for (long seed = first; seed < first + Long.getLong("programs", 300); seed++) {
+                judge(new Verdict.Trial(ledger, Program.of(seed), otherId));
+            }
+        }
+        System.out.println("programs: " + counts);
+        assertEquals("", String.join("\n", faults));
+        assertTrue(counts.size() > 1 || Long.getLong("programs", 300) < 20, "the rival has changed no outcome");
+    }
+
+    private void judge(Verdict.Trial trial) {
+        for (int step : List.of(Run.NO_RIVAL, trial.program().rival().step())) {
+            Run control = trial.run(true, step);
+            Run product = trial.run(false, step);
+            Verdict verdict =
+                    step == Run.NO_RIVAL ? trial.withoutRival(control, product) : trial.withRival(control, product);
+            counts.merge(verdict, 1, Integer::sum);
+            if (!verdict.isFault) continue;
+            faults.add("%s %s%n  FOR UPDATE: %s%n  Holdfast:   %s".formatted(verdict, trial.program(), control, product));
+        }
+    }
+}

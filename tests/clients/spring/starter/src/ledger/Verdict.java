@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: MIT
+package ledger;
+
+import holdfast.HoldfastException;
+import jakarta.persistence.OptimisticLockException;
+import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import ledger.Program.Action;
+import ledger.Program.Kind;
+import org.springframework.dao.OptimisticLockingFailureException;
+
+/**
+ * How a program's run with Holdfast compares with its control, the run with FOR UPDATE. A result is right if the
+ * control also has it when the rival commits between the program's transactions.
+ */
+enum Verdict {
+    SAME(false),
+    /** The result is right, and differs from the control's, which may be wrong or a failure. */
+    RIGHT(false),
+    REFUSED_AS_STALE(false),
+    BOTH_WRONG(false),
+    /** The program has seen an old value before the lock and a new one under it, where no version forbids that. */
+    READ_AGAIN(false),
+    FAILS_WITHOUT_RIVAL(true),
+    DIFFERS_WITHOUT_RIVAL(true),
+    FAILS_OTHERWISE(true),
+    LOSES_UPDATE(true),
+    WRONG_ROW(true),
+    FALSE_ANSWER(true);
+
+    final boolean isFault;
+
+    Verdict(boolean isFault) {
+        this.isFault = isFault;
+    }
+
+    record Trial(Ledger ledger, Program program, long otherId) {
+        Run run(boolean isControl, int rivalStep) {
+            return new Run(ledger, program, isControl, rivalStep, otherId);
+        }
+
+        Verdict withoutRival(Run control, Run product) {
+            if (control.failure != null) throw new AssertionError("the control fails: " + program, control.failure);
+            if (product.failure != null) return FAILS_WITHOUT_RIVAL;
+            return product.hasSameResult(control) ? SAME : DIFFERS_WITHOUT_RIVAL;
+        }
+
+        Verdict withRival(Run control, Run product) {
+            for (Kind kind : Kind.values()) {
+                boolean isProtected = kind == program.account() || !control.hasLostUpdate(kind);
+                if (isProtected && product.hasLostUpdate(kind)) return LOSES_UPDATE;
+            }
+            if (product.failure != null) return isRefusal(product.failure) ? REFUSED_AS_STALE : FAILS_OTHERWISE;
+            if (product.hasSameResult(control)) return SAME;
+            List<Run> serial = betweenTransactions().mapToObj(step -> run(true, step)).toList();
+            if (serial.stream().anyMatch(product::hasSameResult)) return RIGHT;
+            if (control.failure == null && serial.stream().noneMatch(control::hasSameResult)) return BOTH_WRONG;
+            if (product.hasReadAgain && program.rival().kind() != Kind.PURCHASE) return READ_AGAIN;
+            return serial.stream().anyMatch(each -> each.rows.equals(product.rows)) ? FALSE_ANSWER : WRONG_ROW;
+        }
+
+        private IntStream betweenTransactions() {
+            List<Program.Step> steps = program.steps();
+            return IntStream.rangeClosed(0, steps.size())
+                    .filter(i -> i == 0 || i == steps.size() || steps.get(i - 1).action() == Action.COMMIT);
+        }
+    }
+
+    private static boolean isRefusal(Throwable failure) {
+        return Stream.of(OptimisticLockingFailureException.class, OptimisticLockException.class)
+                        .anyMatch(type -> type.isInstance(failure))
+                || failure instanceof HoldfastException.Retry
+                || (failure instanceof HoldfastException && failure.getMessage().contains("call its getter again"));
+    }
+}
