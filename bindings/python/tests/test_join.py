@@ -235,7 +235,7 @@ def test_the_connection_of_a_session_stands_for_it(bank, local, name, expires, c
 
 @only("sqlite3-session")
 @pytest.mark.parametrize("expires", [True, False])
-def test_a_reloaded_relationship_keeps_the_changes_of_its_objects(bank, local, name, expires):
+def test_the_join_of_a_connection_leaves_a_collection_and_its_changes(bank, local, name, expires):
     base = sqlalchemy.orm.declarative_base()
 
     class Card(base):
@@ -254,7 +254,7 @@ def test_a_reloaded_relationship_keeps_the_changes_of_its_objects(bank, local, n
         owner.cards[0].note = "edited"
         bank.outside("INSERT INTO card VALUES(2, 1, 'new')", "UPDATE account SET balance = 10")
         local.lock(name).join(session.connection())
-        assert owner.balance == 10 and [card.note for card in owner.cards] == ["edited", "new"]
+        assert owner.balance == 10 and [card.note for card in owner.cards] == ["edited"]
 
 
 @through("asyncpg-session")

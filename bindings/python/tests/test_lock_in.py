@@ -362,10 +362,13 @@ def test_a_session_keeps_only_changes_from_under_the_lock(bank, name):
             holdfast.lock_in(bank.db, name + "b")
             raise KeyError
         account.balance += 1
-        with pytest.raises(holdfast.TransactionError, match="from before the lock"):
-            holdfast.lock_in(bank.db, name + "b")
+        holdfast.lock_in(bank.db, name + "b")
+        account.balance += 1
         holdfast.lock_in(bank.db, name, refresh=[account])
-    assert bank.balance == 13
+    with pytest.raises(holdfast.TransactionError, match="from before the lock"), bank.begun():
+        account.balance += 1
+        holdfast.lock_in(bank.db, name)
+    assert bank.balance == 14
 
 
 @only("psycopg-session", "sqlite3-session")
@@ -378,8 +381,7 @@ def test_the_connection_of_a_session_stands_for_it(bank, name):
             holdfast.lock_in(connection, name)
             account.balance += 1
         assert account.balance == 12
-        with pytest.raises(holdfast.TransactionError, match="from before the lock"):
-            holdfast.lock_in(connection, name + "b")
+        holdfast.lock_in(connection, name + "b")
     assert bank.balance == 12
 
 

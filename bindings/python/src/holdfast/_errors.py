@@ -86,9 +86,10 @@ class SerializationFailure(TransactionError):
 
 
 class OutdatedObject(TransactionError):
-    """`check_saves()` has found a save that would overwrite a change which the object has not seen.
+    """A write was refused, because the object's row has changed since the object was loaded.
 
-    Pass the object as `refresh`, or load it after the guard.
+    Pass the object as `refresh`, or load it after the lock. The check runs with SQLAlchemy's `expire=False`, and after
+    `check_saves()`. For an object with a version, `expire=False` raises a kind that is also a `StaleDataError`.
     """
 
 

@@ -362,13 +362,14 @@ class Lock(Stamped):
         db: Any,
         *,
         refresh: Refresh = (),
+        expire: bool = True,
         timeout: Seconds | None = None,
         within: Seconds | None = None,
         retries: int | None = None,
     ) -> Transaction[Self]:
         """Return a `Transaction`: a context manager and decorator that runs a guarded transaction under this lock.
 
-            with holdfast.lock("account:7").transaction(session, within=10):
+            with holdfast.lock("account:7").transaction(session, expire=False, within=10):
                 session.get(Account, 7).balance += 5
 
         It acquires the lock, begins a transaction, runs the guard and then your block, commits, and releases the lock.
@@ -386,6 +387,9 @@ class Lock(Stamped):
             refresh: Objects of Django or SQLAlchemy that were loaded before the lock. They are loaded again after the
                 guard, which discards their unsaved changes. Saving such an object without that could lose the previous
                 holder's update.
+            expire: Pass False with SQLAlchemy. The session's other objects then keep their values, as they do with FOR
+                UPDATE, and a flush raises OutdatedObject if it would write one of them whose row has changed. The
+                default is superseded: it expires them all, which loses a collection's filter and a version's check.
             within: The longest wait for the lock and the guard together. With `within=10`, a call that has waited 7 s
                 for the lock waits at most 3 s at the guard. It does not limit the block. Always pass it: a call
                 without `within` is superseded, although it keeps working.
@@ -404,10 +408,16 @@ class Lock(Stamped):
                 transaction.
             Unsupported: The grant has no stamp.
         """
-        return Transaction(self, db, refresh, waits_of(timeout, within), retries)
+        return Transaction(self, db, refresh, waits_of(timeout, within), retries, expire)
 
     def join(
-        self, db: Any, *, refresh: Iterable[object] = (), timeout: Seconds | None = None, within: Seconds | None = None
+        self,
+        db: Any,
+        *,
+        refresh: Iterable[object] = (),
+        expire: bool = True,
+        timeout: Seconds | None = None,
+        within: Seconds | None = None,
     ) -> Lock:
         """Acquire the lock and run the guard inside a transaction that is already open. Return the held lock.
 
@@ -420,6 +430,7 @@ class Lock(Stamped):
         Args:
             db: A connection of Django inside `atomic()`, or a Session or Connection of SQLAlchemy.
             refresh: Objects that were loaded earlier, and are to be loaded again after the guard.
+            expire: Pass False with SQLAlchemy, as for `transaction()`.
             within: The longest wait for the lock and the guard together.
             timeout: The longest wait for the lock, and again for the guard. If you give neither `timeout` nor `within`,
                 the guard waits for 10 s, and the lock waits for its own timeout, or for 10 s if it has none.
@@ -433,17 +444,23 @@ class Lock(Stamped):
             TransactionError: The message names a mistake, such as a missing schema or unflushed changes.
             Unsupported: The grant has no stamp.
         """
-        held: Lock = complete(_join.start(self, db, refresh, timeout, within, awaited=False))
+        held: Lock = complete(_join.start(self, db, refresh, expire, timeout, within, awaited=False))
         return held
 
     def join_async(
-        self, db: Any, *, refresh: Iterable[object] = (), timeout: Seconds | None = None, within: Seconds | None = None
+        self,
+        db: Any,
+        *,
+        refresh: Iterable[object] = (),
+        expire: bool = True,
+        timeout: Seconds | None = None,
+        within: Seconds | None = None,
     ) -> Coroutine[Any, Any, Lock]:
-        """Like `join()`, for asyncio, with the same `refresh`, `timeout` and `within`.
+        """Like `join()`, for asyncio, with the same `refresh`, `expire`, `timeout` and `within`.
 
         `db` is an AsyncSession or AsyncConnection of SQLAlchemy.
         """
-        return _join.start(self, db, refresh, timeout, within, awaited=True)
+        return _join.start(self, db, refresh, expire, timeout, within, awaited=True)
 
     @guarded(_undo_entry)
     def __enter__(self, journal: Journal) -> Self:

@@ -29,6 +29,7 @@ def lock_in(
     db: Any,
     *names: Name,
     refresh: Iterable[object] = (),
+    expire: bool = True,
     within: Seconds | None = None,
     connect: Callable[[], Any] | None = None,
 ) -> AbstractContextManager[None]:
@@ -47,9 +48,11 @@ def lock_in(
     Args:
         db: A connection of Django inside `atomic()`, a Session or Connection of SQLAlchemy, or a driver's connection.
         names: One or more names. Pass them in one call, which takes them in the same order for all callers.
-        refresh: Objects that were loaded earlier, and are to be loaded again under the lock. That discards their
-            unsaved changes from before the lock. If a lock is repeated, a Session first flushes the changes that were
-            made under it, and with Django they raise TransactionError. All other objects of a Session are expired.
+        refresh: Objects that were loaded earlier, and are to be loaded again under the lock. A Session first
+            flushes its changes. With Django, the reload discards unsaved changes from before the lock, and raises
+            TransactionError for those that were made under it.
+        expire: Pass False with SQLAlchemy, as for `Lock.transaction()`. The default refuses unflushed changes from
+            before the transaction's first lock, and expires all objects of the session.
         within: The longest wait for all names together. The default is 10 s. MySQL rounds it up to whole seconds.
         connect: A function that opens a new connection of a bare driver to the same server. On MySQL, take-over needs
             one during a long wait. Holdfast may call it in another thread, and closes the connection. Django and
@@ -64,7 +67,7 @@ def lock_in(
     """
     if is_async(db):
         raise TypeError(f"this {type(db).__name__} is async; write await holdfast.lock_in_async(...)")
-    block = _Block(_prepare(db, names, refresh, within, connect, awaited=False))
+    block = _Block(_prepare(db, names, refresh, expire, within, connect, awaited=False))
     block.lock()
     return block
 
@@ -73,22 +76,24 @@ def lock_in_async(
     db: Any,
     *names: Name,
     refresh: Iterable[object] = (),
+    expire: bool = True,
     within: Seconds | None = None,
     connect: Callable[[], Any] | None = None,
 ) -> _Pending:
-    """Like `lock_in()`, for asyncio, with the same `names`, `refresh` and `within`. Use await or async with.
+    """Like `lock_in()`, for asyncio, with the same `names`, `refresh`, `expire` and `within`. Use await or async with.
 
     `db` is an AsyncSession or AsyncConnection of SQLAlchemy, or an async driver's connection. The result of `connect`
     is awaited. If you forget to await this call, Holdfast logs an error and cancels the task, which has no lock.
     """
     _aio.require_loop()
-    return _Pending(_prepare(db, names, refresh, within, connect, awaited=True))
+    return _Pending(_prepare(db, names, refresh, expire, within, connect, awaited=True))
 
 
 def _prepare(
     db: Any,
     names: Sequence[Name],
     refresh: Iterable[object],
+    expire: bool,
     within: Seconds | None,
     connect: Callable[[], Any] | None,
     awaited: bool,
@@ -98,7 +103,7 @@ def _prepare(
     if connect is not None and not callable(connect):
         raise TypeError(f"connect= takes a function that opens a connection, not {type(connect).__name__}")
     waits = waits_of(None, DEFAULT_WAIT_MS / 1000 if within is None else within)
-    flow = Flow(Caller(), this_process().without_store, db, refresh, waits, awaited)
+    flow = Flow(Caller(), this_process().without_store, db, refresh, expire, waits, awaited)
     return Locking(flow, [_checked(name) for name in names], connect)
 
 

@@ -153,6 +153,7 @@ class _Options(TypedDict, total=False):
     offset: Seconds
     period: str | None
     refresh: Refresh
+    expire: bool
     timeout: Seconds | None
     within: Seconds | None
     commit: bool
@@ -183,6 +184,7 @@ def once_in(
     offset: Seconds = 0,
     period: str | None = None,
     refresh: Refresh = (),
+    expire: bool = True,
     timeout: Seconds | None = None,
     within: Seconds | None = None,
     commit: bool = False,
@@ -191,7 +193,7 @@ def once_in(
 ) -> Transaction[DatabaseJob] | PerCall:
     """Return a `Transaction`: a context manager and decorator for work in a database that commits only once.
 
-        with holdfast.once_in(session, "order:1001", commit=True, within=10) as job:
+        with holdfast.once_in(session, "order:1001", commit=True, expire=False, within=10) as job:
             if not job.done:
                 job.result = charge(session)
 
@@ -206,7 +208,7 @@ def once_in(
     whatever the block writes is rolled back. A decorated function is not called if the work is done; see `PerCall`.
 
     Args:
-        db, refresh: These are the arguments of `Lock.transaction()`, except that a transaction may be open.
+        db, refresh, expire: These are the arguments of `Lock.transaction()`, except that a transaction may be open.
         key: Text or bytes that identify the work. They must be the same for each try of the work.
         request, every, zone, offset, period: These are the arguments of `once()`.
         keep: How long the key stays done. The default is a day, and with `every` the mark lasts for at least one period
@@ -234,7 +236,7 @@ def once_in(
     commit = commit or lock is not None or retries is not None
 
     def make(db: Any, refresh: Refresh, lock: Any, key: Name, request: Request | None) -> Transaction[DatabaseJob]:
-        return Transaction(_Form(key, request, keep_ms, calendar, commit, lock), db, refresh, waits, retries)
+        return Transaction(_Form(key, request, keep_ms, calendar, commit, lock), db, refresh, waits, retries, expire)
 
     if callable(key) or callable(request) or is_function(lock):
         return PerCall(make, deferred(db), deferred(refresh), deferred(lock), key, request)

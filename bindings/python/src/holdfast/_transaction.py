@@ -70,11 +70,14 @@ class Transaction(Generic[T]):
     lock. So after CancelledError, the work may have committed.
     """
 
-    def __init__(self, form: Form[T], db: Any, refresh: Any, waits: Waits, retries: int | None) -> None:
+    def __init__(
+        self, form: Form[T], db: Any, refresh: Any, waits: Waits, retries: int | None, expire: bool = True
+    ) -> None:
         check_retries(retries)
         self._form = form
         self._db = db
         self._refresh = tuple(refresh) if hasattr(refresh, "__next__") else refresh  # each use needs the objects
+        self._expire = expire
         self._waits = waits
         self._retries = retries
         self._stores_result = form._stores_result
@@ -135,13 +138,16 @@ class Transaction(Generic[T]):
         db, refresh = if_function(function, self._db), if_function(function, self._refresh)
 
         def of_call(arguments: Arguments) -> Transaction[T]:
-            return Transaction(self._form, db(arguments), refresh(arguments), self._waits, self._retries)
+            return Transaction(self._form, db(arguments), refresh(arguments), self._waits, self._retries, self._expire)
 
         return decorate(function, of_call, self._form._check(function))
 
-    def _flow(self, caller: Caller, awaited: bool) -> Flow:
+    def _flow(self, caller: Caller, awaited: bool, last_try: Flow | None = None) -> Flow:
         retrying = self._retries is not None
-        return Flow(caller, self._form._meter(), self._db, self._refresh, self._waits, awaited, retrying)
+        flow = Flow(caller, self._form._meter(), self._db, self._refresh, self._expire, self._waits, awaited, retrying)
+        if not self._expire:
+            flow.snapshot = last_try.snapshot if last_try else flow.database.take_snapshot()
+        return flow
 
     def _refuse_retries(self) -> None:
         if self._retries:
@@ -160,9 +166,9 @@ class Transaction(Generic[T]):
         return block.value
 
     def _run(self, work: Callable[[], object]) -> object:
-        failures = 0
+        failures, flow = 0, None
         while True:
-            flow = self._flow(Caller().register(), awaited=False)
+            flow = self._flow(Caller().register(), awaited=False, last_try=flow)
             try:
                 with self._form._begin(flow) as held:
                     result = cast(Outcome, held)._perform(work) if self._stores_result else work()
@@ -179,9 +185,9 @@ class Transaction(Generic[T]):
 
     async def _run_async(self, work: Callable[[], Awaitable[object]]) -> object:
         _aio.require_loop()
-        failures = 0
+        failures, flow = 0, None
         while True:
-            flow = self._flow(Caller().register(), awaited=True)
+            flow = self._flow(Caller().register(), awaited=True, last_try=flow)
             try:
                 async with self._form._begin_async(flow) as held:
                     result = await (cast(Outcome, held)._perform_async(work) if self._stores_result else work())

@@ -22,7 +22,7 @@ def attempt(database: Database, driver: DriverState, sql: str, parameters: Row) 
     elif driver.takes_scripts():
         _under_savepoint(database, driver, sql % tuple(map(repr, parameters)))
     else:
-        with database.savepoint():
+        with database.savepoint_without_flush():
             database.send(sql, parameters)
 
 

@@ -95,6 +95,7 @@ class Database(ABC):
     server: object = None  # of a framework: equal for the adapters that have the same second_connection()
     is_async = False  # of a framework: whether its driver is
     hides_failure = False  # whether a failed transaction would seem to commit
+    keeps_objects = False  # whether the call has expire=False
     _block_driver: DriverState  # of a framework
 
     @property
@@ -153,6 +154,14 @@ class Database(ABC):
         """Load what note_objects() has seen, if it has expired."""
         return
 
+    def take_snapshot(self) -> Any:
+        """Return the values of the loaded objects, or None if no rollback of Holdfast's can expire them."""
+        return None
+
+    def restore_snapshot(self, snapshot: Any, objects: Sequence[object]) -> None:
+        """Give those values back to all but `objects`."""
+        return
+
     def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
         """Load these objects again. With `expire`, any others are loaded again when they are used."""
         if objects:
@@ -182,8 +191,16 @@ class Database(ABC):
         """Return the ledger of watch_end(), which now exists."""
         refuse_join()
 
-    def check_before_lock(self) -> None:
-        """Raise if an object has changes that a transaction lock would save."""
+    def check_before_lock(self, is_first: bool) -> None:
+        """Raise if an object has changes that a transaction lock would save, and no earlier lock has protected them."""
+        return
+
+    def check_before_join(self, is_first: bool) -> None:
+        """Like check_before_lock(), for a join."""
+        return
+
+    def check_after_lock(self) -> None:
+        """Raise if those two have let a change pass whose object is out of date."""
         return
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
@@ -240,12 +257,12 @@ class Database(ABC):
         return None
 
     def has_changes(self) -> bool:
-        """Return whether a savepoint would flush anything."""
+        """Return whether a session has changes that are not flushed."""
         return False
 
-    def refuse_changes(self, call: str) -> None:
-        """Raise if an object has changes that are not saved yet."""
-        return
+    def savepoint_without_flush(self) -> Any:
+        """Like savepoint(), around a lock or a guard, which must precede the writes that it protects."""
+        return self.savepoint()
 
     def watch_end(self, awaited: bool) -> Joins:
         """Return joins(), which now exist, and end with the transaction."""

@@ -87,6 +87,7 @@ class Flow:
     _deadline = _NO_WAIT
     _waits_for_itself = False
     _obstacle: str | None = None  # why a join on MySQL could not take over
+    snapshot: Any = None  # with expire=False: the values that the objects had before a call with its own transaction
     has_started_over = False
     stamps: Sequence[str] = ()  # those that the block has guarded
     has_begun_block = False
@@ -101,16 +102,19 @@ class Flow:
         meter: Meter,
         db: Any,
         refresh: Iterable[object],
+        expire: bool,
         waits: Waits,
         awaited: bool,
         retrying: bool = False,
     ) -> None:
         if type(refresh) is not tuple and not isinstance(refresh, Iterable):
             raise TypeError(f"refresh= takes a list of objects, not {type(refresh).__name__}")
+        if not isinstance(expire, bool):
+            raise TypeError(f"expire= takes True or False, not {type(expire).__name__}")
         guard_ms, total_ms = waits
         self.caller, self.meter, self.awaited = caller, meter, awaited
         self.database, self.call = database_of(db, awaited)
-        self.objects = tuple(refresh)
+        self.objects, self.database.keeps_objects = tuple(refresh), not expire
         self.grants: list[Grant] = []  # of the call's locks
         self.holder: tuple[Any, Grant] | None = None  # the block's lock, and its grant
         self.at_end: list[Callable[[], Awaitable[None]]] = []  # these follow the block's commit or rollback
@@ -196,6 +200,10 @@ class Flow:
         joined = [stamp for hold in joins.holds for stamp in hold.stamps.values()] if joins else []
         return joined + [stamp for flow in self.enclosing() for stamp in flow.stamps]
 
+    def has_any_lock(self) -> bool:
+        joins = self.database.joins()
+        return bool(self.guarded_stamps() or (joins and joins.ledger and joins.ledger.digests))
+
     # Joins
 
     def holds(self, keys: Iterable[object]) -> dict[object, Any]:
@@ -213,6 +221,7 @@ class Flow:
         self.start(lock)
         stamps = [*stamps, *new.stamps.values()] if new else stamps
         await self._guard_inside(stamps)
+        await self.call(database.check_after_lock)
         if database.dialect == "mysql":
             await self.call(self._permit, stamps)
         await self.call(database.load_under_join, self.objects, stamps, self.is_strict)
@@ -236,9 +245,9 @@ class Flow:
         self.database.execute_quietly(_PERMIT.format(",".join(sorted(stamps))))
 
     async def _guard_inside(self, stamps: Sequence[str]) -> None:
-        """A framework's savepoint costs two round trips. It makes several guards one step, and flushes a session."""
+        """A framework's savepoint costs two round trips. It makes several guards one step, and sees a rollback."""
         if len(stamps) > 1 or self.database.has_changes():
-            await self.begin_nested(self._join_each, stamps)
+            await self._enter(self.database.savepoint_without_flush, self._open_inside, (self._join_each, stamps))
             await self.end(None)
         else:
             self._send = self.database.attempt
@@ -410,7 +419,13 @@ class Flow:
 
     def load(self, expire: bool) -> Awaitable[None]:
         """An object that was loaded before the guard has old values."""
+        self.restore_snapshot()
         return self.call(self.database.refresh, self.objects, expire, self.is_strict)
+
+    def restore_snapshot(self) -> None:
+        """The program has not asked for the rollback of an opening, of a failed try or of a repeated job."""
+        if self.snapshot:
+            self.database.restore_snapshot(self.snapshot, self.objects)
 
     # Statements
 

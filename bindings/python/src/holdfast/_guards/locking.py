@@ -102,7 +102,7 @@ class Locking:
         ledger = await flow.call(self._find_ledger)
         is_new = self._has_new_names(ledger, stamps)
         if is_new:
-            self._database.check_before_lock()
+            self._database.check_before_lock(is_first=not (stamps or (ledger and ledger.digests)))
         if is_new and not self._is_counted:
             self._is_counted = True
             flow.meter.begin_wait(self, self._names)
@@ -114,6 +114,7 @@ class Locking:
                 return False
             await flow.call(self._explain, error)
         flow.meter.end_wait(self, was_contest=True)
+        await flow.call(self._database.check_after_lock)  # before the confirmation, so that a second call checks too
         if ledger:
             ledger.confirm(self._digests)
         if is_new and not self._is_bare:

@@ -181,6 +181,7 @@ class _OfJob(_Scope[Job]):
             flow.database.note_objects()
         with self._around_rollback:
             await flow.end(Discard())
+        flow.restore_snapshot()
         if flow.awaited:
             await flow.call(flow.database.restore_objects)
 
@@ -254,7 +255,7 @@ class OnceInDatabase(_OfJob[Job]):
         await self._begin()
         self._has_opened = True
         self._note_start()
-        if flow.objects or self._stamps:
+        if flow.objects or self._stamps or flow.database.keeps_objects:
             await flow.load(expire=bool(self._stamps))
         return self._job
 

@@ -23,7 +23,6 @@ from .joins import Joins, replacing_ends
 from .ledger import Ledger
 from .lost import refuse_sqlalchemy_commit
 from .refusals import is_aborted, is_conflict, refuse_early_end, refuse_other_task
-from .reloading import reload_unchanged
 from .replacing import Around, replacing
 from .uncommitted import Ends, Work, expect_commit
 from .unflushed import covering_sessions, sessions_of
@@ -152,20 +151,17 @@ def _watching_mysql(connection: Any, driver: DriverState) -> Around:
     return watching
 
 
-def _refuse_changes(session: Any, call: str) -> None:
-    """The call would flush them, although they may rest on old values."""
-    for instance in session.dirty if session.identity_map.check_modified() else ():
-        if session.is_modified(instance):
-            raise TransactionError(
-                f"an object of {type(instance).__name__} has changes from before the lock, which may rest on old "
-                f"values; change it after {call}, or call flush() first if this lock does not protect it"
-            )
+def _objects() -> Any:
+    from . import objects
+
+    return objects
 
 
 class SQLAlchemyConnection(Database):
     pool: Any
     _block: Any  # the transaction or savepoint of the block
     _block_connection: Any
+    _unchecked_call: str | None = None  # if the sessions' changes must be checked after it has its lock
 
     def __init__(self, source: Any) -> None:
         self._source = source
@@ -339,30 +335,49 @@ class SQLAlchemyConnection(Database):
     def begin_lock(self) -> bool:
         return not self._source.in_transaction()
 
-    def check_before_lock(self) -> None:
-        for session in sessions_of(self._source):
-            _refuse_changes(session, "lock_in()")
+    def _sessions(self) -> Iterator[Any]:
+        return sessions_of(self._source)
 
-    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
-        """The connection may be that of a session. A hook of its flush may have called, where no second flush works."""
-        super().load_under_lock(objects, digests)
-        for session in sessions_of(self._source):
-            if any(map(session.is_modified, session.dirty)):
-                session.flush()
-            session.expire_all()
+    def check_before_lock(self, is_first: bool) -> None:
+        self._check_changes("lock_in()", is_first)
 
-    def refuse_changes(self, call: str) -> None:
+    def check_before_join(self, is_first: bool) -> None:
         """Programs rely on a Connection's join to leave such changes alone, so this only warns."""
         try:
-            for session in sessions_of(self._source):
-                _refuse_changes(session, call)
+            self._check_changes("join()", is_first=True)
         except TransactionError as error:
             this_process().without_store.log.warning("an update may be lost: %s", error)
 
+    def _check_changes(self, call: str, is_first: bool) -> None:
+        if self.keeps_objects:
+            return
+        self._unchecked_call = None if is_first else call
+        for session in self._sessions() if is_first else ():
+            _objects().expiring.refuse_changes(session, call)
+
+    def check_after_lock(self) -> None:
+        call, self._unchecked_call = self._unchecked_call, None
+        for session in self._sessions() if call else ():
+            _objects().expiring.refuse_outdated_changes(session, call)
+
+    def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
+        super().refresh(objects, expire, strict)
+        for session in self._sessions() if self.keeps_objects else ():
+            _objects().keeping.load(session, ())
+
+    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
+        """The connection may be that of a session, whose new objects may be incomplete."""
+        super().load_under_lock(objects, digests)
+        for session in () if self.keeps_objects else self._sessions():
+            if _objects().values.changed_objects(session):
+                _objects().expiring.load_under_lock(session, ())
+            else:
+                _objects().expiring.load(session, ())
+
     def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
         super().load_under_join(objects, stamps, strict)
-        for session in sessions_of(self._source):
-            reload_unchanged(session, self.is_async)
+        for session in () if self.keeps_objects else self._sessions():
+            _objects().joined.reload_unchanged(session, self.is_async)
 
     def cancel_lock(self) -> None:
         self._source.get_transaction().close()
@@ -484,16 +499,20 @@ class SQLAlchemySession(SQLAlchemyConnection):
         self.begin_join(strict=True)
         return self._has_begun
 
-    def check_before_lock(self) -> None:
-        self.refuse_changes("lock_in()")
+    def _sessions(self) -> Iterator[Any]:
+        yield self._source
+
+    def check_before_join(self, is_first: bool) -> None:
+        self._check_changes("join()", is_first)
+
+    def savepoint_without_flush(self) -> AbstractContextManager[None]:
+        return SQLAlchemyConnection(self._connection()).savepoint()
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
-        if self.has_changes():
-            self._source.flush()
-        self.refresh(objects, expire=True, strict=True)
+        (_objects().keeping if self.keeps_objects else _objects().expiring).load_under_lock(self._source, objects)
 
     def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
-        self.refresh(objects, expire=True, strict=strict)
+        self.load_under_lock(objects, stamps)
 
     def has_changes(self) -> bool:
         return not self._source._is_clean()
@@ -527,27 +546,17 @@ class SQLAlchemySession(SQLAlchemyConnection):
                 with suppress(InvalidRequestError):  # the object or its row is gone
                     session.refresh(instance, names)
 
+    def take_snapshot(self) -> Any:
+        return None if self._source.in_transaction() else _objects().values.Snapshot(self._source)
+
+    def restore_snapshot(self, snapshot: Any, objects: Sequence[object]) -> None:
+        snapshot.restore(self._source, objects)
+
     def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
-        """All are expired before the first is loaded, because a query flushes the edits of the others."""
-        for instance in objects:
-            self._attach(instance)
-            self._source.expire(instance)
-        if expire:
-            self._source.expire_all()
-        for instance in objects:
-            self._source.refresh(instance)
-
-    def _attach(self, instance: object) -> None:
-        from sqlalchemy import inspect
-
-        if not getattr(inspect(instance, raiseerr=False), "has_identity", False):
-            raise TypeError(
-                f"refresh= takes mapped objects that have a row, which this {type(instance).__name__} is not"
-            )
-        self._source.add(instance)
+        if self.keeps_objects:
+            _objects().keeping.load(self._source, objects)
+        else:
+            _objects().expiring.load(self._source, objects, expire)
 
     def check_saves(self) -> Callable[[], None]:
         return saves.watch(self._source)
-
-    def refuse_changes(self, call: str) -> None:
-        _refuse_changes(self._source, call)
