@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: MIT
+"""Generated programs of SQLAlchemy never do worse with the guides' form than with FOR UPDATE.
+
+HF_SEEDS=FIRST:END chooses other programs. pytest's option -s shows how many have got each verdict.
+"""
+
+import asyncio
+import os
+from collections import defaultdict
+from functools import partial
+
+import pytest
+from judging import Judge
+from programs import generate
+from shop_models import address, settings, shop_in
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import Session
+
+from async_databases import BLOCKING
+from support import variants
+
+SEEDS = range(*map(int, os.environ.get("HF_SEEDS", "0:40" if os.environ.get("HF_QUICK") else "0:150").split(":")))
+HARMED = (2, 18, 38)  # by the default, one in each way
+DRIVERS = ["psycopg", *variants("asyncpg", "pymysql", "aiomysql")]
+
+pytestmark = pytest.mark.usefixtures("holdfast_store")
+
+
+async def judge_all(bank, driver, seeds, options):
+    """Return the seeds by their verdict."""
+    verdicts = defaultdict(list)
+    with shop_in(bank) as engine:
+        is_async = driver != bank.driver
+        awaited = create_async_engine(address(bank, driver), **settings(bank)) if is_async else None
+        judge = Judge(engine, partial(AsyncSession, awaited) if is_async else partial(Session, engine), options)
+        try:
+            for seed in seeds:
+                verdicts[await judge.verdict(generate(seed))].append(seed)
+        finally:
+            if awaited:
+                await awaited.dispose()
+    print(
+        f"\n{driver}:",
+        *(f"{len(seeds):6} {verdict} {seeds[:4]}" for verdict, seeds in sorted(verdicts.items())),
+        sep="\n",
+    )
+    return verdicts
+
+
+def on(*drivers):
+    pairs = [(BLOCKING.get(driver, driver) + "-plain", driver) for driver in drivers]
+    return pytest.mark.parametrize(("bank", "driver"), pairs, indirect=["bank"], ids=drivers)
+
+
+@on(*DRIVERS)
+def test_the_guides_form_is_never_worse(bank, driver):
+    verdicts = asyncio.run(judge_all(bank, driver, SEEDS, {"expire": False}))
+    faults = [f"{verdict}\n{generate(seeds[0])}" for verdict, seeds in verdicts.items() if verdict.startswith("FAULT")]
+    assert not faults, "\n".join(faults)
+    assert len(verdicts["invalid"]) < 0.75 * len(SEEDS)
+
+
+@on("psycopg")
+def test_the_generator_finds_the_harm_of_the_default(bank, driver):
+    """This test also runs against c59d9212, which has no other form."""
+    verdicts = asyncio.run(judge_all(bank, driver, SEEDS if "HF_SEEDS" in os.environ else HARMED, {}))
+    for fault in "without a rival: a wrong row", "beside a rival: a wrong row", "after the commit":
+        assert any(fault in verdict for verdict in verdicts), fault
