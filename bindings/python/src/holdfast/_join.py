@@ -182,7 +182,7 @@ async def _join(lock: Joinable, flow: Flow, caller: Caller, wait_ms: int, awaite
         joined, stamps, rest = _split(lock, held) if held else (None, [], lock)
         if rest:
             if len(guarded) < len(lock._targets):
-                flow.database.check_before_join(is_first=not await flow.call(flow.has_any_lock))
+                await flow.call(flow.database.check_before_join, not await flow.call(flow.has_any_lock))
             new = Hold(rest)
             await _take(new, caller, flow.limit(wait_ms), awaited)
     except GeneratorExit:

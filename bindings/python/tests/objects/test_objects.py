@@ -2,6 +2,7 @@
 """What each call does to the objects that a session of SQLAlchemy has loaded before it."""
 
 import pickle
+from contextlib import nullcontext
 from datetime import datetime
 from decimal import Decimal
 
@@ -114,6 +115,21 @@ def test_each_kind_of_write_is_checked(bank, db, name, write):
         user.points = 0 if write == "the same value" else 1
     with pytest.raises(holdfast.OutdatedObject):
         db.commit()
+
+
+@one_dialect
+@pytest.mark.parametrize("has_rival", [False, True])
+def test_a_change_in_place_from_before_the_wait_is_checked(bank, db, name, has_rival):
+    @event.listens_for(db.bind, "before_cursor_execute")
+    def during_the_wait(connection, cursor, sql, *_):
+        if has_rival and "holdfast_lock" in sql:
+            bank.outside("UPDATE shop_user SET tags = '{\"rival\": 1}'")
+
+    user = db.get(User, 1)
+    user.tags["mine"] = 1
+    with pytest.raises(holdfast.OutdatedObject) if has_rival else nullcontext():
+        CALLS["lock_in"](db, name, lambda: None, expire=False)
+    assert list(bank.outside("SELECT tags FROM shop_user")) == ["rival" if has_rival else "mine"]
 
 
 @one_dialect

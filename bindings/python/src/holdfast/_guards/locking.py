@@ -102,7 +102,7 @@ class Locking:
         ledger = await flow.call(self._find_ledger)
         is_new = self._has_new_names(ledger, stamps)
         if is_new:
-            self._database.check_before_lock(is_first=not (stamps or (ledger and ledger.digests)))
+            await flow.call(self._database.check_before_lock, not await flow.call(flow.has_any_lock))
         if is_new and not self._is_counted:
             self._is_counted = True
             flow.meter.begin_wait(self, self._names)

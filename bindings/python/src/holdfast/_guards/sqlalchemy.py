@@ -349,11 +349,13 @@ class SQLAlchemyConnection(Database):
             this_process().without_store.log.warning("an update may be lost: %s", error)
 
     def _check_changes(self, call: str, is_first: bool) -> None:
-        if self.keeps_objects:
-            return
-        self._unchecked_call = None if is_first else call
-        for session in self._sessions() if is_first else ():
-            _objects().expiring.refuse_changes(session, call)
+        for session in self._sessions():
+            if self.keeps_objects:
+                _objects().keeping.prepare_wait(session)
+            elif is_first:
+                _objects().expiring.refuse_changes(session, call)
+            else:
+                self._unchecked_call = call
 
     def check_after_lock(self) -> None:
         call, self._unchecked_call = self._unchecked_call, None

@@ -47,8 +47,7 @@ def refuse_outdated_changes(session: Any, call: str) -> None:
     """For a further lock. Changes from under an earlier one pass if their rows are known to be unchanged."""
     for instance in values.changed_objects(session):
         state = inspect(instance)
-        changed = set(values.mutable_columns(state.mapper)) - state.unmodified
-        if any(values.loaded_value(state, name) is values.UNKNOWN for name in changed):
+        if values.changed_in_place(state):
             _refuse(instance, call)
         refuse_outdated(session.connection(bind_arguments={"mapper": state.mapper}), state)
 

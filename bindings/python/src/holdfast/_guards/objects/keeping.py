@@ -12,15 +12,23 @@ from sqlalchemy import event, inspect
 from sqlalchemy.orm import Mapper, Session
 
 from . import named, values
-from .outdated import refuse_outdated
+from .outdated import query_of_row, refuse_outdated
 
 _unchecked: WeakKeyDictionary[Any, set[Any]] = WeakKeyDictionary()  # the states of objects, by transaction
+
+
+def prepare_wait(session: Any) -> None:
+    """FOR UPDATE would flush before it waits. So a value that was changed in place must keep the row of this moment."""
+    for state in map(inspect, values.changed_objects(session)):
+        for name in values.changed_in_place(state):
+            connection = session.connection(bind_arguments={"mapper": state.mapper})
+            values.assume_loaded(state, name, connection.scalar(query_of_row(state, [state.mapper.attrs[name]])))
 
 
 def load_under_lock(session: Any, objects: Sequence[object]) -> None:
     """Unflushed changes are kept. Those of an outdated object fail in their flush."""
     _watch(session)
-    if objects and _must_flush(session, objects) and not named.try_flush(session):
+    if (session.autoflush or _must_flush(session, objects)) and not named.try_flush(session):
         _trust(session, [instance for instance in objects if named.refresh_in_flush(session, instance)])
     else:
         _refresh(session, objects)
@@ -33,8 +41,8 @@ def load(session: Any, objects: Sequence[object]) -> None:
 
 
 def _must_flush(session: Any, objects: Sequence[object]) -> bool:
-    """A refresh discards changes, also of related objects. But without autoflush, a new object may be incomplete."""
-    return bool(session.autoflush or values.changed_objects(session) or any(each in session.new for each in objects))
+    """A refresh discards changes, also of related objects. Otherwise a session without autoflush expects no flush."""
+    return bool(objects and (values.changed_objects(session) or any(each in session.new for each in objects)))
 
 
 def _refresh(session: Any, objects: Sequence[object]) -> None:

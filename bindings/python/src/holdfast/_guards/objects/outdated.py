@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any, NoReturn
 
 from sqlalchemy import Column, cast, literal, select, types
@@ -18,16 +19,20 @@ class OutdatedVersion(OutdatedObject, StaleDataError):  # type: ignore[misc]
 
 def refuse_outdated(connection: Any, state: Any, is_deleted: bool = False) -> None:
     """Raise unless the row still has the values that the object has loaded. This locks the row, as its write will."""
-    mapper, loaded = state.mapper, _loaded_columns(state, is_deleted)
+    loaded = _loaded_columns(state, is_deleted)
     if not loaded:
         return
-    query = select(*[each.columns[0] for each in loaded]).select_from(mapper.persist_selectable).where(*has_key(state))
-    row = connection.execute(query.with_for_update(key_share=True)).first()
+    row = connection.execute(query_of_row(state, loaded).with_for_update(key_share=True)).first()
     if row is None:
         _refuse(state, f"the row of this {state.class_.__name__} has been deleted")
     for (attribute, old), new in zip(loaded.items(), row):
         if not _is_same(connection, attribute.columns[0].type, old, new):
             _refuse(state, f"{state.class_.__name__}.{attribute.key} has changed in the database")
+
+
+def query_of_row(state: Any, attributes: Iterable[Any]) -> Any:
+    columns = [each.columns[0] for each in attributes]
+    return select(*columns).select_from(state.mapper.persist_selectable).where(*has_key(state))
 
 
 def _refuse(state: Any, change: str) -> NoReturn:

@@ -54,6 +54,17 @@ def copy_mutable(state: Any) -> None:
                 copies[name] = _Copy(value, deepcopy(value))
 
 
+def changed_in_place(state: Any) -> list[str]:
+    """Return the columns whose loaded values are lost, because they were changed before any copy was made."""
+    changed = [name for name in mutable_columns(state.mapper) if name not in state.unmodified]
+    return [name for name in changed if loaded_value(state, name) is UNKNOWN]
+
+
+def assume_loaded(state: Any, name: str, value: object) -> None:
+    """Let loaded_value() return this for such a column."""
+    _copies.setdefault(state, {})[name] = _Copy(state.dict.get(name), value)
+
+
 def forget_copies(state: Any) -> None:
     """Call this when the object is written."""
     _copies.pop(state, None)
