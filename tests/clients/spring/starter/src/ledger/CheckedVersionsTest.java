@@ -3,6 +3,7 @@ package ledger;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertSame;
@@ -24,11 +25,13 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import javax.sql.DataSource;
+import javax.sql.rowset.serial.SerialBlob;
 import ledger.Model.Cart;
 import ledger.Model.Deposit;
 import ledger.Model.Part;
 import ledger.Model.Purchase;
 import ledger.Model.Wallet;
+import ledger.Rarities.Album;
 import ledger.Rarities.Loan;
 import ledger.Rarities.Place;
 import ledger.Rarities.Seat;
@@ -205,7 +208,7 @@ class CheckedVersionsTest extends Scenes {
             lock(FOR_DEPOSITS);
             assertEquals(List.of(5, 1), List.of(cart.amount, cart.purchase.parts.size()));
             assertSame(parts, cart.purchase.parts);
-            parts.add(Part.of(100));
+            parts.add(cart.purchase.newPart());
         });
         assertEquals(List.of(132, 32), List.of(ledger.sumOfParts("purchase", id), ledger.sumOfParts("cart", id)));
     }
@@ -218,6 +221,22 @@ class CheckedVersionsTest extends Scenes {
             rival("INSERT INTO part (cart, amount) VALUES (#, 4)");
             lock(FOR_DEPOSITS);
         }));
+    }
+
+    @Test
+    void aBlobBesideAFilteredCollectionIsNoRival() {
+        ledger.inTransaction(() -> {
+            Album album = new Album();
+            album.id = id;
+            album.cover = assertDoesNotThrow(() -> new SerialBlob(new byte[] {1}));
+            entities.persist(album);
+        });
+        rival("INSERT INTO part (album, amount) VALUES (#, 2), (#, 30)");
+        ledger.inTransaction(() -> {
+            Album album = ledger.fetch(Album.class, id, "p.amount < 10");
+            lock(FOR_DEPOSITS);
+            assertEquals(1, album.parts.size());
+        });
     }
 
     @Test
@@ -251,7 +270,7 @@ class CheckedVersionsTest extends Scenes {
                     List<Part> parts = ledger.fetch(Wallet.class, id, "p.amount > 0").parts;
                     rival("INSERT INTO part (wallet, amount) VALUES (#, 4)");
                     lock(Option.refresh(Wallet.class));
-                    parts.add(Part.of(100));
+                    parts.add(entities.find(Wallet.class, id).newPart());
                 }))
                 .hasMessageContainingAll("Wallet.parts", "call its getter again");
     }
@@ -368,6 +387,15 @@ class CheckedVersionsTest extends Scenes {
                 .withPropertyValues("holdfast.check-versions=true")
                 .withBean(EntityManagerFactory.class, () -> Mockito.mock(EntityManagerFactory.class))
                 .run(context -> assertThat(context).getFailure().hasStackTraceContaining("built by hand"));
+    }
+
+    @Test
+    @Tag("slow")
+    void aPersistenceUnitWithAnotherValueThanTrueOrFalseIsRefused() {
+        try (Ledger other = new Ledger(List.of(), "spring.jpa.properties.holdfast.check-versions=Deposit")) {
+            assertThatThrownBy(() -> other.locks.transactionLock("account:1", () -> {}))
+                    .hasMessageContainingAll("true or false", "Deposit");
+        }
     }
 
     @Test

@@ -8,6 +8,7 @@ import jakarta.persistence.ElementCollection;
 import jakarta.persistence.Embeddable;
 import jakarta.persistence.Embedded;
 import jakarta.persistence.Entity;
+import jakarta.persistence.FetchType;
 import jakarta.persistence.GeneratedValue;
 import jakarta.persistence.GenerationType;
 import jakarta.persistence.Id;
@@ -40,6 +41,13 @@ public final class Model {
         }
 
         public abstract List<Part> parts();
+
+        /** Returns a part that can be added to the list. */
+        public Part newPart() {
+            Part part = new Part();
+            part.amount = 100;
+            return part;
+        }
     }
 
     public interface Account {}
@@ -48,12 +56,8 @@ public final class Model {
     public static class Part {
         @Id @GeneratedValue(strategy = GenerationType.IDENTITY) Long id;
         int amount;
-
-        static Part of(int amount) {
-            Part part = new Part();
-            part.amount = amount;
-            return part;
-        }
+        @ManyToOne(fetch = FetchType.LAZY) @JoinColumn(name = "wallet") Wallet wallet;
+        @ManyToOne @JoinColumn(name = "cart") Cart cart;
 
         public int amount() {
             return amount;
@@ -62,7 +66,14 @@ public final class Model {
 
     @Entity(name = "Wallet")
     public static class Wallet extends Item implements Account {
-        @OneToMany(cascade = CascadeType.ALL, orphanRemoval = true) @JoinColumn(name = "wallet") List<Part> parts;
+        @OneToMany(cascade = CascadeType.ALL, orphanRemoval = true, mappedBy = "wallet") List<Part> parts;
+
+        @Override
+        public Part newPart() {
+            Part part = super.newPart();
+            part.wallet = this;
+            return part;
+        }
 
         @Override
         public List<Part> parts() {
@@ -102,7 +113,14 @@ public final class Model {
     @Entity(name = "Cart")
     public static class Cart extends Item {
         @ManyToOne(cascade = CascadeType.ALL) Purchase purchase;
-        @OneToMany(cascade = CascadeType.ALL, orphanRemoval = true) @JoinColumn(name = "cart") List<Part> parts;
+        @OneToMany(cascade = CascadeType.ALL, orphanRemoval = true, mappedBy = "cart") List<Part> parts;
+
+        @Override
+        public Part newPart() {
+            Part part = super.newPart();
+            part.cart = this;
+            return part;
+        }
 
         @Override
         public List<Part> parts() {

@@ -39,7 +39,8 @@ class ProgramsTest {
                     step == Run.NO_RIVAL ? trial.withoutRival(control, product) : trial.withRival(control, product);
             counts.merge(verdict, 1, Integer::sum);
             if (!verdict.isFault) continue;
-            faults.add("%s %s%n  FOR UPDATE: %s%n  Holdfast:   %s".formatted(verdict, trial.program(), control, product));
+            String report = "%s %s%n  FOR UPDATE: %s%n  Holdfast:   %s";
+            faults.add(report.formatted(verdict, trial.program(), control, product));
         }
     }
 }

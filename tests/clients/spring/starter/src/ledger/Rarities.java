@@ -13,6 +13,7 @@ import jakarta.persistence.OneToMany;
 import jakarta.persistence.OneToOne;
 import jakarta.persistence.Version;
 import java.io.Serializable;
+import java.sql.Blob;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -41,6 +42,14 @@ public final class Rarities {
         @Column(updatable = false) int paid;
         @OneToOne(mappedBy = "loan") Payout payout;
         @OneToMany @JoinColumn(name = "loan") @Filter(name = "small", condition = "amount < 10") List<Model.Part> parts;
+    }
+
+    /** Nothing tells whether its cover has changed. */
+    @Entity(name = "Album")
+    public static class Album {
+        @Id long id;
+        Blob cover;
+        @OneToMany @JoinColumn(name = "album") List<Model.Part> parts;
     }
 
     @Entity(name = "Payout")

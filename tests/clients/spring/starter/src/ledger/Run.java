@@ -29,7 +29,7 @@ final class Run {
     final List<Integer> answers = new ArrayList<>();
     /** Null unless the program has failed. */
     RuntimeException failure;
-    /** Whether the program has used the rival's item before the rival's commit, and has locked afterwards. */
+    /** Whether the program has used the rival's item before a lock that came after the rival's commit. */
     boolean hasReadAgain;
 
     private final Ledger ledger;
@@ -41,7 +41,7 @@ final class Run {
     private final Map<Kind, Item> items = new EnumMap<>(Kind.class);
     private final Map<Kind, List<Part>> lists = new EnumMap<>(Kind.class);
     private final Set<Kind> withParts = EnumSet.noneOf(Kind.class);
-    private final Set<Kind> usedBeforeRival = EnumSet.noneOf(Kind.class);
+    private final Set<Kind> used = EnumSet.noneOf(Kind.class);
     private final List<Kind> changes = new ArrayList<>();
     private int committedChanges;
     private int next;
@@ -131,7 +131,7 @@ final class Run {
     }
 
     private Item use(Kind kind) {
-        if (!hasRivalCommitted) usedBeforeRival.add(kind);
+        used.add(kind);
         return items.computeIfAbsent(kind, absent -> ledger.entities.find(kind.type, id));
     }
 
@@ -146,7 +146,7 @@ final class Run {
     }
 
     private void addPart(Kind kind) {
-        lists.computeIfAbsent(kind, absent -> use(kind).parts()).add(Part.of(100));
+        lists.computeIfAbsent(kind, absent -> use(kind).parts()).add(use(kind).newPart());
     }
 
     private void payAndUndo() {
@@ -176,7 +176,7 @@ final class Run {
     }
 
     private void lock(long account, Runnable work) {
-        hasReadAgain |= hasRivalCommitted && usedBeforeRival.contains(program.rival().kind());
+        hasReadAgain |= hasRivalCommitted && used.contains(program.rival().kind());
         Runnable locked = () -> {
             isLocked = true;
             work.run();

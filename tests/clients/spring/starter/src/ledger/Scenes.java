@@ -164,7 +164,8 @@ abstract class Scenes {
             lock("another:" + id);
             customer.settings.language += "!";
         });
-        assertEquals("de-AT!", ledger.rival.queryForObject("SELECT settings FROM customer WHERE id = " + id, String.class));
+        String query = "SELECT settings FROM customer WHERE id = " + id;
+        assertEquals("de-AT!", ledger.rival.queryForObject(query, String.class));
         assertEquals(2, ledger.amount("cart", id));
     }
 

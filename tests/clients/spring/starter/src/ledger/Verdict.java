@@ -2,6 +2,7 @@
 package ledger;
 
 import holdfast.HoldfastException;
+import jakarta.persistence.NoResultException;
 import jakarta.persistence.OptimisticLockException;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -51,6 +52,7 @@ enum Verdict {
                 boolean isProtected = kind == program.account() || !control.hasLostUpdate(kind);
                 if (isProtected && product.hasLostUpdate(kind)) return LOSES_UPDATE;
             }
+            if (Stream.of(control, product).allMatch(each -> each.failure instanceof NoResultException)) return SAME;
             if (product.failure != null) return isRefusal(product.failure) ? REFUSED_AS_STALE : FAILS_OTHERWISE;
             if (product.hasSameResult(control)) return SAME;
             List<Run> serial = betweenTransactions().mapToObj(step -> run(true, step)).toList();

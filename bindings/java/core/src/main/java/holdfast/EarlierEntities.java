@@ -20,7 +20,7 @@ final class EarlierEntities {
     /** Null before the first attempt. */
     private Runnable versionCheck;
 
-    /** The first attempt notes the versions. The later ones check them, because the caller's checks are not repeated. */
+    /** The first attempt notes the versions. Later ones check them, since the caller does not repeat its checks. */
     void checkVersions(Supplier<Runnable> watch) {
         if (versionCheck == null) versionCheck = watch.get();
         else versionCheck.run();

@@ -161,8 +161,8 @@ public final class Grant implements AutoCloseable {
      * reads what the lock protects, and close the grant after the commit. It waits at most 10 s for an earlier holder's
      * transaction. If no transaction is open yet, {@link Transactions} is safer, because it also checks the commit.
      *
-     * <p>In a transaction of Spring, it also clears the cache of MyBatis' session, and brings Hibernate's entities up to
-     * date, as the lock's {@link Option#refresh} says. Only there, and in the work of {@link Transactions}, does it
+     * <p>In a transaction of Spring, it also clears the cache of MyBatis' session, and brings Hibernate's entities up
+     * to date, as the lock's {@link Option#refresh} says. Only there, and in the work of {@link Transactions}, does it
      * satisfy a protected table of MySQL.
      *
      * @param connection to PostgreSQL, MySQL or MariaDB with Holdfast's schema, in an open transaction

@@ -2,11 +2,13 @@
 package holdfast;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.hibernate.FlushMode;
 import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.type.ComponentType;
 import org.hibernate.type.Type;
 
 /**
@@ -15,7 +17,7 @@ import org.hibernate.type.Type;
  */
 record HibernateChanges(SessionImplementor session) {
     boolean exist() {
-        return session.isDirty() && withoutFalseChanges(session::isDirty);
+        return withoutFalseChanges(session::isDirty);
     }
 
     boolean flushAtCommit() {
@@ -28,13 +30,13 @@ record HibernateChanges(SessionImplementor session) {
      * @param refusal gives the exception for a changed entity whose row has changed too, since it was read
      */
     boolean save(Function<HibernateEntity, RuntimeException> refusal) {
-        return !session.isDirty() || withoutFalseChanges(() -> !session.isDirty() || checkAndFlush(refusal));
+        return withoutFalseChanges(() -> !session.isDirty() || checkAndFlush(refusal));
     }
 
     private boolean checkAndFlush(Function<HibernateEntity, RuntimeException> refusal) {
         for (HibernateEntity each : HibernateEntity.allOf(session)) {
-            if (!each.isWritten() && each.dirtyAttributes().length > 0 && !each.isRowAsSaved())
-                throw refusal.apply(each);
+            boolean isChanged = !each.isWritten() && each.dirtyAttributes().length > 0;
+            if (isChanged && !each.isRowAsSaved()) throw refusal.apply(each);
         }
         if (!flushAtCommit()) return false;
         session.flush();
@@ -58,16 +60,22 @@ record HibernateChanges(SessionImplementor session) {
     }
 
     private void hideFalseChanges(HibernateEntity entity, List<Runnable> undo) {
+        if (entity.isReadOnly()) return;
+        Object[] saved = entity.savedValues();
+        Object[] present = entity.persister.getValues(entity.object);
         Type[] types = entity.persister.getPropertyTypes();
-        for (int i : entity.dirtyAttributes()) {
-            Object[] saved = entity.savedValues();
+        for (int i = 0; i < types.length; i++) {
+            int index = i;
             Object copy = saved[i];
-            Object value = entity.persister.getValue(entity.object, i);
-            boolean hasCollection = entity.collections().stream().anyMatch(each -> each.attribute() == i);
-            if (hasCollection || types[i].isAssociationType() || copy == HibernateValues.UNFETCHED) continue;
-            if (!new HibernateValues(session).isSame(types[i], copy, value)) continue;
-            saved[i] = value;
-            undo.add(() -> saved[i] = copy);
+            if (copy == present[i] || copy == HibernateValues.UNFETCHED || hasAssociation(types[i])) continue;
+            if (!new HibernateValues(session).isSame(types[i], copy, present[i])) continue;
+            saved[i] = present[i];
+            undo.add(() -> saved[index] = copy);
         }
+    }
+
+    private static boolean hasAssociation(Type type) {
+        if (!(type instanceof ComponentType embedded)) return type.isAssociationType();
+        return Arrays.stream(embedded.getSubtypes()).anyMatch(HibernateChanges::hasAssociation);
     }
 }

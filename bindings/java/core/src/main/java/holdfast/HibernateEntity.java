@@ -53,6 +53,13 @@ final class HibernateEntity {
         return entities;
     }
 
+    /** Leaves out the entities that bytecode enhancement has made in place of proxies, and that are still empty. */
+    static List<HibernateEntity> loadedIn(SessionImplementor session) {
+        return allOf(session).stream()
+                .filter(each -> Hibernate.isInitialized(each.object))
+                .toList();
+    }
+
     static boolean hasRow(EntityEntry entry) {
         boolean isManaged = entry.getStatus() == Status.MANAGED || entry.getStatus() == Status.READ_ONLY;
         return isManaged && entry.isExistsInDatabase();

@@ -44,7 +44,7 @@ final class HibernateRefresh {
         if (setting.strip().equalsIgnoreCase("true")) return true;
         if (setting.strip().equalsIgnoreCase("false")) return refresh.isGiven();
         String text = "the property " + SETTING + " of JPA must be true or false, not \"" + setting + "\"";
-        throw HoldfastException.of("HF_EINVALID", text + "; the classes belong into the refresh of each lock");
+        throw HoldfastException.of("HF_EINVALID", text + "; the classes belong in the refresh of each lock");
     }
 
     /**
@@ -53,12 +53,12 @@ final class HibernateRefresh {
      * @param refusesOutdated false to leave an entity that would fail the call as it is
      */
     int run(boolean refusesOutdated) {
-        if (HibernateEntity.allOf(session).stream().anyMatch(this::mayHaveUnsavedElements) && !saveChanges()) return 0;
-        compare(HibernateEntity.allOf(session));
+        boolean savesFirst = HibernateEntity.loadedIn(session).stream().anyMatch(this::mayHaveUnsavedElements);
+        if (savesFirst && !saveChanges()) return 0;
+        compare(HibernateEntity.loadedIn(session));
         if (refusesOutdated && !outdated.isEmpty()) throw versions.refuse(outdated.get(0));
         if ((stale.isEmpty() && deleted.isEmpty()) || !saveChanges()) return 0;
-        Runnable checkVersions =
-                versions.watchEntities(); // Hibernate 7 reloads along each cascade, whatever it is told
+        Runnable checkVersions = versions.watchEntities(); // Hibernate 7 also reloads what a cascade reaches
         RefreshContext handled = allButStale();
         detachDeleted();
         HibernateStaleEntity.reload(stale, handled, versions);
@@ -102,15 +102,21 @@ final class HibernateRefresh {
         }
     }
 
-    /** New values beside old elements would be a state that the database has never had. */
     private void compareUnnamed(HibernateEntity entity, HibernateEntity copy) {
         if (isSame(entity, copy)) {
             if (refresh.classes().isEmpty()) warnOfKeptCollections(entity, copy);
-        } else if (copy == null || entity.isWritten() || differing(entity, copy).isEmpty()) {
-            stale.add(new HibernateStaleEntity(entity, List.of()));
-        } else {
+        } else if (wouldMixStates(entity, copy)) {
             outdated.add(entity);
+        } else {
+            stale.add(new HibernateStaleEntity(entity, List.of()));
         }
+    }
+
+    /** New values beside old elements would be a state that the database has never had. */
+    private boolean wouldMixStates(HibernateEntity entity, HibernateEntity copy) {
+        if (copy == null || entity.isWritten() || entity.persister.isVersioned()) return false;
+        return values.differForCertain(entity.persister.getPropertyTypes(), entity.savedValues(), copy.savedValues())
+                && !differing(entity, copy).isEmpty();
     }
 
     private boolean isSame(HibernateEntity entity, HibernateEntity copy) {
@@ -120,8 +126,8 @@ final class HibernateRefresh {
 
     private void warnOfKeptCollections(HibernateEntity entity, HibernateEntity copy) {
         for (Plural each : differing(entity, copy)) {
-            if (!each.isChanged())
-                HibernateWarnings.ofKeptCollection(session, each.type().getRole());
+            String role = each.type().getRole();
+            if (!each.isChanged()) HibernateWarnings.ofKeptCollection(session, role);
         }
     }
 
@@ -134,16 +140,13 @@ final class HibernateRefresh {
     /** Returns the loaded collections whose elements are not those of the copy. */
     private List<Plural> differing(HibernateEntity entity, HibernateEntity copy) {
         List<Plural> own = entity.collections();
-        List<Plural> ofCopy = copy == null ? null : copy.collections();
+        if (copy == null) return own.stream().filter(Plural::isLoaded).toList();
+        List<Plural> ofCopy = copy.collections();
         List<Plural> differing = new ArrayList<>();
         for (int i = 0; i < own.size(); i++) {
             Plural each = own.get(i);
-            if (!each.isLoaded()) continue;
-            if (ofCopy == null
-                    || !values.haveSameElements(
-                            each.type(), each.value(), ofCopy.get(i).value())) {
-                differing.add(each);
-            }
+            Object present = ofCopy.get(i).value();
+            if (each.isLoaded() && !values.haveSameElements(each.type(), each.value(), present)) differing.add(each);
         }
         return differing;
     }

@@ -34,6 +34,13 @@ record HibernateValues(SessionImplementor session) {
         return IntStream.range(0, types.length).allMatch(i -> isSame(types[i], known[i], other[i]));
     }
 
+    /** Leaves out the values that cannot be compared, such as a Blob. */
+    boolean differForCertain(Type[] types, Object[] known, Object[] other) {
+        return IntStream.range(0, types.length)
+                .filter(i -> other[i] != UNFETCHED && !isSame(types[i], known[i], other[i]))
+                .anyMatch(i -> stored(types[i], known[i]).equals(stored(types[i], known[i])));
+    }
+
     boolean isSame(Type type, Object known, Object other) {
         if (known == other || known == UNFETCHED || type.isCollectionType()) return true;
         if (other == UNFETCHED) return false;

@@ -39,7 +39,7 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
     }
 
     private List<HibernateEntity> protectedEntities() {
-        return HibernateEntity.allOf(session).stream().filter(this::protects).toList();
+        return HibernateEntity.loadedIn(session).stream().filter(this::protects).toList();
     }
 
     /**

@@ -33,7 +33,8 @@ final class HibernateWarnings {
 
     static void ofKeptCollection(SessionImplementor session, String role) {
         String text = "has kept the loaded collection %s, whose elements differ from the database's. That is right "
-                + "after a filtered fetch join, and otherwise stale; name the classes that the lock is for in its refresh";
+                + "after a filtered fetch join, and otherwise stale; "
+                + "name the classes that the lock is for in its refresh";
         warn(session, text, role);
     }
 
