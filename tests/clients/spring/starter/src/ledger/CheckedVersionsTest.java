@@ -49,6 +49,7 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 
 /** With holdfast.check-versions, a lock keeps the versions and the collections of the entities that it is not for. */
+@Tag("slow")
 class CheckedVersionsTest extends Scenes {
     private static final Option FOR_DEPOSITS = Option.refresh(Deposit.class);
 
@@ -376,7 +377,6 @@ class CheckedVersionsTest extends Scenes {
     }
 
     @Test
-    @Tag("slow")
     void aSettingThatCannotTakeEffectStopsTheStart() {
         ApplicationContextRunner application = new ApplicationContextRunner()
                 .withConfiguration(AutoConfigurations.of(HoldfastAutoConfiguration.class));
@@ -390,7 +390,6 @@ class CheckedVersionsTest extends Scenes {
     }
 
     @Test
-    @Tag("slow")
     void aPersistenceUnitWithAnotherValueThanTrueOrFalseIsRefused() {
         try (Ledger other = new Ledger(List.of(), "spring.jpa.properties.holdfast.check-versions=Deposit")) {
             assertThatThrownBy(() -> other.locks.transactionLock("account:1", () -> {}))
@@ -399,7 +398,6 @@ class CheckedVersionsTest extends Scenes {
     }
 
     @Test
-    @Tag("slow")
     void fiftyLocksCostAFewStatementsEach() {
         assertThat(payFifty(false, Option.refresh(Wallet.class))).isLessThan(300);
         assertThat(warningsWith("one of many")).isEmpty();
