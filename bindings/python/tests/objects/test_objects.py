@@ -5,11 +5,26 @@ import pickle
 from contextlib import nullcontext
 from datetime import datetime
 from decimal import Decimal
+from types import SimpleNamespace
 
 import pytest
 from shop_models import CART, Line, Order, User, Wallet, shop_in
-from sqlalchemy import JSON, Column, DateTime, Float, ForeignKey, Integer, Numeric, PickleType, event, func, select
-from sqlalchemy.orm import Session, declarative_base, deferred, selectinload, with_loader_criteria
+from sqlalchemy import (
+    CHAR,
+    JSON,
+    Column,
+    DateTime,
+    Float,
+    ForeignKey,
+    Integer,
+    Numeric,
+    PickleType,
+    Select,
+    event,
+    func,
+    select,
+)
+from sqlalchemy.orm import Session, declarative_base, deferred, relationship, selectinload, with_loader_criteria
 from sqlalchemy.orm.exc import StaleDataError
 
 import holdfast
@@ -156,6 +171,7 @@ def test_a_value_that_the_database_has_converted_is_no_change(bank, db, name):
         id = Column(Integer, primary_key=True)
         count, price, weight = Column(Integer), Column(Numeric(6, 2)), Column(Float)
         made, parts, thing = Column(DateTime), Column(JSON), Column(PickleType)
+        code = Column(CHAR(5), default="b ")
         updated = Column(DateTime, server_default=func.now())
 
     class Book(Item):
@@ -196,6 +212,61 @@ def test_a_named_object_keeps_the_filter_of_its_collection(bank, db, name, state
         holdfast.lock_in(db, name, refresh=[cart], expire=False)
         assert [line.cents for line in cart.lines] == [30, 7]
     assert statements[-1].count("cents <") == 1
+
+
+@one_dialect
+def test_a_named_object_leaves_its_parent_alone(bank, db, name):
+    base = declarative_base()
+
+    class Owner(base):
+        __table__ = User.__table__.to_metadata(base.metadata)
+
+    class Purse(base):
+        __table__ = Wallet.__table__.to_metadata(base.metadata)
+        owner = relationship(Owner, primaryjoin="foreign(Purse.id) == Owner.id", lazy="joined", viewonly=True)
+        lines = relationship("Entry")
+
+    class Entry(base):
+        __table__ = Line.__table__.to_metadata(base.metadata)
+
+    purse = db.get(Purse, 1, options=[selectinload(Purse.lines.and_(~Entry.paid))])
+    owner = purse.owner
+    bank.outside("UPDATE shop_user SET points = 10")
+    holdfast.lock_in(db, name, refresh=[purse], expire=False)
+    assert (owner.points, len(purse.lines)) == (0, 1)
+
+
+@one_dialect
+def test_a_job_in_an_open_transaction_checks_the_earlier_changes(bank, db, name):
+    wallet = db.get(Wallet, 1)
+    wallet.balance += 5
+    bank.outside(DEBIT)
+    with pytest.raises(holdfast.OutdatedObject), holdfast.once_in(db, name, expire=False):
+        pytest.fail("entered")
+
+
+@one_dialect
+@pytest.mark.parametrize("expire", [True, False])
+@pytest.mark.parametrize("call", ["lock_in", "join", "transaction"])
+def test_a_replica_answers_no_refresh(bank, db, name, call, expire, warnings, monkeypatch):
+    class Routing(Session):
+        def get_bind(self, mapper=None, clause=None, **options):
+            return replica if isinstance(clause, Select) else db.bind
+
+    def deposit():
+        wallet.balance += 5
+        assert not warnings()
+        for _ in range(2):
+            routing.scalar(select(User.points))
+
+    monkeypatch.setattr("holdfast._guards.routing._warned", {})
+    with shop_in(SimpleNamespace(dialect="sqlite", driver="sqlite3", url="replica.db")) as replica:
+        with Routing(expire_on_commit=False) as routing:
+            wallet = routing.get(Wallet, 1)
+            routing.commit()
+            bank.outside(DEBIT)
+            CALLS[call](routing, name, deposit, refresh=[wallet], expire=expire)
+    assert balances(bank) == [75, 100] and ["reads User through another bind" in text for text in warnings()] == [True]
 
 
 @one_dialect
@@ -371,6 +442,26 @@ def test_the_join_of_a_connection_sends_one_query_for_each_class(bank, db, name,
     assert len([sql for sql in statements if "shop_" in sql]) == 2
     assert sorted(wallet.balance for wallet in wallets) == [70, 100, 100] and len(cart.lines) == 1
     assert [line.wallet.id for line in lines if line.id == 20] == [1] and "not reloaded" in warnings()[0]
+
+
+@one_dialect
+def test_the_join_of_a_connection_reloads_a_single_child(bank, db, name, statements):
+    base = declarative_base()
+
+    class Entry(base):
+        __table__ = Line.__table__.to_metadata(base.metadata)
+
+    class Purse(base):
+        __table__ = Wallet.__table__.to_metadata(base.metadata)
+        line = relationship(Entry, uselist=False)
+
+    bank.outside("DELETE FROM shop_line")
+    purses = db.scalars(select(Purse).order_by(Purse.id).options(selectinload(Purse.line))).all()
+    bank.outside("INSERT INTO shop_line(id, wallet_id, cents, paid) VALUES(7, 1, 7, false)")
+    statements.clear()
+    holdfast.lock(name).join(db.connection())
+    assert [purse.line and purse.line.id for purse in purses] == [7, None, None]
+    assert len([sql for sql in statements if "shop_" in sql]) == 2
 
 
 @one_dialect

@@ -13,6 +13,7 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
+from . import routing
 from .drivers import class_names
 from .joins import Joins
 
@@ -123,12 +124,20 @@ def _check_alias(execute: Callable[..., object], sql: object, parameters: object
 def watch_binds(session: Any, engine: object) -> Stop:
     """Watch the session's other connections, until the returned function is called."""
     guarded = vars(session).get(_GUARDED, [])
+    if _GUARDED not in vars(session) and routing.may_route(session):
+        _watch_reads(session, guarded)
     _listen(session, "after_begin", _watch_bind, guarded)
     stop = _add(guarded, engine)
     transaction = session.get_transaction()
     for connection, *_ in transaction._connections.values():
         _watch_bind(session, transaction, connection)
     return stop
+
+
+def _watch_reads(session: object, guarded: list[Any]) -> None:
+    from sqlalchemy import event
+
+    event.listen(session, "do_orm_execute", functools.partial(routing.check_read, guarded))
 
 
 def _listen(target: object, name: str, listener: Callable[..., None], guarded: list[Any]) -> None:

@@ -262,6 +262,8 @@ class OnceInDatabase(_OfJob[Job]):
     async def _begin(self) -> None:
         flow = self._flow
         if flow.is_nested:
+            if flow.database.keeps_objects:  # a session's savepoint flushes, and those writes need their check too
+                await flow.call(flow.database.refresh, (), False, flow.is_strict)
             return await flow.begin_nested(self._opening)
         if self._any_run and self._stamps and flow.database.dialect != "sqlite" and not flow.is_enclosed:
             with suppress(Discard):

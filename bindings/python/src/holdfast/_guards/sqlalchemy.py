@@ -12,7 +12,7 @@ from typing import Any
 from .._errors import TransactionError
 from .._guarded import guarded
 from .._metrics.process import this_process
-from . import escapes, permissions, saves
+from . import escapes, permissions, routing, saves
 from .async_drivers import AsyncDriver, async_driver_class
 from .attempt import attempt
 from .binds import commit_last
@@ -363,7 +363,11 @@ class SQLAlchemyConnection(Database):
             _objects().expiring.refuse_outdated_changes(session, call)
 
     def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
-        super().refresh(objects, expire, strict)
+        if objects:
+            raise TypeError(
+                "refresh= loads objects of an ORM, and needs their Session instead of a Connection; if that session "
+                "has only binds, call session.refresh() after the lock"
+            )
         for session in self._sessions() if self.keeps_objects else ():
             _objects().keeping.load(session, ())
 
@@ -511,7 +515,9 @@ class SQLAlchemySession(SQLAlchemyConnection):
         return SQLAlchemyConnection(self._connection()).savepoint()
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
-        (_objects().keeping if self.keeps_objects else _objects().expiring).load_under_lock(self._source, objects)
+        treatment = _objects().keeping if self.keeps_objects else _objects().expiring
+        with routing.reading_where_locked(self._source):
+            treatment.load_under_lock(self._source, objects)
 
     def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
         self.load_under_lock(objects, stamps)
@@ -555,10 +561,11 @@ class SQLAlchemySession(SQLAlchemyConnection):
         snapshot.restore(self._source, objects)
 
     def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
-        if self.keeps_objects:
-            _objects().keeping.load(self._source, objects)
-        else:
-            _objects().expiring.load(self._source, objects, expire)
+        with routing.reading_where_locked(self._source):
+            if self.keeps_objects:
+                _objects().keeping.load(self._source, objects)
+            else:
+                _objects().expiring.load(self._source, objects, expire)
 
     def check_saves(self) -> Callable[[], None]:
         return saves.watch(self._source)

@@ -8,7 +8,7 @@ Collections stay as they are, because a reload would lose their filters.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from functools import cache, lru_cache
 from typing import Any
@@ -16,7 +16,7 @@ from weakref import WeakKeyDictionary
 
 from sqlalchemy import event, tuple_
 from sqlalchemy.exc import InvalidRequestError
-from sqlalchemy.orm import Session, undefer
+from sqlalchemy.orm import Session, selectinload, undefer
 from sqlalchemy.orm.attributes import set_committed_value
 from sqlalchemy.orm.interfaces import MANYTOONE
 from sqlalchemy.sql.expression import Null
@@ -50,10 +50,8 @@ def reload_unchanged(session: Any, is_async: bool) -> None:
 
 @lru_cache(maxsize=1024)
 def _renewed(mapper: Any) -> list[str]:
-    """Return the attributes that the object's own row decides. One of query_expression() would come back empty."""
-    columns = [each for each in mapper.column_attrs if not isinstance(getattr(each.expression, "element", None), Null)]
-    parents = [each for each in mapper.relationships if each.direction is MANYTOONE and each.lazy not in NEVER_LOADS]
-    return [each.key for each in (*columns, *parents)]
+    single = [each for each in mapper.relationships if not each.uselist and each.lazy not in NEVER_LOADS]
+    return [each.key for each in (*mapper.column_attrs, *single)]
 
 
 def _expire(session: Any, instance: object, state: Any) -> Values:
@@ -69,14 +67,28 @@ def _load(session: Any, old: Mapping[Any, Values]) -> None:
     for state, values in old.items():
         groups[state.mapper, tuple(values)].append(state.identity)
     for (mapper, names), keys in groups.items():
-        deferred = [each.class_attribute for each in mapper.column_attrs if each.deferred and each.key in names]
-        query = session.query(mapper).enable_eagerloads(False).options(*map(undefer, deferred))
-        for start in range(0, len(keys), _KEYS_IN_QUERY):
-            query.filter(_has_key(mapper, keys[start : start + _KEYS_IN_QUERY])).all()
+        if not any(_is_query_expression(each) for each in mapper.column_attrs if each.key in names):
+            query = _query_of(session, mapper, names)
+            for start in range(0, len(keys), _KEYS_IN_QUERY):
+                query.filter(_has_key(mapper, keys[start : start + _KEYS_IN_QUERY])).all()
     for state, values in old.items():
         with suppress(InvalidRequestError):  # its row is gone
             for name in values.keys() - state.dict.keys():
                 getattr(state.object, name)
+
+
+def _is_query_expression(column: Any) -> bool:
+    """Only the object's own reload can repeat its with_expression()."""
+    return isinstance(getattr(column.expression, "element", None), Null)
+
+
+def _query_of(session: Any, mapper: Any, names: Collection[str]) -> Any:
+    deferred = [each.class_attribute for each in mapper.column_attrs if each.deferred and each.key in names]
+    children = [
+        each.class_attribute for each in mapper.relationships if each.key in names and each.direction is not MANYTOONE
+    ]
+    query = session.query(mapper).enable_eagerloads(bool(children))
+    return query.options(*map(undefer, deferred), *map(selectinload, children))
 
 
 def _has_key(mapper: Any, keys: list[tuple[object, ...]]) -> Any:

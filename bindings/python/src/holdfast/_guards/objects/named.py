@@ -9,10 +9,11 @@ from typing import Any
 
 from sqlalchemy import event, inspect, select
 from sqlalchemy.exc import ArgumentError, InvalidRequestError
+from sqlalchemy.orm.attributes import set_committed_value
 from sqlalchemy.orm.interfaces import ORMOption
 from sqlalchemy.sql import visitors
 
-from .values import collections_of, has_key
+from .values import collections_in, has_key
 
 NEVER_LOADS = ("raise", "raise_on_sql", "noload", None)
 
@@ -45,10 +46,14 @@ def refresh_with_filters(session: Any, instance: object) -> None:
     """Session.refresh() drops the filter of selectinload(A.items.and_(...)). A query with the same options keeps it."""
     state = inspect(instance)
     options = _refresh_noting_options(session, instance)
-    if options and any(name in state.dict for name in collections_of(state.mapper)):
-        query = select(state.mapper).where(*has_key(state)).options(*options).execution_options(populate_existing=True)
-        with suppress(ArgumentError):  # the options begin at another class, through which the object was loaded
-            _run_unchanged(session, query)
+    reloaded = collections_in(state) if options else {}
+    if not reloaded:
+        return
+    session.expire(instance, list(reloaded))  # populate_existing would also overwrite the object's parents
+    with suppress(ArgumentError):  # the options begin at another class, through which the object was loaded
+        _run_unchanged(session, select(state.mapper).where(*has_key(state)).options(*options))
+    for name in reloaded.keys() - state.dict.keys():
+        set_committed_value(instance, name, reloaded[name])
 
 
 def _refresh_noting_options(session: Any, instance: object) -> list[Any]:

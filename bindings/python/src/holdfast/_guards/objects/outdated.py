@@ -39,8 +39,8 @@ def _refuse(state: Any, change: str) -> NoReturn:
     kind = OutdatedObject if state.mapper.version_id_col is None else OutdatedVersion
     raise kind(
         f"{change} since the object with the key {', '.join(map(repr, state.identity))} was loaded, so this write may "
-        "rest on an old value; pass the object as refresh=[...], and check and change it after the lock. If your own "
-        "SQL or a trigger has made the change, call session.refresh() after it"
+        "rest on an old value; pass the object as refresh=[...], and check and change it after the lock. If the cause "
+        "is your own SQL, a trigger, a foreign key or an edit in place, call session.refresh() after it"
     )
 
 
@@ -62,13 +62,16 @@ def _loaded_columns(state: Any, is_deleted: bool) -> dict[Any, object]:
 
 def _is_automatic_time(column: Any) -> bool:
     """A trigger or ON UPDATE often sets such a column at the program's own writes, without the model's knowledge."""
-    return column.server_default is not None and isinstance(_basic(column.type), types.DateTime)
+    has_default = any(each is not None for each in (column.server_default, column.server_onupdate, column.onupdate))
+    return has_default and isinstance(_basic(column.type), types.DateTime)
 
 
 def _is_same(connection: Any, kind: Any, old: object, new: object) -> bool:
     """A value that the program has written itself may differ from its stored form, so the server converts it."""
     if are_equal(old, new):
         return True
+    if isinstance(_basic(kind), types.CHAR) and isinstance(old, str) and isinstance(new, str):
+        return old.rstrip(" ") == new.rstrip(" ")
     if old is None:
         return False
     value = literal(old, kind)

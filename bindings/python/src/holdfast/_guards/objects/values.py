@@ -112,12 +112,14 @@ class Snapshot:
 
 
 def _values_of(state: Any) -> tuple[dict[str, Any], dict[str, _Copy]]:
-    values = dict(state.dict)
-    for name in collections_of(state.mapper):
-        if name in values:
-            values[name] = list(values[name].values() if isinstance(values[name], dict) else values[name])
     copy_mutable(state)
-    return values, dict(_copies.get(state, ()))
+    return {**state.dict, **collections_in(state)}, dict(_copies.get(state, ()))
+
+
+def collections_in(state: Any) -> dict[str, list[object]]:
+    """Return the members of each collection that is loaded."""
+    loaded = {name: state.dict[name] for name in collections_of(state.mapper) if name in state.dict}
+    return {name: list(each.values() if isinstance(each, dict) else each) for name, each in loaded.items()}
 
 
 @lru_cache(maxsize=1024)
