@@ -17,7 +17,7 @@ add_executable(holdfast_cli
   admin/admin.c
   admin/break.c
   admin/cells.c
-  admin/doctor.c admin/production.c
+  admin/doctor.c admin/loopback.c admin/production.c
   admin/due.c
   admin/follow.c
   admin/history.c

@@ -7,6 +7,7 @@
 #include <holdfast/guard.h>
 
 #include "admin/admin.h"
+#include "admin/loopback.h"
 #include "admin/production.h"
 #include "common/deadlock.h"
 #include "common/exit.h"
@@ -16,11 +17,14 @@
 #include "common/subcommands.h"
 #include "common/table.h"
 
-/* Only --production has the first column. */
+/* Only --production has the first column, and the last key. */
 static const struct table_column columns[] = {
     {"PART", TABLE_TEXT}, {"STATE", TABLE_TEXT}, {"TOPIC", TABLE_TEXT}, {"WHAT IT MEANS", TABLE_PROSE}};
-static const struct table_column keys[] = {
-    {"part", TABLE_TEXT}, {"severity", TABLE_TEXT}, {"topic", TABLE_TEXT}, {"text", TABLE_TEXT}};
+static const struct table_column keys[] = {{"part", TABLE_TEXT},
+                                           {"severity", TABLE_TEXT},
+                                           {"topic", TABLE_TEXT},
+                                           {"text", TABLE_TEXT},
+                                           {"accept", TABLE_TEXT}};
 
 #define COUNT 4
 
@@ -32,11 +36,21 @@ struct report {
     struct table                table;
 };
 
-/* Takes ownership of the topic and the text. */
-static void add_row(struct report *report, const char *state, char *topic, char *text)
+/* Takes ownership of the topic, the text, and the option that accepts the finding, which may be NULL. */
+static void add_row(struct report *report, const char *state, char *topic, char *text, char *option)
 {
+    char *both;
+
+    if (option != NULL && !report->options->json) {
+        if (text != NULL && asprintf(&both, "%s (to take this risk, pass %s)", text, option) >= 0) {
+            free(text);
+            text = both;
+        }
+        free(option);
+        option = NULL;
+    }
     if (report->options->production)
-        table_row(&report->table, (char *[]){strdup(report->part), strdup(state), topic, text});
+        table_row(&report->table, (char *[]){strdup(report->part), strdup(state), topic, text, option});
     else
         table_row(&report->table, (char *[]){strdup(state), topic, text});
 }
@@ -63,10 +77,13 @@ static bool add(const hf_finding *finding, void *arg)
 {
     struct report *report = arg;
     bool           json = report->options->json;
+    int64_t        dangers = report->dangers;
+    const char    *state = judge(finding, report);
+    bool           is_in_the_way = report->options->production && report->dangers > dangers;
 
-    add_row(report, judge(finding, report),
-            cell_text(finding->topic, strnlen(finding->topic, sizeof(finding->topic)), json),
-            cell_text(finding->text, strnlen(finding->text, sizeof(finding->text)), json));
+    add_row(report, state, cell_text(finding->topic, strnlen(finding->topic, sizeof(finding->topic)), json),
+            cell_text(finding->text, strnlen(finding->text, sizeof(finding->text)), json),
+            is_in_the_way ? option_to_accept(finding->topic) : NULL);
     return true;
 }
 
@@ -78,8 +95,21 @@ static int check_deadlocks(hf_client *client, struct report *report, hf_error *e
     if (status == HF_OK && text == NULL)
         add(&(hf_finding){HF_FINE, "deadlocks", "no cycle among the waiters that the store lists"}, report);
     if (text != NULL)
-        add_row(report, "note", strdup("deadlocks"), text);
+        add_row(report, "note", strdup("deadlocks"), text, NULL);
     return status;
+}
+
+/* This is no danger, because the address may be that of a proxy, or of the only machine. */
+static void add_loopback(const char *origin, const char *url, struct report *report)
+{
+    char text[HF_URL_SIZE + 200];
+
+    snprintf(text, sizeof(text),
+             "%s names a server on this host: %s; if other hosts have their own, they share no lock with this one, so "
+             "name one server on all of them",
+             origin, url);
+    report->found++;
+    add_row(report, "note", strdup("origin"), cell_text(text, strlen(text), report->options->json), NULL);
 }
 
 static void add_origin(const hf_client *client, struct report *report)
@@ -94,8 +124,11 @@ static void add_origin(const hf_client *client, struct report *report)
                  "applies, which excludes no other machine; name your server there%s",
                  report->options->guards != NULL ? ", or pass --no-store if you use none" : "");
     } else if (is_local && report->options->production) {
-        snprintf(finding.text, sizeof(finding.text), "%s names a store that excludes no other machine: %s", origin,
-                 url);
+        snprintf(finding.text, sizeof(finding.text),
+                 "%s names a store that excludes no other machine: %.180s; name your server there", origin, url);
+    } else if (report->options->production && url_is_loopback(url)) {
+        add_loopback(origin, url, report);
+        return;
     } else {
         finding.severity = HF_FINE;
         snprintf(finding.text, sizeof(finding.text), "%s names the store %s", origin, url);
@@ -123,13 +156,15 @@ static int check_store(hf_client *client, struct report *report, hf_error *err)
     int status = hf_check(client, add, report, err);
     if (status == HF_OK || report->found > 0)
         add_origin(client, report);
+    if (status == HF_OK && report->options->production)
+        status = hf_check_with_grant(client, NULL, 0, add, report, err);
     return status == HF_OK && report->options->deadlocks ? check_deadlocks(client, report, err) : status;
 }
 
-static int check_guards(struct report *report, hf_error *err)
+static int check_guards(hf_client *client, struct report *report, hf_error *err)
 {
     report->part = "database";
-    return hf_check_guards(report->options->guards, report->options->timeout_ms, add, report, err);
+    return hf_check_with_grant(client, report->options->guards, report->options->timeout_ms, add, report, err);
 }
 
 static void log_dangers(const hf_client *client, const struct report *report)
@@ -139,7 +174,8 @@ static void log_dangers(const hf_client *client, const struct report *report)
     char       *store = store_describe(client);
 
     if (report->options->production)
-        log_message("not ready: %lld finding%s production; mend each danger, or pass --accept TOPIC", count, verb);
+        log_message("not ready: %lld finding%s production; mend each danger, or pass the --accept that it names", count,
+                    verb);
     else if (client == NULL)
         log_message("%lld finding%s guarded work in this database", count, verb);
     else
@@ -152,12 +188,13 @@ static int doctor(hf_client *client, const struct admin_options *options)
 {
     struct report report = {.options = options};
     size_t        first = options->production ? 0 : 1;
+    size_t        count = COUNT - first + (options->production && options->json);
     hf_error      err;
 
-    table_begin(&report.table, "findings", (options->json ? keys : columns) + first, COUNT - first, options->json);
+    table_begin(&report.table, "findings", (options->json ? keys : columns) + first, count, options->json);
     int status = client != NULL ? check_store(client, &report, &err) : HF_OK;
     if (status == HF_OK && options->guards != NULL)
-        status = check_guards(&report, &err);
+        status = check_guards(client, &report, &err);
     int code = print_findings(&report, status, &err);
     table_end(&report.table);
     if (code == CODE_DANGER)

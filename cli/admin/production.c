@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "admin/production.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* Without INFO, nothing shows that Redis keeps its writes. */
 #define LOST_WRITES "persistence,appendfsync,rewrites,durability,synchronous,replication,min-replicas,INFO"
 #define OF_STORES "origin,writers,anonymous"
-#define OF_DATABASES "engines,replica,trial,locks,pruning,holders,sessions,idle"
+#define OF_DATABASES "commits,failover,engines,replica,trial,locks,pruning,holders,sessions,idle"
 
 bool production_forbids(const char *topic)
 {
@@ -21,4 +22,12 @@ bool topic_is_among(const char *topic, const char *list)
             return true;
     }
     return false;
+}
+
+char *option_to_accept(const char *topic)
+{
+    const char *quote = strchr(topic, ' ') != NULL ? "'" : "";
+    char       *option;
+
+    return asprintf(&option, "--accept %s%s%s", quote, topic, quote) < 0 ? NULL : option;
 }

@@ -10,4 +10,7 @@ bool production_forbids(const char *topic);
 /* Commas separate the topics of `list`, which may be NULL. */
 bool topic_is_among(const char *topic, const char *list);
 
+/* Returns the option as a shell needs it, or NULL if out of memory. The caller frees it. */
+char *option_to_accept(const char *topic);
+
 #endif

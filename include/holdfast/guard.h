@@ -126,6 +126,14 @@ HF_API int hf_guard_triggers(const hf_rule *rule, hf_statement_fn *each, void *a
 HF_API int hf_check_guards(const char *url, int64_t timeout_ms, hf_finding_fn *each, void *arg, hf_error *err);
 
 /*
+ * Like hf_check_guards(), but it also locks the name "holdfast-doctor" in the client's store for a moment. It passes
+ * that grant through the guard, rolls back, and compares its fence with the highest that the guards have seen. If `url`
+ * is NULL, it only takes the grant. If `client` is NULL, it takes none. A failure of the store is a finding.
+ */
+HF_API int hf_check_with_grant(hf_client *client, const char *url, int64_t timeout_ms, hf_finding_fn *each, void *arg,
+                               hf_error *err);
+
+/*
  * Shuts earlier holders out of a file, which need not exist. Call it before you open the file for reading. The stamps
  * are kept in the folder ".<file>.guard" beside it. Symbolic links are followed.
  *

@@ -1,6 +1,8 @@
 # hf_check_guards(). It connects with the drivers of the stores, so it knows the databases whose stores are built.
-hf_embed_texts(doctor postgresql/checks.sql postgresql/trials.sql mysql/checks.sql mysql/trials.sql sqlite/checks.sql)
-target_sources(holdfast_objects PRIVATE doctor.c shared/definitions.c shared/exam.c shared/server.c shared/trial.c)
+hf_embed_texts(doctor postgresql/checks.sql postgresql/trials.sql mysql/checks.sql mysql/trials.sql sqlite/checks.sql
+               sqlite/trials.sql)
+target_sources(holdfast_objects PRIVATE doctor.c shared/definitions.c shared/exam.c shared/grant.c shared/server.c
+               shared/trial.c)
 if(MARIADB_FOUND)
   target_sources(holdfast_objects PRIVATE mysql/accounts.c)
 endif()

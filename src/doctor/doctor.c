@@ -8,6 +8,7 @@
 #include "base/url/url.h"
 #include "base/url/url_paste.h"
 #include "doctor/shared/exam.h"
+#include "doctor/shared/grant.h"
 
 #define TIMEOUT_MS 30000 /* some checks read a whole table */
 #define TIMEOUT_MAX_MS 600000
@@ -48,19 +49,36 @@ static int examine(hf__exam *exam, hf_url *url)
     return exam->status;
 }
 
-int hf_check_guards(const char *url, int64_t timeout_ms, hf_finding_fn *each, void *arg, hf_error *err)
+static int examine_url(hf__exam *exam, const char *url, hf_error *err)
 {
-    hf__exam exam = {.timeout_ms = timeout_ms != 0 ? timeout_ms : TIMEOUT_MS, .findings = {.each = each, .arg = arg}};
-    hf_url   parsed;
-    int      status;
+    hf_url parsed;
+    int    status = hf__url_parse_pasted(&parsed, url, is_known, err);
 
-    if (url == NULL || each == NULL || timeout_ms < 0 || timeout_ms > TIMEOUT_MAX_MS)
-        return hf__fail(err, HF_EINVALID, "pass a URL, a timeout from 0 to %d ms, and a function", TIMEOUT_MAX_MS);
-    if ((status = hf__url_parse_pasted(&parsed, url, is_known, err)) != HF_OK)
+    if (status != HF_OK)
         return status;
-    status = examine(&exam, &parsed);
+    status = examine(exam, &parsed);
     hf__url_finish(&parsed);
     if (status != HF_OK && err != NULL)
-        *err = exam.err;
+        *err = exam->err;
     return status;
+}
+
+int hf_check_with_grant(hf_client *client, const char *url, int64_t timeout_ms, hf_finding_fn *each, void *arg,
+                        hf_error *err)
+{
+    hf__exam exam = {.timeout_ms = timeout_ms != 0 ? timeout_ms : TIMEOUT_MS,
+                     .findings = {.each = each, .arg = arg},
+                     .store = client};
+
+    if ((url == NULL && client == NULL) || each == NULL || timeout_ms < 0 || timeout_ms > TIMEOUT_MAX_MS)
+        return hf__fail(err, HF_EINVALID, "pass a URL, a timeout from 0 to %d ms, and a function", TIMEOUT_MAX_MS);
+    if (url != NULL)
+        return examine_url(&exam, url, err);
+    hf__try_store(&exam);
+    return HF_OK;
+}
+
+int hf_check_guards(const char *url, int64_t timeout_ms, hf_finding_fn *each, void *arg, hf_error *err)
+{
+    return hf_check_with_grant(NULL, url, timeout_ms, each, arg, err);
 }

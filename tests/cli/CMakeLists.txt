@@ -1,6 +1,7 @@
 # Tests of the command. The pytest programs (Debian's python3-pytest) run it as real processes.
 set(cli ${PROJECT_SOURCE_DIR}/cli)
-hf_test(NAME cli-units SOURCES units.c ${cli}/common/duration.c ${cli}/common/text.c ${cli}/common/secret.c)
+hf_test(NAME cli-units SOURCES units.c ${cli}/admin/loopback.c ${cli}/common/duration.c ${cli}/common/text.c
+  ${cli}/common/secret.c)
 target_include_directories(test_cli-units PRIVATE ${cli})
 hf_test(NAME cli-guardian SOURCES guardian.c
   ${cli}/run/guardian/command.c ${cli}/run/guardian/guardian.c ${cli}/run/guardian/guardian_loop.c

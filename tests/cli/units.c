@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "admin/loopback.h"
 #include "common/duration.h"
 #include "common/secret.h"
 #include "common/text.h"
@@ -217,9 +218,39 @@ static void passwords_are_removed_from_urls(void **state)
     check_secret("x://:@", "x://@");
 }
 
+static void only_urls_of_this_host_are_loopback(void **state)
+{
+    static const char *const here[] = {"redis://localhost",
+                                       "redis://app@LOCALHOST:6380/2",
+                                       "redis://:6380",
+                                       "redis+unix:///run/redis.sock",
+                                       "etcd://127.0.0.1:1,[::1]:2/jobs",
+                                       "postgresql:///shop?host=/run/postgresql",
+                                       "postgresql://%2Frun/shop",
+                                       "mysql://localhost/locks?socket=/run/mysqld.sock"};
+    static const char *const elsewhere[] = {"redis://localhost.example",
+                                            "redis://127.example",
+                                            "redis://localhost@cache",
+                                            "redlock://localhost,h2,h3",
+                                            "redlock://localhost?server=redis%3A%2F%2Fh2",
+                                            "postgresql:///shop?host=db",
+                                            "postgresql://?service=shop",
+                                            "kubernetes:jobs",
+                                            "etcd://[::10]"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof here / sizeof here[0]; i++)
+        if (!url_is_loopback(here[i]))
+            fail_msg("%s", here[i]);
+    for (size_t i = 0; i < sizeof elsewhere / sizeof elsewhere[0]; i++)
+        if (url_is_loopback(elsewhere[i]))
+            fail_msg("%s", elsewhere[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_urls_of_this_host_are_loopback),
         cmocka_unit_test(durations_are_parsed),
         cmocka_unit_test(durations_are_formatted),
         cmocka_unit_test(untrusted_text_is_escaped_for_a_terminal),

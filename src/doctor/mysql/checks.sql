@@ -85,7 +85,7 @@ SELECT IF(@silence > 0, 'fine', 'note'),
        IF(@silence > 0, CONCAT('take-over is on, so a dead or frozen holder blocks its name for ', @silence, ' s, or until its lease ends if that is later'),
           CONCAT(IF(@silence = 0, 'take-over is off', 'this account cannot take over'), ', so a dead or frozen holder can block a name for ',
                  COALESCE(/*M! NULLIF(@@global.idle_write_transaction_timeout, 0), NULLIF(@@global.idle_transaction_timeout, 0), */ @@global.wait_timeout), ' s')),
-       IF(@silence = 0, 'turn it on with CALL holdfast_take_over(30)', '')
+       CASE WHEN @silence = 0 THEN 'turn it on with CALL holdfast_take_over(30)' WHEN @silence > 0 THEN '' ELSE 'grant it EXECUTE on holdfast_silence' END
 ---- idle
 -- MySQL has only the timeout that also closes the idle connections of a pool.
 SELECT IF(idle_s <= 600, 'fine', 'note'),
@@ -99,9 +99,6 @@ SELECT 'note', CONCAT('tables that cannot roll back, so that a retry would repea
        'convert those that your work writes with ALTER TABLE ... ENGINE = InnoDB'
 FROM information_schema.tables t JOIN information_schema.engines e ON e.engine = t.engine
 WHERE t.table_schema = DATABASE() AND e.transactions = 'NO' HAVING COUNT(*) > 0
----- commits
-SELECT 'note', 'a crash can lose confirmed work, together with its marks', 'set innodb_flush_log_at_trx_commit to 1'
-FROM DUAL WHERE @@innodb_flush_log_at_trx_commit IN (0, 2)
 ---- anonymous
 -- An application's account sees only its own rights here.
 SELECT DISTINCT 'note', CONCAT('the anonymous account ', grantee, ' can read or change marks'), 'revoke its rights on this database'

@@ -11,9 +11,11 @@
 
 #include "doctor/mysql/accounts.h"
 #include "doctor/shared/definitions.h"
+#include "doctor/shared/grant.h"
 #include "doctor/shared/server.h"
 #include "doctor/shared/trial.h"
 #include "stores/mysql/connect.h"
+#include "stores/mysql/survey.h"
 
 enum {
     NO_LOGIN = 1045,
@@ -60,13 +62,21 @@ static bool is_too_old(hf__exam *exam)
     return is_old;
 }
 
+/* A table was lost only if the procedures are there, which an account without EXECUTE cannot tell. */
+static const char *remedy_for_table(hf__exam *exam)
+{
+    int error = error_of_call(exam, "holdfast_once");
+
+    if (error == CALL_DENIED)
+        return "install the schema, which fails if the table was dropped from an earlier installation";
+    return error == NO_PROCEDURE ? "install the schema" : "restore it; see docs/operation/schema.md";
+}
+
 static bool has_table(hf__exam *exam, const char *name)
 {
     if (error_of(exam, "SELECT 1 FROM", name, " WHERE FALSE") != NO_TABLE)
         return true;
-    hf__report(&exam->findings, HF_DANGER, "tables", "%s is missing; %s", name,
-               error_of_call(exam, "holdfast_once") == NO_PROCEDURE ? "install the schema"
-                                                                    : "restore it; see docs/operation/schema.md");
+    hf__report(&exam->findings, HF_DANGER, "tables", "%s is missing; %s", name, remedy_for_table(exam));
     return false;
 }
 
@@ -150,9 +160,13 @@ static bool may_read(hf__exam *exam, const char *table)
  * begins with ROLLBACK unchanged. */
 static void run_trials(hf__exam *exam, const procedures *found)
 {
+    const char *trial = found->denied_take_over.count == 0 ? "try_begin_v2" : "try_begin";
+
     hf__exam_try(exam, "ROLLBACK; SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ", NULL, NULL);
-    if (hf__try_guard(exam, found->denied_take_over.count == 0 ? "try_begin_v2" : "try_begin") &&
-        found->denied_locks.count == 0)
+    if (!hf__try_guard(exam, trial))
+        return;
+    hf__try_grant(exam, trial);
+    if (found->denied_locks.count == 0)
         hf__try_lock(exam);
 }
 
@@ -164,7 +178,9 @@ static void check_rights(hf__exam *exam, const procedures *found)
     hf__names_report(&found->denied_locks, exam, HF_NOTABLE, "locks",
                      "for transaction locks, this account lacks EXECUTE on", "grant it");
     if (!may_read(exam, "holdfast_done"))
-        hf__report(&exam->findings, HF_DANGER, "rights", "this account lacks SELECT on holdfast_done; grant it");
+        hf__report(&exam->findings, HF_DANGER, "rights",
+                   "this account lacks SELECT on holdfast_done; install the schema if the database is new, and grant "
+                   "that right");
     else if (found->denied.count + found->missing.count + found->altered.count == 0)
         run_trials(exam, found);
 }
@@ -198,6 +214,7 @@ static void check(hf__exam *exam)
     report_schema(exam, &found);
     check_rights(exam, &found);
     check_sources(exam);
+    hf__exam_survey(exam, hf__my_survey);
     hf__my_check_definers(exam);
     hf__exam_run_rest(exam);
     hf__my_check_sessions(exam);

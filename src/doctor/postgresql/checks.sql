@@ -91,9 +91,6 @@ ORDER BY 2
 ---- rules
 SELECT 'note', 'no table is protected, so a write that forgets its lock passes', 'see docs/guide/protect.md'
 WHERE NOT EXISTS (SELECT FROM pg_trigger WHERE tgfoid IN (to_regproc('holdfast_unguarded'), to_regproc('holdfast_broken')))
----- commits
-SELECT 'note', 'a crash can lose confirmed work, together with its marks', 'turn on ' || name
-FROM pg_settings WHERE name IN ('fsync', 'synchronous_commit') AND reset_val = 'off'
 ---- marks
 SELECT CASE count(*) WHEN 0 THEN 'fine' ELSE 'danger' END,
        coalesce(count(*) || ' unfinished, such as ' || quote_literal(left(min(name), 100)), 'no mark is unfinished'),

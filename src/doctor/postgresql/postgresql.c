@@ -6,10 +6,12 @@
 #include <holdfast/guard.h>
 
 #include "doctor/shared/definitions.h"
+#include "doctor/shared/grant.h"
 #include "doctor/shared/server.h"
 #include "doctor/shared/trial.h"
 #include "stores/postgres/anonymous.h"
 #include "stores/postgres/connect.h"
+#include "stores/postgres/survey.h"
 
 #define REVISION "revision CONSTANT int := "
 #define RECEIPT "obj_description(oid, 'pg_proc')"
@@ -52,8 +54,11 @@ static void check(hf__exam *exam)
         return;
     bool is_current = check_routines(exam);
     hf__exam_run(exam, "schema");
-    if (hf__exam_run(exam, "rights") && is_current && hf__try_guard(exam, "try_open"))
+    if (hf__exam_run(exam, "rights") && is_current && hf__try_guard(exam, "try_open")) {
+        hf__try_grant(exam, "try_open");
         hf__try_lock(exam);
+    }
+    hf__exam_survey(exam, hf__pg_survey);
     check_anonymous(exam);
     hf__exam_run_rest(exam);
 }

@@ -55,6 +55,26 @@ bool hf__exam_ask(hf__exam *exam, const char *topic, const char *sql, hf__sql_ro
     return false;
 }
 
+typedef struct first_value {
+    char  *text;
+    size_t size;
+} first_value;
+
+static bool read_value(void *arg, const hf__sql_value *row, int count)
+{
+    first_value *to = arg;
+
+    if (count > 0 && to->text[0] == '\0')
+        snprintf(to->text, to->size, "%.*s", (int)row[0].len, (const char *)row[0].bytes);
+    return true;
+}
+
+bool hf__exam_value(hf__exam *exam, const char *sql, char *text, size_t size)
+{
+    text[0] = '\0';
+    return hf__exam_try(exam, sql, read_value, &(first_value){text, size});
+}
+
 typedef struct check {
     hf__exam   *exam;
     const char *topic;
@@ -95,8 +115,8 @@ bool hf__exam_run(hf__exam *exam, const char *name)
 
 void hf__exam_run_rest(hf__exam *exam)
 {
-    static const char *const topics[] = {"engines", "commits", "anonymous", "rules", "marks",
-                                         "pruning", "holders", "sessions",  "idle"};
+    static const char *const topics[] = {"engines", "anonymous", "rules",    "marks",
+                                         "pruning", "holders",   "sessions", "idle"};
 
     for (size_t i = 0; i < sizeof topics / sizeof topics[0]; i++)
         hf__exam_run(exam, topics[i]);

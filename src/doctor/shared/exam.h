@@ -10,6 +10,7 @@ typedef struct hf__exam {
     const char  *dialect;
     int64_t      timeout_ms; /* for each reply */
     hf__findings findings;
+    hf_client   *store;       /* for a real grant; may be NULL */
     int          status;      /* HF_OK until the connection has failed; no query is sent after that */
     hf_error     err;         /* of the last query */
     bool         was_blocked; /* the last query has failed because of another transaction */
@@ -41,6 +42,9 @@ bool hf__exam_try(hf__exam *exam, const char *sql, hf__sql_row_fn *row, void *ar
 
 /* The same, but a refusal becomes a note under this topic. */
 bool hf__exam_ask(hf__exam *exam, const char *topic, const char *sql, hf__sql_row_fn *row, void *arg);
+
+/* Like hf__exam_try(), and gives the first value of the answer, or "" if there is none. */
+bool hf__exam_value(hf__exam *exam, const char *sql, char *text, size_t size);
 
 /*
  * Runs the queries that the dialect's checks.sql has under this name, and returns false if one finds a danger. Each of

@@ -39,6 +39,16 @@ static void check_writable(hf__exam *exam, const server *self)
                    "this database is a replica or was made read-only, so no guard was tried; name the primary");
 }
 
+static void query_for_survey(void *exam, const char *sql, char *text, size_t size)
+{
+    hf__exam_value(exam, sql, text, size);
+}
+
+void hf__exam_survey(hf__exam *exam, void (*run)(const hf__survey *survey))
+{
+    run(&(hf__survey){&hf__survey_of_data, &exam->findings, query_for_survey, exam});
+}
+
 /* The drivers call each database "the lock database". */
 static void rename_database(char *message)
 {

@@ -7,6 +7,7 @@
 
 #include "base/error.h"
 #include "doctor/shared/definitions.h"
+#include "doctor/shared/grant.h"
 
 #define COLUMNS_MAX 3
 
@@ -37,9 +38,12 @@ static int query(hf__exam *exam, const char *sql, hf__sql_row_fn *row, void *arg
 {
     int code = sqlite3_exec(exam->conn, sql, row != NULL ? pass_row : NULL, &(receiver){row, arg}, NULL);
 
+    bool is_refused = code == SQLITE_ERROR || code == SQLITE_CONSTRAINT;
+
+    exam->was_blocked = code == SQLITE_BUSY;
     if (code == SQLITE_OK)
         return HF_OK;
-    return fail(exam, code == SQLITE_ERROR ? HF_EREFUSED : HF_EUNREACHABLE, sqlite3_db_filename(exam->conn, "main"));
+    return fail(exam, is_refused ? HF_EREFUSED : HF_EUNREACHABLE, sqlite3_db_filename(exam->conn, "main"));
 }
 
 static void compare(hf__exam *exam, const hf__object *object, hf__names *missing, hf__names *altered)
@@ -71,6 +75,10 @@ static void check(hf__exam *exam)
     hf__report_objects(exam, &missing, &altered);
     if (sqlite3_db_readonly(exam->conn, "main"))
         hf__report(&exam->findings, HF_DANGER, "rights", "this user may not write the file; change its permissions");
+    else if (missing.count + altered.count + tables.count == 0)
+        hf__try_grant(exam, "try_guard");
+    if (!sqlite3_get_autocommit(exam->conn)) /* the trial has failed halfway */
+        hf__exam_try(exam, "ROLLBACK", NULL, NULL);
     hf__exam_run_rest(exam);
 }
 

@@ -7,11 +7,10 @@
 #include <string.h>
 
 #include "stores/mysql/named_lock_notify.h"
+#include "stores/mysql/survey.h"
 #include "stores/shared/database/admin/check.h"
 
 #define UNPURGED_MAX 5000 /* transactions */
-#define CRASH_WARNING                                                                                                  \
-    ": a crash of the server's machine may lose the newest grants, which would allow two holders at once"
 
 /* Other products speak this protocol too, and name themselves in their version. */
 static void check_engine(hf__db_check *c, const char *version)
@@ -33,8 +32,9 @@ static void check_server(hf__db_check *c)
     check_engine(c, text);
     hf__db_check_query(c, "SELECT CONCAT(@@autocommit+0,' ',@@hostname)", text, sizeof text);
     hf__report(&c->findings, text[0] == '1' ? HF_FINE : HF_DANGER, "session",
-               "autocommit %s, read committed, on host %.80s", text[0] == '1' ? "on" : "OFF: grants are not committed",
-               text[0] != '\0' ? text + 2 : "?");
+               "autocommit %s, read committed, on host %.80s%s",
+               text[0] == '1' ? "on" : "OFF: grants are not committed", text[0] != '\0' ? text + 2 : "?",
+               text[0] == '1' ? "" : "; connect without a proxy that turns it off");
 }
 
 /* A variable that this server does not know is off. */
@@ -77,22 +77,9 @@ static void check_writes(hf__db_check *c)
 {
     const char *reason = why_no_writes(c);
 
-    hf__report(&c->findings, reason != NULL ? HF_DANGER : HF_FINE, "writes", "%s",
-               reason != NULL ? reason : "the server takes writes");
-}
-
-/* A server without the plugin does not know these variables. */
-static void check_writers(hf__db_check *c)
-{
-    char text[8];
-
-    hf__db_check_query(c,
-                       "SELECT @@global.group_replication_group_name<>''"
-                       " AND NOT @@global.group_replication_single_primary_mode",
-                       text, sizeof text);
-    if (text[0] == '1')
-        hf__report(&c->findings, HF_NOTABLE, "writers",
-                   "Group Replication has several primaries, which is not tested; connect all clients to one of them");
+    hf__report(&c->findings, reason != NULL ? HF_DANGER : HF_FINE, "writes", "%s%s",
+               reason != NULL ? reason : "the server takes writes",
+               reason != NULL ? "; turn that off, or name the primary in the URL" : "");
 }
 
 /* A dump that locks the whole database locks these tables too, which blocks all renewals. */
@@ -114,79 +101,13 @@ static void check_tables(hf__db_check *c)
                    text);
 }
 
-/* With a binary log, crash recovery keeps only the transactions that are in that log. */
-static void check_binary_log(hf__db_check *c)
+static void check_log_format(hf__db_check *c)
 {
     char text[64];
 
-    if (!is_on(c, "log_bin"))
-        return;
-    hf__db_check_query(c, "SELECT @@global.sync_binlog", text, sizeof text);
-    hf__report(&c->findings, strcmp(text, "1") == 0 ? HF_FINE : HF_NOTABLE, "durability", "sync_binlog=%s%s", text,
-               strcmp(text, "1") == 0 ? "" : CRASH_WARNING);
-}
-
-/* The newest grants must survive a crash of the server. */
-static void check_durability(hf__db_check *c)
-{
-    char text[64];
-
-    hf__db_check_query(c, "SELECT @@global.innodb_flush_log_at_trx_commit", text, sizeof text);
-    hf__report(&c->findings, text[0] == '1' ? HF_FINE : HF_NOTABLE, "durability", "innodb_flush_log_at_trx_commit=%s%s",
-               text, text[0] == '1' ? "" : CRASH_WARNING);
-    check_binary_log(c);
     hf__db_check_query(c, "SELECT @@global.binlog_format", text, sizeof text);
     hf__report(&c->findings, strcmp(text, "STATEMENT") == 0 ? HF_DANGER : HF_FINE, "binary log", "format %s%s", text,
                strcmp(text, "STATEMENT") == 0 ? ": READ COMMITTED cannot be written to it; use ROW or MIXED" : "");
-}
-
-static bool semi_sync_is(hf__db_check *c, const char *role, const char *setting, const char *condition)
-{
-    char sql[128], text[8];
-
-    snprintf(sql, sizeof sql, "SELECT @@global.rpl_semi_sync_%s_%s%s", role, setting, condition);
-    hf__db_check_query(c, sql, text, sizeof text);
-    return text[0] == '1';
-}
-
-/* Returns false if it is off. MySQL has two plugins, which differ in the words of their variables. */
-static bool check_semi_sync(hf__db_check *c, const char *role, const char *wait_no_replica)
-{
-    const char *const needs[][4] = {
-        {"timeout", ">=4294967295", "4294967295", "turns asynchronous when no replica answers in time"},
-        {wait_no_replica, "=1", "ON", "turns asynchronous when no replica is connected"},
-        {"wait_point", "='AFTER_SYNC'", "AFTER_SYNC", "shows a commit before a replica has it"},
-    };
-    bool safe = true;
-
-    if (!semi_sync_is(c, role, "enabled", "=1"))
-        return false;
-    for (size_t i = 0; i < sizeof needs / sizeof needs[0]; i++) {
-        if (semi_sync_is(c, role, needs[i][0], needs[i][1]))
-            continue;
-        safe = false;
-        hf__report(&c->findings, HF_NOTABLE, "replication",
-                   "semi-synchronous, but it %s, so a failover may allow two holders; set rpl_semi_sync_%s_%s=%s",
-                   needs[i][3], role, needs[i][0], needs[i][2]);
-    }
-    if (safe)
-        hf__report(
-            &c->findings, HF_FINE, "replication",
-            "semi-synchronous, and set not to fall back; Rpl_semi_sync_%s_status must be ON, and a failover must "
-            "promote the replica that is furthest ahead",
-            role);
-    return true;
-}
-
-/* Seeing the replicas takes a privilege, so a binary log stands for them. */
-static void check_replication(hf__db_check *c)
-{
-    if (!is_on(c, "log_bin") || check_semi_sync(c, "master", "wait_no_slave") ||
-        check_semi_sync(c, "source", "wait_no_replica"))
-        return;
-    hf__report(&c->findings, HF_NOTABLE, "replication",
-               "if replicas follow the binary log, commits do not wait for them, and a failover to one may allow two "
-               "holders; see docs/stores/databases.md");
 }
 
 /* Deleted claims stay in the table while a transaction may see them, and each attempt on their name passes them. The
@@ -229,10 +150,9 @@ int hf__mysql_check(hf__db *db, hf__db_conn *conn, hf_request *request)
 
     check_server(&c);
     check_writes(&c);
-    check_writers(&c);
     check_tables(&c);
-    check_durability(&c);
-    check_replication(&c);
+    hf__db_check_survey(&c, hf__my_survey);
+    check_log_format(&c);
     check_snapshots(&c);
     hf__db_check_clock(&c);
     check_waiting(&c);

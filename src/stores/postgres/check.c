@@ -9,6 +9,7 @@
 #include "base/url/tls_config.h"
 #include "stores/postgres/anonymous.h"
 #include "stores/postgres/state.h"
+#include "stores/postgres/survey.h"
 #include "stores/shared/database/admin/check.h"
 
 static void check_server(hf__db_check *c)
@@ -18,7 +19,9 @@ static void check_server(hf__db_check *c)
     hf__db_check_query(c, "SHOW server_version", text, sizeof text);
     hf__report(&c->findings, HF_FINE, "server", "PostgreSQL %s, %s", text, c->db->url);
     hf__db_check_query(c, "SHOW transaction_isolation", text, sizeof text);
-    hf__report(&c->findings, strcmp(text, "read committed") == 0 ? HF_FINE : HF_DANGER, "session", "%s", text);
+    bool is_right = strcmp(text, "read committed") == 0;
+    hf__report(&c->findings, is_right ? HF_FINE : HF_DANGER, "session", "%s%s", text,
+               is_right ? "" : "; locks need read committed, so connect without a proxy that changes the level");
 }
 
 static bool is_true(hf__db_check *c, const char *sql)
@@ -38,20 +41,6 @@ static void check_engine(hf__db_check *c)
     hf__report(&c->findings, HF_DANGER, "engine",
                "the tables lack PostgreSQL's columns xmin and ctid, as on YugabyteDB, so no lock can be acquired; see "
                "docs/stores/managed.md");
-}
-
-/* Whether the extension replicates the lock tables is not visible here, so this is only a note. */
-static void check_writers(hf__db_check *c)
-{
-    char name[32];
-
-    hf__db_check_query(c, "SELECT extname FROM pg_extension WHERE extname IN ('bdr','pgactive','spock')", name,
-                       sizeof name);
-    if (name[0] != '\0')
-        hf__report(&c->findings, HF_NOTABLE, "writers",
-                   "the extension %s lets several servers take writes, and each would grant the same lock; connect all "
-                   "clients to one of them",
-                   name);
 }
 
 static bool is_frozen(hf__db_check *c)
@@ -85,11 +74,12 @@ static void check_unseen_freezes(hf__db_check *c)
 static void check_writes(hf__db_check *c)
 {
     if (is_true(c, "SELECT pg_is_in_recovery()")) {
-        hf__report(&c->findings, HF_DANGER, "writes", "the server is a standby: locks cannot be acquired or released");
+        hf__report(&c->findings, HF_DANGER, "writes",
+                   "the server is a standby: locks cannot be acquired or released; name the primary in the URL");
     } else if (is_frozen(c)) {
         hf__report(&c->findings, HF_DANGER, "writes",
                    "the server or the database was made read-only by default_transaction_read_only: no lock is "
-                   "granted, renewed or released");
+                   "granted, renewed or released; reset that setting, or name the new primary in the URL");
     } else if (c->status == HF_OK) {
         hf__report(&c->findings, HF_FINE, "writes", "the server takes writes");
         check_unseen_freezes(c);
@@ -140,56 +130,6 @@ static void check_other_schemas(hf__db_check *c)
                    "%s each hold lock tables, whose clients do not exclude each other; give all clients one "
                    "search_path, then drop the other tables",
                    schemas);
-}
-
-/* The newest grants must survive a crash of the server. */
-static void check_durability(hf__db_check *c)
-{
-    static const char *const settings[] = {"fsync", "synchronous_commit", "full_page_writes"};
-
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
-        char sql[64], text[64];
-        snprintf(sql, sizeof sql, "SHOW %s", settings[i]);
-        hf__db_check_query(c, sql, text, sizeof text);
-        bool off = strcmp(text, "off") == 0;
-        hf__report(&c->findings, off ? HF_NOTABLE : HF_FINE, "durability", "%s=%s%s", settings[i], text,
-                   off ? ": a crash may lose the newest grants, which would allow two holders at once" : "");
-    }
-}
-
-/* A standby that is cut off may have left only its slot. */
-static void check_asynchronous_standbys(hf__db_check *c)
-{
-    char any[8];
-
-    hf__db_check_query(c,
-                       "SELECT EXISTS (SELECT 1 FROM pg_stat_replication)"
-                       " OR EXISTS (SELECT 1 FROM pg_replication_slots WHERE slot_type='physical')",
-                       any, sizeof any);
-    if (any[0] == 't')
-        hf__report(&c->findings, HF_NOTABLE, "replication",
-                   "asynchronous: a standby may lack the newest grants, so a failover may allow two holders; set "
-                   "synchronous_standby_names");
-}
-
-static void check_replication(hf__db_check *c)
-{
-    char names[100], level[32];
-
-    hf__db_check_query(c, "SHOW synchronous_standby_names", names, sizeof names);
-    if (names[0] == '\0') {
-        check_asynchronous_standbys(c);
-        return;
-    }
-    hf__db_check_query(c, "SHOW synchronous_commit", level, sizeof level);
-    if (strcmp(level, "on") == 0 || strcmp(level, "remote_apply") == 0)
-        hf__report(&c->findings, HF_FINE, "replication",
-                   "synchronous (%s); a failover must promote the standby that is furthest ahead", names);
-    else
-        hf__report(&c->findings, HF_NOTABLE, "replication",
-                   "synchronous_commit=%s does not wait for a standby's disk, so a failover may allow two holders; set "
-                   "it to on",
-                   level);
 }
 
 /* Deleted claims stay in the table while a transaction may see them, and each attempt on their name passes them. The
@@ -251,13 +191,11 @@ int hf__postgres_check(hf__db *db, hf__db_conn *conn, hf_request *request)
     check_server(&c);
     check_engine(&c);
     check_writes(&c);
-    check_writers(&c);
     check_tls(&c);
     check_schema(&c);
     check_other_schemas(&c);
     check_anonymous(&c);
-    check_durability(&c);
-    check_replication(&c);
+    hf__db_check_survey(&c, hf__pg_survey);
     check_snapshots(&c);
     hf__db_check_clock(&c);
     check_waiting(&c);

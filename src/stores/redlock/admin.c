@@ -266,8 +266,9 @@ static void report_majority(admin *a, size_t voters)
 
     if (voters < store->majority)
         hf__report(&a->findings, HF_DANGER, "majority",
-                   "%zu of %zu servers can vote, and %zu are needed: nothing can be locked", voters, store->count,
-                   store->majority);
+                   "%zu of %zu servers can vote, and %zu are needed: nothing can be locked; start the others, and wait "
+                   "until they vote",
+                   voters, store->count, store->majority);
     else
         hf__report(&a->findings, spare > 0 ? HF_FINE : HF_NOTABLE, "majority",
                    "%zu of %zu servers can vote, and %zu are needed: %zu more may fail", voters, store->count,
@@ -324,7 +325,8 @@ static int check(admin *a)
     for (size_t i = 0; i < store->count && !a->findings.stopped; i++) {
         hf__server *server = &store->servers[i];
         if (!call_server(a, server, &one)) {
-            hf__report(&a->findings, HF_DANGER, "server", "%.80s: %.200s", server->label, one.err.text);
+            hf__report(&a->findings, HF_DANGER, "server", "%.80s: %.180s; start it, or correct the URL", server->label,
+                       one.err.text);
             continue;
         }
         answered |= (uint16_t)(1u << i);

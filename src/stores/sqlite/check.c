@@ -50,7 +50,7 @@ static void check_file(const hf__conn *conn, hf__findings *findings)
                                             : HF_FINE,
                    "rights", "mode %04o, owner %u, group %u%s", (unsigned)(st.st_mode & 07777), (unsigned)st.st_uid,
                    (unsigned)st.st_gid,
-                   all                      ? ": any user can take and break locks"
+                   all                      ? ": any user can take and break locks; run chmod o-rw on the file"
                    : (st.st_mode & S_IROTH) ? ": any user can read the names"
                                             : "");
         check_group(path, &st, findings);
@@ -58,9 +58,10 @@ static void check_file(const hf__conn *conn, hf__findings *findings)
     if (hf__os_file_system(path->text, &fs) == 0) {
         int64_t left = fs.free_bytes;
         hf__report(findings, fs.local ? HF_FINE : HF_DANGER, "file system", "%s",
-                   fs.local ? fs.type : "not known to be local: locks may not exclude each other");
+                   fs.local ? fs.type : "not known to be local: locks may not exclude each other; use a local disk");
         hf__report(findings, left < FREE_SPACE_LOW ? HF_DANGER : HF_FINE, "free space", "%lld MiB%s",
-                   (long long)(left >> 20), left < FREE_SPACE_LOW ? ": on a full disk, only the reserve is left" : "");
+                   (long long)(left >> 20),
+                   left < FREE_SPACE_LOW ? ": on a full disk, only the reserve is left; free some space" : "");
     }
 }
 
@@ -93,7 +94,7 @@ static void check_fifo(const hf__fifos *fifos, hf__findings *findings)
 {
     if (fifos->self.inode == 0)
         hf__report(findings, HF_DANGER, "inodes",
-                   "none left: waiters poll, and a dead holder's locks last until their leases end");
+                   "none left: waiters poll, and a dead holder's locks last until their leases end; delete some files");
 }
 
 static int check_pragmas(hf__conn *conn, hf__findings *findings, hf_error *err)

@@ -125,7 +125,7 @@ SEND_NO_REQUEST = """
     hf_install_guards hf_install_guards_with hf_prune_guards
     hf_outcome_free hf_reply_changed hf_reply_error hf_reply_value hf_tx_fail
     hf_tx_int hf_tx_is_null hf_tx_result hf_tx_result_json hf_tx_resultf hf_tx_rows hf_tx_sql hf_tx_status hf_tx_text
-    hf_check_guards hf_guard_triggers hf_lock_in hf_tx_db hf_process_metrics
+    hf_check_guards hf_check_with_grant hf_guard_triggers hf_lock_in hf_tx_db hf_process_metrics
 """.split()
 
 ONLY_REPEAT_OTHER_ROWS = ["bench", "self-test", "serve", "hf_transact"]

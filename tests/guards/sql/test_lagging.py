@@ -3,6 +3,7 @@
 
 import getpass
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -67,6 +68,7 @@ def test_a_replica_gives_no_verdict():
         apply_schema(source.url)
         source("CREATE DATABASE arrived")
         eventually(lambda: has_arrived(replica))
+        assert "note failover: a replica follows" in doctor(source.url)
         assert "note replica" in doctor(f"{replica.url.rpartition('/')[0]}/shop")
         replica("STOP REPLICA")
         replica("USE shop")
@@ -75,6 +77,18 @@ def test_a_replica_gives_no_verdict():
             with refused("a replica"):
                 replica.transact("recheck", witnessed(source))
         check_that_a_rollback_is_certain(replica, replica)
+
+
+def test_an_account_that_cannot_see_replicas_is_told_what_to_grant():
+    with server("--log-bin=log", "--server-id=1") as admin:
+        shop = database(admin, "shop")
+        apply_schema(shop.url)
+        apply_schema(shop.url, "CREATE USER web; GRANT ALL ON shop.* TO web;")
+        url = shop.url.replace("app@", "web@")
+        if "MariaDB" not in admin("SELECT VERSION()")[0][0]:
+            assert re.search("note followers: .*; grant it PROCESS", doctor(url))
+            admin("GRANT PROCESS ON *.* TO web")
+        assert "fine failover: no replica follows" in doctor(url)
 
 
 def is_synced(url):
@@ -132,6 +146,7 @@ def test_a_node_of_galera_catches_up():
         source("CREATE TABLE report (id SERIAL PRIMARY KEY)")
         second("CREATE DATABASE arrived")
         second("USE shop")
+        assert "note nodes: Galera has 2 nodes" in doctor(source.url)
 
         def confirms_while_it_lags():
             source("INSERT INTO report SELECT NULL FROM seq_1_to_50000")

@@ -14,8 +14,9 @@ from test_install import charge, new_database, only
 
 
 def dangers(url, *options):
-    """Maps topics to texts."""
-    result = run(HOLDFAST, "doctor", "--production", "--json", "--guards", url, *(options or ["--no-store"]))
+    """Maps topics to texts. These servers do not flush their commits."""
+    options = "--accept", "commits", *(options or ["--no-store"])
+    result = run(HOLDFAST, "doctor", "--production", "--json", "--guards", url, *options)
     assert result.returncode in (0, 78), result.stderr
     findings = json.loads(result.stdout)["findings"]
     found = {each["topic"]: each["text"] for each in findings if each["severity"] == "danger"}
@@ -86,8 +87,44 @@ def test_a_table_that_cannot_roll_back_is_named(shop):
     assert "such as account" in dangers(shop.url)["engines"] and "danger" not in doctor(shop.url)
 
 
-def test_a_database_that_does_not_flush_gets_a_note(shop):
-    assert "note commits: a crash can lose" in doctor(shop.url)
+def test_a_database_that_does_not_flush_is_unfit_only_for_production(shop):
+    assert re.search("note commits: .* a crash may lose confirmed work", doctor(shop.url))
+    result = run(HOLDFAST, "doctor", "--production", "--no-store", "--accept", "durability", "--guards", shop.url)
+    assert result.returncode == 78 and re.search(r"DANGER commits .*; set \w+=.* --accept commits", result.stdout)
+
+
+def test_a_store_whose_fences_the_guards_would_refuse_is_named(shop):
+    shop.guard(stamp(3 * 10**16))
+    before = shop("SELECT * FROM holdfast_guards")
+    assert "set epoch=4" in dangers(shop.url, "--store", "memory:")["fences"]
+    assert set(dangers(shop.url, "--store", "memory:?epoch=4")) == {"origin", "idle"}
+    assert shop("SELECT * FROM holdfast_guards") == before and shop.count("holdfast_done") == 0
+
+
+def test_the_guard_gets_the_real_stamp(shop):
+    refusal = "SIGNAL SQLSTATE '45000'" if IS_MYSQL else "RAISE 'refused'"
+    body = f"BEGIN IF SUBSTR(NEW.stamp, 38, 3) = '007' THEN {refusal}; END IF;"
+    if IS_MYSQL:
+        shop(f"CREATE TRIGGER picky BEFORE UPDATE ON holdfast_guards FOR EACH ROW {body} END")
+    else:
+        shop(f"CREATE FUNCTION picky() RETURNS trigger LANGUAGE plpgsql AS $$ {body} RETURN NEW; END $$")
+        shop("CREATE TRIGGER picky BEFORE INSERT ON holdfast_guards FOR EACH ROW EXECUTE FUNCTION picky()")
+    assert "grant" not in dangers(shop.url, "--store", "memory:?epoch=6")
+    assert "the guard of a real grant fails" in dangers(shop.url, "--store", "memory:?epoch=7")["grant"]
+
+
+@only("mysql")
+def test_an_account_that_cannot_read_the_fences_is_no_danger(shop):
+    assert set(dangers(account(shop)[1], "--store", "memory:")) == {"origin", "sessions", "idle"}
+
+
+@only("mysql")
+@pytest.mark.parametrize("right", ["SELECT, INSERT ON *", "SELECT ON account"])
+def test_a_new_database_is_told_to_install(tmp_path, right):
+    shop, name = new_database(tmp_path), f"web_{uuid.uuid4().hex[:8]}"
+    apply_schema(shop.url, f"CREATE TABLE account (id INT); CREATE USER {name}; GRANT {right} TO {name};")
+    findings = doctor(shop.url.replace("app@", f"{name}@"))
+    assert re.search("danger .*; install the schema", findings) and "restore" not in findings
 
 
 @only("postgresql")

@@ -130,5 +130,6 @@ else:
             eventually(lambda: replica("SELECT bool_and(srsubstate IN ('s', 'r')) FROM pg_subscription_rel")[0][0])
             check_protection(source)
             eventually(lambda: replica.balance() == 20)
+            eventually(lambda: "note followers" in doctor(source.url))
             replica("DROP SUBSCRIPTION shop")
             check_protection(replica)

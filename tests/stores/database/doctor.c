@@ -214,7 +214,7 @@ static void doctor_notes_replication_that_falls_back(void **state)
     (void)state;
     start_with(log);
     client = db_open(db_url("app", "locks", ""));
-    assert_non_null(strstr(db_doctor(client, "replication"), "commits do not wait"));
+    assert_non_null(strstr(db_doctor(client, "replication"), "no replica follows"));
     if (strstr(db_query("SELECT VERSION()"), "MariaDB") != NULL) /* MySQL may come without the plugin */
         must_judge_semi_sync(client);
     must_close(client);

@@ -61,7 +61,8 @@ static void check_session(check *c)
     hf__etcd_session session;
 
     if (hf__etcd_session_ensure(c->op, &session) != HF_OK)
-        hf__report(&c->findings, HF_DANGER, "session", "this client cannot lock: %s", c->op->call.err->text);
+        hf__report(&c->findings, HF_DANGER, "session", "this client cannot lock; mend this cause: %s",
+                   c->op->call.err->text);
     else
         hf__report(&c->findings, HF_FINE, "session",
                    "a dead holder's locks are free after %" PRId64 " s; an election restarts that time",
@@ -139,7 +140,9 @@ static void report_alarms(check *c, const char *host, hf__bytes status)
     char      text[100];
 
     while (hf__pb_next(&status, STATUS_ERRORS, &error))
-        hf__report(&c->findings, HF_DANGER, "alarm", "%s reports \"%s\"; no lock is granted until that is resolved",
+        hf__report(&c->findings, HF_DANGER, "alarm",
+                   "%s reports \"%s\"; no lock is granted until that is resolved; mend its cause, and run etcdctl "
+                   "alarm disarm",
                    host, hf__name_show(error.at, error.len, text, sizeof text));
 }
 

@@ -130,5 +130,6 @@ void hf__admin_report_refusal(const hf__admin *admin, hf__findings *findings, in
         hf__reply_error(admin->node->mux, reply, &err);
     else
         hf__reply_unexpected(admin->node->mux, &err);
-    hf__report(findings, severity, topic, "%s", err.text);
+    hf__report(findings, severity, topic, "%.240s%s", err.text,
+               severity == HF_DANGER ? "; mend this on the server, as docs/stores/redis.md says" : "");
 }

@@ -24,10 +24,13 @@ static void report_state(hf__findings *findings, const char *info, size_t master
     bool ok = strcmp(hf__info_text(info, "cluster_state", state, sizeof state), "ok") == 0;
 
     hf__report(findings, ok ? HF_FINE : HF_DANGER, "cluster", "%zu masters, state %.30s%s", masters, state,
-               ok ? "" : ": as long as it is not ok, no lock can be taken, renewed or released");
+               ok ? ""
+                  : ": as long as it is not ok, no lock can be taken, renewed or released; start the failed nodes");
     if (uncovered > 0)
-        hf__report(findings, HF_DANGER, "slots", "%zu of %d slots have no node: locks in those slots cannot be used",
-                   uncovered, HF__SLOTS);
+        hf__report(
+            findings, HF_DANGER, "slots",
+            "%zu of %d slots have no node: locks in those slots cannot be used; start their node, or assign them",
+            uncovered, HF__SLOTS);
     else
         hf__report(findings, HF_FINE, "slots", "all %d have a node", HF__SLOTS);
 }

@@ -49,8 +49,10 @@ static void report_version(hf__check *check, const char *info)
         hf__info_text(info, "server_mode", mode, sizeof mode); /* Valkey */
     major = strtol(redis, NULL, 10);
     if (major < 5)
-        hf__report(check->findings, HF_DANGER, "server",
-                   "Redis %s: before 5.0 a script that has called TIME may not write: no lock can be acquired", redis);
+        hf__report(
+            check->findings, HF_DANGER, "server",
+            "Redis %s: before 5.0 a script that has called TIME may not write: no lock can be acquired; upgrade it",
+            redis);
     else
         hf__report(check->findings, major < 7 ? HF_NOTABLE : HF_FINE, "server", "%s %s, up for %" PRId64 " s%s",
                    *valkey ? "Valkey" : "Redis", *valkey ? valkey : redis, hf__info_number(info, "uptime_in_seconds"),
@@ -60,7 +62,8 @@ static void report_version(hf__check *check, const char *info)
                    "this is one node of a cluster: it refuses the names whose slots are on other nodes");
     if (info_is(info, "loading", "1"))
         hf__report(check->findings, HF_DANGER, "loading",
-                   "the server is still loading its data: until that is done no lock can be acquired or released");
+                   "the server is still loading its data: until that is done no lock can be acquired or released; wait "
+                   "for it");
 }
 
 /* Lock keys have a TTL, so the volatile-* policies evict them first. */
@@ -92,10 +95,13 @@ static void report_eviction(hf__check *check, const char *info)
         hf__report(check->findings, HF_FINE, "eviction", "noeviction: the server never evicts a lock");
     if (evicted > 0)
         hf__report(check->findings, never_evicts ? HF_NOTABLE : HF_DANGER, "evicted keys",
-                   "%" PRId64 " keys were evicted since the server started; locks may have been among them", evicted);
+                   "%" PRId64 " keys were evicted since the server started; locks may have been among them; with "
+                   "noeviction set, clear the count with CONFIG RESETSTAT",
+                   evicted);
     if (max > 0 && now > max / 100 * ALMOST_PERCENT)
         hf__report(check->findings, HF_DANGER, "memory",
-                   "%s of %s used: when it is full, no lock can be acquired; held locks are still renewed and released",
+                   "%s of %s used: when it is full, no lock can be acquired; held locks are still renewed and "
+                   "released; raise maxmemory",
                    used, size);
     else
         hf__report(check->findings, HF_FINE, "memory", "%s used%s%s", used, max > 0 ? " of " : ", no limit set",
@@ -121,9 +127,9 @@ static void report_aof(hf__check *check, const char *fsync)
     else
         hf__report(check->findings, HF_NOTABLE, "persistence",
                    "append-only file, %s: locks survive a restart; a power failure loses the grants since the "
-                   "last sync, so those locks can get a second holder",
-                   *fsync != '\0' ? "synced by the operating system"
-                                  : "but the server does not say how often it syncs");
+                   "last sync, so those locks can get a second holder; set appendfsync always%s",
+                   *fsync != '\0' ? "synced by the operating system" : "but the server does not say how often it syncs",
+                   *fsync != '\0' ? "" : ", and allow this user +config|get");
 }
 
 /* Without persistence, a restart loses all locks. Their holders notice only at the next renewal, and other clients
@@ -147,7 +153,8 @@ static void report_persistence(hf__check *check, const char *info)
     }
     if (info_is(info, "aof_enabled", "1") && !info_is(info, "aof_last_write_status", "ok"))
         hf__report(check->findings, HF_DANGER, "last write",
-                   "the append-only file could not be written: the server refuses all writes, releases too");
+                   "the append-only file could not be written: the server refuses all writes, releases too; free or "
+                   "repair its disk");
     if (info_is(info, "rdb_last_bgsave_status", "err"))
         hf__report(check->findings, HF_NOTABLE, "last snapshot",
                    "failed: with stop-writes-on-bgsave-error the server refuses all writes, releases too");
@@ -165,14 +172,32 @@ static void report_min_replicas(hf__check *check)
         hf__report(check->findings, HF_FINE, "min-replicas", "min-replicas-to-write is %s", check->min_replicas);
 }
 
+/* Replicas confirm no renewal, so a master that is cut off must still refuse writes. INFO has this field if it does. */
+static void report_confirmed(hf__check *check, const char *info, int64_t replicas)
+{
+    char good[16];
+
+    check->all_replicas_confirm = true;
+    hf__report(check->findings, HF_FINE, "replication",
+               "%" PRId64 " replica%s, and each must confirm a grant, so a failover loses none", replicas,
+               replicas == 1 ? "" : "s");
+    if (hf__info_text(info, "min_slaves_good_slaves", good, sizeof good)[0] != '\0')
+        hf__report(check->findings, HF_FINE, "min-replicas", "a master that is cut off refuses writes");
+    else
+        hf__report(check->findings, HF_NOTABLE, "min-replicas",
+                   "a master that is cut off goes on renewing locks, while another server may have taken over; set "
+                   "min-replicas-to-write to 1 or more, with a small min-replicas-max-lag above 0");
+}
+
 /* Checks that enough replicas are connected for ?replicas=. */
 static void report_confirming(hf__check *check, int64_t connected)
 {
     int required = check->admin->config->replicas;
 
     if (required > connected)
-        hf__report(check->findings, HF_DANGER,
-                   "replicas=", "%d must confirm a grant, and %" PRId64 " %s connected: no lock can be acquired",
+        hf__report(check->findings, HF_DANGER, "replicas=",
+                   "%d must confirm a grant, and %" PRId64
+                   " %s connected: no lock can be acquired; start the missing replicas",
                    required, connected, connected == 1 ? "is" : "are");
 }
 
@@ -186,11 +211,14 @@ static void report_replication(hf__check *check, const char *info)
                    "this is a replica of %s (link %s): it grants nothing; give the URL of its master",
                    hf__info_text(info, "master_host", master, 64),
                    hf__info_text(info, "master_link_status", master + 64, 64));
+    } else if (replicas > 0 && check->admin->config->replicas >= replicas) {
+        report_confirmed(check, info, replicas);
     } else if (replicas > 0) {
         hf__report(check->findings, HF_NOTABLE, "replication",
                    "%" PRId64 " replica%s, asynchronous: a lock granted right before a failover may be unknown "
-                   "to the new master, which then grants it again",
-                   replicas, replicas == 1 ? "" : "s");
+                   "to the new master, which then grants it again; put replicas=%" PRId64
+                   " into the URL of every client",
+                   replicas, replicas == 1 ? "" : "s", replicas);
         report_min_replicas(check);
     } else {
         hf__report(check->findings, HF_FINE, "replication", "none: while this server is down, no lock can be acquired");

@@ -14,11 +14,12 @@ enum hf__saves { HF__SAVES_UNKNOWN = 0, HF__SAVES_NEVER, HF__SAVES_SOMETIMES };
 typedef struct hf__check {
     const hf__admin *admin;
     hf__findings    *findings;
-    int64_t          now_s;              /* the server's clock */
-    char             fsync[16];          /* appendfsync; "" if unknown */
-    char             min_replicas[16];   /* min-replicas-to-write; "" if unknown */
-    int              saves;              /* enum hf__saves: automatic snapshots */
-    char             publish_error[160]; /* why scripts may not publish; "" if they may */
+    int64_t          now_s;                /* the server's clock */
+    char             fsync[16];            /* appendfsync; "" if unknown */
+    char             min_replicas[16];     /* min-replicas-to-write; "" if unknown */
+    bool             all_replicas_confirm; /* all that are connected */
+    int              saves;                /* enum hf__saves: automatic snapshots */
+    char             publish_error[160];   /* why scripts may not publish; "" if they may */
 } hf__check;
 
 /* Reports the findings from an INFO reply. */

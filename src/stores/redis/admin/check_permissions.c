@@ -98,7 +98,7 @@ static void report_permissions(hf__check *check, const redisReply *parts)
 
     if (missing->elements > 0)
         hf__report(check->findings, HF_DANGER, "rights",
-                   "this user may not use %s: kinds of locks that need it are refused",
+                   "this user may not use %s: kinds of locks that need it are refused; allow it with ACL SETUSER",
                    join(missing, text, sizeof text));
     if (denied->elements > 0)
         hf__report(check->findings, HF_NOTABLE, "keys",

@@ -46,7 +46,7 @@ static void report_sentinels(hf__check *check, const hf__sentinel_report *report
                    report->current.host, report->current.port);
     else
         hf__report(check->findings, responders < majority ? HF_DANGER : HF_NOTABLE, "sentinels",
-                   "%zu of %zu answer; problems: %s", responders, report->configured, others);
+                   "%zu of %zu answer; mend the others: %s", responders, report->configured, others);
 }
 
 /* The first Sentinel that names a master represents all of them. */
@@ -64,7 +64,8 @@ static void report_quorum(hf__check *check, const hf__sentinel_report *report, c
 
     if (info->quorum > sentinels)
         hf__report(check->findings, HF_DANGER, "quorum",
-                   "%" PRId64 " must agree, and there are %" PRId64 ": they can never switch to another master",
+                   "%" PRId64 " must agree, and there are %" PRId64
+                   ": they can never switch to another master; add Sentinels, or lower the quorum",
                    info->quorum, sentinels);
     else if (sentinels < 3)
         hf__report(check->findings, HF_NOTABLE, "quorum",
@@ -173,13 +174,20 @@ static void report_replicas(hf__check *check, const hf__sentinel_report *report)
     if (reply == NULL)
         hf__report(check->findings, HF_NOTABLE, "replicas", "no Sentinel lists the replicas");
     else if (known == 0)
-        hf__report(check->findings, HF_DANGER, "replicas", "none: a failover is impossible");
+        hf__report(check->findings, HF_DANGER, "replicas", "none: a failover is impossible; add a replica");
     else if (unreachable[0] != '\0')
         hf__report(check->findings, HF_DANGER, "replicas",
-                   "%zu, but these cannot be reached from here at their announced addresses: %s", known, unreachable);
+                   "%zu, but these cannot be reached from here at their announced addresses: %s; start them, or set "
+                   "replica-announce-ip",
+                   known, unreachable);
     else
         hf__report(check->findings, HF_FINE, "replicas", "%zu, each reachable from here at its announced address",
                    known);
+    if (check->all_replicas_confirm && known > (size_t)check->admin->config->replicas)
+        hf__report(check->findings, HF_NOTABLE, "replication",
+                   "the Sentinels know %zu replicas, and may promote one that has confirmed no grant; connect all of "
+                   "them, and put replicas=%zu into the URL of every client",
+                   known, known);
     freeReplyObject(reply);
 }
 

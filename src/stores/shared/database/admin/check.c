@@ -21,6 +21,16 @@ void hf__db_check_query(hf__db_check *check, const char *sql, char *text, size_t
         check->status = status;
 }
 
+static void query_for_survey(void *check, const char *sql, char *text, size_t size)
+{
+    hf__db_check_query(check, sql, text, size);
+}
+
+void hf__db_check_survey(hf__db_check *check, void (*run)(const hf__survey *survey))
+{
+    run(&(hf__survey){&hf__survey_of_store, &check->findings, query_for_survey, check});
+}
+
 void hf__db_check_clock(hf__db_check *check)
 {
     hf__clock_probes probes = {.count = 0};

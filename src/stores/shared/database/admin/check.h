@@ -4,7 +4,7 @@
 #define HF_STORES_DATABASE_CHECK_H
 
 #include "stores/shared/database/client/state.h"
-#include "stores/shared/findings.h"
+#include "stores/shared/database/driver/survey.h"
 
 typedef struct hf__db_check {
     hf__db      *db;
@@ -16,6 +16,9 @@ typedef struct hf__db_check {
 
 /* Runs a query. The result is "" if the server does not support it. */
 void hf__db_check_query(hf__db_check *check, const char *sql, char *text, size_t size);
+
+/* Runs a dialect's checks of durability and replication. */
+void hf__db_check_survey(hf__db_check *check, void (*run)(const hf__survey *survey));
 
 /* These report the offset of the server's clock, and the numbers of claims and marks. */
 void hf__db_check_clock(hf__db_check *check);

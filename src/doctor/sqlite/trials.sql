@@ -1,0 +1,4 @@
+---- try_guard
+BEGIN IMMEDIATE;
+INSERT INTO holdfast_guard VALUES (THE_STAMP);
+ROLLBACK
