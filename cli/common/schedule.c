@@ -9,12 +9,14 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/hash.h"
 #include "common/text.h"
 
 #define LINE_SIZE_MAX 4096
 #define FIELDS_MIN 5
 #define FIELDS_MAX 7               /* with Quartz's year, for which the library has a message */
 #define WORDS_MAX (FIELDS_MAX + 7) /* one more than the longest line has */
+#define ENTRY_SIZE_MIN 8           /* bytes; no line with a job is shorter */
 #define BLANKS " \t"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define NO_BREAK_SPACE "\xc2\xa0"
@@ -27,6 +29,10 @@ struct parser {
     char             zone[LINE_SIZE_MAX + 1]; /* empty: the host's */
     bool             has_cron_tz, strict;
     int              unused_setting_line; /* of a setting that no job has followed yet, or 0 */
+
+    /* Hash tables with the first entry of each job, and of each job with the same times. They stay half empty. */
+    struct schedule_entry **by_job, **by_times;
+    size_t                  slots;
 };
 
 __attribute__((format(printf, 2, 3))) static int fail(struct parser *parser, const char *format, ...)
@@ -193,60 +199,50 @@ static int parse_job(struct parser *parser, char *const words[], int count, cons
     return status;
 }
 
-/* The first line of a job, and up to two of its earlier lines that have the same times as a new one. */
-struct siblings {
-    int           equal_count;
-    hf_timetable *first, *equal;
-};
-
-static struct siblings find_siblings(const struct schedule *schedule, const struct schedule_entry *entry)
+/* Enters the entry into one of the hash tables, unless that has an earlier one of its kind. Returns the one there. */
+static struct schedule_entry *first_like(struct parser *parser, struct schedule_entry *entry, bool same_times)
 {
-    struct siblings found = {0};
+    struct schedule_entry **table = same_times ? parser->by_times : parser->by_job;
+    size_t                  at = (fnv1a(entry->job) + (same_times ? fnv1a(entry->times) : 0)) % parser->slots;
 
-    for (const struct schedule_entry *each = schedule->entries; each != entry && found.equal_count < 2; each++) {
-        if (strcmp(each->job, entry->job) != 0)
-            continue;
-        if (found.first == NULL)
-            found.first = each->timetable;
-        if (strcmp(each->times, entry->times) == 0 && found.equal_count++ == 0)
-            found.equal = each->timetable;
-    }
-    return found;
+    for (; table[at] != NULL; at = (at + 1) % parser->slots)
+        if (strcmp(table[at]->job, entry->job) == 0 && (!same_times || strcmp(table[at]->times, entry->times) == 0))
+            return table[at];
+    return table[at] = entry;
 }
 
-/* The check of each line reads all timetables of its job, so repeated lines share one. The first repetition keeps its
- * own, because the library judges a job with a single timetable by other rules. */
+/* Repeated lines share a timetable. The first repetition keeps its own, because the library judges a job with a single
+ * timetable by other rules. */
 static void join_siblings(struct parser *parser, struct schedule_entry *entry)
 {
-    struct siblings siblings = find_siblings(parser->schedule, entry);
+    struct schedule_entry *first = first_like(parser, entry, false), *equal = first_like(parser, entry, true);
 
-    entry->borrows_timetable = siblings.equal_count > 1;
+    entry->job_index = first == entry ? parser->schedule->job_count++ : first->job_index;
+    entry->borrows_timetable = equal->is_repeated;
+    equal->is_repeated = equal != entry;
     if (entry->borrows_timetable) {
         hf_timetable_free(entry->timetable);
-        entry->timetable = siblings.equal;
+        entry->timetable = equal->timetable;
     } else {
         hf_timetable_set_strict(entry->timetable, parser->strict);
-        hf_timetable_join(entry->timetable, siblings.first);
+        hf_timetable_join(entry->timetable, first->timetable);
     }
 }
 
 static int add_entry(struct parser *parser, struct schedule_entry entry, const char *job, const char *times,
                      const char *since)
 {
-    struct schedule       *schedule = parser->schedule;
-    struct schedule_entry *entries = reallocarray(schedule->entries, schedule->count + 1, sizeof(entry));
+    struct schedule *schedule = parser->schedule;
 
-    if (entries != NULL)
-        schedule->entries = entries;
-    if (entries == NULL || (entry.job = strdup(job)) == NULL ||
+    if ((entry.job = strdup(job)) == NULL ||
         asprintf(&entry.times, "%s\n%s\n%s\n%d", times, parser->zone, since != NULL ? since : "", parser->strict) < 0) {
         free(entry.job);
         hf_timetable_free(entry.timetable);
         return fail_memory(parser);
     }
-    entries[schedule->count] = entry;
+    schedule->entries[schedule->count] = entry;
     parser->unused_setting_line = 0;
-    join_siblings(parser, &entries[schedule->count++]);
+    join_siblings(parser, &schedule->entries[schedule->count++]);
     return HF_OK;
 }
 
@@ -329,10 +325,16 @@ static int check_end(struct parser *parser)
 
 int schedule_parse(struct schedule *schedule, const char *bytes, size_t length, int *line, hf_error *err)
 {
-    struct parser parser = {.schedule = schedule, .err = err};
+    size_t        entries_max = length / ENTRY_SIZE_MIN + 1;
+    struct parser parser = {.schedule = schedule, .err = err, .slots = 2 * entries_max};
 
-    *schedule = (struct schedule){0};
-    int status = parse_lines(&parser, bytes, length);
+    *schedule = (struct schedule){.entries = calloc(entries_max, sizeof(struct schedule_entry))};
+    parser.by_job = calloc(parser.slots, sizeof(struct schedule_entry *));
+    parser.by_times = calloc(parser.slots, sizeof(struct schedule_entry *));
+    bool has_room = schedule->entries != NULL && parser.by_job != NULL && parser.by_times != NULL;
+    int  status = has_room ? parse_lines(&parser, bytes, length) : fail_memory(&parser);
+    free(parser.by_job);
+    free(parser.by_times);
     if (status == HF_OK)
         status = check_end(&parser);
     *line = parser.line > 0 ? parser.line : 1;

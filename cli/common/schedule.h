@@ -19,6 +19,8 @@ struct schedule_entry {
     char         *job;
     hf_timetable *timetable;
     bool          borrows_timetable; /* from an earlier entry */
+    bool          is_repeated;       /* by a later entry */
+    size_t        job_index;         /* the same for all lines of a job; it counts the jobs from 0 */
     char         *times;             /* all that the timetable was made from */
     int64_t       within_ms;
     int           misses; /* how many in a row are tolerated */
@@ -27,7 +29,7 @@ struct schedule_entry {
 
 struct schedule {
     struct schedule_entry *entries;
-    size_t                 count;
+    size_t                 count, job_count;
 };
 
 /* Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. After a failure, *line is the number of the line that caused it. In

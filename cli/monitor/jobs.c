@@ -20,10 +20,9 @@ struct job_sample {
 };
 
 struct due_sample {
-    const char *job; /* belongs to the schedule */
-    char       *label;
-    bool        late;
-    int64_t     scheduled_ms;
+    char   *label;
+    bool    late;
+    int64_t scheduled_ms;
 };
 
 static bool add_job(const hf_job *job, void *arg)
@@ -60,14 +59,12 @@ static int find_lost_output(struct jobs *jobs, hf_client *client, hf_error *err)
 }
 
 /* A job may have several lines, but only one series. Returns NULL if out of memory. */
-static struct due_sample *sample_of(struct jobs *jobs, const char *job)
+static struct due_sample *sample_of(struct jobs *jobs, const struct schedule_entry *entry)
 {
-    struct due_sample *sample = jobs->scheduled, *end = sample + jobs->scheduled_count;
+    struct due_sample *sample = &jobs->scheduled[entry->job_index];
 
-    while (sample < end && strcmp(sample->job, job) != 0)
-        sample++;
-    if (sample == end) {
-        *sample = (struct due_sample){.job = job, .label = exposition_label(job, strlen(job))};
+    if (entry->job_index == jobs->scheduled_count) {
+        sample->label = exposition_label(entry->job, strlen(entry->job));
         jobs->scheduled_count++;
     }
     return sample->label != NULL ? sample : NULL;
@@ -76,11 +73,11 @@ static struct due_sample *sample_of(struct jobs *jobs, const char *job)
 /* Among a job's lines, one that is late counts first, and then the latest time. */
 static int check_schedule(struct jobs *jobs, hf_client *client, const struct schedule *schedule, hf_error *err)
 {
-    if (schedule->count > 0 && (jobs->scheduled = calloc(schedule->count, sizeof(*jobs->scheduled))) == NULL)
+    if (schedule->count > 0 && (jobs->scheduled = calloc(schedule->job_count, sizeof(*jobs->scheduled))) == NULL)
         return HF_EEXHAUSTED;
     for (size_t i = 0; i < schedule->count; i++) {
         const struct schedule_entry *entry = &schedule->entries[i];
-        struct due_sample           *sample = sample_of(jobs, entry->job);
+        struct due_sample           *sample = sample_of(jobs, entry);
         hf_due                       due = {.size = offsetof(hf_due, pairing)}; /* which costs time */
         if (sample == NULL)
             return HF_EEXHAUSTED;

@@ -1,7 +1,7 @@
 # Listed from the bottom up: a folder uses only those that are listed before it.
 target_sources(holdfast_objects PRIVATE
   values/history.c values/holder.c values/job.c values/job_clock.c values/job_input.c values/job_pairing.c
-  values/job_turns.c values/refusal.c values/stamp.c values/stats.c values/stop.c values/timetable.c
+  values/job_turns.c values/refusal.c values/stamp.c values/stats.c values/stop.c values/time_union.c values/timetable.c
   values/token.c values/url_review.c
   client/call.c client/callbacks.c client/client.c client/local_queue.c client/lock.c client/once.c client/scan.c
   client/schedule.c client/waiters.c client/window.c

@@ -2,6 +2,7 @@
 """The file of `jobs --schedule`, and its check on the store $HF_STORE (default: SQLite)."""
 
 import json
+import resource
 import time
 
 import pytest
@@ -58,6 +59,22 @@ def test_repeated_lines_keep_their_own_terms(sandbox):
     text = "@daily 1m a\n" * 20 + f"@daily 1m a since {time.strftime('%F', time.gmtime(time.time() + 3 * 86400))}\n"
     jobs = json.loads(check(sandbox, text, "--json").out)["jobs"]
     assert [job["state"] for job in jobs] == ["missed"] * 20 + ["not due"]
+
+
+def test_the_time_for_a_file_grows_no_faster_than_its_lines(sandbox):
+    def seconds_to_refuse(lines):
+        before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime
+        done = check(sandbox, "TZ=UTC\n" + "".join(f"@daily 1m {number:x}\n" for number in range(lines)) + "?")
+        assert done.code == 64 and (b"1 MiB" if lines > 80_000 else b"line 7002") in done.err, done.err
+        return resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime - before
+
+    assert seconds_to_refuse(100_000) < 30 * seconds_to_refuse(7_000) + 1
+
+
+def test_a_job_with_scattered_lines_has_one_series(sandbox):
+    check(sandbox, "@daily 1m a\n@daily 1m b\n@hourly 1m a\n@daily 1m c\n@daily 1m b\n")
+    lines = sandbox.run("metrics", "--schedule=schedule").out.decode().splitlines()
+    assert [line.split('name="')[1][0] for line in lines if line.startswith("holdfast_job_late{")] == ["a", "b", "c"]
 
 
 def test_lost_output_can_be_accepted(box):

@@ -2,7 +2,9 @@
 /* Cron expressions, and their times at a change of the clock. The suite cron-times compares many more. */
 #include "core/values/timetable.h"
 
+#include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/apitest.h"
 
@@ -112,12 +114,85 @@ static void nothing_counts_before_the_first_date(void **state)
     assert_status(HF_EINVALID, hf_timetable_new(&timetable, "@daily", "UTC", "2026-02-30", NULL));
 }
 
+static hf_timetable *new_member(const char *cron, const char *zone, hf_timetable *group)
+{
+    hf_timetable *timetable;
+
+    assert_status(HF_OK, hf_timetable_new(&timetable, cron, zone, NULL, NULL));
+    hf_timetable_join(timetable, group);
+    return timetable;
+}
+
+static void check_group(hf_timetable *const *members, size_t count, int64_t around_ms)
+{
+    for (int64_t at_ms = around_ms - 1500 * MINUTE_MS; at_ms < around_ms + 1500 * MINUTE_MS; at_ms += 30 * MINUTE_MS) {
+        int64_t after_ms = INT64_MAX, before_ms = 0;
+        for (size_t i = 0; i < count; i++) {
+            int64_t next_ms = hf__cron_next(&members[i]->cron, &members[i]->zone, at_ms);
+            int64_t latest_ms = hf_timetable_latest(members[i], at_ms - 1);
+            after_ms = MIN(after_ms, next_ms);
+            before_ms = MAX(before_ms, latest_ms);
+        }
+        assert_int_equal(hf__timetables_after(members[0], at_ms), after_ms);
+        assert_int_equal(hf__timetables_before(members[count - 1], at_ms), before_ms);
+    }
+}
+
+static const char *pick(uint32_t *seed, const char *const choices[3])
+{
+    *seed = *seed * 1664525 + 1013904223;
+    return choices[(*seed >> 16) % 3];
+}
+
+static void a_group_has_just_the_times_of_its_members(void **state)
+{
+    static const char *const minutes[] = {"0", "30", "*/20"}, *const hours[] = {"2", "3", "*/7"};
+    static const char *const days[] = {"*", "29", "25"}, *const weekdays[] = {"*", "0", "1"};
+    static const char *const zones[] = {BERLIN, BERLIN, "UTC"};
+    enum { MEMBERS = 8 };
+
+    (void)state;
+    for (uint32_t round = 0; round < 40; round++) {
+        hf_timetable *members[MEMBERS] = {NULL};
+        uint32_t      seed = round;
+        for (size_t i = 0; i < MEMBERS; i++) {
+            char cron[40];
+            snprintf(cron, sizeof cron, "%s %s %s * %s", pick(&seed, minutes), pick(&seed, hours), pick(&seed, days),
+                     pick(&seed, weekdays));
+            members[i] = new_member(cron, pick(&seed, zones), members[0]);
+        }
+        check_group(members, MEMBERS, SPRING_MS);
+        check_group(members, MEMBERS, AUTUMN_MS);
+        hf_timetable_free(members[0]);
+        check_group(members + 1, MEMBERS - 1, SPRING_MS);
+        for (size_t i = 1; i < MEMBERS; i++)
+            hf_timetable_free(members[i]);
+    }
+}
+
+static void a_line_for_each_minute_is_searched_as_one(void **state)
+{
+    hf_timetable *members[1440] = {NULL};
+
+    (void)state;
+    for (int i = 0; i < 1440; i++) {
+        char cron[40];
+        snprintf(cron, sizeof cron, "%d %d * * *", i % 60, i / 60);
+        members[i] = new_member(cron, "Europe/Berlin", members[0]);
+    }
+    assert_int_equal(members[0]->of_ring->count, 1);
+    for (int i = 0; i < 1440; i++)
+        hf_timetable_free(members[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(times_follow_their_dialect),
         cmocka_unit_test(invalid_fields_name_their_fault),
         cmocka_unit_test(nothing_counts_before_the_first_date),
+        cmocka_unit_test(a_group_has_just_the_times_of_its_members),
+        cmocka_unit_test(a_line_for_each_minute_is_searched_as_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

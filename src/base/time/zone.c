@@ -214,6 +214,18 @@ void hf__zone_finish(hf__zone *zone)
     free(zone->system);
 }
 
+bool hf__zone_equal(const hf__zone *a, const hf__zone *b)
+{
+    /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): at worst, padding makes equal zones count as two */
+    if (a->system != NULL || b->system != NULL || a->count != b->count ||
+        memcmp(&a->rule, &b->rule, sizeof a->rule) != 0)
+        return false;
+    for (size_t passed = 0; passed < a->count; passed++)
+        if (offset_after_s(a, passed) != offset_after_s(b, passed))
+            return false;
+    return a->count == 0 || memcmp(a->times, b->times, 8 * a->count) == 0;
+}
+
 static int64_t offset_ms(const hf__zone *zone, int64_t utc_ms)
 {
     int64_t utc_s = hf__floor_div(utc_ms, 1000);

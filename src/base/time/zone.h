@@ -21,6 +21,9 @@ typedef struct hf__zone {
 int  hf__zone_load(hf__zone *zone, const char *name, hf_error *err);
 void hf__zone_finish(hf__zone *zone);
 
+/* Whether both were loaded from the same data. A zone of the system equals no other. */
+bool hf__zone_equal(const hf__zone *a, const hf__zone *b);
+
 /* Returns what the zone's clock shows at an instant. */
 int64_t hf__zone_local_ms(const hf__zone *zone, int64_t utc_ms);
 

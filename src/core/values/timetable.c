@@ -61,7 +61,7 @@ int hf_timetable_new(hf_timetable **timetable, const char *cron, const char *zon
         return hf__fail(err, HF_EINVALID, "hf_timetable_new needs a place for the timetable, and cron's fields");
     if ((made = calloc(1, sizeof *made)) == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a timetable");
-    made->next = made;
+    made->next = made->previous = made;
     status = hf__cron_parse(&made->cron, cron, err);
     if (status == HF_OK)
         status = hf__zone_load(&made->zone, zone, err);
@@ -78,11 +78,11 @@ int hf_timetable_new(hf_timetable **timetable, const char *cron, const char *zon
 
 static void leave_ring(hf_timetable *timetable)
 {
-    hf_timetable *before = timetable;
-
-    while (before->next != timetable)
-        before = before->next;
-    before->next = timetable->next;
+    timetable->previous->next = timetable->next;
+    timetable->next->previous = timetable->previous;
+    timetable->next = timetable->previous = timetable;
+    hf__time_union_leave(timetable->of_ring);
+    timetable->of_ring = NULL;
 }
 
 void hf_timetable_free(hf_timetable *timetable)
@@ -105,31 +105,51 @@ void hf_timetable_join(hf_timetable *timetable, hf_timetable *other)
     if (timetable == NULL || other == NULL || timetable == other)
         return;
     leave_ring(timetable);
+    if (other->next == other) {
+        leave_ring(other); /* it may still have the stale union of former members */
+        other->of_ring = hf__time_union_add(NULL, &other->cron, &other->zone);
+    }
+    if (other->of_ring != NULL)
+        timetable->of_ring = hf__time_union_add(other->of_ring, &timetable->cron, &timetable->zone);
     timetable->next = other->next;
+    timetable->previous = other;
+    other->next->previous = timetable;
     other->next = timetable;
+}
+
+/* Returns found_ms, or this expression's time if that is nearer to at_ms. Both lie after it, or else before. */
+static int64_t nearer_ms(int64_t found_ms, const hf__cron *cron, const hf__zone *zone, int64_t at_ms, bool after)
+{
+    int64_t own_ms = after ? hf__cron_next(cron, zone, at_ms) : hf__cron_latest(cron, zone, at_ms - 1);
+
+    return after && found_ms != 0 && own_ms != 0 ? MIN(found_ms, own_ms) : MAX(found_ms, own_ms);
+}
+
+static int64_t nearest_ms(const hf_timetable *timetable, int64_t at_ms, bool after)
+{
+    const hf__time_union *times = timetable->of_ring;
+    const hf_timetable   *each = timetable;
+    int64_t               found_ms = 0;
+
+    if (timetable->next != timetable && times != NULL && !times->is_stale) {
+        for (size_t i = 0; i < times->count; i++)
+            found_ms = nearer_ms(found_ms, &times->parts[i].cron, times->parts[i].zone, at_ms, after);
+        return found_ms;
+    }
+    do
+        found_ms = nearer_ms(found_ms, &each->cron, &each->zone, at_ms, after);
+    while ((each = each->next) != timetable);
+    return found_ms;
 }
 
 int64_t hf__timetables_after(const hf_timetable *timetable, int64_t at_ms)
 {
-    int64_t first_ms = hf__cron_next(&timetable->cron, &timetable->zone, at_ms);
-
-    for (const hf_timetable *each = timetable->next; each != timetable; each = each->next) {
-        int64_t next_ms = hf__cron_next(&each->cron, &each->zone, at_ms);
-        if (first_ms == 0 || (next_ms != 0 && next_ms < first_ms))
-            first_ms = next_ms;
-    }
-    return first_ms;
+    return nearest_ms(timetable, at_ms, true);
 }
 
 int64_t hf__timetables_before(const hf_timetable *timetable, int64_t at_ms)
 {
-    int64_t last_ms = hf__cron_latest(&timetable->cron, &timetable->zone, at_ms - 1);
-
-    for (const hf_timetable *each = timetable->next; each != timetable; each = each->next) {
-        int64_t latest_ms = hf__cron_latest(&each->cron, &each->zone, at_ms - 1);
-        last_ms = MAX(last_ms, latest_ms);
-    }
-    return last_ms;
+    return nearest_ms(timetable, at_ms, false);
 }
 
 bool hf__timetables_have(const hf_timetable *timetable, int64_t at_ms)

@@ -3,7 +3,7 @@
 #ifndef HF_CORE_TIMETABLE_H
 #define HF_CORE_TIMETABLE_H
 
-#include "base/time/cron.h"
+#include "core/values/time_union.h"
 
 struct hf_timetable {
     hf__cron cron;
@@ -11,7 +11,8 @@ struct hf_timetable {
     int64_t  since_ms; /* earlier times do not count */
     bool     strict;   /* no time is a retry */
 
-    hf_timetable *next; /* in the ring of the job's timetables */
+    hf_timetable   *next, *previous; /* in the ring of the job's timetables */
+    hf__time_union *of_ring;         /* shared by the whole ring, or NULL */
 };
 
 /* These three take the times of all timetables in the ring, also those before since_ms. 0 means that there is none. */
