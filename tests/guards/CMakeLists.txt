@@ -42,7 +42,8 @@ if(TARGET example_deposit)
   list(APPEND env HF_DEPOSIT=$<TARGET_FILE:example_deposit>)
   hf_guard_test(postgresql postgresql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_postgresql
                 sql/test_protect)
-  hf_guard_test(postgresql-copies postgresql sql/test_protected_copies sql/test_protect_manual sql/test_install sql/test_doctor)
+  hf_guard_test(postgresql-copies postgresql sql/test_protected_copies sql/test_protect_manual sql/test_install sql/test_doctor
+                sql/test_bound_rules)
   hf_guard_test(postgresql-entries postgresql sql/test_entries)
   hf_guard_test(postgresql-lock postgresql sql/test_lock sql/test_lock_take_over)
   hf_guard_test(postgresql-migrations postgresql sql/test_migrations)

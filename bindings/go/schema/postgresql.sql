@@ -1,7 +1,7 @@
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
-    revision CONSTANT int := 6; -- rises with each change of this schema
+    revision CONSTANT int := 7; -- rises with each change of this schema
     here     CONSTANT oid := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
     go_on    CONSTANT text := format('start afresh: CREATE TABLE %s.holdfast_afresh (id int)', here::regnamespace);
     receipt        text[];
@@ -783,6 +783,7 @@ DECLARE
     warned  text := coalesce(current_setting('holdfast.warned', true), '');
     place   text := format('<%s %s>', TG_OP, TG_RELID);
     locks   text;
+    bound   regnamespace;
     remedy  text := 'write inside a Holdfast transaction, through its connection';
     message text;
     hint    text := 'In a migration, a fixture or a repair, send SELECT holdfast_bypass() first, in the same transaction.';
@@ -803,7 +804,13 @@ BEGIN
             locks := 'the lock ' || (rule->>'lock'); -- the check follows a renamed column, but this text does not
         END;
     END IF;
-    IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgname = 'holdfast_note_pass') THEN -- as after a restore of this table alone
+    SELECT refobjid INTO bound FROM pg_trigger t JOIN pg_depend ON classid = t.tableoid AND objid = t.oid
+    WHERE tgrelid IN (SELECT TG_RELID UNION SELECT pg_partition_ancestors(TG_RELID)) AND tgname = TG_NAME AND refclassid = 'pg_namespace'::regclass;
+    IF bound IS NOT NULL AND TG_OP <> 'TRUNCATE' THEN
+        remedy := format('%s, with the guards of the schema %s', remedy, bound);
+    END IF;
+    IF NOT EXISTS (SELECT FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid -- as after a restore of this table alone
+                   WHERE tgname = 'holdfast_note_pass' AND bound IS NULL OR tgname = 'holdfast_note_bound_pass' AND relnamespace = bound) THEN
         remedy := 'install the schema of the guards again, because its own triggers are missing';
     END IF;
     message := format('holdfast LK012: %s of %I.%I in the database %I needs %s; %s',
@@ -854,26 +861,80 @@ BEGIN
     RETURN CASE TG_OP WHEN 'DELETE' THEN OLD ELSE NEW END;
 END $$;
 
--- How holdfast_protect turns a rule into triggers. Those call the functions of protection_checks.sql.
+-- The checks of a bound rule, which accepts only the guards and marks of one schema. Its triggers have that schema as a
+-- constant, so the rule follows a renamed schema, and a dump. These functions have names of their own, because an older
+-- client may put its own protection_checks.sql back.
 
--- Adds or removes the triggers that keep holdfast.passed. Either change waits for the guarded transactions that are open.
-CREATE OR REPLACE FUNCTION holdfast_note_passes(is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
+-- Like holdfast_note_pass, but each entry begins with '<', the schema's id and ':'. Rules that are not bound accept it too.
+CREATE OR REPLACE FUNCTION holdfast_note_bound_pass() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+    passed text := coalesce(current_setting('holdfast.passed', true), '');
+    entry  text := '<' || to_regnamespace(quote_ident(TG_TABLE_SCHEMA))::oid || ':';
+BEGIN
+    IF TG_TABLE_NAME = 'holdfast_guards' THEN
+        entry := CASE WHEN NEW.used_at > now() - interval '1 minute' THEN entry || NEW.name || ',' END;
+    END IF;
+    IF strpos(passed, entry) = 0 THEN
+        passed := set_config('holdfast.passed', passed || entry, true);
+    END IF;
+    RETURN NULL;
+END $$;
+
+-- Like holdfast_may_write.
+CREATE OR REPLACE FUNCTION holdfast_may_write_in(place regnamespace, locks text[]) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    passed  text := current_setting('holdfast.passed', true);
+    prefix  text := '<' || place::oid || ':';
+    has_all boolean := strpos(passed, prefix) > 0;
+    lock    text;
+BEGIN
+    FOREACH lock IN ARRAY locks LOOP
+        has_all := has_all AND strpos(passed, prefix || left(encode(sha256(convert_to(lock, 'UTF8')), 'hex'), 32)) > 0;
+    END LOOP;
+    RETURN (has_all OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
+END $$;
+
+-- Like holdfast_may_update.
+CREATE OR REPLACE FUNCTION holdfast_may_update_in(place regnamespace, is_changed boolean, old_lock text, new_lock text) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    RETURN (NOT is_changed AND old_lock IS NOT DISTINCT FROM new_lock
+            OR strpos(current_setting('holdfast.passed', true), '<' || place::oid || ':' || left(encode(sha256(convert_to(old_lock, 'UTF8')), 'hex'), 32)) > 0
+               AND (new_lock = old_lock
+                    OR strpos(current_setting('holdfast.passed', true), '<' || place::oid || ':' || left(encode(sha256(convert_to(new_lock, 'UTF8')), 'hex'), 32)) > 0)
+            OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
+END $$;
+
+-- How holdfast_protect turns a rule into triggers. Those call the functions of protection_checks.sql and protection_bound.sql.
+
+-- Adds or removes a pair of triggers that keep holdfast.passed, and that have the name of their function. Either change
+-- waits for the guarded transactions that are open.
+CREATE OR REPLACE FUNCTION holdfast_set_note_triggers(note name, is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     tables regclass[] := '{holdfast_guards,holdfast_done}'::text[];
     own    regclass;
 BEGIN
     FOREACH own IN ARRAY tables LOOP
-        CONTINUE WHEN is_on = EXISTS (SELECT FROM pg_trigger WHERE tgrelid = own AND tgname = 'holdfast_note_pass');
+        CONTINUE WHEN is_on = EXISTS (SELECT FROM pg_trigger WHERE tgrelid = own AND tgname = note);
         IF is_on THEN
             PERFORM holdfast_lock_tables(tables, 'SHARE ROW EXCLUSIVE');
-            EXECUTE format('CREATE TRIGGER holdfast_note_pass AFTER INSERT OR UPDATE OF alone_at ON %s
-                            FOR EACH ROW EXECUTE FUNCTION holdfast_note_pass()', own);
+            EXECUTE format('CREATE TRIGGER %I AFTER INSERT OR UPDATE OF alone_at ON %s FOR EACH ROW EXECUTE FUNCTION %1$I()', note, own);
         ELSIF current_setting('transaction_isolation') = 'read committed' -- an older snapshot may miss a protected table
               AND (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = own) THEN
             PERFORM holdfast_lock_tables(tables, 'ACCESS EXCLUSIVE');
-            EXECUTE format('DROP TRIGGER holdfast_note_pass ON %s', own);
+            EXECUTE format('DROP TRIGGER %I ON %s', note, own);
         END IF;
     END LOOP;
+END $$;
+
+-- Only a bound rule adds the second pair, so that other databases do not pay for it.
+CREATE OR REPLACE FUNCTION holdfast_note_passes(is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    PERFORM holdfast_set_note_triggers('holdfast_note_pass', is_on);
+    IF NOT is_on OR EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND refclassid = 'pg_proc'::regclass
+                            AND refobjid IN (to_regproc('holdfast_may_write_in'), to_regproc('holdfast_may_update_in'))) THEN
+        PERFORM holdfast_set_note_triggers('holdfast_note_bound_pass', is_on);
+    END IF;
 END $$;
 
 -- Puts row_name in place of each ROW in a lock's expression, but not within quotes.
@@ -894,14 +955,16 @@ $$;
 
 -- The check is the trigger's WHEN, so a correct write queues no event. The trigger runs AFTER the write, and so sees what
 -- other triggers have changed. With `watched`, it checks only an update that changes that expression or its lock.
-CREATE OR REPLACE FUNCTION holdfast_add_check(target regclass, name text, rule jsonb, watched text) RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION holdfast_create_check(target regclass, name text, rule jsonb, watched text, bound regnamespace)
+RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
+    opening   text := CASE WHEN bound IS NULL THEN '(' ELSE format('_in(%L, ', bound) END;
     operation text := rule->>'operation';
     lock      text := rule->>'lock';
     changes   text := coalesce(holdfast_lock_of(watched, 'OLD') || ' IS DISTINCT FROM ' || holdfast_lock_of(watched, 'NEW'), 'true');
     is_wrong  text := CASE WHEN operation = 'update' AND lock IS NOT NULL
-        THEN format('NOT holdfast_may_update(%s, %s, %s)', changes, holdfast_lock_of(lock, 'OLD'), holdfast_lock_of(lock, 'NEW'))
-        ELSE format('%s AND NOT holdfast_may_write(%s)', changes, holdfast_locks_for(operation, lock, 'OLD', 'NEW')) END;
+        THEN format('NOT holdfast_may_update%s%s, %s, %s)', opening, changes, holdfast_lock_of(lock, 'OLD'), holdfast_lock_of(lock, 'NEW'))
+        ELSE format('%s AND NOT holdfast_may_write%s%s)', changes, opening, holdfast_locks_for(operation, lock, 'OLD', 'NEW')) END;
     action    text := format('%s ON %s FOR EACH %s WHEN (%s) EXECUTE FUNCTION holdfast_unguarded(%L)', replace(operation, 'locked_', ''),
                              target, CASE operation WHEN 'truncate' THEN 'STATEMENT' ELSE 'ROW' END, is_wrong, rule);
     -- The server refuses to change the type of a column that a trigger uses. Its error shows only the trigger's name.
@@ -915,18 +978,18 @@ BEGIN
 END $$;
 
 -- With columns, an update is checked only if it changes one of them, or the name of the row's lock.
-CREATE OR REPLACE FUNCTION holdfast_add_checks(target regclass, operation text, lock text, columns text[], mode text)
+CREATE OR REPLACE FUNCTION holdfast_create_checks(target regclass, operation text, lock text, columns text[], mode text, bound regnamespace)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     rule jsonb := jsonb_build_object('operation', operation, 'lock', lock, 'mode', mode,
                                      'names', holdfast_locks_for(operation, lock, '($1)', '($2)'));
 BEGIN
     IF operation <> 'update' OR columns IS NULL THEN
-        PERFORM holdfast_add_check(target, operation, rule, NULL);
+        PERFORM holdfast_create_check(target, operation, rule, NULL, bound);
         RETURN;
     END IF;
-    PERFORM holdfast_add_check(target, operation, rule || jsonb_build_object('columns', columns),
-                               format('ROW(%s)', string_agg(format('ROW.%I', name), ', ')))
+    PERFORM holdfast_create_check(target, operation, rule || jsonb_build_object('columns', columns),
+                                  format('ROW(%s)', string_agg(format('ROW.%I', name), ', ')), bound)
     FROM unnest(columns) name;
 END $$;
 
@@ -979,9 +1042,6 @@ BEGIN
                            'table_columns', ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = target AND attnum > 0 AND NOT attisdropped)));
 END $$;
 
-GRANT EXECUTE ON FUNCTION holdfast_may_update, holdfast_blocks_others, holdfast_await_blockers, holdfast_lock_tables,
-    holdfast_has_columns, holdfast_broken, holdfast_record_rule TO PUBLIC;
-
 -- The protected tables. A partition that has the rule of its parent is left out, and so is a trigger that is disabled.
 -- A rule that has lost a column or a trigger has the mode 'broken'.
 CREATE OR REPLACE FUNCTION holdfast_protected()
@@ -1009,10 +1069,10 @@ END $$;
 
 -- Replaces the table's rule. It locks Holdfast's tables before the user's, in the order of a guarded transaction. Their
 -- triggers stay after the last rule, because dropping them would block all guards until the migration ends.
-CREATE OR REPLACE FUNCTION holdfast_protect(target regclass, lock text DEFAULT NULL,
-    operations text[] DEFAULT '{insert,update,delete,truncate}', columns text[] DEFAULT NULL, mode text DEFAULT 'refuse')
+CREATE OR REPLACE FUNCTION holdfast_set_rule(target regclass, lock text, operations text[], columns text[], mode text, bound regnamespace)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
+    notes        name[] := CASE WHEN bound IS NULL THEN '{holdfast_note_pass}' ELSE '{holdfast_note_pass,holdfast_note_bound_pass}' END;
     own_tables   regclass[] := ARRAY[to_regclass('holdfast_guards'), to_regclass('holdfast_done')];
     old_triggers text[];
     lock_mode    text;
@@ -1026,18 +1086,46 @@ BEGIN
     PERFORM holdfast_check_rule(target, lock, operations, columns, mode);
     old_triggers := ARRAY(SELECT tgname FROM pg_trigger WHERE tgrelid = target AND starts_with(tgname, 'holdfast_protect_'));
     lock_mode := CASE old_triggers WHEN '{}' THEN 'SHARE ROW EXCLUSIVE' ELSE 'ACCESS EXCLUSIVE' END;
-    IF mode <> 'off' AND 2 > (SELECT count(*) FROM pg_trigger WHERE tgname = 'holdfast_note_pass' AND tgrelid = ANY (own_tables)) THEN
+    IF mode <> 'off' AND 2 * cardinality(notes) > (SELECT count(*) FROM pg_trigger WHERE tgname = ANY (notes) AND tgrelid = ANY (own_tables)) THEN
         PERFORM holdfast_lock_tables(own_tables || target, lock_mode);
-        PERFORM holdfast_note_passes(true);
+        PERFORM holdfast_set_note_triggers(note, true) FROM unnest(notes) note;
     ELSIF mode <> 'off' OR old_triggers <> '{}' THEN
         PERFORM holdfast_lock_tables(ARRAY[target], lock_mode);
     END IF;
     FOREACH name IN ARRAY old_triggers LOOP
         EXECUTE format('DROP TRIGGER %I ON %s', name, target);
     END LOOP;
-    PERFORM holdfast_add_checks(target, operation, lock, columns, mode) FROM unnest(operations) operation WHERE mode <> 'off';
+    PERFORM holdfast_create_checks(target, operation, lock, columns, mode, bound) FROM unnest(operations) operation WHERE mode <> 'off';
     PERFORM holdfast_record_rule(target, lock, operations, columns, mode) WHERE mode <> 'off';
 END $$;
+
+CREATE OR REPLACE FUNCTION holdfast_protect(target regclass, lock text DEFAULT NULL,
+    operations text[] DEFAULT '{insert,update,delete,truncate}', columns text[] DEFAULT NULL, mode text DEFAULT 'refuse')
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    PERFORM holdfast_set_rule(target, lock, operations, columns, mode, NULL);
+END $$;
+
+-- Binds the rule to the schema in which this session finds Holdfast's tables. One more parameter of holdfast_protect would
+-- make its calls ambiguous once an older client has put its own version back.
+CREATE OR REPLACE FUNCTION holdfast_protect_bound(target regclass, lock text DEFAULT NULL,
+    operations text[] DEFAULT '{insert,update,delete,truncate}', columns text[] DEFAULT NULL, mode text DEFAULT 'refuse')
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    bound  regnamespace := (SELECT relnamespace FROM pg_class WHERE oid = 'holdfast_guards'::text::regclass);
+    beside regnamespace := (SELECT guards.relnamespace FROM pg_class guards JOIN pg_class own USING (relnamespace)
+                            WHERE own.oid = target AND guards.relname = 'holdfast_guards');
+BEGIN
+    IF beside <> bound AND mode <> 'off' THEN
+        PERFORM holdfast_refuse('LK003', format('the schema of %s has guards of its own, but this session uses those of %s; put %s first in search_path',
+                                                target, bound, beside));
+    END IF;
+    PERFORM holdfast_set_rule(target, lock, operations, columns, mode, bound);
+END $$;
+
+GRANT EXECUTE ON FUNCTION holdfast_may_update, holdfast_blocks_others, holdfast_await_blockers, holdfast_lock_tables,
+    holdfast_has_columns, holdfast_broken, holdfast_record_rule, holdfast_may_write_in, holdfast_may_update_in, holdfast_note_bound_pass,
+    holdfast_set_note_triggers, holdfast_create_check, holdfast_create_checks, holdfast_set_rule, holdfast_protect_bound TO PUBLIC;
 
 -- Holdfast's tables may have been dropped with their triggers, and created again above.
 IF EXISTS (SELECT FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_unguarded')) THEN
@@ -1050,17 +1138,22 @@ CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUA
         -- The routines of this schema and of earlier ones. A user may have others with the same prefix.
         SELECT 'holdfast_' || unnest('{
             add_check, add_checks, alone_at, announce, at_commit, await_blockers, await_name, before_commit,
-            blocks_others, broken, bypass, check_commit, check_rule, close, close_mark, complete, earlier_holder,
-            end_if_silent, fence_base, guard, has_columns, has_read, has_room, has_row, is_own, is_recent, join,
-            keep_alive, limit_wait, lock, lock_of, lock_rows, lock_tables, lock_until, locks_for, mark_name, may_update,
-            may_write, ms_since, note_pass, note_passes, once, open, open_mark, pass_unannounced, prepare_first_rule,
-            protect, protected, prune, record_rule, refuse, schema_digest, silence, take_over, try_once, unguarded
+            blocks_others, broken, bypass, check_commit, check_rule, close, close_mark, complete, create_check,
+            create_checks, earlier_holder, end_if_silent, fence_base, guard, has_columns, has_read, has_room, has_row,
+            is_own, is_recent, join, keep_alive, limit_wait, lock, lock_of, lock_rows, lock_tables, lock_until,
+            locks_for, mark_name, may_update, may_update_in, may_write, may_write_in, ms_since, note_bound_pass,
+            note_pass, note_passes, once, open, open_mark, pass_unannounced, prepare_first_rule, protect, protect_bound,
+            protected, prune, record_rule, refuse, schema_digest, set_note_triggers, set_rule, silence, take_over,
+            try_once, unguarded
         }'::text[])
     )), triggers AS (SELECT proname FROM pg_trigger JOIN routines ON routines.oid = tgfoid)
     SELECT encode(sha256(convert_to(concat(
         (SELECT string_agg(proname || CASE proname WHEN 'holdfast_silence' THEN '' ELSE prosrc END, ',' ORDER BY proname, prosrc) FROM routines),
         count(*) FILTER (WHERE proname = 'holdfast_check_commit'),
-        count(*) FILTER (WHERE proname = 'holdfast_note_pass') = 2 OR count(*) FILTER (WHERE proname = 'holdfast_unguarded') = 0
+        count(*) FILTER (WHERE proname = 'holdfast_note_pass') = 2 OR count(*) FILTER (WHERE proname = 'holdfast_unguarded') = 0,
+        count(*) FILTER (WHERE proname = 'holdfast_note_bound_pass') = 2 OR NOT EXISTS (
+            SELECT FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND refclassid = 'pg_namespace'::regclass AND refobjid = place
+                                    AND objid IN (SELECT oid FROM pg_trigger WHERE tgfoid IN (SELECT oid FROM routines)))
     ), 'UTF8')), 'hex') FROM triggers
 $$;
 EXECUTE format('COMMENT ON FUNCTION holdfast_schema_digest(oid) IS %L',

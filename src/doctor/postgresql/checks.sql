@@ -29,7 +29,7 @@ FROM (SELECT privilege || ' on ' || name
       UNION ALL
       SELECT 'EXECUTE on holdfast_' || name
       FROM unnest('{open,close,guard,join,open_mark,close_mark,mark_name,refuse,alone_at,is_recent,has_read,limit_wait,ms_since}'::text[]
-                  || ARRAY(SELECT name FROM unnest('{may_write,may_update,has_columns}'::text[]) name WHERE to_regproc('holdfast_' || name) IN (
+                  || ARRAY(SELECT name FROM unnest('{may_write,may_update,may_write_in,may_update_in,has_columns}'::text[]) name WHERE to_regproc('holdfast_' || name) IN (
                                SELECT refobjid FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND refclassid = 'pg_proc'::regclass))) name
       WHERE NOT has_function_privilege(to_regproc('holdfast_' || name), 'EXECUTE')) missing (needed)
 HAVING count(*) > 0
@@ -43,7 +43,8 @@ FROM pg_class c WHERE oid IN ('holdfast_guards'::regclass, 'holdfast_done'::regc
 SELECT verdict[1],
        format('%s: the rule %s', t.target, verdict[2])
            || coalesce(' (' || array_to_string(operations, ', ') || coalesce(', watching ' || left(array_to_string(columns, ', '), 50), '')
-                       || ', with ' || coalesce('the lock ' || left(lock, 60), 'any lock or key') || ')', ''),
+                       || ', with ' || coalesce('the lock ' || left(lock, 60), 'any lock or key')
+                       || coalesce(', bound to the schema ' || bound, '') || ')', ''),
        verdict[3]
 FROM (SELECT coalesce(CASE WHEN tgparentid <> 0 THEN pg_partition_root(tgrelid) END, tgrelid::regclass) AS target,
              array_agg(tgname::text) AS names, min(tgrelid::regclass::text) FILTER (WHERE tgenabled IN ('D', 'R')) AS disabled,
@@ -52,6 +53,8 @@ FROM (SELECT coalesce(CASE WHEN tgparentid <> 0 THEN pg_partition_root(tgrelid) 
       FROM pg_trigger WHERE tgfoid IN (to_regproc('holdfast_unguarded'), to_regproc('holdfast_broken')) AND (tgparentid = 0 OR tgenabled IN ('D', 'R'))
       GROUP BY 1) t
 LEFT JOIN holdfast_protected() rule USING (target),
+LATERAL (SELECT min(refobjid::regnamespace::text) AS bound FROM pg_depend
+         WHERE classid = 'pg_trigger'::regclass AND objid = ANY (triggers) AND refclassid = 'pg_namespace'::regclass) of_schema,
 LATERAL (SELECT (columns || ARRAY(SELECT (parse_ident(token[1]))[1]
                                   FROM regexp_matches(lock, $r$'[^']*'|"[^"]*"|\mROW\.\s*(("[^"]*")+|[\w$\u0080-\uffff]+)$r$, 'gi') token
                                   WHERE token[1] IS NOT NULL AND operations && '{locked_insert,update,delete}'))::name[] AS named) of_rule,
@@ -71,6 +74,7 @@ LATERAL (SELECT CASE
     WHEN current_setting('holdfast.bypass', true) = 'true'
         THEN ARRAY['danger', 'is not in force for this account', 'remove the setting holdfast.bypass']
     WHEN 2 > (SELECT count(*) FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_note_pass') AND tgenabled IN ('O', 'A'))
+         OR bound IS NOT NULL AND 2 > (SELECT count(*) FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_note_bound_pass') AND tgenabled IN ('O', 'A'))
         THEN ARRAY['danger', 'objects to correct writes too', 'repair the schema']
     WHEN EXISTS (SELECT FROM pg_class c, parse_ident(record->>'table') made_for
                  WHERE relname = made_for[2] AND relnamespace = to_regnamespace(quote_ident(made_for[1])) AND relkind IN ('r', 'p')
@@ -86,6 +90,8 @@ LATERAL (SELECT CASE
         THEN ARRAY['note', 'is in force, but not in the tables that inherit from this one', 'protect each of them']
     WHEN 'holdfast_protect_columns' <> ALL (names)
         THEN ARRAY['note', 'is in force, but an older Holdfast has made it', 'protect the table again, so that it notices a lost column']
+    WHEN bound IS NULL AND 1 < (SELECT count(*) FROM pg_class WHERE relname = 'holdfast_guards')
+        THEN ARRAY['note', 'is in force, but also accepts the guards of other schemas', 'protect the table again with holdfast_protect_bound']
     ELSE ARRAY['fine', 'is in force', ''] END AS verdict) verdicts
 ORDER BY 2
 ---- rules

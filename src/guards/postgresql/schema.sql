@@ -1,7 +1,7 @@
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
-    revision CONSTANT int := 6; -- rises with each change of this schema
+    revision CONSTANT int := 7; -- rises with each change of this schema
     here     CONSTANT oid := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
     go_on    CONSTANT text := format('start afresh: CREATE TABLE %s.holdfast_afresh (id int)', here::regnamespace);
     receipt        text[];
@@ -36,6 +36,8 @@ BEGIN
 
 \ir schema/protection_checks.sql
 
+\ir schema/protection_bound.sql
+
 \ir schema/protection_rules.sql
 
 -- Changes if a routine or a trigger is dropped, or if an older client puts its own routines back.
@@ -46,7 +48,10 @@ CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUA
     SELECT encode(sha256(convert_to(concat(
         (SELECT string_agg(proname || CASE proname WHEN 'holdfast_silence' THEN '' ELSE prosrc END, ',' ORDER BY proname, prosrc) FROM routines),
         count(*) FILTER (WHERE proname = 'holdfast_check_commit'),
-        count(*) FILTER (WHERE proname = 'holdfast_note_pass') = 2 OR count(*) FILTER (WHERE proname = 'holdfast_unguarded') = 0
+        count(*) FILTER (WHERE proname = 'holdfast_note_pass') = 2 OR count(*) FILTER (WHERE proname = 'holdfast_unguarded') = 0,
+        count(*) FILTER (WHERE proname = 'holdfast_note_bound_pass') = 2 OR NOT EXISTS (
+            SELECT FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND refclassid = 'pg_namespace'::regclass AND refobjid = place
+                                    AND objid IN (SELECT oid FROM pg_trigger WHERE tgfoid IN (SELECT oid FROM routines)))
     ), 'UTF8')), 'hex') FROM triggers
 $$;
 EXECUTE format('COMMENT ON FUNCTION holdfast_schema_digest(oid) IS %L',

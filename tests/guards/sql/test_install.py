@@ -281,7 +281,7 @@ def test_a_changed_schema_is_not_current(shop):
 def test_the_revision_rises_with_each_change():
     text = schema(DIALECT)
     found = re.search(r"revision CONSTANT int := (\d+)", text)[1], hashlib.sha256(text.encode()).hexdigest()[:8]
-    assert found == ("6", "332c4124"), "raise the revision and add a migration for Django, or nobody gets your change"
+    assert found == ("7", "f522ee74"), "raise the revision and add a migration for Django, or nobody gets your change"
 
 
 @only("postgresql")

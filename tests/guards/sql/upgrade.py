@@ -8,6 +8,7 @@ from pathlib import Path
 from database import DIALECT, Session, apply_schema
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
 from support import output, refused, run, stamp
+from test_bound_rules import DEPOSIT_OF_OWN, tenant
 from test_install import new_database, start_afresh
 from test_lock import deposit
 from test_scopes import Scope, done
@@ -113,6 +114,31 @@ def test_the_releases_rule_goes_on_working(tmp_path: Path) -> None:
     assert "danger rules: account: the rule is broken" in doctor(session.url)
     protect(session)
     assert "danger" not in doctor(session.url)
+
+
+def test_a_bound_rule_works_beside_the_releases_clients(tmp_path: Path) -> None:
+    if DIALECT != "postgresql":
+        return
+    released = output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT)
+    url = new_database(tmp_path).url
+    own, other = tenant(url, "own", released), tenant(url, "other", released)
+    has_rules = "holdfast_bypass" in released
+    if has_rules:
+        protect(own, lock=OWN_LOCK)
+        protect(other, lock=OWN_LOCK)
+    apply_schema(own.url)
+    if has_rules:  # the release's rule stays as it is
+        other.transact(f"SELECT holdfast_guard(?); {DEPOSIT_OF_OWN}", stamp(1))
+    for _ in "upgraded", "after the release's routines were put back":
+        protect(own, lock=OWN_LOCK, bound=True)
+        own("COMMENT ON FUNCTION holdfast_schema_digest IS NULL")
+        apply_schema(own.url, released)
+        own.transact("guard", stamp(1), deposit=True)
+        with refused("LK012"):
+            other.transact(f"SELECT holdfast_guard(?); {DEPOSIT_OF_OWN}", stamp(1))
+    apply_schema(own.url)
+    findings = run(os.environ["HF_RELEASED"], "doctor", "--guards", own.url)
+    assert findings.returncode == 64 or (findings.returncode == 0 and "the rule is in force" in findings.stdout)
 
 
 def test_the_doctor_finds_a_replaced_column_of_the_releases_rule(tmp_path: Path) -> None:

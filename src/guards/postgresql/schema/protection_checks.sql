@@ -56,6 +56,7 @@ DECLARE
     warned  text := coalesce(current_setting('holdfast.warned', true), '');
     place   text := format('<%s %s>', TG_OP, TG_RELID);
     locks   text;
+    bound   regnamespace;
     remedy  text := 'write inside a Holdfast transaction, through its connection';
     message text;
     hint    text := 'In a migration, a fixture or a repair, send SELECT holdfast_bypass() first, in the same transaction.';
@@ -76,7 +77,13 @@ BEGIN
             locks := 'the lock ' || (rule->>'lock'); -- the check follows a renamed column, but this text does not
         END;
     END IF;
-    IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgname = 'holdfast_note_pass') THEN -- as after a restore of this table alone
+    SELECT refobjid INTO bound FROM pg_trigger t JOIN pg_depend ON classid = t.tableoid AND objid = t.oid
+    WHERE tgrelid IN (SELECT TG_RELID UNION SELECT pg_partition_ancestors(TG_RELID)) AND tgname = TG_NAME AND refclassid = 'pg_namespace'::regclass;
+    IF bound IS NOT NULL AND TG_OP <> 'TRUNCATE' THEN
+        remedy := format('%s, with the guards of the schema %s', remedy, bound);
+    END IF;
+    IF NOT EXISTS (SELECT FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid -- as after a restore of this table alone
+                   WHERE tgname = 'holdfast_note_pass' AND bound IS NULL OR tgname = 'holdfast_note_bound_pass' AND relnamespace = bound) THEN
         remedy := 'install the schema of the guards again, because its own triggers are missing';
     END IF;
     message := format('holdfast LK012: %s of %I.%I in the database %I needs %s; %s',

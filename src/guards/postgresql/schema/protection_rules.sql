@@ -1,23 +1,33 @@
--- How holdfast_protect turns a rule into triggers. Those call the functions of protection_checks.sql.
+-- How holdfast_protect turns a rule into triggers. Those call the functions of protection_checks.sql and protection_bound.sql.
 
--- Adds or removes the triggers that keep holdfast.passed. Either change waits for the guarded transactions that are open.
-CREATE OR REPLACE FUNCTION holdfast_note_passes(is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
+-- Adds or removes a pair of triggers that keep holdfast.passed, and that have the name of their function. Either change
+-- waits for the guarded transactions that are open.
+CREATE OR REPLACE FUNCTION holdfast_set_note_triggers(note name, is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     tables regclass[] := '{holdfast_guards,holdfast_done}'::text[];
     own    regclass;
 BEGIN
     FOREACH own IN ARRAY tables LOOP
-        CONTINUE WHEN is_on = EXISTS (SELECT FROM pg_trigger WHERE tgrelid = own AND tgname = 'holdfast_note_pass');
+        CONTINUE WHEN is_on = EXISTS (SELECT FROM pg_trigger WHERE tgrelid = own AND tgname = note);
         IF is_on THEN
             PERFORM holdfast_lock_tables(tables, 'SHARE ROW EXCLUSIVE');
-            EXECUTE format('CREATE TRIGGER holdfast_note_pass AFTER INSERT OR UPDATE OF alone_at ON %s
-                            FOR EACH ROW EXECUTE FUNCTION holdfast_note_pass()', own);
+            EXECUTE format('CREATE TRIGGER %I AFTER INSERT OR UPDATE OF alone_at ON %s FOR EACH ROW EXECUTE FUNCTION %1$I()', note, own);
         ELSIF current_setting('transaction_isolation') = 'read committed' -- an older snapshot may miss a protected table
               AND (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = own) THEN
             PERFORM holdfast_lock_tables(tables, 'ACCESS EXCLUSIVE');
-            EXECUTE format('DROP TRIGGER holdfast_note_pass ON %s', own);
+            EXECUTE format('DROP TRIGGER %I ON %s', note, own);
         END IF;
     END LOOP;
+END $$;
+
+-- Only a bound rule adds the second pair, so that other databases do not pay for it.
+CREATE OR REPLACE FUNCTION holdfast_note_passes(is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    PERFORM holdfast_set_note_triggers('holdfast_note_pass', is_on);
+    IF NOT is_on OR EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND refclassid = 'pg_proc'::regclass
+                            AND refobjid IN (to_regproc('holdfast_may_write_in'), to_regproc('holdfast_may_update_in'))) THEN
+        PERFORM holdfast_set_note_triggers('holdfast_note_bound_pass', is_on);
+    END IF;
 END $$;
 
 -- Puts row_name in place of each ROW in a lock's expression, but not within quotes.
@@ -38,14 +48,16 @@ $$;
 
 -- The check is the trigger's WHEN, so a correct write queues no event. The trigger runs AFTER the write, and so sees what
 -- other triggers have changed. With `watched`, it checks only an update that changes that expression or its lock.
-CREATE OR REPLACE FUNCTION holdfast_add_check(target regclass, name text, rule jsonb, watched text) RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION holdfast_create_check(target regclass, name text, rule jsonb, watched text, bound regnamespace)
+RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
+    opening   text := CASE WHEN bound IS NULL THEN '(' ELSE format('_in(%L, ', bound) END;
     operation text := rule->>'operation';
     lock      text := rule->>'lock';
     changes   text := coalesce(holdfast_lock_of(watched, 'OLD') || ' IS DISTINCT FROM ' || holdfast_lock_of(watched, 'NEW'), 'true');
     is_wrong  text := CASE WHEN operation = 'update' AND lock IS NOT NULL
-        THEN format('NOT holdfast_may_update(%s, %s, %s)', changes, holdfast_lock_of(lock, 'OLD'), holdfast_lock_of(lock, 'NEW'))
-        ELSE format('%s AND NOT holdfast_may_write(%s)', changes, holdfast_locks_for(operation, lock, 'OLD', 'NEW')) END;
+        THEN format('NOT holdfast_may_update%s%s, %s, %s)', opening, changes, holdfast_lock_of(lock, 'OLD'), holdfast_lock_of(lock, 'NEW'))
+        ELSE format('%s AND NOT holdfast_may_write%s%s)', changes, opening, holdfast_locks_for(operation, lock, 'OLD', 'NEW')) END;
     action    text := format('%s ON %s FOR EACH %s WHEN (%s) EXECUTE FUNCTION holdfast_unguarded(%L)', replace(operation, 'locked_', ''),
                              target, CASE operation WHEN 'truncate' THEN 'STATEMENT' ELSE 'ROW' END, is_wrong, rule);
     -- The server refuses to change the type of a column that a trigger uses. Its error shows only the trigger's name.
@@ -59,18 +71,18 @@ BEGIN
 END $$;
 
 -- With columns, an update is checked only if it changes one of them, or the name of the row's lock.
-CREATE OR REPLACE FUNCTION holdfast_add_checks(target regclass, operation text, lock text, columns text[], mode text)
+CREATE OR REPLACE FUNCTION holdfast_create_checks(target regclass, operation text, lock text, columns text[], mode text, bound regnamespace)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     rule jsonb := jsonb_build_object('operation', operation, 'lock', lock, 'mode', mode,
                                      'names', holdfast_locks_for(operation, lock, '($1)', '($2)'));
 BEGIN
     IF operation <> 'update' OR columns IS NULL THEN
-        PERFORM holdfast_add_check(target, operation, rule, NULL);
+        PERFORM holdfast_create_check(target, operation, rule, NULL, bound);
         RETURN;
     END IF;
-    PERFORM holdfast_add_check(target, operation, rule || jsonb_build_object('columns', columns),
-                               format('ROW(%s)', string_agg(format('ROW.%I', name), ', ')))
+    PERFORM holdfast_create_check(target, operation, rule || jsonb_build_object('columns', columns),
+                                  format('ROW(%s)', string_agg(format('ROW.%I', name), ', ')), bound)
     FROM unnest(columns) name;
 END $$;
 
@@ -123,9 +135,6 @@ BEGIN
                            'table_columns', ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = target AND attnum > 0 AND NOT attisdropped)));
 END $$;
 
-GRANT EXECUTE ON FUNCTION holdfast_may_update, holdfast_blocks_others, holdfast_await_blockers, holdfast_lock_tables,
-    holdfast_has_columns, holdfast_broken, holdfast_record_rule TO PUBLIC;
-
 -- The protected tables. A partition that has the rule of its parent is left out, and so is a trigger that is disabled.
 -- A rule that has lost a column or a trigger has the mode 'broken'.
 CREATE OR REPLACE FUNCTION holdfast_protected()
@@ -153,10 +162,10 @@ END $$;
 
 -- Replaces the table's rule. It locks Holdfast's tables before the user's, in the order of a guarded transaction. Their
 -- triggers stay after the last rule, because dropping them would block all guards until the migration ends.
-CREATE OR REPLACE FUNCTION holdfast_protect(target regclass, lock text DEFAULT NULL,
-    operations text[] DEFAULT '{insert,update,delete,truncate}', columns text[] DEFAULT NULL, mode text DEFAULT 'refuse')
+CREATE OR REPLACE FUNCTION holdfast_set_rule(target regclass, lock text, operations text[], columns text[], mode text, bound regnamespace)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
+    notes        name[] := CASE WHEN bound IS NULL THEN '{holdfast_note_pass}' ELSE '{holdfast_note_pass,holdfast_note_bound_pass}' END;
     own_tables   regclass[] := ARRAY[to_regclass('holdfast_guards'), to_regclass('holdfast_done')];
     old_triggers text[];
     lock_mode    text;
@@ -170,18 +179,46 @@ BEGIN
     PERFORM holdfast_check_rule(target, lock, operations, columns, mode);
     old_triggers := ARRAY(SELECT tgname FROM pg_trigger WHERE tgrelid = target AND starts_with(tgname, 'holdfast_protect_'));
     lock_mode := CASE old_triggers WHEN '{}' THEN 'SHARE ROW EXCLUSIVE' ELSE 'ACCESS EXCLUSIVE' END;
-    IF mode <> 'off' AND 2 > (SELECT count(*) FROM pg_trigger WHERE tgname = 'holdfast_note_pass' AND tgrelid = ANY (own_tables)) THEN
+    IF mode <> 'off' AND 2 * cardinality(notes) > (SELECT count(*) FROM pg_trigger WHERE tgname = ANY (notes) AND tgrelid = ANY (own_tables)) THEN
         PERFORM holdfast_lock_tables(own_tables || target, lock_mode);
-        PERFORM holdfast_note_passes(true);
+        PERFORM holdfast_set_note_triggers(note, true) FROM unnest(notes) note;
     ELSIF mode <> 'off' OR old_triggers <> '{}' THEN
         PERFORM holdfast_lock_tables(ARRAY[target], lock_mode);
     END IF;
     FOREACH name IN ARRAY old_triggers LOOP
         EXECUTE format('DROP TRIGGER %I ON %s', name, target);
     END LOOP;
-    PERFORM holdfast_add_checks(target, operation, lock, columns, mode) FROM unnest(operations) operation WHERE mode <> 'off';
+    PERFORM holdfast_create_checks(target, operation, lock, columns, mode, bound) FROM unnest(operations) operation WHERE mode <> 'off';
     PERFORM holdfast_record_rule(target, lock, operations, columns, mode) WHERE mode <> 'off';
 END $$;
+
+CREATE OR REPLACE FUNCTION holdfast_protect(target regclass, lock text DEFAULT NULL,
+    operations text[] DEFAULT '{insert,update,delete,truncate}', columns text[] DEFAULT NULL, mode text DEFAULT 'refuse')
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    PERFORM holdfast_set_rule(target, lock, operations, columns, mode, NULL);
+END $$;
+
+-- Binds the rule to the schema in which this session finds Holdfast's tables. One more parameter of holdfast_protect would
+-- make its calls ambiguous once an older client has put its own version back.
+CREATE OR REPLACE FUNCTION holdfast_protect_bound(target regclass, lock text DEFAULT NULL,
+    operations text[] DEFAULT '{insert,update,delete,truncate}', columns text[] DEFAULT NULL, mode text DEFAULT 'refuse')
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    bound  regnamespace := (SELECT relnamespace FROM pg_class WHERE oid = 'holdfast_guards'::text::regclass);
+    beside regnamespace := (SELECT guards.relnamespace FROM pg_class guards JOIN pg_class own USING (relnamespace)
+                            WHERE own.oid = target AND guards.relname = 'holdfast_guards');
+BEGIN
+    IF beside <> bound AND mode <> 'off' THEN
+        PERFORM holdfast_refuse('LK003', format('the schema of %s has guards of its own, but this session uses those of %s; put %s first in search_path',
+                                                target, bound, beside));
+    END IF;
+    PERFORM holdfast_set_rule(target, lock, operations, columns, mode, bound);
+END $$;
+
+GRANT EXECUTE ON FUNCTION holdfast_may_update, holdfast_blocks_others, holdfast_await_blockers, holdfast_lock_tables,
+    holdfast_has_columns, holdfast_broken, holdfast_record_rule, holdfast_may_write_in, holdfast_may_update_in, holdfast_note_bound_pass,
+    holdfast_set_note_triggers, holdfast_create_check, holdfast_create_checks, holdfast_set_rule, holdfast_protect_bound TO PUBLIC;
 
 -- Holdfast's tables may have been dropped with their triggers, and created again above.
 IF EXISTS (SELECT FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_unguarded')) THEN

@@ -1,9 +1,11 @@
         -- The routines of this schema and of earlier ones. A user may have others with the same prefix.
         SELECT 'holdfast_' || unnest('{
             add_check, add_checks, alone_at, announce, at_commit, await_blockers, await_name, before_commit,
-            blocks_others, broken, bypass, check_commit, check_rule, close, close_mark, complete, earlier_holder,
-            end_if_silent, fence_base, guard, has_columns, has_read, has_room, has_row, is_own, is_recent, join,
-            keep_alive, limit_wait, lock, lock_of, lock_rows, lock_tables, lock_until, locks_for, mark_name, may_update,
-            may_write, ms_since, note_pass, note_passes, once, open, open_mark, pass_unannounced, prepare_first_rule,
-            protect, protected, prune, record_rule, refuse, schema_digest, silence, take_over, try_once, unguarded
+            blocks_others, broken, bypass, check_commit, check_rule, close, close_mark, complete, create_check,
+            create_checks, earlier_holder, end_if_silent, fence_base, guard, has_columns, has_read, has_room, has_row,
+            is_own, is_recent, join, keep_alive, limit_wait, lock, lock_of, lock_rows, lock_tables, lock_until,
+            locks_for, mark_name, may_update, may_update_in, may_write, may_write_in, ms_since, note_bound_pass,
+            note_pass, note_passes, once, open, open_mark, pass_unannounced, prepare_first_rule, protect, protect_bound,
+            protected, prune, record_rule, refuse, schema_digest, set_note_triggers, set_rule, silence, take_over,
+            try_once, unguarded
         }'::text[])

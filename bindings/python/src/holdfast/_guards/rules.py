@@ -18,6 +18,7 @@ class Rule:
     operations: Sequence[str] | None = None
     columns: Sequence[str] | None = None
     mode: str = "refuse"
+    bound: bool = False
 
     def __post_init__(self) -> None:
         for option, names in ("operations", self.operations), ("columns", self.columns):
@@ -29,8 +30,10 @@ class Rule:
     def statements(self, dialect: str, table: str, quoted_table: str) -> list[str]:
         require_dialect(dialect)
         if dialect == "postgresql":
-            options = [f"{name} => {_literal(value)}" for name, value in vars(self).items() if value is not None]
-            return [f"SELECT holdfast_protect({_literal(quoted_table)}, {', '.join(options)})"]
+            given = {"lock": self.lock, "operations": self.operations, "columns": self.columns, "mode": self.mode}
+            options = [f"{name} => {_literal(value)}" for name, value in given.items() if value is not None]
+            routine = "holdfast_protect_bound" if self.bound else "holdfast_protect"
+            return [f"SELECT {routine}({_literal(quoted_table)}, {', '.join(options)})"]
         if dialect == "mysql":
             operations = ",".join(self.operations) if self.operations else None
             return _native.guard_triggers(table, self.lock, operations, tuple(self.columns or ()), self.mode)
