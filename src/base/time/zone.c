@@ -214,11 +214,21 @@ void hf__zone_finish(hf__zone *zone)
     free(zone->system);
 }
 
+static bool is_same_change(const hf__zone_change *a, const hf__zone_change *b)
+{
+    return a->form == b->form && a->month == b->month && a->week == b->week && a->day == b->day &&
+           a->time_s == b->time_s;
+}
+
+static bool is_same_rule(const hf__zone_rule *a, const hf__zone_rule *b)
+{
+    return a->standard_s == b->standard_s && a->summer_s == b->summer_s && is_same_change(&a->begin, &b->begin) &&
+           is_same_change(&a->end, &b->end);
+}
+
 bool hf__zone_equal(const hf__zone *a, const hf__zone *b)
 {
-    /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): at worst, padding makes equal zones count as two */
-    if (a->system != NULL || b->system != NULL || a->count != b->count ||
-        memcmp(&a->rule, &b->rule, sizeof a->rule) != 0)
+    if (a->system != NULL || b->system != NULL || a->count != b->count || !is_same_rule(&a->rule, &b->rule))
         return false;
     for (size_t passed = 0; passed < a->count; passed++)
         if (offset_after_s(a, passed) != offset_after_s(b, passed))
