@@ -125,8 +125,9 @@ static int check_rights(check *c)
             return HF_OK;
         }
         if (right == HF__KUBE_DENIED) {
-            hf__report(&c->findings, rights[i].severity, "rights", "without the right to %s %s in %s, %s",
-                       rights[i].verb, object, c->client->target.namespace, rights[i].effect);
+            hf__report(&c->findings, rights[i].severity, "rights",
+                       "without the right to %s %s in %s, %s; grant it with a Role", rights[i].verb, object,
+                       c->client->target.namespace, rights[i].effect);
             c->lacks_create |= strcmp(rights[i].verb, "create") == 0;
             missing++;
         }
@@ -174,7 +175,7 @@ static int check_namespace(check *c)
         hf__report(&c->findings, HF_FINE, "namespace", "%s exists, and takes new Leases", namespace);
     else
         hf__report(&c->findings, status != HF_OK ? HF_DANGER : HF_NOTABLE, "namespace",
-                   "a trial to create a Lease has failed: %s", c->err->text);
+                   "a trial to create a Lease has failed; mend this cause: %s", c->err->text);
     return HF_OK;
 }
 
