@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The verdicts of `holdfast doctor --production` on safe and unsafe set-ups, and whether real failures bear them out."""
+"""The verdicts of `holdfast doctor --production` on safe and unsafe set-ups, and whether real failures agree."""
 
 import json
 import os
@@ -20,8 +20,8 @@ from support import HOLDFAST, eventually, output, run, stamp
 
 DURABLE_REDIS = ("--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0")
 BINARY_LOG = ("--log-bin=log", "--sync-binlog=1", "--server-id=1")
-SEMI_SYNC = ("SET GLOBAL rpl_semi_sync_master_wait_point = AFTER_SYNC, GLOBAL rpl_semi_sync_master_timeout = 4294967295,"
-             " GLOBAL rpl_semi_sync_master_enabled = ON")
+SEMI_SYNC = ("SET GLOBAL rpl_semi_sync_master_wait_point = AFTER_SYNC,"
+             " GLOBAL rpl_semi_sync_master_timeout = 4294967295, GLOBAL rpl_semi_sync_master_enabled = ON")
 IDLE_LIMIT = {"postgresql": "ALTER ROLE app SET idle_in_transaction_session_timeout = '60s'",
               "mysql": "SET GLOBAL wait_timeout = 300"}
 GUARD = {"postgresql": "SELECT holdfast_guard('{}')", "mysql": "CALL holdfast_guard('{}')",
@@ -154,7 +154,8 @@ def real_stamp(store):
 
 def findings(store, database, *options):
     words = ["--store", store] if store else ["--no-store"]
-    result = run(HOLDFAST, "doctor", "--production", "--json", *words, *["--guards", database] * bool(database), *options)
+    words += ["--guards", database] if database else []
+    result = run(HOLDFAST, "doctor", "--production", "--json", *words, *options)
     assert result.returncode in (0, 78), result.stderr
     found = json.loads(result.stdout)["findings"]
     assert (result.returncode == 78) == any(each["severity"] == "danger" for each in found)
@@ -335,7 +336,8 @@ def test_redis_keeps_a_lock_in_a_crash_just_if_it_is_ready(site, arguments, dang
 @pytest.mark.parametrize("level, dangers", [("on", ""), ("off", "commits")])
 def test_postgresql_keeps_a_mark_in_a_crash_just_if_it_is_ready(site, level, dangers):
     lazy_writers = "--wal_writer_delay=10s", "--bgwriter_lru_maxpages=0", "--autovacuum=off"
-    url = site.database("postgresql", *lazy_writers, then=f"ALTER ROLE app SET synchronous_commit = {level}; CHECKPOINT")
+    setting = f"ALTER ROLE app SET synchronous_commit = {level}; CHECKPOINT"
+    url = site.database("postgresql", *lazy_writers, then=setting)
     check_verdict(None, url, dangers)
 
     def loses_a_mark(key):

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: MIT
 """A bound rule on PostgreSQL accepts only the guards of its own schema."""
 
+import re
+
 import pytest
 from database import Session, apply_schema, dump
 from protection import DEPOSIT, OWN_LOCK, bypass, doctor, guarded, protect
@@ -46,7 +48,7 @@ def test_each_write_needs_a_guard_of_the_rules_own_schema(own, other, lock):
     protect(own, lock=lock, bound=True)
     for write in DEPOSIT_OF_OWN, "INSERT INTO own.account VALUES (1, 0)", "DELETE FROM own.account":
         check_binding(own, other, write)
-    assert "fine rules: account: the rule is in force" in doctor(own.url) and "bound to the schema own" in doctor(own.url)
+    assert re.search("fine rules: account: the rule is in force .*bound to the schema own", doctor(own.url))
 
 
 def test_a_rule_that_is_not_bound_accepts_them_all_and_gets_a_note(own, other):
@@ -95,7 +97,8 @@ def test_it_outlasts_a_dump_and_a_new_name_of_its_schema(own, other, tmp_path):
 def test_it_is_not_bound_to_the_wrong_schema_by_mistake(own, other):
     with refused("LK003.*put own first in search_path"):
         other("SELECT holdfast_protect_bound('own.account')")
-    other("CREATE SCHEMA plain; CREATE TABLE plain.account AS TABLE account; SELECT holdfast_protect_bound('plain.account')")
+    other("CREATE SCHEMA plain; CREATE TABLE plain.account AS TABLE account")
+    other("SELECT holdfast_protect_bound('plain.account')")
     check_binding(other, own, DEPOSIT.replace("account", "plain.account"))
 
 

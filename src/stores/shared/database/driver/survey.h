@@ -5,7 +5,7 @@
 
 #include "stores/shared/findings.h"
 
-/* How findings are worded. The topics of the two roles differ, so that an accepted risk of one hides none of the other. */
+/* How findings are worded. The roles' topics differ, so that an accepted risk of one hides none of the other. */
 typedef struct hf__survey_role {
     const char *crash_topic, *crash_loss;
     const char *failover_topic, *failover_loss;
