@@ -83,7 +83,10 @@ class Database:
     def install(self, release=None):
         """Installs the schema of a release, or today's."""
         path = f"src/guards/{self.dialect}/schema.sql"
-        argv = ["git", "show", f"{release}:{path}"] if release else ["scripts/tools/join-sql", path]
+        # A schema's source may include other files. Go's copy is whole, but SQLite and 0.4 have none.
+        has_copy = self.dialect != "sqlite" and release != SCHEMAS["0.4"]
+        whole = f"bindings/go/schema/{self.dialect}.sql" if has_copy else path
+        argv = ["git", "show", f"{release}:{whole}"] if release else ["scripts/tools/join-sql", path]
         self(*subprocess.check_output(argv, cwd=ROOT, text=True).split("\n----\n"))
 
     def take_over(self, seconds):
