@@ -7,6 +7,7 @@ import (
 	"embed"
 	"errors"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"strings"
 	"time"
@@ -28,6 +29,8 @@ var existingQuery string
 var tooOldQuery string
 
 var createdName = regexp.MustCompile(`IF NOT EXISTS (holdfast_\w+)`)
+
+var mayNotCreate = regexp.MustCompile(`^Error (1044|1290)\b`)
 
 // InstallGuards creates or upgrades the tables and routines that [Transact], [LockIn], [OnceIn] and [Grant.Guard] need.
 // It is safe at each start, and older programs keep running. The account needs the right to create tables and routines.
@@ -87,9 +90,21 @@ func (db Database[T]) install(ctx context.Context) error {
 			continue
 		}
 		if err := db.Exec(ctx, statement); err != nil {
-			return err
+			return unlessOnlyOlder(ctx, err, existing)
 		}
 	}
+	return nil
+}
+
+// unlessOnlyOlder lets a program start that may not upgrade a whole, older schema of MySQL, with which the calls work.
+// Each schema ends with holdfast_check_definer. PostgreSQL's schema makes the same decision itself.
+func unlessOnlyOlder(ctx context.Context, err error, existing string) error {
+	has := func(name string) bool { return strings.Contains(existing, "<holdfast_"+name+">") }
+	if !has("guards") || !has("done") || !has("check_definer") || !mayNotCreate.MatchString(codeOrText(err)) {
+		return err
+	}
+	slog.WarnContext(ctx, "holdfast: the schema of the guards stays at an older version; "+
+		"install it as its owner, on the primary", "error", err)
 	return nil
 }
 

@@ -8,6 +8,7 @@ DECLARE
     missing        name[];
     was_installed  boolean;
     is_afresh      boolean;
+    is_whole       boolean;
     other          record;
     has_rows       boolean;
     older_function regprocedure;
@@ -24,8 +25,9 @@ SELECT ARRAY(SELECT unnest('{holdfast_done,holdfast_guards}'::name[]) AS name
 INTO missing, was_installed, is_afresh, receipt;
 
 -- Nothing is to do if this revision or a later one was installed, and is unchanged.
-IF missing = '{}' AND NOT is_afresh AND receipt[1]::int >= revision THEN
-    IF receipt[2] = holdfast_schema_digest(here) THEN
+IF missing = '{}' AND NOT is_afresh AND receipt IS NOT NULL THEN
+    is_whole := receipt[2] = holdfast_schema_digest(here);
+    IF is_whole AND receipt[1]::int >= revision THEN
         RETURN;
     END IF;
 END IF;
@@ -1158,4 +1160,11 @@ CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUA
 $$;
 EXECUTE format('COMMENT ON FUNCTION holdfast_schema_digest(oid) IS %L',
                format('revision %s, digest %s', revision, holdfast_schema_digest(here)));
+
+-- The clients work with an older schema, so a program that may not upgrade it can still start.
+EXCEPTION WHEN insufficient_privilege OR read_only_sql_transaction THEN
+    IF is_whole IS NOT TRUE THEN
+        RAISE;
+    END IF;
+    RAISE WARNING 'holdfast: the schema of the guards stays at an older version: %; install it as its owner, on the primary', SQLERRM;
 END $schema$

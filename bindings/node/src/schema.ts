@@ -7,6 +7,7 @@ import { findServerError } from './sql/refusals';
 import { MYSQL_EXISTING, MYSQL_TOO_OLD, SCHEMA } from './sql/schema.generated';
 import { isObject, type Session } from './sql/session';
 import { findAnswer, isInTransaction, newNonce, run } from './sql/statements';
+import { warnOnce } from './warning';
 
 /** The options of `installGuards()`. */
 export interface InstallOptions {
@@ -36,12 +37,28 @@ export async function installGuards(database: object, options?: InstallOptions, 
   if (tooOld.includes('MySQL')) throw new HoldfastError('HF_EUNSUPPORTED', tooOld);
   // MySQL must not create these again, because it would wait for open transactions.
   const existing = await askMysql(session, MYSQL_EXISTING);
-  for (const statement of SCHEMA[session.dialect]) {
-    const name = /IF NOT EXISTS (holdfast_\w+)/.exec(statement)?.[1];
-    if (!name || !existing.includes(`<${name}>`)) await run(session, statement);
+  try {
+    for (const statement of SCHEMA[session.dialect]) {
+      const name = /IF NOT EXISTS (holdfast_\w+)/.exec(statement)?.[1];
+      if (!name || !existing.includes(`<${name}>`)) await run(session, statement);
+    }
+  } catch (error) {
+    throwUnlessOnlyOlder(error, existing);
   }
   forgetMissing();
   if (seconds) await run(session, `${session.dialect === 'mysql' ? 'CALL' : 'SELECT'} holdfast_take_over(${seconds})`);
+}
+
+/**
+ * Lets a program start that may not upgrade a whole, older schema of MySQL, with which the calls work. Each schema ends
+ * with holdfast_check_definer. PostgreSQL's schema makes the same decision itself.
+ */
+function throwUnlessOnlyOlder(error: unknown, existing: string): void {
+  const isWhole = ['guards', 'done', 'check_definer'].every((name) => existing.includes(`<holdfast_${name}>`));
+  const refusal = findServerError(error);
+  if (!isWhole || !refusal || !/^(1044|1290)$/.test(refusal.code)) throw error;
+  const finding = `the schema of the guards stays at an older version: ${refusal.message}`;
+  warnOnce('older schema', `${finding}; install it as its owner, on the primary`);
 }
 
 function silenceOf(options: InstallOptions = {}): number | undefined {

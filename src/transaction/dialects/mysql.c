@@ -15,6 +15,8 @@
 #include "transaction/dialects/lock.h"
 #include "transaction/dialects/scope.h"
 
+#define DATABASE_IS_DENIED 1044
+#define SERVER_IS_READ_ONLY 1290
 #define KEY_HAS_MARK 31006       /* LK006 */
 #define TABLE_IS_PROTECTED 31012 /* LK012 */
 #define MINUTE_US (60000 * HF_US_PER_MS)
@@ -169,6 +171,15 @@ static int check_version(hf__session *session)
     return status;
 }
 
+/* The calls work with an older schema, so a program that may not upgrade it can still start. */
+static bool may_stay_older(const hf__session *session, const char *existing)
+{
+    bool is_whole = strstr(existing, "<holdfast_guards>") != NULL && strstr(existing, "<holdfast_done>") != NULL &&
+                    strstr(existing, "<holdfast_check_definer>") != NULL; /* each schema ends with it */
+
+    return is_whole && (session->err.sys == DATABASE_IS_DENIED || session->err.sys == SERVER_IS_READ_ONLY);
+}
+
 static int create_missing(hf__session *session)
 {
     const char *sql;
@@ -179,6 +190,13 @@ static int create_missing(hf__session *session)
     for (size_t i = 0; status == HF_OK && (sql = hf_guard_schema("mysql", i)) != NULL; i++)
         if (is_needed(sql, hf__tx_reply_first(&existing)))
             status = hf__session_run(session, sql);
+    if (status != HF_OK && may_stay_older(session, hf__tx_reply_first(&existing))) {
+        fprintf(stderr, /* where libpq prints the same warning of PostgreSQL */
+                "holdfast: the schema of the guards stays at an older version: %s; install it as its owner, on the "
+                "primary\n",
+                session->reply.error.message);
+        status = HF_OK;
+    }
     hf__tx_reply_clear(&existing);
     return status;
 }

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: MIT
 """Cells for a database that stands behind a proxy, has servers that lag, or is upgraded under a running client."""
 import re
+from types import SimpleNamespace
 
-from database import Database
+from database import SCHEMAS, Database
 from trial import Wrong
 from worker import Refused
 
@@ -70,9 +71,27 @@ def upgrade_and_protect(trial):
         raise Wrong(f"the balance is {database.balance(account)}, and the outcomes are {outcomes}")
 
 
+def second_service(trial):
+    """Its account may use the schema of an earlier release, but not upgrade it."""
+    database, user = Database(trial.database.url), f"billing_{trial.name[:16]}"
+    account = database.new_account(trial.accounts[0])
+    if database.dialect == "mysql":
+        database(f"CREATE USER {user}", f"GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE ON {database.name}.* TO {user}")
+    else:
+        database(f"CREATE USER {user}", f"GRANT pg_read_all_data, pg_write_all_data TO {user}")
+    worker = trial.bench.new_worker(SimpleNamespace(url=database.url.replace("app@", f"{user}@")))
+    if worker(command="install").ok:
+        raise Wrong("an installation that has created nothing reports a success")
+    database.install(SCHEMAS["0.7"])
+    worker(command="install").require_ok()
+    worker(trial.lock, trial.key, *trial.first_half).require_ok()
+    if database.balance(account) != 1:
+        raise Wrong(f"the balance is {database.balance(account)}")
+
+
 DEPLOYMENTS = {
     "mysql": {"lagging-server": lagging_server, "behind-proxysql": behind_proxysql,
-              "upgrade-and-protect": upgrade_and_protect},
-    "postgresql": {"lagging-server": lagging_server},
+              "upgrade-and-protect": upgrade_and_protect, "upgrade-denied": second_service},
+    "postgresql": {"lagging-server": lagging_server, "upgrade-denied": second_service},
     "sqlite": {},
 }

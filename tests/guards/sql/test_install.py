@@ -264,6 +264,25 @@ def test_a_current_schema_needs_no_write_and_no_owner(shop):
 
 
 @only("postgresql")
+def test_an_older_schema_that_is_whole_needs_no_write_and_no_owner(shop):
+    shop("CREATE USER billing; GRANT CREATE ON SCHEMA public TO billing")
+    describe = "SELECT obj_description('holdfast_schema_digest'::regproc, 'pg_proc')"
+    [(receipt,)] = shop(describe)
+    older = re.sub(r"revision \d+", "revision 4", receipt)
+    shop(f"COMMENT ON FUNCTION holdfast_schema_digest IS '{older}'")
+    second = Session(shop.url.replace("app@", "billing@"))
+    for session, begin in (second, "BEGIN"), (shop, "BEGIN READ ONLY"):
+        session(f"{begin}; {schema(DIALECT)} COMMIT")
+        assert "stays at an older version" in session.connection.notices[-1]
+    assert shop(describe) == [(older,)]
+    shop("DROP FUNCTION holdfast_guard CASCADE")
+    with refused("must be owner"):
+        apply_schema(second.url)
+    apply_schema(shop.url)
+    assert shop(describe) == [(receipt,)]
+
+
+@only("postgresql")
 def test_a_changed_schema_is_not_current(shop):
     whole = shop("SELECT holdfast_schema_digest('public'::regnamespace)")
     for change in (
@@ -281,7 +300,7 @@ def test_a_changed_schema_is_not_current(shop):
 def test_the_revision_rises_with_each_change():
     text = schema(DIALECT)
     found = re.search(r"revision CONSTANT int := (\d+)", text)[1], hashlib.sha256(text.encode()).hexdigest()[:8]
-    assert found == ("7", "f522ee74"), "raise the revision and add a migration for Django, or nobody gets your change"
+    assert found == ("7", "1031b9df"), "raise the revision and add a migration for Django, or nobody gets your change"
 
 
 @only("postgresql")

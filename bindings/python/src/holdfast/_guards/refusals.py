@@ -154,6 +154,11 @@ def is_read_only(error: Exception) -> bool:
     return _has_code(error, ("25006",), (1792,))
 
 
+def may_not_create(error: Exception) -> bool:
+    """Return whether MySQL has refused a new routine, for lack of the right or because the server is read-only."""
+    return _has_code(error, (), (1044, 1290))
+
+
 def is_from_hook(error: BaseException) -> bool:
     """Return whether a callback of Django or SQLAlchemy has raised it. Such a callback may follow the commit."""
     return any(

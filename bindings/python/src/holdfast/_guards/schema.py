@@ -5,17 +5,19 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import contextmanager
 from itertools import count
 from typing import Any
 
 from .. import _native
+from .._claims import log
 from .._errors import InvalidArgument, TransactionError, Unsupported
 from .._options import Seconds, to_ms
 from . import upgrades
 from .blocking import complete
 from .databases import database_of
 from .flow import refuse_open
-from .refusals import needed_repair
+from .refusals import may_not_create, needed_repair, text_of
 
 _INSTALL_ADVICE = "Use engine.connect(), not begin(); in an Alembic revision, holdfast.alembic.install_guards()"
 MYSQL_EXISTING = _native.guard_statement("mysql", "existing")
@@ -61,6 +63,22 @@ def take_over_statements(dialect: str, take_over: Seconds | None) -> list[str]:
     return [f"{'CALL' if dialect == 'mysql' else 'SELECT'} holdfast_take_over({silence_s(take_over)})"]
 
 
+@contextmanager
+def _keeping_older(existing: object) -> Iterator[None]:
+    """Let a program start that may not upgrade a whole, older schema of MySQL, with which the calls work.
+
+    Each schema ends with holdfast_check_definer. PostgreSQL's schema makes the same decision itself.
+    """
+    try:
+        yield
+    except Exception as error:
+        is_whole = all(f"<holdfast_{name}>" in str(existing) for name in ("guards", "done", "check_definer"))
+        if not (is_whole and may_not_create(error)):
+            raise
+        advice = "install it as its owner, on the primary"
+        log.warning("the schema of the guards stays at an older version: %s; %s", text_of(error), advice)
+
+
 async def _install(db: Any, take_over: Seconds | None, awaited: bool) -> None:
     database, call = database_of(db, awaited)
     setting = take_over_statements(database.dialect, take_over)
@@ -71,7 +89,10 @@ async def _install(db: Any, take_over: Seconds | None, awaited: bool) -> None:
         check_version((await call(database.query_catalog, MYSQL_TOO_OLD))[0])
     existing = (await call(database.query_catalog, MYSQL_EXISTING))[0] if is_mysql else ""
     try:
-        for statement in [*statements(database.dialect, existing), *setting]:
+        with _keeping_older(existing):
+            for statement in statements(database.dialect, existing):
+                await call(database.execute_alone, statement)
+        for statement in setting:
             await call(database.execute_alone, statement)
     except Exception as error:
         if not (repair := needed_repair(error)):

@@ -5,11 +5,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.System.Logger.Level;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 
 /** Installs and prunes the guards of a database. */
@@ -25,11 +27,27 @@ final class Schema {
             if (database.isMysql) checkVersion(direct);
             String existing = database.isMysql ? direct.send(read("mysql/existing.sql")) : "";
             String schema = readSchema(database.isMysql ? "mysql/" : "postgresql/");
-            for (String statement : schema.split("\\R----\\R")) {
-                if (isNeeded(statement, existing)) direct.send(statement);
+            try {
+                for (String statement : schema.split("\\R----\\R")) {
+                    if (isNeeded(statement, existing)) direct.send(statement);
+                }
+            } catch (HoldfastException e) {
+                throwUnlessOnlyOlder(e, existing);
             }
         });
         Routine.forgetMissing();
+    }
+
+    /**
+     * Lets a program start that may not upgrade a whole, older schema of MySQL, with which the calls work. Each schema
+     * ends with holdfast_check_definer. PostgreSQL's schema makes the same decision itself.
+     */
+    private static void throwUnlessOnlyOlder(HoldfastException error, String existing) {
+        boolean isWhole = Stream.of("guards", "done", "check_definer")
+                .allMatch(name -> existing.contains("<holdfast_" + name + ">"));
+        if (!isWhole || !(SqlErrors.isRefusal(error, "1044") || SqlErrors.isRefusal(error, "1290"))) throw error;
+        String finding = "the schema of the guards stays at an older version: " + SqlErrors.firstLine(error);
+        System.getLogger("holdfast").log(Level.WARNING, finding + "; install it as its owner, on the primary");
     }
 
     static void setTakeOver(DataSource dataSource, Duration silence) {
