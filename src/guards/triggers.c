@@ -275,7 +275,7 @@ static void put_trial(hf__buffer *sql, const hf__rule *rule)
     }
 }
 
-/* The schema of 0.7.0 lacks the procedure that waits in turns. The limit on the wait holds there too. */
+/* The schema of 0.7.0 lacks the procedure that waits in turns. There, one wait may last as long as all turns would. */
 static void put_wait(hf__buffer *sql, const char *table)
 {
     put(sql, "SET @holdfast_table = ");
@@ -288,6 +288,9 @@ static void put_wait(hf__buffer *sql, const char *table)
     end_statement(sql, "EXECUTE holdfast_wait");
     end_statement(sql, "DEALLOCATE PREPARE holdfast_wait");
     end_statement(sql, hf_guard_statement("mysql", "limit_wait"));
+    end_statement(sql, "SET lock_wait_timeout = IF(@holdfast_wait = 'DO 0' AND @holdfast_own_wait = "
+                       "@@global.lock_wait_timeout,\n"
+                       "    CAST(LEAST(@holdfast_own_wait, 60) AS UNSIGNED), @@lock_wait_timeout)");
 }
 
 static void put_script(hf__buffer *sql, const hf__rule *rule)
