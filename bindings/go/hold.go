@@ -12,13 +12,13 @@ type hold struct {
 	since    time.Time // zero until the caller gets the grant
 	isHeld   bool      // the grant counts in grantsHeld
 	isLeader bool      // Lead logs its loss
-	isFixed  bool      // it has a fixed lease
+	hasLimit bool      // it has a fixed lease or a MaxHold
 }
 
 func (g *Grant) beginHold(since time.Time, req *request) {
 	g.agent.mu.Lock()
 	defer g.agent.mu.Unlock()
-	g.hold = hold{since: since, isHeld: true, isLeader: req.isLeader, isFixed: req.Lease > 0}
+	g.hold = hold{since: since, isHeld: true, isLeader: req.isLeader, hasLimit: req.Lease > 0 || req.MaxHold > 0}
 	g.agent.meter.count(grantsHeld)
 	if g.ctx.Err() != nil { // it was lost on its way to the caller
 		g.endHold(ErrLost)
@@ -45,13 +45,13 @@ func (g *Grant) countRelease() {
 	}
 }
 
-// reportLoss runs under agent.mu. A program may let a fixed lease run out on purpose, so that gets no warning.
+// reportLoss runs under agent.mu. A program may reach its Lease or MaxHold on purpose, so that gets no warning.
 func (g *Grant) reportLoss(isLoggedByLead bool) {
 	if g.hold.since.IsZero() {
 		return
 	}
 	g.agent.meter.count(grantsLost)
-	hasRunOut := g.hold.isFixed && g.isNearLimit()
+	hasRunOut := g.hold.hasLimit && g.isNearLimit()
 	if !isLoggedByLead && !hasRunOut {
 		lossLog.inBackground(g.ctx, slog.LevelWarn, "holdfast: a lock was lost before its release",
 			namesAttr(g.names), "held", time.Since(g.hold.since).Round(time.Millisecond))

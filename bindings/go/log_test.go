@@ -48,6 +48,7 @@ func TestOnlyAnUnexpectedLossIsLogged(t *testing.T) {
 	closed.Close()
 	expectFigures(t, closed.Metrics(), figures{"lost_total": 0, "held": 0})
 	receive(t, must(s.Lock(ctx, "runs out", Lease(300*time.Millisecond))).Context().Done())
+	receive(t, must(s.Lock(ctx, "reaches its limit", MaxHold(300*time.Millisecond))).Context().Done())
 
 	grant := must(s.Lock(ctx, "a\n\x1b[0m"))
 	lose(grant)
@@ -55,7 +56,9 @@ func TestOnlyAnUnexpectedLossIsLogged(t *testing.T) {
 	lines.expectNext(t, "WARN holdfast: a lock was lost", `name="a\n\x1b[0m"`)
 	lose(must(s.Lock(ctx, "fixed", Lease(time.Hour))))
 	lines.expectNext(t, "a lock was lost", "name=fixed")
-	expectFigures(t, s.Metrics(), figures{"lost_total": 3, "held": 0, "released_total": 1})
+	lose(must(s.Lock(ctx, "limited", MaxHold(time.Hour))))
+	lines.expectNext(t, "a lock was lost", "name=limited")
+	expectFigures(t, s.Metrics(), figures{"lost_total": 5, "held": 0, "released_total": 1})
 }
 
 func TestALeadersLossIsLoggedOnce(t *testing.T) {

@@ -31,7 +31,6 @@ export class Grant {
   readonly #agent: Agent;
   readonly #reply: Reply;
   readonly #lease: Lease;
-  readonly #hasFixedLease: boolean;
   /** It is missing until the caller gets the grant. */
   #meter?: Meter;
   #grantedAt = 0;
@@ -47,7 +46,6 @@ export class Grant {
     this.#agent = agent;
     this.#reply = reply;
     this.#lease = lease;
-    this.#hasFixedLease = Boolean(options.lease);
   }
 
   /** @internal Makes the grant the caller's, unless it has ended on its way. Only then does it count. */
@@ -67,11 +65,11 @@ export class Grant {
     return true;
   }
 
-  /** A program may let a fixed lease run out on purpose. */
+  /** A program may reach the end of its lease or maxHold on purpose. */
   #reportLoss(): void {
     if (!this.#meter) return;
     this.#meter.add('lost');
-    if (!this.warnsOfLoss || (this.#hasFixedLease && !this.#lease.hasFixedTimeLeft)) return;
+    if (!this.warnsOfLoss || (this.hasTimeLimit && !this.#lease.isFarFromLimit)) return;
     const age = Math.round(monotonicNow() - this.#grantedAt);
     const finding = `the lock ${listNames(this.names)} was lost after ${age} ms`;
     warnSparingly('loss', `${finding}; work without a guard may overlap with the next holder's`);

@@ -76,8 +76,8 @@ export class Lease {
     return this.isUnattended && this.#until - this.asked.elapsed > this.margin;
   }
 
-  /** Whether a fixed lease is known to be far from its end. An old agent does not tell. */
-  get hasFixedTimeLeft(): boolean {
+  /** Whether a fixed lease or maxHold is known to be far from its end. An old agent does not tell. */
+  get isFarFromLimit(): boolean {
     return this.#until !== Infinity && this.#until - this.asked.elapsed > 2 * this.margin;
   }
 

@@ -137,16 +137,16 @@ test('scrapes of a stopped agent let the program exit', withSignals, async () =>
   assert.match(await run(process.execPath, ['-e', program]), /# EOF/);
 });
 
-test('a loss counts once and names its lock, unless a fixed lease has run out', async (t) => {
+test('the end of a lease or of maxHold counts once as a loss, and is silent', async (t) => {
   const warnings = warningsOf(t);
   const store = await openFor(t);
-  const grants = [await store.lock('order:\n\x9b', { maxHold: 500 }), await store.lock('order:2', { lease: 500 })];
+  const grants = [await store.lock('order:1', { maxHold: 500 }), await store.lock('order:2', { lease: 500 })];
   for (const grant of grants) {
     await untilAborted(grant.signal);
     await assert.rejects(grant.release(), { code: 'HF_LOST' });
   }
   await expectLines(store, 'lost_total 2', 'held 0');
-  assert.match(warnings.join('\n'), /^the lock \["order:\\n\\u009b"\] was lost.*$/);
+  assert.deepEqual(warnings, []);
 });
 
 test('a fixed lease runs out in silence even if its grant came late', async (t) => {
@@ -163,11 +163,11 @@ test('a loss that only the release finds is reported too', notOnWindows('the com
   const warnings = warningsOf(t);
   const url = newStoreUrl();
   const store = await openFor(t, url);
-  const grant = await store.lock('order', { lease: 600_000 });
-  await run(AGENT, ['break', '--yes', '--store', url, 'order']);
+  const grant = await store.lock('order:\n\x9b', { lease: 600_000, maxHold: 900_000 });
+  await run(AGENT, ['break', '--yes', '--store', url, 'order:\n\x9b']);
   await assert.rejects(grant.release(), { code: 'HF_LOST' });
   await expectLines(store, 'lost_total 1', 'held 0');
-  assert.equal(warnings.length, 1);
+  assert.match(warnings.join('\n'), /^the lock \["order:\\n\\u009b"\] was lost.*$/);
 });
 
 test("a leader's loss is one line", async (t) => {

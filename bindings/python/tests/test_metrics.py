@@ -138,6 +138,15 @@ def test_a_loss_on_purpose_is_not_logged(local, caplog):
     losses = figure(local, "lost_total")
     with pytest.raises(holdfast.LockLost), local.lock("a", lease=0.1):
         until(lambda: figure(local, "lost_total") > losses)
+    with pytest.raises(holdfast.LockLost), local.lock("b", max_hold=0.1) as lock:
+        lock.lost.wait()
     with pytest.raises(holdfast.Closed), local.lock("a"):
         local.close()
     assert not caplog.messages
+
+
+def test_a_loss_long_before_max_hold_is_logged(local, caplog):
+    operator = holdfast.Store(server_timeout=10)
+    with operator, pytest.raises(holdfast.LockLost), local.lock("a", max_hold=3600):
+        operator.break_lock("a")
+    assert "'a' was lost" in caplog.text

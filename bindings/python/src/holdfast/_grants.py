@@ -11,11 +11,15 @@ from ._caller import Caller, is_registered, register
 from ._connection import Connection, DefaultConnection
 from ._loss import Watch
 from ._native import Claim
-from ._options import Spec
+from ._options import Spec, now_ms
 from ._shared_list import SharedList
 
 Address = tuple[Union[Connection, DefaultConnection], Spec]
 Target = tuple[Connection, Spec]
+
+# The library counts max_hold from before its request, and takes 1 % off for the drift of the clocks.
+_REPLY_MS = 2000
+_AFTER_DRIFT = 0.99
 
 
 class Grant:
@@ -35,6 +39,7 @@ class Grant:
         "owner",
         "parts",
         "pinned",
+        "since_ms",
         "targets",
         "watches",
     )
@@ -44,6 +49,7 @@ class Grant:
         self.targets = targets
         self.claims = claims
         self.pinned = pinned
+        self.since_ms = 0  # when the caller got it
         self.depth = 1
         self.home: Grants | None = None  # the list that has it, until its release
         self.job: object = None  # of a reentrant or joined lock: the job of a thread pool that acquired it
@@ -63,11 +69,14 @@ class Grant:
         return any(claim.lost for claim in self.claims)
 
     def log_loss(self, error: Exception) -> None:
-        """A program may let a fixed lease or a token run out on purpose."""
-        may_run_out = any(spec.lease_ms or spec.kind == "token" for _, spec in self.targets)
+        """A program may let a fixed lease, a token or its max_hold run out on purpose."""
+        may_run_out = any(spec.lease_ms or spec.kind == "token" or self._is_at_limit(spec) for _, spec in self.targets)
         connection = self.targets[0][0]
         if all(grant.logs_loss for grant in (self, *self.parts)) and not may_run_out and not connection.closed:
             connection.meter().log.warning("%s", error)
+
+    def _is_at_limit(self, spec: Spec) -> bool:
+        return 0 < spec.max_hold_ms * _AFTER_DRIFT <= now_ms() - self.since_ms + _REPLY_MS
 
     def sightings(self) -> int:
         """Return a number that rises each time the application learns of a loss from `lost`."""
@@ -81,7 +90,7 @@ class Grants(SharedList[Grant]):
         self.contenders: WeakSet[object] = WeakSet()  # the runners that have tried to acquire the lock
 
     def add(self, grant: Grant) -> None:
-        grant.home = self
+        grant.home, grant.since_ms = self, now_ms()
         self.append(grant)
 
     def held(self) -> list[Grant]:

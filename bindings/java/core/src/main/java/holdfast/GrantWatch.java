@@ -11,27 +11,22 @@ final class GrantWatch {
     final Tenure tenure;
 
     private final List<String> names;
-    private final boolean hasFixedLease;
     /** The names whose holders the grant's store is removing now. */
     private final Collection<String> breaking;
 
     private final AtomicBoolean isKnown = new AtomicBoolean();
 
-    GrantWatch(Tenure tenure, List<String> names, boolean hasFixedLease, Collection<String> breaking) {
+    GrantWatch(Tenure tenure, List<String> names, Collection<String> breaking) {
         this.tenure = tenure;
         this.names = names;
-        this.hasFixedLease = hasFixedLease;
         this.breaking = breaking;
     }
 
-    /** It may be repeated. The limit is the end of a fixed lease or of maxHold. */
+    /** It may be repeated. A program may reach its limit, which is a fixed lease or maxHold, on purpose. */
     void lose(boolean isMuted, boolean isAtLimit) {
         tenure.lose();
-        if (isKnown.getAndSet(true) || isMuted) return;
-        if ((isAtLimit && hasFixedLease) || !Collections.disjoint(names, breaking)) return;
-        String advice = isAtLimit
-                ? "it has reached its maxHold"
-                : "look for a pause of this program, a dead agent, an outage of the store, or a break";
+        if (isKnown.getAndSet(true) || isMuted || isAtLimit || !Collections.disjoint(names, breaking)) return;
+        String advice = "look for a pause of this program, a dead agent, an outage of the store, or a break";
         EventLog.LOSSES.writeLater(
                 () -> "the lock " + Names.show(names) + " was lost, so another holder may have it; " + advice);
     }

@@ -433,8 +433,7 @@ public final class Store implements AutoCloseable {
         PendingMark.limitWait(this, names, request);
         if (!request.containsKey("wait")) warnOfOwnGrant(names);
         Acquisition acquisition = new Acquisition(agents, op, names, request);
-        boolean hasFixedLease = request.get("lease") instanceof Long lease && lease > 0;
-        Grant grant = CountedAcquire.around(this, names, () -> awaitAndWatch(acquisition, names, hasFixedLease));
+        Grant grant = CountedAcquire.around(this, names, () -> awaitAndWatch(acquisition, names));
         if (grant.period() != null && !options.containsKey("zone")) {
             hostZone.check(grant.names.get(0), (String) options.get("every"), grant.period());
         }
@@ -446,12 +445,11 @@ public final class Store implements AutoCloseable {
         return await(new Acquisition(agents, "mutex", names, Map.of("wait", 0L)), names);
     }
 
-    private Grant awaitAndWatch(Acquisition acquisition, Collection<String> names, boolean hasFixedLease)
-            throws InterruptedException {
+    private Grant awaitAndWatch(Acquisition acquisition, Collection<String> names) throws InterruptedException {
         CountedAcquire counted = holds().acquire;
         Grant grant = counted.ask(() -> await(acquisition, names));
         if (grant.reply.is("HF_OK")) {
-            grant.lease.watchBy(new GrantWatch(counted.tenure(), grant.names, hasFixedLease, breaking));
+            grant.lease.watchBy(new GrantWatch(counted.tenure(), grant.names, breaking));
         }
         return grant;
     }

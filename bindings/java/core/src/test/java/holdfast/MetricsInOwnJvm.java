@@ -245,11 +245,12 @@ class MetricsInOwnJvm {
         Grant firm = store.lock("a:1", Option.firmLease(Duration.ofSeconds(1)));
         store.lock("a:2", Option.lease(Duration.ofSeconds(1))).lost().get();
         firm.lost().get();
+        store.lock("a:5", Option.maxHold(Duration.ofSeconds(1))).lost().get();
         store.lock("a:3");
         store.forceUnlock("a:3");
         store.lock("a:4");
         store.close();
-        assertEquals(3, value("lost_total"));
+        assertEquals(4, value("lost_total"));
         assertEquals(0, value("held"));
         assertEquals(List.of(), log.with(""));
     }
