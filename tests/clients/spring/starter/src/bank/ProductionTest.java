@@ -64,7 +64,7 @@ class ProductionTest {
             unscheduled.run(context -> System.out.println("without scheduling: " + context.getStartupFailure()));
             unscheduled
                     .withUserConfiguration(WithScheduling.class)
-                    .run(context -> System.out.println(context.getStartupFailure()));
+                    .run(context -> System.out.println("with scheduling: " + context.getStartupFailure()));
         }
     }
 
@@ -131,13 +131,15 @@ class ProductionTest {
     }
 
     @Test
-    void aJobDoesNotStartWithoutItsZone(@TempDir Path empty) throws Exception {
+    void aJobWithoutItsZoneLogsAnErrorAndTheApplicationStarts(@TempDir Path empty) throws Exception {
         String java = ProcessHandle.current().info().command().orElseThrow();
         ProcessBuilder job = new ProcessBuilder(
                 java, "-XX:TieredStopAtLevel=1", "-cp", System.getProperty("java.class.path"), Job.class.getName());
         job.redirectErrorStream(true).environment().put("TZDIR", empty.toString());
         assertThat(new String(job.start().getInputStream().readAllBytes()))
-                .contains("without scheduling: null", "Europe/Berlin", "tzdata");
+                .containsSubsequence("without scheduling: null", "Job.run will fail", "with scheduling: null")
+                .containsOnlyOnce("will fail")
+                .contains("Europe/Berlin", "tzdata");
         APPLICATION.withBean(Job.class).run(context -> assertThat(context).hasNotFailed());
     }
 }

@@ -240,7 +240,7 @@ final class Settings {
         Duration offset = signedDuration("offset", once.offset());
         Periods periods = Periods.of(every, offset == null ? Duration.ZERO : offset);
         ZoneId zone = once.zone().isEmpty() ? zoneOfScheduler(zoneOfSchedules()) : parseZone(resolve(once.zone()));
-        if (schedules.stream().anyMatch(this::isTurnedOn) && hasScheduling()) Zones.requireKnown(zone);
+        if (schedules.stream().anyMatch(this::isTurnedOn) && hasScheduling()) Zones.check(zone, method);
         onceOptions.add(Option.every(every));
         onceOptions.add(Option.zone(zone));
         if (offset != null) onceOptions.add(Option.offset(offset));
