@@ -13,11 +13,14 @@ import com.zaxxer.hikari.HikariDataSource;
 import holdfast.JdbcTransactions;
 import holdfast.SpringGuards;
 import holdfast.Store;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Future;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -93,6 +96,48 @@ class PoolTest {
                 return holder;
             });
             assertEquals("paid", paid.get());
+        });
+    }
+
+    /** Takes one of two connections for other work. Closing the result gives it back. */
+    private Connection occupySecondConnection() throws SQLException {
+        pool.setMaximumPoolSize(2);
+        return pool.getConnection();
+    }
+
+    @Test
+    void aHolderKeepsItsLockWhileThePoolIsOnlyBusy() {
+        application(pool).run(context -> {
+            Teller teller = context.getBean(Teller.class);
+            Connection report = occupySecondConnection();
+            Future<Integer> seen = teller.withoutLock(() -> {
+                Future<Integer> holder = startHolder(() -> teller.lockedAtOnce(List.of(id), () -> balanceIn(pool)));
+                inBackground(() -> {
+                    Thread.sleep(300); // a holder in a full pool would have given way by now
+                    report.close();
+                    return null;
+                });
+                teller.locked(id, () -> depositIn(pool));
+                return holder;
+            });
+            assertEquals(0, seen.get());
+        });
+    }
+
+    @Test
+    @Tag("slow")
+    void aHolderGivesWayBeforeItsWaitForABusyPoolTimesOut() {
+        application(pool).run(context -> {
+            Teller teller = context.getBean(Teller.class);
+            pool.setConnectionTimeout(4500);
+            Connection report = occupySecondConnection();
+            Future<Integer> seen = teller.withoutLock(() -> {
+                Future<Integer> holder = startHolder(() -> teller.lockedAtOnce(List.of(id), () -> balanceIn(pool)));
+                teller.locked(id, () -> depositIn(pool));
+                return holder;
+            });
+            assertEquals(1, seen.get());
+            report.close();
         });
     }
 

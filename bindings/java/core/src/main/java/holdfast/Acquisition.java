@@ -29,6 +29,11 @@ final class Acquisition {
         called = request.remove(Option.CALLED) instanceof Lease.Moment moment ? moment : Lease.Moment.now();
     }
 
+    /** In milliseconds, and Long.MAX_VALUE for a wait without a limit. */
+    long waitLimit() {
+        return (Long) request.getOrDefault("wait", Long.MAX_VALUE);
+    }
+
     /** Returns a grant that is held, or one whose reply is HF_DONE. The holds are those of the calling thread. */
     Grant run(Holds holds) throws InterruptedException {
         Long wait = (Long) request.get("wait");

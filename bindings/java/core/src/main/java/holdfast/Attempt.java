@@ -131,7 +131,7 @@ final class Attempt<X extends Transaction, T> {
     private void beginOrGiveWay(Function<Locks, X> begin) {
         transaction = null;
         try {
-            if (locks.whileConnecting(store, () -> connect(begin))) locked = Lease.Moment.now();
+            if (locks.whileConnecting(store, dataSource, () -> connect(begin))) locked = Lease.Moment.now();
         } catch (RuntimeException | Error e) {
             if (transaction != null) transaction.cancel();
             throw e;

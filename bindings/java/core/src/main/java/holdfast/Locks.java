@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import javax.sql.DataSource;
 
 /** The grants of one attempt of {@link Transactions}: that of a periodic job, that of its names, both, or none. */
 final class Locks implements AutoCloseable {
@@ -80,8 +81,8 @@ final class Locks implements AutoCloseable {
     }
 
     /** Runs a step that waits for a connection. Returns true if it had to release the names, and has them again. */
-    boolean whileConnecting(Store store, Runnable connect) {
-        PoolWaits.Connecting wait = store.poolWaits.beforeConnect(ofNames);
+    boolean whileConnecting(Store store, DataSource source, Runnable connect) {
+        PoolWaits.Connecting wait = store.poolWaits.beforeConnect(ofNames, source);
         boolean isKept;
         try {
             connect.run();

@@ -12,15 +12,25 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import javax.sql.DataSource;
 
 /**
  * Ends the deadlock between a store's locks and a pool. A call of {@link Transactions} takes its lock and then a
  * connection. A <em>joiner</em> has a connection, and then waits for the lock. If joiners fill the pool, the call gives
  * its lock up, which is safe because its work has not begun.
+ *
+ * <p>A pool that is only busy is no reason for that, because the call might not get its lock back in time. But its
+ * other users may be waiting for a joiner's rows, so the call also gives way before it or the joiner would time out.
  */
 final class PoolWaits {
     /** In milliseconds: how long a holder may keep a joiner waiting for lack of a connection. */
-    private static final long PATIENCE = 50;
+    private static final long PATIENCE_IF_FULL = 50;
+
+    private static final long PATIENCE_IF_BUSY = Database.WAIT / 2;
+
+    /** A joiner with a shorter wait expects a refusal, or waits in steps and can start over. */
+    private static final long SHORTEST_WAIT = 500;
 
     private static final long LOOK_INTERVAL = 10;
 
@@ -28,18 +38,34 @@ final class PoolWaits {
     private static final ScheduledExecutorService TIMER = Daemons.executor("holdfast-pool");
 
     private final Set<Connecting> holders = ConcurrentHashMap.newKeySet();
+    private final AtomicInteger joiners = new AtomicInteger();
 
     /** A holder's wait for a connection. */
     final class Connecting {
         private final Grant grant;
-        private final Deadline patience = Deadline.in(PATIENCE);
+        /** Null if a router has not told it. */
+        private final DataSource pool;
+
+        private final Lease.Moment began = Lease.Moment.now();
+        private final boolean hasOtherConnection = occupiesConnection();
         /** Whoever sets it decides whether the holder keeps its grant. */
         private final AtomicBoolean isDecided = new AtomicBoolean();
 
         private final CompletableFuture<Reply> release = new CompletableFuture<>();
 
-        private Connecting(Grant grant) {
+        private Connecting(Grant grant, DataSource pool) {
             this.grant = grant;
+            this.pool = pool;
+        }
+
+        /** A pool of unknown size counts as full. */
+        private boolean isStalled(Deadline joinersPatience) {
+            long waited = began.elapsed();
+            if (waited < PATIENCE_IF_FULL) return false;
+            PoolLimits limits = PoolLimits.of(pool);
+            return countBlockedConnections() >= limits.size()
+                    || waited >= Math.min(PATIENCE_IF_BUSY, limits.timeout() / 2)
+                    || joinersPatience.left() <= 0;
         }
 
         private void giveWay() {
@@ -55,26 +81,50 @@ final class PoolWaits {
         }
     }
 
-    Connecting beforeConnect(Grant grant) {
-        Connecting holder = new Connecting(grant);
+    Connecting beforeConnect(Grant grant, DataSource source) {
+        Connecting holder = new Connecting(grant, poolBehind(source));
         holders.add(holder);
         return holder;
     }
 
-    /** Call it before a wait for these names, and run the returned action after that wait. */
-    Runnable beforeLock(Collection<String> names) {
-        if (!HeldRows.existOnThread() && !Framework.CURRENT.occupiesConnection()) return () -> {};
+    /** A router may be unable to choose before the transaction has begun. */
+    private static DataSource poolBehind(DataSource source) {
+        try {
+            return Framework.CURRENT.targetOf(source);
+        } catch (RuntimeException e) {
+            return null;
+        }
+    }
+
+    private static boolean occupiesConnection() {
+        return HeldRows.existOnThread() || Framework.CURRENT.occupiesConnection();
+    }
+
+    /** Counts the threads that keep a connection while they wait for a lock, or for a second connection. */
+    private long countBlockedConnections() {
+        return joiners.get()
+                + holders.stream().filter(holder -> holder.hasOtherConnection).count();
+    }
+
+    /** Call it before a wait of so many milliseconds for these names, and run the returned action after that wait. */
+    Runnable beforeLock(Collection<String> names, long wait) {
+        if (!occupiesConnection()) return () -> {};
+        Deadline patience = Deadline.in(wait < SHORTEST_WAIT ? Long.MAX_VALUE : wait / 2);
         Set<String> wanted = new HashSet<>(names);
-        Future<?> looks =
-                TIMER.scheduleWithFixedDelay(() -> look(wanted), LOOK_INTERVAL, LOOK_INTERVAL, TimeUnit.MILLISECONDS);
-        return () -> looks.cancel(false);
+        Future<?> looks = TIMER.scheduleWithFixedDelay(
+                () -> look(wanted, patience), LOOK_INTERVAL, LOOK_INTERVAL, TimeUnit.MILLISECONDS);
+        joiners.incrementAndGet();
+        return () -> {
+            joiners.decrementAndGet();
+            looks.cancel(false);
+        };
     }
 
     /** While an earlier holder still has no connection, the next one will get none either, and needs no patience. */
-    private void look(Set<String> wanted) {
+    private void look(Set<String> wanted, Deadline joinersPatience) {
         List<Connecting> rivals = holders.stream()
                 .filter(holder -> !Collections.disjoint(wanted, holder.grant.names))
                 .toList();
-        if (rivals.stream().anyMatch(holder -> holder.patience.left() <= 0)) rivals.forEach(Connecting::giveWay);
+        if (rivals.stream().anyMatch(holder -> holder.isStalled(joinersPatience))) rivals.forEach(Connecting::giveWay);
     }
 }

@@ -455,7 +455,7 @@ public final class Store implements AutoCloseable {
     }
 
     private Grant await(Acquisition acquisition, Collection<String> names) throws InterruptedException {
-        Runnable afterLock = poolWaits.beforeLock(names);
+        Runnable afterLock = poolWaits.beforeLock(names, acquisition.waitLimit());
         try {
             return acquisition.run(holds());
         } finally {
