@@ -43,6 +43,13 @@ func (m *mark) closeOnMySQL(ctx context.Context, stored []byte) error {
 	if len(stored) <= largestInHex {
 		return m.closeWith(ctx, fmt.Sprintf("X'%x'", stored))
 	}
+	ask := func(statement string) (answer string, err error) {
+		err = m.tx.queryRow(ctx, statement).Scan(&answer)
+		return answer, err
+	}
+	if err := checkPacket(len(stored), ask); err != nil {
+		return err
+	}
 	var arrived string
 	var fitsInHex bool
 	query := fmt.Sprintf("SELECT SHA2(?, 256), COALESCE(LENGTH(HEX(REPEAT(X'00', %d))), 0) > 0", len(stored))

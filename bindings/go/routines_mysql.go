@@ -97,6 +97,11 @@ func (r *mysqlRoutines) readAnswer(ctx context.Context) (outcome, error) {
 }
 
 func (r *mysqlRoutines) close(ctx context.Context, stored []byte) (ending, error) {
+	const shortestCall = len("CALL holdfast_end('', '', true)")
+	query := func(statement string) (string, error) { return r.session.Query(ctx, statement) }
+	if err := checkPacket(shortestCall+len(r.nonce)+2*len(stored), query); err != nil {
+		return ending{}, err
+	}
 	switch {
 	case r.isOutdated:
 		return usualEnding(r.session, nil), r.call(ctx, "holdfast_close("+r.closingArguments(stored)+")")

@@ -6,6 +6,7 @@
  */
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <holdfast/guard.h>
@@ -21,6 +22,7 @@
 #define TABLE_IS_PROTECTED 31012 /* LK012 */
 #define MINUTE_US (60000 * HF_US_PER_MS)
 #define SLOTS 256
+#define LARGE_STATEMENT (128u << 10)
 
 /* Otherwise the setting completion_type could begin another transaction, or close the connection. */
 #define AND_NOTHING_ELSE " AND NO CHAIN NO RELEASE"
@@ -118,6 +120,22 @@ static int open_scope(hf__scope *scope)
     return status;
 }
 
+/* The server would answer a statement beyond its limit by closing the connection. */
+static int check_size(hf__session *session, size_t len)
+{
+    int status = hf__session_run(session, "SELECT @@max_allowed_packet");
+
+    if (status != HF_OK)
+        return status;
+    unsigned long long limit = strtoull(hf__tx_reply_first(&session->reply), NULL, 10);
+    if (limit == 0 || len < limit)
+        return HF_OK;
+    return hf__fail(&session->err, HF_EINVALID,
+                    "the result needs a statement of %zu bytes, but max_allowed_packet is %llu; return a smaller "
+                    "result, or raise that setting of the server",
+                    len, limit);
+}
+
 static int commit(hf__scope *scope)
 {
     if (scope->uses_older_pair) {
@@ -131,7 +149,8 @@ static int commit(hf__scope *scope)
         hf__routine_add_result(scope);
         hf__routine_add_flag(scope, false); /* no witness, since no statement can come before the commit */
     }
-    return hf__routine_send(scope, run_and_commit);
+    int status = scope->sql.len < LARGE_STATEMENT ? HF_OK : check_size(scope->session, scope->sql.len);
+    return status == HF_OK ? hf__routine_send(scope, run_and_commit) : status;
 }
 
 static void forget_older_schemas(void)

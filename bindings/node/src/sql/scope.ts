@@ -3,6 +3,7 @@
 import { hasCode, HoldfastError } from '../error';
 import { DEFAULT_KEEP, hexOf, resultIn, type Mark } from './mark';
 import { preferring } from './missing';
+import { runWithResult } from './packet';
 import type { Session } from './session';
 import { findAnswer, newNonce, run, tryToRun, unknownAnswer } from './statements';
 
@@ -72,7 +73,7 @@ export class Scope {
    */
   protected async call(routine: string, usual: Answer, session = this.session): Promise<Answer> {
     if (session.dialect === 'postgresql') return this.select(routine, session);
-    await run(session, `CALL ${routine}`);
+    await runWithResult(session, `CALL ${routine}`);
     return usual && session.kind !== 'sender' ? usual : this.select('@holdfast_answer', session);
   }
 

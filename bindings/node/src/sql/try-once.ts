@@ -8,6 +8,7 @@ import { createHash } from 'node:crypto';
 import { NO_RESULT } from '../result';
 import { firstRow } from './drivers';
 import { halfway, hexOf, resultIn, type Mark } from './mark';
+import { runWithResult } from './packet';
 import type { Session } from './session';
 import { findAnswer, newNonce, run } from './statements';
 
@@ -35,8 +36,11 @@ export class TryOnce {
 
   async close(stored: Buffer): Promise<void> {
     const hex = (stored.length > 0 ? stored : NO_RESULT).toString('hex');
-    if (this.#session.dialect === 'mysql') await run(this.#session, `CALL holdfast_complete(${this.#name}, X'${hex}')`);
-    else await run(this.#session, `SELECT holdfast_complete(${this.#name}, decode('${hex}', 'hex'))`);
+    if (this.#session.dialect === 'mysql') {
+      await runWithResult(this.#session, `CALL holdfast_complete(${this.#name}, X'${hex}')`);
+    } else {
+      await run(this.#session, `SELECT holdfast_complete(${this.#name}, decode('${hex}', 'hex'))`);
+    }
   }
 
   async #askPostgresql(): Promise<string | undefined> {

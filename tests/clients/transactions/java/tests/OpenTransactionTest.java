@@ -7,8 +7,11 @@ import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.zaxxer.hikari.HikariDataSource;
+import holdfast.Codec;
 import holdfast.Grant;
+import holdfast.HoldfastException;
 import holdfast.Jdbc;
+import holdfast.JdbcTransactions;
 import holdfast.Option;
 import holdfast.SpringGuards;
 import holdfast.SpringLockIn;
@@ -21,6 +24,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.support.JdbcTransactionManager;
@@ -160,6 +164,22 @@ class OpenTransactionTest extends Bank {
                 }
             }
             assertEquals("older", Jdbc.onceIn(connection, key, () -> "again"));
+        }
+    }
+
+    @Test
+    void aResultBeyondThePacketSizeSaysSo() throws Exception {
+        assumeFalse(SERVER.isPostgresql());
+        String large = "x".repeat(OUTSIDE.queryForObject("SELECT @@max_allowed_packet", Integer.class));
+        try (HikariDataSource pool = Pools.hikari(SERVER); Connection connection = begin(pool)) {
+            String half = large.substring(large.length() / 2);
+            Executable alone = () -> new JdbcTransactions(pool).once(id, Codec.TEXT, tx -> half);
+            Executable joined = () -> Jdbc.onceIn(connection, id, () -> large);
+            for (Executable call : List.of(alone, joined)) {
+                HoldfastException error = assertThrows(HoldfastException.class, call);
+                assertEquals("HF_EINVALID", error.code());
+                assertTrue(error.getMessage().contains("max_allowed_packet"), error.getMessage());
+            }
         }
     }
 

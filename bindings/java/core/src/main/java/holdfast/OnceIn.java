@@ -129,6 +129,7 @@ final class OnceIn {
     }
 
     private void store(byte[] stored) {
+        Packets.requireRoom(database, stored.length);
         if (scope == null) complete(stored);
         else if (!database.isMysql || stored.length <= LITERAL_MAX) scope.close(stored);
         else if (fitsInHex(stored)) scope.closeWithBytes(stored);

@@ -124,6 +124,7 @@ final class Scope {
 
     private String call(String routine, String... arguments) {
         String call = invocation(routine, arguments);
+        Packets.requireRoom(database, call.length());
         return database.send(database.isMysql ? "CALL " + call : "SELECT " + call + " AS v");
     }
 
