@@ -4,6 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/threads/chore.h"
+
+#define PING_PAUSE_MS 1000
+
 /* A second lock of one name would wait for the first. A job's lock is also the mutex of its name. */
 static bool is_repeated(const hf__plan *plan, size_t index, const hf_lock *job)
 {
@@ -23,10 +27,29 @@ static int create_handles(hf__tx_locks *locks, const hf__plan *plan, const hf_lo
     return status == HF_OK && locks->count > 1 ? hf_all(&locks->all, locks->members, locks->count, NULL, err) : status;
 }
 
-static int acquire(hf__tx_locks *locks, hf__wait wait, hf_error *err)
+/* If the connection has broken, the transaction's first statement reports that. */
+static void ping(void *arg)
+{
+    hf__session *session = arg;
+
+    if (!session->adapter.in_transaction(session->connection))
+        hf__session_try(session, "SELECT 1", NULL, 0);
+}
+
+/* MySQL limits an idle transaction only through wait_timeout, which also ends a connection that has none. */
+int hf__tx_lock_await(const hf__plan *plan, hf_lock *lock, int64_t wait_ms, const hf_stop *stop)
+{
+    if (plan->dialect == &hf__scope_mysql)
+        hf__chore_begin((hf__chore){ping, plan->session, PING_PAUSE_MS});
+    int status = hf_acquire_stoppable(lock, wait_ms, stop, NULL, &plan->session->err);
+    hf__chore_end();
+    return status;
+}
+
+static int acquire(hf__tx_locks *locks, const hf__plan *plan, hf__wait wait)
 {
     hf_lock *lock = locks->all != NULL ? locks->all : locks->members[0];
-    int      status = hf_acquire_stoppable(lock, hf__wait_left_ms(wait), wait.stop, NULL, err);
+    int      status = hf__tx_lock_await(plan, lock, hf__wait_left_ms(wait), wait.stop);
 
     if (status == HF_OK)
         locks->held = lock;
@@ -59,7 +82,7 @@ int hf__tx_locks_acquire(hf__tx_locks *locks, const hf__plan *plan, hf_lock *job
         return hf__session_out_of_memory(plan->session);
     int status = create_handles(locks, plan, job, err);
     if (status == HF_OK && locks->count > 0)
-        status = acquire(locks, wait, err);
+        status = acquire(locks, plan, wait);
     return status == HF_OK ? collect_stamps(locks, job, err) : status;
 }
 

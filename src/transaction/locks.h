@@ -19,4 +19,7 @@ int hf__tx_locks_acquire(hf__tx_locks *locks, const hf__plan *plan, hf_lock *job
 /* Reports no loss, because the guard has protected the transaction. */
 void hf__tx_locks_release(hf__tx_locks *locks);
 
+/* Acquires one lock, and meanwhile keeps the server from closing the program's idle connection. */
+int hf__tx_lock_await(const hf__plan *plan, hf_lock *lock, int64_t wait_ms, const hf_stop *stop);
+
 #endif

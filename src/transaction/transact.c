@@ -80,7 +80,7 @@ static int run_job(const hf__plan *plan, hf__wait wait, hf__buffer *result)
     int      status = hf_once(&job, plan->client, given->key, once, given->lock, &plan->session->err);
 
     if (status == HF_OK)
-        status = hf_acquire_stoppable(job, plan->wait_ms, wait.stop, NULL, &plan->session->err);
+        status = hf__tx_lock_await(plan, job, plan->wait_ms, wait.stop);
     if (status == HF_OK)
         status = run_period(plan, job, wait, result);
     else if (status == HF_DONE)

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <utlist.h>
 
+#include "base/threads/chore.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
 #include "core/client/call.h"
@@ -37,11 +38,10 @@ static void wake(hf__acquire *acquire)
 }
 
 /* Under the mutex, which it unlocks while it waits. */
-static void poll_store(hf__acquire *a)
+static void poll_store(hf__acquire *a, int64_t wake_us)
 {
     hf_client *client = a->lock->client;
     hf_store  *store = client->store;
-    int64_t    wake_us = a->wake_us;
 
     client->poller = a;
     client->poller_thread = pthread_self();
@@ -52,34 +52,45 @@ static void poll_store(hf__acquire *a)
 }
 
 /* Under the mutex. */
-static void sleep_once(blocking *run)
+static void sleep_once(blocking *run, int64_t latest_us)
 {
     hf__acquire *a = &run->acquire;
     hf_client   *client = a->lock->client;
+    int64_t      wake_us = a->wake_us < latest_us ? a->wake_us : latest_us;
 
     if (a->polls_store && client->poller == NULL)
-        poll_store(a);
+        poll_store(a, wake_us);
     else
-        hf__cond_wait_until(&run->cond, &client->mutex, a->wake_us);
+        hf__cond_wait_until(&run->cond, &client->mutex, wake_us);
 }
 
-static int sleep_until_due(blocking *run)
+/* Returns whether the acquire is due, or else false at `latest_us`. */
+static bool sleep_until(blocking *run, int64_t latest_us)
 {
     hf__acquire *a = &run->acquire;
     hf_client   *client = a->lock->client;
+    bool         is_due;
 
     hf__client_lock(client);
     if (a->bounds.has_waited != NULL && a->status != HF_OK)
         *a->bounds.has_waited = true;
     a->parked = true;
     DL_APPEND2(client->blocked, a, blocked_prev, blocked_next);
-    while (!hf__acquire_is_due(a, hf__now_us()))
-        sleep_once(run);
+    for (int64_t now_us = hf__now_us(); !(is_due = hf__acquire_is_due(a, now_us)) && now_us < latest_us;
+         now_us = hf__now_us())
+        sleep_once(run, latest_us);
     DL_DELETE2(client->blocked, a, blocked_prev, blocked_next);
     if (client->poller == NULL && client->blocked != NULL && client->blocked->polls_store)
         client->blocked->wake(client->blocked);
     hf__client_unlock(client);
-    return hf__acquire_on_wake(a);
+    return is_due;
+}
+
+static int sleep_until_due(blocking *run)
+{
+    while (!sleep_until(run, hf__chore_due_us()))
+        hf__chore_run();
+    return hf__acquire_on_wake(&run->acquire);
 }
 
 int hf__acquire_blocking(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_grant *grant, hf_error *err)

@@ -3,7 +3,7 @@
 import { HoldfastError } from '../error';
 import { findSession } from '../sql/recognise';
 import { nested } from '../sql/scope';
-import type { Transact } from '../sql/session';
+import type { Session, Transact } from '../sql/session';
 import { checkNoTransaction, isBusy, transactOnConnection, transactOnPool } from './driver';
 
 export interface Transactor {
@@ -12,6 +12,8 @@ export interface Transactor {
   isOwn: boolean;
   /** The driver's pool, if `begin` is one. */
   pool?: object;
+  /** The driver's connection, if `begin` is one. */
+  connection?: Session;
 }
 
 /**
@@ -33,5 +35,5 @@ export async function transactorOf(begin: unknown): Promise<Transactor> {
     return { transact: (body) => transactOnPool(pool, body), isOwn: true, pool };
   }
   if (!isBusy(session)) await checkNoTransaction(session);
-  return { transact: (body) => transactOnConnection(begin as object, body), isOwn: true };
+  return { transact: (body) => transactOnConnection(begin as object, body), isOwn: true, connection: session };
 }

@@ -14,6 +14,7 @@ import { sleep } from '../timers';
 import { Attempt, type Outcome, type Work } from './attempt';
 import { transactorOf, type Transactor } from './begin';
 import { enclosingWork } from './context';
+import { keepingAlive } from './keep-alive';
 import { Locks, type Done, type Locker } from './locks';
 import { checkNames, checkOptions, invalid, type Options } from './options';
 import type {
@@ -121,7 +122,8 @@ async function withLocks(call: Call): Promise<Outcome> {
   const locks = new Locks();
   let outcome: Outcome | undefined;
   try {
-    const done = await (call.locker && locks.acquire(call.locker, call.names, call.options));
+    const acquired = call.locker && locks.acquire(call.locker, call.names, call.options);
+    const done = await (acquired && keepingAlive(call.transactor.connection, acquired));
     if (done) return await confirm(call, done);
     const terms = termsOf(call.options, locks.stamps, locks.periodMark);
     outcome = await withReopenings(call, terms, (tx, hooks) => perform(call, locks, tx, hooks));

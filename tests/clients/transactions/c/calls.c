@@ -131,6 +131,42 @@ static void a_large_result_is_replayed_whole(void **state)
     assert_int_equal(strspn(outcome.result, " "), 199999);
 }
 
+static int fill_a_packet(hf_tx *tx, void *arg)
+{
+    add_item(tx, arg);
+    hf_tx_sql(tx, "SELECT @@max_allowed_packet DIV 2", NULL, 0);
+    return hf_tx_resultf(tx, "%*c", (int)hf_tx_int(tx, 0, 0), 'x');
+}
+
+static void a_result_beyond_the_packet_size_says_so(void **state)
+{
+    (void)state;
+    if (!dialect_is("mysql"))
+        return;
+    expect(HF_EINVALID, run(fill_a_packet, NULL, HF_TX_OPTIONS(.key = "packet")));
+    assert_non_null(strstr(err.text, "max_allowed_packet"));
+    assert_int_equal(items(), 0);
+}
+
+static void a_wait_outlasts_the_idle_limit_of_mysql(void **state)
+{
+    const hf_options *for_a_while = HF_OPTIONS(.min_hold_ms = 5000);
+
+    if (!dialect_is("mysql"))
+        return;
+    for (int is_periodic = 0; is_periodic < 2; is_periodic++) {
+        hf_lock *holder;
+
+        clear(state);
+        assert_null(driver_send(db, "SET wait_timeout = 4"));
+        expect(HF_OK, hf_mutex(&holder, client, is_periodic ? "idle" : "b", for_a_while, &err));
+        expect(HF_OK, hf_acquire(holder, WAIT_MS, NULL, &err));
+        hf_free(holder);
+        expect(HF_OK, run(add_item, NULL, HF_TX_OPTIONS(.key = "idle", .every = is_periodic ? "360d" : NULL)));
+        assert_null(driver_send(db, "SET wait_timeout = DEFAULT"));
+    }
+}
+
 static int read_a_number_carelessly(hf_tx *tx, void *query)
 {
     add_item(tx, NULL);
@@ -502,6 +538,8 @@ int main(int argc, char *argv[])
         cmocka_unit_test_setup(values_come_back_unchanged, clear),
         cmocka_unit_test_setup(a_float_keeps_its_digits, clear),
         cmocka_unit_test_setup(a_large_result_is_replayed_whole, clear),
+        cmocka_unit_test_setup(a_result_beyond_the_packet_size_says_so, clear),
+        cmocka_unit_test_setup(a_wait_outlasts_the_idle_limit_of_mysql, clear),
         cmocka_unit_test_setup(nothing_commits_after_an_ignored_failure, clear),
         cmocka_unit_test_setup(an_unread_result_leaves_no_transaction, clear),
         cmocka_unit_test_setup(retries_are_bounded, clear),

@@ -100,6 +100,29 @@ for (const target of targets.filter(({ isMysql }) => isMysql)) {
       assert.equal((await onceIn<Buffer>(connection, key, never)).length, size);
     });
 
+    test('a result beyond the packet size says so', async (t) => {
+      const connection = await createConnection(target.url);
+      t.after(() => connection.end());
+      const [[size]] = await query(target, 'SELECT @@max_allowed_packet DIV 2');
+      const work = (): string => 'x'.repeat(Number(size));
+      const tooLarge = { code: 'HF_EINVALID', message: /max_allowed_packet/ };
+      await assert.rejects(store.transaction(newName(), connection, work, { key: newName() }), tooLarge);
+      await connection.beginTransaction();
+      await assert.rejects(onceIn(connection, newName(), work), tooLarge);
+      await connection.commit();
+    });
+
+    if (!process.env.HF_QUICK) {
+      test("a wait for a lock outlasts the server's idle limit", async (t) => {
+        const connection = await createConnection(target.url);
+        t.after(() => connection.end());
+        const name = newName();
+        await connection.query('SET wait_timeout = 4');
+        await (await store.lock(name, { minHold: 4500 })).release();
+        assert.equal(await store.transaction(name, connection, () => 'paid'), 'paid');
+      });
+    }
+
     test("begin may choose a tenant's database", async (t) => {
       const { name } = await newDatabase(t);
       const source = await new DataSource({ type: 'mysql', url: target.url }).initialize();
