@@ -106,6 +106,25 @@ func payBonus(ctx context.Context, grant *holdfast.Grant, tx *sql.Tx, id string)
 	})
 }
 
+func migrate(orm *gorm.DB) error {
+	return orm.Transaction(func(tx *gorm.DB) error {
+		const off = `SELECT holdfast_protect(t, mode => 'off') FROM to_regclass('vouchers') t WHERE t IS NOT NULL`
+		if err := tx.Exec(off).Error; err != nil {
+			return err
+		}
+		if err := tx.AutoMigrate(&voucher{}); err != nil {
+			return err
+		}
+		return tx.Exec(`SELECT holdfast_protect('vouchers', $$'voucher:' || ROW.id$$,
+			operations => '{update}', columns => '{balance}')`).Error
+	})
+}
+
+type voucher struct {
+	ID      string
+	Balance float64 `gorm:"precision:12;scale:2"` // AutoMigrate sets its type at each start
+}
+
 func TestTheManualHasOnlyTheseExamples(t *testing.T) {
 	manual := string(must(os.ReadFile("../../../../docs/reference/transactions/go.md")))
 	source := string(must(os.ReadFile("manual_test.go")))
@@ -159,6 +178,23 @@ func TestTheManualsExampleForGorm(t *testing.T) {
 			t.expect(refund(ctx, t.store, db, t.name, t.name, 10), nil)
 		}
 		t.expectBalance(10)
+	})
+}
+
+func TestTheManualsExampleForAutoMigrate(t *testing.T) {
+	onPostgres(t, func(t trial) {
+		t = t.inNewDatabase("")
+		t.expect(holdfast.InstallGuards(ctx, t.database()), nil)
+		orm := t.openGorm(gorm.Config{})
+		t.expect(migrate(orm), nil)
+		if orm.AutoMigrate(&voucher{}) == nil {
+			t.Fatal("AutoMigrate no longer needs the recipe")
+		}
+		t.expect(together(3, func(int) error { return migrate(orm) }), nil)
+		t.run("INSERT INTO vouchers VALUES ('a', 0)")
+		if err := orm.Exec("UPDATE vouchers SET balance = 1").Error; !strings.Contains(fmt.Sprint(err), "LK012") {
+			t.Fatalf("a write without its lock got %v", err)
+		}
 	})
 }
 
