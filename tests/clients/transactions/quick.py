@@ -15,8 +15,9 @@ SIDE_ROWS = """
     node/pg/postgresql node/mysql2/mariadb go/pgx/postgresql c/libmariadb-scripts/mariadb c/sqlite3/sqlite
 """.split()
 SIDE_CELLS = (r"terms:|faults:|cases: (done|inside|an?-.*mark)|features: round|mistakes: (swallowed-error|inner-roll)|"
-              r"protected: (correct|no-lock|late-error|late-roll|lock-in-permission$)")
-LOCK_CELLS = r"lock-in-(waiter|busy|crossed-with-key|silent-sql|permission(-with-key)?)"  # of a main row
+              r"protected: (correct|no-lock|late-error|late-roll|lock-in-permission$)|lock: lock-in-old-and-new-name")
+# A main row has only these cells of the transaction lock.
+LOCK_CELLS = r"lock-in-(waiter|busy|crossed-with-key|silent-sql|old-and-new-name|permission(-with-key)?)"
 # Each of these starts a process.
 SLOW_CELLS = r"kill-|cut-|ended-(in-the|without)|dead-(after|in)|period|transfer-|install-beside|upgrade-"
 # On PostgreSQL, these cells reach no further code of a client.

@@ -9,6 +9,9 @@ import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 
+import psycopg
+import pymysql
+
 from database import connect, execute
 from escapes import require_refusal
 from progress import BOUND_S, SILENCE_S, WAIT, with_take_over
@@ -40,12 +43,16 @@ def require_error(outcome, code, words):
         raise Refused(f"expected {code} with {words!r}, but got {outcome.code} {outcome.text}")
 
 
+def lock_in_sql(database, name, wait_ms):
+    return f"{'CALL' if database.dialect == 'mysql' else 'SELECT'} holdfast_lock('{name}', {wait_ms})"
+
+
 @contextlib.contextmanager
 def held_in_sql(database, name):
     """The judge locks the plain name, and then stays silent."""
     with contextlib.closing(connect(database.url)) as connection:
         execute(connection, "BEGIN")
-        execute(connection, f"{'CALL' if database.dialect == 'mysql' else 'SELECT'} holdfast_lock('{name}', 60000)")
+        execute(connection, lock_in_sql(database, name, 60000))
         yield
 
 
@@ -95,6 +102,27 @@ def early_read(trial):
         require_error(outcome, "HF_RETRY", "READ COMMITTED")
     else:
         require_done(outcome)
+
+
+def old_and_new_name(trial):
+    """A nested lock repeats one name. Its other name must keep rivals out, and refresh what was read before."""
+    worker, old = trial.bench.worker(0), f"{trial.name}-old"
+    worker.start(*locking(trial, old), trial.read, "pause", lock(old, trial.name), "pause", *trial.payment)
+    worker.await_pause()
+    has_rival = trial.database.dialect == "postgresql"  # MySQL would refuse the snapshot that has missed it
+    if has_rival:
+        trial.database("BEGIN", lock_in_sql(trial.database, trial.name, 0), *map(trial.increment, range(2)), "COMMIT")
+    worker.resume()
+    worker.await_pause()
+    try:
+        trial.database("BEGIN", lock_in_sql(trial.database, trial.name, 0), "ROLLBACK")
+    except (psycopg.errors.LockNotAvailable, pymysql.OperationalError):
+        worker.resume()
+    else:
+        raise Wrong("the new name is not locked")
+    require_done(worker.finish())
+    if (balances := trial.balances()) != [1 + has_rival] * 2:
+        raise Wrong(f"the balances are {balances}, so a payment is lost")
 
 
 def pay_slowly(trial, worker, *words, command=None):
@@ -227,8 +255,9 @@ def protected_table(trial):
         require_refusal(trial, worker(*trial.first_half, command="unguarded"))
     require_refusal(trial, worker(*locking(trial, first), *trial.payment))
     nested = worker(*locking(trial, first), lock(second), *trial.payment)
+    overlapping = worker(*locking(trial, first), lock(first, second), *trial.payment)
     under_a_guard = worker(trial.own_locks[0], lock(first, second), *trial.payment, command="transact")
-    trial.judge_each([require_done(nested), require_done(under_a_guard)])
+    trial.judge_each([require_done(nested), require_done(overlapping), require_done(under_a_guard)])
     trial.require_nothing_held()
 
 
@@ -272,6 +301,7 @@ def cells_of(bench):
         return
     yield from in_both_forms("busy", busy_name)
     yield from in_both_forms("crossed", crossed_names)
+    yield "lock-in-old-and-new-name", "unguarded", old_and_new_name
     yield "lock-in-early-read", "unguarded", early_read
     yield from in_both_forms("frozen", with_take_over(holder_freezes))
     if bench.database.dialect == "mysql":  # only there does take-over need the client

@@ -41,6 +41,9 @@ function(hf_database_tests db)
   if(NOT HF_SANITIZE)
     hf_test_command(NAME faults-${db}-clock COMMAND test_database_clock ${db} $<TARGET_FILE:test_skew> ${guards}
                     TIMEOUT 180)
+    # The gate leaves that test out, except for this case.
+    hf_test_command(NAME faults-${db}-rising-fences COMMAND test_database_clock ${db} $<TARGET_FILE:test_skew> ${guards}
+                    TIMEOUT 180 ENV HF_CASE=fences_rise)
   endif()
   if(TARGET test_faults-out-of-memory)
     hf_test_command(NAME faults-${db}-out-of-memory COMMAND with_store ${db} $<TARGET_FILE:test_faults-out-of-memory> @URL@ 5

@@ -225,10 +225,10 @@ static void a_wrong_clock_does_not_affect_a_waiter(void **state)
     must_close(client);
 }
 
-/* The server's clock jumps forward and back by hours, under a client that has already read it. */
+/* The server's clock steps back by less than a second, and jumps by hours, under a client that has already read it. */
 static void fences_rise_when_the_server_clock_jumps(void **state)
 {
-    static const int64_t steps_s[] = {3600, -3600, 0, 60};
+    static const int64_t offsets_ms[] = {-20, 0, -200, 0, -900, 3600000, -3600000, 0, 60000};
     dbserver             own;
     char                 path[1100];
     int                  skew = skew_file("server", 0, path);
@@ -242,13 +242,13 @@ static void fences_rise_when_the_server_clock_jumps(void **state)
     unsetenv("HF_SKEW");
     hf_client *client = db_open(own.url);
     hf_lock   *lock = must_mutex(client, "set", NULL);
-    for (size_t i = 0; i <= sizeof steps_s / sizeof steps_s[0]; i++) {
+    for (size_t i = 0; i <= sizeof offsets_ms / sizeof offsets_ms[0]; i++) {
         hf_grant grant = must_acquire(lock, HF_NOWAIT); /* even a single attempt succeeds */
         assert_true(grant.fence > fence);
         fence = grant.fence;
         must_release(lock);
-        if (i < sizeof steps_s / sizeof steps_s[0]) {
-            int64_t off_us = 1000000 * steps_s[i];
+        if (i < sizeof offsets_ms / sizeof offsets_ms[0]) {
+            int64_t off_us = 1000 * offsets_ms[i];
             assert_int_equal(pwrite(skew, &off_us, sizeof off_us, 0), sizeof off_us);
         }
     }

@@ -136,6 +136,30 @@ static void locks_survive_a_step_back(void **state)
     all_kinds_close(&holders);
 }
 
+/* The clock then stays within the second of the last fence, or in the one before. */
+static void fences_rise_after_a_small_step_back(void **state)
+{
+    static const int64_t steps_us[] = {2000, 20000, 200000, 900000};
+
+    (void)state;
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_client *client = must_open();
+        hf_lock   *lock = lock_of_kind(client, kind, kind_names[kind], 0);
+
+        for (size_t i = 0; i < sizeof steps_us / sizeof steps_us[0] && kind != KIND_READER; i++) {
+            int64_t fence = must_acquire(lock, SOON_MS).fence;
+
+            must_release(lock);
+            *offset_us -= steps_us[i];
+            assert_true(must_acquire(lock, SOON_MS).fence > fence);
+            must_release(lock);
+            *offset_us += steps_us[i];
+        }
+        hf_free(lock);
+        must_close(client);
+    }
+}
+
 /* The client's estimate of the server's clock is off by an hour. */
 static void a_nowait_acquire_succeeds_after_a_step(void **state)
 {
@@ -369,6 +393,7 @@ int main(int argc, char **argv)
         cmocka_unit_test_setup(the_server_clock_can_be_stepped, flush),
         cmocka_unit_test_setup(a_step_forward_is_reported_as_a_loss, flush),
         cmocka_unit_test_setup(locks_survive_a_step_back, flush),
+        cmocka_unit_test_setup(fences_rise_after_a_small_step_back, flush),
         cmocka_unit_test_setup(a_nowait_acquire_succeeds_after_a_step, flush),
         cmocka_unit_test_setup(a_nowait_acquire_succeeds_after_a_step_on_redlock, flush),
         cmocka_unit_test_setup(waiters_survive_steps_without_spinning, flush),

@@ -26,7 +26,6 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -56,7 +55,6 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
             "spring.datasource.hikari.transaction-isolation=TRANSACTION_READ_COMMITTED"
         })
 @DirtiesContext
-@Tag("slow")
 class TransactionLockTest {
     private static final DriverManagerDataSource DATABASE = Support.newDatabase();
     private static final JdbcTemplate OUTSIDE = new JdbcTemplate(DATABASE);
@@ -161,6 +159,20 @@ class TransactionLockTest {
             service.read(library, id);
             inBackground(() -> cashier.locked(id, this::write)).get();
             return service.deposit(library, id);
+        });
+        assertEquals(2, balance());
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void aNewNameBesideAnOldOneIsLockedAndReadAgain(Library library) throws Exception {
+        String old = newName();
+        cashier.locked(old, () -> {
+            service.read(library, id);
+            inBackground(() -> cashier.locked(id, this::write)).get();
+            locker.lockIn(old, id);
+            assertEquals(1, service.read(library, id));
+            return write();
         });
         assertEquals(2, balance());
     }
