@@ -3,7 +3,6 @@
 package holdfast
 
 import (
-	"bufio"
 	"encoding/json"
 	"io"
 	"os"
@@ -27,6 +26,7 @@ type agent struct {
 	process *os.Process
 	stdin   io.WriteCloser
 	unsent  chan struct{} // wakes the writer
+	stdout  *replyPipe
 
 	ready    chan struct{} // closed once greeting is set
 	greeting reply
@@ -72,10 +72,11 @@ func startAgent(cmd *exec.Cmd, hello request, m *meter) (*agent, error) {
 		grants:   map[int64]*Grant{},
 		watchdog: helloPatience,
 	}
+	a.stdout = &replyPipe{file: stdout.(*os.File), receive: a.receive, end: a.endReplies}
 	a.greet(hello)
 	go a.write()
 	go func() {
-		a.read(stdout)
+		a.stdout.readAll()
 		a.exitErr = cmd.Wait()
 		a.reportExit(cmd.ProcessState.String())
 		close(a.exited)
@@ -170,16 +171,7 @@ func (a *agent) write() {
 	}
 }
 
-func (a *agent) read(stdout io.Reader) {
-	lines := bufio.NewScanner(stdout)
-	lines.Buffer(make([]byte, 64<<10), 1<<30)
-	for lines.Scan() {
-		r, err := parseReply(lines.Bytes())
-		if err != nil {
-			break
-		}
-		a.receive(r)
-	}
+func (a *agent) endReplies() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.end(fail("HF_EAGENT", "the agent %s has ended, or is no 'holdfast serve'; see standard error", a.path))

@@ -105,6 +105,13 @@ bench_clients() {
     bench/peers/clients/run "$build" "$@"
 }
 
+# How many goroutines may compute before the Go client or redsync loses its lock.
+bench_goroutines() {
+    need tests
+    PATH=$(scripts/tools/client-tools)
+    bench/peers/goroutines/run "$build" "$@"
+}
+
 # The Python package beside redis-py.
 bench_python() {
     need tests wheel
