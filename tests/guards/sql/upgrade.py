@@ -7,7 +7,7 @@ from pathlib import Path
 
 from database import DIALECT, Session, apply_schema
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
-from support import output, refused, run, stamp
+from support import output, refused, run, schema, stamp
 from test_bound_rules import DEPOSIT_OF_OWN, tenant
 from test_install import new_database, start_afresh
 from test_lock import deposit
@@ -79,8 +79,10 @@ def test_the_releases_doctor_accepts_a_new_schema(tmp_path: Path) -> None:
 
 def test_the_doctor_accepts_the_upgraded_schema(tmp_path: Path) -> None:
     session = new_database(tmp_path)
-    apply_schema(session.url, output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT))
-    assert DIALECT == "sqlite" or "danger schema: the schema is old" in doctor(session.url)
+    released = output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT)
+    apply_schema(session.url, released)
+    if DIALECT != "sqlite" and released != schema(DIALECT):
+        assert "danger schema: the schema is old" in doctor(session.url)
     apply_schema(session.url)
     assert "danger" not in doctor(session.url)
 
@@ -97,8 +99,8 @@ def test_the_releases_rule_goes_on_working(tmp_path: Path) -> None:
         apply_schema(session.url, output(*command, "--protect", "account", "--lock", OWN_LOCK))
     else:
         protect(session, lock=OWN_LOCK)
-    for schema in "", released:  # the upgrade, and then the start of an old program
-        apply_schema(session.url, schema)
+    for text in "", released:  # the upgrade, and then the start of an old program
+        apply_schema(session.url, text)
         with refused("needs the lock 'account:1'"):
             session(DEPOSIT)
         with guarded(session, "account:1"):
