@@ -552,7 +552,8 @@ class Lock(Stamped):
             return
         committed = False
         try:
-            async with _Entry(self, flow) as grant:
+            async with flow.keeping_alive() as keep_alive, _Entry(self, flow) as grant:
+                await keep_alive.stop()
                 flow.note_lock(self, grant)
                 yield self, [claim.stamp for claim in grant.claims]
                 committed = True
@@ -865,6 +866,7 @@ class _Entry:
 
     def __init__(self, lock: Lock, flow: Flow) -> None:
         self._lock, self._caller, self._wait_ms = lock, flow.caller, flow.limit(lock._wait_ms)
+        self._keep_alive = flow.keeping_alive()
 
     def _undo(self, journal: Journal) -> None:
         _undo_entry(self._lock, journal)
@@ -878,7 +880,8 @@ class _Entry:
     def __enter__(self, journal: Journal) -> tuple[Any, Grant]:
         """If a pool's thread enters for other code, the transaction's generator is the owner, and not that thread."""
         caller = Caller() if self._caller.pooled else self._caller
-        grant = self._lock._acquire(caller, journal, self._wait_ms, pin=False)
+        with self._keep_alive:
+            grant = self._lock._acquire(caller, journal, self._wait_ms, pin=False)
         self._block, grant.logs_loss = journal[0][2], False
         if self._block:
             self._block.exits.append(None)  # no other exit may take it

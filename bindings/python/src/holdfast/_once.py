@@ -204,7 +204,8 @@ def _attempt(job: Job, flow: Flow, _lock: object, stamps: Sequence[str]) -> Iter
     committed = False
     try:
         try:
-            job._enter(Caller().register())
+            with flow.keeping_alive():
+                job._enter(Caller().register())
         except (GaveUp, Mismatch):  # the store does not know of a try that died after its commit
             if not complete(find_row(flow, job, job._mark())):
                 raise
@@ -230,7 +231,8 @@ async def _attempt_async(job: Job, flow: Flow, stamps: Sequence[str]) -> AsyncIt
     committed = False
     try:
         try:
-            await job._enter_async(Caller().register())
+            async with flow.keeping_alive():
+                await job._enter_async(Caller().register())
         except (GaveUp, Mismatch):
             if not await find_row(flow, job, job._mark()):
                 raise

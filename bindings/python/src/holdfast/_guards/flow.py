@@ -19,6 +19,7 @@ from . import saves, take_over, upgrades
 from .databases import database_of, for_async_with
 from .drivers import Row
 from .joins import Held, Joins
+from .keep_alive import KeepAlive
 from .ledger import restoring
 from .pipelines import with_pipelines
 from .refusals import (
@@ -143,6 +144,10 @@ class Flow:
     async def require_idle(self, may_ask: bool, advice: str = _ADVICE) -> None:
         if not await self.call(self.database.is_idle, may_ask):
             refuse_open(advice)
+
+    def keeping_alive(self) -> KeepAlive:
+        """Surround the wait for a store's lock with this."""
+        return KeepAlive(self.database)
 
     def limit(self, wait_ms: int) -> int:
         """Shorten a wait to what is left of `within`."""
