@@ -27,6 +27,7 @@ endef
 BUILD     ?= build
 JOBS      ?= $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 TEST_JOBS ?=
+TEST_LABELS = short
 PREFIX    ?= /usr/local
 CONFIGURE ?=
 STORE     ?=
@@ -73,7 +74,7 @@ test-build:
 
 test: test-build
 	$(step) "test"
-	@JOBS=$(TEST_JOBS) scripts/run-tests $(BUILD) -L '^short$$'
+	@JOBS=$(TEST_JOBS) scripts/run-tests $(BUILD) -L '^($(TEST_LABELS))$$'
 	@echo "Left out: most tests with faults, and the long tests. make test-all runs them too."
 	@$(other_suites)
 

@@ -20,7 +20,6 @@ def run_plan(tmp_path):
             "bin/make": f"printf ' conformance-%s Passed\\n' {STORES} >build/ctest.log",
             "scripts/cache-folder": "pwd",
             "scripts/install-packages": "echo all there",
-            "scripts/run-tests": "true",
             "scripts/suites/check-skips": "true",
             "scripts/run-suite": f'[ "$2" != transactions ] || exit {code}',
         }
