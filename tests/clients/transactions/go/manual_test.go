@@ -115,7 +115,7 @@ func migrate(orm *gorm.DB) error {
 		if err := tx.AutoMigrate(&voucher{}); err != nil {
 			return err
 		}
-		return tx.Exec(`SELECT holdfast_protect('vouchers', $$'voucher:' || ROW.id$$,
+		return tx.Exec(`SELECT holdfast_protect_bound('vouchers', $$'voucher:' || ROW.id$$,
 			operations => '{update}', columns => '{balance}')`).Error
 	})
 }
