@@ -23,16 +23,17 @@ def may_route(session: Any) -> bool:
 
 
 @contextmanager
-def reading_where_locked(session: Any) -> Iterator[None]:
-    """Surround a refresh."""
-    if may_route(session):
+def reading_where_locked(session: Any, objects: Collection[object]) -> Iterator[None]:
+    """Surround the refresh of these objects."""
+    if objects and may_route(session):
         yield from replacing(session, {"get_bind": partial(_avoid_replica, session.get_bind)})
     else:
         yield
 
 
-def _avoid_replica(get_bind: Callable[..., Any], mapper: object = None, **options: object) -> Any:
-    bind, locked = get_bind(mapper=mapper, **options), get_bind()
+def _avoid_replica(get_bind: Callable[..., Any], *arguments: object, **options: object) -> Any:
+    bind, locked = get_bind(*arguments, **options), get_bind()
+    mapper = arguments[0] if arguments else options.get("mapper")
     return locked if _is_replica(get_bind, mapper, bind, [locked.engine]) else bind
 
 

@@ -516,7 +516,7 @@ class SQLAlchemySession(SQLAlchemyConnection):
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
         treatment = _objects().keeping if self.keeps_objects else _objects().expiring
-        with routing.reading_where_locked(self._source):
+        with routing.reading_where_locked(self._source, objects):
             treatment.load_under_lock(self._source, objects)
 
     def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
@@ -561,7 +561,7 @@ class SQLAlchemySession(SQLAlchemyConnection):
         snapshot.restore(self._source, objects)
 
     def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
-        with routing.reading_where_locked(self._source):
+        with routing.reading_where_locked(self._source, objects):
             if self.keeps_objects:
                 _objects().keeping.load(self._source, objects)
             else:
