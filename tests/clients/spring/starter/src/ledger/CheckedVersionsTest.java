@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -20,7 +21,11 @@ import holdfast.Store;
 import holdfast.ThreadLock;
 import holdfast.spring.HoldfastAutoConfiguration;
 import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.OptimisticLockException;
+import java.math.BigDecimal;
 import java.sql.SQLException;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -31,12 +36,17 @@ import ledger.Model.Deposit;
 import ledger.Model.Part;
 import ledger.Model.Purchase;
 import ledger.Model.Wallet;
+import ledger.Rarities.Address;
 import ledger.Rarities.Album;
+import ledger.Rarities.Auction;
+import ledger.Rarities.Coupon;
 import ledger.Rarities.Loan;
 import ledger.Rarities.Place;
 import ledger.Rarities.Seat;
+import ledger.Rarities.Shipment;
 import ledger.Rarities.Stock;
 import ledger.Rarities.Tariff;
+import ledger.Rarities.Voucher;
 import org.hibernate.Hibernate;
 import org.hibernate.Session;
 import org.junit.jupiter.api.Tag;
@@ -206,7 +216,7 @@ class CheckedVersionsTest extends Scenes {
             List<Part> parts = ledger.fetch(Purchase.class, id, "p.amount < 10").parts;
             Cart cart = entities.find(Cart.class, id);
             rival("UPDATE cart SET amount = 5 WHERE id = #");
-            lock(FOR_DEPOSITS);
+            lock(Option.refresh(Cart.class));
             assertEquals(List.of(5, 1), List.of(cart.amount, cart.purchase.parts.size()));
             assertSame(parts, cart.purchase.parts);
             parts.add(cart.purchase.newPart());
@@ -220,6 +230,192 @@ class CheckedVersionsTest extends Scenes {
             ledger.fetch(Cart.class, id, "p.amount > 0");
             rival("UPDATE cart SET amount = 5 WHERE id = #");
             rival("INSERT INTO part (cart, amount) VALUES (#, 4)");
+            lock();
+        }));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"read", "change", "delete", "change before a query", "change after a refresh"})
+    void anEntityWithoutAVersionKeepsItsValuesAndCannotBeWritten(String use) {
+        Runnable request = () -> ledger.inTransaction(() -> {
+            Wallet wallet = entities.find(Wallet.class, id);
+            rival("UPDATE wallet SET amount = 5 WHERE id = #");
+            lock(FOR_DEPOSITS);
+            assertEquals(1, wallet.amount);
+            if (use.endsWith("refresh")) lock("wallet:" + id, Option.refresh(Wallet.class));
+            if (use.startsWith("change")) wallet.add(1);
+            if (use.equals("delete")) entities.remove(wallet);
+            if (use.endsWith("query")) {
+                assertThrows(OptimisticLockException.class, entities.createQuery("FROM Wallet")::getResultList);
+            }
+        });
+        if (use.equals("read") || use.endsWith("refresh")) request.run();
+        else if (use.endsWith("query")) assertThrows(RuntimeException.class, request::run);
+        else assertRefused(request);
+        assertEquals(use.endsWith("refresh") ? 6 : 5, ledger.amount("wallet", id));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void optimisticLockingWithoutAVersionKeepsItsCheck(boolean namesAClass) {
+        rival("INSERT INTO voucher (id, amount) VALUES (#, 1)");
+        assertRefused(() -> ledger.inTransaction(() -> {
+            Voucher voucher = entities.find(Voucher.class, id);
+            rival("UPDATE voucher SET amount = 0 WHERE id = #");
+            lock(namesAClass ? FOR_DEPOSITS : Option.refresh());
+            ledger.pay(id, 1);
+            voucher.amount = 0;
+        }));
+        assertEquals(0, ledger.amount("paid", id));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"read", "change", "remove", "change a named one", "change a hidden one"})
+    void anEntityWhoseRowIsDeletedCannotBeWritten(String use) {
+        rival("INSERT INTO coupon (id, amount, gone) VALUES (#, 1, false)");
+        Runnable request = () -> ledger.inTransaction(() -> {
+            Coupon coupon = entities.find(Coupon.class, id);
+            rival((use.contains("hidden") ? "UPDATE coupon SET gone = true" : "DELETE FROM coupon") + " WHERE id = #");
+            lock(use.contains("named") ? Option.refresh(Coupon.class) : FOR_DEPOSITS);
+            ledger.pay(id, 1);
+            if (use.startsWith("change")) coupon.amount = 0;
+            if (use.equals("remove")) entities.remove(coupon);
+        });
+        if (use.equals("read")) request.run();
+        else assertRefused(request);
+        assertEquals(use.equals("read") ? 1 : 0, ledger.amount("paid", id));
+    }
+
+    @Test
+    void aNamedEntityThatARivalHasHiddenIsGone() {
+        rival("INSERT INTO coupon (id, amount, gone) VALUES (#, 1, false)");
+        rival("INSERT INTO voucher (id, amount) VALUES (#, 1)");
+        ledger.inTransaction(() -> {
+            entities.find(Coupon.class, id);
+            entities.find(Voucher.class, id);
+            rival("UPDATE coupon SET gone = true WHERE id = #");
+            rival("UPDATE voucher SET closed = 1 WHERE id = #");
+            lock(Option.refresh(Coupon.class, Voucher.class));
+            assertNull(entities.find(Coupon.class, id));
+            assertNull(entities.find(Voucher.class, id));
+        });
+    }
+
+    @Test
+    void anEntityThatStillRefersToADetachedOneIsRefused() {
+        rival("INSERT INTO loan (id, paid) VALUES (#, 0)");
+        rival("INSERT INTO payout (id, loan_id) VALUES (#, #)");
+        assertRefused(() -> ledger.inTransaction(() -> {
+            entities.find(Loan.class, id);
+            rival("DELETE FROM payout WHERE id = #");
+            lock(Option.refresh(Rarities.Payout.class));
+        }));
+    }
+
+    /** The database will have another value for each attribute but the id and the amount. */
+    private Shipment persistShipment() {
+        Shipment shipment = new Shipment();
+        shipment.id = id;
+        shipment.touched = Instant.parse("2030-01-01T00:00:00.123456789Z");
+        shipment.fee = new BigDecimal("1.005");
+        shipment.address = new Address();
+        shipment.address.toll = shipment.fee;
+        shipment.parts = new ArrayList<>();
+        entities.persist(shipment);
+        entities.flush();
+        ledger.jdbc.update("INSERT INTO part (shipment, amount) VALUES (?, 2)", id);
+        return shipment;
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"named", "changed before the lock", "no class"})
+    void whatTheDatabaseMakesOfTheRequestsOwnWritesIsNoRival(String variant) {
+        ledger.inView(() -> {
+            Shipment shipment = ledger.transaction.execute(status -> persistShipment());
+            ledger.inTransaction(() -> {
+                ledger.fetch(Deposit.class, id, "p.amount > 0");
+                if (variant.startsWith("changed")) shipment.amount++;
+                lock(variant.equals("no class") ? Option.refresh() : FOR_DEPOSITS);
+                shipment.amount++;
+            });
+        });
+        assertEquals(variant.startsWith("changed") ? 2 : 1, ledger.amount("shipment", id));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"fee = 1.02", "toll = 1.02", "touched = '2029-01-01'"})
+    void aRivalIsNoticedBesideSuchWrites(String change) {
+        assertRefused(() -> ledger.inView(() -> {
+            Shipment shipment = ledger.transaction.execute(status -> persistShipment());
+            rival("UPDATE shipment SET " + change + " WHERE id = #");
+            ledger.locks.transactionLock("account:" + id, () -> shipment.amount++);
+        }));
+    }
+
+    @Test
+    void aNamedEntityKeepsTheObjectsWhoseValuesItsColumnsHaveRounded() {
+        rival("INSERT INTO shipment (id, amount, city) VALUES (#, 1, 'Rome')");
+        ledger.inTransaction(() -> {
+            Shipment shipment = entities.find(Shipment.class, id);
+            Address stop = new Address();
+            Address address = shipment.address;
+            stop.toll = address.toll = new BigDecimal("1.005");
+            List<Address> stops = shipment.stops;
+            assertEquals(0, stops.size());
+            stops.add(stop);
+            lock(Option.refresh(Shipment.class));
+            assertSame(address, shipment.address);
+            assertSame(stops, shipment.stops);
+        });
+    }
+
+    @Test
+    void aChangeInsideAnElementOfAReplacedCollectionFailsTheCommit() {
+        rival("INSERT INTO shipment (id, amount) VALUES (#, 1)");
+        String insert = "INSERT INTO shipment_stops (shipment_id, city) VALUES (#, 'Rome')";
+        rival(insert);
+        assertThatThrownBy(() -> ledger.inTransaction(() -> {
+                    Address stop = entities.find(Shipment.class, id).stops.get(0);
+                    rival(insert);
+                    lock(Option.refresh(Shipment.class));
+                    stop.city = "Bern";
+                }))
+                .hasMessageContainingAll("Shipment.stops", "call its getter again");
+    }
+
+    @Test
+    void aNamedChildBehindACascadeKeepsItsLazyCollection() {
+        rival("INSERT INTO auction (id) VALUES (#)");
+        rival("INSERT INTO bid (id, amount, auction_id) VALUES (#, 10, #), (-#, 20, #)");
+        ledger.inTransaction(() -> {
+            Auction auction = entities.find(Auction.class, id);
+            List<String> notes = auction.bids.get(1).notes;
+            rival("UPDATE bid SET amount = 99 WHERE id = #");
+            lock(Option.refresh(Auction.class, Rarities.Bid.class));
+            assertEquals(99, auction.bids.get(0).amount);
+            assertSame(notes, auction.bids.get(0).notes);
+        });
+    }
+
+    @Test
+    void theRefusalAfterAnOwnBulkUpdateNamesARemedyThatHelps() {
+        Consumer<Boolean> request = detaches -> ledger.inTransaction(() -> {
+            Purchase purchase = entities.find(Purchase.class, id);
+            entities.createQuery("UPDATE VERSIONED Purchase SET amount = 5 WHERE id = " + id).executeUpdate();
+            if (detaches) entities.detach(purchase);
+            lock(FOR_DEPOSITS);
+        });
+        assertThatThrownBy(() -> request.accept(false)).hasMessageContainingAll("own bulk update", "detach");
+        request.accept(true);
+        assertEquals(5, ledger.amount("purchase", id));
+    }
+
+    @Test
+    void aFlushOfTheLockFailsWithSpringsException() {
+        assertRefused(() -> ledger.inTransaction(() -> {
+            Deposit deposit = ledger.fetch(Deposit.class, id, "p.amount > 0");
+            deposit.parts.add(deposit.newPart());
+            rivalChanges("deposit");
             lock(FOR_DEPOSITS);
         }));
     }
@@ -333,7 +529,7 @@ class CheckedVersionsTest extends Scenes {
     }
 
     @Test
-    void entitiesWithoutAVersionAreReadAgainWhateverHasChanged() {
+    void namedEntitiesWithoutAVersionAreReadAgainWhateverHasChanged() {
         rival("INSERT INTO loan (id, paid) VALUES (#, 0)");
         rival("INSERT INTO stock (shelf, slot, units) VALUES (#, 1, 0)");
         rival("INSERT INTO part (loan, amount) VALUES (#, 2), (#, 30)");
@@ -346,8 +542,9 @@ class CheckedVersionsTest extends Scenes {
             rival("UPDATE stock SET units = 3 WHERE shelf = #");
             lock(Option.refresh(Loan.class));
             assertNotNull(loan.payout);
+            assertEquals(0, stock.units);
             rival("UPDATE loan SET paid = 1 WHERE id = #");
-            lock("another:" + id, Option.refresh(Loan.class));
+            lock("another:" + id, Option.refresh(Loan.class, Stock.class));
             assertEquals(List.of(1, 1, 3), List.of(loan.paid, loan.parts.size(), stock.units));
         });
     }

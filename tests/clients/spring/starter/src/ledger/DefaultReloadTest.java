@@ -2,6 +2,7 @@
 package ledger;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import holdfast.Option;
@@ -54,6 +55,17 @@ class DefaultReloadTest extends Scenes {
             ledger.jdbc.update("INSERT INTO part (deposit, amount) VALUES (?, 5)", id);
             assertEquals(3, deposit.parts.size());
         });
+    }
+
+    @Test
+    void aRowThatARivalHasHiddenFailsTheLock() {
+        rival("INSERT INTO coupon (id, amount, gone) VALUES (#, 1, false)");
+        assertThatThrownBy(() -> ledger.inTransaction(() -> {
+                    entities.find(Rarities.Coupon.class, id);
+                    rival("UPDATE coupon SET gone = true WHERE id = #");
+                    lock();
+                }))
+                .hasMessageContainingAll("No row", "Coupon");
     }
 
     @Test

@@ -2,26 +2,40 @@
 package ledger;
 
 import jakarta.persistence.Cacheable;
+import jakarta.persistence.CascadeType;
 import jakarta.persistence.Column;
+import jakarta.persistence.ElementCollection;
 import jakarta.persistence.Embeddable;
+import jakarta.persistence.Embedded;
 import jakarta.persistence.EmbeddedId;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
 import jakarta.persistence.IdClass;
 import jakarta.persistence.JoinColumn;
+import jakarta.persistence.ManyToOne;
 import jakarta.persistence.OneToMany;
 import jakarta.persistence.OneToOne;
+import jakarta.persistence.OrderBy;
 import jakarta.persistence.Version;
 import java.io.Serializable;
+import java.math.BigDecimal;
 import java.sql.Blob;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import org.hibernate.annotations.Cache;
 import org.hibernate.annotations.CacheConcurrencyStrategy;
+import org.hibernate.annotations.ColumnDefault;
+import org.hibernate.annotations.DynamicInsert;
+import org.hibernate.annotations.DynamicUpdate;
 import org.hibernate.annotations.Filter;
 import org.hibernate.annotations.FilterDef;
+import org.hibernate.annotations.Formula;
+import org.hibernate.annotations.OptimisticLockType;
+import org.hibernate.annotations.OptimisticLocking;
+import org.hibernate.annotations.SQLRestriction;
 import org.hibernate.boot.spi.SessionFactoryOptions;
 import org.hibernate.cache.cfg.spi.DomainDataRegionBuildingContext;
 import org.hibernate.cache.cfg.spi.DomainDataRegionConfig;
@@ -50,6 +64,61 @@ public final class Rarities {
         @Id long id;
         Blob cover;
         @OneToMany @JoinColumn(name = "album") List<Model.Part> parts;
+    }
+
+    /** The database rounds some of its values, and computes others. */
+    @Entity(name = "Shipment")
+    @DynamicInsert
+    public static class Shipment {
+        @Id long id;
+        int amount;
+        Instant touched;
+        BigDecimal fee;
+        @ColumnDefault("7") Integer priority;
+        @Column(insertable = false) @ColumnDefault("7") Integer zone;
+        @Formula("(SELECT COUNT(*) FROM part p WHERE p.shipment = id)") int size;
+        @Embedded Address address;
+        @OneToMany @JoinColumn(name = "shipment") List<Model.Part> parts;
+        @ElementCollection List<Address> stops;
+    }
+
+    @Embeddable
+    public static class Address {
+        String city;
+        BigDecimal toll;
+    }
+
+    @Entity(name = "Coupon")
+    @SQLRestriction("gone = false")
+    public static class Coupon {
+        @Id long id;
+        int amount;
+        boolean gone;
+    }
+
+    /** Only SQL can hide its row. */
+    @Entity(name = "Voucher")
+    @SQLRestriction("closed IS NULL")
+    @DynamicUpdate
+    @OptimisticLocking(type = OptimisticLockType.DIRTY)
+    public static class Voucher {
+        @Id long id;
+        int amount;
+        @Column(insertable = false, updatable = false) Integer closed;
+    }
+
+    @Entity(name = "Auction")
+    public static class Auction {
+        @Id long id;
+        @OneToMany(mappedBy = "auction", cascade = CascadeType.ALL) @OrderBy("amount DESC") List<Bid> bids;
+    }
+
+    @Entity(name = "Bid")
+    public static class Bid {
+        @Id long id;
+        int amount;
+        @ManyToOne Auction auction;
+        @ElementCollection List<String> notes;
     }
 
     @Entity(name = "Payout")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package ledger;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -18,12 +19,17 @@ import java.util.logging.Logger;
 import ledger.Model.Cart;
 import ledger.Model.Customer;
 import ledger.Model.Purchase;
+import ledger.Rarities.Address;
+import ledger.Rarities.Coupon;
+import ledger.Rarities.Shipment;
 import org.hibernate.SessionFactory;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.orm.ObjectOptimisticLockingFailureException;
 
 /** What a lock does to entities, both with the check of versions and without. */
@@ -167,6 +173,67 @@ abstract class Scenes {
         String query = "SELECT settings FROM customer WHERE id = " + id;
         assertEquals("de-AT!", ledger.rival.queryForObject(query, String.class));
         assertEquals(2, ledger.amount("cart", id));
+    }
+
+    @Test
+    void anEmbeddableAndAConvertedValueFromBeforeAReloadAreStillSaved() {
+        ledger.inTransaction(() -> {
+            Customer customer = entities.find(Customer.class, id);
+            Model.Notes notes = customer.notes;
+            Model.Settings settings = customer.settings;
+            rival("UPDATE customer SET amount = 5 WHERE id = #");
+            lock();
+            notes.title = "old";
+            notes.tags.add("loyal");
+            settings.language = "de";
+        });
+        String query = "SELECT CONCAT(amount, title, settings, tags) FROM customer, customer_tags "
+                + "WHERE customer_id = id AND id = ?";
+        assertEquals("5olddeloyal", ledger.rival.queryForObject(query, String.class, id));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"read", "change", "change and set"})
+    void aChangeToAValueThatARivalHasReplacedFailsTheCommit(String use) {
+        rival("INSERT INTO shipment (id, amount, city) VALUES (#, 1, 'Rome')");
+        Runnable request = () -> ledger.inTransaction(() -> {
+            Shipment shipment = entities.find(Shipment.class, id);
+            Address address = shipment.address;
+            rival("UPDATE shipment SET city = 'Oslo' WHERE id = #");
+            lock();
+            if (use.startsWith("change")) address.city = "Bern";
+            if (use.endsWith("set")) shipment.address = address;
+        });
+        if (use.equals("change")) assertThatThrownBy(request::run).hasMessageContainingAll("address", "its getter");
+        else request.run();
+        String city = ledger.rival.queryForObject("SELECT city FROM shipment WHERE id = ?", String.class, id);
+        assertEquals(use.endsWith("set") ? "Bern" : "Oslo", city);
+    }
+
+    @Test
+    void anEntityThatTheRequestHasHiddenStays() {
+        rival("INSERT INTO coupon (id, amount, gone) VALUES (#, 1, false)");
+        ledger.inView(() -> {
+            Coupon coupon = entities.find(Coupon.class, id);
+            ledger.inTransaction(() -> {
+                coupon.gone = true;
+                entities.flush();
+                lock();
+                coupon.amount++;
+            });
+            ledger.locks.transactionLock("account:" + id, () -> coupon.amount++);
+        });
+        assertEquals(3, ledger.amount("coupon", id));
+    }
+
+    @Test
+    void aChangeBeforeTheTransactionIsRefusedWithTheEntitysName() {
+        assertThatThrownBy(() -> ledger.inView(() -> {
+                    entities.find(Customer.class, id);
+                    entities.find(Purchase.class, id).add(1);
+                    ledger.locks.transactionLock("account:" + id, () -> {});
+                }))
+                .hasMessageContainingAll("changed before the lock", "Purchase " + id);
     }
 
     @Test

@@ -13,7 +13,7 @@ import org.springframework.dao.OptimisticLockingFailureException;
 
 /**
  * How a program's run with Holdfast compares with its control, the run with FOR UPDATE. A result is right if the
- * control also has it when the rival commits between the program's transactions.
+ * control also has it when the rival commits between the program's transactions, and loses no update there.
  */
 enum Verdict {
     SAME(false),
@@ -21,7 +21,7 @@ enum Verdict {
     RIGHT(false),
     REFUSED_AS_STALE(false),
     BOTH_WRONG(false),
-    /** The program has seen an old value before the lock and a new one under it, where no version forbids that. */
+    /** The program has used the locked account before its lock, and has then asked for the new values. */
     READ_AGAIN(false),
     FAILS_WITHOUT_RIVAL(true),
     DIFFERS_WITHOUT_RIVAL(true),
@@ -55,10 +55,13 @@ enum Verdict {
             if (Stream.of(control, product).allMatch(each -> each.failure instanceof NoResultException)) return SAME;
             if (product.failure != null) return isRefusal(product.failure) ? REFUSED_AS_STALE : FAILS_OTHERWISE;
             if (product.hasSameResult(control)) return SAME;
-            List<Run> serial = betweenTransactions().mapToObj(step -> run(true, step)).toList();
+            List<Run> serial = betweenTransactions()
+                    .mapToObj(step -> run(true, step))
+                    .filter(each -> Stream.of(Kind.values()).noneMatch(each::hasLostUpdate))
+                    .toList();
             if (serial.stream().anyMatch(product::hasSameResult)) return RIGHT;
             if (control.failure == null && serial.stream().noneMatch(control::hasSameResult)) return BOTH_WRONG;
-            if (product.hasReadAgain && program.rival().kind() != Kind.PURCHASE) return READ_AGAIN;
+            if (product.hasReadAgain && program.rival().kind() == program.account()) return READ_AGAIN;
             return serial.stream().anyMatch(each -> each.rows.equals(product.rows)) ? FALSE_ANSWER : WRONG_ROW;
         }
 

@@ -4,8 +4,9 @@ package holdfast;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.function.BooleanSupplier;
-import java.util.function.Function;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.hibernate.FlushMode;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.type.ComponentType;
@@ -20,6 +21,19 @@ record HibernateChanges(SessionImplementor session) {
         return withoutFalseChanges(session::isDirty);
     }
 
+    /** Names an entity that is new, changed, removed or written. */
+    Optional<String> example() {
+        return withoutFalseChanges(() -> Arrays.stream(
+                        session.getPersistenceContextInternal().reentrantSafeEntityEntries())
+                .map(each -> new HibernateEntity(session, each.getKey(), each.getValue()))
+                .filter(each -> !each.isManaged()
+                        || each.isWritten()
+                        || each.dirtyAttributes().length > 0
+                        || each.collections().stream().anyMatch(HibernateEntity.Plural::isChanged))
+                .findFirst()
+                .map(HibernateEntity::toString));
+    }
+
     boolean flushAtCommit() {
         return session.isTransactionInProgress() && session.getHibernateFlushMode() != FlushMode.MANUAL;
     }
@@ -27,16 +41,15 @@ record HibernateChanges(SessionImplementor session) {
     /**
      * Saves the changes, which a reload would discard. Returns false if the session has changes that it may not flush.
      *
-     * @param refusal gives the exception for a changed entity whose row has changed too, since it was read
+     * @param check gets each changed entity, and throws if its row has changed too, since it was read
      */
-    boolean save(Function<HibernateEntity, RuntimeException> refusal) {
-        return withoutFalseChanges(() -> !session.isDirty() || checkAndFlush(refusal));
+    boolean save(Consumer<HibernateEntity> check) {
+        return withoutFalseChanges(() -> !session.isDirty() || checkAndFlush(check));
     }
 
-    private boolean checkAndFlush(Function<HibernateEntity, RuntimeException> refusal) {
+    private boolean checkAndFlush(Consumer<HibernateEntity> check) {
         for (HibernateEntity each : HibernateEntity.allOf(session)) {
-            boolean isChanged = !each.isWritten() && each.dirtyAttributes().length > 0;
-            if (isChanged && !each.isRowAsSaved()) throw refusal.apply(each);
+            if (!each.isWritten() && each.dirtyAttributes().length > 0) check.accept(each);
         }
         if (!flushAtCommit()) return false;
         session.flush();
@@ -49,11 +62,11 @@ record HibernateChanges(SessionImplementor session) {
     }
 
     /** Meanwhile, Hibernate compares each such value with itself. Later it needs its copy to see a change in place. */
-    private boolean withoutFalseChanges(BooleanSupplier step) {
+    private <T> T withoutFalseChanges(Supplier<T> step) {
         List<Runnable> undo = new ArrayList<>();
         try {
             for (HibernateEntity each : HibernateEntity.allOf(session)) hideFalseChanges(each, undo);
-            return step.getAsBoolean();
+            return step.get();
         } finally {
             undo.forEach(Runnable::run);
         }

@@ -4,6 +4,7 @@ package holdfast;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.BiPredicate;
 import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
 import org.hibernate.collection.spi.PersistentCollection;
@@ -101,20 +102,27 @@ final class HibernateEntity {
         return persister.getDatabaseSnapshot(id, session);
     }
 
-    /** Hibernate's own test has false alarms, as for converted values. So a copy of the entity must confirm each. */
     boolean isRowAsSaved() {
+        HibernateValues values = new HibernateValues(session);
+        return !rowDiffers((i, present) -> !values.isSame(persister.getPropertyTypes()[i], savedValues()[i], present));
+    }
+
+    /** Tells whether the row is deleted, or differs by more than the session's own writes can explain. */
+    boolean hasRival() {
+        return rowDiffers(new HibernateRivals(new HibernateValues(session), this)::haveChanged);
+    }
+
+    /** Hibernate's own test has false alarms, as for converted values. So a copy of the entity must confirm each. */
+    private boolean rowDiffers(BiPredicate<Integer, Object> attributeDiffers) {
         Object[] row = readRow();
-        if (row == null) return false;
-        Object[] saved = savedValues();
-        int[] modified = persister.findModified(row, saved, object, session);
-        if (modified == null) return true;
+        if (row == null) return true;
+        int[] modified = persister.findModified(row, savedValues(), object, session);
+        if (modified == null) return false;
         try (HibernateCopies copies = new HibernateCopies(session)) {
             copies.read(List.of(this));
             HibernateEntity copy = copies.of(this);
             Object[] present = copy == null ? row : copy.savedValues();
-            HibernateValues values = new HibernateValues(session);
-            return Arrays.stream(modified)
-                    .allMatch(i -> values.isSame(persister.getPropertyTypes()[i], saved[i], present[i]));
+            return Arrays.stream(modified).anyMatch(i -> attributeDiffers.test(i, present[i]));
         }
     }
 

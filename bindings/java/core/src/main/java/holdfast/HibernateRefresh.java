@@ -2,17 +2,12 @@
 package holdfast;
 
 import holdfast.HibernateEntity.Plural;
+import jakarta.persistence.OptimisticLockException;
 import java.util.ArrayList;
-import java.util.Collection;
-import java.util.Collections;
-import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
-import org.hibernate.Hibernate;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.spi.SessionImplementor;
-import org.hibernate.event.spi.RefreshContext;
+import org.hibernate.type.Type;
 
 /**
  * What a lock does to a session if it keeps the check of versions. It compares the entities with their rows, and reads
@@ -25,16 +20,21 @@ final class HibernateRefresh {
 
     private final SessionImplementor session;
     private final Refresh refresh;
+    private final boolean refusesOutdated;
     private final HibernateVersions versions;
     private final HibernateValues values;
     private final List<HibernateStaleEntity> stale = new ArrayList<>();
     private final List<HibernateEntity> deleted = new ArrayList<>();
     /** Those that are stale or deleted, and must not be read again. */
     private final List<HibernateEntity> outdated = new ArrayList<>();
+    /** Those that are stale, and keep their old values. */
+    private final List<HibernateEntity> kept = new ArrayList<>();
 
-    HibernateRefresh(SessionImplementor session, Refresh refresh) {
+    /** @param refusesOutdated false to leave an entity that would fail the call as it is */
+    HibernateRefresh(SessionImplementor session, Refresh refresh, boolean refusesOutdated) {
         this.session = session;
         this.refresh = refresh;
+        this.refusesOutdated = refusesOutdated;
         versions = new HibernateVersions(session, refresh);
         values = new HibernateValues(session);
     }
@@ -47,23 +47,28 @@ final class HibernateRefresh {
         throw HoldfastException.of("HF_EINVALID", text + "; the classes belong in the refresh of each lock");
     }
 
-    /**
-     * Returns the number of entities that it has read again.
-     *
-     * @param refusesOutdated false to leave an entity that would fail the call as it is
-     */
-    int run(boolean refusesOutdated) {
+    /** Returns the number of entities that it has read again. */
+    int run() {
         boolean savesFirst = HibernateEntity.loadedIn(session).stream().anyMatch(this::mayHaveUnsavedElements);
         if (savesFirst && !saveChanges()) return 0;
         compare(HibernateEntity.loadedIn(session));
         if (refusesOutdated && !outdated.isEmpty()) throw versions.refuse(outdated.get(0));
-        if ((stale.isEmpty() && deleted.isEmpty()) || !saveChanges()) return 0;
+        HibernateKeptEntities.watch(session, kept);
+        if ((stale.isEmpty() && deleted.stream().allMatch(this::staysAsItIs)) || !saveChanges()) return 0;
         Runnable checkVersions = versions.watchEntities(); // Hibernate 7 also reloads what a cascade reaches
-        RefreshContext handled = allButStale();
-        detachDeleted();
-        HibernateStaleEntity.reload(stale, handled, versions);
+        HibernateHeldValues held = new HibernateHeldValues(session);
+        HibernateDeletedEntities gone = new HibernateDeletedEntities(session, versions, deleted);
+        gone.detach(each -> !staysAsItIs(each));
+        HibernateStaleEntity.reload(stale, versions);
+        held.restore();
+        if (refusesOutdated) gone.requireNoReference();
         checkVersions.run();
         return stale.size();
+    }
+
+    /** A lock that names no class may be for any. */
+    private boolean staysAsItIs(HibernateEntity entity) {
+        return refusesOutdated && !refresh.classes().isEmpty() && !isNamed(entity);
     }
 
     private boolean isNamed(HibernateEntity entity) {
@@ -75,8 +80,17 @@ final class HibernateRefresh {
     }
 
     private boolean saveChanges() {
-        return new HibernateChanges(session)
-                .save(each -> versions.protects(each) ? versions.refuse(each) : HibernateChanges.lostUpdate(each));
+        try {
+            return new HibernateChanges(session).save(this::requireNoRival);
+        } catch (OptimisticLockException e) {
+            throw HibernateVersions.refuse(e);
+        }
+    }
+
+    private void requireNoRival(HibernateEntity changed) {
+        if (!changed.hasRival()) return;
+        boolean isProtected = versions.protects(changed) || versions.protectsByValues(changed);
+        throw isProtected ? versions.refuse(changed) : HibernateChanges.lostUpdate(changed);
     }
 
     private void compare(List<HibernateEntity> entities) {
@@ -91,37 +105,61 @@ final class HibernateRefresh {
         if (versions.protects(entity)
                 && !entity.isSameVersion(entity.version(), copy == null ? entity.readVersion() : copy.version())) {
             outdated.add(entity);
-        } else if (copy == null && entity.readRow() == null) {
-            if (!entity.isWritten()) deleted.add(entity); // its own change can hide a row, as under @SQLRestriction
+        } else if (copy == null && (HibernateCopies.canRead(entity) || entity.readRow() == null)) {
+            compareMissing(entity);
         } else if (isNamed(entity)) {
             entity.collections().forEach(HibernateRefresh::forgetSize);
             List<Plural> differing = differing(entity, copy);
             if (!isSame(entity, copy) || !differing.isEmpty()) stale.add(new HibernateStaleEntity(entity, differing));
-        } else {
+        } else if (!isSame(entity, copy)) {
             compareUnnamed(entity, copy);
+        } else if (refresh.classes().isEmpty()) {
+            warnOfKeptCollections(entity, copy);
+        }
+    }
+
+    /** The row is deleted, or hidden as by {@code @SQLRestriction}. The session's own change can hide it too. */
+    private void compareMissing(HibernateEntity entity) {
+        if (entity.isWritten() || new HibernateRestriction(entity).mayBeOwnWork()) return;
+        if (versions.protectsByValues(entity)) {
+            outdated.add(entity);
+        } else {
+            deleted.add(entity);
+            if (staysAsItIs(entity)) kept.add(entity);
         }
     }
 
     private void compareUnnamed(HibernateEntity entity, HibernateEntity copy) {
-        if (isSame(entity, copy)) {
-            if (refresh.classes().isEmpty()) warnOfKeptCollections(entity, copy);
-        } else if (wouldMixStates(entity, copy)) {
+        boolean isChanged =
+                copy == null ? entity.hasRival() : new HibernateRivals(values, entity).haveChanged(copy.savedValues());
+        if (!isChanged && (staysAsItIs(entity) || versions.protectsByValues(entity))) return;
+        if (canKeep(entity) && !versions.protectsByValues(entity)) {
+            kept.add(entity);
+        } else if (isChanged && (versions.protectsByValues(entity) || wouldMixStates(entity, copy))) {
             outdated.add(entity);
         } else {
             stale.add(new HibernateStaleEntity(entity, List.of()));
         }
     }
 
+    /** Hibernate would write the old values of an entity that it takes for changed. */
+    private boolean canKeep(HibernateEntity entity) {
+        return staysAsItIs(entity) && !entity.isWritten() && entity.dirtyAttributes().length == 0;
+    }
+
     /** New values beside old elements would be a state that the database has never had. */
     private boolean wouldMixStates(HibernateEntity entity, HibernateEntity copy) {
         if (copy == null || entity.isWritten() || entity.persister.isVersioned()) return false;
-        return values.differForCertain(entity.persister.getPropertyTypes(), entity.savedValues(), copy.savedValues())
-                && !differing(entity, copy).isEmpty();
+        return !differing(entity, copy).isEmpty();
     }
 
+    /** Only of a row that this transaction has written is it certain that no rival has made the rounded value. */
     private boolean isSame(HibernateEntity entity, HibernateEntity copy) {
-        return copy != null
-                && values.areSame(entity.persister.getPropertyTypes(), entity.savedValues(), copy.savedValues());
+        if (copy == null) return false;
+        Type[] types = entity.persister.getPropertyTypes();
+        return entity.isWritten()
+                ? values.areSameButForRounding(types, entity.savedValues(), copy.savedValues())
+                : values.areSame(types, entity.savedValues(), copy.savedValues());
     }
 
     private void warnOfKeptCollections(HibernateEntity entity, HibernateEntity copy) {
@@ -146,48 +184,10 @@ final class HibernateRefresh {
         for (int i = 0; i < own.size(); i++) {
             Plural each = own.get(i);
             Object present = ofCopy.get(i).value();
-            if (each.isLoaded() && !values.haveSameElements(each.type(), each.value(), present)) differing.add(each);
+            if (!each.isLoaded() || values.haveSameElements(each.type(), each.value(), present)) continue;
+            boolean isOwn = entity.isWritten() && values.haveRoundedElements(each.type(), each.value(), present);
+            if (!isOwn) differing.add(each);
         }
         return differing;
-    }
-
-    private RefreshContext allButStale() {
-        Set<Object> reloaded = Collections.newSetFromMap(new IdentityHashMap<>());
-        stale.forEach(each -> reloaded.add(each.entity().object));
-        RefreshContext handled = RefreshContext.create();
-        for (HibernateEntity each : HibernateEntity.allOf(session)) {
-            if (!reloaded.contains(each.object)) handled.add(each.object);
-        }
-        return handled;
-    }
-
-    /** An element of a kept collection stays, or the next flush would stumble over it. A change to it still fails. */
-    private void detachDeleted() {
-        if (deleted.isEmpty()) return;
-        List<HibernateEntity> remaining = HibernateEntity.allOf(session);
-        Set<Object> gone = Collections.newSetFromMap(new IdentityHashMap<>());
-        deleted.forEach(each -> gone.add(each.object));
-        remaining.removeIf(each -> gone.contains(each.object));
-        Set<Object> kept = keptElements(remaining);
-        deleted.stream().filter(each -> !kept.contains(each.object)).forEach(HibernateEntity::detach);
-        for (HibernateEntity each : remaining) {
-            if (!each.isManaged()) throw versions.refuse(each); // it has moved out of a deleted entity's collection
-        }
-    }
-
-    private Set<Object> keptElements(List<HibernateEntity> owners) {
-        Set<Object> elements = Collections.newSetFromMap(new IdentityHashMap<>());
-        for (HibernateEntity owner : owners) {
-            for (Plural each : owner.collections()) {
-                if (isNamed(owner) || !each.isLoaded()) continue;
-                Object all = each.value() instanceof Map<?, ?> map ? map.values() : each.value();
-                if (all instanceof Collection<?> plain) plain.forEach(one -> elements.add(implementationOf(one)));
-            }
-        }
-        return elements;
-    }
-
-    private static Object implementationOf(Object element) {
-        return Hibernate.isInitialized(element) ? Hibernate.unproxy(element) : element;
     }
 }

@@ -15,7 +15,7 @@ import org.hibernate.event.spi.RefreshContext;
 record HibernateReload(SessionImplementor session) {
     /** Returns the number of entities that it has read. */
     int run() {
-        if (!new HibernateChanges(session).save(HibernateChanges::lostUpdate)) return 0;
+        if (!new HibernateChanges(session).save(HibernateReload::requireRowAsSaved)) return 0;
         List<Runnable> loads = new ArrayList<>();
         List<Runnable> checks = new ArrayList<>();
         RefreshContext handled = detachDeleted();
@@ -29,7 +29,9 @@ record HibernateReload(SessionImplementor session) {
             Object version = each.version();
             if (each.persister.isVersioned() && !each.isWritten()) checks.add(() -> warnUnlessAt(version, each));
         }
+        HibernateHeldValues held = new HibernateHeldValues(session);
         entities.forEach(each -> each.reload(handled));
+        held.restore();
         checks.forEach(Runnable::run);
         if (!loads.isEmpty() && session.isTransactionInProgress()) {
             session.getTransactionCoordinator().getLocalSynchronizations().registerSynchronization(new AtCommit(loads));
@@ -37,15 +39,28 @@ record HibernateReload(SessionImplementor session) {
         return entities.size();
     }
 
-    /** The refresh of a deleted row would fail the transaction. The returned context keeps cascades away from them. */
+    private static void requireRowAsSaved(HibernateEntity changed) {
+        if (!changed.isRowAsSaved()) throw HibernateChanges.lostUpdate(changed);
+    }
+
+    /** The refresh of a missing row would fail the transaction. The returned context keeps reloads away from them. */
     private RefreshContext detachDeleted() {
-        RefreshContext deleted = RefreshContext.create();
+        RefreshContext missing = RefreshContext.create();
         for (HibernateEntity each : HibernateEntity.allOf(session)) {
-            if (each.readRow() != null) continue;
-            deleted.add(each.object);
-            each.detach();
+            boolean isDeleted = each.readRow() == null;
+            if (isDeleted || hasHiddenItself(each)) missing.add(each.object);
+            if (isDeleted) each.detach();
         }
-        return deleted;
+        return missing;
+    }
+
+    private boolean hasHiddenItself(HibernateEntity entity) {
+        if (!entity.isManaged() || !HibernateCopies.canRead(entity)) return false;
+        if (!new HibernateRestriction(entity).mayBeOwnWork()) return false;
+        try (HibernateCopies copies = new HibernateCopies(session)) {
+            copies.read(List.of(entity));
+            return copies.of(entity) == null;
+        }
     }
 
     private void warnUnlessAt(Object version, HibernateEntity entity) {

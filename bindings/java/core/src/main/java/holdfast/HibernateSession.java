@@ -70,13 +70,15 @@ final class HibernateSession {
     }
 
     void requireUnchanged() {
-        if (hasChanges()) {
-            throw HoldfastException.of(
-                    "HF_ETRANSACTION",
-                    "entities were changed before the lock, which does not "
-                            + "protect those changes; "
-                            + "make them under the lock, or save them in an earlier transaction");
-        }
+        if (!hasChanges()) return;
+        String example = new HibernateChanges(session)
+                .example()
+                .map(entity -> " (such as " + entity + ")")
+                .orElse("");
+        throw HoldfastException.of(
+                "HF_ETRANSACTION",
+                "entities were changed before the lock, which does not protect those changes" + example
+                        + "; make them under the lock, or save them in an earlier transaction");
     }
 
     /** Spring makes a read-only transaction of JPA by turning its flush off. MariaDB's driver would take the mark. */
@@ -163,11 +165,11 @@ final class HibernateSession {
         public void afterCompletion(boolean successful, boolean delayed) {}
     }
 
-    /** Brings the entities up to date after a lock. See {@link HibernateRefresh#run} for the flag. */
+    /** Brings the entities up to date after a lock. See {@link HibernateRefresh} for the flag. */
     void refresh(Refresh refresh, boolean refusesOutdated) {
         bypassSharedCache();
         int reloads = HibernateRefresh.isChosen(session, refresh)
-                ? new HibernateRefresh(session, refresh).run(refusesOutdated)
+                ? new HibernateRefresh(session, refresh, refusesOutdated).run()
                 : new HibernateReload(session).run();
         SpringRefreshes all = SpringRefreshes.current();
         if (all.count(reloads)) HibernateWarnings.ofManyLocks(session, all.reloads);

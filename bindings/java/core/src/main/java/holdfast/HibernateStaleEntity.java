@@ -4,6 +4,8 @@ package holdfast;
 import holdfast.HibernateEntity.Plural;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.event.spi.RefreshContext;
 import org.hibernate.type.CollectionType;
@@ -16,24 +18,31 @@ import org.hibernate.type.CollectionType;
  * @param staleCollections the loaded collections that must be read again too
  */
 record HibernateStaleEntity(HibernateEntity entity, List<Plural> staleCollections) {
-    /** All entities give up their collections first, because the reload of one can cascade to another. */
-    static void reload(List<HibernateStaleEntity> all, RefreshContext handled, HibernateVersions versions) {
+    /** Notes all collections first, because Hibernate 7 also fills the entities that a cascade reaches. */
+    static void reload(List<HibernateStaleEntity> all, HibernateVersions versions) {
         List<HibernateStaleEntity> managed =
                 all.stream().filter(each -> each.entity.isManaged()).toList();
-        List<Runnable> checks = new ArrayList<>();
+        List<List<Plural>> before =
+                managed.stream().map(each -> each.entity.collections()).toList();
+        managed.forEach(HibernateStaleEntity::reload);
+        for (int i = 0; i < managed.size(); i++) managed.get(i).finish(before.get(i), versions);
+    }
+
+    private void reload() {
         List<Runnable> undo = new ArrayList<>();
         try {
-            for (HibernateStaleEntity each : managed) {
-                List<Plural> before = each.entity.collections();
-                checks.add(() -> each.finish(before, versions));
-                before.stream().filter(each::keeps).forEach(kept -> undo.add(each.takeOut(kept.attribute())));
-            }
-            managed.forEach(each -> each.entity.reload(handled));
+            entity.collections().stream().filter(this::keeps).forEach(kept -> undo.add(0, takeOut(kept.attribute())));
+            entity.reload(only(entity.object));
         } catch (RuntimeException e) {
-            for (int i = undo.size() - 1; i >= 0; i--) undo.get(i).run();
+            undo.forEach(Runnable::run);
             throw e;
         }
-        checks.forEach(Runnable::run);
+    }
+
+    /** The context keeps the reload from cascading. */
+    private static RefreshContext only(Object entity) {
+        AtomicBoolean isFirst = new AtomicBoolean(true);
+        return each -> each == entity && isFirst.getAndSet(false);
     }
 
     /** The collections of one embedded value share their fate. */
@@ -59,14 +68,19 @@ record HibernateStaleEntity(HibernateEntity entity, List<Plural> staleCollection
             if (earlier.value() == after.get(i).value()) continue;
             if (keeps(earlier)) throw versions.refuse(entity); // the column that its elements refer to has changed
             if (earlier.isLoaded()) entity.loadAgain(earlier);
-            if (SpringThread.canObserveEnd()) SpringThread.beforeCommit(() -> requireUnchanged(earlier));
+            if (SpringThread.canObserveEnd()) watch(earlier, new HibernateValues(versions.session()));
         }
     }
 
-    private static void requireUnchanged(Plural replaced) {
-        if (!replaced.isChanged()) return;
-        String text = "rolled back, because a lock has read " + replaced.type().getRole() + " again, and the "
-                + "collection object from before the lock was changed afterwards; call its getter again after the lock";
-        throw HoldfastException.of("HF_ETRANSACTION", text);
+    /** A collection does not know of a change inside one of its embeddables. */
+    private static void watch(Plural replaced, HibernateValues values) {
+        Supplier<List<?>> elements = () -> values.elements(replaced.type(), replaced.value());
+        List<?> before = replaced.isLoaded() ? elements.get() : null;
+        boolean canCompare = before != null && before.equals(elements.get());
+        SpringThread.beforeCommit(() -> {
+            if (replaced.isChanged() || (canCompare && !before.equals(elements.get()))) {
+                throw HibernateHeldValues.changedAfterReload(replaced.type().getRole());
+            }
+        });
     }
 }

@@ -6,6 +6,7 @@ import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 
 import java.lang.reflect.Array;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
@@ -34,11 +35,18 @@ record HibernateValues(SessionImplementor session) {
         return IntStream.range(0, types.length).allMatch(i -> isSame(types[i], known[i], other[i]));
     }
 
-    /** Leaves out the values that cannot be compared, such as a Blob. */
-    boolean differForCertain(Type[] types, Object[] known, Object[] other) {
-        return IntStream.range(0, types.length)
-                .filter(i -> other[i] != UNFETCHED && !isSame(types[i], known[i], other[i]))
-                .anyMatch(i -> stored(types[i], known[i]).equals(stored(types[i], known[i])));
+    boolean areSameButForRounding(Type[] types, Object[] written, Object[] read) {
+        return IntStream.range(0, types.length).allMatch(i -> isSameButForRounding(types[i], written[i], read[i]));
+    }
+
+    boolean isSameButForRounding(Type type, Object written, Object read) {
+        if (isSame(type, written, read)) return true;
+        return read != UNFETCHED && ColumnRounding.explains(stored(type, written), stored(type, read));
+    }
+
+    /** It is false for a value such as a Blob. */
+    boolean canCompare(Type type, Object value) {
+        return stored(type, value).equals(stored(type, value));
     }
 
     boolean isSame(Type type, Object known, Object other) {
@@ -56,10 +64,24 @@ record HibernateValues(SessionImplementor session) {
     /** Compares two loaded collections. An entity among their elements counts only with its id. */
     boolean haveSameElements(CollectionType type, Object one, Object other) {
         if (one == null || other == null || other == UNFETCHED) return one == other;
-        Type elementType = type.getElementType(session.getFactory());
-        List<?> ofOne = elements(elementType, one);
-        List<?> ofOther = elements(elementType, other);
+        List<?> ofOne = elements(type, one);
+        List<?> ofOther = elements(type, other);
         return ofOne.equals(ofOther) || (!hasOrder(type, one) && count(ofOne).equals(count(ofOther)));
+    }
+
+    /** Tells whether the columns may have made the elements of the second collection of those of the first. */
+    boolean haveRoundedElements(CollectionType type, Object written, Object read) {
+        if (read == null || read == UNFETCHED) return false;
+        List<?> exact = elements(type, written);
+        List<?> rounded = new ArrayList<>(elements(type, read));
+        if (hasOrder(type, written) || exact.size() != rounded.size()) return ColumnRounding.explains(exact, rounded);
+        for (Object each : exact) {
+            rounded.stream()
+                    .filter(other -> ColumnRounding.explains(each, other))
+                    .findFirst()
+                    .ifPresent(rounded::remove);
+        }
+        return rounded.isEmpty();
     }
 
     private boolean hasOrder(CollectionType type, Object collection) {
@@ -73,7 +95,9 @@ record HibernateValues(SessionImplementor session) {
         return elements.stream().collect(groupingBy(identity(), counting()));
     }
 
-    private List<?> elements(Type type, Object collection) {
+    /** Returns the stored form of each element, which later changes to the elements leave alone. */
+    List<?> elements(CollectionType role, Object collection) {
+        Type type = role.getElementType(session.getFactory());
         if (collection instanceof Map<?, ?> map) {
             return map.entrySet().stream()
                     .map(each -> Arrays.asList(each.getKey(), stored(type, each.getValue())))

@@ -2,6 +2,7 @@
 package holdfast;
 
 import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.OptimisticLockException;
 import java.util.ArrayList;
 import java.util.List;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -12,6 +13,13 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
     /** No other transaction can change a row that this one has written. */
     boolean protects(HibernateEntity entity) {
         return entity.persister.isVersioned() && !refresh.names(entity.object.getClass()) && !entity.isWritten();
+    }
+
+    /** With {@code @OptimisticLocking}, Hibernate can check the values in place of a version. */
+    boolean protectsByValues(HibernateEntity entity) {
+        return entity.persister.optimisticLockStyle().isAllOrDirty()
+                && !refresh.names(entity.object.getClass())
+                && !entity.isWritten();
     }
 
     /** Returns a check that the protected entities have kept their present versions, as through a reload. */
@@ -42,17 +50,30 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
         return HibernateEntity.loadedIn(session).stream().filter(this::protects).toList();
     }
 
-    /**
-     * Forbids the commit, and returns the exception. It is not HF_RETRY, because a repeated method would not repeat its
-     * caller's check. The second-level cache loses the entity, or the next request would read the old version again.
-     */
+    /** Forbids the commit. It gives no HF_RETRY, since a repeated method would not repeat its caller's check. */
     RuntimeException refuse(HibernateEntity entity) {
-        String name = entity.persister.getEntityName();
+        return forbidCommit(failure(entity));
+    }
+
+    /** For the failure of a lock's own flush, which Spring does not translate. */
+    static RuntimeException refuse(OptimisticLockException cause) {
+        return forbidCommit(new ObjectOptimisticLockingFailureException(cause.getMessage(), cause));
+    }
+
+    RuntimeException failure(HibernateEntity entity) {
+        String text = evictAndExplain(session, entity);
+        return new ObjectOptimisticLockingFailureException(entity.persister.getEntityName(), entity.id, text, null);
+    }
+
+    /** The second-level cache loses the entity, or the next request would read the old values again. */
+    static String evictAndExplain(SessionImplementor session, HibernateEntity entity) {
         EntityManagerFactory factory = session.getFactory();
-        factory.getCache().unwrap(org.hibernate.Cache.class).evictEntityData(name, entity.id);
-        String text = entity + " was loaded before the lock, and its row has been changed or deleted since; repeat the "
-                + "whole request, or if the lock is for this class, name the class in the lock's refresh";
-        return forbidCommit(new ObjectOptimisticLockingFailureException(name, entity.id, text, null));
+        factory.getCache()
+                .unwrap(org.hibernate.Cache.class)
+                .evictEntityData(entity.persister.getEntityName(), entity.id);
+        return entity + " was loaded before the lock, and its row has been changed or deleted since; repeat the "
+                + "whole request, or if the lock is for this class, name the class in the lock's refresh. If the "
+                + "request's own bulk update or delete is the cause, refresh or detach the entity after that statement";
     }
 
     private static RuntimeException forbidCommit(RuntimeException refusal) {
