@@ -95,8 +95,19 @@ LATERAL (SELECT CASE
     ELSE ARRAY['fine', 'is in force', ''] END AS verdict) verdicts
 ORDER BY 2
 ---- rules
+-- The account finds these tables on its search_path, but their rules were made with the guards of another schema.
+SELECT DISTINCT CASE WHEN refobjid IS NULL THEN 'note' ELSE 'danger' END,
+       format('%s: the rule belongs to the guards of the schema %s, and %s this account''s writes', tgrelid::regclass, pronamespace::regnamespace,
+              CASE WHEN refobjid IS NULL THEN 'may refuse' ELSE 'refuses' END),
+       format('put %s first in search_path, or protect the table again with this account''s guards', pronamespace::regnamespace)
+FROM pg_trigger t JOIN pg_proc p ON p.oid = tgfoid
+LEFT JOIN pg_depend ON classid = t.tableoid AND objid = t.oid AND refclassid = 'pg_namespace'::regclass
+WHERE proname = 'holdfast_unguarded' AND tgfoid <> to_regproc('holdfast_unguarded') AND tgparentid = 0 AND tgname <> 'holdfast_protect_truncate'
+  AND pg_table_is_visible(tgrelid) AND (has_table_privilege(tgrelid, 'DELETE') OR has_any_column_privilege(tgrelid, 'INSERT, UPDATE'))
+---- rules
 SELECT 'note', 'no table is protected, so a write that forgets its lock passes', 'see docs/guide/protect.md'
-WHERE NOT EXISTS (SELECT FROM pg_trigger WHERE tgfoid IN (to_regproc('holdfast_unguarded'), to_regproc('holdfast_broken')))
+WHERE NOT EXISTS (SELECT FROM pg_trigger JOIN pg_proc p ON p.oid = tgfoid WHERE proname IN ('holdfast_unguarded', 'holdfast_broken')
+                                                                           AND (pg_function_is_visible(tgfoid) OR pg_table_is_visible(tgrelid)))
 ---- marks
 SELECT CASE count(*) WHEN 0 THEN 'fine' ELSE 'danger' END,
        coalesce(count(*) || ' unfinished, such as ' || quote_literal(left(min(name), 100)), 'no mark is unfinished'),

@@ -101,6 +101,20 @@ static void check_tables(hf__db_check *c)
                    text);
 }
 
+static void check_table_engines(hf__db_check *c)
+{
+    char tables[100];
+
+    hf__db_check_query(c,
+                       "SELECT GROUP_CONCAT(table_name ORDER BY table_name SEPARATOR ', ')"
+                       " FROM information_schema.tables WHERE table_schema=DATABASE() AND engine<>'InnoDB'"
+                       " AND table_name IN ('holdfast_lock','holdfast_claim','holdfast_mark','holdfast_meta')",
+                       tables, sizeof tables);
+    if (tables[0] != '\0')
+        hf__report(&c->findings, HF_NOTABLE, "durability",
+                   "a crash can lose the rows of %s; use ALTER TABLE ... ENGINE = InnoDB", tables);
+}
+
 static void check_log_format(hf__db_check *c)
 {
     char text[64];
@@ -152,6 +166,7 @@ int hf__mysql_check(hf__db *db, hf__db_conn *conn, hf_request *request)
     check_writes(&c);
     check_tables(&c);
     hf__db_check_survey(&c, hf__my_survey);
+    check_table_engines(&c);
     check_log_format(&c);
     check_snapshots(&c);
     hf__db_check_clock(&c);

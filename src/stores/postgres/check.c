@@ -132,6 +132,19 @@ static void check_other_schemas(hf__db_check *c)
                    schemas);
 }
 
+static void check_unlogged(hf__db_check *c)
+{
+    static const char sql[] = "SELECT string_agg(relname,', ' ORDER BY relname) FROM pg_class WHERE relpersistence='u'"
+                              " AND relname IN ('holdfast_lock','holdfast_claim','holdfast_mark','holdfast_meta')"
+                              " AND pg_table_is_visible(oid)";
+    char              tables[100];
+
+    hf__db_check_query(c, sql, tables, sizeof tables);
+    if (tables[0] != '\0')
+        hf__report(&c->findings, HF_NOTABLE, "durability",
+                   "a crash empties these unlogged tables: %s; convert them with ALTER TABLE ... SET LOGGED", tables);
+}
+
 /* Deleted claims stay in the table while a transaction may see them, and each attempt on their name passes them. The
  * age counts transactions, because a role may not read the times of other roles' sessions. */
 static void check_snapshots(hf__db_check *c)
@@ -196,6 +209,7 @@ int hf__postgres_check(hf__db *db, hf__db_conn *conn, hf_request *request)
     check_other_schemas(&c);
     check_anonymous(&c);
     hf__db_check_survey(&c, hf__pg_survey);
+    check_unlogged(&c);
     check_snapshots(&c);
     hf__db_check_clock(&c);
     check_waiting(&c);

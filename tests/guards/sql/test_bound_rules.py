@@ -58,6 +58,17 @@ def test_a_rule_that_is_not_bound_accepts_them_all_and_gets_a_note(own, other):
     assert "note rules: account: the rule is in force, but also accepts the guards of other schemas" in doctor(own.url)
 
 
+@pytest.mark.parametrize("bound", [True, False])
+def test_the_doctor_reports_a_table_whose_rule_belongs_to_other_guards(own, other, bound):
+    own("CREATE TABLE voucher AS TABLE account")
+    protect(own, "voucher", bound=bound)
+    other("DROP TABLE account")
+    assert "voucher" not in doctor(other.url)
+    findings = doctor(in_schema(own.url, "other,own").url)
+    assert f"{'danger' if bound else 'note'} rules: voucher: the rule belongs to the guards of the schema own" in findings
+    assert "no table is protected" not in findings
+
+
 def test_the_locks_of_two_schemas_do_not_mix(own, other):
     protect(own, lock=OWN_LOCK, columns=["balance"], bound=True)
     for write in DEPOSIT_OF_OWN, "UPDATE own.account SET id = 2":

@@ -85,6 +85,14 @@ static void doctor_fails_if_two_schemas_hold_locks(void **state)
     must_close(client);
 }
 
+static void doctor_notes_an_unlogged_table(void **state)
+{
+    (void)state;
+    db_do("ALTER TABLE holdfast_mark SET UNLOGGED");
+    must_report(db_url("app", "postgres", ""), "durability", "unlogged tables: holdfast_mark;");
+    db_do("ALTER TABLE holdfast_mark SET LOGGED");
+}
+
 static void doctor_notes_commits_that_wait_for_no_standby(void **state)
 {
     (void)state;
@@ -117,6 +125,15 @@ static void a_name_column_that_folds_case_is_refused(void **state)
     assert_non_null(strstr(err.text, "byte by byte"));
     db_do("ALTER TABLE folds.holdfast_claim MODIFY name VARBINARY(1024) NOT NULL");
     db_must_work(db_url("app", "folds", ""), "folds");
+}
+
+static void doctor_notes_a_table_of_another_engine(void **state)
+{
+    (void)state;
+    db_do("CREATE DATABASE fleeting");
+    must_close(db_open(db_url("app", "fleeting", "")));
+    db_do("ALTER TABLE fleeting.holdfast_meta ENGINE=MEMORY");
+    must_report(db_url("app", "fleeting", ""), "durability", "the rows of holdfast_meta;");
 }
 
 static void doctor_warns_of_dumps_in_a_shared_database(void **state)
@@ -228,9 +245,11 @@ int db_doctor_group(void)
         cmocka_unit_test(doctor_reports_a_schema_per_role),
         cmocka_unit_test(doctor_fails_if_two_schemas_hold_locks),
         cmocka_unit_test(doctor_notes_commits_that_wait_for_no_standby),
+        cmocka_unit_test(doctor_notes_an_unlogged_table),
     };
     const struct CMUnitTest mysql[] = {
         cmocka_unit_test(a_name_column_that_folds_case_is_refused),
+        cmocka_unit_test(doctor_notes_a_table_of_another_engine),
         cmocka_unit_test(doctor_warns_of_dumps_in_a_shared_database),
         cmocka_unit_test(doctor_names_the_transaction_that_holds_up_the_purge),
         cmocka_unit_test(a_read_only_server_is_reported_and_retried),
