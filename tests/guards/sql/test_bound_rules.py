@@ -65,7 +65,8 @@ def test_the_doctor_reports_a_table_whose_rule_belongs_to_other_guards(own, othe
     other("DROP TABLE account")
     assert "voucher" not in doctor(other.url)
     findings = doctor(in_schema(own.url, "other,own").url)
-    assert f"{'danger' if bound else 'note'} rules: voucher: the rule belongs to the guards of the schema own" in findings
+    severity = "danger" if bound else "note"
+    assert f"{severity} rules: voucher: the rule belongs to the guards of the schema own" in findings
     assert "no table is protected" not in findings
 
 
