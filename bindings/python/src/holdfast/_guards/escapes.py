@@ -15,6 +15,7 @@ from typing import Any
 
 from . import routing
 from .drivers import class_names
+from .first_time import is_first_time
 from .joins import Joins
 
 Stop = Callable[[], None]
@@ -58,8 +59,7 @@ def is_allowed(engine: Any) -> bool:
 def _is_first_write(database: object, sql: object) -> bool:
     if database in _allowed or database in _warned or not (isinstance(sql, str) and _WRITES.match(sql)):
         return False
-    ticket = object()  # only one of several threads gets its own back
-    return _warned.setdefault(database, ticket) is ticket
+    return is_first_time(_warned, database)
 
 
 def _warn(guarded: str, other: str, argument: str) -> None:

@@ -13,6 +13,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import Any
 
+from .first_time import is_first_time
+
 _warned: dict[object, object] = {}
 
 log = logging.getLogger("holdfast")
@@ -64,8 +66,7 @@ def is_locked(model: Any) -> bool:
 
 
 def warn_once(topic: object, text: str) -> None:
-    ticket = object()  # only one of several threads gets its own back
-    if _warned.setdefault(topic, ticket) is ticket:
+    if is_first_time(_warned, topic):
         log.warning("%s", text)
 
 

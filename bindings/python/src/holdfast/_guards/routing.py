@@ -9,6 +9,7 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any
 
+from .first_time import is_first_time
 from .replacing import replacing
 
 _warned: dict[object, object] = {}
@@ -58,9 +59,8 @@ def check_read(locked: Collection[object], execution: Any) -> None:
         or "bind" in execution.bind_arguments
     ):
         return
-    ticket = object()  # only one of several threads gets its own back
     is_replica = _is_replica(get_bind, mapper, get_bind(**execution.bind_arguments), locked)
-    if is_replica and _warned.setdefault(mapper, ticket) is ticket:
+    if is_replica and is_first_time(_warned, mapper):
         log.warning(
             "work that has a lock reads %s through another bind than the one it writes to. A replica may lack what the "
             "last holder has committed, so an update can be lost. Let get_bind() return the primary for this read, or "

@@ -12,6 +12,7 @@ from weakref import WeakKeyDictionary
 from sqlalchemy import event, inspect
 from sqlalchemy.orm import Mapper
 
+from ..first_time import is_first_time
 from .values import collections_of, loaded_states
 
 _NEW_VERSION = "a lock has reloaded an object of %s with a newer version, so SQLAlchemy cannot notice the conflict"
@@ -19,7 +20,7 @@ _DROPPED = "a lock has dropped the loaded collection %s, which may come back wit
 _STALE = "join() on a session's connection has not reloaded the collection %s, which may be out of date"
 _REMEDY = "; pass the session with expire=False, and name the objects that the lock protects in refresh=[...]"
 
-_warned: dict[str, object] = {}
+_warned: dict[object, object] = {}
 _versions: WeakKeyDictionary[Any, dict[Any, object]] = WeakKeyDictionary()  # by transaction and by the object's state
 
 log = logging.getLogger("holdfast")
@@ -40,8 +41,7 @@ def watch_join(session: Any, states: Sequence[Any]) -> None:
 
 
 def _warn_once(text: str, subject: str) -> None:
-    ticket = object()
-    if _warned.setdefault(text, ticket) is ticket:
+    if is_first_time(_warned, text):
         log.warning(text + _REMEDY, subject)
 
 
