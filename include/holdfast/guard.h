@@ -79,6 +79,9 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  "lock"                names, wait_ms         locks one name, or a list, until the transaction ends
  *  "passed"                                     MySQL: before "lock", a query for the parameter of "restore"
  *  "restore"             length                 MySQL: takes back the permission to write to protected tables
+ *  "enter"               tag, digests, stamps,  MySQL: "lock" for a client that sees the end of its work
+ *                        wait_ms
+ *  "leave"               tags, proves           MySQL: ends "enter"; see docs/internals/transaction-locks.md
  *  "end_silent_holders"  names                  MySQL: like "end_silent", for the holders of transaction locks
  *
  * The dialect "redis" has only "guard", a script: EVAL script 1 KEY STAMP COMMAND ARGUMENT...
@@ -91,6 +94,7 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  LK010  not the transaction that was opened          LK011  a commit before "close"
  *  LK012  a write to a protected table lacks its lock  LK013  not committed
  *  LK014  the schema would replace or hide marks       LK015  the procedures' definer is missing
+ *  LK016  the work seems to have ended its transaction
  *
  * SQLite cannot raise LK004. Check that sqlite3_get_autocommit() returns 0.
  */

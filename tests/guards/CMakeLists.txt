@@ -32,7 +32,7 @@ if(MARIADB_FOUND)
   hf_guard_test(mysql mysql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_mysql
                 sql/test_begin_end sql/test_protect)
   hf_guard_test(mysql-entries mysql sql/test_entries)
-  hf_guard_test(mysql-lock mysql sql/test_lock sql/test_lock_take_over)
+  hf_guard_test(mysql-lock mysql sql/test_lock sql/test_lock_take_over sql/test_enter_leave)
   hf_guard_test(mysql-migrations mysql sql/test_migrations)
   hf_guard_test(mysql-production mysql sql/test_production)
   hf_guard_test(mysql-take-over mysql sql/test_take_over)

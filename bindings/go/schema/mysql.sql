@@ -972,62 +972,127 @@ BEGIN
     SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = 'Lock wait timeout exceeded; another transaction has the lock';
 END
 ----
--- Locks one name, or a JSON array of names, until the transaction ends. It signs their rows as holdfast_join_v2 does, and
--- appends their digests to @holdfast_passed, which the caller must restore. Some clients put them there first, so it adds
--- none twice, and never takes one there as proof of a lock.
-CREATE PROCEDURE IF NOT EXISTS holdfast_lock(lock_names LONGTEXT CHARACTER SET utf8mb4, wait_ms BIGINT)
+-- Undoes what holdfast_lock_rows does to the session for a wait. No handler runs after KILL QUERY, so later calls do it then.
+CREATE PROCEDURE IF NOT EXISTS holdfast_end_wait()
 BEGIN
-    DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
-    DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
-    DECLARE passed LONGBLOB DEFAULT @holdfast_passed;
+    DECLARE CONTINUE HANDLER FOR 1105, 1235 BEGIN END; -- Galera may refuse named locks
+
+    DO RELEASE_LOCK(COALESCE(@holdfast_turnstile, 'holdfast'));
+    SET innodb_lock_wait_timeout = CAST(COALESCE(@holdfast_session_wait, @@innodb_lock_wait_timeout) AS UNSIGNED);
+    SET @holdfast_session_wait = NULL, @holdfast_turnstile = NULL;
+END
+----
+-- If the transaction that has inserted a name's row rolls back, InnoDB gives gap locks to all that wait with an INSERT,
+-- and they deadlock. So only the caller that has the name's turnstile, a named lock, waits in that way. The others wait
+-- here, with FOR UPDATE. Unlike a wait for the turnstile, that shows them to InnoDB's search for deadlocks.
+CREATE PROCEDURE IF NOT EXISTS holdfast_await_name(digest VARBINARY(32), deadline DATETIME(3), OUT has_row BOOLEAN)
+waiting: BEGIN
+    DECLARE left_ms, inserter, last_inserter, misses BIGINT DEFAULT 0;
+
+    SET has_row = FALSE;
+    SAVEPOINT holdfast_waiting;
+    REPEAT
+        -- The pause lets an INSERT finish, because FOR UPDATE would lock the gap of a missing row.
+        SET left_ms = SLEEP(0.005) + TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000;
+        SET innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(left_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+        IF GET_LOCK(@holdfast_turnstile, 0) THEN
+            LEAVE waiting;
+        END IF;
+        SELECT COUNT(*) INTO has_row FROM holdfast_guards WHERE name = digest FOR UPDATE;
+        IF has_row THEN
+            LEAVE waiting;
+        END IF;
+        -- READ COMMITTED has taken no gap lock. At a higher level this frees it, if the transaction has done nothing else.
+        ROLLBACK TO holdfast_waiting;
+        SET inserter = IS_USED_LOCK(@holdfast_turnstile), misses = IF(inserter = last_inserter, misses + 1, 0), last_inserter = inserter;
+    UNTIL left_ms <= 0 OR misses = 100 END REPEAT; -- the inserter may be waiting for this very transaction
+END
+----
+-- Locks the rows, and signs them as holdfast_join_v2 does. It makes their stamps stale, except for those in `spared`.
+-- The first row's count of guards rises by `step`, and `written` is that row's new value of `uses`.
+CREATE PROCEDURE IF NOT EXISTS holdfast_lock_rows(digests LONGBLOB, spared LONGBLOB, wait_ms BIGINT, step INT, OUT written BIGINT)
+BEGIN
+    DECLARE deadline DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND;
     DECLARE next_digest INT DEFAULT 1;
-    DECLARE digests, added LONGBLOB;
     DECLARE digest VARBINARY(32);
-    DECLARE left_ms, wait_s, seen BIGINT;
-    DECLARE EXIT HANDLER FOR 1205 BEGIN SET innodb_lock_wait_timeout = own_wait; CALL holdfast_refuse_wait(); END;
+    DECLARE left_ms, seen BIGINT;
+    DECLARE has_turn, has_row BOOLEAN;
+    DECLARE EXIT HANDLER FOR 1205 BEGIN CALL holdfast_end_wait(); CALL holdfast_refuse_wait(); END;
     DECLARE EXIT HANDLER FOR 1020 BEGIN -- MariaDB may notice an old snapshot by itself
-        SET innodb_lock_wait_timeout = own_wait;
+        CALL holdfast_end_wait();
         CALL holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; use READ COMMITTED, or retry');
     END;
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_end_wait(); RESIGNAL; END;
 
+    IF @holdfast_session_wait IS NOT NULL THEN
+        CALL holdfast_end_wait();
+    END IF;
     IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
         CALL holdfast_need_transaction();
     END IF;
     IF (wait_ms >= 0) IS NOT TRUE THEN
         CALL holdfast_refuse('LK003', 'pass a wait_ms of 0 or more');
     END IF;
-    CALL holdfast_digests(lock_names, digests);
 
     -- All rows are locked before the first read, which may fix the snapshot.
     REPEAT
-        SET digest = SUBSTR(digests, next_digest, 32), next_digest = next_digest + 33,
-            left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000,
-            wait_s = LEAST(GREATEST(CEIL(left_ms / 1000), 1 /*M! - 1 */), 100000000);
+        SET digest = SUBSTR(digests, next_digest, 32), next_digest = next_digest + 33, has_row = FALSE,
+            left_ms = TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000;
         -- MySQL would wait up to a second for each further name. Free names pass, because each may take 3 ms.
         IF left_ms < -1000 - 3 * (next_digest DIV 33) THEN
             SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205;
         END IF;
-        SET innodb_lock_wait_timeout = wait_s;
-        INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+        SET @holdfast_session_wait = COALESCE(@holdfast_session_wait, @@innodb_lock_wait_timeout),
+            @holdfast_turnstile = CONCAT('holdfast_', CRC32(DATABASE()), '_', HEX(UNHEX(digest))),
+            innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(left_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+        BEGIN
+            DECLARE EXIT HANDLER FOR 1105, 1235 SET has_turn = NULL;
+            SET has_turn = GET_LOCK(@holdfast_turnstile, 0);
+        END;
+        IF NOT has_turn AND (LOCATE(digest, spared) > 0) IS NOT TRUE THEN -- a holder that re-enters need not pause
+            CALL holdfast_await_name(digest, deadline, has_row);
+        END IF;
+        IF NOT has_row THEN
+            INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+            SET has_turn = IF(has_turn IS NULL, NULL, RELEASE_LOCK(@holdfast_turnstile));
+        END IF;
     UNTIL next_digest > LENGTH(digests) END REPEAT;
-    SET innodb_lock_wait_timeout = own_wait;
+    SET innodb_lock_wait_timeout = CAST(@holdfast_session_wait AS UNSIGNED), @holdfast_session_wait = NULL;
 
     REPEAT
         SET next_digest = next_digest - 33, digest = SUBSTR(digests, next_digest, 32), seen = NULL;
         SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
+        SET written = (((seen >> 58) + 1) MOD 31) << 58 | ((CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295) << 26
+                      | ((seen + IF(next_digest = 1, step, 1)) & 33554431);
         -- The highest id with the same fence and time refuses the last holder from a store, and admits all later ones.
         UPDATE holdfast_guards
-        SET stamp = IF(LENGTH(stamp) = 0 OR LOCATE(stamp, passed) > 0, stamp, CONCAT(LEFT(stamp, 71), _binary'ffffffffffffffff')),
-            used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + 1) & 33554431)
+        SET stamp = IF(LENGTH(stamp) = 0 OR LOCATE(stamp, spared) > 0, stamp, CONCAT(LEFT(stamp, 71), _binary'ffffffffffffffff')),
+            used_s = UNIX_TIMESTAMP(), uses = written
         WHERE name = digest AND uses = seen;
         IF ROW_COUNT() <> 1 THEN
             SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020;
-        ELSEIF LOCATE(digest, passed) = 0 THEN
-            SET added = CONCAT_WS(_binary',', added, digest);
         END IF;
     UNTIL next_digest = 1 END REPEAT;
+END
+----
+-- Locks one name, or a JSON array of names, until the transaction ends. It appends their digests to @holdfast_passed, which
+-- the caller must restore. Some clients put them there first, so it adds none twice, and never takes one there as proof of a lock.
+CREATE PROCEDURE IF NOT EXISTS holdfast_lock(lock_names LONGTEXT CHARACTER SET utf8mb4, wait_ms BIGINT)
+BEGIN
+    DECLARE `X''` INT;
+    DECLARE passed LONGBLOB DEFAULT @holdfast_passed;
+    DECLARE next_digest INT DEFAULT 1;
+    DECLARE digests, added LONGBLOB;
+    DECLARE written BIGINT;
+
+    CALL holdfast_digests(lock_names, digests);
+    CALL holdfast_lock_rows(digests, passed, wait_ms, 1, written);
+    WHILE passed IS NOT NULL AND next_digest < LENGTH(digests) DO
+        IF LOCATE(SUBSTR(digests, next_digest, 32), passed) = 0 THEN
+            SET added = CONCAT_WS(_binary',', added, SUBSTR(digests, next_digest, 32));
+        END IF;
+        SET next_digest = next_digest + 33;
+    END WHILE;
     SET @holdfast_passed = IF(passed IS NULL, digests, CONCAT_WS(_binary',', passed, added));
 END
 ----
@@ -1095,6 +1160,118 @@ BEGIN
             ROLLBACK AND NO CHAIN NO RELEASE;
         END IF;
     END WHILE;
+END
+----
+-- A transaction lock around a client's work: see docs/internals/transaction-locks.md.
+--
+-- Each call has an entry in @holdfast_passed: [TAG, a state, 19 digits of what it wrote into `uses`, a comma, DIGESTS].
+-- The state is = at first. It becomes ~ if another call's lock has lost the transaction. If the work has ended the
+-- transaction by itself, it becomes + after a commit that the row shows, and ! otherwise.
+
+CREATE PROCEDURE IF NOT EXISTS holdfast_is_in_transaction(OUT is_open BOOLEAN)
+BEGIN
+    DECLARE EXIT HANDLER FOR 1568 SET is_open = TRUE;
+
+    SET is_open = FALSE /*M! OR @@in_transaction */;
+    IF NOT is_open THEN
+        SET TRANSACTION READ WRITE;
+        ROLLBACK AND NO CHAIN NO RELEASE;
+    END IF;
+END
+----
+-- Whether the first row of this entry still has its write, and perhaps those of later calls on this connection.
+CREATE PROCEDURE IF NOT EXISTS holdfast_has_write(entry VARBINARY(86), OUT has_write BOOLEAN)
+BEGIN
+    DECLARE written BIGINT DEFAULT SUBSTR(entry, 35, 19);
+    DECLARE digest VARBINARY(32) DEFAULT SUBSTR(entry, 55);
+
+    SELECT COUNT(*) INTO has_write FROM holdfast_guards
+    WHERE name = digest AND (uses ^ written) >> 26 & 4294967295 = 0 AND (uses - written) & 25165824 = 0;
+END
+----
+-- Takes the permissions of these tags back. If it `proves`, it fails unless the first tag has kept its lock.
+CREATE PROCEDURE IF NOT EXISTS holdfast_leave(tags LONGBLOB, proves BOOLEAN)
+BEGIN
+    DECLARE is_quiet BOOLEAN DEFAULT ROW_COUNT() = 0; -- as after COMMIT or ROLLBACK, and never after an error
+    DECLARE passed LONGBLOB DEFAULT @holdfast_passed;
+    DECLARE next_tag INT DEFAULT LENGTH(tags) - 31;
+    DECLARE place INT;
+    DECLARE entry VARBINARY(86);
+    DECLARE state VARBINARY(1);
+    DECLARE is_open, has_write BOOLEAN DEFAULT FALSE;
+
+    WHILE next_tag > 0 DO
+        SET place = LOCATE(CONCAT(_binary'[', SUBSTR(tags, next_tag, 32)), passed), next_tag = next_tag - 33;
+        SET entry = IF(place > 0, SUBSTR(passed, place, 86), NULL),
+            passed = IF(place > 0, CONCAT(LEFT(passed, place - 1), SUBSTR(passed, LOCATE(_binary']', passed, place) + 1)), passed);
+    END WHILE;
+    SET state = SUBSTR(entry, 34, 1), @holdfast_passed = IF(LENGTH(passed) > 0, passed, NULL);
+    IF @holdfast_session_wait IS NOT NULL THEN
+        CALL holdfast_end_wait();
+    END IF;
+
+    IF proves OR is_quiet AND LOCATE(_binary'[', passed) > 0 THEN
+        CALL holdfast_is_in_transaction(is_open);
+        IF state = '=' AND (proves OR NOT is_open) THEN
+            CALL holdfast_has_write(entry, has_write);
+        END IF;
+        IF NOT is_open THEN
+            ROLLBACK AND NO CHAIN NO RELEASE; -- without autocommit, that read has begun a transaction
+        END IF;
+        IF is_quiet AND NOT is_open THEN
+            SET state = IF(has_write OR state = '+', '+', '!');
+            SET @holdfast_passed = REPLACE(REPLACE(@holdfast_passed, _binary'=', state), _binary'~', state);
+        END IF;
+    END IF;
+
+    IF proves AND (has_write OR state = '+') IS NOT TRUE THEN
+        IF state = '!' OR state = '=' AND is_quiet AND @@autocommit THEN
+            CALL holdfast_refuse('LK016', 'the work seems to have ended the transaction; if it has caught a deadlock instead, its writes are lost');
+        END IF;
+        CALL holdfast_abort();
+        IF state = '~' THEN
+            CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while another of its locks waited; retry it');
+        END IF;
+        CALL holdfast_refuse('LK010', IF(@@autocommit,
+            'the work has lost the lock, as by a deadlock that it caught; its later writes may have committed by themselves',
+            'the work has lost the lock, as by a deadlock that it caught; all that it has not committed is rolled back'));
+    END IF;
+    SELECT TRUE INTO is_open; -- so that an enclosing call does not find ROW_COUNT() at 0
+END
+----
+-- Locks the names, and gives the permission to write as its last step. It is created after holdfast_leave, so that a
+-- program which runs during an upgrade can leave.
+CREATE PROCEDURE IF NOT EXISTS holdfast_enter(tag VARBINARY(255), digests LONGBLOB, stamps LONGBLOB, wait_ms BIGINT)
+BEGIN
+    DECLARE passed LONGBLOB DEFAULT @holdfast_passed;
+    DECLARE written BIGINT;
+    DECLARE is_open, has_write BOOLEAN DEFAULT FALSE;
+    DECLARE EXIT HANDLER FOR 1213, 31008 BEGIN
+        CALL holdfast_is_in_transaction(is_open);
+        IF NOT is_open THEN
+            SET @holdfast_passed = REPLACE(passed, _binary'=', _binary'~');
+            IF @@autocommit THEN
+                START TRANSACTION READ ONLY;
+            END IF;
+        END IF;
+        RESIGNAL;
+    END;
+
+    IF ((tag = '-' OR LENGTH(tag) = 32 AND UNHEX(tag) IS NOT NULL) AND LENGTH(digests) MOD 33 = 32) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass - or a tag of 32 hexadecimal digits, and the sorted digests of the names');
+    END IF;
+    -- The first lock of a name adds half of the count's range. After a rollback, no later write then looks like its own.
+    CALL holdfast_lock_rows(digests, CONCAT_WS(_binary',', passed, stamps), wait_ms,
+                            IF(tag = '-' OR LOCATE(LEFT(digests, 32), passed) > 0, 1, 16777217), written);
+
+    -- A library may have taken the connection from an earlier call, which then could not leave.
+    WHILE NOT has_write AND LEFT(passed, 1) = '[' AND SUBSTR(passed, 34, 1) IN ('=', '~') DO
+        CALL holdfast_has_write(LEFT(passed, 86), has_write);
+        SET passed = IF(has_write, passed, SUBSTR(passed, LOCATE(_binary']', passed) + 1));
+    END WHILE;
+    SET @holdfast_passed = IF(tag = '-', IF(LENGTH(passed) > 0, passed, NULL),
+                              CONCAT(COALESCE(passed, LEFT(X'00', 0)), _binary'[', tag, _binary'=',
+                                     CONVERT(LPAD(written, 19, 0) USING ascii), _binary',', digests, _binary']'));
 END
 ----
 -- Protected tables. Their triggers come from src/guards/triggers.c.

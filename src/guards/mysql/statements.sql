@@ -45,6 +45,10 @@ CALL holdfast_end_silent(?)
 SELECT @holdfast_ended
 ---- lock
 CALL holdfast_lock(?, ?)
+---- enter
+CALL holdfast_enter(?, ?, ?, ?)
+---- leave
+CALL holdfast_leave(?, ?)
 ---- passed
 SELECT LENGTH(@holdfast_passed)
 ---- restore

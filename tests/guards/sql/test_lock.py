@@ -172,14 +172,61 @@ def test_a_waiter_with_a_snapshot_is_refused_but_no_other_name(url, old, new, le
         waiter.result(60)
 
 
-@only("mysql")
-def test_a_waiter_commits_or_gets_a_deadlock_after_the_first_holders_rollback(url, old):
-    hold(old, NAME)
-    waiters = [blocked(lambda: deposit(Session(url), NAME)) for _ in range(3)]
+@pytest.mark.parametrize("level", LEVELS[1:3] if IS_MYSQL else LEVELS[1:2])
+def test_the_rollbacks_of_a_new_names_holders_fail_no_waiter(url, old, level):
+    def pay(is_refused):
+        session = Session(url)
+        with closing(session.connection):
+            hold(session, NAME, level=level)
+            session.deposit()
+            time.sleep(0.02)
+            session("ROLLBACK" if is_refused else "COMMIT")
+
+    hold(old, NAME, level=level)
+    waiters = [blocked(lambda number=number: pay(number < 4)) for number in range(6)]
     old.rollback()
-    errors = [waiter.exception(60) for waiter in waiters]
-    assert all(error.args[0] == 1213 for error in errors if error)
-    assert old.balance() == 10 * errors.count(None) > 0
+    assert [waiter.exception(60) for waiter in waiters] == [None] * 6
+    assert old.balance() == 20
+
+
+def test_the_database_finds_a_deadlock_behind_another_waiter(url, old, new):
+    def pass_through(name):
+        with locked(Session(url), name):
+            pass
+
+    def cross(session, name):
+        try:
+            lock(session, name)
+        except Exception as error:
+            return "deadlock" in str(error).lower()
+        finally:
+            session.rollback()
+
+    deposit(new, "a", "b")
+    hold(old, "a")
+    hold(new, "b")
+    calls = [blocked(lambda name=name: pass_through(name)) for name in "ab"]
+    calls += map(ThreadPoolExecutor(2).submit, [cross] * 2, [old, new], "ba")
+    assert not wait(calls, LONG_MS / 2000).not_done
+    assert any(call.exception() or call.result() for call in calls)
+
+
+@only("mysql")
+def test_waiters_that_have_only_written_keep_their_snapshot_open(url, old):
+    def pay():
+        session = Session(url)
+        with closing(session.connection):
+            session.begin("REPEATABLE READ")
+            session("INSERT INTO account (id, balance) VALUES (100 + CONNECTION_ID(), 0)")
+            lock(session, NAME)
+            session.deposit()
+            session("COMMIT")
+
+    hold(old, NAME)
+    waiters = [blocked(pay) for _ in range(3)]
+    old("COMMIT")
+    assert [waiter.exception(60) for waiter in waiters] == [None] * 3
+    assert old.balance() == 30
 
 
 def test_each_form_of_a_name_gives_the_same_row(new):

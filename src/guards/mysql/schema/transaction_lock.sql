@@ -50,62 +50,127 @@ BEGIN
     SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = 'Lock wait timeout exceeded; another transaction has the lock';
 END
 ----
--- Locks one name, or a JSON array of names, until the transaction ends. It signs their rows as holdfast_join_v2 does, and
--- appends their digests to @holdfast_passed, which the caller must restore. Some clients put them there first, so it adds
--- none twice, and never takes one there as proof of a lock.
-CREATE PROCEDURE IF NOT EXISTS holdfast_lock(lock_names LONGTEXT CHARACTER SET utf8mb4, wait_ms BIGINT)
+-- Undoes what holdfast_lock_rows does to the session for a wait. No handler runs after KILL QUERY, so later calls do it then.
+CREATE PROCEDURE IF NOT EXISTS holdfast_end_wait()
 BEGIN
-    DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
-    DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
-    DECLARE passed LONGBLOB DEFAULT @holdfast_passed;
+    DECLARE CONTINUE HANDLER FOR 1105, 1235 BEGIN END; -- Galera may refuse named locks
+
+    DO RELEASE_LOCK(COALESCE(@holdfast_turnstile, 'holdfast'));
+    SET innodb_lock_wait_timeout = CAST(COALESCE(@holdfast_session_wait, @@innodb_lock_wait_timeout) AS UNSIGNED);
+    SET @holdfast_session_wait = NULL, @holdfast_turnstile = NULL;
+END
+----
+-- If the transaction that has inserted a name's row rolls back, InnoDB gives gap locks to all that wait with an INSERT,
+-- and they deadlock. So only the caller that has the name's turnstile, a named lock, waits in that way. The others wait
+-- here, with FOR UPDATE. Unlike a wait for the turnstile, that shows them to InnoDB's search for deadlocks.
+CREATE PROCEDURE IF NOT EXISTS holdfast_await_name(digest VARBINARY(32), deadline DATETIME(3), OUT has_row BOOLEAN)
+waiting: BEGIN
+    DECLARE left_ms, inserter, last_inserter, misses BIGINT DEFAULT 0;
+
+    SET has_row = FALSE;
+    SAVEPOINT holdfast_waiting;
+    REPEAT
+        -- The pause lets an INSERT finish, because FOR UPDATE would lock the gap of a missing row.
+        SET left_ms = SLEEP(0.005) + TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000;
+        SET innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(left_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+        IF GET_LOCK(@holdfast_turnstile, 0) THEN
+            LEAVE waiting;
+        END IF;
+        SELECT COUNT(*) INTO has_row FROM holdfast_guards WHERE name = digest FOR UPDATE;
+        IF has_row THEN
+            LEAVE waiting;
+        END IF;
+        -- READ COMMITTED has taken no gap lock. At a higher level this frees it, if the transaction has done nothing else.
+        ROLLBACK TO holdfast_waiting;
+        SET inserter = IS_USED_LOCK(@holdfast_turnstile), misses = IF(inserter = last_inserter, misses + 1, 0), last_inserter = inserter;
+    UNTIL left_ms <= 0 OR misses = 100 END REPEAT; -- the inserter may be waiting for this very transaction
+END
+----
+-- Locks the rows, and signs them as holdfast_join_v2 does. It makes their stamps stale, except for those in `spared`.
+-- The first row's count of guards rises by `step`, and `written` is that row's new value of `uses`.
+CREATE PROCEDURE IF NOT EXISTS holdfast_lock_rows(digests LONGBLOB, spared LONGBLOB, wait_ms BIGINT, step INT, OUT written BIGINT)
+BEGIN
+    DECLARE deadline DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND;
     DECLARE next_digest INT DEFAULT 1;
-    DECLARE digests, added LONGBLOB;
     DECLARE digest VARBINARY(32);
-    DECLARE left_ms, wait_s, seen BIGINT;
-    DECLARE EXIT HANDLER FOR 1205 BEGIN SET innodb_lock_wait_timeout = own_wait; CALL holdfast_refuse_wait(); END;
+    DECLARE left_ms, seen BIGINT;
+    DECLARE has_turn, has_row BOOLEAN;
+    DECLARE EXIT HANDLER FOR 1205 BEGIN CALL holdfast_end_wait(); CALL holdfast_refuse_wait(); END;
     DECLARE EXIT HANDLER FOR 1020 BEGIN -- MariaDB may notice an old snapshot by itself
-        SET innodb_lock_wait_timeout = own_wait;
+        CALL holdfast_end_wait();
         CALL holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; use READ COMMITTED, or retry');
     END;
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_end_wait(); RESIGNAL; END;
 
+    IF @holdfast_session_wait IS NOT NULL THEN
+        CALL holdfast_end_wait();
+    END IF;
     IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
         CALL holdfast_need_transaction();
     END IF;
     IF (wait_ms >= 0) IS NOT TRUE THEN
         CALL holdfast_refuse('LK003', 'pass a wait_ms of 0 or more');
     END IF;
-    CALL holdfast_digests(lock_names, digests);
 
     -- All rows are locked before the first read, which may fix the snapshot.
     REPEAT
-        SET digest = SUBSTR(digests, next_digest, 32), next_digest = next_digest + 33,
-            left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000,
-            wait_s = LEAST(GREATEST(CEIL(left_ms / 1000), 1 /*M! - 1 */), 100000000);
+        SET digest = SUBSTR(digests, next_digest, 32), next_digest = next_digest + 33, has_row = FALSE,
+            left_ms = TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000;
         -- MySQL would wait up to a second for each further name. Free names pass, because each may take 3 ms.
         IF left_ms < -1000 - 3 * (next_digest DIV 33) THEN
             SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205;
         END IF;
-        SET innodb_lock_wait_timeout = wait_s;
-        INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+        SET @holdfast_session_wait = COALESCE(@holdfast_session_wait, @@innodb_lock_wait_timeout),
+            @holdfast_turnstile = CONCAT('holdfast_', CRC32(DATABASE()), '_', HEX(UNHEX(digest))),
+            innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(left_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+        BEGIN
+            DECLARE EXIT HANDLER FOR 1105, 1235 SET has_turn = NULL;
+            SET has_turn = GET_LOCK(@holdfast_turnstile, 0);
+        END;
+        IF NOT has_turn AND (LOCATE(digest, spared) > 0) IS NOT TRUE THEN -- a holder that re-enters need not pause
+            CALL holdfast_await_name(digest, deadline, has_row);
+        END IF;
+        IF NOT has_row THEN
+            INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+            SET has_turn = IF(has_turn IS NULL, NULL, RELEASE_LOCK(@holdfast_turnstile));
+        END IF;
     UNTIL next_digest > LENGTH(digests) END REPEAT;
-    SET innodb_lock_wait_timeout = own_wait;
+    SET innodb_lock_wait_timeout = CAST(@holdfast_session_wait AS UNSIGNED), @holdfast_session_wait = NULL;
 
     REPEAT
         SET next_digest = next_digest - 33, digest = SUBSTR(digests, next_digest, 32), seen = NULL;
         SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
+        SET written = (((seen >> 58) + 1) MOD 31) << 58 | ((CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295) << 26
+                      | ((seen + IF(next_digest = 1, step, 1)) & 33554431);
         -- The highest id with the same fence and time refuses the last holder from a store, and admits all later ones.
         UPDATE holdfast_guards
-        SET stamp = IF(LENGTH(stamp) = 0 OR LOCATE(stamp, passed) > 0, stamp, CONCAT(LEFT(stamp, 71), _binary'ffffffffffffffff')),
-            used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + 1) & 33554431)
+        SET stamp = IF(LENGTH(stamp) = 0 OR LOCATE(stamp, spared) > 0, stamp, CONCAT(LEFT(stamp, 71), _binary'ffffffffffffffff')),
+            used_s = UNIX_TIMESTAMP(), uses = written
         WHERE name = digest AND uses = seen;
         IF ROW_COUNT() <> 1 THEN
             SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020;
-        ELSEIF LOCATE(digest, passed) = 0 THEN
-            SET added = CONCAT_WS(_binary',', added, digest);
         END IF;
     UNTIL next_digest = 1 END REPEAT;
+END
+----
+-- Locks one name, or a JSON array of names, until the transaction ends. It appends their digests to @holdfast_passed, which
+-- the caller must restore. Some clients put them there first, so it adds none twice, and never takes one there as proof of a lock.
+CREATE PROCEDURE IF NOT EXISTS holdfast_lock(lock_names LONGTEXT CHARACTER SET utf8mb4, wait_ms BIGINT)
+BEGIN
+    DECLARE `X''` INT;
+    DECLARE passed LONGBLOB DEFAULT @holdfast_passed;
+    DECLARE next_digest INT DEFAULT 1;
+    DECLARE digests, added LONGBLOB;
+    DECLARE written BIGINT;
+
+    CALL holdfast_digests(lock_names, digests);
+    CALL holdfast_lock_rows(digests, passed, wait_ms, 1, written);
+    WHILE passed IS NOT NULL AND next_digest < LENGTH(digests) DO
+        IF LOCATE(SUBSTR(digests, next_digest, 32), passed) = 0 THEN
+            SET added = CONCAT_WS(_binary',', added, SUBSTR(digests, next_digest, 32));
+        END IF;
+        SET next_digest = next_digest + 33;
+    END WHILE;
     SET @holdfast_passed = IF(passed IS NULL, digests, CONCAT_WS(_binary',', passed, added));
 END
 ----
