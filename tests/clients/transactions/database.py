@@ -52,6 +52,7 @@ class Database:
     def __init__(self, server_url, name=None):
         self.name = name = name or f"bank_{uuid.uuid4().hex}"
         self.is_protected, self._keeps, self._kept = False, False, None
+        self._installed = set()
         self.dialect = urlsplit(server_url).scheme
         with connect(server_url) as connection:
             execute(connection, f"CREATE DATABASE {name}")
@@ -68,6 +69,11 @@ class Database:
                 stack.pop_all()
                 self._kept = connection
         return rows
+
+    def on_a_new_connection(self, *statements):
+        with connect(self.url) as connection:
+            for statement in statements:
+                execute(connection, statement)
 
     @contextlib.contextmanager
     def connected(self):
@@ -88,6 +94,11 @@ class Database:
         whole = f"bindings/go/schema/{self.dialect}.sql" if has_copy else path
         argv = ["git", "show", f"{release}:{whole}"] if release else ["scripts/tools/join-sql", path]
         self(*subprocess.check_output(argv, cwd=ROOT, text=True).split("\n----\n"))
+
+    def install_once(self, statements):
+        if statements not in self._installed:
+            self(*statements)
+            self._installed.add(statements)
 
     def take_over(self, seconds):
         self(f"{'CALL' if self.dialect == 'mysql' else 'SELECT'} holdfast_take_over({seconds})")

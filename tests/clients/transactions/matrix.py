@@ -18,6 +18,7 @@ import holdfast
 
 import cases
 import faults
+import lock_faults
 import progress
 import terms
 import transaction_lock
@@ -66,7 +67,7 @@ def parse_options():
     parser.add_argument("--quick", action="store_true", help="the slice of the gate: each language on both dialects")
     parser.add_argument("--own-tests", action="store_true", help="only the own tests of Go, Java and Node")
     parser.add_argument("--mysql", action="store_true", help="only on MySQL, which takes the place of MariaDB")
-    parser.add_argument("--release", action="store_true", help="the mistakes, with the last release")
+    parser.add_argument("--release", action="store_true", help="the mistakes and lock faults, with the last release")
     parser.add_argument("--joined", action="store_true", help="the mistakes, with the forms that join a transaction")
     parser.add_argument("--take-over", type=int, default=0, metavar="SECONDS", help="turn take-over on in all cells")
     parser.add_argument("--rows", default="", metavar="PATTERN", help="only these rows, such as node/prisma/mariadb")
@@ -93,7 +94,7 @@ def is_chosen_row(options, language, library, server):
 
 def rows_of(options):
     for language, libraries in LIBRARIES.items():
-        if language == "c" and options.only_counts:  # it has neither a released form nor one that joins
+        if language == "c" and options.joined:  # it has no form that joins
             continue
         for library in libraries.split():
             for server in OWN_SERVERS.get(library, SERVERS):
@@ -109,6 +110,7 @@ def cells_of(bench):
         yield "mistakes", name, form, function
     if form == "joined":
         return
+    yield from (("lock faults", *cell) for cell in lock_faults.cells_of(bench))
     if bench.options.release:
         yield from (("unprotected", name, form, function) for name, function in ESCAPES.items())
     else:
@@ -136,6 +138,8 @@ def cells_on_schema_of(release, bench):
         yield from ((f"schema of {release}", *cell) for cell in terms.cells_of(bench, release))
         if release == "0.4":
             yield from cases_of(bench, cases.ON_SCHEMA_OF_0_4)
+        if release == "0.8":
+            yield from (("lock faults", *cell) for cell in lock_faults.cells_of(bench, "-on-0.8"))
         if release == "0.7":
             yield from (("lock", *cell) for cell in transaction_lock.ON_AN_OLD_SCHEMA)
 

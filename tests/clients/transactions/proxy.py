@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The network between one worker and its database. It records the round trips, and can hold one message back."""
+"""The network between one worker and its database. It records the requests, and can hold one back or fail it."""
 import ctypes
 import re
 import socket
@@ -8,6 +8,7 @@ import threading
 from contextlib import contextmanager, suppress
 
 from harness import Connection, Relay
+from wire import WIRES
 
 PATIENCE = 120  # seconds for anything that must happen
 SO_ATTACH_FILTER, BPF_RET = 26, 6
@@ -51,6 +52,10 @@ class Link(Connection):
     trap = None  # that waits for the next reply
     round_trip = None  # that has had no reply yet
 
+    def __init__(self, relay, client):
+        super().__init__(relay, client)
+        self.wire = WIRES[relay.dialect](self)
+
     def on_request(self, data):
         if (round_trip := self.round_trip) is None:
             round_trip = self.round_trip = RoundTrip(self)
@@ -61,6 +66,7 @@ class Link(Connection):
             self.trap = trap
         elif trap:
             trap.spring(self)
+        return self.wire.on_request(data, self.relay.on_statement)
 
     def on_reply(self, data):
         """A prepared COMMIT has no text in the request, but PostgreSQL's reply names it."""
@@ -68,8 +74,10 @@ class Link(Connection):
         trap, self.trap = self.trap or self.relay.take_trap(data), None
         if trap:
             trap.spring(self)
+        return self.wire.on_reply(data)
 
     def on_end(self, sink):
+        self.wire.on_end()
         self.cut()
 
 
@@ -77,8 +85,8 @@ class Proxy(Relay):
     connection_class = Link
 
     def __init__(self, url):
-        self.round_trips = []
-        self._trap = None
+        self.dialect, self.round_trips = url.partition(":")[0], []
+        self._trap = self.on_statement = None
         super().__init__(url)
 
     def set_trap(self, pattern, holds_reply, after=b""):
@@ -93,6 +101,15 @@ class Proxy(Relay):
             yield self._trap
         finally:
             self._trap = None
+
+    @contextmanager
+    def watching(self, on_statement):
+        """Calls on_statement(wire, text) before each statement. It returns a fault of wire.py, or None."""
+        self.on_statement = on_statement
+        try:
+            yield
+        finally:
+            self.on_statement = None
 
     def take_trap(self, data):
         trap = self._trap

@@ -33,6 +33,8 @@ def is_quick_row(language, library, server):
 
 
 def is_quick_cell(bench, table, name):
+    if table == "lock faults":
+        return False
     if quick_name(bench.language, bench.library, bench.database.dialect) in SIDE_ROWS:
         if (bench.library, table) == ("mysql2", "schema of 0.4"):  # no ORM of Node can use that schema
             return True

@@ -31,17 +31,19 @@ def _shut(end: socket.socket, how: int) -> None:
 
 
 class Connection:
-    """A subclass overrides the hooks if they need a state for each connection."""
+    """A subclass overrides the hooks if they need a state for each connection, or return other data to send."""
 
     def __init__(self, relay: Relay, client: socket.socket) -> None:
         self.relay, self.port = relay, relay.target
         self.client, self.server = client, socket.socket()
 
-    def on_request(self, data: bytes) -> None:
+    def on_request(self, data: bytes) -> bytes | None:
         self.relay.on_request(data)
+        return None
 
-    def on_reply(self, data: bytes) -> None:
+    def on_reply(self, data: bytes) -> bytes | None:
         self.relay.on_reply(data)
+        return None
 
     def on_end(self, sink: socket.socket) -> None:
         """Nothing more will come for `sink`."""
@@ -58,13 +60,13 @@ class Connection:
             self._forward(self.client, self.server, self.on_request)
             replies.join()
 
-    def _forward(self, source: socket.socket, sink: socket.socket, hook: Hook) -> None:
+    def _forward(self, source: socket.socket, sink: socket.socket, hook: Callable[[bytes], bytes | None]) -> None:
         try:
             with suppress(OSError):
                 sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 while data := source.recv(1 << 16):
-                    hook(data)
-                    sink.sendall(data)
+                    replacement = hook(data)
+                    sink.sendall(data if replacement is None else replacement)
         finally:
             self.on_end(sink)
 

@@ -1,0 +1,229 @@
+# SPDX-License-Identifier: MIT
+"""Cells in which a call with a transaction lock meets an error, in a statement of Holdfast or in its own work.
+
+They know no routine by its name, so they judge each release by the same rules.
+"""
+from __future__ import annotations
+
+import functools
+import re
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+from mistakes import call_into_deadlock
+from proxy import PATIENCE
+from transaction_lock import lock, lock_in_sql, locking
+from trial import Bench, Remains, Trial, Wrong
+from wire import WIRES, Fault, Wire
+from worker import Outcome, Refused, Worker
+
+Words = Callable[[Trial], list[str]]
+Cell = tuple[str, str, Callable[[Trial], None]]
+
+# The work's statements, and those with which a library begins and ends a transaction or checks a connection.
+FOREIGN = re.compile(rb"(?i)\s*(UPDATE account|BEGIN|START TRANSACTION|COMMIT|ROLLBACK$|DEALLOCATE|--|/\* ping|$|"
+                     rb"SET (autocommit|SESSION|TRANSACTION))")
+IN_DOUBT = "may or may not have succeeded"
+AUTOCOMMITTED = re.compile(r"may have (been )?committed")
+BARE = ("datasource", "pg", "mysql2", "mariadb", "dbapi")  # their work may end the transaction; C refuses that
+JOIN_SEES_THE_COMMIT = ("spring-jdbc", "mybatis", "jpa", "jpa-in-view", "sqlalchemy", "django")
+NEED_A_THIRD_REQUEST = ("prisma", "dbapi")
+POOL_SIZE = 4  # of each worker
+CLEAN_UP_S = 2  # a library may give its connection back after the call has returned
+
+
+class Statements:
+    """Records Holdfast's statements in one call, and fails the one at `position`."""
+
+    def __init__(self, fault: Fault | None = None, position: int = -1) -> None:
+        self.texts: list[str] = []
+        self._fault, self._position, self._wires = fault, position, set[Wire]()
+
+    def __call__(self, wire: Wire, text: bytes) -> Fault | None:
+        if b"holdfast" in text.lower():
+            self._wires.add(wire)
+        elif wire not in self._wires or FOREIGN.match(text):
+            return None
+        self.texts.append(re.sub(r"[0-9a-f]{16,}", "_", text.decode(errors="replace"))[:50])
+        return self._fault if len(self.texts) - 1 == self._position else None
+
+
+def judge_rows(trial: Trial, outcome: Outcome) -> None:
+    """The work makes one deposit into each account."""
+    if outcome.ok:
+        possible = [[1, 1]]
+    elif outcome.invites_retry:
+        possible = [[0, 0]]
+    elif AUTOCOMMITTED.search(outcome.text):
+        possible = [[0, 0], [0, 1], [1, 0], [1, 1]]
+    else:
+        possible = [[0, 0], [1, 1]] if IN_DOUBT in outcome.text else [[0, 0]]
+    if (balances := trial.balances()) not in possible:
+        raise (Wrong if outcome.ok else Remains)(f"the balances are {balances} after {outcome.code} {outcome.text}")
+
+
+def leftovers(trial: Trial, worker: Worker) -> set[str]:
+    if trial.database.dialect == "mysql":
+        return {link.wire.leftover(PATIENCE) for link in list(worker.proxy.connections)} - {""}
+    idle = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND state LIKE 'idle in transaction%'"
+    return {"a transaction" for _ in trial.database(idle)}
+
+
+def judge(trial: Trial, worker: Worker, outcome: Outcome) -> None:
+    """The rows must match the outcome, and each connection must be fit for its next user."""
+    deadline = time.monotonic() + CLEAN_UP_S
+    while (found := leftovers(trial, worker)) and time.monotonic() < deadline:
+        time.sleep(0.02)
+    if not found:
+        trial.database.await_idle()
+    judge_rows(trial, outcome)
+    if found:
+        raise Wrong(f"a connection keeps {' and '.join(sorted(found))} after {outcome.code} {outcome.text}")
+
+
+def call(trial: Trial, words: Words, statements: Statements) -> Outcome:
+    with (worker := trial.bench.worker(0)).proxy.watching(statements):
+        return worker(*words(trial))
+
+
+def recover(bench: Bench) -> None:
+    """A pool may fail a call for each closed connection. A single connection needs a new worker."""
+    if not any(bench.worker(0)("sql=SELECT 1", command="unguarded").ok for _ in range(POOL_SIZE + 1)):
+        bench.retire(bench.worker(0))
+
+
+def record(trial: Trial, words: Words) -> list[str]:
+    """Returns the statements of a correct call. The first call on a connection may have more."""
+    for _ in range(2):
+        call(trial, words, statements := Statements()).require_ok()
+    assert statements.texts, "the call has sent no statement of Holdfast"
+    return statements.texts
+
+
+def fail_one(bench: Bench, words: Words, fault: Fault, position: int) -> None:
+    trial, statements = Trial(bench), Statements(fault, position)
+    outcome = call(trial, words, statements)
+    assert len(statements.texts) > position, f"the call has sent only {statements.texts}: {outcome}"
+    try:
+        judge(trial, bench.worker(0), outcome)
+    except (Wrong, Remains) as error:
+        raise type(error)(f"at statement {position + 1}, {statements.texts[position]!r}: {error}") from None
+
+
+def fail_each_statement(words: Words, fault: Fault, trial: Trial) -> None:
+    """After each fault, the next call must succeed."""
+    bench = trial.bench
+    for position in range(len(record(trial, words))):
+        fail_one(bench, words, fault, position)
+        recover(bench)
+        bench.worker(0)(*words(trial)).require_ok()
+
+
+def with_retries(trial: Trial) -> list[str]:
+    return ["retries=2"] * (trial.bench.form == "transact")
+
+
+def one_lock(trial: Trial) -> list[str]:
+    return [*with_retries(trial), *locking(trial), *trial.increments]
+
+
+def nested_locks(trial: Trial) -> list[str]:
+    """The first deposit comes before the locks, so a client that starts over would lose it."""
+    first, second = trial.increments
+    return [*with_retries(trial), first, *locking(trial), lock(trial.name, f"{trial.name}-other"), second]
+
+
+def require_failure(trial: Trial, outcome: Outcome) -> None:
+    if outcome.ok:
+        raise Wrong(f"a transaction that was rolled back is a success; the balances are {trial.balances()}")
+    judge(trial, trial.bench.worker(0), outcome)
+
+
+def work_catches_a_deadlock(terms: Words, trial: Trial, writes_again: bool) -> None:
+    steps = [trial.increments[0], "pause", f"try={trial.increment(1)}", *trial.increments[1:] * writes_again]
+    require_failure(trial, call_into_deadlock(trial, *terms(trial), *steps))
+
+
+def work_catches_an_error(terms: Words, trial: Trial) -> None:
+    require_failure(trial, trial.bench.worker(0)(*terms(trial), *trial.increments, "try=SELECT nothing"))
+
+
+def work_ends_its_transaction(statement: str, trial: Trial) -> None:
+    """A rival takes the lock and commits before the work returns."""
+    worker, database = trial.bench.worker(0), trial.database
+    worker.start(*locking(trial), *trial.increments, "pause", f"sql={statement}", "pause")
+    worker.await_pause()
+    steps = ["BEGIN", lock_in_sql(database, trial.name, 1000 * PATIENCE), *map(trial.increment, range(2)), "COMMIT"]
+    with ThreadPoolExecutor(1) as pool:
+        rival = pool.submit(database.on_a_new_connection, *steps)
+        worker.await_state(database.count_waiters)
+        worker.resume()
+        worker.await_pause()
+        rival.result()
+    worker.resume()
+    trial.expect(worker.finish(), "ok", runs=1, effects=1 + (statement == "COMMIT"))
+    if found := leftovers(trial, worker):
+        raise Wrong(f"a connection keeps {' and '.join(sorted(found))}")
+
+
+def count_requests(trial: Trial) -> None:
+    """Compares the library's transaction with and without the lock. A pool may add a request to any single call."""
+    def fewest(*words: str) -> int:
+        counts = []
+        for _ in range(4):
+            worker.proxy.round_trips.clear()
+            worker(*words, *trial.increments).require_ok()
+            counts.append(len(worker.proxy.round_trips))
+        return min(counts)
+
+    worker = trial.bench.worker(0)
+    without = fewest()
+    if (own := fewest(*locking(trial)) - without) > 2 + (trial.bench.library in NEED_A_THIRD_REQUEST):
+        raise Refused(f"the lock has cost {own} requests: {[bytes(trip[5:45]) for trip in worker.proxy.round_trips]}")
+
+
+def faults_of_holdfast(bench: Bench) -> Iterator[Cell]:
+    for fault in WIRES[bench.database.dialect].FAULTS:
+        for shape, words in ("", one_lock), ("-nested", nested_locks):
+            function = functools.partial(fail_each_statement, words, fault)
+            yield f"fault-{fault.value}{shape}", "unguarded", function
+            yield f"fault-{fault.value}{shape}-with-key", "transact", function
+
+
+def faults_of_the_work(bench: Bench) -> Iterator[Cell]:
+    """A released join is judged only if it sees the end of the work or of the transaction."""
+    calls: list[tuple[str, str, Words]] = [("", "unguarded", locking)]
+    if bench.language != "c":
+        calls.append(("-joined-key", "joined", lambda trial: [trial.lock, trial.key]))
+    if bench.library in JOIN_SEES_THE_COMMIT:
+        calls.append(("-joined", "joined", lambda trial: [trial.lock]))
+    for suffix, form, terms in calls:
+        if bench.database.dialect == "postgresql":
+            yield f"caught-error{suffix}", form, functools.partial(work_catches_an_error, terms)
+            continue
+        for ending, writes_again in ("return", False), ("write", True):
+            function = functools.partial(work_catches_a_deadlock, terms, writes_again=writes_again)
+            yield f"caught-deadlock-and-{ending}{suffix}", form, function
+    if bench.library in BARE:
+        for statement in "COMMIT", "ROLLBACK":
+            yield f"last-step-{statement.lower()}", "unguarded", functools.partial(work_ends_its_transaction, statement)
+
+
+def with_routines(function: Callable[[Trial], None], trial: Trial) -> None:
+    trial.database.install_once(WIRES[trial.database.dialect].ROUTINES)
+    try:
+        function(trial)
+    except Exception:
+        trial.bench.retire(trial.bench.worker(0))  # what it has left must not count against the next cell
+        raise
+
+
+def cells_of(bench: Bench, suffix: str = "") -> Iterator[Cell]:
+    """Yields the name, the form and the function of each cell. `suffix` names an older schema."""
+    if bench.database.dialect == "sqlite":
+        return
+    for name, form, function in *faults_of_holdfast(bench), *faults_of_the_work(bench):
+        yield f"lock-in-{name}{suffix}", form, functools.partial(with_routines, function)
+    if bench.database.dialect == "mysql" and not suffix:
+        yield "lock-in-requests", "unguarded", count_requests
