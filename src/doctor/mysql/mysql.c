@@ -127,7 +127,7 @@ static void report_schema(hf__exam *exam, const procedures *found)
     if (found->hidden.count == 0 || found->missing.count + found->altered.count > 0)
         hf__report_objects(exam, &found->missing, &found->altered);
     hf__names_report(&found->older, exam, HF_NOTABLE, "schema", "Holdfast 0.5.0 has created",
-                     "see docs/operation/upgrading.md if a replica replays statements");
+                     "see UPGRADING.md if a replica replays statements");
     if (found->hidden.count > 0)
         hf__report(&exam->findings, HF_NOTABLE, "schema",
                    "this account may not read the text of %d procedures; to check that, use the account that has "

@@ -80,7 +80,7 @@ def wrong_exits(calls):
 
 
 def is_due_to_release(what, a, b, forces, store):
-    """The harm that docs/operation/upgrading-older.md lists under "While older clients remain"."""
+    """The harm that UPGRADING.md lists under "While older clients remain"."""
     if what == "older after newer":
         return a.released or b.released
     if what not in ("overlap", "mark lost"):
