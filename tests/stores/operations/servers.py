@@ -9,7 +9,9 @@ from pathlib import Path
 import harness
 
 PATIENCE_S = 90
-PAGES = Path(__file__).resolve().parents[3] / "docs/stores"
+ROOT = Path(__file__).resolve().parents[3]
+PAGES = ROOT / "docs/stores"
+SCRIPTS = ROOT / "examples/switchover"
 
 
 def until(condition, what):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Runs the manual's script for a switchover to a replica, while holders, waiters, `once` and pollers are at work."""
+"""Runs a script of examples/switchover, while holders, waiters, `once` and pollers are at work."""
 import argparse
 import contextlib
 import os
@@ -11,14 +11,14 @@ from pathlib import Path
 
 from harness import Relay
 from jobs import Jobs, traffic
-from servers import PATIENCE_S, Server, code_blocks, ports_in, redis, tool, until
+from servers import PATIENCE_S, SCRIPTS, Server, ports_in, redis, tool, until
 
 
-def run_script(page, index, **variables):
+def run_script(name, **variables):
     """In a session of its own, the script does not share its processor time with the jobs."""
     variables = {"LIMIT": "20"} | variables  # for a busy machine
     began = time.monotonic()
-    tool("sh", "-c", code_blocks(page, "Switchovers")[index], env=os.environ | variables, start_new_session=True)
+    tool(SCRIPTS / name, env=os.environ | variables, start_new_session=True)
     print(f"the script took {time.monotonic() - began:.1f} s", flush=True)
 
 
@@ -50,7 +50,7 @@ class PostgreSQL:
         return {"OLD": self.old.url, "NEW": self.new.url}
 
     def switch(self, **variables):
-        run_script("databases.md", 0, **self.inputs() | variables)
+        run_script("postgresql.sh", **self.inputs() | variables)
         self.address.target = self.new.port
 
 
@@ -89,7 +89,7 @@ class MySQL:
         return {"OLD": " ".join(self.old.mysql_options()), "NEW": " ".join(self.new.mysql_options())}
 
     def switch(self, **variables):
-        run_script("databases.md", 1, **self.inputs() | variables)
+        run_script("mysql.sh", **self.inputs() | variables)
         self.address.target = self.new.port
 
 
@@ -109,7 +109,7 @@ class Sentinel:
 
     def switch(self, **variables):
         old = self.servers.redis_ports()[0]
-        run_script("redis.md", 0, **self.inputs() | variables)
+        run_script("redis-sentinel.sh", **self.inputs() | variables)
         assert self.servers.redis_ports()[0] != old
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Obstructs the manual's script for a switchover. It must fail, leave the old server writable, and succeed afterwards.
+"""Obstructs a script of examples/switchover. It must fail, leave the old server writable, and succeed afterwards.
 
 usage: switchover_failures.py postgresql|mysql|redis-sentinel BUILD
 """

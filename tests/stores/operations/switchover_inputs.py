@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Gives the manual's script for a switchover wrong inputs. It must refuse them without stopping a server's writes.
+"""Gives a script of examples/switchover wrong inputs. It must refuse them without stopping a server's writes.
 
 A second set of servers stands for another service, whose host or name the operator has given by mistake.
 
@@ -14,7 +14,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from servers import PATIENCE_S, Server, code_blocks, redis, until
+from servers import PATIENCE_S, SCRIPTS, Server, redis, until
 from switchover import STORES
 
 
@@ -87,11 +87,7 @@ def sentinel(store, stack, build):
     return wrong, lambda: [state(master), state(other.port)]
 
 
-KINDS = {
-    "postgresql": (postgresql, "databases.md", 0),
-    "mysql": (mysql, "databases.md", 1),
-    "redis-sentinel": (sentinel, "redis.md", 0),
-}
+KINDS = {"postgresql": postgresql, "mysql": mysql, "redis-sentinel": sentinel}
 
 
 def wrong_anywhere(right, stack):
@@ -105,8 +101,8 @@ def wrong_anywhere(right, stack):
 
 
 def main(kind, build):
-    set_up, page, index = KINDS[kind]
-    command = ["sh", "-c", code_blocks(page, "Switchovers")[index]]
+    set_up = KINDS[kind]
+    command = [SCRIPTS / f"{kind}.sh"]
     with contextlib.ExitStack() as stack:
         store = STORES[kind](stack, Path(build))
         store.prepare(1)
