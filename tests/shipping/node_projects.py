@@ -17,7 +17,7 @@ from pathlib import Path
 
 from support import ROOT, output
 
-GUIDE = (ROOT / "docs/guide/node.md").read_text()
+INSTALLING = (ROOT / "docs/operation/install.md").read_text()
 PATIENCE = 1800
 
 # The command of each package manager, and its file among the tools. Yarn 4 leaves the packages in zip files.
@@ -111,7 +111,7 @@ class Project:
 
     def install(self, tarball: Path | None) -> None:
         """Runs the guide's command with the tarball, or else with the name of the published package."""
-        verb = re.search(rf"^{self.command} (\w+) \./holdfast-locks-VERSION\.tgz$", GUIDE, re.M)[1]
+        verb = re.search(rf"^{self.command} (\w+) \./holdfast-locks-VERSION\.tgz$", INSTALLING, re.M)[1]
         if tarball:
             (self.folder / tarball.name).write_bytes(tarball.read_bytes())
         self.run(f"{self.command} {verb} " + (f"./{tarball.name}" if tarball else "holdfast-locks"))

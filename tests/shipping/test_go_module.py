@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The Go client installs outside the checkout as docs/guide/go.md says, and can be published.
+"""The Go client installs outside the checkout as docs/operation/install.md says, and can be published.
 
 Nothing here needs make dist.
 
@@ -26,7 +26,7 @@ def block(page, language, word):
 
 
 FIRST_LOCK = block("docs/guide/go.md", "go", "package main")
-REPLACE = block("docs/guide/go.md", "sh", "go mod edit")
+REPLACE = block("docs/operation/install.md", "sh", "go mod edit")
 
 
 class Machine:
@@ -68,7 +68,7 @@ def machine(tmp_path_factory):
         closed.bind(("127.0.0.1", 0))
         machine = Machine(tmp_path_factory.mktemp("home"), closed.getsockname()[1])
         began = time.monotonic()
-        machine.run(block("docs/guide/go.md", "sh", "build-agent"), machine.home)
+        machine.run(block("docs/operation/install.md", "sh", "export PATH"), machine.home)
         print(f"\nThe agent took {time.monotonic() - began:.0f} s to build.")
         yield machine
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The Java client installs outside the checkout in each way of docs/guide/java.md, and runs its first example."""
+"""The Java client installs outside the checkout in each way of the manual, and runs the guide's first example."""
 
 import os
 import re
@@ -18,6 +18,7 @@ DIST = BUILD / "dist"
 GROUP = setting("maven-group")
 GROUP_FOLDER = GROUP.replace(".", "/")
 MODULES = ["holdfast", "holdfast-shedlock", "holdfast-spring-integration", "holdfast-spring-boot-starter"]
+INSTALLING = "docs/operation/install.md"
 POM = """<project>
   <modelVersion>4.0.0</modelVersion>
   <groupId>shop</groupId><artifactId>order</artifactId><version>1</version>
@@ -86,7 +87,7 @@ def test_each_module_has_sources_and_javadoc(module):
 
 def test_a_fat_jar_from_the_repository_has_its_agent_and_nothing_else(run, tmp_path):
     write_program(tmp_path / "src/main/java")
-    (tmp_path / "pom.xml").write_text(POM.format(block("docs/guide/java.md", "xml")))
+    (tmp_path / "pom.xml").write_text(POM.format(block(INSTALLING, "xml")))
     run("mvn -q -B package; java -jar target/order-1.jar")
     with zipfile.ZipFile(tmp_path / "target/order-1.jar") as jar:
         libraries = [Path(name).name for name in jar.namelist() if name.endswith(".jar") and "jarmode" not in name]
@@ -96,7 +97,7 @@ def test_a_fat_jar_from_the_repository_has_its_agent_and_nothing_else(run, tmp_p
 def test_maven_takes_the_jar_with_all_agents(run, tmp_path):
     write_program(tmp_path / "src/main/java")
     for_linux = re.compile("<dependency> <!-- the agent.*?</dependency>", re.S)
-    dependencies, count = for_linux.subn(block("docs/operation/laptops.md", "xml"), block("docs/guide/java.md", "xml"))
+    dependencies, count = for_linux.subn(block("docs/operation/laptops.md", "xml"), block(INSTALLING, "xml"))
     assert count == 1
     (tmp_path / "pom.xml").write_text(POM.format(dependencies))
     run("mvn -q -B package; java -jar target/order-1.jar")
@@ -117,7 +118,7 @@ def test_mvn_install_gives_all_modules_and_they_use_the_agent_on_the_path(run, t
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin/holdfast").symlink_to(next(DIST.glob(f"holdfast-*-linux-{NATIVE}")))
     write_program(tmp_path)
-    install = block("docs/guide/java.md", "sh", "mvn").splitlines()[0]
+    install = block(INSTALLING, "sh", "mvn").splitlines()[0]
     jar = f"repository/{GROUP_FOLDER}/holdfast/*/holdfast-*[0-9].jar"
     run(f"{install} -q -B; PATH=$PWD/bin:$PATH java -cp {jar} Order.java", SOURCE=str(source))
     for module in MODULES:
@@ -155,6 +156,6 @@ STARTERS = f"""<dependencies>
 def test_the_starter_works_in_a_fat_jar(run, tmp_path):
     (tmp_path / "src/main/java/shop").mkdir(parents=True)
     (tmp_path / "src/main/java/shop/Shop.java").write_text(APPLICATION)
-    dependencies = block("docs/guide/java.md", "xml").replace("<dependencies>", STARTERS)
+    dependencies = block(INSTALLING, "xml").replace("<dependencies>", STARTERS)
     (tmp_path / "pom.xml").write_text(POM.format(dependencies))
     run("mvn -q -B -Dmaven.compiler.parameters package; java -jar target/order-1.jar --holdfast.url=memory:")

@@ -12,12 +12,12 @@ from contextlib import contextmanager
 
 import pytest
 from harness import reserved_port
-from node_projects import GUIDE, MANAGERS, PATIENCE, Project, description_of, registry, tools
+from node_projects import INSTALLING, MANAGERS, PATIENCE, Project, description_of, registry, tools
 from support import BUILD, NATIVE, ROOT, output, server
 
 EXAMPLES = ROOT / "bindings/node/examples"
 FIRST_LOCKS = "one at a time\nwriting the report\n"
-MANUAL = GUIDE + (ROOT / "docs/operation/install.md").read_text()
+MANUAL = INSTALLING + (ROOT / "docs/guide/node.md").read_text()
 
 
 def command(beginning):
