@@ -261,7 +261,7 @@ def test_one_instance_with_its_own_gateway(mysql, redis_url):
 
 
 def test_the_example_has_the_code_of_the_page():
-    page = (Path(__file__).parents[3] / "docs/guide/recipes.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/guide/transactions.md").read_text()
     [block] = re.findall(r"```java(.*?)```", page.partition("## Call an outside service once")[2], re.DOTALL)
     source = (EXAMPLE / "src/main/java/cabinets/Settlement.java").read_text()
     assert "".join(block.split()) in "".join(source.split())
