@@ -6,6 +6,7 @@ chosen point until the fault has hit. $HF_ORDERS sets the number of orders, whic
 """
 
 import http.client
+import http.server
 import itertools
 import os
 import re
@@ -15,7 +16,7 @@ import threading
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -260,8 +261,50 @@ def test_one_instance_with_its_own_gateway(mysql, redis_url):
         assert read_ledger(port) == [(1, 350)] * 2, "the ledger would not show a double charge"
 
 
+class ScriptedGateway(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        status, text = self.server.reply
+        self.server.keys.append(self.headers["Idempotency-Key"])
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(text)))
+        self.end_headers()
+        self.wfile.write(text.encode())
+
+
+@contextmanager
+def scripted_gateway():
+    """Yields a server that sends its `reply` to each request, and lists their idempotency keys in `keys`."""
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), ScriptedGateway) as gateway:
+        gateway.keys = []
+        threading.Thread(target=gateway.serve_forever, daemon=True).start()
+        try:
+            yield gateway
+        finally:
+            gateway.shutdown()
+
+
+def test_only_a_success_or_a_refusal_finishes_an_order(mysql, redis_url):
+    """The gateway is charging order 1 all the while, and says so only at the end."""
+    mysql.add([1, 2])
+    with scripted_gateway() as gateway:
+        arguments = example(mysql.url, redis_url, f"http://127.0.0.1:{gateway.server_port}")
+        with closing(Jvm(*arguments, "--cabinets.gateway.start=false")) as jvm:
+
+            def settle(order, *reply):
+                gateway.reply = reply
+                answer = request(jvm.port, f"POST /orders/{order}/settle")
+                return [answer, *mysql.values(f"SELECT status FROM orders WHERE id = {order}")]
+
+            for reply in (409, "in progress"), (429, ""), (402, "?"), (500, "declined"), (200, "pending"):
+                assert settle(1, *reply) == ["processing", "settling"], reply
+            assert settle(1, 200, "charged") == ["settled"] * 2
+            assert len(gateway.keys) >= 6 and set(gateway.keys) == {"settle-1"}
+            assert settle(2, 402, "declined") == ["declined"] * 2
+
+
 def test_the_example_has_the_code_of_the_page():
     page = (Path(__file__).parents[3] / "docs/guide/transactions.md").read_text()
-    [block] = re.findall(r"```java(.*?)```", page.partition("## Call an outside service once")[2], re.DOTALL)
-    source = (EXAMPLE / "src/main/java/cabinets/Settlement.java").read_text()
-    assert "".join(block.split()) in "".join(source.split())
+    blocks = re.findall(r"```java(.*?)```", page.partition("## Call an outside service once")[2], re.DOTALL)
+    for block, name in zip(blocks, ["Settlement", "Payments"], strict=True):
+        source = (EXAMPLE / f"src/main/java/cabinets/{name}.java").read_text()
+        assert "".join(block.split()) in "".join(source.split())

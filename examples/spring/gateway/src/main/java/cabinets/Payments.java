@@ -3,6 +3,7 @@ package cabinets;
 
 import java.time.Duration;
 import org.springframework.beans.factory.annotation.Value;
+import org.springframework.http.ResponseEntity;
 import org.springframework.http.client.JdkClientHttpRequestFactory;
 import org.springframework.stereotype.Component;
 import org.springframework.web.client.RestClient;
@@ -19,15 +20,24 @@ class Payments {
         gateway = RestClient.builder().baseUrl(url).requestFactory(requests).build();
     }
 
-    /** Returns false only if the gateway has declined. After an exception, the order may have been charged or not. */
+    /**
+     * Returns false only if the gateway has declined. After an exception, the order may have been charged or not. A
+     * 409, for example, says that an earlier try with this key is still charging.
+     */
     boolean charge(String key, Order order) {
-        String answer = gateway.post()
+        ResponseEntity<String> reply = send(key, order); // throws after a timeout
+        int status = reply.getStatusCode().value();
+        if (status == 200 && "charged".equals(reply.getBody())) return true;
+        if (status == 402 && "declined".equals(reply.getBody())) return false;
+        throw new RestClientException("order " + order.id + " has no answer yet: HTTP status " + status);
+    }
+
+    private ResponseEntity<String> send(String key, Order order) {
+        return gateway.post()
                 .uri("/charges?order={id}&cents={cents}", order.id, order.cents)
                 .header("Idempotency-Key", key)
                 .retrieve()
-                .body(String.class);
-        if ("charged".equals(answer)) return true;
-        if ("declined".equals(answer)) return false;
-        throw new RestClientException("the gateway's answer for order " + order.id + " is not final: " + answer);
+                .onStatus(status -> true, (request, reply) -> {}) // the caller judges each status
+                .toEntity(String.class);
     }
 }

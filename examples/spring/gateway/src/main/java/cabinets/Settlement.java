@@ -23,7 +23,7 @@ public class Settlement {
         Order order = orders.begin(id); // commits "settling"
         if (order == null) return "unknown";
         if (!order.status.equals("settling")) return order.status;
-        boolean isCharged = payments.charge("settle-" + id, order);
+        boolean isCharged = payments.charge("settle-" + id, order); // throws if there is no answer
         return orders.finish(id, isCharged); // commits "settled" or "declined"
     }
 }

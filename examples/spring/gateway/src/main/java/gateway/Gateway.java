@@ -65,7 +65,7 @@ public final class Gateway implements AutoCloseable {
     private Reply charge(String key, Charge charge) {
         Charge first = requests.putIfAbsent(key, charge);
         if (first != null && !first.equals(charge)) return new Reply(422, "this key was used for another charge");
-        if (charge.cents() > LIMIT_CENTS) return new Reply(200, "declined");
+        if (charge.cents() > LIMIT_CENTS) return new Reply(402, "declined");
         if (first == null) ledger.append(charge.order() + " " + charge.cents() + "\n");
         return new Reply(200, "charged");
     }
