@@ -91,7 +91,7 @@ static void print_help(void)
     for (const struct subcommand *each = subcommands; each->name != NULL; each++)
         printf("  %-9s %s\n", each->name, each->summary);
     puts("\nSee 'holdfast SUBCOMMAND --help' and the manual, holdfast(1). Its section FILES says\n"
-         "where the pages are that messages name, such as docs/restore.md.\n");
+         "where the pages are that messages name, such as docs/operation/restore.md.\n");
     help_store();
 }
 

@@ -110,7 +110,7 @@ static int judge(const hf__location *location, const char *stamp, const listing 
     if (order > 0 && strncmp(highest + TIME_AT, stamp + TIME_AT, TIME_LEN) < 0)
         return hf__fail(err, HF_STALE,
                         "%.250s: fences fell: if the lock store was restored or replaced, set epoch=%d or more in its "
-                        "URL; see docs/restore.md",
+                        "URL; see docs/operation/restore.md",
                         location->path, (int)(strtoull(highest + FENCE_AT, NULL, 10) / HF_EPOCH_FENCES) + 1);
     /* If our own entry is missing, a later holder has deleted it. */
     return order == 0 ? HF_OK : refuse_as_stale(location, err);

@@ -46,7 +46,8 @@ def check_order(guard: Callable[[str], object]) -> None:
         with refused("stale: "):
             guard(earlier)
     guard(stamp(108 * 10**16 + 100, 5, name="restored"))
-    with refused("fences fell.*epoch=(109 or more| in its URL to SELECT).*docs/restore.md"):  # SQLite's text is fixed
+    # SQLite's text is fixed. The SQL routines keep the older path, because released doctors compare their bodies.
+    with refused("fences fell.*epoch=(109 or more| in its URL to SELECT).*docs/(operation/)?restore.md"):
         guard(stamp(4, name="restored"))
     guard(stamp(109 * 10**16 + 4, name="restored"))
     for text in NOT_STAMPS:

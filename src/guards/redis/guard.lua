@@ -53,7 +53,7 @@ if highest ~= mine then
         if highest:byte(at) > mine:byte(at) then
             if tonumber(highest:sub(58, 70)) < tonumber(mine:sub(58, 70)) then
                 return refuse('LK002', 'fences fell: if the lock store was restored or replaced, set epoch='
-                    .. (tonumber(highest:sub(38, 40)) + 1) .. ' or more in its URL; see docs/restore.md')
+                    .. (tonumber(highest:sub(38, 40)) + 1) .. ' or more in its URL; see docs/operation/restore.md')
             end
             return refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over')
         end
