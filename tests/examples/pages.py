@@ -61,5 +61,5 @@ def replaced(text, old, new):
 
 
 def cron_command(part):
-    """Returns a line of the recipes' crontabs without its schedule."""
-    return line_with("recipes.md", part).split(maxsplit=5)[5]
+    """Returns a line of the crontabs in jobs.md without its schedule."""
+    return line_with("jobs.md", part).split(maxsplit=5)[5]

@@ -281,6 +281,7 @@ def main():
     if ONLY_RECIPES:
         jobs = [("guide/recipes.md", True)]
         blocks["guide/recipes.md"] += blocks["guide/jobs.md"]
+        blocks["guide/recipes.md"] += [block for block in blocks["guide/shell.md"] if "fee.sh" in block.text]
         leave_out_unserved(blocks["guide/recipes.md"])
     with concurrent.futures.ThreadPoolExecutor(2 * len(PAGES)) as pool:
         running = [pool.submit(run_page, page, blocks[page], number, on_url)

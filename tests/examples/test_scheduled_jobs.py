@@ -7,12 +7,12 @@ import yaml
 from harness import until
 from pages import block_with, cron_command, line_with, replaced
 
-POD = yaml.safe_load(block_with("recipes.md", "kind: CronJob"))["spec"]["jobTemplate"]["spec"]["template"]["spec"]
-BACKUP = block_with("recipes.md", "nightly/backup")
+POD = yaml.safe_load(block_with("jobs.md", "kind: CronJob"))["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+BACKUP = block_with("jobs.md", "nightly/backup")
 NIGHTLY = {
     "cron": cron_command("0 3 * * *  holdfast once"),
     "hourly": cron_command("touch done"),
-    "systemd": line_with("recipes.md", "/bin/holdfast once").removeprefix("ExecStart="),
+    "systemd": line_with("jobs.md", "/bin/holdfast once").removeprefix("ExecStart="),
     "kubernetes": shlex.join(POD["containers"][0]["command"]),
 }
 

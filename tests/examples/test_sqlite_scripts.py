@@ -7,7 +7,7 @@ import pytest
 from pages import block_with, line_with
 
 DEPOSIT = block_with("shell.md", "cat >deposit.sh")
-FEE = block_with("recipes.md", "cat >fee.sh")
+FEE = block_with("shell.md", "cat >fee.sh")
 
 
 def stamp_of(fleet, name):

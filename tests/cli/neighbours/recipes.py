@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The code blocks of docs/guide/recipes.md, and a small site for its web servers."""
+"""The code blocks of docs/guide/jobs.md and recipes.md, and a small site for their web servers."""
 
 import re
 import urllib.request
@@ -7,8 +7,8 @@ from pathlib import Path
 
 from job import TIMEOUT
 
-PAGE = (Path(__file__).parents[3] / "docs/guide/recipes.md").read_text()
-BLOCKS = re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", PAGE)
+PAGES = "".join((Path(__file__).parents[3] / "docs/guide" / name).read_text() for name in ("jobs.md", "recipes.md"))
+BLOCKS = re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", PAGES)
 CRONTABS = [text for language, text in BLOCKS if language == "crontab"]
 
 # The request /slow lasts until the file "answer" exists. Each answer is the worker's pid.
