@@ -270,6 +270,9 @@ class ScriptedGateway(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(text.encode())
 
+    def log_message(self, *_):
+        pass
+
 
 @contextmanager
 def scripted_gateway():
