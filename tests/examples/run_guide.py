@@ -9,7 +9,7 @@ Each page runs twice, on SQLite and on Redis, in its own directory and database.
 except in the tutorial. Its output must match the ```output block that follows it, where "..." matches any text, or any
 lines if it stands alone. systemd units are checked with systemd-analyze. The commands in units, crontabs and Kubernetes
 YAML are run. A block in any other language fails, unless "<!-- not run: REASON -->" precedes it. HF_CASE selects runs
-by name, such as "recipes-redis".
+by name, such as "recipes-redis". The blocks of examples/shell/README.md run after those of recipes.md.
 
 The second form runs recipes.md and jobs.md on any store. It leaves out the blocks that need a feature which,
 by the table in stores/README.md, the store lacks. Both forms run the opening example of the store's own page.
@@ -52,7 +52,8 @@ STORE_PAGES = {"mysql": "databases", "postgresql": "databases", "redis-sentinel"
 CASE = os.environ.get("HF_CASE", "")
 
 # The rows of the table of features that say "no" for some store, and the commands that need them.
-FEATURES = {"semaphore": r"--permits", "`once`": r"holdfast\W+(once|jobs)|--sequence", "tokens": r"holdfast lock"}
+FEATURES = {"semaphore": r"--permits|rate-limit\.sh", "tokens": r"holdfast lock|maintenance\.sh",
+            "`once`": r"holdfast\W+(once|jobs)|--sequence|(barrier|pause)\.sh"}
 
 
 def matches(expected, output):
@@ -276,6 +277,7 @@ def main():
         failures = run_c_page(blocks_of("guide/c.md"))
         sys.exit("\n".join(f"FAILED: {failure}" for failure in failures) or 0)
     blocks = {page: blocks_of(page) for page in PAGES}
+    blocks["guide/recipes.md"] += blocks_of("../examples/shell/README.md")
     failures = list(check_texts(PAGES + PROSE_PAGES))
     jobs = [(page, on_url) for page in PAGES for on_url in (False, True) if CASE in case_name(page, on_url)]
     if ONLY_RECIPES:

@@ -66,6 +66,8 @@ class Sandbox:
         for program in "report", "mailer", "docker", "gunicorn", "nginx":
             self.program(program, f'#!/bin/sh\necho {program} "$@" >>"$RAN"\n')
         self.program("sleep", SLEEP)
+        for script in (ROOT / "examples/shell").glob("*.sh"):
+            os.symlink(script, self.path(script.name))
         self.count = 0
         self.has_jobs = False  # whether the last block may have left a periodic job
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """The promises of the shell's recipes for leaders, semaphores, requests and deployments."""
 import functools
+import os
 import time
 
 import pytest
@@ -110,7 +111,7 @@ def test_hosts_share_the_rate(fleet):
     fleet.program("report", '#!/bin/sh\ndate +%s.%N >>"$RAN"\n')
     began = time.time()
     for host in "abcde":
-        fleet.call(host, line("api/calls"))
+        fleet.call(host, "./rate-limit.sh api/calls 2 report")
     assert [fleet.finish(host)[0] for host in "abcde"] == [0] * 5
     times = sorted(float(text) - began for text in fleet.ran())
     assert times[2] > 0.9 and times[4] > 1.9
@@ -118,19 +119,20 @@ def test_hosts_share_the_rate(fleet):
 
 @pytest.mark.parametrize("code, next_code", [(0, 0), (1, 80)])
 def test_a_pause_follows_each_run(fleet, code, next_code):
-    crawl = replaced(line("crawl"), "echo ran", "report")
+    crawl = "./pause.sh crawl 10m report"
     assert fleet.complete("a", crawl, code)[0] == code
     assert fleet.complete("b", crawl)[0] == next_code
     assert fleet.started() == ["a"]
 
 
 def test_one_process_rebuilds_the_cache(fleet):
-    make_old, read = replaced(block("cache/rates"), "echo 101", "report").split("\n", 1)
-    fleet.sh(f"echo old >rates; {make_old}")
+    read = "./cache.sh rates 10 report"
+    fleet.sh("echo old >rates; touch -d '1 hour ago' rates")
     fleet.begin("a", read)
     assert fleet.complete("b", read) == (0, "old\n")
-    pause_before_locking = 'holdfast() { report >/dev/null; command holdfast "$@"; }\n'
-    fleet.begin("slow", pause_before_locking + read)
+    os.mkdir(fleet.path("bin/slow"))
+    fleet.program("slow/holdfast", '#!/bin/sh\nreport >/dev/null\nPATH=${PATH#*:} exec holdfast "$@"\n')
+    fleet.begin("slow", f"PATH={fleet.path('bin/slow')}:$PATH {read}")  # it pauses before it takes the lock
     assert fleet.finish("a") == fleet.finish("slow") == (0, "output of a\n")
 
 
@@ -173,10 +175,10 @@ def test_a_pipeline_that_has_lost_its_lock_writes_nothing(fleet):
 
 
 def test_maintenance_waits_for_jobs_and_keeps_new_ones_out(fleet):
-    lock, _, unlock, job = block("disk swap").splitlines()
+    job = "./maintenance.sh job db/main report"
     for host in "ab":
         fleet.begin(host, job)
-    fleet.call("operator", f"{lock}; report; {unlock}")
+    fleet.call("operator", "token=$(./maintenance.sh begin db/main 2h swap); report; ./maintenance.sh end $token")
     fleet.await_waiters("db/main", 1)
     assert fleet.complete("before", job)[0] == 75
     for host in "ab":
