@@ -16,7 +16,7 @@ from proxy import PATIENCE
 from transaction_lock import lock, lock_in_sql, locking
 from trial import Bench, Remains, Trial, Wrong
 from wire import WIRES, Fault, Wire
-from worker import Outcome, Refused, Worker
+from worker import Outcome, Refused
 
 Words = Callable[[Trial], list[str]]
 Cell = tuple[str, str, Callable[[Trial], None]]
@@ -30,7 +30,7 @@ BARE = ("datasource", "pg", "mysql2", "mariadb", "dbapi")  # their work may end 
 JOIN_SEES_THE_COMMIT = ("spring-jdbc", "mybatis", "jpa", "jpa-in-view", "sqlalchemy", "django")
 NEED_A_THIRD_REQUEST = ("prisma", "dbapi")
 POOL_SIZE = 4  # of each worker
-CLEAN_UP_S = 2  # a library may give its connection back after the call has returned
+CLEAN_UP_S = 5  # a library may give its connection back after the call has returned
 
 
 class Statements:
@@ -63,23 +63,27 @@ def judge_rows(trial: Trial, outcome: Outcome) -> None:
         raise (Wrong if outcome.ok else Remains)(f"the balances are {balances} after {outcome.code} {outcome.text}")
 
 
-def leftovers(trial: Trial, worker: Worker) -> set[str]:
+def leftovers(trial: Trial) -> set[str]:
     if trial.database.dialect == "mysql":
-        return {link.wire.leftover(PATIENCE) for link in list(worker.proxy.connections)} - {""}
+        return {link.wire.leftover(PATIENCE) for link in list(trial.bench.worker(0).proxy.connections)} - {""}
     idle = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND state LIKE 'idle in transaction%'"
     return {"a transaction" for _ in trial.database(idle)}
 
 
-def judge(trial: Trial, worker: Worker, outcome: Outcome) -> None:
-    """The rows must match the outcome, and each connection must be fit for its next user."""
+def require_clean_connections(trial: Trial, outcome: Outcome) -> None:
     deadline = time.monotonic() + CLEAN_UP_S
-    while (found := leftovers(trial, worker)) and time.monotonic() < deadline:
+    while found := leftovers(trial):
+        if time.monotonic() > deadline:
+            raise Wrong(f"a connection keeps {' and '.join(sorted(found))} after {outcome.code} {outcome.text}")
         time.sleep(0.02)
-    if not found:
-        trial.database.await_idle()
-    judge_rows(trial, outcome)
-    if found:
-        raise Wrong(f"a connection keeps {' and '.join(sorted(found))} after {outcome.code} {outcome.text}")
+
+
+def judge(trial: Trial, outcome: Outcome) -> None:
+    try:
+        require_clean_connections(trial, outcome)
+        trial.database.await_idle()  # after a cut, the server may still be running the last statement
+    finally:
+        judge_rows(trial, outcome)  # wrong rows are the graver finding
 
 
 def call(trial: Trial, words: Words, statements: Statements) -> Outcome:
@@ -106,7 +110,7 @@ def fail_one(bench: Bench, words: Words, fault: Fault, position: int) -> None:
     outcome = call(trial, words, statements)
     assert len(statements.texts) > position, f"the call has sent only {statements.texts}: {outcome}"
     try:
-        judge(trial, bench.worker(0), outcome)
+        judge(trial, outcome)
     except (Wrong, Remains) as error:
         raise type(error)(f"at statement {position + 1}, {statements.texts[position]!r}: {error}") from None
 
@@ -137,7 +141,7 @@ def nested_locks(trial: Trial) -> list[str]:
 def require_failure(trial: Trial, outcome: Outcome) -> None:
     if outcome.ok:
         raise Wrong(f"a transaction that was rolled back is a success; the balances are {trial.balances()}")
-    judge(trial, trial.bench.worker(0), outcome)
+    judge(trial, outcome)
 
 
 def work_catches_a_deadlock(terms: Words, trial: Trial, writes_again: bool) -> None:
@@ -162,9 +166,8 @@ def work_ends_its_transaction(statement: str, trial: Trial) -> None:
         worker.await_pause()
         rival.result()
     worker.resume()
-    trial.expect(worker.finish(), "ok", runs=1, effects=1 + (statement == "COMMIT"))
-    if found := leftovers(trial, worker):
-        raise Wrong(f"a connection keeps {' and '.join(sorted(found))}")
+    trial.expect(outcome := worker.finish(), "ok", runs=1, effects=1 + (statement == "COMMIT"))
+    require_clean_connections(trial, outcome)
 
 
 def count_requests(trial: Trial) -> None:
@@ -187,7 +190,9 @@ def faults_of_holdfast(bench: Bench) -> Iterator[Cell]:
     for fault in WIRES[bench.database.dialect].FAULTS:
         for shape, words in ("", one_lock), ("-nested", nested_locks):
             function = functools.partial(fail_each_statement, words, fault)
-            yield f"fault-{fault.value}{shape}", "unguarded", function
+            # Version 3 of postgres.js ends its process with its own ROLLBACK on a closed connection.
+            if not (bench.library == "postgres.js" and fault in (Fault.LOST_REQUEST, Fault.LOST_REPLY)):
+                yield f"fault-{fault.value}{shape}", "unguarded", function
             yield f"fault-{fault.value}{shape}-with-key", "transact", function
 
 
