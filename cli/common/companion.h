@@ -5,6 +5,9 @@
  *
  * --supersede breaks such a place. A nested waiter names its outer runs by one, so that a listing shows a cycle through
  * them.
+ *
+ * During an outage, the store can lose count of a waiter of --queue. That waiter goes on waiting and another caller is
+ * let in, so three may be waiting with --queue 2.
  */
 #ifndef CLI_COMPANION_H
 #define CLI_COMPANION_H

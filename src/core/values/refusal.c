@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* Which failures may pass. Each store judges the refusals of its own server; docs/stores/README.md lists them. */
+/*
+ * Which failures may pass. Each store judges the refusals of its own server, in its errors.c or codes.c.
+ *
+ * Poolers, proxies and managed services invent their own errors, so no list of the temporary ones could be complete. A
+ * store therefore knows the permanent errors, and assumes that any other error may pass.
+ */
 #include <errno.h>
 
 #include "base/error.h"

@@ -13,6 +13,8 @@
  * A release does not wait for the reply to RELEASE_LOCK, because its delete is committed by then. The client reads that
  * reply before the connection's next use. A group releases the claims of any connection, or lets them take their
  * permits. The connection that holds a named lock then releases it with its next group.
+ *
+ * A waiter also polls if the holder has acquired over its eighth or a later connection, as it may with connections=8.
  */
 #ifndef HF_STORES_MYSQL_NAMED_LOCK_NOTIFY_H
 #define HF_STORES_MYSQL_NAMED_LOCK_NOTIFY_H

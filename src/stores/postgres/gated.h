@@ -4,6 +4,8 @@
  *
  * Although they count as non-blocking, the steps of connecting may wait for Kerberos, for the LDAP server of a service
  * file, or for the database of users. So they run on a thread that is abandoned at the deadline (blocking.h).
+ *
+ * If a login outlasts that second, the child may be unable to log in by Kerberos.
  */
 #ifndef HF_STORES_POSTGRES_GATED_H
 #define HF_STORES_POSTGRES_GATED_H

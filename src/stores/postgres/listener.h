@@ -6,6 +6,9 @@
  *
  * A pooler may drop notifications, so the listener first sends itself a probe. Waiters poll until the probe arrives,
  * and whenever the connection is lost. Behind a pooler the listener has a connection of its own.
+ *
+ * A request on the shared connection that waits for a row lock can delay the waking of this client's waiters by up to a
+ * second.
  */
 #ifndef HF_STORES_POSTGRES_LISTENER_H
 #define HF_STORES_POSTGRES_LISTENER_H

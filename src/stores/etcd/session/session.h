@@ -5,6 +5,9 @@
  * etcd may execute a request long after it has timed out. A late attempt would create a key that no caller releases,
  * and the session would keep that key alive. So an attempt is conditional on the guard's revision. The client deletes
  * the guard together with any claim whose attempt is in doubt, and the next attempt writes a new one.
+ *
+ * Before etcd 3.4.42, 3.5.28 and 3.6.9, a member that was paused may answer with old data. A holder that has lost its
+ * lock then learns of the loss one renewal later than usual.
  */
 #ifndef HF_ETCD_SESSION_SESSION_H
 #define HF_ETCD_SESSION_SESSION_H

@@ -8,6 +8,9 @@
  *
  * A command that is answered too late only delays the others. So each node gets no more claims than its pace allows,
  * and the rest is deferred (contract 28). Redlock keeps one pace for all its servers, which need the same claims.
+ *
+ * In a cluster, a client waits for the renewals on a slow master for only half of the time that the locks have left. It
+ * needs the other half to renew its locks on the other masters.
  */
 #include <stdlib.h>
 #include <string.h>

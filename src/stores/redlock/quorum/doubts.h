@@ -4,6 +4,8 @@
  * ignores an undo after its deadline. So until then, or until the reply, that server's votes for the claim are in doubt
  * and do not count.
  *
+ * That doubt lasts for a second plus a quarter of the server timeout, by default 1.5 seconds.
+ *
  * Call these functions without the store's mutex.
  */
 #ifndef HF_STORES_REDLOCK_DOUBTS_H

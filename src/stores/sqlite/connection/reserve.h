@@ -2,6 +2,10 @@
 /*
  * Lets transactions go on when the disk is full. The database keeps free pages, so a checkpoint needs no new blocks.
  * The log keeps its blocks (files/spares.h), and starts again from its beginning when it cannot grow.
+ *
+ * Other programs that open the database do not know the log's reserve. If one of them is the last to close the
+ * database, it frees that space until a client opens the store again. A reader that keeps a transaction open makes the
+ * log grow, and so uses up that reserve.
  */
 #ifndef HF_STORES_SQLITE_RESERVE_H
 #define HF_STORES_SQLITE_RESERVE_H

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* The steps that the attempts for all kinds of lock share: the start and the outcomes. Call under the mutex. */
+/*
+ * The steps that the attempts for all kinds of lock share: the start and the outcomes. Call under the mutex.
+ *
+ * If one caller asks for an unused name as a mutex, and another at the same moment as a semaphore, both may fail with
+ * HF_ECONFLICT.
+ */
 #ifndef HF_ZOOKEEPER_LOCKS_ATTEMPT_H
 #define HF_ZOOKEEPER_LOCKS_ATTEMPT_H
 

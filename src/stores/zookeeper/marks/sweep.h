@@ -5,6 +5,8 @@
  * Each claim on an unmarked name writes to the folder of the buckets. That node's version and mtime thus tell one
  * client when a sweep is due, however short the clients' lives are. A sweep ends when it has met as many live marks
  * as there are such claims between two sweeps. In a steady state at most about half of the marks are expired.
+ *
+ * When no client runs any more, the last expired marks stay on the servers, but they have no effect.
  */
 #ifndef HF_ZOOKEEPER_SESSION_SWEEP_H
 #define HF_ZOOKEEPER_SESSION_SWEEP_H

@@ -3,6 +3,11 @@
  * Builds the SQL text of one round trip from a dialect's statements, with the arguments as literals. Bytes are
  * written in hex. So is text, unless it has only safe characters. A name or a note can therefore never be parsed as
  * SQL.
+ *
+ * MySQL waits for a silent client with rows locked in two cases, and then closes the connection. If a statement has
+ * failed and the client has not rolled back, it waits for 2 seconds. If a reply is too long for the socket's buffer, it
+ * waits for the client's server timeout and up to a second, but at most a minute. On PostgreSQL, a request of up to
+ * 1,100 bytes arrives whole, because it travels in one packet.
  */
 #ifndef HF_STORES_DATABASE_BATCH_H
 #define HF_STORES_DATABASE_BATCH_H

@@ -9,6 +9,8 @@
  * If the idle waiters that are next for a mutex or a write lock do not fit into one request, *scans* replace their
  * polls: the server reads all queues, and names the claims of this client that have become first. When fewer waiters
  * remain, a series of extra scans goes on for as long as they are quicker than polls.
+ *
+ * If a client polls for more than 500 names, a waiter may need 10 seconds to notice that it was removed from its queue.
  */
 #ifndef HF_STORES_DATABASE_POLLER_H
 #define HF_STORES_DATABASE_POLLER_H
