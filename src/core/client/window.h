@@ -13,6 +13,9 @@
  * A store may be too slow even for that room. Requests then time out, and their repetitions delay the renewals further.
  * So two different signs close together count as congestion: the room falls to a few requests, and grows from there.
  *
+ * A new acquire waits here for at most its own wait plus three quarters of the server timeout. A release for which no
+ * thread waits reports a failure after those three quarters, but the client still delivers it in the background.
+ *
  * All functions run under the client's mutex.
  */
 #ifndef HF_CORE_WINDOW_H
