@@ -32,9 +32,9 @@ def test_the_fee_is_charged_once_a_day(fleet):
     code, output = fleet.complete("late", f"HOLDFAST_STAMP={stale} HOLDFAST_PERIOD=another sh fee.sh")
     assert code != 0 and "LK001" in output
     assert fleet.complete("unlocked", "sh fee.sh")[0] != 0
-    assert fleet.rows("bank.db", "SELECT balance FROM accounts") == [(99,)]
+    assert fleet.rows("fees.db", "SELECT balance FROM accounts") == [(99,)]
     fleet.sh('holdfast once --every day --period "$(date -d tomorrow +%F)" fee -- sh fee.sh')
-    assert fleet.rows("bank.db", "SELECT balance FROM accounts") == [(98,)]
+    assert fleet.rows("fees.db", "SELECT balance FROM accounts") == [(98,)]
 
 
 @pytest.mark.parametrize("recipe", [DEPOSIT, FEE], ids=["deposit", "fee"])
