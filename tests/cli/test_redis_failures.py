@@ -67,7 +67,7 @@ def replica(redis):
 
 def test_a_mark_that_no_replica_has_is_no_success(redis, replica):
     done = redis.run("once", "--watchdog", "6", "n", "redis-cli", "-s", replica.path, "replicaof", "no", "one")
-    assert done.code == 69 and b"may run again" in done.err
+    assert done.code == 69 and b"may run again" in done.err and b"finds no mark later, add it" in done.err
 
 
 def test_a_renewal_that_no_replica_has_is_no_success(redis, replica):

@@ -121,8 +121,9 @@ int once_complete(struct run *run, struct outcome *outcome)
         return CODE_LOST;
     }
     if (status != HF_OK) {
-        log_message("the command succeeded, but %s may not be marked done and may run again: %s", run->escaped_name,
-                    err.text);
+        log_message("the command succeeded, but %s may not be marked done and may run again: %s; if 'holdfast show' "
+                    "finds no mark later, add it as docs/operation/restore.md says",
+                    run->escaped_name, err.text);
         return exit_code_of(status);
     }
     if (run->options.verbose)
