@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* Implements hf_check_job_tolerating() for valid arguments. */
+/*
+ * Implements hf_check_job_tolerating() for valid arguments.
+ *
+ * If within_ms reaches back beyond the history while the job keeps succeeding, the check looks at the oldest period of
+ * the history instead. Its alarm is then early, but true. If the job stops altogether, the alarm comes on time.
+ */
 #ifndef HF_CORE_JOB_DUE_H
 #define HF_CORE_JOB_DUE_H
 

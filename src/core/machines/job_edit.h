@@ -5,6 +5,19 @@
  * then that of the last success. If one of them covers the call's time, the mark of that record's period decides.
  * Before that, the call reads the history, because the job may have two expressions at once (values/job_turns.h).
  *
+ * The first of these cases that applies decides:
+ * - The call runs if it names its period, is forced, or comes within a minute of its scheduled time.
+ * - It runs if the job's last run already had the new schedule.
+ * - It gets the last success if that was for the same scheduled time, and no run has repeated it.
+ * - It runs if its expression and that of the last success take turns.
+ * - It runs if its time is nearer to the old expression's next time than to the time of the last success.
+ * - It gets the last success if its time lies before the start of that success.
+ * - It also does if the time of that success has moved later by less than a day, the new schedule has no other time in
+ *   the day before that success, and the new time is over a day old.
+ * - Otherwise it runs, because its time may still have been to come at the edit.
+ * If the mark of that success was removed, the call runs, but only until the mark would have expired by the call's own
+ * `keep`.
+ *
  * A state machine cannot list marks, so each read is a probe: a claim that counts no try, and is released if granted.
  * The store answers a probe of a record with that record, because their digests differ (contract 15). A probe of a
  * period waits for a run in progress. All functions run under the mutex.

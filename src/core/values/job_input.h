@@ -18,6 +18,11 @@ typedef struct hf__consumer {
  *
  * The period of the call counts, with two exceptions. If it is later than the consumer's, the one before it counts. If
  * the last success has used it, the next one does.
+ *
+ * A period is later only if it has a later label and also began after the consumer's. Take a report at 23:00 in Berlin,
+ * and an import at 06:30 in Tokyo, which has the next day's label. In winter the import begins at 22:30 in Berlin, and
+ * the report uses it. In summer it begins at 23:30, so the report uses that of the evening before. On the first Sunday
+ * of summer time, Saturday's report has used that one already, and the result is false.
  */
 bool hf__job_choose_input(hf__period *chosen, const hf__consumer *consumer, const hf__period *known, int64_t called_ms);
 

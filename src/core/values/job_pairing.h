@@ -1,5 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* Whether the times of a timetable pair up with a job's periods. enum hf_pairing has the outcomes. */
+/*
+ * Whether the times of a timetable pair up with a job's periods. enum hf_pairing has the outcomes.
+ *
+ * Calls that share a period count as retries if nearly all scheduled periods have several, as for "0 9,17 * * *" with
+ * `day`, or if a period has four. For a job with a cron expression, the second of two or three calls must also come in
+ * the first quarter of the period. A later call may still be a retry, so it gets a note but does not make the job late.
+ * The same holds for a call from another line than the period's first call, on whichever days, and for a call that
+ * follows a time of the expression by less than half of its shortest period. But lines that only move the job's times,
+ * as a wrong zone does, have no retries. Neither has a line that the history shows to have an expression of its own.
+ */
 #ifndef HF_CORE_JOB_PAIRING_H
 #define HF_CORE_JOB_PAIRING_H
 

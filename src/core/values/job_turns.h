@@ -2,6 +2,11 @@
 /*
  * Tells from a job's history whether two cron expressions take turns, as two lines of a crontab do. If so, neither has
  * replaced the other. An earlier run of the caller's expression is not enough, because an edit may have been undone.
+ *
+ * For "0 9 * * *" and "0 17 * * *", and a call at 18:00 for 09:00, the last six runs must show one of these:
+ * - A run for that 09:00 has begun before.
+ * - The 09:00 before it has run, or has a mark if it is not among the six, and 17:00 has run twice since.
+ * - A run of 09:00 lies between the runs for two successive times of 17:00.
  */
 #ifndef HF_CORE_JOB_TURNS_H
 #define HF_CORE_JOB_TURNS_H
