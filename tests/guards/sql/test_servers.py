@@ -71,6 +71,26 @@ def test_prune_deletes_only_old_rows(old: Session, new: Session) -> None:
         old("CALL holdfast_prune()")
 
 
+def test_prune_passes_over_rows_that_are_in_use(old: Session, new: Session, url: str) -> None:
+    new.begin()
+    for number in range(300):
+        new("guard", stamp(1, name=str(number)))
+        new("once", f"größe:{number}", "", 1)
+    new("COMMIT")
+    new.age_guards(9)
+    time.sleep(0.02)
+    old.begin()
+    old("guard", stamp(2, name="7"))
+    old("once", "größe:7", "", 10**9)
+    pool = ThreadPoolExecutor(2)
+    for pruning in [pool.submit(Session(url), "CALL holdfast_prune()") for _ in range(2)]:
+        pruning.result(30)
+    old("COMMIT")
+    assert (new.count("holdfast_guards"), new.count("holdfast_done")) == (1, 1)
+    with refused("LK001"):
+        new.guard(stamp(1, name="7"))
+
+
 def test_documented_rights_are_enough(new: Session, url: str) -> None:
     new("CREATE USER worker")
     if DIALECT == "postgresql":

@@ -1,9 +1,6 @@
 -- The tables, and the check that they were not lost.
 
 -- Fails if the tables were dropped, unless the table holdfast_afresh allows new ones. Once they exist, it drops that table.
---
--- This procedure and holdfast_take_over have changed since 0.7.0. The name of their first variable makes the doctor of that
--- release take them for those of another release, and not for damaged ones.
 CREATE PROCEDURE IF NOT EXISTS holdfast_check_marks()
 SQL SECURITY INVOKER
 BEGIN
