@@ -31,9 +31,11 @@ static const char of_transactions[] = " begin end commit confirm recheck open cl
 static const char of_take_over[] =
     " begin_v2 join_v2 open_v2 await_outside end_silent earlier_holder mark_name open_mark refuse silence ";
 static const char of_locks[] = " lock end_silent_holders digests lock_holder ";
+static const char of_enter_leave[] = " enter leave ";
 
 typedef struct procedures {
-    hf__names missing, altered, older, hidden, denied, denied_take_over, denied_locks;
+    hf__names missing, altered, outdated, newer, hidden;
+    hf__names denied, denied_take_over, denied_locks, denied_enter_leave;
 } procedures;
 
 static int error_of(hf__exam *exam, const char *before, const char *name, const char *after)
@@ -88,7 +90,35 @@ static bool is_among(const char *name, const char *list)
     return strstr(list, word) != NULL;
 }
 
-/* An installation replaces no procedure. Two of 0.5.0 differ from today's, and only those have the literal X''. */
+/* See `repaired` in guards/mysql/script.sql. */
+static long repair_number(const char *body)
+{
+    const char *marker = strstr(body, "`X''");
+
+    return marker != NULL ? strtol(marker + strlen("`X''"), NULL, 10) : 0;
+}
+
+static void judge_difference(hf__exam *exam, const hf__object *procedure, const char *body, procedures *found)
+{
+    if (hf__is_listed_sql(hf_guard_statement("mysql", "repaired"), procedure->name, body)) {
+        hf__names_add(&found->outdated, procedure->name);
+        hf__report(&exam->findings, HF_NOTABLE, "schema",
+                   "%s is outdated; replace it with the script of: holdfast schema --guards --replace mysql",
+                   procedure->name);
+    } else {
+        hf__names_add(repair_number(body) > repair_number(procedure->text) ? &found->newer : &found->altered,
+                      procedure->name);
+    }
+}
+
+/* A label may come first. */
+static const char *from_begin(const char *sql)
+{
+    const char *begin = strstr(sql, "BEGIN");
+
+    return begin != NULL ? begin : sql;
+}
+
 static void compare_body(hf__exam *exam, const hf__object *procedure, procedures *found)
 {
     char sql[256], *body = NULL;
@@ -100,9 +130,8 @@ static void compare_body(hf__exam *exam, const hf__object *procedure, procedures
     hf__exam_try(exam, sql, hf__copy_row, &body);
     if (body == NULL || body[0] == '\0')
         hf__names_add(&found->hidden, procedure->name);
-    else if (!hf__is_same_sql(strstr(procedure->text, "BEGIN"), body))
-        hf__names_add(strstr(body, "X''") != NULL && strstr(body, "`X''`") == NULL ? &found->older : &found->altered,
-                      procedure->name);
+    else if (!hf__is_same_sql(from_begin(procedure->text), from_begin(body)))
+        judge_difference(exam, procedure, from_begin(body), found);
     free(body);
 }
 
@@ -120,14 +149,17 @@ static void find_procedure(hf__exam *exam, const hf__object *procedure, procedur
         hf__names_add(&found->denied_take_over, procedure->name);
     if (error == CALL_DENIED && is_among(procedure->name, of_locks))
         hf__names_add(&found->denied_locks, procedure->name);
+    if (error == CALL_DENIED && is_among(procedure->name, of_enter_leave))
+        hf__names_add(&found->denied_enter_leave, procedure->name);
 }
 
 static void report_schema(hf__exam *exam, const procedures *found)
 {
-    if (found->hidden.count == 0 || found->missing.count + found->altered.count > 0)
+    if (found->hidden.count + found->outdated.count + found->newer.count == 0 ||
+        found->missing.count + found->altered.count > 0)
         hf__report_objects(exam, &found->missing, &found->altered);
-    hf__names_report(&found->older, exam, HF_NOTABLE, "schema", "Holdfast 0.5.0 has created",
-                     "see UPGRADING.md if a replica replays statements");
+    hf__names_report(&found->newer, exam, HF_NOTABLE, "schema", "a later release has repaired",
+                     "to check that, use its doctor");
     if (found->hidden.count > 0)
         hf__report(&exam->findings, HF_NOTABLE, "schema",
                    "this account may not read the text of %d procedures; to check that, use the account that has "
@@ -167,7 +199,18 @@ static void run_trials(hf__exam *exam, const procedures *found)
         return;
     hf__try_grant(exam, trial);
     if (found->denied_locks.count == 0)
-        hf__try_lock(exam);
+        hf__try_lock(exam, found->denied_enter_leave.count == 0 ? "try_enter_leave" : "try_lock");
+}
+
+/* With neither right, clients lock as on the schema of 0.8. With only one, they may be unable to leave. */
+static void report_enter_leave(hf__exam *exam, const hf__names *denied)
+{
+    if (denied->count == 1)
+        hf__names_report(denied, exam, HF_NOTABLE, "locks", "for transaction locks, this account lacks EXECUTE on",
+                         "grant it");
+    else
+        hf__names_report(denied, exam, HF_NOTABLE, "rights",
+                         "a transaction lock needs more requests, because this account lacks EXECUTE on", "grant it");
 }
 
 static void check_rights(hf__exam *exam, const procedures *found)
@@ -177,6 +220,7 @@ static void check_rights(hf__exam *exam, const procedures *found)
                      "for take-over, this account lacks EXECUTE on", "grant it");
     hf__names_report(&found->denied_locks, exam, HF_NOTABLE, "locks",
                      "for transaction locks, this account lacks EXECUTE on", "grant it");
+    report_enter_leave(exam, &found->denied_enter_leave);
     if (!may_read(exam, "holdfast_done"))
         hf__report(&exam->findings, HF_DANGER, "rights",
                    "this account lacks SELECT on holdfast_done; install the schema if the database is new, and grant "

@@ -18,3 +18,12 @@ START TRANSACTION;
 CALL holdfast_lock('RANDOM_RANDOM_RANDOM_RANDOM_RAND', 1000);
 SELECT NULL INTO @holdfast_passed;
 ROLLBACK
+---- try_enter_leave
+ROLLBACK;
+START TRANSACTION;
+SELECT 'RANDOM_RANDOM_RANDOM_RANDOM_RAND' INTO @id;
+CALL holdfast_enter(@id, @id, '-', 1000);
+CALL holdfast_lock(@id, 1000);
+CALL holdfast_leave(@id, TRUE);
+SELECT NULL INTO @holdfast_passed;
+ROLLBACK

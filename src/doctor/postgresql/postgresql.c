@@ -56,7 +56,7 @@ static void check(hf__exam *exam)
     hf__exam_run(exam, "schema");
     if (hf__exam_run(exam, "rights") && is_current && hf__try_guard(exam, "try_open")) {
         hf__try_grant(exam, "try_open");
-        hf__try_lock(exam);
+        hf__try_lock(exam, "try_lock");
     }
     hf__exam_survey(exam, hf__pg_survey);
     check_anonymous(exam);

@@ -2,6 +2,7 @@
 #include "doctor/shared/definitions.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,52 +37,50 @@ static bool begins_with(const char *sql, const char *word)
     return strncmp(sql, word, strlen(word)) == 0;
 }
 
-/* Releases word LK002 and LK014 differently, and an installation keeps the routine or trigger that it finds. */
-static size_t advice_length(const char *sql)
-{
-    if (begins_with(sql, "'LK002', ") || begins_with(sql, "'holdfast LK002: ")) {
-        const char *end = strstr(sql, ".md'");
-
-        return end == NULL ? 0 : (size_t)(end - sql) + strspn(end, ".md')");
-    }
-    return begins_with(sql, "holdfast LK014: ") ? strcspn(sql, "'") : 0;
-}
-
 /* The length of what does not count at the start of `sql`. MariaDB takes a comment that begins with M! for code. */
-static size_t filler_length(const char *sql, bool is_mariadb)
+static size_t ignored_length(const char *sql, bool is_mariadb)
 {
-    /* The procedures of 0.7.0 lack the last two. */
-    static const char *const fillers[] = {"_ascii",      "_binary", "_utf8mb4", "/*M!", "*/", "DECLARE `X''` INT;",
-                                          "WHERE id = 1"};
+    static const char *const removed[] = {"_ascii", "_binary", "_utf8mb4", "/*M!", "*/"};
 
     if (begins_with(sql, "-- "))
         return strcspn(sql, "\n");
-    if (!is_mariadb && begins_with(sql, "/*") && strstr(sql + 2, "*/") != NULL)
+    if (begins_with(sql, "/*") && !(is_mariadb && begins_with(sql, "/*M!")) && strstr(sql + 2, "*/") != NULL)
         return (size_t)(strstr(sql + 2, "*/") - sql);
-    for (size_t i = 0; i < sizeof fillers / sizeof fillers[0]; i++)
-        if (begins_with(sql, fillers[i]))
-            return strlen(fillers[i]);
-    return isspace((unsigned char)*sql) ? 1 : advice_length(sql);
+    for (size_t i = 0; i < sizeof removed / sizeof removed[0]; i++)
+        if (begins_with(sql, removed[i]))
+            return strlen(removed[i]);
+    return isspace((unsigned char)*sql) ? 1 : 0;
 }
 
-static char next_character(const char **sql, bool is_mariadb)
+/* FNV-1a of the characters that count. */
+static uint64_t fingerprint(const char *sql, bool is_mariadb)
 {
-    for (size_t length; (length = filler_length(*sql, is_mariadb)) > 0;)
-        *sql += length;
-    return *(*sql)++;
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+
+    while (*sql != '\0') {
+        size_t ignored = ignored_length(sql, is_mariadb);
+
+        if (ignored == 0)
+            hash = (hash ^ (unsigned char)*sql++) * UINT64_C(0x100000001b3);
+        sql += ignored;
+    }
+    return hash;
 }
 
-static bool matches(const char *ours, const char *stored, bool is_mariadb)
-{
-    for (char each; (each = next_character(&ours, is_mariadb)) == next_character(&stored, is_mariadb);)
-        if (each == '\0')
-            return true;
-    return false;
-}
-
+/* MariaDB stores the code of its comments without their marks. */
 bool hf__is_same_sql(const char *ours, const char *stored)
 {
-    return matches(ours, stored, false) || matches(ours, stored, true);
+    uint64_t found = fingerprint(stored, false);
+
+    return found == fingerprint(ours, false) || found == fingerprint(ours, true);
+}
+
+bool hf__is_listed_sql(const char *list, const char *name, const char *stored)
+{
+    char line[96];
+
+    snprintf(line, sizeof line, "\n%s %016" PRIx64, name, fingerprint(stored, false));
+    return strstr(list, line) != NULL;
 }
 
 void hf__names_add(hf__names *names, const char *name)

@@ -21,6 +21,9 @@ bool hf__copy_row(void *text, const hf__sql_value *columns, int count);
 /* Whether the texts differ only in what clients and servers remove: spaces, comments and names of character sets. */
 bool hf__is_same_sql(const char *ours, const char *stored);
 
+/* Whether `list` has a line, after its first, that begins with this name and the fingerprint of the stored text. */
+bool hf__is_listed_sql(const char *list, const char *name, const char *stored);
+
 /* Names for one finding. It shows the first three. */
 typedef struct hf__names {
     int  count;

@@ -79,7 +79,7 @@ bool hf__try_stamp(hf__exam *exam, const char *name, const char *stamp)
         &(refusal){HF_DANGER, "grant", "the guard of a real grant", "see the error codes in docs/reference/guards.md"});
 }
 
-void hf__try_lock(hf__exam *exam)
+void hf__try_lock(hf__exam *exam, const char *name)
 {
-    passes(exam, "try_lock", NULL, &(refusal){HF_NOTABLE, "locks", "a transaction lock", SEE_RIGHTS});
+    passes(exam, name, NULL, &(refusal){HF_NOTABLE, "locks", "a transaction lock", SEE_RIGHTS});
 }

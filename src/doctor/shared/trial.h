@@ -12,6 +12,6 @@ bool hf__try_guard(hf__exam *exam, const char *name);
 bool hf__try_stamp(hf__exam *exam, const char *name, const char *stamp);
 
 /* A refusal is only a note, because the application may take no transaction lock. */
-void hf__try_lock(hf__exam *exam);
+void hf__try_lock(hf__exam *exam, const char *name);
 
 #endif

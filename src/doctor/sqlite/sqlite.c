@@ -11,6 +11,9 @@
 
 #define COLUMNS_MAX 3
 
+/* The triggers of 0.6.0 and before, which an installation keeps. They differ only in the words of LK002. */
+static const char reworded[] = "\nholdfast_guard 9ece7fc91fdd30cd\nholdfast_join dead098ad64c1205";
+
 typedef struct receiver {
     hf__sql_row_fn *row;
     void           *arg;
@@ -56,7 +59,7 @@ static void compare(hf__exam *exam, const hf__object *object, hf__names *missing
     hf__exam_try(exam, sql, hf__copy_row, &text);
     if (text == NULL)
         hf__names_add(missing, object->name);
-    else if (!hf__is_same_sql(object->text, text))
+    else if (!hf__is_same_sql(object->text, text) && !hf__is_listed_sql(reworded, object->name, text))
         hf__names_add(altered, object->name);
     free(text);
 }

@@ -8,7 +8,7 @@ import pytest
 from database import DIALECT, Session, apply_schema
 from harness import reserved_port
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect, quoted
-from support import HOLDFAST, run, stamp
+from support import HOLDFAST, run, schema, stamp
 from test_install import add_own_routine, charge, new_database, only
 
 CALL = "CALL" if IS_MYSQL else "SELECT"
@@ -158,6 +158,19 @@ if DIALECT != "sqlite":
         teller = Session(url)
         with guarded(teller, "account:1", key="6a6f62"):
             teller(DEPOSIT)
+
+    @only("mysql")
+    def test_a_transaction_lock_may_do_without_enter_and_leave(shop):
+        user = f"teller_{uuid.uuid4().hex[:8]}"
+        shop(f"CREATE USER {user}")
+        shop(f"GRANT SELECT ON holdfast_done TO {user}")
+        for name in re.findall(r"PROCEDURE IF NOT EXISTS (?!holdfast_enter|holdfast_leave)(\w+)", schema(DIALECT)):
+            shop(f"GRANT EXECUTE ON PROCEDURE {name} TO {user}")
+        url = shop.url.replace("app@", f"{user}@")
+        for name, topics in ("enter", ["rights"]), ("leave", ["locks"]):  # --production forbids the second topic
+            assert re.findall(r"note (\w+): .*transaction lock", doctor(url)) == topics
+            shop(f"GRANT EXECUTE ON PROCEDURE holdfast_{name} TO {user}")
+        assert not re.search("danger|transaction lock", doctor(url))
 
     def test_each_rule_is_listed(shop):
         column = quoted('größe a" b`c')
