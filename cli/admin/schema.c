@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <holdfast/guard.h>
 
@@ -15,8 +16,15 @@
 
 #define SILENCE_MAX_MS 86400000
 
+static const char cost_of_replacing[] =
+    "-- This script also replaces the procedures that a release has repaired. Run it as their DEFINER.\n"
+    "-- On MariaDB, no call fails, and all rights stay.\n"
+    "-- WARNING: MySQL must drop each procedure first. Calls in that moment fail before their work begins, and\n"
+    "-- rights that were granted on the procedure itself are lost. Grant them again afterwards.\n"
+    "-- If the script fails or is interrupted, run it again at once, because a procedure may be missing.\n";
+
 struct request {
-    bool         guards, uninstall;
+    bool         guards, uninstall, replace;
     int          take_over_s; /* 0: the setting stays */
     const char  *except;      /* the names that exist already, or NULL */
     bool         no_delimiter;
@@ -50,13 +58,22 @@ static int print_store(const char *type)
     return CODE_OK;
 }
 
-/* Whether the statement creates one of these names, which white space separates. */
-static bool creates_one_of(const char *statement, const char *names)
+/* Returns the statement from the name that it creates on, or NULL if it creates nothing. */
+static const char *find_created(const char *statement, char name[65])
 {
     const char *condition = strstr(statement, "IF NOT EXISTS holdfast_");
-    char        created[65], name[65];
 
-    if (condition == NULL || sscanf(condition, "IF NOT EXISTS %64[a-z0-9_]", created) != 1)
+    if (condition == NULL || sscanf(condition, "IF NOT EXISTS %64[a-z0-9_]", name) != 1)
+        return NULL;
+    return strstr(condition, name);
+}
+
+/* Whether the statement creates one of these names, which white space separates. They may be NULL. */
+static bool creates_one_of(const char *statement, const char *names)
+{
+    char created[65], name[65];
+
+    if (names == NULL || find_created(statement, created) == NULL)
         return false;
     for (int used; sscanf(names, "%64s%n", name, &used) == 1; names += used)
         if (strcmp(name, created) == 0)
@@ -89,25 +106,78 @@ static int end_script(const struct script *script)
 
 static void print_unless_excepted(const char *statement, const char *except, struct script *script)
 {
-    if (except == NULL || !creates_one_of(statement, except))
+    if (!creates_one_of(statement, except))
         print_statement(statement, script);
 }
 
-/* The schema begins with the procedure that waits. A script that leaves out what exists has no need to wait. */
-static void print_mysql_guards(const char *except, struct script *script)
+static void print_step(const char *name, struct script *script)
+{
+    print_statement(hf_guard_statement("mysql", name), script);
+}
+
+/* Returns the next procedure that --replace replaces, from its name on, or NULL. *index begins at 0. */
+static const char *next_replaced(const struct request *request, size_t *index, char name[65])
+{
+    for (const char *statement; request->replace && (statement = hf_guard_schema("mysql", (*index)++)) != NULL;)
+        if (creates_one_of(statement, hf_guard_statement("mysql", "repaired")) &&
+            !creates_one_of(statement, request->except))
+            return find_created(statement, name);
+    return NULL;
+}
+
+static void print_replacer_check(const struct request *request, struct script *script)
+{
+    const char *separator = "";
+    char        name[65];
+
+    fputs("SET @holdfast_replaced = '", stdout);
+    for (size_t i = 0; next_replaced(request, &i, name) != NULL; separator = ",")
+        printf("%s%s", separator, name);
+    print_statement("'", script);
+    print_step("check_replacer", script);
+}
+
+/* MariaDB skips the comment with a version, and MySQL those with M!. An empty statement would be an error. */
+static void print_replacements(const struct request *request, struct script *script)
+{
+    const char *procedure;
+    char        name[65];
+
+    for (size_t i = 0; (procedure = next_replaced(request, &i, name)) != NULL;) {
+        print_step("await_guards", script);
+        print_step("await_marks", script);
+        print_step("limit_wait", script);
+        printf("/*!80000 DROP PROCEDURE IF EXISTS %s */ ", name);
+        print_statement("/*M! DO 0 */", script);
+        print_step("extend_wait", script);
+        fputs("CREATE /*M! OR REPLACE */ PROCEDURE ", stdout);
+        print_statement(procedure, script);
+        print_step("restore_wait", script);
+    }
+}
+
+/*
+ * The schema begins with the procedure that waits. A script that leaves out what exists has no need to wait.
+ * Replacing comes last. By then the account has proved that it may create procedures, those that a new body calls
+ * exist, and so does one that an interrupted script has dropped.
+ */
+static void print_mysql_guards(const struct request *request, struct script *script)
 {
     const char *statement;
 
-    print_statement(hf_guard_statement("mysql", "check_version"), script);
-    print_unless_excepted(hf_guard_schema("mysql", 0), except, script);
-    if (except == NULL) {
-        print_statement(hf_guard_statement("mysql", "await_guards"), script);
-        print_statement(hf_guard_statement("mysql", "await_marks"), script);
+    print_step("check_version", script);
+    if (request->replace)
+        print_replacer_check(request, script);
+    print_unless_excepted(hf_guard_schema("mysql", 0), request->except, script);
+    if (request->except == NULL || request->replace) {
+        print_step("await_guards", script);
+        print_step("await_marks", script);
     }
-    print_statement(hf_guard_statement("mysql", "limit_wait"), script);
+    print_step("limit_wait", script);
     for (size_t i = 1; (statement = hf_guard_schema("mysql", i)) != NULL; i++)
-        print_unless_excepted(statement, except, script);
-    print_statement(hf_guard_statement("mysql", "restore_wait"), script);
+        print_unless_excepted(statement, request->except, script);
+    print_step("restore_wait", script);
+    print_replacements(request, script);
 }
 
 static void print_take_over(int seconds, const char *dialect, struct script *script)
@@ -173,13 +243,29 @@ static int print_guards(const struct request *request, const char *dialect)
     if (hf_guard_schema(dialect, 0) == NULL)
         puts(guard);
     else if (is_dialect(dialect, "mysql"))
-        print_mysql_guards(request->except, &script);
+        print_mysql_guards(request, &script);
     else
         for (size_t i = 0; (statement = hf_guard_schema(dialect, i)) != NULL; i++)
             print_statement(statement, &script);
     if (request->take_over_s != 0)
         print_take_over(request->take_over_s, dialect, &script);
     return end_script(&script);
+}
+
+static int print_replacing_guards(const struct request *request, const char *dialect)
+{
+    char name[65];
+
+    if (is_dialect(dialect, "postgresql"))
+        return log_usage("schema", "PostgreSQL needs no --replace, because each installation replaces its routines");
+    if (!is_dialect(dialect, "mysql"))
+        return log_usage("schema", "--replace is only for mysql and mariadb; '%s' has no procedures", dialect);
+    if (next_replaced(request, &(size_t){0}, name) == NULL)
+        return log_usage("schema", "--except leaves nothing to replace; take the outdated procedures out of its names");
+    puts(cost_of_replacing);
+    if (isatty(STDERR_FILENO))
+        log_raw(cost_of_replacing);
+    return print_guards(request, dialect);
 }
 
 /* URLs have two schemes for these. */
@@ -207,8 +293,10 @@ static int print_request(const struct request *request, const char *dialect)
 {
     if (request->except != NULL && !(request->guards && is_dialect(dialect, "mysql")))
         return log_usage("schema", "--except is only for --guards mysql");
-    if ((request->take_over_s != 0 || request->uninstall) && !request->guards)
-        return log_usage("schema", "--take-over and --uninstall need --guards");
+    if ((request->take_over_s != 0 || request->uninstall || request->replace) && !request->guards)
+        return log_usage("schema", "--take-over, --replace and --uninstall need --guards");
+    if (request->replace && request->uninstall)
+        return log_usage("schema", "--replace and --uninstall exclude each other");
     if (request->rule.table != NULL && request->guards)
         return log_usage("schema", "--guards and --protect each need a call of their own");
     if (request->rule.table != NULL)
@@ -217,6 +305,8 @@ static int print_request(const struct request *request, const char *dialect)
         return log_usage("schema", "--lock, --column, --operations and --mode need --protect TABLE");
     if (request->uninstall)
         return print_uninstall(request, dialect);
+    if (request->replace)
+        return print_replacing_guards(request, dialect);
     return request->guards ? print_guards(request, dialect) : print_store(usual_name(dialect));
 }
 
@@ -263,6 +353,9 @@ static int take_option(struct request *request, int option)
     case 'u':
         request->uninstall = true;
         return -1;
+    case 'r':
+        request->replace = true;
+        return -1;
     case 'e':
         return take_once(&request->except, "--except");
     case 'n':
@@ -294,6 +387,7 @@ static int parse(struct request *request, int argc, char **argv)
         {"guards", no_argument, NULL, 'g'},
         {"take-over", required_argument, NULL, 't'},
         {"uninstall", no_argument, NULL, 'u'},
+        {"replace", no_argument, NULL, 'r'},
         {"except", required_argument, NULL, 'e'},
         {"no-delimiter", no_argument, NULL, 'n'},
         {"protect", required_argument, NULL, 'p'},

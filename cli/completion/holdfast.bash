@@ -144,7 +144,7 @@ _holdfast()
         guard) options='--help --stamp' ;;
         serve | self-test) options='--help' ;;
         schema)
-            options='--help --guards --take-over --uninstall --except --no-delimiter'
+            options='--help --guards --take-over --replace --uninstall --except --no-delimiter'
             options+=' --protect --lock --column --operations --mode'
             ;;
         ls) options+=' --json --marks --no-marks --names --null --timeout' ;;

@@ -138,6 +138,7 @@ def test_options_that_cannot_apply_are_refused():
     for line in (
         "--uninstall mysql",
         "--take-over 30 mysql",
+        "--replace mysql",
         "--guards --uninstall redis",
         "--guards --uninstall --take-over 30 mysql",
         "--guards --take-over 30 sqlite",

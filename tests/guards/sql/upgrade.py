@@ -2,14 +2,15 @@
 """The schema of a release is upgraded while its clients run. tests/compat/released/check-released runs this file."""
 
 import os
+import re
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from database import DIALECT, Session, apply_schema
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
-from support import output, refused, run, schema, stamp
+from support import HOLDFAST, ROOT, output, refused, run, schema, stamp
 from test_bound_rules import DEPOSIT_OF_OWN, tenant
-from test_install import new_database, start_afresh
+from test_install import new_database, only, start_afresh
 from test_lock import deposit
 from test_scopes import Scope, done
 from test_take_over import enter, take_over
@@ -85,6 +86,35 @@ def test_the_doctor_accepts_the_upgraded_schema(tmp_path: Path) -> None:
         assert "danger schema: the schema is old" in doctor(session.url)
     apply_schema(session.url)
     assert "danger" not in doctor(session.url)
+
+
+def fingerprint(body: str) -> str:
+    value = 0xCBF29CE484222325
+    for byte in re.sub(r"(?s)-- [^\n]*|/\*.*?\*/|\*/|_ascii|_binary|_utf8mb4|\s", "", body).encode():
+        value = (value ^ byte) * 0x100000001B3 % 2**64
+    return f"{value:016x}"
+
+
+def fingerprints(script: str) -> set[str]:
+    """Those of each procedure, on MySQL and on MariaDB."""
+    bodies = re.findall(r"(?s)CREATE PROCEDURE IF NOT EXISTS (\w+).*?(BEGIN.*?) ?//\n", script)
+    return {f"{name} {fingerprint(text)}" for name, body in bodies for text in (body, body.replace("/*M!", ""))}
+
+
+@only("mysql")
+def test_the_releases_outdated_procedures_are_named_and_replaced(tmp_path: Path) -> None:
+    released = output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT)
+    outdated = fingerprints(released) - fingerprints(schema(DIALECT))
+    listed = (ROOT / "src/guards/mysql/script.sql").read_text()
+    assert [line for line in outdated if line not in listed] == [], "add these lines to `repaired` in script.sql"
+    session = new_database(tmp_path)
+    apply_schema(session.url, released)
+    apply_schema(session.url)
+    findings = run(HOLDFAST, "doctor", "--production", "--no-store", "--guards", session.url).stdout
+    assert set(re.findall(r"note +schema +(\w+) is outdated", findings)) == {line.split()[0] for line in outdated}
+    apply_schema(session.url, output(HOLDFAST, "schema", "--guards", "--replace", DIALECT))
+    apply_schema(session.url, released)  # an old program starts
+    assert "fine schema: the schema is current" in doctor(session.url)
 
 
 def test_the_releases_rule_goes_on_working(tmp_path: Path) -> None:

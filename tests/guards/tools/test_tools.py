@@ -146,6 +146,7 @@ def debezium(url, *settings):
 def test_debezium_parses_the_schemas(url):
     with debezium(url) as order:
         send(url, f"CREATE TABLE holdfast_afresh (id int); CREATE TABLE account (id int);\n{schema('mysql')}")
+        send(url, output(HOLDFAST, "schema", "--guards", "--replace", "mysql"))
         send(url, output(HOLDFAST, "schema", "mysql"))
         send(url, "CALL holdfast_take_over(30); CALL holdfast_take_over(0)")
         for mode in "refuse", "warn", "off":
