@@ -87,6 +87,8 @@ def is_chosen_row(options, language, library, server):
             return False
     elif (options.quick or options.own_tests) and server == "mysql":
         return False
+    if options.release and server == "sqlite":  # most escapes need a server
+        return False
     if options.quick and not is_quick_row(language, library, server):
         return False
     return re.search(rf"\b(?:{options.rows})", f"{language}/{library}/{server}")
