@@ -129,7 +129,7 @@ def test_an_end_past_the_framework_ends_the_permission(vault, take):
         take(vault.db, "account:1")
         vault.run("COMMIT")
         assert_refused_inside(vault)
-    with pytest.raises(holdfast.TransactionError) if take is holdfast.lock_in else nullcontext(), vault.begun():
+    with pytest.raises(holdfast.TransactionError), vault.begun():
         take(vault.db, "account:1")
         vault.deposit()
         with pytest.raises(Exception, match="Deadlock"):

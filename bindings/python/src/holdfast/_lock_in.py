@@ -126,7 +126,7 @@ def _leave(block: _Block, _journal: object) -> None:
 
 
 class _Block:
-    """The optional with statement. Its entry locks again, because the call's transaction may have ended since."""
+    """The optional with statement. Its entry locks again, unless the call's lock is known to last."""
 
     def __init__(self, locking: Locking) -> None:
         self.locking, self._is_used = locking, False
@@ -142,10 +142,8 @@ class _Block:
         complete(self.locking.take(for_block=True))
 
     @guarded(_leave)
-    def __exit__(self, journal: list[object], kind: object, error: object, traceback: object, /) -> None:
-        _leave(self, journal)
-        if kind is None:
-            self.locking.raise_if_lost()
+    def __exit__(self, _journal: list[object], kind: object, error: object, traceback: object, /) -> None:
+        complete(self.locking.leave(has_succeeded=kind is None))
 
 
 class _Pending(Coroutine[Any, Any, None]):
@@ -196,10 +194,8 @@ class _Pending(Coroutine[Any, Any, None]):
     async def __aexit__(self, kind: object, *_: object) -> None:
         from ._guards.shield import EXIT_PATIENCE, finish
 
-        if self._locking.is_in_block:
-            await finish(self._locking.leave(), EXIT_PATIENCE)
-        if kind is None:
-            self._locking.raise_if_lost()
+        leaving = self._locking.leave(has_succeeded=kind is None)
+        await (finish(leaving, EXIT_PATIENCE) if self._locking.may_send_at_end else leaving)
 
     def __del__(self) -> None:
         if self._is_used:

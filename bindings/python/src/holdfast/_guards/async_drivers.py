@@ -25,7 +25,15 @@ from .drivers import (
     undoing,
 )
 from .notices import AsyncpgNotices, Listener
-from .refusals import is_missing_savepoint, refuse_autocommit, refuse_closed, refuse_early_end, refuse_other_task
+from .refusals import (
+    is_missing_savepoint,
+    refuse_autocommit,
+    refuse_closed,
+    refuse_early_end,
+    refuse_failed,
+    refuse_other_task,
+    refusing_failed,
+)
 from .statements import statement
 from .uncommitted import Ends
 
@@ -129,6 +137,13 @@ class Asyncpg(AsyncDriver):
         if self.connection.is_closed():  # this driver notices that between two statements
             refuse_closed()
         super().end_block()
+
+    async def refuse_if_failed(self) -> None:
+        if self.connection.is_closed():
+            refuse_failed()
+        if self.can_commit():
+            with refusing_failed():
+                await self.connection.execute("SELECT 1")
 
     @asynccontextmanager
     async def _transaction(self) -> AsyncIterator[None]:
@@ -270,26 +285,24 @@ class _AsyncMySQL(MySQLState, AsyncDriver):
 
     async def revoke_permission(self) -> None:
         if self.has_permission:
-            await self.restore_permission(statement("mysql", "clear", None))
+            try:
+                await self.execute(statement("mysql", "clear", None))
+            except BaseException as error:
+                self._close_after(error)
+                if not isinstance(error, Exception):
+                    raise
             self.has_permission = False
 
-    async def restore_permission(self, sql: str) -> None:
-        try:
-            with self._revoking():
-                await self.execute(sql)
-        except BaseException:  # a cancellation
-            self.connection.close()
-            raise
+    async def begin_lock(self) -> bool:
+        return not self._shows_transaction() and await super().begin_lock()
 
     async def _rollback(self) -> None:
         await self.revoke_permission()
         await super()._rollback()
 
     async def _query(self, send: Callable[..., Any], sql: str | bytes, *args: object, **kwargs: object) -> object:
-        restore = self._admit_query(sql)
+        await self._admit_query(sql)
         try:
-            if restore:
-                await self.execute(restore)
             return await send(sql, *args, **kwargs)
         except Exception as error:
             self._note_error(error)

@@ -3,10 +3,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
+from types import CoroutineType
 from typing import Any, TypeVar
 
 T = TypeVar("T")
+
+
+async def awaiting(method: Callable[..., object], *arguments: object) -> Any:
+    """Call a method of a blocking or an async driver."""
+    result = method(*arguments)
+    return await result if isinstance(result, CoroutineType) else result
 
 
 def complete(coroutine: Coroutine[Any, Any, T]) -> T:

@@ -177,6 +177,7 @@ class _OwnMySQLBracket(_ServerBracket):
         except Exception as error:
             driver.has_permission = not is_missing_routine(error)
             raise
+        self._drop_tags()
         if must_ask:
             self._take(await self._flow.run("answer"))
         driver.has_permission = self.found is None
@@ -185,6 +186,12 @@ class _OwnMySQLBracket(_ServerBracket):
         leaves_witness = False  # the driver's statements and SQLAlchemy's hooks are watched up to the commit
         await self._flow.run("end", self._nonce, stored.hex() or "-", leaves_witness)
         self._flow.database.block_driver.has_permission = False
+        self._drop_tags()
+
+    def _drop_tags(self) -> None:
+        """Both routines overwrite the permissions of transaction locks and joins."""
+        if (joins := self._flow.database.joins()) and joins.ledger:
+            joins.ledger.drop_tags()
 
 
 class _TakeOverBracket(_OwnMySQLBracket):

@@ -6,11 +6,11 @@ from __future__ import annotations
 import functools
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AbstractContextManager, asynccontextmanager
-from types import CoroutineType
 from typing import Any
 
 from .._errors import Unsupported
 from .async_drivers import async_driver_class
+from .blocking import awaiting
 from .django import Django
 from .drivers import Database, class_names, driver_class
 from .sqlalchemy import SQLAlchemyConnection, SQLAlchemySession
@@ -22,11 +22,6 @@ Adapt = Callable[[Any], Database]
 
 async def _blocking(method: Callable[..., object], *arguments: object) -> object:
     return method(*arguments)
-
-
-async def _awaiting(method: Callable[..., object], *arguments: object) -> object:
-    result = method(*arguments)
-    return await result if isinstance(result, CoroutineType) else result
 
 
 async def _in_greenlet(method: Callable[..., object], *arguments: object) -> object:
@@ -80,7 +75,7 @@ def _find_adapter(kind: type) -> tuple[Adapt, Call]:
         if name in _FRAMEWORKS:
             return _FRAMEWORKS[name]
     driver = async_driver_class(kind)
-    return (driver, _awaiting) if driver else (driver_class(kind), _blocking)
+    return (driver, awaiting) if driver else (driver_class(kind), _blocking)
 
 
 @functools.lru_cache

@@ -16,32 +16,47 @@ from .attempt import attempt
 from .blocking import complete
 from .drivers import Database, Driver, Row, driver_class, first_row, undoing
 from .joins import Joins
-from .ledger import Ledger
+from .ledger import Ledger, Line
 from .lost import refuse_lost, refuse_silent_rollback
-from .refusals import TIMEOUTS_ROLL_BACK, is_conflict, is_timeout, refuse_early_end
+from .refusals import is_conflict, refuse_early_end
 from .replicas import check_origin
 from .uncommitted import Ends, Work, expect_commit
 
 _END_METHODS = Ends(lambda connection: not connection.autocommit, ("_commit",), ("_rollback",), ("_close",))
 _ENDS = ("commit", "rollback", "close")
 _SAVEPOINT_ENDS = ("savepoint_commit", "savepoint_rollback")
+_COMMITS = ("commit", "savepoint_commit")
 
 
 def _end_if_over(joins: Joins, _journal: object) -> None:
     """Inside atomic(), commit() and rollback() raise and end nothing."""
     connection: Any = joins.connection()
     if len(connection.atomic_blocks) < joins.depth or connection.closed_in_transaction:
-        with suppress(Exception):  # only an interruption or a close has left anything to revoke
-            permissions.revoke_in_django(connection)
+        permissions.leave_in_django(connection, commits=False)  # after an interruption or a close
         complete(joins.end(awaited=False))
 
 
-@guarded(_end_if_over)
-def _end_after(joins: Joins, journal: list[object], method: Callable[[], object], /) -> object:
+def _prove(joins: Joins, name: str) -> None:
+    """atomic() rolls back only after Django's own errors. After any other, it would commit by turning autocommit on."""
     connection: Any = joins.connection()
-    is_end = len(connection.atomic_blocks) < joins.depth and getattr(method, "__name__", None) != "close"
-    if is_end:
-        permissions.revoke_in_django(connection)
+    try:
+        if name == "commit" and joins.needs_proof and connection.connection:
+            Django(connection).driver().refuse_if_failed()
+        permissions.leave_in_django(connection, commits=True)
+    except BaseException:
+        with suppress(Exception):  # the connection may be broken, or the transaction is a test's
+            connection.rollback()
+        raise
+
+
+@guarded(_end_if_over)
+def _end_after(joins: Joins, journal: list[object], name: str, method: Callable[[], object], /) -> object:
+    connection: Any = joins.connection()
+    is_end = len(connection.atomic_blocks) < joins.depth and name != "close"
+    if is_end and name in _COMMITS:
+        _prove(joins, name)
+    elif is_end:
+        permissions.leave_in_django(connection, commits=False)
     outcome = method()
     _end_if_over(joins, journal)
     if is_end and joins.hides_rollback and sys.exc_info()[1] in (None, joins.handled):
@@ -151,11 +166,7 @@ class Django(Database):
             raise
 
     def _has_survived(self, driver: Driver, error: Exception) -> bool:
-        if self.dialect != "mysql":
-            return driver.can_commit()
-        if is_timeout(error):
-            return not any(self.execute(TIMEOUTS_ROLL_BACK) or ())
-        return not is_conflict(error)
+        return not is_conflict(error) if self.dialect == "mysql" else driver.can_commit()
 
     def second_connection(self) -> AbstractContextManager[Any]:
         return closing(self._connection.copy())
@@ -216,9 +227,12 @@ class Django(Database):
 
     def open_ledger(self, awaited: bool) -> Ledger:
         joins = self.watch_end(awaited)
-        joins.ledger = joins.ledger or Ledger()
+        joins.ledger = joins.ledger or Ledger(self.dialect)
         permissions.watch_django(self._connection)
         return joins.ledger
+
+    def line(self) -> Line:
+        return permissions.django_line(self._connection)
 
     def execute_quietly(self, sql: str) -> Row | None:
         with self._connection.wrap_database_errors:

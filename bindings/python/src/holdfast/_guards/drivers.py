@@ -13,13 +13,15 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from .._errors import SerializationFailure, TransactionError
 from .attempt import attempt
-from .ledger import Ledger, is_restoring
+from .blocking import complete
+from .ledger import Ledger, Line
 from .lost import refuse_mysql_commit
 from .notices import Listener, Psycopg2Notices, PsycopgNotices
 from .prepared import keeping_prepared
-from .refusals import ROLLED_BACK, is_conflict, is_missing_savepoint, refuse_autocommit, refuse_early_end
+from .refusals import ROLLED_BACK, is_conflict, is_missing_savepoint, refuse_autocommit, refuse_early_end, refuse_failed
 from .replacing import Around, replacing
 from .statements import ENDS, MYSQL_ENDS, statement
+from .tags import is_clean_up
 from .uncommitted import Ends, Work, expect_commit
 
 if TYPE_CHECKING:
@@ -191,6 +193,10 @@ class Database(ABC):
         """Return the ledger of watch_end(), which now exists."""
         refuse_join()
 
+    def line(self) -> Line:
+        """Return the way by which that ledger reaches the connection."""
+        raise NotImplementedError
+
     def check_before_lock(self, is_first: bool) -> None:
         """Raise if an object has changes that a transaction lock would save, and no earlier lock has protected them."""
         return
@@ -325,6 +331,10 @@ class DriverState(ABC):
     def end_block(self) -> None:
         if not self.can_commit():
             refuse_early_end()
+
+    def refuse_if_failed(self) -> Any:
+        """Raise if PostgreSQL has failed the transaction. It would answer COMMIT with a silent rollback."""
+        return None
 
     def revoke_permission(self) -> Any:
         """Call this after the watch, which may refuse all statements. If it fails, it closes the connection."""
@@ -510,7 +520,7 @@ class SQLite(SQLiteState, Driver):
 
 class PostgreSQLState(DriverState):
     dialect = "postgresql"
-    _IDLE, _IN_TRANSACTION, _BROKEN = 0, 2, 4
+    _IDLE, _IN_TRANSACTION, _FAILED, _BROKEN = 0, 2, 3, 4
 
     def _has_no_transaction(self) -> bool:
         return self._status() in (self._IDLE, self._BROKEN)
@@ -524,6 +534,14 @@ class PostgreSQLState(DriverState):
     def can_commit(self) -> bool:
         """After an error, the server would answer COMMIT with a silent rollback."""
         return self._status() == self._IN_TRANSACTION
+
+    def refuse_if_failed(self) -> None:
+        if self._is_broken() or (not self.connection.closed and self._status() == self._FAILED):
+            refuse_failed()
+
+    @abstractmethod
+    def _is_broken(self) -> bool:
+        """Return whether the connection has ended, but not by the program's close()."""
 
     def _has_standard_strings(self) -> bool:
         """Return whether standard_conforming_strings is on. Without it, an older schema's routines fail in a script."""
@@ -562,6 +580,9 @@ class PsycopgState(PostgreSQLState):
 
     def _status(self) -> int:
         return int(self.connection.pgconn.transaction_status)
+
+    def _is_broken(self) -> bool:
+        return bool(self.connection.broken)
 
     def takes_scripts(self) -> bool:
         is_plain = self.connection.prepare_threshold != 0 and not self.connection.pgconn.pipeline_status
@@ -618,6 +639,9 @@ class Psycopg2(_PostgreSQL):
 
     def in_transaction(self) -> bool:
         return not self._has_no_transaction() or self._awaits_begin()
+
+    def _is_broken(self) -> bool:
+        return bool(self.connection.closed == 2)
 
     def _awaits_begin(self) -> bool:
         """Return whether an idle connection is inside `with connection`, whose transaction begins at a statement.
@@ -712,25 +736,25 @@ class MySQLState(DriverState):
         self._has_ended = True
         refuse_early_end()
 
-    @contextmanager
-    def _revoking(self) -> Iterator[None]:
+    def line(self) -> Line:
+        assert isinstance(self, Database)
+        return Line(self.execute, self._close_after, self.note_rollback, is_bare=True)
+
+    def _close_after(self, error: BaseException) -> None:
         """A lost connection is left alone, because the application's close() would then raise."""
-        try:
-            yield
-        except Exception as error:
-            if getattr(self.connection, "open", True) and error.args[:1] not in self._DISCONNECTED:
-                with suppress(Exception):
-                    self.connection.close()
+        if getattr(self.connection, "open", True) and error.args[:1] not in self._DISCONNECTED:
+            with suppress(Exception):
+                self.connection.close()
 
-    @abstractmethod
-    def restore_permission(self, sql: str) -> Any:
-        """Send this statement, or else close the connection."""
+    def _shows_transaction(self) -> bool:
+        """Return whether a reply has shown an open transaction. mysqlclient hides that."""
+        return bool(getattr(self.connection, "server_status", 0) & 1)
 
-    def _admit_query(self, sql: str | bytes) -> str | None:
-        """Return a statement that must be sent before this one, or None."""
-        if (self._has_ended and not is_restoring(sql)) or self._is_end(sql):
+    async def _admit_query(self, sql: str | bytes) -> None:
+        if (self._has_ended and not is_clean_up(sql)) or self._is_end(sql):
             self._end()
-        return self.ledger.note(sql) if self.ledger else None
+        if self.ledger and (step := self.ledger.note(sql)):
+            await step(self.line())
 
     def _note_error(self, error: Exception) -> None:
         self._has_ended |= error.args[:1] in (*ROLLED_BACK, *self._DISCONNECTED)
@@ -755,18 +779,18 @@ class _MySQL(MySQLState, Driver):
 
     def revoke_permission(self) -> None:
         if self.has_permission:
-            self.restore_permission(statement("mysql", "clear", None))
+            try:
+                self.execute(statement("mysql", "clear", None))
+            except Exception as error:
+                self._close_after(error)
             self.has_permission = False
 
-    def restore_permission(self, sql: str) -> None:
-        with self._revoking():
-            self.execute(sql)
+    def begin_lock(self) -> bool:
+        return not self._shows_transaction() and super().begin_lock()
 
     def _query(self, send: Callable[..., Any], sql: str | bytes, *args: object, **kwargs: object) -> object:
-        restore = self._admit_query(sql)
+        complete(self._admit_query(sql))
         try:
-            if restore:
-                self.execute(restore)
             return send(sql, *args, **kwargs)
         except Exception as error:
             self._note_error(error)

@@ -15,12 +15,12 @@ from .._errors import Busy, BusyDeadlock, Error, SerializationFailure, Transacti
 from .._grants import Grant
 from .._metrics.meter import Meter
 from .._options import FOREVER, Deadline, now_ms
-from . import saves, take_over, upgrades
+from . import entering, saves, take_over, upgrades
 from .databases import database_of, for_async_with
 from .drivers import Row
 from .joins import Held, Joins
 from .keep_alive import KeepAlive
-from .ledger import restoring
+from .ledger import Entry, Line
 from .pipelines import with_pipelines
 from .refusals import (
     TIMEOUTS_ROLL_BACK,
@@ -38,6 +38,7 @@ from .refusals import (
     wraps_conflict,
 )
 from .statements import parameters_of, statement
+from .tags import Tag
 from .waits import DEFAULT_WAIT_MS, Waits
 
 _TRIES = 10
@@ -51,10 +52,6 @@ _QUERIES = ("mark", "try_once", "open", "answer")  # the statements that answer
 _CLOSINGS = ("complete", "close", "end")  # those that only the commit follows
 # The statements that take a time limit, and its position.
 _BOUNDED = {"join": 1, "join_v2": 1, "try_once": 3, "open": 5, "begin": 5, "begin_v2": 5}
-_PERMIT = (  # lets a join write to MySQL's protected tables
-    "SELECT IF(LOCATE(_binary'{0}', @holdfast_passed) > 0, @holdfast_passed, "
-    "CONCAT_WS(_binary',', @holdfast_passed, _binary'{0}')) INTO @holdfast_passed"
-)
 _NO_WAIT = Deadline(0)
 
 Opening = Callable[..., Awaitable[object]]
@@ -74,6 +71,10 @@ class Discard(Exception):
 
 class StartOver(Exception):
     """Rolls an opening back, to repeat it with the older routines."""
+
+
+def digest_in(stamp: str) -> str:
+    return stamp[4:36]
 
 
 def refuse_open(advice: str = _ADVICE) -> NoReturn:
@@ -118,6 +119,7 @@ class Flow:
         self.objects, self.database.keeps_objects = tuple(refresh), not expire
         self.grants: list[Grant] = []  # of the call's locks
         self.holder: tuple[Any, Grant] | None = None  # the block's lock, and its grant
+        self.before_close: list[Callable[[], Awaitable[None]]] = []  # these follow a block that has not raised
         self.at_end: list[Callable[[], Awaitable[None]]] = []  # these follow the block's commit or rollback
         self.is_enclosed = self.database.is_enclosed()
         self.is_retrying = retrying  # whether `retries` is given, even as 0
@@ -228,11 +230,11 @@ class Flow:
         await self._guard_inside(stamps)
         await self.call(database.check_after_lock)
         if database.dialect == "mysql":
-            await self.call(self._permit, stamps)
+            await self._permit(sorted(stamps))
         await self.call(database.load_under_join, self.objects, stamps, self.is_strict)
         joins = database.watch_end(self.awaited)
         if new:
-            self.watch_work()
+            await self.call(self.watch_work)
             joins.holds.append(new)
             for stamp in new.stamps.values() if database.pool else ():
                 _joined[self._place_of(stamp)] = joins
@@ -240,14 +242,35 @@ class Flow:
     def watch_work(self) -> None:
         """Check the saves and the writes to other databases, until the transaction ends."""
         joins = self.database.watch_end(self.awaited)
+        if self.database.dialect == "postgresql" and not self._is_in_own_transaction():  # whose close is the proof
+            joins.needs_proof = True
         if saves.is_enabled:
             joins.at_end.append(self.database.check_saves())
         joins.at_end.append(self.database.watch_escapes())
 
-    def _permit(self, stamps: Sequence[str]) -> None:
-        (length,) = self.database.execute_quietly(statement("mysql", "passed", None))
-        self.database.open_ledger(self.awaited).announce(restoring(length))
-        self.database.execute_quietly(_PERMIT.format(",".join(sorted(stamps))))
+    def _is_in_own_transaction(self) -> bool:
+        return any(not (flow.is_nested or flow.is_enclosed) for flow in self.enclosing())
+
+    async def line(self) -> Line:
+        line: Line = await self.call(self.database.line)
+        return line._replace(call=self.call)
+
+    async def _permit(self, stamps: Sequence[str]) -> None:
+        """Let a join write to MySQL's protected tables."""
+        ledger = await self.call(self.database.open_ledger, self.awaited)
+        if ledger.permitted.issuperset(stamps):
+            return
+        tag = Tag(sorted(map(digest_in, stamps)), stamps)
+        ledger.entries.append(entry := Entry(tag, stamps))
+        try:
+            await entering.permit(self.database, self.call, tag)
+        except Exception as error:
+            await ledger.abandon(await self.line(), [entry])
+            if is_conflict(error):
+                await self.call(self.database.note_rollback)
+            self._raise_if_conflict(error)
+            raise
+        ledger.confirm(entry, ())
 
     async def _guard_inside(self, stamps: Sequence[str]) -> None:
         """A framework's savepoint costs two round trips. It makes several guards one step, and sees a rollback."""
@@ -279,9 +302,9 @@ class Flow:
         try:
             await self.run("join_v2", stamp, True)
         except Exception as error:
-            if not take_over.is_asked_for(error):
+            if not await take_over.is_asked_for(error, self.execute_quietly):
                 raise
-            self._obstacle = await self.call(take_over.end_silent, self.database, stamp, self.report_take_over)
+            self._obstacle = await self.call(take_over.end_silent, self.database, stamp, self.count_take_over)
             if (self._obstacle and not self._deadline.left_ms()) or await self._timeouts_roll_back():
                 raise
             return False
@@ -359,9 +382,12 @@ class Flow:
     def report_take_over(self, text: str) -> None:
         """Count and log a take-over, if this message of the server tells of one."""
         if report := take_over.report_in(text):
-            self.meter.count("take_overs")
-            name = self.holder[0].name if self.holder else self._name
-            log.warning("%s, in the wait for %r", report, name)
+            self.count_take_over(report)
+
+    def count_take_over(self, report: str) -> None:
+        self.meter.count("take_overs")
+        name = self.holder[0].name if self.holder else self._name
+        log.warning("%s, in the wait for %r", report, name)
 
     def note_take_over(self, error: BaseException) -> None:
         """Let an error of the block or of its commit say if take-over can be its cause."""
@@ -396,8 +422,10 @@ class Flow:
                 "transaction, make this call before its first read, or use READ COMMITTED"
             ) from error
         self._raise_if_conflict(error)
-        if is_timeout(error) and not (self.database.dialect == "mysql" and await self._timeouts_roll_back()):
-            raise self._busy(error) from error
+        if is_timeout(error):
+            if not (self.database.dialect == "mysql" and await self._timeouts_roll_back()):
+                raise self._busy(error) from error
+            await self.call(self.database.note_rollback)
 
     def _raise_if_conflict(self, error: BaseException) -> None:
         """Programs that pass neither `within` nor `retries` catch the driver's exception."""
@@ -436,6 +464,9 @@ class Flow:
 
     def execute(self, sql: str, *parameters: object) -> Awaitable[Row | None]:
         return self.call(self.database.execute, sql, parameters)
+
+    def execute_quietly(self, sql: str) -> Awaitable[Row | None]:
+        return self.call(self.database.execute_quietly, sql)
 
     async def run(self, name: str, *values: object) -> Any:
         """Run one of the library's statements. This adds the time limit, if it takes one."""

@@ -18,7 +18,7 @@ from .replacing import Around
 
 _ATTRIBUTE = "_holdfast_joins"
 
-Wrapper = Callable[["Joins", Callable[[], object]], object]
+Wrapper = Callable[["Joins", str, Callable[[], object]], object]
 
 _open: dict[int, object] = {}  # a weak reference calls back only if it outlives the collected objects
 
@@ -34,6 +34,7 @@ class Joins:
     """The frameworks have no hook that follows every end of a transaction, so these replace a connection's methods."""
 
     ledger: Ledger | None = None
+    needs_proof = False  # whether the commit must check that PostgreSQL has not failed the transaction
     handled: object = None  # in Django: the exception that was being handled at the first lock
     hides_rollback = False  # in Django: whether atomic() will roll back although the program has not asked for it
     depth = 1  # in Django: how many atomic() blocks are open, down to the one that is the transaction
@@ -41,7 +42,7 @@ class Joins:
     def __init__(
         self, connection: object, wrapper: Wrapper, methods: Iterable[str], with_arguments: Iterable[str]
     ) -> None:
-        """`wrapper` gets these joins and a call of the original method. It calls end() when that is due."""
+        """`wrapper` gets these joins, a method's name, and a call of the original. It calls end() when that is due."""
         self.holds: list[Any] = []
         self.joined_at: dict[str, int] = {}  # in Django, by stamp
         self.at_end: list[Callable[[], None]] = []
@@ -51,9 +52,9 @@ class Joins:
         own = vars(connection)
         replacements: dict[str, object] = {_ATTRIBUTE: self}
         for name in methods:  # no Python code precedes the wrapper, so no signal handler can skip it
-            replacements[name] = partial(wrapper, self, getattr(connection, name))
+            replacements[name] = partial(wrapper, self, name, getattr(connection, name))
         for name in with_arguments:
-            replacements[name] = partial(_pass_arguments, wrapper, self, getattr(connection, name))
+            replacements[name] = partial(_pass_arguments, wrapper, self, name, getattr(connection, name))
         self.before = {name: own[name] for name in replacements if name in own}  # the end restores these
         self._replaced = list(replacements)
         own.update(replacements)
@@ -83,9 +84,9 @@ class Joins:
 
 
 def _pass_arguments(
-    wrapper: Wrapper, joins: Joins, method: Callable[..., object], *args: object, **kwargs: object
+    wrapper: Wrapper, joins: Joins, name: str, method: Callable[..., object], /, *args: object, **kwargs: object
 ) -> object:
-    return wrapper(joins, partial(method, *args, **kwargs))
+    return wrapper(joins, name, partial(method, *args, **kwargs))
 
 
 async def _release(holds: list[Held], awaited: bool) -> None:

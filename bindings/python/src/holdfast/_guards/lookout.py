@@ -38,10 +38,12 @@ class Finding(NamedTuple):
 class Wait:
     """One call's wait. Those with the same `server` can share a second connection."""
 
+    schema: str | None = None  # the waiter's own, because the application may have chosen a tenant
+
     def __init__(
-        self, server: Hashable, connect: Connect | None, schema: str, names: str, report: Callable[[str], None]
+        self, server: Hashable, connect: Connect | None, session: int, names: str, report: Callable[[str], None]
     ) -> None:
-        self.server, self.connect, self.schema, self.names = server, connect, schema, names
+        self.server, self.connect, self.session, self.names = server, connect, session, names
         self.report = report
         self.context = copy_context()  # the application's hooks for a new connection may need it
         self.began_ms = now_ms()
@@ -54,24 +56,42 @@ async def look(execute: Execute, wait: Wait) -> Finding:
     await execute(f"SELECT {wait.finding.memory} INTO {_MEMORY}")
     await execute(statement("mysql", "end_silent_holders", f"'{wait.names}'"))
     ended, obstacle, *memory = await execute(f"SELECT @holdfast_ended, @holdfast_obstacle, {_MEMORY}")
-    wait.report(to_bytes(ended).decode())
+    if ended:
+        wait.report(to_bytes(ended).decode())
     reason = f"take-over is on, but {to_bytes(obstacle).decode()}" if obstacle and not ended else None
     return Finding(bool(ended), reason, not (ended or obstacle), ", ".join(str(int(number)) for number in memory))
 
 
 async def look_from_outside(waits: list[Wait], is_last: bool = False) -> None:
-    """Give each of these waits, which have one server and schema, a new finding. `is_last` follows a timeout."""
+    """Give each of these waits, which have one server, a new finding. `is_last` follows a timeout."""
     first = waits[0]
     assert first.connect
     try:
         async with first.connect() as execute:
-            await execute(f"USE `{first.schema.replace('`', '``')}`")  # the application may have chosen a tenant
-            await execute("ROLLBACK")  # a hook of the application may have begun a transaction
-            for alike in _grouped(waits, lambda wait: wait.names):
+            own_schema = await schema_of(execute)
+            for wait in waits:
+                wait.schema = wait.schema or await _schema_of_waiter(execute, wait)
+            for alike in _grouped(waits, lambda wait: (wait.schema, wait.names)):
                 if is_last or not all(wait.is_over for wait in alike):
+                    await execute(f"USE `{(alike[0].schema or own_schema).replace('`', '``')}`")
+                    await execute("ROLLBACK")  # a hook of the application may have begun a transaction
                     _report(alike, await look(execute, alike[0]))
     except Exception as error:
         _report(waits, Finding(obstacle=f"take-over has failed on its second connection: {text_of(error)}"))
+
+
+async def schema_of(execute: Execute) -> str:
+    return _decoded(await execute("SELECT HEX(DATABASE())"))
+
+
+async def _schema_of_waiter(execute: Execute, wait: Wait) -> str:
+    """Return "" if the waiter is not found, as behind a proxy that numbers its connections by itself."""
+    where = f"id = {wait.session} AND command = 'Query'"
+    return _decoded(await execute(f"SELECT HEX(MAX(db)) FROM information_schema.processlist WHERE {where}"))
+
+
+def _decoded(row: Any) -> str:
+    return bytes.fromhex(to_bytes(row[0]).decode()).decode()
 
 
 def _report(waits: list[Wait], finding: Finding) -> None:
@@ -88,7 +108,7 @@ def _grouped(waits: Iterable[Wait], key: Callable[[Wait], Hashable]) -> Iterable
 
 def _due(waits: list[Wait]) -> Iterable[list[Wait]]:
     long = (wait for wait in waits if now_ms() - wait.began_ms >= SHORTEST_SILENCE_MS and not wait.finding.is_off)
-    return _grouped(long, lambda wait: (wait.server, wait.schema))
+    return _grouped(long, lambda wait: wait.server)
 
 
 class _Thread:

@@ -1,24 +1,24 @@
 # SPDX-License-Identifier: MIT
-"""Keeps the ledger of a framework's transaction, and takes MySQL's permissions back when their locks end.
+"""Keeps the ledger of a framework's transaction, and lets MySQL's locks leave before they end.
 
-The frameworks' hooks show each statement, so they also show a savepoint in plain SQL. A restore goes before the commit
-or rollback, because a proxy may choose another server afterwards. If it fails, the connection is closed.
+The frameworks' hooks show each statement, so they also show a savepoint in plain SQL. A lock leaves before the commit
+or rollback, because a proxy may choose another server afterwards.
 """
 
 from __future__ import annotations
 
 import weakref
 from collections.abc import Callable
-from contextlib import suppress
 from functools import partial
 from typing import Any
 
 from .._errors import TransactionError
-from .drivers import driver_class, first_row
+from .blocking import complete
+from .drivers import Row, driver_class, first_row
 from .joins import Joins
-from .ledger import Ledger
+from .ledger import Ledger, Line
 from .lost import refuse_lost, refuse_sqlalchemy_commit
-from .refusals import ends_mysql_transaction
+from .tags import NOTHING
 
 _WATCHED = "_holdfast_has_ledger"
 
@@ -28,18 +28,14 @@ def _ledger_of(connection: object) -> Ledger | None:
     return joins.ledger if joins else None
 
 
-def _note(connection: object, sql: object) -> str | None:
-    ledger = _ledger_of(connection)
-    return ledger.note(sql) if ledger else None
+def _before(connection: object, line_of: Callable[[Any], Line], sql: object) -> None:
+    if (ledger := _ledger_of(connection)) and (step := ledger.note(sql)):
+        complete(step(line_of(connection)))
 
 
-def _note_error(connection: object, error: BaseException, lose: Callable[[Any], None]) -> str | None:
-    ledger = _ledger_of(connection)
-    if not (ledger and ledger.restore and ends_mysql_transaction(error)):
-        return None
-    if ledger.digests:
-        lose(connection)
-    return ledger.forget()
+def _after(connection: object, line: Line, sql: object, error: BaseException) -> None:
+    if (ledger := _ledger_of(connection)) and ledger.note_error(line, sql, error):
+        complete(ledger.end(line, commits=False))
 
 
 def _undoes_lost_savepoint(connection: object, sql: object) -> bool:
@@ -47,15 +43,9 @@ def _undoes_lost_savepoint(connection: object, sql: object) -> bool:
     return bool(ledger and ledger.undoes_lost_savepoint(sql))
 
 
-def _revoke(ledger: Ledger, send: Callable[[str], object], close: Callable[[], object]) -> None:
-    sql, ledger.restore = ledger.restore, None
-    try:
-        if sql:
-            send(sql)
-    except BaseException:
-        with suppress(Exception):
-            close()
-        raise
+def _leave_all(connection: object, line_of: Callable[[Any], Line], commits: bool) -> None:
+    if (ledger := _ledger_of(connection)) and ledger.entries and not ledger.is_leaving:
+        complete(ledger.end(line_of(connection), commits))
 
 
 # Django
@@ -70,13 +60,11 @@ def _around_statement(
     execute: Callable[..., object], sql: object, parameters: object, many: bool, context: Any
 ) -> object:
     connection = context["connection"]
-    if restore := _note(connection, sql):
-        _send_past_django(connection, restore)
+    _before(connection, django_line, sql)
     try:
         result = execute(sql, parameters, many, context)
     except Exception as error:
-        if restore := _note_error(connection, error, lose_in_django):
-            _send_past_django(connection, restore)
+        _after(connection, django_line(connection), sql, error)
         if isinstance(error, TransactionError) and _undoes_lost_savepoint(connection, sql):
             from django.db import DatabaseError
 
@@ -114,15 +102,18 @@ def _set_rollback(joins: Joins, method: Callable[[bool], None], rollback: bool) 
         joins.hides_rollback = False
 
 
-def _send_past_django(connection: Any, sql: str) -> None:
-    """Django's own cursor refuses all statements after an error."""
-    with connection.wrap_database_errors:
-        first_row(connection.connection.cursor(), sql, ())
+def django_line(connection: Any) -> Line:
+    def execute(sql: str) -> Row | None:
+        """Django's own cursor refuses all statements after an error."""
+        with connection.wrap_database_errors:
+            return first_row(connection.connection.cursor(), sql, ())
+
+    return Line(execute, lambda _: connection.close(), partial(lose_in_django, connection))
 
 
-def revoke_in_django(connection: Any) -> None:
-    if (ledger := _ledger_of(connection)) and connection.connection and not connection.closed_in_transaction:
-        _revoke(ledger, partial(_send_past_django, connection), connection.close)
+def leave_in_django(connection: Any, commits: bool) -> None:
+    if connection.connection and not connection.closed_in_transaction:
+        _leave_all(connection, django_line, commits)
 
 
 # SQLAlchemy
@@ -135,6 +126,8 @@ def watch_sqlalchemy(connection: Any) -> None:
     if _WATCHED not in vars(connection):
         event.listen(connection, "before_cursor_execute", _before_statement, retval=True)
         setattr(connection, _WATCHED, True)
+    if connection.dialect.name in ("mysql", "mariadb") and hasattr(connection.get_transaction(), "xid"):
+        event.listen(connection, "prepare_twophase", _before_prepare)
     if connection.dialect.name in ("mysql", "mariadb") and _WATCHED not in vars(connection.dialect):
         event.listen(connection.engine, "handle_error", _after_error)
         setattr(connection.dialect, _WATCHED, True)
@@ -149,12 +142,15 @@ def close_if_dropped(connection: Any) -> Callable[[], Any]:
 
 def _before_statement(connection: Any, _cursor: object, sql: str, parameters: object, *_: object) -> tuple[str, object]:
     """A harmless statement replaces the rollback to a lost savepoint, whose error would hide the deadlock."""
-    ledger = _ledger_of(connection)
-    if ledger and ledger.restore and ledger.undoes_lost_savepoint(sql):
-        return ledger.restore, parameters
-    if restore := _note(connection, sql):
-        _send_in_sqlalchemy(connection, restore)
+    if _undoes_lost_savepoint(connection, sql):
+        return NOTHING, parameters
+    _before(connection, sqlalchemy_line, sql)
     return sql, parameters
+
+
+def _before_prepare(connection: Any, _xid: object) -> None:
+    """A prepared transaction can run no routine."""
+    leave_in_sqlalchemy(connection, commits=True)
 
 
 def lose_in_sqlalchemy(connection: Any) -> None:
@@ -164,21 +160,31 @@ def lose_in_sqlalchemy(connection: Any) -> None:
 
 
 def _after_error(context: Any) -> None:
-    connection = context.connection
-    if connection and (restore := _note_error(connection, context.original_exception, lose_in_sqlalchemy)):
-        first_row(connection.connection.cursor(), restore, ())
+    if (connection := context.connection) and _ledger_of(connection):
+        line = sqlalchemy_line(connection)._replace(execute=partial(_execute_past_sqlalchemy, connection))
+        _after(connection, line, context.statement, context.original_exception)
 
 
-def _send_in_sqlalchemy(connection: Any, sql: str) -> None:
+def _execute_past_sqlalchemy(connection: Any, sql: str) -> Row | None:
+    return first_row(connection.connection.cursor(), sql, ())
+
+
+def _execute_in_sqlalchemy(connection: Any, sql: str) -> Row | None:
     """SQLAlchemy refuses all statements once a savepoint's release has failed, or a with block has committed."""
     from sqlalchemy.exc import InvalidRequestError
 
     try:
-        connection.exec_driver_sql(sql).close()
+        result = connection.exec_driver_sql(sql)
     except InvalidRequestError:
-        first_row(connection.connection.cursor(), sql, ())
+        return _execute_past_sqlalchemy(connection, sql)
+    return result.first() if result.returns_rows else None
 
 
-def revoke_in_sqlalchemy(connection: Any) -> None:
-    if (ledger := _ledger_of(connection)) and not (connection.closed or connection.invalidated):
-        _revoke(ledger, partial(_send_in_sqlalchemy, connection), connection.invalidate)
+def sqlalchemy_line(connection: Any) -> Line:
+    execute = partial(_execute_in_sqlalchemy, connection)
+    return Line(execute, lambda _: connection.invalidate(), partial(lose_in_sqlalchemy, connection))
+
+
+def leave_in_sqlalchemy(connection: Any, commits: bool) -> None:
+    if not (connection.closed or connection.invalidated):
+        _leave_all(connection, sqlalchemy_line, commits)

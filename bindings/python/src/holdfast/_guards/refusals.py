@@ -6,6 +6,7 @@ from __future__ import annotations
 import re
 import traceback
 from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import NoReturn
 
 from .._errors import Done, Error, InvalidArgument, Mismatch, SerializationFailure, Stale, TransactionError, Unsupported
@@ -16,6 +17,8 @@ _WRAPPERS_MAX = 16  # the causes of an exception may form a circle
 _CLOSED = "the guarded transaction was ended inside its block, because its connection was closed; repeat the call"
 _CLOSED_IN_DRIVER = re.compile(r"connection .*(closed|released back to the pool)|^\(?0\b")  # 0 is PyMySQL's number
 _EVENTS_MODULE = "sqlalchemy.event.attr"
+_LOCKS = re.compile(r"\bholdfast_(enter|lock)\b", re.I)
+_IS_LOST_LOCK = "_holdfast_is_lost_lock"
 
 _CLASSES: dict[str, type[Error]] = {
     "LK001": Stale,
@@ -134,7 +137,7 @@ def _has_code(error: BaseException, states: tuple[str, ...], numbers: tuple[int,
     return _state(error) in states or any(_of_driver(error).args[:1] == (number,) for number in numbers)
 
 
-def is_missing_routine(error: Exception) -> bool:
+def is_missing_routine(error: BaseException) -> bool:
     """Return whether a routine does not exist, or is not granted."""
     is_savepoint = "SAVEPOINT holdfast_" in text_of(error)  # MySQL has the same number for that
     return _has_code(error, ("42883", "42501"), (1305, 1370)) and not is_savepoint
@@ -182,10 +185,59 @@ def is_certain_refusal(error: BaseException) -> bool:
     return isinstance(error, Exception) and (wraps_conflict(error) or is_timeout(error))
 
 
-def ends_mysql_transaction(error: BaseException) -> bool:
-    """holdfast_lock also has LK008 for errors after which the server has rolled back."""
-    number, text = _of_driver(error).args[:1], text_of(error)
-    return number in ROLLED_BACK or (number == (31008,) and ("has missed a holder" in text or "has rolled" in text))
+def ends_mysql_transaction(error: BaseException, sql: str = "") -> bool:
+    """A transaction lock also has LK008 for errors after which the server has rolled back."""
+    number = _of_driver(error).args[:1]
+    return number in ROLLED_BACK or (number == (31008,) and bool(_LOCKS.search(sql)))
+
+
+def has_left(error: BaseException) -> bool:
+    """Return whether a leave has taken its permission back, and only its proof has failed."""
+    return hasattr(error, _IS_LOST_LOCK) or _has_code(error, (), (31008, 31010, 31016))
+
+
+def has_work_ended_transaction(error: BaseException) -> bool:
+    return _has_code(error, (), (31016,))
+
+
+def raise_if_lock_lost(error: BaseException) -> None:
+    """Raise this package's exception for an error of a leave."""
+    if isinstance(error, Error):
+        return
+    if is_conflict(error) or _has_code(error, (), (31008,)):
+        raise SerializationFailure(
+            f"this transaction cannot commit, because it conflicts with another one ({text_of(error)}); roll back and "
+            "retry it"
+        ) from error
+    refuse_lost_lock(text_of(error), error)
+
+
+def refuse_lost_lock(reason: str, cause: BaseException | None = None) -> NoReturn:
+    error = TransactionError(
+        f"this transaction cannot commit: {reason}; roll it back, and let database errors propagate"
+    )
+    vars(error)[_IS_LOST_LOCK] = True
+    raise error from cause
+
+
+def refuse_failed(cause: BaseException | None = None) -> NoReturn:
+    refuse_lost_lock("it has failed, and the work has gone on after that error", cause)
+
+
+@contextmanager
+def refusing_failed() -> Iterator[None]:
+    """Surround a statement that asks PostgreSQL whether the transaction has failed."""
+    try:
+        yield
+    except Exception as error:
+        if is_aborted(error):
+            refuse_failed(error)
+        raise
+
+
+def may_not_read(error: Exception) -> bool:
+    """Return whether MySQL has refused a query for lack of a right or of a column."""
+    return _has_code(error, (), (1142, 1143, 1054))
 
 
 def is_from_protected_table(error: BaseException) -> bool:

@@ -80,6 +80,8 @@ class _Scope(Generic[T]):
 
     async def _close_bracket(self, stored: bytes = b"") -> None:
         await self._flow.call(self._flow.database.prepare_close, self._must_commit_alone)
+        for step in self._flow.before_close:
+            await step()
         await self._bracket.close(stored)
 
     async def _commit(self) -> None:

@@ -20,9 +20,9 @@ from .blocking import complete
 from .drivers import LATE_STATEMENTS_MAX, Database, Driver, DriverState, Row, driver_class, undoing
 from .hooks import checking_connection_hooks, run_session_hooks, skipping_session_hooks
 from .joins import Joins, replacing_ends
-from .ledger import Ledger
+from .ledger import Ledger, Line
 from .lost import refuse_sqlalchemy_commit
-from .refusals import is_aborted, is_conflict, refuse_early_end, refuse_other_task
+from .refusals import is_aborted, is_conflict, refuse_early_end, refuse_other_task, refusing_failed
 from .replacing import Around, replacing
 from .uncommitted import Ends, Work, expect_commit
 from .unflushed import covering_sessions, sessions_of
@@ -57,32 +57,51 @@ def _end(joins: Joins, awaited: bool) -> Coroutine[Any, Any, None]:
     return joins.end(awaited)
 
 
-def _revoke_before(joins: Joins, method: Callable[[], object]) -> object:
-    permissions.revoke_in_sqlalchemy(joins.connection())
+def _prove(joins: Joins, name: str) -> None:
+    """SQLAlchemy sends no rollback after a commit that has failed."""
+    connection: Any = joins.connection()
+    try:
+        if joins.needs_proof and not connection.invalidated:
+            SQLAlchemyConnection(connection).refuse_if_failed()
+        permissions.leave_in_sqlalchemy(connection, commits=True)
+    except BaseException:
+        with suppress(Exception):  # the connection may be broken
+            if name in _ENDS:
+                permissions.leave_in_sqlalchemy(connection, commits=False)  # after an interruption
+                connection.dialect.do_rollback(connection.connection)
+            else:
+                connection.invalidate()
+        raise
+
+
+def _leave_before(joins: Joins, name: str, method: Callable[[], object]) -> object:
+    if name.startswith("_rollback"):
+        permissions.leave_in_sqlalchemy(joins.connection(), commits=False)
+    else:
+        _prove(joins, name)
     return method()
 
 
 def _end_now(joins: Joins, _journal: object) -> None:
-    with suppress(Exception):  # only an interruption has left anything to revoke
-        permissions.revoke_in_sqlalchemy(joins.connection())
+    permissions.leave_in_sqlalchemy(joins.connection(), commits=False)  # after an interruption
     complete(_end(joins, awaited=False))
 
 
 @guarded(_end_now)
-def _end_after(joins: Joins, journal: list[object], method: Callable[[], object], /) -> object:
-    outcome = _revoke_before(joins, method)
+def _end_after(joins: Joins, journal: list[object], name: str, method: Callable[[], object], /) -> object:
+    outcome = _leave_before(joins, name, method)
     _end_now(joins, journal)
     return outcome
 
 
-def _end_after_async(joins: Joins, method: Callable[[], object]) -> object:
+def _end_after_async(joins: Joins, name: str, method: Callable[[], object]) -> object:
     from sqlalchemy.util import greenlet_spawn
 
     from .shield import EXIT_PATIENCE, finish
 
     async def end() -> object:
         try:
-            return await greenlet_spawn(_revoke_before, joins, method)
+            return await greenlet_spawn(_leave_before, joins, name, method)
         finally:
             await _end(joins, awaited=True)
 
@@ -398,8 +417,18 @@ class SQLAlchemyConnection(Database):
             permissions.watch_sqlalchemy(connection)
             if self.dialect == "mysql" and not self.is_async:  # SQLAlchemy closes a dropped async connection itself
                 joins.at_end.append(permissions.close_if_dropped(connection))
-            joins.ledger = Ledger()
+            joins.ledger = Ledger(self.dialect)
         return joins.ledger
+
+    def line(self) -> Line:
+        return permissions.sqlalchemy_line(self._connection())
+
+    def refuse_if_failed(self) -> None:
+        if self.hides_failure:
+            with refusing_failed():
+                self.line().execute("SELECT 1")
+        else:
+            self.driver().refuse_if_failed()
 
     def joins(self) -> Joins | None:
         return Joins.of(self._connection())

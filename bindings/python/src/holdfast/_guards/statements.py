@@ -74,6 +74,10 @@ def text_literal(dialect: str, text: str) -> str:
     return {"mysql": "X{}", "sqlite": "CAST(X{} AS TEXT)"}.get(dialect, _TEXT["postgresql"]).format(digits)
 
 
+def start_of(sql: object) -> str:
+    return sql if isinstance(sql, str) else sql[:200].decode("latin-1") if isinstance(sql, bytes) else ""
+
+
 def to_bytes(value: str | bytes | memoryview | None) -> bytes:
     """The type of a column's value depends on the driver and its options."""
     return value.encode() if isinstance(value, str) else bytes(value or b"")

@@ -4,11 +4,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 
 from .._errors import Error
-from .drivers import Database, first_row
-from .refusals import is_lost_connection, text_of, with_wrapped
+from .drivers import Database, Row, first_row
+from .refusals import is_lost_connection, is_timeout, text_of, with_wrapped
 from .statements import statement, to_bytes
 
 SHORTEST_SILENCE_MS = 1000
@@ -46,9 +46,16 @@ def report_in(text: str) -> str | None:
     return found[0] if found else None
 
 
-def is_asked_for(error: Exception) -> bool:
-    """Return whether a join or a transaction lock has waited in vain while take-over is on."""
-    return "CALL holdfast_end_silent" in text_of(error)
+async def is_asked_for(error: Exception, execute: Callable[[str], Awaitable[Row | None]]) -> bool:
+    """Return whether a join or a transaction lock has waited in vain while take-over is on.
+
+    The drivers drop the SQLSTATE that says so. The server keeps it until the next statement.
+    """
+    if not is_timeout(error):
+        return False
+    await execute("GET DIAGNOSTICS CONDITION 1 @holdfast_state = RETURNED_SQLSTATE")
+    row = await execute("SELECT @holdfast_state = '45205'")
+    return bool(row and row[0])
 
 
 def end_silent(database: Database, stamp: str, report: Callable[[str], None]) -> str | None:
@@ -62,5 +69,6 @@ def end_silent(database: Database, stamp: str, report: Callable[[str], None]) ->
             ended, obstacle = first_row(second.cursor(), "SELECT @holdfast_ended, @holdfast_obstacle", ()) or (None, "")
     except Exception as error:
         return f"take-over has failed on its second connection: {text_of(error)}"
-    report(to_bytes(ended).decode())
+    if ended:
+        report(to_bytes(ended).decode())
     return None if ended else f"take-over is on, but {to_bytes(obstacle).decode()}"

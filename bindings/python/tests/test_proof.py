@@ -1,0 +1,220 @@
+# SPDX-License-Identifier: MIT
+"""A lock proves at its end that its transaction has not lost it, on today's schema and on that of 0.8."""
+
+import asyncio
+import itertools
+from contextlib import closing, nullcontext, suppress
+
+import pymysql
+import pytest
+import sqlalchemy
+
+import holdfast
+from async_databases import DEPOSIT, begun, opened, run, through
+from databases import Bank, only, protect, scratch
+from support import in_loop, variants
+from test_interruption import interruptions
+from test_lock_in import heavy_rival, is_locked, needing_the_rival
+
+NAME = "account:1"
+
+
+@pytest.fixture(scope="module")
+def urls():
+    return {}
+
+
+@pytest.fixture(params=["today", "0.8"])
+def vault(request, bank, urls):
+    """Like `bank`, on MySQL with a protected account."""
+    if request.param not in urls:
+        with scratch(bank) as new:
+            protect(new)
+            if request.param == "0.8":
+                new.outside("DROP PROCEDURE holdfast_enter", "DROP PROCEDURE holdfast_leave")
+            urls[request.param] = new.url
+    with closing(Bank(f"{bank.driver}-{bank.layer}", urls[request.param], sqlalchemy.QueuePool)) as vault:
+        reset = "UPDATE account SET balance = 0", "DELETE FROM holdfast_guards"
+        vault.outside("BEGIN", "CALL holdfast_bypass(60)", *reset, "COMMIT")
+        yield vault
+
+
+@pytest.fixture(params=["lock_in", "join"])
+def take(request, local):
+    return holdfast.lock_in if request.param == "lock_in" else lambda db, name: local.lock(name).join(db)
+
+
+def native(bank):
+    if bank.layer == "django":
+        return bank.db.connection
+    return (bank.db.connection() if bank.layer == "session" else bank.db).connection.dbapi_connection
+
+
+def permission(bank):
+    with bank.begun():
+        return bank.value("SELECT @holdfast_passed")
+
+
+@only("pymysql-session", "mysqldb-django")
+def test_a_deadlock_past_the_framework_fails_the_commit(vault, take):
+    with pytest.raises(holdfast.TransactionError, match="lost the lock"), vault.begun():
+        take(vault.db, NAME)
+        with heavy_rival(vault, NAME), pytest.raises(Exception, match="Deadlock"), native(vault).cursor() as cursor:
+            cursor.execute(needing_the_rival(NAME))
+        vault.deposit()
+    assert vault.balance == 0 and permission(vault) is None
+
+
+@only("pymysql-plain", "pymysql-autocommit")
+def test_a_deadlock_among_unbuffered_rows_fails_the_block(vault):
+    has_autocommit = vault.layer == "autocommit"
+    reason = "may have committed by themselves" if has_autocommit else "rolled back"
+    with pytest.raises(holdfast.TransactionError, match=reason), vault.begun(), holdfast.lock_in(vault.db, NAME):
+        with heavy_rival(vault, NAME), pytest.raises(Exception, match="Deadlock"):
+            cursor = vault.db.cursor(pymysql.cursors.SSCursor)
+            cursor.execute(needing_the_rival(NAME))
+            cursor.fetchall()
+        vault.deposit()
+    assert vault.balance == has_autocommit and permission(vault) is None
+
+
+@only("pymysql-plain", "mysqldb-autocommit")
+@pytest.mark.parametrize("end", ["commit", "rollback", "COMMIT", "ROLLBACK", "ROLLBACK TO earlier"])
+def test_a_block_may_end_its_own_transaction(vault, end, caplog):
+    with vault.begun():
+        vault.run("SAVEPOINT earlier")
+        with holdfast.lock_in(vault.db, NAME):
+            vault.deposit()
+            getattr(vault.db, end)() if end.islower() else vault.run(end)
+            if " " in end:
+                holdfast.lock_in(vault.db, NAME)
+                vault.deposit()
+            else:
+                with vault.rival() as rival:
+                    holdfast.lock_in(rival.db, NAME, within=0)
+                    rival.db.commit()
+            vault.run("SELECT * FROM account")
+    assert vault.balance == (end.upper() != "ROLLBACK") and permission(vault) is None and not caplog.text
+
+
+@only("pymysql-session", "mysqldb-django", "pymysql-plain")
+def test_a_busy_name_gives_no_permission(vault):
+    with vault.rival() as rival, vault.begun(), holdfast.lock_in(vault.db, "other"):
+        holdfast.lock_in(rival.db, NAME)
+        with pytest.raises(holdfast.Busy):
+            holdfast.lock_in(vault.db, NAME, within=0)
+        with pytest.raises(Exception, match="holdfast LK012"):
+            vault.deposit()
+
+
+@only("mysqldb-core")
+def test_a_guarded_block_leaves_no_tag_behind(vault, local):
+    """Its routines overwrite the variable, and in a test the transaction goes on."""
+    with vault.begun(), sqlalchemy.orm.Session(vault.db, join_transaction_mode="create_savepoint") as session:
+        for form in session.begin, lambda: local.lock("other").transaction(session), session.begin:
+            with form():
+                holdfast.lock_in(session, NAME)
+                session.execute(sqlalchemy.text(DEPOSIT))
+    assert vault.balance == 3 and permission(vault) is None
+
+
+@only("mysqldb-core", "mysqldb-django", "pymysql-plain")
+def test_the_requests_around_the_work(bank, name):
+    """A driver's lock_in() cannot know that a with statement will follow, so that locks again."""
+
+    def count():
+        with bank.begun():
+            return int(bank.value(f"SELECT variable_value FROM {status} WHERE variable_name = 'Questions'"))
+
+    def requests(block):
+        before = count()
+        with bank.begun(), block():
+            bank.deposit()
+        return count() - before
+
+    status = (
+        f"{'information' if 'MariaDB' in bank.outside('SELECT VERSION()') else 'performance'}_schema.session_status"
+    )
+    added = requests(lambda: holdfast.lock_in(bank.db, name)) - requests(nullcontext)
+    assert added == (3 if bank.layer == "plain" else 2)
+
+
+@only("pymysql-plain")
+@pytest.mark.filterwarnings("ignore")
+def test_no_interruption_of_a_nested_lock_leaves_a_permission(vault):
+    def lock():
+        with holdfast.lock_in(vault.db, "other"), holdfast.lock_in(vault.db, NAME):
+            vault.db.commit()
+
+    for step in interruptions(lock, stride=variants(13, 1)[-1]):
+        assert vault.value("SELECT @holdfast_passed") is None, step
+        vault.db.rollback()
+
+
+@through(*variants("aiomysql-plain", "asyncmy-plain", "aiomysql-core", "asyncmy-core"))
+@in_loop
+async def test_no_cancellation_leaves_a_permission(vault, way):
+    async def deposit(db):
+        async with begun(db), holdfast.lock_in_async(db, NAME):
+            await run(db, DEPOSIT)
+
+    for turns in itertools.count(0, variants(3, 1)[-1]):
+        async with opened(vault, way) as db:
+            task = asyncio.create_task(deposit(db))
+            for _ in range(turns):
+                await asyncio.sleep(0.0001)
+            if not task.cancel():
+                return await task
+            with suppress(asyncio.CancelledError, Exception):  # a driver may close the connection
+                await task
+            with pytest.raises(Exception, match=r"LK012|onnect|rolled back|Cancelled during"):
+                await run(db, DEPOSIT)
+
+
+# PostgreSQL
+
+
+def fail(connection):
+    with suppress(Exception), connection.cursor() as cursor:
+        cursor.execute("SELECT 1 / 0")
+
+
+@only("psycopg-session", "psycopg2-session", "psycopg-core", "psycopg-django")
+def test_a_failed_transaction_does_not_seem_to_commit(bank, take, local, name):
+    with pytest.raises(holdfast.TransactionError, match="has failed"), bank.begun():
+        take(bank.db, name)
+        bank.deposit()
+        fail(native(bank))
+    assert not is_locked(bank, name) and not local.holder(name)
+    with bank.begun():
+        take(bank.db, name)
+        with pytest.raises(Exception, match="zero"), bank.begun() if bank.layer == "django" else bank.db.begin_nested():
+            bank.run("SELECT 1 / 0")
+        bank.deposit()
+    assert bank.balance == 1
+
+
+@only("psycopg-plain", "psycopg2-plain")
+def test_a_block_of_a_failed_transaction_raises(bank, name):
+    for block in lambda: holdfast.lock_in(bank.db, name), lambda: holdfast.once_in(bank.db, name):
+        with pytest.raises(holdfast.TransactionError, match="failed"), bank.begun(), block():
+            fail(bank.db)
+    with holdfast.lock_in(bank.db, name):
+        fail(bank.db)
+        bank.db.rollback()
+    with pytest.raises(holdfast.TransactionError, match="has failed"), holdfast.lock_in(bank.db, name):
+        bank.outside(f"SELECT pg_terminate_backend({bank.db.info.backend_pid}, 20000)")
+        fail(bank.db)
+
+
+@through("asyncpg", "psycopg-plain", "psycopg-session")
+@in_loop
+async def test_a_failed_async_transaction(bank, way, name):
+    async with opened(bank, way) as db:
+        with pytest.raises(holdfast.TransactionError, match="has failed"):
+            async with begun(db), holdfast.lock_in_async(db, name):
+                with suppress(Exception):
+                    await run(db, "SELECT 1 / 0")
+        async with begun(db), holdfast.lock_in_async(db, name):
+            await run(db, DEPOSIT)
+    assert bank.balance == 1
