@@ -4,7 +4,6 @@ package holdfast
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"strings"
@@ -14,61 +13,58 @@ import (
 
 // A holderWatch ends the silent holders of transaction locks on MySQL, which shows them only outside a transaction.
 type holderWatch struct {
+	ctx     context.Context // of a waiter, for the log and the meter
 	names   []string
 	literal string
-	meter   *meter
 	// worker is the holder that the routine last saw at work, and when. The next look may use another connection.
-	worker atomic.Pointer[string]
-	report atomic.Pointer[string] // of the last look, for an error's text
+	worker string
+	report atomic.Pointer[string] // of the last look, for an error's text; it is empty if take-over is off
 }
 
-var errTakeOverIsOff = errors.New("take-over is off")
+func (l transactionLock) newHolderWatch(ctx context.Context) *holderWatch {
+	return &holderWatch{ctx: context.WithoutCancel(ctx), names: l.names, literal: l.literal(), worker: "0, 0"}
+}
 
-// withTakeOver watches the holders during the wait, if it has a pool, and once more after a wait in vain.
+// withTakeOver has the holders watched during the wait, if it knows a pool, and once more after a wait in vain.
 func (l transactionLock) withTakeOver(ctx context.Context, wait func() error) error {
-	w := &holderWatch{names: l.names, literal: l.literal(), meter: meterIn(ctx)}
-	outer := enclosingOf(ctx)
-	pool := l.poolForTakeOver(outer)
-	waiting, stop := context.WithCancel(ctx)
-	if pool != nil {
-		go w.keepLooking(waiting, askPool(pool))
-	}
-	err := wait()
-	stop()
+	began := time.Now()
+	err := l.watchDuring(ctx, wait)
 	switch {
-	case !hasWaitedInVain(err):
-	case pool != nil:
-		w.lookOnce(ctx, askPool(pool))
-	case outer != nil:
-		outer.blocked.Store(w, true)
-	default:
-		return withAdvice(err, "for take-over, give LockIn the option TakeOverThrough")
-	}
-	if asksToEndSilent(err) {
-		return withAdvice(err, "LockIn makes that call itself, so try again"+valueOr(w.report.Load(), ""))
+	case refusalCode(err) == "LK008" && time.Since(began).Milliseconds() >= l.wait: // the server has rolled back
+		w := l.newHolderWatch(ctx)
+		w.warnOfFailure(w.look(ctx, txSender{l.tx}))
+	case asksToEndSilent(err):
+		return withAdvice(err, l.lookOnceMore(ctx))
+	case errors.Is(err, context.DeadlineExceeded):
+		l.lookOnceMore(ctx)
 	}
 	return err
 }
 
-func (l transactionLock) poolForTakeOver(outer *enclosing) *sql.DB {
-	if l.pool != nil {
-		return l.pool
+func (l transactionLock) watchDuring(ctx context.Context, wait func() error) error {
+	if pool := l.knownPool(ctx); pool != nil {
+		hasEnded := new(atomic.Bool)
+		defer hasEnded.Store(true)
+		defer time.AfterFunc(shortestSilence, func() { watchThrough(pool, l.newHolderWatch(ctx), hasEnded) }).Stop()
 	}
-	if l.tx.pool != nil {
-		if pool, err := l.tx.pool(); err == nil {
-			return pool
-		}
-	}
-	if outer != nil {
-		return outer.pool
-	}
-	return nil
+	return wait()
 }
 
-// hasWaitedInVain leaves out a timeout that shows take-over to be off. With innodb_rollback_on_timeout, none shows it.
-func hasWaitedInVain(err error) bool {
-	wasRolledBack := errors.Is(err, ErrRetry) && strings.Contains(err.Error(), "back while it waited")
-	return asksToEndSilent(err) || wasRolledBack || errors.Is(err, context.DeadlineExceeded)
+// lookOnceMore returns the advice for the caller.
+func (l transactionLock) lookOnceMore(ctx context.Context) string {
+	const advice = "LockIn makes that call itself, so try again"
+	pool, outer, w := l.knownPool(ctx), enclosingOf(ctx), l.newHolderWatch(ctx)
+	switch {
+	case pool != nil:
+		if report := watchThrough(pool, w, nil).awaitReport(ctx); report != "" {
+			return advice + " (" + report + ")"
+		}
+	case outer != nil && outer.mysql != nil:
+		outer.blocked.Store(w, true)
+	default:
+		return "for take-over, give LockIn the option TakeOverThrough"
+	}
+	return advice
 }
 
 func withAdvice(err error, advice string) error {
@@ -79,44 +75,12 @@ func withAdvice(err error, advice string) error {
 	return fail(known.Code, "%w; %s", known.cause, advice)
 }
 
-func askPool(pool *sql.DB) asker {
-	return func(ctx context.Context, q question) error {
-		conn, err := pool.Conn(ctx)
-		if err != nil {
-			return err
-		}
-		defer conn.Close()
-		return q(ctx, sqlSender{target: conn})
-	}
-}
-
-func (w *holderWatch) keepLooking(ctx context.Context, ask asker) {
-	for sleep(ctx, shortestSilence) == nil {
-		if err := ask(ctx, w.look); err != nil && ctx.Err() == nil {
-			warnOfFailedLook(ctx, w.names, err)
-			return
-		}
-	}
-}
-
-// lookOnce waits only briefly for its look, because the pool may be full until the caller gives its connection back.
-func (w *holderWatch) lookOnce(ctx context.Context, ask asker) {
-	brief, stop := context.WithTimeout(ctx, time.Second)
-	go func() {
-		defer stop()
-		patient, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmationWait)
-		defer cancel()
-		warnOfFailedLook(patient, w.names, ask(patient, w.look))
-	}()
-	<-brief.Done()
-}
-
 // look is not cut short by the end of the wait, which the look itself may have caused.
 func (w *holderWatch) look(ctx context.Context, server sender) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), databaseWait)
+	ctx, cancel := patiently(ctx)
 	defer cancel()
 	for _, statement := range []string{
-		"SELECT " + valueOr(w.worker.Load(), "0, 0") + " INTO @holdfast_worker, @holdfast_worked_s",
+		"SELECT " + w.worker + " INTO @holdfast_worker, @holdfast_worked_s",
 		"ROLLBACK AND NO CHAIN NO RELEASE",
 		"CALL holdfast_end_silent_holders(" + w.literal + ")",
 	} {
@@ -124,31 +88,32 @@ func (w *holderWatch) look(ctx context.Context, server sender) error {
 			return translate(err)
 		}
 	}
-	answer, err := server.Query(ctx, "SELECT CONCAT(@holdfast_worker, ' ', @holdfast_worked_s, ';', "+
-		"COALESCE(@holdfast_ended, @holdfast_obstacle, '')) AS v")
+	answer, err := server.Query(ctx, "SELECT CONCAT(@holdfast_worker, ' ', @holdfast_worked_s, ' ', "+
+		"@holdfast_ended IS NOT NULL, ';', COALESCE(@holdfast_ended, @holdfast_obstacle, '')) AS v")
 	if err != nil {
 		return err
 	}
-	return w.read(ctx, answer)
+	return w.read(answer)
 }
 
-func (w *holderWatch) read(ctx context.Context, answer string) error {
-	var connection, second int64
-	if _, err := fmt.Sscanf(answer, "%d %d;", &connection, &second); err != nil {
+func (w *holderWatch) read(answer string) error {
+	var connection, second, hasEnded int64
+	if _, err := fmt.Sscanf(answer, "%d %d %d;", &connection, &second, &hasEnded); err != nil {
 		return errUnknownAnswer(answer)
 	}
-	w.worker.Store(pointer(fmt.Sprintf("%d, %d", connection, second)))
+	w.worker = fmt.Sprintf("%d, %d", connection, second)
 	_, report, _ := strings.Cut(answer, ";")
-	if report == "" {
-		return errTakeOverIsOff
+	w.report.Store(&report)
+	if hasEnded == 1 {
+		meterIn(w.ctx).reportTakeOver(w.ctx, w.names, report)
 	}
-	w.report.Store(pointer(" (" + report + ")"))
-	w.meter.reportTakeOver(ctx, w.names, report)
 	return nil
 }
 
+func (w *holderWatch) warnOfFailure(err error) { warnOfFailedLook(w.ctx, w.names, err) }
+
 func warnOfFailedLook(ctx context.Context, names []string, err error) {
-	if err != nil && !errors.Is(err, errTakeOverIsOff) {
+	if err != nil {
 		failedTakeOverLog.warn(ctx, "holdfast: take-over has failed: "+err.Error(), namesAttr(names))
 	}
 }

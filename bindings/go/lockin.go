@@ -26,11 +26,14 @@ var errEndedAfterWait = fail("HF_ETRANSACTION", "the wait has timed out, and the
 // transaction locks. The database needs the schema of [InstallGuards]. A name has 1 to 1,024 bytes of UTF-8, and a
 // transaction may lock it again. Read what the locks protect only after you have them.
 //
-// LockIn returns the work's error as it is, and leaves the commit or the rollback to the caller. The work may be nil,
-// but a protected table on MySQL accepts writes only while the work runs. There is one exception: with the context and
-// the transaction that [Transact] gives to its work, a call without work permits writes until that transaction ends.
-// With protected tables on MySQL, begin your own transactions with [context.WithoutCancel]. A cancellation would
-// otherwise return the connection to its pool before LockIn can end the permission to write.
+// LockIn returns the work's error as it is, and leaves the commit or the rollback to the caller. If the work returns
+// nil although the transaction has failed or lost its locks, LockIn returns [ErrTransaction], or [ErrRetry] if it can
+// see a conflict. On MySQL it has then rolled tx back.
+//
+// The work may be nil, but a protected table on MySQL accepts writes only while the work runs. There is one exception:
+// with the context and the transaction that [Transact] gives to its work, a call without work permits writes until that
+// transaction ends. With protected tables on MySQL, begin your own transactions with [context.WithoutCancel]. A
+// cancellation would otherwise return the connection to its pool before LockIn can end the permission to write.
 //
 // The options are [Wait], by default 10 s, and [TakeOverThrough]. If the wait ends first, LockIn returns [ErrBusy], and
 // the transaction can go on. A deadlock, or a snapshot that has missed a holder, gives [ErrRetry], which [Retries]
@@ -44,10 +47,7 @@ func LockIn(ctx context.Context, tx Tx, names []string, work func() error, optio
 	if tx.mysql {
 		return l.runOnMySQL(ctx, work)
 	}
-	if err := l.takeOnPostgres(ctx); err != nil || work == nil {
-		return err
-	}
-	return work()
+	return l.runOnPostgres(ctx, work)
 }
 
 // A transactionLock has the checked arguments of LockIn.
@@ -93,51 +93,118 @@ func (l transactionLock) literal() string {
 	return "'#holdfast-digests:" + strings.Join(l.digests, ",") + "'"
 }
 
-// waitIn sends the statement that takes the locks, and counts its time as a wait.
-func (l transactionLock) waitIn(ctx context.Context, statement string) error {
+// knownPool returns the pool of the transaction's database, or nil.
+func (l transactionLock) knownPool(ctx context.Context) *sql.DB {
+	if l.pool != nil {
+		return l.pool
+	}
+	if l.tx.pool != nil {
+		if pool, err := l.tx.pool(); err == nil {
+			return pool
+		}
+	}
+	if outer := enclosingOf(ctx); outer != nil && outer.mysql != nil {
+		return outer.mysql.pool
+	}
+	return nil
+}
+
+// countWait runs the step that takes the locks, and counts its time as a wait.
+func (l transactionLock) countWait(ctx context.Context, take func() error) error {
 	wait, outcome := meterIn(ctx).beginWait(l.names), acquiresFailed
 	defer func() { wait.end(outcome) }() // a library's hook may panic
-	err := l.tx.exec(ctx, statement)
+	err := take()
 	outcome = outcomeOfWait(err)
 	return err
+}
+
+func (l transactionLock) runOnPostgres(ctx context.Context, work func() error) error {
+	if err := l.takeOnPostgres(ctx); err != nil || work == nil {
+		return err
+	}
+	if err := work(); err != nil || enclosingOf(ctx).hasBegun(l.tx) { // Transact has its own proof
+		return err
+	}
+	return l.proveOnPostgres(ctx)
 }
 
 // takeOnPostgres uses a savepoint, because a timeout would otherwise fail the whole transaction.
 func (l transactionLock) takeOnPostgres(ctx context.Context) error {
 	const statements = "SAVEPOINT %[1]s; SELECT holdfast_lock(%[2]s, %[3]d); RELEASE SAVEPOINT %[1]s"
-	err := l.waitIn(ctx, fmt.Sprintf(statements, lockSavepoint, l.literal(), l.wait))
+	err := l.countWait(ctx, func() error {
+		return l.tx.exec(ctx, fmt.Sprintf(statements, lockSavepoint, l.literal(), l.wait))
+	})
 	if errors.Is(err, ErrBusy) && !l.tx.undo(ctx, lockSavepoint) {
 		err = errEndedAfterWait
 	}
 	return l.failWith(ctx, err)
 }
 
-func (l transactionLock) runOnMySQL(ctx context.Context, work func() error) (err error) {
-	p := newPermission(l.tx, l.digests)
-	if err := p.give(ctx); err != nil {
-		return l.failWith(ctx, err)
+// proveOnPostgres accepts work that has ended the transaction through its library, or has left rows to read.
+func (l transactionLock) proveOnPostgres(ctx context.Context) error {
+	const pgxHasOpenRows = "conn busy"
+	patient, cancel := patiently(ctx)
+	defer cancel()
+	err := l.tx.exec(patient, "SELECT 1")
+	if err == nil || isTxDone(err) || strings.HasSuffix(err.Error(), pgxHasOpenRows) {
+		return nil
 	}
-	if err := l.takeOnMySQL(ctx); err != nil {
-		if errors.Is(err, ErrBusy) && p.end(ctx) != nil { // after any other error, the rollback ends the permission
-			err = errEndedAfterWait
-		}
+	return l.errLost(err)
+}
+
+func (l transactionLock) runOnMySQL(ctx context.Context, work func() error) (err error) {
+	p, err := l.takeOnMySQL(ctx, work != nil)
+	if err != nil {
 		return l.failWith(ctx, err)
 	}
 	if work == nil {
-		return p.endWithTransact(ctx)
+		leaveWithOnce(p)
+		return nil
 	}
+	hasSucceeded := false
 	defer func() {
-		if errOfEnd := p.end(ctx); err == nil {
-			err = errOfEnd
+		if errOfLeave := p.leave(ctx, hasSucceeded); err == nil {
+			err = errOfLeave
 		}
 	}()
-	return work()
+	err = work()
+	hasSucceeded = err == nil
+	return err
 }
 
-func (l transactionLock) takeOnMySQL(ctx context.Context) error {
-	return l.withTakeOver(ctx, func() error {
-		return l.waitIn(ctx, fmt.Sprintf("CALL holdfast_lock(%s, %d)", l.literal(), l.wait))
+// takeOnMySQL asks for the permission to write only if the end of a work, or else Transact, will take it back.
+func (l transactionLock) takeOnMySQL(ctx context.Context, hasWork bool) (p *permission, err error) {
+	permits := hasWork
+	if !hasWork {
+		if permits, err = enclosingOf(ctx).revokesIn(ctx, l.tx); err != nil {
+			return nil, err
+		}
+	}
+	p = newPermission(l, permits)
+	err = l.withTakeOver(ctx, func() error {
+		return l.countWait(ctx, func() error { return p.enter(ctx) })
 	})
+	if errors.Is(err, ErrBusy) { // after any other error, the rollback ends the permission
+		if errOfLeave := p.leave(ctx, false); errOfLeave != nil {
+			return nil, errOfLeave
+		}
+	}
+	return p, err
+}
+
+// errLost explains the failure of a statement that follows the wait or the work.
+func (l transactionLock) errLost(cause error) error {
+	code, advice := "HF_ETRANSACTION", "the work of LockIn must neither commit, nor roll back, nor ignore an error"
+	switch {
+	case isConflict(cause):
+		code, advice = "HF_RETRY", "begin again"
+	case isLostConnection(cause):
+		advice = endedNote
+	}
+	if known := (*Error)(nil); errors.As(cause, &known) {
+		cause = known.cause
+	}
+	return fail(code, "the transaction that locks %s has ended or failed: %w; %s", listNames(l.names), cause, advice)
 }
 
 // failWith names the locks in an error, which may be nil. Unless they were only busy, it rolls back: after a deadlock

@@ -16,11 +16,20 @@ const onceSavepoint = "holdfast_once"
 var inOnce sync.Map // from a transaction to its *onceRun
 
 // A onceRun has the permissions that LockIn has left in the work of OnceIn. Undoing that work can free their locks.
-type onceRun struct{ permissions []permission }
+type onceRun struct{ permissions []*permission }
+
+func leaveWithOnce(p *permission) {
+	if once, ok := inOnce.Load(p.tx.identity); ok && p.permits {
+		run := once.(*onceRun)
+		run.permissions = append(run.permissions, p)
+	}
+}
 
 func (r *onceRun) undo(ctx context.Context, tx Tx) bool {
 	for _, p := range r.permissions {
-		_ = p.end(ctx) // if this fails, so does the next step
+		if p.leave(ctx, false) != nil {
+			return false
+		}
 	}
 	return tx.undo(ctx, onceSavepoint)
 }

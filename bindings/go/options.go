@@ -111,7 +111,8 @@ func Lazy() Option { return func(r *request) { r.Lazy = true } }
 func Wait(d time.Duration) Option { return func(r *request) { r.Wait = pointer(millis(max(d, 0))) } }
 
 // TakeOverThrough gives [LockIn] a pool of the transaction's database. On MySQL, take-over needs a second connection to
-// end a silent holder. The option is not needed with [Gorm] or inside [Transact], and has no effect on PostgreSQL.
+// end a silent holder. If the pool is full, it raises the pool's limit by one while it opens that connection. The
+// option is not needed with [Gorm] or inside [Transact], and has no effect on PostgreSQL.
 func TakeOverThrough(pool *sql.DB) Option { return func(r *request) { r.TakeOverThrough = pool } }
 
 // Fair is an option of locks. It serves the waiters in the order of their arrival.

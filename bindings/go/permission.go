@@ -4,113 +4,119 @@ package holdfast
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"log/slog"
+	"math/rand"
 	"reflect"
 	"strings"
 	"sync"
-	"sync/atomic"
+	"time"
 )
 
-// A permission lets a connection to MySQL write the protected rows of one LockIn. It is an entry in @holdfast_passed,
-// which neither a commit nor a rollback resets. holdfast_lock adds no digest that it finds there, so each call can
-// remove exactly its own entry, in any order.
+// A permission is one call of LockIn on MySQL, between holdfast_enter and holdfast_leave. It lets the connection write
+// the protected rows of its names. docs/internals/transaction-locks.md has the protocol.
 type permission struct {
-	tx    Tx
-	tag   string // begins each entry of this transaction
-	entry string
+	transactionLock
+	permits bool // otherwise the call only locks
+	tag     string
+	stamps  string
+	old     *oldEntry // nil unless the schema lacks holdfast_enter
 }
 
-var lastPermission atomic.Uint64
-
-func newPermission(tx Tx, digests []string) permission {
-	tag := "[-"
-	if identity := reflect.ValueOf(tx.identity); identity.Kind() == reflect.Pointer {
-		tag = fmt.Sprintf("[%x-", identity.Pointer())
+// newPermission begins the tag with the transaction's address, for oldEntry.
+func newPermission(l transactionLock, permits bool) *permission {
+	var address uintptr
+	if identity := reflect.ValueOf(l.tx.identity); identity.Kind() == reflect.Pointer {
+		address = identity.Pointer()
 	}
-	passed := make([]string, len(digests))
-	for i, digest := range digests {
-		passed[i] = tx.stampOrDigest(digest)
+	tag := fmt.Sprintf("%016x%016x", address, rand.Uint64())
+	return &permission{l, permits, tag, orNone(strings.Join(l.tx.guardedStamps(l.digests), ",")), nil}
+}
+
+func (p *permission) enter(ctx context.Context) error {
+	routine, tag := poolRoutine{p.knownPool(ctx), "holdfast_enter"}, "-"
+	if p.permits {
+		tag = p.tag
 	}
-	return permission{tx, tag, fmt.Sprintf("%s%d,%s]", tag, lastPermission.Add(1), strings.Join(passed, ","))}
-}
-
-// give also drops the entries of an earlier transaction, which has ended during its work.
-func (p permission) give(ctx context.Context) error {
-	const statement = "SELECT CONCAT_WS(_binary'', IF(LEFT(@holdfast_passed, 1) = '[' AND " +
-		"LOCATE('%s', @holdfast_passed) = 0, NULL, @holdfast_passed), _binary'%s') INTO @holdfast_passed"
-	return p.tx.exec(ctx, fmt.Sprintf(statement, p.tag, p.entry))
-}
-
-func (p permission) end(ctx context.Context) error { return p.set(ctx, p.others()) }
-
-// endWithTransact ends the permission now, unless the transaction is that of the enclosing Transact, which ends it.
-func (p permission) endWithTransact(ctx context.Context) error {
-	outer := enclosingOf(ctx)
-	if outer == nil {
-		return p.end(ctx)
+	if !routine.wasMissing() {
+		const call = "CALL holdfast_enter('%s', '%s', '%s', %d)"
+		err := p.tx.exec(ctx, fmt.Sprintf(call, tag, strings.Join(p.digests, ","), p.stamps, p.wait))
+		if !isMissingRoutine(err) {
+			return err
+		}
+		routine.noteMissing()
 	}
-	if once, ok := inOnce.Load(p.tx.identity); ok {
-		run := once.(*onceRun)
-		run.permissions = append(run.permissions, p)
-	}
-	const unlessEnclosed = "IF(LEFT(@holdfast_passed, 32) = '%s', @holdfast_passed, %s)"
-	return p.set(ctx, fmt.Sprintf(unlessEnclosed, outer.nonce, p.others()))
+	p.old = newOldEntry(p)
+	return p.old.enter(ctx)
 }
 
-// others returns SQL for the variable without this entry.
-func (p permission) others() string {
-	return fmt.Sprintf("NULLIF(REPLACE(@holdfast_passed, _binary'%s', _binary''), _binary'')", p.entry)
-}
-
-// set changes the variable even after ctx has ended.
-func (p permission) set(ctx context.Context, value string) error {
-	patient, cancel := context.WithTimeout(context.WithoutCancel(ctx), databaseWait)
-	defer cancel()
-	err := p.tx.exec(patient, "SELECT "+value+" INTO @holdfast_passed")
+// leave takes the permission back, even after ctx has ended. After an error, it has rolled the transaction back.
+func (p *permission) leave(ctx context.Context, proves bool) error {
+	err := p.sendLeave(ctx, proves)
 	if err == nil {
 		return nil
 	}
 	_ = p.tx.rollback()
-	if ctx.Err() == nil {
-		return fail("HF_ETRANSACTION", "the transaction has ended during LockIn; "+
-			"its work must neither commit, nor roll back, nor ignore an error: %w", err)
+	if isTxDone(err) && !enclosingOf(ctx).hasBegun(p.tx) {
+		p.pursue(ctx)
 	}
-	if isTxDone(err) && enclosingOf(ctx) == nil {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return p.errLost(err)
+}
+
+func (p *permission) sendLeave(ctx context.Context, proves bool) error {
+	ctx, cancel := patiently(ctx)
+	defer cancel()
+	switch {
+	case p.old != nil:
+		return p.old.leave(ctx, proves)
+	case p.permits:
+		return p.tx.exec(ctx, fmt.Sprintf("CALL holdfast_leave('%s', %t)", p.tag, proves))
+	}
+	return nil
+}
+
+// pursue is for a connection that may have gone back to its pool with the permission. database/sql sends it there when
+// the transaction's context ends, and lets nobody send a statement first.
+func (p *permission) pursue(ctx context.Context) {
+	const timeOfRollback = 50 * time.Millisecond
+	if ctx.Err() != nil && enclosingOf(ctx) == nil {
 		warnOfLeftPermission()
 	}
-	return ctx.Err()
+	pool := p.knownPool(ctx)
+	if pool == nil {
+		return
+	}
+	if _, isDue := poolsToRevoke.LoadOrStore(pool, true); !isDue {
+		time.AfterFunc(timeOfRollback, func() {
+			poolsToRevoke.Delete(pool)
+			revokeIdle(pool)
+		})
+	}
+}
+
+var poolsToRevoke sync.Map
+
+// revokeIdle keeps each connection until it has seen them all, because the pool would hand out the same one again.
+func revokeIdle(pool *sql.DB) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	for left := pool.Stats().Idle; left > 0 && pool.Stats().Idle > 0; left-- {
+		conn, err := pool.Conn(ctx)
+		if err != nil {
+			return
+		}
+		defer conn.Close()
+		if _, err := conn.ExecContext(ctx, revokeWrites); err != nil {
+			discard(conn)
+		}
+	}
 }
 
 var warnOfLeftPermission = sync.OnceFunc(func() {
 	slog.Warn("holdfast: a transaction was cancelled during LockIn, so its connection may keep the permission to " +
 		"write protected rows; if you have protected tables, begin transactions with context.WithoutCancel")
 })
-
-// A guarding is the last transaction on MySQL in which a grant has guarded a name.
-type guarding struct {
-	stamp    string
-	identity any
-}
-
-var guardings sync.Map // by the name's digest, while the grant lasts
-
-// noteGuard lets a LockIn in this transaction show the stamp to holdfast_lock, which would otherwise make it stale.
-func (tx Tx) noteGuard(g *Grant, stamp string) {
-	digest := strings.Split(stamp, "-")[1]
-	if last, ok := guardings.Swap(digest, guarding{stamp, tx.identity}); ok && last.(guarding).stamp == stamp {
-		return
-	}
-	context.AfterFunc(g.ctx, func() {
-		if last, ok := guardings.Load(digest); ok && last.(guarding).stamp == stamp {
-			guardings.CompareAndDelete(digest, last)
-		}
-	})
-}
-
-func (tx Tx) stampOrDigest(digest string) string {
-	if last, ok := guardings.Load(digest); ok && last.(guarding).identity == tx.identity {
-		return last.(guarding).stamp
-	}
-	return digest
-}

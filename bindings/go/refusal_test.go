@@ -23,7 +23,10 @@ type (
 	vectorPgError    struct{ state, message string }
 )
 
-func (e *vectorMySQLError) Error() string { return e.Message }
+func (e *vectorMySQLError) Error() string {
+	return fmt.Sprintf("Error %d (%s): %s", e.Number, e.SQLState, e.Message)
+}
+
 func (e *vectorPgError) Error() string    { return e.message }
 func (e *vectorPgError) SQLState() string { return e.state }
 

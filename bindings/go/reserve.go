@@ -78,7 +78,7 @@ func (s *reservedSession) Rollback(ctx context.Context) error {
 	return s.releaseAfter(ctx, func() error {
 		err := s.tx.Rollback()
 		if s.dialect == MySQLDialect && (err != nil || s.onConn().Exec(ctx, revokeWrites) != nil) {
-			s.discard()
+			discard(s.conn)
 		}
 		return err
 	})
@@ -114,4 +114,4 @@ func (s *reservedSession) releaseAfter(ctx context.Context, step func() error) e
 
 func (s *reservedSession) onConn() sender { return sqlSender{s.conn, s.queryArgs} }
 
-func (s *reservedSession) discard() { _ = s.conn.Raw(func(any) error { return driver.ErrBadConn }) }
+func discard(conn *sql.Conn) { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }

@@ -13,6 +13,14 @@ import (
 // revokeWrites ends the permission to write to protected tables, which holdfast_begin gives and no rollback ends.
 const revokeWrites = "SELECT NULL INTO @holdfast_passed"
 
+// revokeOrClose comes just before a library's rollback. If the server has had to close the connection, that rollback
+// fails, and so the pool drops the connection.
+func revokeOrClose(exec func(statement string) error) {
+	if err := exec(revokeWrites); err != nil && !isTxDone(err) {
+		_ = exec("ROLLBACK AND NO CHAIN RELEASE")
+	}
+}
+
 // mysqlRoutines calls holdfast_begin and one of its two ends, or else the older holdfast_open and holdfast_close.
 type mysqlRoutines struct {
 	scope
@@ -59,7 +67,7 @@ func (r *mysqlRoutines) begin(ctx context.Context, p plan, raises bool) error {
 			return nil
 		}
 		if !isMissingRoutine(err) {
-			meterOf(p.store).reportTakeOver(ctx, p.names(), err.Error())
+			meterOf(p.store).reportTakeOver(ctx, p.names(), takeOverIn(err))
 			return err
 		}
 		newer.noteMissing()
@@ -142,7 +150,7 @@ func (r *mysqlRoutines) confirm(ctx context.Context, server sender) error {
 
 func (r *mysqlRoutines) abandon(ctx context.Context) {
 	if r.pool == nil && !r.isOutdated { // a reservedSession does this in its rollback
-		_ = r.session.Exec(ctx, revokeWrites)
+		revokeOrClose(func(statement string) error { return r.session.Exec(ctx, statement) })
 	}
 }
 

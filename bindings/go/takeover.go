@@ -5,22 +5,35 @@ package holdfast
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"log/slog"
+	"regexp"
 	"strings"
 )
 
-// reportTakeOver counts and logs a take-over, if this text of MySQL tells of one. The server does not log it.
-func (m *meter) reportTakeOver(ctx context.Context, names []string, text string) {
-	if at := strings.Index(text, "take-over has ended"); at >= 0 {
+// reportTakeOver counts and logs a take-over on MySQL, unless its description is empty. The server does not log it.
+func (m *meter) reportTakeOver(ctx context.Context, names []string, ended string) {
+	if ended != "" {
 		m.count(takeOvers)
-		slog.WarnContext(ctx, "holdfast: "+text[at:], namesAttr(names))
+		slog.WarnContext(ctx, "holdfast: "+ended, namesAttr(names))
 	}
 }
 
-// asksToEndSilent reports whether a guard on MySQL has waited in vain while take-over is on.
+// takeOverIn returns what an error of holdfast_begin_v2 says of a take-over. That routine tells it in no other way.
+func takeOverIn(err error) string {
+	if at := strings.Index(err.Error(), "take-over has ended"); at >= 0 {
+		return err.Error()[at:]
+	}
+	return ""
+}
+
+// timeoutWithTakeOver matches the number and the SQLSTATE. Before version 1.7, the driver shows no SQLSTATE.
+var timeoutWithTakeOver = regexp.MustCompile(`Error 1205( \(45205\))?:`)
+
+// asksToEndSilent reports whether a guard or a lock on MySQL has waited in vain while take-over is on.
 func asksToEndSilent(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "CALL holdfast_end_silent")
+	return errors.Is(err, ErrBusy) && timeoutWithTakeOver.MatchString(err.Error())
 }
 
 // endSilent rolls back, and ends the transactions of earlier holders that are silent, so that the next call passes.

@@ -20,6 +20,7 @@ type transaction[T any] struct {
 	tx         T
 	cancel     context.CancelFunc // of the context that the library has kept
 	began      time.Time          // by the wall clock, which also counts a suspend
+	outer      *enclosing         // for LockIn
 	errOfWork  error
 	commitSent bool
 }
@@ -45,8 +46,8 @@ func tryTransaction[T any](ctx context.Context, p plan, db Database[T], work sto
 	if err != nil {
 		return outcome{}, err
 	}
-	ctx, afterEnd := t.enclose(ctx)
-	defer afterEnd()
+	ctx = t.enclose(ctx)
+	defer t.lookAfterEnd(ctx)
 	defer t.end(ctx)
 	out, err := t.open(ctx, p)
 	if err != nil {
@@ -135,6 +136,7 @@ func (t *transaction[T]) end(ctx context.Context) {
 	patient, cancel := context.WithTimeout(context.WithoutCancel(ctx), databaseWait)
 	defer cancel()
 	t.abandon(patient)
+	t.lookBeforeRollback(patient)
 	if t.session.Rollback(patient) != nil { // after a success, the work has lost some other connection
 		t.warnIfEnded(ctx)
 	}

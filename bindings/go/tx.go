@@ -60,7 +60,10 @@ func adapt[Tag any, Row row](identity any, mysql bool, exec func(context.Context
 			if mysql { // an enclosing LockIn cannot reach the connection afterwards
 				ctx, cancel := context.WithTimeout(context.Background(), databaseWait)
 				defer cancel()
-				_, _ = exec(ctx, revokeWrites)
+				revokeOrClose(func(statement string) error {
+					_, err := exec(ctx, statement)
+					return err
+				})
 			}
 			return rollback()
 		},
@@ -77,11 +80,27 @@ func (tx Tx) check() error {
 // undo returns to a savepoint, even after ctx has ended, and reports whether the transaction can go on. If it cannot,
 // undo rolls it back through its library, so that the caller's commit fails.
 func (tx Tx) undo(ctx context.Context, savepoint string) bool {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), databaseWait)
+	ctx, cancel := patiently(ctx)
 	defer cancel()
 	if tx.exec(ctx, "ROLLBACK TO SAVEPOINT "+savepoint) != nil || tx.exec(ctx, "RELEASE SAVEPOINT "+savepoint) != nil {
 		_ = tx.rollback()
 		return false
 	}
 	return true
+}
+
+// patiently returns the context for a step that must be taken even after ctx has ended.
+func patiently(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), databaseWait)
+}
+
+// A txSender is a Tx as a sender.
+type txSender struct{ tx Tx }
+
+func (s txSender) Exec(ctx context.Context, statement string) error { return s.tx.exec(ctx, statement) }
+
+func (s txSender) Query(ctx context.Context, statement string) (string, error) {
+	var value sql.NullString
+	err := s.tx.queryRow(ctx, statement).Scan(&value)
+	return value.String, translate(err)
 }

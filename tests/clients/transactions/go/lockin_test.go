@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"gorm.io/gorm"
 	"holdfast"
 )
@@ -216,6 +217,21 @@ func TestLockInStopsWaitingWhenItsContextEnds(t *testing.T) {
 	})
 }
 
+func TestLockInLetsItsWorkEndTheTransactionOnPostgres(t *testing.T) {
+	onPostgres(t, func(t trial) {
+		for _, driver := range []string{"pgx", "postgres"} {
+			tx := t.begin(t.openPoolOf(driver), nil)
+			t.expect(holdfast.LockIn(ctx, holdfast.Postgres(tx), t.names, tx.Commit), nil)
+		}
+		tx := must(t.openPgx().Begin(ctx))
+		var row pgx.Row
+		leaveRow := func() error { row = tx.QueryRow(ctx, "SELECT 7"); return nil }
+		t.expect(holdfast.LockIn(ctx, holdfast.Pgx(tx), t.names, leaveRow), nil)
+		t.expect(row.Scan(new(int)), nil)
+		t.expect(holdfast.LockIn(ctx, holdfast.Pgx(tx), t.names, func() error { return tx.Rollback(ctx) }), nil)
+	})
+}
+
 func TestLockInTakesOver(t *testing.T) {
 	forEachServer(t, func(t trial) {
 		t = t.inNewDatabase("")
@@ -247,7 +263,7 @@ func (t trial) waiterInTransact(db holdfast.Database[*sql.Tx], wait time.Duratio
 	return func(name string) error {
 		return holdfast.Transact(ctx, nil, db, nil, func(ctx context.Context, tx *sql.Tx) error {
 			return holdfast.LockIn(ctx, t.server.adaptTx(tx), []string{name}, nil, holdfast.Wait(wait))
-		}, holdfast.Key(name))
+		}, holdfast.Key(fmt.Sprint(name, "/", lastTrial.Add(1))))
 	}
 }
 
@@ -258,28 +274,41 @@ func (t trial) waiterWithOption(pool *sql.DB, wait time.Duration) waiter {
 	}
 }
 
-func (t trial) waitersThatPass() []waiter {
-	withGorm := func(name string) error {
-		return t.openGorm(gorm.Config{}).Transaction(func(tx *gorm.DB) error {
-			return holdfast.LockIn(ctx, holdfast.Gorm(tx), []string{name}, nil, holdfast.Wait(patience))
+func waiterWithGorm(orm *gorm.DB, wait time.Duration) waiter {
+	return func(name string) error {
+		return orm.Transaction(func(tx *gorm.DB) error {
+			return holdfast.LockIn(ctx, holdfast.Gorm(tx), []string{name}, nil, holdfast.Wait(wait))
 		})
 	}
-	return []waiter{withGorm, t.waiterInTransact(t.database(), patience), t.waiterWithOption(t.openPool(), patience)}
 }
 
-// waitersThatRepeat have no second connection.
+// waitersThatPass each fill their pool.
+func (t trial) waitersThatPass() []waiter {
+	orm := t.openGorm(gorm.Config{})
+	must(orm.DB()).SetMaxOpenConns(1)
+	return []waiter{
+		waiterWithGorm(orm, patience),
+		t.waiterInTransact(holdfast.FromSQL(t.openPoolOfOne(), t.server.dialect()), patience),
+		t.waiterWithOption(t.openPoolOfOne(), patience),
+	}
+}
+
+// waitersThatRepeat look only after their wait.
 func (t trial) waitersThatRepeat() []waiter {
-	hidden := holdfast.FromSQL(t.openPoolOfOne(), holdfast.MySQLDialect)
+	return []waiter{
+		t.waiterInTransact(hidePool(t.openPoolOfOne()), time.Second).repeat,
+		t.waiterWithOption(t.openPoolOfOne(), 0).repeat,
+	}
+}
+
+func hidePool(pool *sql.DB) holdfast.Database[*sql.Tx] {
+	hidden := holdfast.FromSQL(pool, holdfast.MySQLDialect)
 	begin := hidden.Begin
 	hidden.Begin = func(ctx context.Context) (*sql.Tx, holdfast.Session, error) {
 		tx, session, err := begin(ctx)
 		return tx, struct{ holdfast.Session }{session}, err
 	}
-	return []waiter{
-		t.waiterInTransact(hidden, time.Second).repeat,
-		t.waiterInTransact(holdfast.FromSQL(t.openPoolOfOne(), holdfast.MySQLDialect), time.Second).repeat,
-		t.waiterWithOption(t.openPoolOfOne(), time.Second).repeat,
-	}
+	return hidden
 }
 
 func (w waiter) repeat(name string) error {

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast"
 )
@@ -83,6 +84,10 @@ func TestLockInSatisfiesAProtectedTable(t *testing.T) {
 			t.checkThatEachEndingRevokes(pool)
 			t.checkThatTransactKeepsOnlyItsOwn(db)
 			t.checkThatTheNextCallRevokesAfterACancelledTransaction(pool)
+			t.checkThatAKnownPoolIsRevokedAfterACancelledTransaction(pool)
+			t.run("DROP PROCEDURE holdfast_enter")
+			t.checkThatEachEndingRevokes(pool)
+			t.checkThatTheNextCallRevokesAfterACancelledTransaction(pool)
 		}
 	})
 }
@@ -142,4 +147,18 @@ func (t trial) checkThatTheNextCallRevokesAfterACancelledTransaction(pool *sql.D
 		return next.Commit()
 	}), context.Canceled)
 	t.expectNoPermission(pool)
+}
+
+func (t trial) checkThatAKnownPoolIsRevokedAfterACancelledTransaction(pool *sql.DB) {
+	cancelled, cancel := context.WithCancel(ctx)
+	defer cancel()
+	tx := must(pool.BeginTx(cancelled, nil))
+	t.expect(holdfast.LockIn(cancelled, holdfast.MySQL(tx), t.names, func() error {
+		cancel()
+		return pool.Ping() // which waits until the connection is back
+	}, holdfast.TakeOverThrough(pool)), context.Canceled)
+	t.expect(eventually(func() error {
+		time.Sleep(200 * time.Millisecond) // only an idle connection is reached
+		return pool.QueryRow("SELECT 1 FROM DUAL WHERE @holdfast_passed IS NULL").Scan(new(int))
+	}), nil)
 }
