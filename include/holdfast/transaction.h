@@ -196,13 +196,13 @@ typedef struct hf_lock_in_options {
  * A protected table on MySQL accepts writes only while options->work runs. Without that option, it accepts them until
  * the work that has made this call returns, and outside a work not at all.
  *
- * HF_OK            the names are locked, and the work, if any, has succeeded.
+ * HF_OK            the names are locked, and the work, if any, has succeeded without losing them.
  * HF_BUSY          the wait has timed out. If no work has begun, the transaction can go on.
  *
  * After any other status, roll back:
  *
  * HF_RETRY         a deadlock, or the transaction's snapshot has missed an earlier holder. Start over.
- * HF_ETRANSACTION  no transaction is open, the work has ended it, or the schema is missing or old.
+ * HF_ETRANSACTION  no transaction is open, it has ended or failed in the work, or the schema is missing or old.
  * HF_EWORK, HF_EDATABASE, HF_EINVALID and HF_EEXHAUSTED, as for hf_transact().
  */
 HF_API int hf_lock_in(hf_db db, const char *const names[], size_t count, int64_t wait_ms,

@@ -80,6 +80,11 @@ static int lock_and_count(lock_plan *plan)
     return status;
 }
 
+static hf__session *outermost_session(lock_plan *plan)
+{
+    return plan->outer != NULL ? hf__tx_session(plan->outer) : &plan->session;
+}
+
 static int lock_and_work(lock_plan *plan)
 {
     int status = lock_and_count(plan);
@@ -87,7 +92,7 @@ static int lock_and_work(lock_plan *plan)
     if (status != HF_OK)
         return status;
     if (plan->dialect != &hf__scope_sqlite)
-        hf__session_expose(plan->call.scope != NULL ? plan->call.scope->session : &plan->session);
+        hf__session_expose(outermost_session(plan));
     if (plan->options.work == NULL)
         return HF_OK;
     if (plan->outer != NULL)
@@ -95,15 +100,32 @@ static int lock_and_work(lock_plan *plan)
     return hf__tx_work_run(&plan->session, NULL, plan->options.work, plan->options.arg);
 }
 
-/* The permission ends with the call's work. Without one it ends with the outer work, or else at once. */
+/* The permission ends with the call's work. Without one it ends with the outer work, or else is not given. */
+static int run_on_mysql(lock_plan *plan)
+{
+    hf__permission **list = &outermost_session(plan)->permissions, *kept = *list, *for_transact = NULL;
+
+    if (plan->options.work != NULL) {
+        plan->call.permissions = list;
+        return hf__lock_leave_on_mysql(&plan->session, list, kept, lock_and_work(plan));
+    }
+    if (plan->outer != NULL)
+        plan->call.permissions = kept != NULL ? list : &for_transact;
+    int status = lock_and_work(plan);
+    if (for_transact != NULL) /* whose commit or rollback takes all permissions back */
+        hf__permission_free(for_transact);
+    return status;
+}
+
+/* An outer call has its own proof. */
 static int run(lock_plan *plan)
 {
-    hf__permission saved;
-
-    if (plan->dialect != &hf__scope_mysql || (plan->options.work == NULL && plan->outer != NULL))
-        return lock_and_work(plan);
-    int status = hf__permission_save(&plan->session, &saved);
-    return status == HF_OK ? hf__permission_restore(&plan->session, &saved, lock_and_work(plan)) : status;
+    if (plan->dialect == &hf__scope_mysql)
+        return run_on_mysql(plan);
+    int status = lock_and_work(plan);
+    if (status == HF_OK && plan->dialect == &hf__scope_postgresql && plan->options.work != NULL && plan->outer == NULL)
+        return hf__lock_prove_on_postgresql(&plan->session);
+    return status;
 }
 
 int hf_lock_in(hf_db db, const char *const names[], size_t count, int64_t wait_ms, const hf_lock_in_options *options,

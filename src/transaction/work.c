@@ -60,7 +60,8 @@ static bool require_transaction(hf_tx *tx)
 {
     return is_healthy(tx) &&
            require(tx, tx->session->adapter.in_transaction(tx->session->connection), HF_ETRANSACTION,
-                   "the transaction has ended inside the work, which must not commit, roll back or ignore an error");
+                   "the transaction has ended inside the work, which must not commit, roll back or ignore an error; "
+                   "some of its writes may have committed");
 }
 
 /* Returns room for `len` bytes and a NUL, or NULL after a failure. */
@@ -302,6 +303,11 @@ hf_tx *hf__tx_of(hf_db db)
 hf_db hf__tx_connection(const hf_tx *tx)
 {
     return (hf_db){&tx->session->adapter, tx->session->connection};
+}
+
+hf__session *hf__tx_session(const hf_tx *tx)
+{
+    return tx->session;
 }
 
 hf__scope *hf__tx_scope(const hf_tx *tx)

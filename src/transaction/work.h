@@ -15,8 +15,9 @@ int hf__tx_work_run_inside(hf_tx *tx, hf_work_fn *work, void *arg, hf_error *err
 /* Returns the work for which hf_tx_db() has made `db`, or which this thread runs on that connection; or NULL. */
 hf_tx *hf__tx_of(hf_db db);
 
-hf_db      hf__tx_connection(const hf_tx *tx);
-hf__scope *hf__tx_scope(const hf_tx *tx);
+hf_db        hf__tx_connection(const hf_tx *tx);
+hf__session *hf__tx_session(const hf_tx *tx);
+hf__scope   *hf__tx_scope(const hf_tx *tx);
 
 /* Fails the work if its transaction has ended. Returns what hf_tx_status() returns. */
 int hf__tx_require_open(hf_tx *tx, hf_error *err);

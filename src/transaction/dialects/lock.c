@@ -29,17 +29,26 @@ static int run_with(const hf__lock_call *call, const char *sql, const hf_param p
     return hf__sql_error_of_lock(&call->session->reply.error, call->shown, &call->session->err);
 }
 
-static int call_routine(const hf__lock_call *call, const char *verb, int64_t wait_ms)
+/* For a statement that follows the wait or the work. */
+static int fail_afterwards(hf__session *session, const hf__sql_error *error)
 {
-    hf__buffer sql = {0};
+    int status = hf__sql_error_of_own(error, &session->err);
 
-    hf__buffer_print(&sql, "%s holdfast_lock(" DIGESTS ", %" PRId64 ")", verb, call->digests.bytes, wait_ms);
-    int status = sql.failed ? hf__session_out_of_memory(call->session) : run_with(call, sql.bytes, NULL, 0);
-    hf__buffer_finish(&sql);
+    hf__session_note_take_over(session, error, &session->err);
     return status;
 }
 
 /* ------------------------------------------------------------------ PostgreSQL -------------------------------- */
+
+static int call_routine(const hf__lock_call *call)
+{
+    hf__buffer sql = {0};
+
+    hf__buffer_print(&sql, "SELECT holdfast_lock(" DIGESTS ", %" PRId64 ")", call->digests.bytes, call->wait_ms);
+    int status = sql.failed ? hf__session_out_of_memory(call->session) : run_with(call, sql.bytes, NULL, 0);
+    hf__buffer_finish(&sql);
+    return status;
+}
 
 /* Without the savepoint, a timeout would fail the transaction, and the caller's COMMIT would roll back in silence. */
 int hf__lock_in_postgresql(const hf__lock_call *call)
@@ -49,34 +58,36 @@ int hf__lock_in_postgresql(const hf__lock_call *call)
     if (!session->adapter.in_transaction(session->connection))
         return refuse_without_transaction(call);
     if (call->scope != NULL)
-        return call_routine(call, "SELECT", call->wait_ms);
+        return call_routine(call);
     int status = hf__session_run(session, "SAVEPOINT holdfast_lock");
     if (status != HF_OK)
         return status;
-    if ((status = call_routine(call, "SELECT", call->wait_ms)) == HF_OK)
+    if ((status = call_routine(call)) == HF_OK)
         return hf__session_run(session, "RELEASE SAVEPOINT holdfast_lock");
-    hf__session_clean_up(session, "ROLLBACK TO SAVEPOINT holdfast_lock");
-    hf__session_clean_up(session, "RELEASE SAVEPOINT holdfast_lock");
-    return status;
+    bool goes_on = hf__session_clean_up(session, "ROLLBACK TO SAVEPOINT holdfast_lock") &&
+                   hf__session_clean_up(session, "RELEASE SAVEPOINT holdfast_lock");
+    return status == HF_BUSY && !goes_on ? fail_afterwards(session, &session->reply.error) : status;
+}
+
+int hf__lock_prove_on_postgresql(hf__session *session)
+{
+    return hf__session_try(session, "SELECT 1", NULL, 0) ? HF_OK : fail_afterwards(session, &session->reply.error);
 }
 
 /* ------------------------------------------------------------------ MySQL ------------------------------------- */
 
-int hf__permission_save(hf__session *session, hf__permission *saved)
+int hf__lock_leave_on_mysql(hf__session *session, hf__permission **list, const hf__permission *kept, int status)
 {
-    int         status = hf__session_run(session, hf_guard_statement("mysql", "passed"));
-    const char *length = hf__tx_reply_first(&session->reply);
+    while (*list != kept) {
+        hf__permission *last = *list;
+        hf__sql_error   error;
 
-    snprintf(saved->restore, sizeof saved->restore, "SELECT LEFT(@holdfast_passed, %.20s) INTO @holdfast_passed",
-             length[0] != '\0' ? length : "NULL");
-    return status;
-}
-
-int hf__permission_restore(hf__session *session, const hf__permission *saved, int status)
-{
-    hf__session_clean_up(session, saved->restore);
-    if (status == HF_OK && session->reply.failed)
-        return hf__sql_error_of_own(&session->reply.error, &session->err);
+        *list = last->earlier;
+        if (!hf__permission_leave(last, session, status == HF_OK && *list == kept, &error) &&
+            (status == HF_OK || status == HF_BUSY)) /* after these two, the caller may go on */
+            status = fail_afterwards(session, &error);
+        hf__permission_free(last);
+    }
     return status;
 }
 
@@ -87,22 +98,29 @@ static void add_note(hf_error *err, const char *words, const char *detail)
     snprintf(err->text + len, sizeof err->text - len, "; %s%s", words, detail);
 }
 
-static const char *ask_for_take_over(hf__session *idle, const char *sql)
+/* Returns what the routine says, or else the error. */
+static const char *ask_for_take_over(hf__session *idle, const char *sql, bool *has_ended)
 {
-    if (hf__session_try(idle, sql, NULL, 0) &&
-        hf__session_try(idle, "SELECT COALESCE(@holdfast_ended, @holdfast_obstacle)", NULL, 0))
-        return hf__tx_reply_first(&idle->reply);
-    return idle->reply.error.message;
+    static const char query[] =
+        "SELECT CONCAT(@holdfast_ended IS NOT NULL, COALESCE(@holdfast_ended, @holdfast_obstacle, ''))";
+
+    if (!hf__session_try(idle, sql, NULL, 0) || !hf__session_try(idle, query, NULL, 0))
+        return idle->reply.error.message;
+    const char *answer = hf__tx_reply_first(&idle->reply);
+    *has_ended = answer[0] == '1';
+    return answer + (answer[0] != '\0');
 }
 
 bool hf__end_silent_holders(hf__session *idle, const char *digests, const char *names, hf_error *busy)
 {
     hf__buffer sql = {0};
+    bool       has_ended = false;
 
     hf__buffer_print(&sql, "CALL holdfast_end_silent_holders(" DIGESTS ")", digests);
-    const char *report = sql.failed ? "out of memory" : ask_for_take_over(idle, sql.bytes);
-    bool        has_ended = hf__report_take_over(report, names);
+    const char *report = sql.failed ? "out of memory" : ask_for_take_over(idle, sql.bytes, &has_ended);
     hf__buffer_finish(&sql);
+    if (has_ended)
+        hf__report_take_over(report, names);
     if (report[0] != '\0')
         add_note(busy, has_ended ? "call again, since " : "take-over has ended nobody: ", report);
     return has_ended;
@@ -114,23 +132,48 @@ static void defer_take_over(const hf__lock_call *call)
     snprintf(call->scope->awaited, sizeof call->scope->awaited, "%s", call->shown);
 }
 
+/* After a failure, it has left again, and says whether take-over should follow. */
+static int enter(const hf__lock_call *call, int64_t wait_ms, bool *needs_take_over)
+{
+    hf__session    *session = call->session;
+    hf__wait        wait = hf__wait_begin(wait_ms, NULL);
+    hf__permission *permission = hf__permission_new(session, call->permissions != NULL);
+
+    if (permission == NULL)
+        return HF_EEXHAUSTED;
+    if (!hf__permission_enter(permission, session, call->digests.bytes, wait_ms)) {
+        int status = hf__sql_error_of_lock(&session->reply.error, call->shown, &session->err);
+
+        *needs_take_over = hf__sql_error_needs_take_over(&session->reply.error, hf__wait_left_ms(wait) == 0);
+        return hf__lock_leave_on_mysql(session, &permission, NULL, status);
+    }
+    if (call->permissions == NULL) {
+        hf__permission_free(permission);
+    } else {
+        permission->earlier = *call->permissions;
+        *call->permissions = permission;
+    }
+    return HF_OK;
+}
+
 /* A transaction cannot see who blocks it. So take-over needs a second connection, or must follow the rollback. It comes
  * only after the whole wait, because a waiter that repeats its call loses its place in the server's queue. */
 int hf__lock_in_mysql(const hf__lock_call *call)
 {
     hf_error *err = &call->session->err;
+    bool      needs_take_over = false;
 
     if (call->scope != NULL)
         call->scope->has_locked = true;
-    int status = call_routine(call, "CALL", call->wait_ms);
-    if (status == HF_OK || !hf__sql_error_needs_take_over(&call->session->reply.error))
+    int status = enter(call, call->wait_ms, &needs_take_over);
+    if (!needs_take_over)
         return status;
     if (call->spare == NULL && call->scope == NULL)
         add_note(err, "take-over needs a second connection in the option `spare`", "");
     else if (call->spare == NULL)
         defer_take_over(call);
     else if (hf__end_silent_holders(call->spare, call->digests.bytes, call->shown, err) && status == HF_BUSY)
-        return call_routine(call, "CALL", call->wait_ms > ROLLBACK_WAIT_MS ? call->wait_ms : ROLLBACK_WAIT_MS);
+        return enter(call, call->wait_ms > ROLLBACK_WAIT_MS ? call->wait_ms : ROLLBACK_WAIT_MS, &needs_take_over);
     return status;
 }
 

@@ -3,6 +3,7 @@
 #ifndef HF_TRANSACTION_LOCK_H
 #define HF_TRANSACTION_LOCK_H
 
+#include "transaction/dialects/permission.h"
 #include "transaction/dialects/scope.h"
 
 typedef struct hf__lock_call {
@@ -12,6 +13,8 @@ typedef struct hf__lock_call {
     hf__buffer   digests; /* of hf__digests_of() */
     const char  *shown;   /* the names, for a message */
     int64_t      wait_ms;
+
+    hf__permission **permissions; /* on MySQL, the list that gets the call's permission; NULL: it only locks */
 } hf__lock_call;
 
 /* Unless the call has a scope, HF_BUSY leaves the transaction usable. */
@@ -19,15 +22,12 @@ int hf__lock_in_postgresql(const hf__lock_call *call);
 int hf__lock_in_mysql(const hf__lock_call *call);
 int hf__lock_in_sqlite(const hf__lock_call *call);
 
-/* On MySQL, the permission to write to protected tables is a variable, to which each lock appends. */
-typedef struct hf__permission {
-    char restore[100]; /* the statement that takes back what was appended since */
-} hf__permission;
+/* After the work has succeeded, this proves that the transaction has not failed. */
+int hf__lock_prove_on_postgresql(hf__session *session);
 
-int hf__permission_save(hf__session *session, hf__permission *saved);
-
-/* Cuts the connection if it fails. Returns `status` if that is a failure, and otherwise its own. */
-int hf__permission_restore(hf__session *session, const hf__permission *saved, int status);
+/* After a work that has ended with `status`, this leaves and frees the permissions that the list has got since it
+ * began with `kept`. The earliest of them proves its lock. Returns the first failure. */
+int hf__lock_leave_on_mysql(hf__session *session, hf__permission **list, const hf__permission *kept, int status);
 
 /* Take-over on MySQL, through a session without a transaction. Adds its outcome to the text of `busy`, and returns
  * whether it has ended a holder. */

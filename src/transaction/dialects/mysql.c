@@ -4,7 +4,6 @@
  * demands. Where those are missing or not granted, it uses the older pair, holdfast_open and holdfast_close.
  * With a lock, it first tries holdfast_begin_v2, which can take over from a silent holder.
  */
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,41 +11,18 @@
 #include <holdfast/guard.h>
 
 #include "base/error.h"
-#include "base/time/clock.h"
 #include "transaction/dialects/lock.h"
+#include "transaction/dialects/missing.h"
 #include "transaction/dialects/scope.h"
 
 #define DATABASE_IS_DENIED 1044
 #define SERVER_IS_READ_ONLY 1290
 #define KEY_HAS_MARK 31006       /* LK006 */
 #define TABLE_IS_PROTECTED 31012 /* LK012 */
-#define MINUTE_US (60000 * HF_US_PER_MS)
-#define SLOTS 256
 #define LARGE_STATEMENT (128u << 10)
 
 /* Otherwise the setting completion_type could begin another transaction, or close the connection. */
 #define AND_NOTHING_ELSE " AND NO CHAIN NO RELEASE"
-
-/* The fingerprints of the databases that lack holdfast_begin_v2, and of those that have only the older pair. */
-static atomic_size_t without_v2[SLOTS], older_databases[SLOTS];
-
-/* A hash of the database's name and the current minute, so that an entry expires by itself. 0 stands for none. */
-static size_t fingerprint_of(const hf__session *session)
-{
-    struct {
-        int64_t minute;
-        char    name[1024];
-    } subject = {hf__now_us() / MINUTE_US, ""};
-    unsigned char digest[HF_SHA256_SIZE];
-    size_t        fingerprint;
-
-    if (session->adapter.identify == NULL)
-        return 0;
-    session->adapter.identify(session->connection, subject.name, sizeof subject.name);
-    hf__sha256(&subject, sizeof subject.minute + strlen(subject.name), digest);
-    memcpy(&fingerprint, digest, sizeof fingerprint);
-    return fingerprint;
-}
 
 /* In MariaDB's sql_mode ORACLE, BEGIN would open a block. */
 static int begin_and_run(hf__session *session, const char *sql)
@@ -86,11 +62,6 @@ static int call_begin(hf__scope *scope, const char *call, hf__send_fn *send)
     return status != HF_OK && scope->session->err.sys == KEY_HAS_MARK ? read_answer(scope) : status;
 }
 
-static bool is_listed(atomic_size_t list[SLOTS], size_t fingerprint)
-{
-    return fingerprint != 0 && atomic_load(&list[fingerprint % SLOTS]) == fingerprint;
-}
-
 static bool lacks_routine(const hf__scope *scope, int status)
 {
     return status == HF_ETRANSACTION && hf__sql_error_is_missing_schema(&scope->session->reply.error);
@@ -98,25 +69,34 @@ static bool lacks_routine(const hf__scope *scope, int status)
 
 static int open_without_take_over(hf__scope *scope, size_t fingerprint, hf__send_fn *send)
 {
-    if (is_listed(older_databases, fingerprint))
+    if (hf__missing_is_noted(HF_ROUTINE_BEGIN, fingerprint))
         return call_open(scope, send);
     int status = call_begin(scope, "CALL holdfast_begin", send);
     if (lacks_routine(scope, status) && (status = call_open(scope, hf__session_run)) == HF_OK)
-        atomic_store(&older_databases[fingerprint % SLOTS], fingerprint);
+        hf__missing_note(HF_ROUTINE_BEGIN, fingerprint);
     return status;
+}
+
+/* holdfast_begin_v2 tells of a take-over only in the words of its error. */
+static void report_take_over(const hf__scope *scope)
+{
+    const char *ended = strstr(scope->session->reply.error.message, "take-over has ended");
+
+    if (ended != NULL)
+        hf__report_take_over(ended, scope->awaited);
 }
 
 static int open_scope(hf__scope *scope)
 {
-    size_t fingerprint = fingerprint_of(scope->session);
+    size_t fingerprint = hf__missing_fingerprint(scope->session);
 
-    if (scope->stamps.count == 0 || is_listed(without_v2, fingerprint))
+    if (scope->stamps.count == 0 || hf__missing_is_noted(HF_ROUTINE_BEGIN_V2, fingerprint))
         return open_without_take_over(scope, fingerprint, begin_and_run);
     int status = call_begin(scope, "CALL holdfast_begin_v2", begin_and_run);
     if (status == HF_RETRY || status == HF_BUSY)
-        hf__report_take_over(scope->session->reply.error.message, scope->awaited);
+        report_take_over(scope);
     if (lacks_routine(scope, status) && (status = open_without_take_over(scope, fingerprint, hf__session_run)) == HF_OK)
-        atomic_store(&without_v2[fingerprint % SLOTS], fingerprint);
+        hf__missing_note(HF_ROUTINE_BEGIN_V2, fingerprint);
     return status;
 }
 
@@ -153,19 +133,11 @@ static int commit(hf__scope *scope)
     return status == HF_OK ? hf__routine_send(scope, run_and_commit) : status;
 }
 
-static void forget_older_schemas(void)
-{
-    for (size_t i = 0; i < SLOTS; i++) {
-        atomic_store(&without_v2[i], 0);
-        atomic_store(&older_databases[i], 0);
-    }
-}
-
 /* No rollback resets the variable that lets this connection write to protected tables. */
 static void roll_back(hf__session *session)
 {
     if (session->err.sys == TABLE_IS_PROTECTED) /* so the schema has been upgraded */
-        forget_older_schemas();
+        hf__missing_forget_all();
     hf__session_clean_up(session, hf_guard_statement("mysql", "clear"));
     hf__session_clean_up(session, "ROLLBACK" AND_NOTHING_ELSE);
 }
@@ -228,7 +200,7 @@ static int install(hf__session *session)
         status = create_missing(session);
     if (session->adapter.in_transaction(session->connection)) /* without autocommit, the checks have begun one */
         hf__session_clean_up(session, "ROLLBACK" AND_NOTHING_ELSE);
-    forget_older_schemas();
+    hf__missing_forget_all();
     return status;
 }
 

@@ -93,21 +93,16 @@ bool hf__sql_error_is_lost_connection(const hf__sql_error *error)
            is_mysql(error, MYSQL_GONE) || is_mysql(error, MYSQL_LOST);
 }
 
-bool hf__sql_error_needs_take_over(const hf__sql_error *error)
+bool hf__sql_error_needs_take_over(const hf__sql_error *error, bool wait_is_over)
 {
-    return says(error, "holdfast_end_silent_holders") || (is_refusal(error, "LK008") && says(error, "while it waited"));
+    return has_state(error, "45205") || (is_refusal(error, "LK008") && wait_is_over);
 }
 
 /* The server does not log whom it has ended. So this goes where libpq prints the same warning of PostgreSQL. */
-bool hf__report_take_over(const char *message, const char *names)
+void hf__report_take_over(const char *ended, const char *names)
 {
-    const char *ended = strstr(message, "take-over has ended");
-
-    if (ended == NULL)
-        return false;
     HF_COUNT(take_overs);
     fprintf(stderr, "holdfast: %s; this call waited for %s\n", ended, names);
-    return true;
 }
 
 /* Any other error may come from a pooler or from a server that is going down, after the commit has succeeded. */
@@ -174,6 +169,8 @@ int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
         return report(error, HF_EDATABASE, "grant this account the rights that docs/reference/guards.md lists", err);
     if (has_state(error, "25P02"))
         return report(error, HF_ETRANSACTION, "the work has ignored the error of a statement", err);
+    if (is_refusal(error, "LK016"))
+        return report(error, HF_ETRANSACTION, "the transaction has ended, and some writes may have committed", err);
     if (is_refusal(error, "LK004") || is_refusal(error, "LK010") || is_missing_savepoint(error) ||
         has_state(error, "25000"))
         return report(error, HF_ETRANSACTION, "the transaction has ended too early", err);
@@ -199,7 +196,7 @@ int hf__sql_error_of_lock(const hf__sql_error *error, const char *names, hf_erro
 {
     hf__sql_error shown = *error;
 
-    if (hf__sql_error_needs_take_over(error)) /* the rest is advice for plain SQL */
+    if (has_state(error, "45205")) /* the rest is advice for plain SQL */
         shown.message[strcspn(shown.message, ";")] = '\0';
     if (is_timeout(error))
         return report_lock(&shown, HF_BUSY, names, "the wait for another transaction has timed out", err);

@@ -19,11 +19,11 @@ bool hf__sql_error_is_missing_schema(const hf__sql_error *error);
 /* Whether its code says that an open connection was lost. */
 bool hf__sql_error_is_lost_connection(const hf__sql_error *error);
 
-/* Whether holdfast_lock on MySQL has timed out while take-over is on, or under innodb_rollback_on_timeout. */
-bool hf__sql_error_needs_take_over(const hf__sql_error *error);
+/* Whether a lock on MySQL has timed out while take-over is on, or perhaps under innodb_rollback_on_timeout. */
+bool hf__sql_error_needs_take_over(const hf__sql_error *error, bool wait_is_over);
 
-/* If this message of MySQL says that take-over has ended a holder, counts that, warns of it, and returns true. */
-bool hf__report_take_over(const char *message, const char *names);
+/* Counts a take-over on MySQL, and warns of it with the server's description. */
+void hf__report_take_over(const char *ended, const char *names);
 
 /* These fill `err` and return its status: for a statement of the work, for one of Holdfast's own, and for a request
  * that contains the COMMIT. */

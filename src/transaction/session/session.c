@@ -131,9 +131,17 @@ void hf__session_roll_back(hf__session *session)
         hf__session_clean_up(session, "ROLLBACK");
 }
 
-void hf__session_clean_up(hf__session *session, const char *sql)
+bool hf__session_clean_up(hf__session *session, const char *sql)
 {
-    if (!hf__session_try(session, sql, NULL, 0) && session->adapter.disconnect != NULL)
+    if (hf__session_try(session, sql, NULL, 0))
+        return true;
+    hf__session_cut(session);
+    return false;
+}
+
+void hf__session_cut(hf__session *session)
+{
+    if (session->adapter.disconnect != NULL)
         session->adapter.disconnect(session->connection);
 }
 

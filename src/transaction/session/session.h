@@ -14,6 +14,9 @@ typedef struct hf__session {
     hf__occupancy *occupancy;  /* on SQLite, while the open transaction is this call's own */
     int64_t        exposed_us; /* since when take-over can end the open transaction, or HF_NEVER_US */
     bool           has_committed;
+
+    struct hf__permission
+        *permissions; /* on MySQL, those that a running work of hf_lock_in() must leave; latest first */
 } hf__session;
 
 /* The second also refuses a connection that is inside a transaction. Call hf__session_end() in any case. */
@@ -54,8 +57,10 @@ int hf__session_run_schema(hf__session *session);
 /* Rolls back if a transaction is open. */
 void hf__session_roll_back(hf__session *session);
 
-/* Sends a statement such as ROLLBACK, and cuts the connection if that fails. It needs no memory. */
-void hf__session_clean_up(hf__session *session, const char *sql);
+/* Sends a statement such as ROLLBACK. If that fails, it cuts the connection and returns false. It needs no memory. */
+bool hf__session_clean_up(hf__session *session, const char *sql);
+
+void hf__session_cut(hf__session *session);
 
 int hf__session_out_of_memory(hf__session *session);
 

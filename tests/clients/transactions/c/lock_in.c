@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Tests what only C can get wrong in hf_lock_in(). The matrix has the rest. The program takes the URL of a database. */
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -247,6 +248,28 @@ static void a_failed_work_leaves_no_permission(void **state)
     rival_holds("a"); /* the connection was cut */
 }
 
+/* The driver sees an open transaction afterwards, as after a deadlock on MySQL. */
+static int lose_the_lock_unseen(hf_tx *tx, void *arg)
+{
+    (void)arg;
+    hf_lock_in(hf_tx_db(tx), HF_NAMES("b"), 0, NULL, NULL);
+    driver_send(db, dialect_is("mysql") ? "ROLLBACK AND CHAIN" : "SELECT nothing");
+    driver_send(db, DEPOSIT("a"));
+    return 0;
+}
+
+static void a_work_that_has_lost_the_lock_is_no_success(void **state)
+{
+    (void)state;
+    if (dialect_is("sqlite"))
+        return;
+    must_send(db, "BEGIN");
+    expect(HF_ETRANSACTION, lock("a", 0, lose_the_lock_unseen, NULL));
+    must_send(db, "COMMIT");
+    expect_no_permission(DEPOSIT("b"));
+    assert_int_equal(new_deposits(), 0);
+}
+
 static int transact_on(hf_tx *tx, void *connection)
 {
     (void)tx;
@@ -332,6 +355,34 @@ static void mysql_says_what_keeps_it_from_taking_over(void **state)
     driver_close(spare);
 }
 
+static int be_ended(hf_tx *tx, void *spare)
+{
+    (void)tx;
+    must_send(rival, "BEGIN");
+    const hf_lock_in_options *options = HF_LOCK_IN_OPTIONS(.spare = *(hf_db *)spare);
+    int                       status = HF_BUSY;
+    for (int tries = 0; status == HF_BUSY && tries < WAIT_MS / 1000; tries++)
+        status = hf_lock_in(rival, HF_NAMES("a"), 1000, options, NULL);
+    return status;
+}
+
+static void a_holder_that_was_ended_gets_an_error_and_no_signal(void **state)
+{
+    (void)state;
+    if (dialect_is("sqlite"))
+        return;
+    hf_db spare = driver_connect(url, NULL);
+    must_send(spare, dialect_is("mysql") ? "CALL holdfast_take_over(1)" : "SELECT holdfast_take_over(1)");
+    must_send(db, "BEGIN");
+    signal(SIGPIPE, SIG_DFL);
+    expect(HF_EDATABASE, lock("a", 0, be_ended, &spare));
+    expect_text("take-over");
+    assert_non_null(driver_send(db, "COMMIT"));
+    reconnect(NULL);
+    must_send(spare, dialect_is("mysql") ? "CALL holdfast_take_over(0)" : "SELECT holdfast_take_over(0)");
+    driver_close(spare);
+}
+
 static void the_older_pair_leaves_no_permission(void **state)
 {
     (void)state;
@@ -359,6 +410,19 @@ static void each_allocation_may_fail(void **state)
         expect_no_permission(DEPOSIT("a"));
     }
     assert_true(n > 6);
+}
+
+static void the_schema_of_0_8_gets_the_same_steps(void **state)
+{
+    if (!dialect_is("mysql"))
+        return;
+    must_send(db, "DROP PROCEDURE holdfast_enter");
+    the_lock_outlasts_its_work_and_ends_with_the_transaction(state);
+    reconnect(state);
+    an_inner_call_keeps_the_permission_of_the_outer(state);
+    a_work_that_has_lost_the_lock_is_no_success(state);
+    each_allocation_may_fail(state);
+    expect(HF_OK, hf_install_guards(db, &err));
 }
 
 static int set_up(void **state)
@@ -400,13 +464,16 @@ int main(int argc, char *argv[])
         cmocka_unit_test_setup(a_guarded_transaction_keeps_its_stamp, reconnect),
         cmocka_unit_test_setup(nothing_commits_after_an_ignored_failure, reconnect),
         cmocka_unit_test_setup(a_failed_work_leaves_no_permission, reconnect),
+        cmocka_unit_test_setup(a_work_that_has_lost_the_lock_is_no_success, reconnect),
         cmocka_unit_test_setup(the_work_may_transact_only_on_another_connection, reconnect),
         cmocka_unit_test_setup(an_old_snapshot_is_refused, reconnect),
         cmocka_unit_test_setup(bad_calls_are_refused, reconnect),
         cmocka_unit_test_setup(mysql_needs_no_begin_without_autocommit, reconnect),
         cmocka_unit_test_setup(mysql_says_what_keeps_it_from_taking_over, reconnect),
+        cmocka_unit_test_setup(a_holder_that_was_ended_gets_an_error_and_no_signal, reconnect),
         cmocka_unit_test_setup(the_older_pair_leaves_no_permission, reconnect),
         cmocka_unit_test_setup(each_allocation_may_fail, reconnect),
+        cmocka_unit_test_setup(the_schema_of_0_8_gets_the_same_steps, reconnect),
     };
 
     remove("bank.db");
