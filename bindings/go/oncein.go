@@ -87,11 +87,13 @@ func (tx Tx) inSavepoint(ctx context.Context, run *onceRun, step func() ([]byte,
 }
 
 func errTransactionLost(cause error) error {
-	code := "HF_ETRANSACTION"
+	code, advice := "HF_ETRANSACTION", "so begin again"
 	if isConflict(cause) {
 		code = "HF_RETRY"
+	} else if !isLostConnection(cause) {
+		advice = "and some of its writes may have committed"
 	}
-	return fail(code, "the whole transaction has ended, not only this OnceIn, so begin again: %w", cause)
+	return fail(code, "the whole transaction has ended, not only this OnceIn, %s: %w", advice, cause)
 }
 
 func (tx Tx) runOnce(ctx context.Context, key string, work func() ([]byte, error), req request) ([]byte, error) {

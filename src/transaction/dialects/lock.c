@@ -50,6 +50,14 @@ static int call_routine(const hf__lock_call *call)
     return status;
 }
 
+/* libpqxx 6 ends its transaction after any error, and then refuses the commit by itself. */
+static bool undo_on_postgresql(hf__session *session)
+{
+    return (hf__session_clean_up(session, "ROLLBACK TO SAVEPOINT holdfast_lock") &&
+            hf__session_clean_up(session, "RELEASE SAVEPOINT holdfast_lock")) ||
+           strcmp(session->reply.error.sqlstate, "25000") == 0;
+}
+
 /* Without the savepoint, a timeout would fail the transaction, and the caller's COMMIT would roll back in silence. */
 int hf__lock_in_postgresql(const hf__lock_call *call)
 {
@@ -64,9 +72,7 @@ int hf__lock_in_postgresql(const hf__lock_call *call)
         return status;
     if ((status = call_routine(call)) == HF_OK)
         return hf__session_run(session, "RELEASE SAVEPOINT holdfast_lock");
-    bool goes_on = hf__session_clean_up(session, "ROLLBACK TO SAVEPOINT holdfast_lock") &&
-                   hf__session_clean_up(session, "RELEASE SAVEPOINT holdfast_lock");
-    return status == HF_BUSY && !goes_on ? fail_afterwards(session, &session->reply.error) : status;
+    return !undo_on_postgresql(session) && status == HF_BUSY ? fail_afterwards(session, &session->reply.error) : status;
 }
 
 int hf__lock_prove_on_postgresql(hf__session *session)
