@@ -22,8 +22,8 @@ void            hf__permission_free(hf__permission *permission);
 /* Returns whether the names are locked. If not, the session's reply has the error, and the caller must leave. */
 bool hf__permission_enter(hf__permission *permission, hf__session *session, const char *digests, int64_t wait_ms);
 
-/* Returns whether it has succeeded, and otherwise fills `error`. It takes the permission back in any case, if need be by
- * cutting the connection. */
+/* Returns whether it has succeeded, and otherwise fills `error`. It takes the permission back in any case, if need be
+ * by cutting the connection. */
 bool hf__permission_leave(hf__permission *permission, hf__session *session, bool proves, hf__sql_error *error);
 
 #endif
