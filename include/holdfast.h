@@ -510,6 +510,13 @@ HF_API void hf_free_start(hf_lock *lock);
 /* Returns a descriptor that is readable when hf_dispatch() has work. Do not read or close it. */
 HF_API int hf_fd(hf_client *client);
 
+/*
+ * A faster descriptor to watch in place of hf_fd(). On Linux it also becomes readable when a reply of Redis arrives,
+ * which hf_dispatch() then reads without the help of another thread. So hf_dispatch() may find no `done` to call. If
+ * you dispatch late, the client's own thread reads the reply. Do not read or close the descriptor.
+ */
+HF_API int hf_io_fd(hf_client *client);
+
 /* Calls `done` for each finished operation. Returns how many it called, or a status below 0. Never blocks. */
 HF_API int hf_dispatch(hf_client *client);
 

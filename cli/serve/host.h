@@ -26,7 +26,7 @@ int64_t host_wall_ms(void);
 struct host_events {
     bool input;  /* host_read() has something to say */
     bool output; /* host_write() has room */
-    bool client; /* the descriptor of hf_fd() is readable */
+    bool client; /* the descriptor of hf_io_fd() is readable */
 };
 
 /* Sleeps until a wanted event, a wake or the end of the time. It may return early. Returns whether `input` and

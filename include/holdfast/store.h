@@ -350,7 +350,8 @@ enum hf_capability {
 
     HF_CAP_LEASED_PLACE = 1 << 14, /* contract 27 */
     HF_CAP_FORGET = 1 << 15,       /* contract 30; only with HF_CAP_ONCE */
-    HF_CAP_NONBLOCKING = 1 << 16   /* begin() neither blocks nor raises SIGPIPE, so it may run on the user's thread */
+    HF_CAP_NONBLOCKING = 1 << 16,  /* begin() neither blocks nor raises SIGPIPE, so it may run on the user's thread */
+    HF_CAP_SHARED_INPUT = 1 << 17  /* the table has share_input() and read_input() */
 };
 
 struct hf_url;
@@ -412,6 +413,17 @@ typedef struct hf_store_ops {
     /* Returns the store's canonical URL, without secrets and independent of the caller's environment. The store owns
      * the string until close(). If this member is NULL, the core uses the URL as given. */
     const char *(*where)(hf_store *store);
+
+    /*
+     * The core reads these two only with HF_CAP_SHARED_INPUT, because the table of an older store ends before them.
+     *
+     * share_input() is called at most once, with a lock of the core held. It returns a descriptor of the store's that
+     * is readable when `fd` is, or when read_input() has work. If it cannot, it returns -1. read_input() completes the
+     * requests whose replies have arrived. It runs on the user's thread, and neither blocks nor raises SIGPIPE. The
+     * store must complete each request even if read_input() is never called.
+     */
+    int (*share_input)(hf_store *store, int fd);
+    void (*read_input)(hf_store *store);
 } hf_store_ops;
 
 /*

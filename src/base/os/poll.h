@@ -33,6 +33,9 @@ bool hf__poll_set_add(hf__poll_set *set, int fd, bool input, uint64_t tag);
 /* Call it before the descriptor is closed. A wait that is running may still report its tag. */
 void hf__poll_set_remove(hf__poll_set *set, int fd);
 
+/* Returns a descriptor that is readable while the set has a tag to report. The POSIX variant has none, and gives -1. */
+int hf__poll_set_fd(const hf__poll_set *set);
+
 /* Waits without a limit. Returns the number of tags, which may be 0. */
 size_t hf__poll_set_wait(hf__poll_set *set, uint64_t tags[HF__POLL_SET_TAGS]);
 

@@ -59,6 +59,13 @@ int hf_fd(hf_client *client)
     return status == HF_OK ? hf__worker_fd(client) : status;
 }
 
+int hf_io_fd(hf_client *client)
+{
+    int status = check_client(client);
+
+    return status == HF_OK ? hf__worker_io_fd(client) : status;
+}
+
 int hf_dispatch(hf_client *client)
 {
     int status = check_client(client);

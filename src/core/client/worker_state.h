@@ -24,6 +24,7 @@ typedef struct hf__worker {
     unsigned       pending;  /* begun and not done */
     hf__wakeup     has_done; /* of hf_fd(); closed until its first call */
     bool           told;     /* has_done is set, or is about to be */
+    int            io_fd;    /* of hf_io_fd(); -1 until its first call */
     hf__bell      *bell;     /* rings when a stop is requested; NULL until the first stoppable acquire */
 } hf__worker;
 

@@ -60,6 +60,7 @@ void hf__worker_init(hf__worker *worker, hf_client *client)
     hf__loop_init(&worker->loop, hf__worker_step, client);
     worker->loop.events = POLLIN;
     worker->has_done = HF__WAKEUP_CLOSED;
+    worker->io_fd = -1;
 }
 
 void hf__worker_finish(hf__worker *worker)
@@ -698,6 +699,37 @@ int hf__worker_fd(hf_client *client)
     return fd;
 }
 
+int hf__worker_io_fd(hf_client *client)
+{
+    hf__worker *worker = &client->worker;
+    int         fd = hf__worker_fd(client);
+
+    if (fd < 0)
+        return fd;
+    hf__client_lock(client);
+    if (worker->io_fd < 0 && !client->closed && hf__client_can(client, HF_CAP_SHARED_INPUT))
+        worker->io_fd = client->store->ops->share_input(client->store, fd);
+    if (worker->io_fd < 0)
+        worker->io_fd = fd;
+    fd = worker->io_fd;
+    hf__client_unlock(client);
+    return fd;
+}
+
+/* Under the mutex, which it unlocks meanwhile. */
+static void read_input(hf_client *client)
+{
+    hf__worker *worker = &client->worker;
+
+    if (worker->io_fd < 0 || worker->io_fd == worker->has_done.fd || hf__client_enter(client, NULL) != HF_OK)
+        return;
+    worker->told = true; /* the dispatch follows, so no op needs to set `has_done` */
+    hf__client_unlock(client);
+    client->store->ops->read_input(client->store);
+    hf__client_lock(client);
+    hf__client_leave(client);
+}
+
 /* Takes one op at a time, because a callback may free the handle of another op. */
 static hf__op *take_done(hf_client *client)
 {
@@ -733,6 +765,7 @@ int hf__worker_dispatch(hf_client *client)
 
     hf__client_lock(client);
     hf__client_ref(client); /* a callback may close it */
+    read_input(client);
     count = begin_dispatch(&client->worker);
     hf__client_unlock(client);
     while (called < count && (op = take_done(client)) != NULL) {

@@ -48,6 +48,7 @@ int hf__worker_acquire(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_d
 int hf__worker_release(hf_lock *lock, struct hf__result *result, hf_done_fn *done, void *arg);
 int hf__worker_downgrade(hf_lock *lock, hf_done_fn *done, void *arg);
 int hf__worker_fd(hf_client *client);
+int hf__worker_io_fd(hf_client *client);
 int hf__worker_dispatch(hf_client *client);
 
 #endif

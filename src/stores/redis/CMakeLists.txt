@@ -4,7 +4,8 @@ target_sources(holdfast_objects PRIVATE protocol/config.c protocol/layout.c prot
                                         protocol/reason.c protocol/reply.c protocol/resp.c)
 target_sources(holdfast_objects PRIVATE net/addresses.c net/connection.c net/endpoint.c net/handshake.c net/reconnect.c)
 target_sources(holdfast_objects PRIVATE connection/client_info.c connection/errors.c
-                                        connection/group.c connection/multiplexer.c connection/multiplexer_io.c
+                                        connection/group.c connection/lending.c
+                                        connection/multiplexer.c connection/multiplexer_io.c
                                         connection/park.c connection/pipeline.c connection/silent_connection.c
                                         connection/wait_pool.c)
 target_sources(holdfast_objects PRIVATE pubsub/listener.c pubsub/listener_io.c pubsub/messages.c pubsub/subscriptions.c)

@@ -100,6 +100,16 @@ static void redis_wake(hf_store *base)
     hf__listener_wake(((hf__redis_store *)base)->single.node.listener);
 }
 
+static int redis_share_input(hf_store *base, int fd)
+{
+    return hf__multiplexer_share_input(((hf__redis_store *)base)->single.node.mux, fd);
+}
+
+static void redis_read_input(hf_store *base)
+{
+    hf__multiplexer_read_input(((hf__redis_store *)base)->single.node.mux);
+}
+
 static int64_t redis_clock_us(hf_store *base)
 {
     hf__router *router = ((hf__redis *)base)->router;
@@ -191,9 +201,10 @@ static void redis_close(hf_store *base)
 
 #define REDIS_OPS(name)                                                                                                \
     {                                                                                                                  \
-        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store), .caps = CAPS, .open = redis_open,        \
-        .close = redis_close, .begin = redis_begin, .drive = redis_drive, .watch = redis_watch,                        \
-        .unwatch = redis_unwatch, .doze = redis_doze, .rouse = redis_wake, .clock_us = redis_clock_us                  \
+        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store), .caps = CAPS | HF_CAP_SHARED_INPUT,      \
+        .open = redis_open, .close = redis_close, .begin = redis_begin, .drive = redis_drive, .watch = redis_watch,    \
+        .unwatch = redis_unwatch, .doze = redis_doze, .rouse = redis_wake, .clock_us = redis_clock_us,                 \
+        .share_input = redis_share_input, .read_input = redis_read_input                                               \
     }
 
 const hf_store_ops hf__redis_ops = REDIS_OPS("redis");

@@ -52,6 +52,11 @@ void hf__poll_set_remove(hf__poll_set *set, int fd)
     epoll_ctl(set->fd, EPOLL_CTL_DEL, fd, NULL);
 }
 
+int hf__poll_set_fd(const hf__poll_set *set)
+{
+    return set->fd;
+}
+
 size_t hf__poll_set_wait(hf__poll_set *set, uint64_t tags[HF__POLL_SET_TAGS])
 {
     struct epoll_event events[HF__POLL_SET_TAGS];

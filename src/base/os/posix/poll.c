@@ -73,6 +73,12 @@ hf__poll_set *hf__poll_set_new(void)
     return NULL;
 }
 
+int hf__poll_set_fd(const hf__poll_set *set)
+{
+    (void)set;
+    return -1;
+}
+
 void hf__poll_set_free(hf__poll_set *set)
 {
     if (set == NULL)

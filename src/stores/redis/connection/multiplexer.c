@@ -16,6 +16,7 @@
 
 #include "base/error.h"
 #include "base/time/clock.h"
+#include "stores/redis/connection/lending.h"
 #include "stores/redis/connection/multiplexer_io.h"
 
 #define RECHECK_US (2 * HF_US_PER_MS)
@@ -101,6 +102,17 @@ static bool loop_is_prepared(hf__multiplexer *mux)
     return mux->loop_reads && mux->queue.sent == mux->queue.tail && mux->loop_due_us <= loop_poll_for(mux, &want);
 }
 
+/* Does the I/O that is possible without a wait. No other thread may be the leader. */
+static void lead_once(hf__multiplexer *mux)
+{
+    mux->leading = true;
+    hf__multiplexer_step(mux, 0, true);
+    hf__multiplexer_flush(mux); /* what has gathered meanwhile */
+    mux->leading = false;
+    if (mux->followers != NULL)
+        hf__multiplexer_pass_lead(mux);
+}
+
 static int64_t loop_step(void *arg, struct pollfd *poll)
 {
     hf__multiplexer *mux = arg;
@@ -109,22 +121,16 @@ static int64_t loop_step(void *arg, struct pollfd *poll)
     mux->loop_reads = false;
     end_watch_at_stray_input(mux, poll);
     hf__multiplexer_expire(mux);
-    if (reading_is_deferred(mux)) {
+    if (hf__lending_lasts(mux) || reading_is_deferred(mux)) {
         poll->fd = -1;
-        mux->loop_due_us = mux->defer_until_us < mux->queue.due_us ? mux->defer_until_us : mux->queue.due_us;
+        mux->loop_due_us = MIN(mux->is_lent ? mux->lent_until_us : mux->defer_until_us, mux->queue.due_us);
         pthread_mutex_unlock(&mux->mutex);
         return mux->loop_due_us;
     }
-    if (mux->leading) {
+    if (mux->leading)
         hf__multiplexer_flush(mux);
-    } else if (mux->queue.head < mux->queue.tail || mux->opening || mux->broken) {
-        mux->leading = true;
-        hf__multiplexer_step(mux, 0, true);
-        hf__multiplexer_flush(mux); /* what has gathered meanwhile */
-        mux->leading = false;
-        if (mux->followers != NULL)
-            hf__multiplexer_pass_lead(mux);
-    }
+    else if (mux->queue.head < mux->queue.tail || mux->opening || mux->broken)
+        lead_once(mux);
     mux->loop_due_us = loop_poll_for(mux, poll);
     watch_if_recently_used(mux, poll);
     /* There is work but no descriptor to poll: a connection must be opened, or a broken one torn down. */
@@ -161,6 +167,7 @@ static hf__multiplexer *mux_new(const hf__redis_config *config, hf__endpoint *en
 
 static void free_mux(hf__multiplexer *mux)
 {
+    hf__poll_set_free(mux->borrower);
     hf__pipeline_finish(&mux->queue);
     pthread_mutex_destroy(&mux->mutex);
     free(mux);
@@ -258,6 +265,13 @@ static bool enqueue(hf__multiplexer *mux, hf__command *const *commands, size_t c
     return true;
 }
 
+static bool must_wake_loop(hf__multiplexer *mux, bool is_lent)
+{
+    if (is_lent)
+        return mux->loop_reads || MIN(mux->lent_until_us, mux->queue.due_us) < mux->loop_due_us;
+    return mux->leading ? mux->queue.due_us < mux->loop_due_us : !loop_is_prepared(mux);
+}
+
 /* Sends the commands that no caller drives, or makes sure that the event loop does. */
 static void send_undriven(hf__multiplexer *mux)
 {
@@ -270,7 +284,7 @@ static void send_undriven(hf__multiplexer *mux)
         hf__multiplexer_check_idle(mux);
     if (mux->leading || mux->queue.head == mux->queue.sent) /* or else the event loop sends many in one write */
         hf__multiplexer_flush(mux);
-    if (mux->leading ? mux->queue.due_us < mux->loop_due_us : !loop_is_prepared(mux))
+    if (must_wake_loop(mux, hf__lending_begin(mux)))
         hf__event_loop_wake(mux->loop, &mux->source);
 }
 
@@ -362,6 +376,32 @@ static void drive(hf__multiplexer *mux, const atomic_bool *finished, const int64
 void hf__multiplexer_drive(hf__multiplexer *mux, const atomic_bool *finished, int64_t until_us)
 {
     drive(mux, finished, &until_us);
+}
+
+int hf__multiplexer_share_input(hf__multiplexer *mux, int fd)
+{
+    hf__poll_set *set = hf__poll_set_new();
+
+    if (set == NULL || hf__poll_set_fd(set) < 0 || !hf__poll_set_add(set, fd, true, 0)) {
+        hf__poll_set_free(set);
+        return -1;
+    }
+    atomic_store(&mux->borrower, set);
+    return hf__poll_set_fd(set);
+}
+
+/* Input that this thread cannot read would wake the program again and again, so it ends the lending. */
+void hf__multiplexer_read_input(hf__multiplexer *mux)
+{
+    pthread_mutex_lock(&mux->mutex);
+    bool was_lent = mux->is_lent;
+    if (hf__lending_lasts(mux) && !mux->leading && mux->queue.head < mux->queue.sent)
+        lead_once(mux);
+    else
+        hf__lending_end(mux);
+    if (was_lent && !hf__lending_lasts(mux) && mux->queue.head < mux->queue.tail)
+        hf__event_loop_wake(mux->loop, &mux->source);
+    pthread_mutex_unlock(&mux->mutex);
 }
 
 typedef struct blocking_call {

@@ -61,6 +61,10 @@ void hf__multiplexer_submit_all(hf__multiplexer *mux, hf__command *const *comman
  * when overdue commands are failed. */
 void hf__multiplexer_drive(hf__multiplexer *mux, const atomic_bool *finished, int64_t until_us);
 
+/* These implement share_input() and read_input() of <holdfast/store.h>. See lending.h. */
+int  hf__multiplexer_share_input(hf__multiplexer *mux, int fd);
+void hf__multiplexer_read_input(hf__multiplexer *mux);
+
 /* Whether the connection is open and not known to be broken. */
 bool hf__multiplexer_is_open(hf__multiplexer *mux);
 

@@ -14,6 +14,7 @@
 
 #include "base/error.h"
 #include "base/time/clock.h"
+#include "stores/redis/connection/lending.h"
 #include "stores/shared/transport/socket.h"
 
 #define BATCH 64
@@ -159,6 +160,7 @@ void hf__multiplexer_set_broken(hf__multiplexer *mux, const hf_error *cause)
 
 static void forget_conn(hf__multiplexer *mux)
 {
+    hf__lending_end(mux);
     mux->conn = NULL;
     mux->opening = mux->broken = mux->silent = mux->server_moved = mux->unsent = mux->loop_reads = false;
 }

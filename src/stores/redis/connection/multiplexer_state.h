@@ -12,6 +12,7 @@
 #include <pthread.h>
 #include <utlist.h>
 
+#include "base/os/poll.h"
 #include "base/os/wakeup.h"
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/connection/park.h"
@@ -45,6 +46,7 @@ struct hf__multiplexer {
     atomic_uint_least64_t   scripts_used;                 /* a bit for each script */
     atomic_int_least64_t    reloaded_us[HF__SCRIPTS_MAX]; /* when each was last sent after NOSCRIPT */
     atomic_uint_least64_t   generation;
+    _Atomic(hf__poll_set *) borrower; /* what the program's own event loop polls, or NULL; see lending.h */
 
     pthread_mutex_t mutex; /* guards the fields below */
     hf__pipeline    queue;
@@ -55,6 +57,9 @@ struct hf__multiplexer {
     int64_t         watch_until_us; /* until then the event loop polls `conn` even if no reply is due */
     int64_t         defer_until_us; /* until then the event loop leaves unawaited replies unread */
     uint64_t        undriven;       /* queue position after the last undriven command */
+
+    bool    is_lent; /* `conn` is in `borrower` */
+    int64_t lent_until_us;
 
     hf__connection *conn;           /* NULL: none */
     bool            opening;        /* `conn` is not open yet */

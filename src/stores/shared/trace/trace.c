@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include <holdfast/store.h>
@@ -205,7 +206,8 @@ int hf__trace_wrap(hf_store **store, hf_error *err)
     if (trace == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for the trace store");
     trace->inner = *store;
-    trace->ops = *trace->inner->ops;
+    memcpy(&trace->ops, trace->inner->ops, offsetof(hf_store_ops, share_input)); /* an older table ends there */
+    trace->ops.caps &= ~(unsigned)HF_CAP_SHARED_INPUT;
     trace->ops.open = NULL;
     trace->ops.where = NULL;
     trace->ops.begin = trace_begin;
@@ -223,7 +225,7 @@ int hf__trace_wrap(hf_store **store, hf_error *err)
     }
     trace->base.ops = &trace->ops;
     trace->base.env = trace->inner->env;
-    trace->base.caps = trace->inner->caps;
+    trace->base.caps = trace->inner->caps & ~(unsigned)HF_CAP_SHARED_INPUT;
     trace->base.lacks = trace->inner->lacks;
     *store = &trace->base;
     return HF_OK;

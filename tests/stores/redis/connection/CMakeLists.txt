@@ -1,6 +1,7 @@
 hf_test(NAME unit-redis-multiplexer SOURCES multiplexer.c INTERNAL LIBS test_redis_unit_fixture)
 hf_test(NAME unit-redis-threads SOURCES threads.c INTERNAL LIBS test_redis_unit_fixture)
 hf_test(NAME faults-redis-retry SOURCES retry.c LIBS test_redis_fixture TIMEOUT 120)
+hf_test(NAME faults-redis-lending SOURCES lending.c LIBS test_redis_fixture TIMEOUT 120)
 hf_test(NAME faults-redis-lost-replies SOURCES lost_replies.c LIBS test_redis_fixture TIMEOUT 300)
 hf_test(NAME faults-redis-server-states SOURCES server_states.c LIBS test_redis_fixture TIMEOUT 300)
 hf_test(NAME faults-redis-far SOURCES distance.c LIBS test_redis_fixture ARGS single far TIMEOUT 120)

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: MIT */
+#include "stores/redis/connection/lending.h"
+
+#include "base/time/clock.h"
+
+#define LENDING_US (10 * HF_US_PER_MS)
+
+/* A program that has not read the last reply has no empty queue, and so cannot prolong the lending. */
+static bool is_uncontended(const hf__multiplexer *mux)
+{
+    return mux->queue.tail - mux->queue.head <= 1 && mux->queue.sent == mux->queue.tail && mux->conn != NULL &&
+           !mux->opening && !mux->broken && !mux->unsent;
+}
+
+bool hf__lending_begin(hf__multiplexer *mux)
+{
+    int64_t until_us = hf__now_us() + LENDING_US;
+    bool    has_time = mux->queue.due_us > until_us + LENDING_US; /* or else a reply could lie unread at its deadline */
+
+    if (mux->borrower == NULL || mux->leading || !has_time || !is_uncontended(mux)) {
+        hf__lending_end(mux);
+        return false;
+    }
+    if (!mux->is_lent)
+        mux->is_lent = hf__poll_set_add(mux->borrower, hf__connection_fd(mux->conn), true, 0);
+    mux->lent_until_us = until_us;
+    return mux->is_lent;
+}
+
+bool hf__lending_lasts(hf__multiplexer *mux)
+{
+    if (mux->is_lent && (!is_uncontended(mux) || mux->lent_until_us <= hf__now_us()))
+        hf__lending_end(mux);
+    return mux->is_lent;
+}
+
+void hf__lending_end(hf__multiplexer *mux)
+{
+    if (mux->is_lent)
+        hf__poll_set_remove(mux->borrower, hf__connection_fd(mux->conn));
+    mux->is_lent = false;
+}
