@@ -1076,7 +1076,7 @@ END
 -- the caller must restore. Some clients put them there first, so it adds none twice, and never takes one there as proof of a lock.
 CREATE PROCEDURE IF NOT EXISTS holdfast_lock(lock_names LONGTEXT CHARACTER SET utf8mb4, wait_ms BIGINT)
 BEGIN
-    DECLARE `X''` INT;
+    DECLARE `X''1` INT;
     DECLARE passed LONGBLOB DEFAULT @holdfast_passed;
     DECLARE next_digest INT DEFAULT 1;
     DECLARE digests, added LONGBLOB;
