@@ -50,7 +50,7 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  "try_once"  key, request, keep_ms, wait_ms   like "once"; gives a row (state, result): "run", "done" or "mismatch"
  *
  * On PostgreSQL and MySQL, two more enclose the work, and also notice a commit or a rollback inside it. Their arguments
- * and answers are ASCII, and docs/reference/transactions/sql.md describes them. On those databases they supersede
+ * and answers are ASCII, and docs/internals/sql.md describes them. On those databases they supersede
  * "once", "try_once" and "complete", which keep working.
  *
  *  "open"      nonce, stamps, key, request, keep_ms, wait_ms   guards, marks, or both; says whether the work is to run
