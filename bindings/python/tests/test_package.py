@@ -16,7 +16,7 @@ import holdfast
 from manual import examples_of
 from support import PATIENCE, ROOT
 
-PAGES = ("docs/guide/python.md", "docs/reference/transactions/python.md", "docs/guide/tutorial.md")
+PAGES = ("docs/guide/python.md", "docs/reference/transactions/python.md")
 EXAMPLE_IDS, EXAMPLES = zip(*(example for page in PAGES for example in examples_of(page)))
 
 

@@ -62,7 +62,7 @@ def test_inner_scopes_must_be_closed_but_those_of_earlier_transactions_need_not(
 
 
 def test_the_guides_repair_frees_an_unfinished_key(new):
-    (repair,) = re.findall(r"```sql\n(.*?)```", (ROOT / "docs/guide/transactions.md").read_text(), re.S)
+    (repair,) = re.findall(r"```sql\n(DELETE.*?)```", (ROOT / "docs/guide/mysql.md").read_text(), re.S)
     for expected in "run", "unfinished":
         begin(new, key=b"order:1001", raises=False)
         assert state(new) == expected

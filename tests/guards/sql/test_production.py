@@ -9,7 +9,7 @@ from contextlib import closing
 import pytest
 from database import DIALECT, Session, apply_schema
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
-from support import HOLDFAST, eventually, output, run, stamp
+from support import HOLDFAST, ROOT, eventually, output, run, stamp
 from test_install import charge, new_database, only
 
 
@@ -79,6 +79,17 @@ def test_the_idle_limit_frees_a_row_that_other_names_need(shop, empty_database):
         eventually(lambda: not shop(gone))
     else:
         assert pooled.balance() == 10
+
+
+@only("mysql")
+def test_the_checklist_of_mysql(shop):
+    page, name = (ROOT / "docs/guide/mysql.md").read_text(), f"web_{uuid.uuid4().hex[:8]}"
+    script = re.search(r"```sql\n(.*?)```", page, re.S)[1].replace("ON shop.", "ON ").replace("TO app", f"TO {name}")
+    if "MariaDB" in shop("SELECT VERSION()")[0][0]:
+        script = re.sub(r"SET PERSIST.*: ", "", script)
+    apply_schema(shop.url, f"CREATE USER {name};\n{script}")
+    options = re.search(r"doctor --production (.*) --guards", page)[1].split()
+    assert not dangers(shop.url.replace("app@", f"{name}@"), *options)
 
 
 @only("mysql")

@@ -113,11 +113,8 @@ def test_a_file_can_be_sent_whole(tmp_path):
 
 if not IS_MYSQL:
 
-    def test_the_tutorial():
-        step = (ROOT / "docs/guide/tutorial.md").read_text().split("Protect the balance")[1]
-        stale = shell("holdfast run account:7 -- printenv HOLDFAST_STAMP").strip()
-        pattern = re.escape(blocks(step, "output")).replace(re.escape("..."), ".*")
-        assert re.fullmatch(pattern, shell(blocks(step, "sh")).lstrip(), re.S)
-        deposits = blocks(step.partition("Then deposit twice")[2], "sh")
-        assert "LK001" in shell(deposits.replace("holdfast run account:7 --", f"! HOLDFAST_STAMP={stale}"))
-        assert shell("psql -At tutorial -c 'SELECT balance FROM account'").strip() == "105"
+    def test_the_tutorial(tmp_path):
+        step = (ROOT / "docs/guide/tutorial.md").read_text().split("Lock inside a database transaction")[1]
+        printed = shell(f"cd {tmp_path}\n" + blocks(step, "sh"))
+        assert "ERROR" not in printed
+        assert printed.splitlines()[-1] == blocks(step, "output").strip()
