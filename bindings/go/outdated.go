@@ -22,7 +22,7 @@ func isMissingRoutine(err error) bool {
 
 var warnOfOutdated = sync.OnceFunc(func() {
 	slog.Warn("holdfast: holdfast_begin is missing or not granted, so Transact can neither confirm its commits nor " +
-		"write to protected tables; call InstallGuards, and grant the rights that docs/reference/guards.md lists")
+		"write to protected tables; call InstallGuards, and grant the rights that docs/operation/schema.md lists")
 })
 
 // A poolRoutine is a routine as one pool sees it. The pool is nil if it is unknown.

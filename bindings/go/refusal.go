@@ -49,7 +49,7 @@ var refusals = []struct {
 	{regexp.MustCompile(`^(42883|42P01|Error (1305|1146))`), "HF_ETRANSACTION",
 		"; call InstallGuards, or apply the output of 'holdfast schema --guards' to this database"},
 	{regexp.MustCompile(`^(42501|Error (1370|1142))`), "HF_ETRANSACTION",
-		"; grant this account EXECUTE on the holdfast_ routines, and the rights that docs/reference/guards.md lists"},
+		"; grant this account EXECUTE on the holdfast_ routines, and the rights that docs/operation/schema.md lists"},
 	{regexp.MustCompile(`^Error 1449`), "HF_ETRANSACTION", "; create that account, and grant it rights on this database"},
 }
 

@@ -8,7 +8,7 @@
 
 #define RANDOM "RANDOM_RANDOM_RANDOM_RANDOM_RAND" /* as long as an id */
 #define STAMP "THE_STAMP"
-#define SEE_RIGHTS "see the rights in docs/reference/guards.md"
+#define SEE_RIGHTS "see the rights in docs/operation/schema.md"
 
 /* The finding for a trial that the database refuses. */
 typedef struct refusal {
@@ -76,7 +76,7 @@ bool hf__try_stamp(hf__exam *exam, const char *name, const char *stamp)
 {
     return passes(
         exam, name, stamp,
-        &(refusal){HF_DANGER, "grant", "the guard of a real grant", "see the error codes in docs/reference/guards.md"});
+        &(refusal){HF_DANGER, "grant", "the guard of a real grant", "see the error codes in docs/reference/errors.md"});
 }
 
 void hf__try_lock(hf__exam *exam, const char *name)

@@ -166,7 +166,7 @@ int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
     if (says(error, "holdfast_") && (has_state(error, "42P01") || is_mysql(error, MYSQL_NO_TABLE)))
         return report(error, HF_EDATABASE, "a table of the schema is missing; see hf_install_guards()", err);
     if (says(error, "holdfast_") && (has_state(error, "42501") || is_mysql(error, MYSQL_TABLE_DENIED)))
-        return report(error, HF_EDATABASE, "grant this account the rights that docs/reference/guards.md lists", err);
+        return report(error, HF_EDATABASE, "grant this account the rights that docs/operation/schema.md lists", err);
     if (has_state(error, "25P02"))
         return report(error, HF_ETRANSACTION, "the work has ignored the error of a statement", err);
     if (is_refusal(error, "LK016"))

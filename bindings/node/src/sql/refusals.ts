@@ -29,7 +29,7 @@ const REFUSALS: [codes: RegExp, code: string, remedy?: string][] = [
   [/^25P02$/, 'HF_ETRANSACTION', 'a statement has failed and its error was ignored, so roll back'],
   [/^(25006|1792)$/, 'HF_ETRANSACTION', 'Holdfast needs a transaction that can write, on the primary'],
   [/^(42883|1305)$/, 'HF_ETRANSACTION', UPGRADE],
-  [/^(42501|1142|1370)$/, 'HF_ETRANSACTION', 'grant this account the rights that docs/reference/guards.md lists'],
+  [/^(42501|1142|1370)$/, 'HF_ETRANSACTION', 'grant this account the rights that docs/operation/schema.md lists'],
   [/^1449$/, 'HF_ETRANSACTION', 'create that account, and grant it rights on this database'],
   [/^1295$/, 'HF_ETRANSACTION', "it must be sent as text; give Prisma's adapter the option useTextProtocol"],
 ];

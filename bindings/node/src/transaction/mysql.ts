@@ -15,7 +15,7 @@ import type { Ending, OuterScope } from './commit';
 
 const OLD_SCHEMA =
   'this database lacks holdfast_begin, or does not grant it, so a rollback just before the commit would pass for a ' +
-  `success; ${UPGRADE}, and grant the rights that docs/reference/guards.md lists`;
+  `success; ${UPGRADE}, and grant the rights that docs/operation/schema.md lists`;
 
 export class MysqlScope extends Scope implements OuterScope {
   readonly #origin: object;

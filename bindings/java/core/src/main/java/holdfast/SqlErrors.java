@@ -22,7 +22,7 @@ final class SqlErrors {
             "; call installGuards(), or apply the output of 'holdfast schema --guards' to this database"
                     + Framework.CURRENT.adviceWithoutGuards();
     private static final String GRANT =
-            "; install the guards, and grant this account the rights that docs/reference/guards.md lists"
+            "; install the guards, and grant this account the rights that docs/operation/schema.md lists"
                     + Framework.CURRENT.adviceWithoutGuards();
     private static final Pattern OWN_CODE = Pattern.compile("holdfast (LK\\d+)");
 
