@@ -16,7 +16,7 @@ type oldEntry struct {
 	uses *int64 // what the lock has written into the first name's row; nil if the account may not read that
 }
 
-var errLockIsGone = errors.New("it has lost the lock, as after a deadlock; later writes may have committed by themselves")
+var errLockIsGone = errors.New("the lock is gone, as after a deadlock; later writes may have committed by themselves")
 
 func newOldEntry(p *permission) *oldEntry {
 	return &oldEntry{permission: p, text: fmt.Sprintf("[%s,%s,%s]", p.tag, p.stamps, strings.Join(p.digests, ","))}

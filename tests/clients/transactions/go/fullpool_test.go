@@ -4,7 +4,6 @@ package main
 
 import (
 	"database/sql"
-	"errors"
 	"fmt"
 	"os"
 	"sync/atomic"
@@ -15,12 +14,13 @@ import (
 	"holdfast"
 )
 
-// TestTakeOverComesBehindAFullPool has the settings of the guide with HF_GUIDE_SETTINGS=1, and shorter times otherwise.
+// TestTakeOverComesBehindAFullPool has the guide's settings with HF_GUIDE_SETTINGS=1. Otherwise its silence is short,
+// and no waiter gives its connection back, unless its pool is hidden.
 func TestTakeOverComesBehindAFullPool(t *testing.T) {
 	const callers, poolSize = 200, 10
-	silence, wait := time.Second, time.Second
+	silence, wait, waitIfHidden, bound := time.Second, patience, time.Second, patience
 	if os.Getenv("HF_GUIDE_SETTINGS") != "" {
-		silence, wait = 30*time.Second, 10*time.Second
+		silence, wait, waitIfHidden, bound = 30*time.Second, 10*time.Second, 10*time.Second, 45*time.Second
 	}
 	onMySQL(t, func(t trial) {
 		t = t.inNewDatabase("")
@@ -34,7 +34,7 @@ func TestTakeOverComesBehindAFullPool(t *testing.T) {
 			{"GORM", must(orm.DB()), waiterWithGorm(orm, wait)},
 			{"TakeOverThrough", own, t.waiterWithOption(own, wait)},
 			{"Transact", ofTransact, t.waiterInTransact(holdfast.FromSQL(ofTransact, holdfast.MySQLDialect), wait)},
-			{"a hidden pool", hidden, t.waiterInTransact(hidePool(hidden), wait)},
+			{"a hidden pool", hidden, t.waiterInTransact(hidePool(hidden), waitIfHidden)},
 		}
 		t.expect(together(len(forms), func(i int) error {
 			form := forms[i]
@@ -42,7 +42,7 @@ func TestTakeOverComesBehindAFullPool(t *testing.T) {
 			t.hold(form.name)
 			took := timeToFirstSuccess(callers, form.call, form.name)
 			t.Logf("%s: the name works again after %v", form.name, took)
-			if took > silence+15*time.Second {
+			if took >= bound {
 				return fmt.Errorf("%s: take-over has needed %v", form.name, took)
 			}
 			return awaitLimit(form.pool, poolSize)
@@ -56,15 +56,12 @@ func timeToFirstSuccess(callers int, call waiter, name string) time.Duration {
 	began := time.Now()
 	_ = together(callers, func(int) error {
 		for took.Load() == 0 {
-			if err := call(name); !errors.Is(err, holdfast.ErrBusy) && err != nil {
-				return err
-			} else if err == nil || time.Since(began) > patience {
+			if call(name) == nil || time.Since(began) > patience {
 				took.CompareAndSwap(0, int64(time.Since(began)))
 			}
 		}
 		return nil
 	})
-	took.CompareAndSwap(0, int64(patience))
 	return time.Duration(took.Load())
 }
 
