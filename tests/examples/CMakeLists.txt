@@ -25,22 +25,13 @@ if(TARGET example_settle AND TARGET holdfast_cli)
                   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-settle $<TARGET_FILE:example_settle> $<TARGET_FILE:holdfast_cli>)
 endif()
 
-# --- README.md: its C program is compiled, its shell lines are run ---
+# --- README.md: its first shell lines are run. guide-c has its program in C ---
 file(READ ${PROJECT_SOURCE_DIR}/README.md readme)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/README.md)
-foreach(language c sh)
-  if(NOT readme MATCHES "\n```${language}\n([^`]+)\n```\n")
-    message(FATAL_ERROR "README.md has no example in ${language} any more")
-  endif()
-  file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/readme.${language} CONTENT "${CMAKE_MATCH_1}\n" @ONLY)
-endforeach()
-if(TARGET PkgConfig::SQLITE)
-  configure_file(${CMAKE_CURRENT_BINARY_DIR}/readme.c readme.inc COPYONLY)
-  add_executable(readme_example readme_main.c)
-  target_include_directories(readme_example SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
-  target_link_libraries(readme_example PRIVATE Holdfast::holdfast PkgConfig::SQLITE)
-  hf_test_command(NAME readme-c COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-example sqlite $<TARGET_FILE:readme_example>)
+if(NOT readme MATCHES "\n```sh\n([^`]+)\n```\n")
+  message(FATAL_ERROR "README.md has no example for the shell any more")
 endif()
+file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/readme.sh CONTENT "${CMAKE_MATCH_1}\n" @ONLY)
 if(TARGET holdfast_cli)
   hf_test_command(NAME readme-shell
                   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-readme-shell $<TARGET_FILE:holdfast_cli>

@@ -14,9 +14,9 @@ by name, such as "recipes-redis". The blocks of examples/shell/README.md run aft
 The second form runs recipes.md and jobs.md on any store. It leaves out the blocks that need a feature which,
 by the table in stores/README.md, the store lacks. Both forms run the opening example of the store's own page.
 
-The third form runs c.md on SQLite, with the shared library LIBRARY. It saves each block of C or C++ under the name in
-its first line, and the page's own commands compile and run it. $CC and $CXX name the compilers, and a warning is an
-error. "sleep" is the real one there.
+The third form runs c.md and the README's program on SQLite, with the shared library LIBRARY. It saves each block of C
+or C++ under the name in its first line, and the page's own commands compile and run it. $CC and $CXX name the
+compilers, and a warning is an error. "sleep" is the real one there.
 
 The test substitutes the host locks.example, the group lockers, the folders in /etc, /usr and /var, and the default
 store. Programs such as "report" only record that they ran. "sleep" is replaced, so that load does not matter:
@@ -206,7 +206,7 @@ def run_c_page(blocks):
             print(f"{program.where}: compiled and ran {name[1]}")
         except Failure as failure:
             failures.append(str(failure))
-    return failures if blocks else ["c.md has no program"]
+    return failures if blocks else ["a page has no program"]
 
 
 def on_own_servers(example):
@@ -274,7 +274,8 @@ def check_texts(pages):
 
 def main():
     if LIBRARY:
-        failures = run_c_page(blocks_of("guide/c.md"))
+        readme = list(itertools.dropwhile(lambda block: block.language != "c", blocks_of("../README.md")))
+        failures = run_c_page(readme) + run_c_page(blocks_of("guide/c.md"))
         sys.exit("\n".join(f"FAILED: {failure}" for failure in failures) or 0)
     blocks = {page: blocks_of(page) for page in PAGES}
     blocks["guide/recipes.md"] += blocks_of("../examples/shell/README.md")
