@@ -2,6 +2,7 @@
 """Installing the schema again, after a loss of its tables, and around dumps."""
 
 import hashlib
+import json
 import re
 import uuid
 from concurrent.futures import ThreadPoolExecutor
@@ -302,6 +303,12 @@ def test_the_revision_rises_with_each_change():
     text = schema(DIALECT)
     found = re.search(r"revision CONSTANT int := (\d+)", text)[1], hashlib.sha256(text.encode()).hexdigest()[:8]
     assert found == ("7", "1031b9df"), "raise the revision and add a migration for Django, or nobody gets your change"
+
+
+def test_the_schema_keeps_the_words_that_clients_read():
+    words = json.loads((ROOT / "tests/clients/vectors/errors.json").read_text())["words"].get(DIALECT, [])
+    text = schema(DIALECT)
+    assert [each for each in words if each not in text] == []
 
 
 @only("postgresql")
