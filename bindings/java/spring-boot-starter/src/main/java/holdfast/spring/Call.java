@@ -70,6 +70,10 @@ final class Call {
     Object proceed() throws Exception {
         onBegin.run();
         hasBegun = true;
+        return Translation.undoneIn(this::invoke);
+    }
+
+    private Object invoke() throws Exception {
         try {
             return cache.around(invocation.invocableClone(), ownsTransaction);
         } catch (Exception | Error e) {

@@ -66,7 +66,7 @@ public class HoldfastAutoConfiguration {
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static LockPostProcessor holdfastPostProcessor(ConfigurableListableBeanFactory beans, Environment environment) {
-        return new LockPostProcessor(beans, new Mistakes(environment));
+        return new LockPostProcessor(beans, new Mistakes(environment), Translation.of(environment));
     }
 
     @Bean
@@ -136,8 +136,8 @@ public class HoldfastAutoConfiguration {
     @ConditionalOnMissingBean
     @ConditionalOnSingleCandidate(PlatformTransactionManager.class)
     TransactionLocker holdfastTransactionLocker(
-            Runners runners, PlatformTransactionManager manager, Prefixes prefixes) {
-        return new TransactionLocker(runners.locking(manager), prefixes);
+            Runners runners, PlatformTransactionManager manager, Prefixes prefixes, Environment environment) {
+        return new TransactionLocker(runners.locking(manager), prefixes, Translation.of(environment));
     }
 
     @Configuration(proxyBeanMethods = false)

@@ -38,6 +38,12 @@ public class HoldfastProperties {
      */
     private boolean checkVersions;
 
+    /**
+     * Whether the annotations and TransactionLocker report a busy lock or a conflict as Spring's
+     * CannotAcquireLockException, so that the handlers and retry loops of SELECT ... FOR UPDATE catch it.
+     */
+    private boolean translateExceptions;
+
     /** Whether to look at start-up for calls of an annotated method from its own bean, which take no lock. */
     private boolean checkSelfCalls = true;
 
@@ -112,6 +118,20 @@ public class HoldfastProperties {
      */
     public void setStrict(boolean strict) {
         this.strict = strict;
+    }
+
+    /** {@return whether a busy lock or a conflict is reported as Spring's exception} */
+    public boolean isTranslateExceptions() {
+        return translateExceptions;
+    }
+
+    /**
+     * Sets {@code holdfast.translate-exceptions}.
+     *
+     * @param translateExceptions whether a busy lock or a conflict is reported as Spring's exception
+     */
+    public void setTranslateExceptions(boolean translateExceptions) {
+        this.translateExceptions = translateExceptions;
     }
 
     /** {@return whether a lock keeps the check of the versions of entities} */

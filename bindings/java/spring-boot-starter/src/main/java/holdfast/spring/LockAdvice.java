@@ -26,6 +26,7 @@ final class LockAdvice implements MethodInterceptor {
     /** Null unless the call must run Spring's advice for caches. */
     private final CacheAdvice cache;
 
+    private final Translation translation;
     private final Supplier<Runner> runner;
     private final Supplier<Standbys> standbys;
     private final Supplier<CallObserver> observer;
@@ -34,11 +35,13 @@ final class LockAdvice implements MethodInterceptor {
     LockAdvice(
             Settings settings,
             CacheAdvice cache,
+            Translation translation,
             Supplier<Runner> runner,
             Supplier<Standbys> standbys,
             Supplier<CallObserver> observer) {
         this.settings = settings;
         this.cache = cache;
+        this.translation = translation;
         this.runner = runner;
         this.standbys = standbys;
         this.observer = observer;
@@ -46,7 +49,10 @@ final class LockAdvice implements MethodInterceptor {
 
     @Override
     public Object invoke(MethodInvocation invocation) throws Throwable {
-        ProxyMethodInvocation ofProxy = (ProxyMethodInvocation) invocation;
+        return translation.around(() -> runOrSkip((ProxyMethodInvocation) invocation));
+    }
+
+    private Object runOrSkip(ProxyMethodInvocation ofProxy) throws Exception {
         if (settings.whenBusy == WhenBusy.STAND_BY) return runJob(ofProxy);
         Call call = new Call(settings, cache, ofProxy, settings.wait, () -> {});
         try {

@@ -37,6 +37,7 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
 
     private final ConfigurableListableBeanFactory beans;
     private final Mistakes mistakes;
+    private final Translation translation;
     private final Map<Class<?>, List<String>> selfCalls = new ConcurrentHashMap<>();
     /** The beans of a circular reference. Their proxies are made early, and do not come by again. */
     private final Set<String> earlyBeans = ConcurrentHashMap.newKeySet();
@@ -45,9 +46,10 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
     /** It is chosen at the end of the start, because asking for its registry any sooner could close a circle. */
     private volatile CallObserver observer = CallObserver.NONE;
 
-    LockPostProcessor(ConfigurableListableBeanFactory beans, Mistakes mistakes) {
+    LockPostProcessor(ConfigurableListableBeanFactory beans, Mistakes mistakes, Translation translation) {
         this.beans = beans;
         this.mistakes = mistakes;
+        this.translation = translation;
     }
 
     /** It follows the processor that makes the proxies. */
@@ -114,7 +116,7 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
                 ? CacheAdvice.findEvicting(proxy, method, type, beans)
                 : CacheAdvice.findBefore(next, proxy, method, type, beans);
         if (cache != null) exclude(proxy, cache.advisor(), method, type);
-        LockAdvice advice = new LockAdvice(settings, cache, runner, standbys, () -> observer);
+        LockAdvice advice = new LockAdvice(settings, cache, translation, runner, standbys, () -> observer);
         Advisor advisor = new MethodAdvisor(method, type, advice);
         proxy.addAdvisor(proxy.indexOf(next), advisor);
         if (transaction != null) adviseTransaction(proxy, transaction, method, type);

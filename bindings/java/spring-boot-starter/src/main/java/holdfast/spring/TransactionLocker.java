@@ -17,10 +17,12 @@ import org.springframework.util.StringUtils;
 public class TransactionLocker {
     private final LockingManager manager;
     private final Prefixes prefixes;
+    private final Translation translation;
 
-    TransactionLocker(LockingManager manager, Prefixes prefixes) {
+    TransactionLocker(LockingManager manager, Prefixes prefixes, Translation translation) {
         this.manager = manager;
         this.prefixes = prefixes;
+        this.translation = translation;
     }
 
     /**
@@ -47,7 +49,7 @@ public class TransactionLocker {
             String text = "no transaction is open; call lockIn inside @Transactional, or give it the work";
             throw HoldfastException.of("HF_ETRANSACTION", text, null);
         }
-        manager.join(withPrefix(names), () -> null, options);
+        translation.around(() -> manager.join(withPrefix(names), () -> null, options));
     }
 
     /**
@@ -62,10 +64,14 @@ public class TransactionLocker {
      * @return the result of the work
      * @throws E if the work throws it. A transaction that the call has begun is rolled back then
      */
-    @SuppressWarnings("unchecked") // only the work returns a result, or throws a checked exception
     public <T, E extends Exception> T lockIn(Collection<String> names, Jdbc.LockedWork<T, E> work, Option... options)
             throws E {
-        List<String> whole = withPrefix(names);
+        return translation.around(() -> joinOrBegin(withPrefix(names), () -> Translation.undoneIn(work), options));
+    }
+
+    @SuppressWarnings("unchecked") // only the work returns a result, or throws a checked exception
+    private <T, E extends Exception> T joinOrBegin(List<String> whole, Jdbc.LockedWork<T, E> work, Option[] options)
+            throws E {
         if (manager.canJoin()) return manager.join(whole, work, SpringLockIn.withoutRetries(options));
         try {
             return (T) manager.outside(() -> manager.begin(whole, work, options));
