@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: MIT
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
+import com.zaxxer.hikari.HikariDataSource;
 import holdfast.Codec;
 import holdfast.Jdbc;
 import holdfast.JdbcTransactions;
 import holdfast.Option;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.List;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
@@ -62,6 +67,53 @@ class LockInTest extends Bank {
             waiter.commit();
         }
         assertEquals(2, balance(id));
+    }
+
+    @Test
+    void theWorkMayEndItsTransactionAndNoOtherBegins() throws SQLException {
+        try (Connection db = begin(POOL)) {
+            for (String end : List.of("ROLLBACK", "COMMIT")) {
+                Jdbc.lockIn(db, names, () -> on(db).update(deposit) + on(db).update(end));
+                db.setTransactionIsolation(db.getTransactionIsolation()); // PostgreSQL refuses it in a transaction
+                assertPermitted(false, db, id);
+                db.rollback();
+            }
+        }
+        assertEquals(1, balance(id));
+    }
+
+    @Test
+    void mysqlGetsTwoRequestsAroundTheWork() throws SQLException {
+        assumeFalse(SERVER.isPostgresql());
+        try (Connection db = begin(POOL)) {
+            long before = requestsOf(db);
+            long ofCounting = requestsOf(db) - before;
+            assertEquals(1, Jdbc.lockIn(db, names, () -> requestsOf(db)) - before - 2 * ofCounting);
+            assertEquals(2, requestsOf(db) - before - 3 * ofCounting);
+        }
+    }
+
+    private static long requestsOf(Connection db) {
+        return on(db).queryForObject("SHOW SESSION STATUS LIKE 'Questions'", (row, number) -> row.getLong(2));
+    }
+
+    @Test
+    void takeOverNeedsNoConnectionOfThePool() throws SQLException {
+        new JdbcTransactions(POOL).setTakeOver(Duration.ofSeconds(1));
+        try (HikariDataSource full = Pools.hikari(SERVER); Connection silent = begin(Pools.druid(SERVER))) {
+            full.setMaximumPoolSize(1);
+            Jdbc.lockIn(silent, id);
+            try (Connection db = begin(full)) {
+                if (!SERVER.isPostgresql()) {
+                    String advice = assertCode("HF_BUSY", () -> Jdbc.lockIn(db, names, NO_WAIT)).getMessage();
+                    assertTrue(advice.contains("Option.takeOverThrough"), advice);
+                }
+                Jdbc.lockIn(db, names, Option.waitAtMost(Duration.ofMinutes(1)), Option.takeOverThrough(full));
+            }
+            assertFalse(silent.isValid(10));
+        } finally {
+            new JdbcTransactions(POOL).setTakeOver(Duration.ZERO);
+        }
     }
 
     @Test

@@ -18,22 +18,23 @@ import com.zaxxer.hikari.HikariDataSource;
 import holdfast.HoldfastException;
 import holdfast.Jdbc;
 import holdfast.JdbcTransactions;
-import holdfast.Option;
 import holdfast.Store;
 import holdfast.spring.Locked;
 import holdfast.spring.Once;
 import holdfast.spring.TransactionLock;
 import holdfast.spring.TransactionLocker;
 import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.logging.Logger;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.BeforeAll;
@@ -42,6 +43,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.aop.support.AopUtils;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
@@ -53,7 +55,10 @@ import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
 import org.springframework.cache.transaction.TransactionAwareCacheManagerProxy;
 import org.springframework.context.ApplicationContext;
+import org.springframework.dao.CannotAcquireLockException;
+import org.springframework.dao.PessimisticLockingFailureException;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.test.util.ReflectionTestUtils;
@@ -198,7 +203,7 @@ class StorelessTest {
         List<String> lines = new CopyOnWriteArrayList<>();
         LOG.setFilter(line -> lines.add(line.getMessage()));
         double takeOvers = Support.takeOvers();
-        application(DATABASE, Cashier.class).withPropertyValues("holdfast.guards.take-over=1s").run(context -> {
+        withTakeOver(DATABASE).run(context -> {
             Cashier cashier = context.getBean(Cashier.class);
             Callable<?> waiter = () -> cashier.locked(WALLET, StorelessTest::deposit);
             assertThatThrownBy(() -> cashier.locked(WALLET, () -> {
@@ -213,38 +218,100 @@ class StorelessTest {
         LOG.setFilter(null);
     }
 
+    /** The waits outlast the silence, and never end before the test does. */
+    @ParameterizedTest
+    @ValueSource(strings = {"begins", "joins"})
+    void takeOverNeedsNoConnectionOfThePool(String form) throws Exception {
+        try (HikariDataSource pool = poolOfOne(); Connection silent = silentHolder()) {
+            withTakeOver(pool).run(context -> {
+                Cashier cashier = context.getBean(Cashier.class);
+                Callable<?> waiter = () -> cashier.locked(WALLET, () -> depositIn(pool));
+                inCrowd(3, () -> form.equals("joins") ? cashier.request(waiter) : waiter.call());
+            });
+            assertThat(silent.isValid(10)).isFalse();
+        }
+        assertEquals(before + 3, balanceIn(DATABASE));
+    }
+
     @Test
     @Tag("slow")
-    void takeOverAlsoWorksIfAWaiterFillsThePool() throws Exception {
-        new JdbcTransactions(DATABASE).setTakeOver(Duration.ofSeconds(1));
-        try (HikariDataSource pool = new HikariDataSource(); Connection silent = DATABASE.getConnection()) {
-            pool.setDataSource(DATABASE);
-            pool.setMaximumPoolSize(1);
-            pool.setAutoCommit(false);
-            silent.setAutoCommit(false);
-            Jdbc.lockIn(silent, WALLET);
-            Option wait = Option.waitAtMost(Duration.ofSeconds(2));
-            if (!Support.isPostgresql()) assertThat(tryToLock(pool, wait)).contains("Option.takeOverThrough");
-            await(() -> tryToLock(pool, wait, Option.takeOverThrough(pool)).equals("locked"));
+    void withAnUnknownDriverAWaiterLooksAfterItsTransaction() throws Exception {
+        try (Connection own = DATABASE.getConnection(); Connection silent = silentHolder()) {
+            DataSource pool = new DelegatingDataSource(DATABASE) {
+                @Override
+                public Connection getConnection() throws SQLException {
+                    if (Thread.currentThread().getName().startsWith("holdfast")) throw new SQLException("full");
+                    return opaque(own);
+                }
+            };
+            withTakeOver(pool).run(context -> await(() -> {
+                try {
+                    return (Boolean) context.getBean(Cashier.class).withoutWait(WALLET, () -> true);
+                } catch (HoldfastException.Busy e) {
+                    return false;
+                }
+            }));
             assertThat(silent.isValid(10)).isFalse();
         }
     }
 
-    private static String tryToLock(DataSource pool, Option... options) throws SQLException {
-        try (Connection db = pool.getConnection()) {
-            return Jdbc.lockIn(db, List.of(WALLET), () -> "locked", options);
-        } catch (HoldfastException.Busy e) {
-            return e.getMessage();
-        }
+    private static ApplicationContextRunner withTakeOver(DataSource pool) {
+        return application(pool, Cashier.class).withPropertyValues("holdfast.guards.take-over=1s");
     }
 
-    /** On MySQL, the two that wait in the database then deadlock. */
+    private static Connection opaque(Connection connection) {
+        InvocationHandler handler = (proxy, method, arguments) -> switch (method.getName()) {
+            case "isWrapperFor" -> false;
+            case "unwrap" -> proxy;
+            case "close" -> null;
+            default -> AopUtils.invokeJoinpointUsingReflection(connection, method, arguments);
+        };
+        Class<?>[] types = {Connection.class};
+        return (Connection) Proxy.newProxyInstance(StorelessTest.class.getClassLoader(), types, handler);
+    }
+
+    private static HikariDataSource poolOfOne() {
+        HikariDataSource pool = new HikariDataSource();
+        pool.setDataSource(DATABASE);
+        pool.setMaximumPoolSize(1);
+        return pool;
+    }
+
+    private static Connection silentHolder() throws SQLException {
+        Connection silent = DATABASE.getConnection();
+        silent.setAutoCommit(false);
+        Jdbc.lockIn(silent, WALLET);
+        return silent;
+    }
+
+    @Test
+    void aHandlerOfSpringsExceptionCatchesABusyLockAndAConflict() {
+        var application = application(DATABASE, Cashier.class).withPropertyValues("holdfast.translate-exceptions=true");
+        application.run(context -> {
+            Cashier cashier = context.getBean(Cashier.class);
+            TransactionLocker locker = context.getBean(TransactionLocker.class);
+            String name = newName();
+            cashier.locked(name, () -> inBackground(() -> assertThatThrownBy(() -> cashier.withoutWait(name, () -> 1))
+                            .isInstanceOf(CannotAcquireLockException.class)
+                            .hasCauseInstanceOf(HoldfastException.Busy.class))
+                    .get());
+            AtomicInteger runs = new AtomicInteger();
+            Callable<?> conflict = () -> locker.lockIn(List.of(name), () -> {
+                throw HoldfastException.of("HF_RETRY", "run " + runs.incrementAndGet(), null);
+            });
+            assertThatThrownBy(() -> cashier.withRetries(name, conflict))
+                    .isInstanceOf(PessimisticLockingFailureException.class)
+                    .hasMessageContaining("run 4");
+        });
+    }
+
     @Test
     void waitersOutliveTheRollbackOfANamesFirstHolder() {
         String name = newName();
         String waiters = Support.isPostgresql()
                 ? "SELECT COUNT(*) FROM pg_stat_activity WHERE query LIKE 'SELECT holdfast_lock%'"
-                : "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'INSERT INTO holdfast_guards%'";
+                : "SELECT COUNT(*) FROM information_schema.processlist WHERE db = DATABASE() AND id <> CONNECTION_ID()"
+                        + " AND command = 'Query'";
         application(DATABASE, Cashier.class).run(context -> {
             Cashier cashier = context.getBean(Cashier.class);
             try (Connection first = DATABASE.getConnection()) {

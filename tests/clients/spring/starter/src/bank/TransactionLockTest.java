@@ -9,10 +9,12 @@ import static bank.Support.newName;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.zaxxer.hikari.HikariDataSource;
 import holdfast.HoldfastException;
 import holdfast.Option;
+import holdfast.SpringSavepoints;
 import holdfast.spring.TransactionLock;
 import holdfast.spring.TransactionLocker;
 import jakarta.persistence.EntityManager;
@@ -29,18 +31,21 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.orm.jpa.JpaSystemException;
 import org.springframework.test.annotation.DirtiesContext;
 import org.springframework.test.context.DynamicPropertyRegistry;
 import org.springframework.test.context.DynamicPropertySource;
 import org.springframework.test.context.transaction.TestTransaction;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.interceptor.TransactionAspectSupport;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** Transaction locks on a protected table, with MyBatis, JPA, the guide's properties, a prefix and a pool of 10. */
@@ -205,6 +210,27 @@ class TransactionLockTest {
     }
 
     @Test
+    void thePermissionLastsThroughTheCallbacksBeforeTheCommit() throws Exception {
+        Callable<?> call = () -> cashier.locked(id, () -> {
+            TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                @Override
+                public void beforeCommit(boolean readOnly) {
+                    write();
+                }
+
+                @Override
+                public void beforeCompletion() {
+                    write();
+                }
+            });
+            return null;
+        });
+        call.call();
+        cashier.request(call);
+        assertEquals(4, balance());
+    }
+
+    @Test
     void workWithAKeyIsDoneOnceWhetherOrNotItJoins() throws Exception {
         assertThrows(IllegalStateException.class, () -> cashier.once(id, id, this::writeAndFail));
         Callable<Integer> charge = () -> cashier.once(id, id, () -> service.deposit(Library.JPA, id));
@@ -288,17 +314,24 @@ class TransactionLockTest {
         assertEquals(2, balance());
     }
 
-    @Test
-    void workThatHidesADeadlockOfItsOwnStatementFails() throws Exception {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void workThatHidesADeadlockOfItsOwnStatementFails(boolean joins) throws Exception {
+        assumeTrue(!joins || Support.isPostgresql() || SpringSavepoints.ARE_REPORTED);
+        OUTSIDE.execute("DROP TABLE IF EXISTS pair");
         OUTSIDE.execute("CREATE TABLE pair (id int PRIMARY KEY, visits int)");
         OUTSIDE.execute("INSERT INTO pair VALUES (0, 0), (1, 0)");
         AtomicInteger callers = new AtomicInteger();
         CountDownLatch haveOne = new CountDownLatch(2);
+        Callable<?> visit = () -> cashier.locked(newName(), () -> visitBoth(callers.getAndIncrement(), haveOne));
         List<Object> outcomes = inCrowd(2, () -> {
             try {
-                return cashier.locked(newName(), () -> visitBoth(callers.getAndIncrement(), haveOne));
+                return joins ? cashier.request(visit) : visit.call();
             } catch (HoldfastException e) {
                 return e.code();
+            } catch (JpaSystemException e) {
+                assertThat(joins).isTrue();
+                return ((HoldfastException) e.getCause().getCause()).code();
             }
         });
         assertThat(outcomes).containsExactlyInAnyOrder("visited", "HF_ETRANSACTION");

@@ -155,12 +155,14 @@ final class Attempt<X extends Transaction, T> {
             List<String> stamps = locks.stampsFor(transaction.connection());
             rows = transaction.rows(dataSource);
             boolean needsScope = lockIn == null || locks.mark() != null || !stamps.isEmpty();
-            if (!needsScope && rows.database.isMysql) transaction.start = new Savepoint(rows.database);
-            if (lockIn != null && !locks.needsConfirmation()) lockIn.takeFirst(rows);
+            boolean locksFirst = lockIn != null && !locks.needsConfirmation();
+            rows.owner = needsScope ? HeldRows.Owner.SCOPE : HeldRows.Owner.HOLDFAST;
+            if (locksFirst) lockIn.takeFirst(rows);
             if (lockInWait != null) lockInWait.end(true);
             scope = needsScope ? new OwnedScope(dataSource, rows, markBeside(stamps)) : null;
             byte[] done = needsScope ? guard(stamps) : null;
             rows.add(stamps);
+            if (done == null && needsScope && locksFirst) rows.permission.addLocked(lockIn.digests);
             mustRun = done == null;
             return done;
         } finally {
@@ -181,12 +183,12 @@ final class Attempt<X extends Transaction, T> {
     }
 
     private void cancel() {
-        if (rows != null) rows.revoke();
+        if (rows != null) rows.permission.revoke(null);
         transaction.cancel();
     }
 
     private <E extends Exception> T workAndCommit(Transactions.Work<X, T, E> work) throws E {
-        if (rows != null) rows.atEnd = turn::close; // listeners after the commit must not delay the next call
+        if (rows != null) rows.atEnd(turn::close); // listeners after the commit must not delay the next call
         try {
             transaction.prepare();
             Lease.Moment began = Lease.Moment.now();
@@ -199,7 +201,7 @@ final class Attempt<X extends Transaction, T> {
             locks.complete(encoded.stored());
             return encoded.result();
         } catch (Throwable error) {
-            if (rows != null) rows.revoke();
+            if (rows != null) rows.permission.revoke(error);
             transaction.rollBack(error);
             if (SqlErrors.isRefusal(error, "LK012")) Routine.forgetMissing(); // a protected table shows an upgrade
             if (isCommitted()) throw error;

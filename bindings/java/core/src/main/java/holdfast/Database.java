@@ -16,6 +16,7 @@ final class Database {
     static final long WAIT = 10_000;
 
     private static final Class<?> DRUID = Libraries.find("com.alibaba.druid.pool.DruidPooledConnection");
+    private static final Class<?> PGJDBC = Libraries.find("org.postgresql.core.BaseConnection");
 
     /** A step that uses JDBC. */
     interface Call<T> {
@@ -115,6 +116,45 @@ final class Database {
             if (!connection.getAutoCommit()) connection.rollback();
         } catch (SQLException e) {
             connection.abort(Runnable::run);
+        }
+    }
+
+    /**
+     * Rolls back on MySQL, and keeps a caller that ignores the error from writing without its locks. PostgreSQL does
+     * that by itself. A failure is added to the reason.
+     */
+    void forbidWrites(Throwable reason) {
+        if (!isMysql) return;
+        try {
+            if (connection.getAutoCommit()) send("ROLLBACK");
+            else rollBackOrAbort();
+            send("START TRANSACTION READ ONLY");
+        } catch (SQLException | HoldfastException e) {
+            reason.addSuppressed(e);
+        }
+    }
+
+    /**
+     * Fails if PostgreSQL would answer the commit with a silent rollback. The driver is asked if possible, because a
+     * statement would begin a new transaction after work that has committed.
+     */
+    void requireNoFailure() {
+        String state = stateInDriver();
+        if (state == null) send("SELECT 1");
+        if (!"FAILED".equals(state)) return;
+        String text = "the transaction has failed at a statement whose error was caught, and cannot commit; "
+                + "let such an error pass, or roll back to a savepoint";
+        throw HoldfastException.of("HF_ETRANSACTION", text);
+    }
+
+    private String stateInDriver() {
+        Object driver = Wrappers.find(connection, PGJDBC);
+        try {
+            return driver == null
+                    ? null
+                    : Wrappers.get(driver, "getTransactionState").toString();
+        } catch (ReflectiveOperationException e) {
+            return null;
         }
     }
 

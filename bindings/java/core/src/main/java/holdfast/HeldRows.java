@@ -2,40 +2,44 @@
 package holdfast;
 
 import java.sql.Connection;
-import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import javax.sql.DataSource;
 
-/**
- * The rows of holdfast_guards that one transaction has locked, if Holdfast can see its end. On MySQL, the variable
- * {@code @holdfast_passed} lists them as the permission to write to protected tables. Neither a commit nor a rollback
- * resets that variable, so this class does.
- */
+/** The rows of holdfast_guards that one transaction has locked, if Holdfast can see its end. */
 final class HeldRows {
     /** Those of the thread's transactions, including the suspended ones. */
     private static final ThreadLocal<List<HeldRows>> OPEN = ThreadLocal.withInitial(ArrayList::new);
+
+    /** Who has begun the transaction, which decides how its locks are proved before the commit. */
+    enum Owner {
+        CALLER,
+        /** A call with only transaction locks, whose work must not end the transaction. */
+        HOLDFAST,
+        /** A call whose {@link OwnedScope} has a proof of its own. */
+        SCOPE
+    }
 
     final Database database;
     /** The source of the connection. */
     final DataSource dataSource;
 
-    /** Runs as soon as the transaction has ended. */
-    Runnable atEnd = () -> {};
+    final Permission permission;
+    Owner owner = Owner.CALLER;
+    /** Null unless {@link #prove} has failed, so that nothing has committed. */
+    RuntimeException failure;
 
+    private final List<Runnable> endActions = new ArrayList<>();
     /** The stamp of each guard, and the digest of each transaction lock. */
     private Set<String> entries = new LinkedHashSet<>();
-    /** What holdfast_end expects at the start of the variable. It is empty unless holdfast_begin has put it there. */
-    private String nonce = "";
-    /** The driver's connection while it may have a permission, or else null. */
-    private Connection permitted;
 
     /** The caller must see to it that {@link #end} is called, on this thread. */
     HeldRows(Connection connection, DataSource dataSource) {
         database = Database.single(connection);
         this.dataSource = dataSource;
+        permission = new Permission(database, dataSource);
         OPEN.get().add(this);
     }
 
@@ -68,13 +72,20 @@ final class HeldRows {
         return entries.stream().map(HeldRows::digestOf).anyMatch(digests::contains);
     }
 
-    private static String digestOf(String entry) {
-        return entry.contains("-") ? entry.split("-")[1] : entry;
+    private static boolean isStamp(String entry) {
+        return entry.contains("-");
     }
 
-    /** Call it before a statement that may give a permission, because its reply may be lost. */
-    void expectPermission() {
-        if (database.isMysql && permitted == null) permitted = Wrappers.innermost(database.connection);
+    private static String digestOf(String entry) {
+        return isStamp(entry) ? entry.split("-")[1] : entry;
+    }
+
+    /** Takes transaction locks on MySQL, and gives the permission for new names if asked to. */
+    void lock(List<String> digests, long wait, boolean permits) {
+        List<String> stamps = entries.stream()
+                .filter(entry -> isStamp(entry) && digests.contains(digestOf(entry)))
+                .toList();
+        permission.lock(digests, stamps, wait, permits && !entries.containsAll(digests));
     }
 
     /** Notes rows that a routine has locked. Returns whether any of them is new. */
@@ -82,34 +93,13 @@ final class HeldRows {
         return entries.addAll(stampsOrDigests);
     }
 
-    /** Notes the guard of a join, whose routine gives no permission by itself. */
-    void addAndPermit(List<String> stamps) {
-        if (!add(stamps) || !database.isMysql) return;
-        expectPermission();
-        String added = String.join(",", stamps);
-        database.send("SELECT CONCAT_WS(',', @holdfast_passed, '" + added + "') INTO @holdfast_passed");
-    }
-
-    /** Notes that holdfast_begin has overwritten the variable, and puts the earlier rows back. */
-    void afterBegin(String nonce, List<String> stamps) {
-        this.nonce = nonce;
+    /** Notes the guard of a join. */
+    void addGuard(List<String> stamps) {
+        if (database.isMysql && !entries.containsAll(stamps)) {
+            permission.addGuard(
+                    stamps.stream().map(HeldRows::digestOf).distinct().sorted().toList(), stamps);
+        }
         add(stamps);
-        if (entries.size() > stamps.size()) database.send("SELECT " + literal() + " INTO @holdfast_passed");
-    }
-
-    /** Tells whether holdfast_begin has run, and holdfast_end has not. */
-    boolean hasBegun() {
-        return !nonce.isEmpty();
-    }
-
-    boolean mayHavePermission() {
-        return permitted != null;
-    }
-
-    /** Notes that the variable has been cleared. */
-    void afterClear() {
-        nonce = "";
-        permitted = null;
     }
 
     /** Returns the argument of {@link #rollBackTo} for a savepoint that is set now. */
@@ -121,40 +111,29 @@ final class HeldRows {
     void rollBackTo(int count) {
         if (count >= entries.size()) return;
         entries = new LinkedHashSet<>(entries.stream().limit(count).toList());
-        if (permitted != null) reducePermission(database, permitted, literal());
+        permission.retain(entries);
     }
 
-    private String literal() {
-        String text = nonce + String.join(",", entries);
-        return text.isEmpty() ? "NULL" : "'" + text + "'";
+    /** The last step before the commit. After a loss, it sets {@link #failure}, and leaves nothing to commit. */
+    void prove() {
+        if (owner == Owner.SCOPE || entries.isEmpty() || failure != null) return;
+        try {
+            if (database.isMysql) permission.prove(owner == Owner.CALLER);
+            else database.requireNoFailure();
+        } catch (RuntimeException e) {
+            failure = e;
+            database.forbidWrites(e);
+        }
     }
 
-    /** Takes the whole permission back. It never fails, and may be repeated. */
-    void revoke() {
-        if (permitted != null) reducePermission(database, permitted, "NULL");
-        afterClear();
+    /** The action runs as soon as the transaction has ended, and while it still has its connection. */
+    void atEnd(Runnable action) {
+        endActions.add(action);
     }
 
     /** Call it after the transaction's end, before the connection goes back to its pool. It may be repeated. */
     void end() {
-        if (OPEN.get().remove(this)) atEnd.run();
-        revoke();
-    }
-
-    /** Sets the variable to this expression. If that fails, it closes the driver's connection. */
-    static void reducePermission(Database database, Connection driver, String expression) {
-        try {
-            database.send("SELECT " + expression + " INTO @holdfast_passed");
-        } catch (RuntimeException e) {
-            discard(driver);
-        }
-    }
-
-    private static void discard(Connection connection) {
-        try (connection) {
-            connection.abort(Runnable::run);
-        } catch (SQLException | RuntimeException e) {
-            // The connection is broken already, and its next use says so.
-        }
+        if (OPEN.get().remove(this)) endActions.forEach(Runnable::run);
+        permission.revoke(null);
     }
 }

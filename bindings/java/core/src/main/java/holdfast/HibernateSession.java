@@ -5,6 +5,7 @@ import jakarta.persistence.CacheRetrieveMode;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.MappedSuperclass;
+import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -105,6 +106,10 @@ final class HibernateSession {
 
     boolean commits() {
         return session.isTransactionInProgress() && session.doReturningWork(SpringThread::commits);
+    }
+
+    boolean commits(Connection connection) {
+        return session.isTransactionInProgress() && session.doReturningWork(own -> Wrappers.isSame(own, connection));
     }
 
     /** Tells whether the connection stays with the session after the transaction, as it does by default in Spring. */

@@ -6,26 +6,39 @@ import java.sql.SQLException;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import javax.sql.DataSource;
 
 /**
  * Take-over for transaction locks on MySQL, which shows a blocker only outside a transaction. While calls wait, one
- * thread for each pool looks for silent holders through a second connection. If the waiters fill the pool, that thread
- * gets its connection when the first of them has given up.
+ * thread for each pool looks for silent holders through a second connection. The waiters may fill the pool, so that
+ * thread opens a connection of its own unless the pool gives one soon.
  */
 final class HolderWatch {
-    /** In milliseconds: the time between two looks, and the shortest wait that causes one. */
+    /** In milliseconds: the time between two looks, the shortest wait that causes one, and the wait for the pool. */
     private static final long INTERVAL = 500;
 
     private static final Map<DataSource, HolderWatch> BY_POOL = new ConcurrentHashMap<>();
 
     private final DataSource pool;
+    private final Callable<Connection> connector;
     private final Set<Wait> waits = ConcurrentHashMap.newKeySet();
+    private CompletableFuture<Void> lookInPool = CompletableFuture.completedFuture(null);
+    /** Null while there is no connection outside the pool. */
+    private Connection outside;
+    /** Whether the latest look has failed or got no connection, or the first one may get none. */
+    private volatile boolean isBlind;
+
     private boolean hasWarned;
 
-    private record Rows(String catalog, String list, TakeOver takeOver) {}
+    /** The list is the first argument of holdfast_lock. */
+    private record Rows(String catalog, String list, TakeOver takeOver) {
+        void look(Database database) {
+            database.inCatalog(catalog, () -> takeOver.endSilentHolders(database, list));
+        }
+    }
 
     private static final class Wait {
         final Rows rows;
@@ -44,32 +57,45 @@ final class HolderWatch {
         }
     }
 
-    private HolderWatch(DataSource pool) {
+    private HolderWatch(DataSource pool, Connection waiter) {
         this.pool = pool;
+        connector = Connectors.like(waiter);
+        isBlind = connector == Connectors.UNKNOWN;
     }
 
-    /** Runs a call of holdfast_lock whose first argument is this list. Without a data source, it watches nothing. */
-    static void during(Database database, DataSource source, String list, TakeOver takeOver, Runnable call) {
+    /** Runs the request for these locks. Without a data source, it watches nothing. */
+    static void during(Database database, DataSource source, LockIn lock, TakeOver takeOver, Runnable request) {
         DataSource pool = source == null ? null : Framework.CURRENT.poolOf(source);
-        if (pool == null) {
-            call.run();
-            return;
-        }
-        Wait wait = new Wait(database, list, takeOver);
-        HolderWatch watch = add(pool, wait);
+        Wait wait = new Wait(database, LockIn.listOf(lock.digests), takeOver);
+        HolderWatch watch = pool == null ? null : add(pool, wait, database.connection);
         try {
-            call.run();
+            request.run();
         } catch (HoldfastException e) {
-            wait.hasTimedOut = TakeOver.isAskedFor(e);
+            // With innodb_rollback_on_timeout, a timeout comes as LK008.
+            wait.hasTimedOut = TakeOver.isAskedFor(e) || (lock.left() == 0 && SqlErrors.isRefusal(e, "LK008"));
+            if (wait.hasTimedOut && (watch == null || watch.isBlind)) lookAfterTransaction(database, wait.rows);
             throw e;
         } finally {
-            if (!wait.hasTimedOut) watch.waits.remove(wait);
+            if (watch != null && !wait.hasTimedOut) watch.waits.remove(wait);
         }
     }
 
-    private static HolderWatch add(DataSource pool, Wait wait) {
+    /** The waiter's own connection is the last resort, if Holdfast sees the end of its transaction. */
+    private static void lookAfterTransaction(Database database, Rows rows) {
+        HeldRows held = HeldRows.find(database.connection);
+        if (held == null) return;
+        held.atEnd(() -> {
+            try {
+                rows.look(database);
+            } catch (HoldfastException e) {
+                TakeOver.warnOfFailure(e);
+            }
+        });
+    }
+
+    private static HolderWatch add(DataSource pool, Wait wait, Connection waiter) {
         return BY_POOL.compute(pool, (key, running) -> {
-            HolderWatch watch = running != null ? running : new HolderWatch(pool);
+            HolderWatch watch = running != null ? running : new HolderWatch(pool, waiter);
             watch.waits.add(wait);
             if (running == null) Daemons.start("holdfast-take-over", watch::run);
             return watch;
@@ -79,21 +105,55 @@ final class HolderWatch {
     private void run() {
         do {
             Interrupts.awaitUntil(new CompletableFuture<>(), Deadline.in(INTERVAL));
-            if (waits.stream().anyMatch(Wait::isDue)) look();
+            if (waits.stream().anyMatch(Wait::isDue)) isBlind = !tryPool() && !tryOutside();
         } while (BY_POOL.compute(pool, (key, self) -> waits.isEmpty() ? null : self) != null);
+        closeOutside();
     }
 
-    private void look() {
-        try (Connection connection = pool.getConnection()) {
-            Database database = new Database(connection);
-            for (Rows rows : takeDue(Wrappers.unwrap(connection))) {
-                database.inCatalog(rows.catalog, () -> rows.takeOver.endSilentHolders(database, rows.list));
-            }
-        } catch (SQLException | RuntimeException e) {
-            waits.removeIf(wait -> wait.hasTimedOut);
-            if (!hasWarned) TakeOver.warnOfFailure(e);
-            hasWarned = true;
+    /** The pool comes first, because its account may be another one, or have a newer password. */
+    private boolean tryPool() {
+        if (lookInPool.isDone()) {
+            lookInPool = CompletableFuture.runAsync(this::borrow, task -> Daemons.start("holdfast-take-over", task));
+            Interrupts.awaitUntil(lookInPool, Deadline.in(INTERVAL));
         }
+        return lookInPool.isDone() && !lookInPool.isCompletedExceptionally();
+    }
+
+    private void borrow() {
+        Database.perform(() -> {
+            try (Connection connection = pool.getConnection()) {
+                look(connection);
+            }
+        });
+    }
+
+    private boolean tryOutside() {
+        try {
+            if (outside == null) outside = connector.call();
+            look(outside);
+            return true;
+        } catch (Exception e) {
+            closeOutside();
+            if (lookInPool.isDone()) waits.removeIf(wait -> wait.hasTimedOut);
+            Throwable error = lookInPool.handle((none, ofPool) -> ofPool).getNow(null);
+            if (!hasWarned) TakeOver.warnOfFailure(error == null ? e : error.getCause());
+            hasWarned = true;
+            return false;
+        }
+    }
+
+    private void closeOutside() {
+        try {
+            if (outside != null) outside.close();
+        } catch (SQLException e) {
+            // It has no transaction, so nothing is lost.
+        }
+        outside = null;
+    }
+
+    private void look(Connection connection) {
+        Database database = new Database(connection);
+        takeDue(Wrappers.unwrap(connection)).forEach(rows -> rows.look(database));
     }
 
     /** A data source with a single connection hands out the waiter's own, which must be left alone. */

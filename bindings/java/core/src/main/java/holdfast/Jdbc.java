@@ -7,6 +7,7 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -86,12 +87,14 @@ public final class Jdbc {
      *     with {@code HF_WOULD_DEADLOCK} if a transaction that Spring has suspended on this thread holds a name
      */
     public static void lockIn(Connection connection, Collection<String> names, Option... options) {
-        lockIn(connection, names, () -> null, options);
+        LockIn.of(names, options).around(connection, null);
     }
 
     /**
      * Like {@link #lockIn(Connection, Collection, Option...)}, and then runs the work, which may write to protected
-     * tables in any transaction. The locks outlast the work, until the transaction ends.
+     * tables in any transaction. The locks outlast the work, until the transaction ends. If the work has caught an
+     * error that has cost the transaction its locks, the call fails with {@code HF_ETRANSACTION}. In a transaction of
+     * Spring or of {@link Transactions}, the commit fails instead.
      *
      * @param <T> the type of the result
      * @param <E> the checked exception of the work
@@ -105,7 +108,7 @@ public final class Jdbc {
      */
     public static <T, E extends Exception> T lockIn(
             Connection connection, Collection<String> names, LockedWork<T, E> work, Option... options) throws E {
-        return LockIn.of(names, options).around(connection, work);
+        return LockIn.of(names, options).around(connection, Objects.requireNonNull(work, "work"));
     }
 
     static void guard(Connection connection, List<String> stamps, TakeOver takeOver) {
@@ -119,7 +122,7 @@ public final class Jdbc {
             throw explainSnapshot(e, READ_COMMITTED);
         }
         HeldRows rows = HeldRows.of(connection);
-        if (rows != null) rows.addAndPermit(stamps);
+        if (rows != null) rows.addGuard(stamps);
     }
 
     /** Adds the remedy to a conflict that stems from an old snapshot. */

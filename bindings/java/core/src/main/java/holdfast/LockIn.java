@@ -6,9 +6,10 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 
-/** One request for transaction locks, which the routine holdfast_lock takes. Its wait begins when it is created. */
+/** One request for transaction locks. Its wait begins when it is created. */
 final class LockIn {
     private static final int NAME_MAX = 1024;
     private static final int NAMES_IN_MESSAGE = 5;
@@ -55,6 +56,11 @@ final class LockIn {
         return Mark.sha256(bytes).substring(0, 32);
     }
 
+    /** Returns these digests as the first argument of holdfast_lock. */
+    static String listOf(List<String> digests) {
+        return "'#holdfast-digests:" + String.join(",", digests) + "'";
+    }
+
     /** Tells whether the thread runs work under such a lock, in a transaction whose end Holdfast cannot see. */
     static boolean isInWork() {
         return IS_IN_WORK.get();
@@ -74,14 +80,14 @@ final class LockIn {
         take(rows, false);
     }
 
-    /** Locks in the caller's transaction, and runs the work. */
+    /** Locks in the caller's transaction, and runs the work unless it is null. */
     <T, E extends Exception> T around(Connection connection, Jdbc.LockedWork<T, E> work) throws E {
         HeldRows rows = HeldRows.of(connection);
         if (rows == null) return permitDuring(Database.single(connection), work);
         Framework.Managed managed = Framework.CURRENT.transactionOf(connection);
         if (managed != null) managed.lockIn(() -> take(rows, true), refresh);
         else take(rows, true);
-        return work.run();
+        return work == null ? null : work.run();
     }
 
     /** Returns whether any name is new to the transaction. */
@@ -91,11 +97,12 @@ final class LockIn {
                     + "vain; remove REQUIRES_NEW, or make the call after the outer transaction";
             throw HoldfastException.of("HF_WOULD_DEADLOCK", text);
         }
-        rows.expectPermission();
+        boolean precedesScope = !joins && rows.owner == HeldRows.Owner.SCOPE; // which overwrites the permission
+        Runnable onMysql = () -> rows.lock(digests, left(), !precedesScope);
         try {
             DataSource source = pool != null ? pool : rows.dataSource;
-            if (joins) join(rows.database, source);
-            else send(rows.database, source, false);
+            if (joins) join(rows.database, source, onMysql);
+            else send(rows.database, source, onMysql, false);
         } catch (HoldfastException.Retry e) {
             if (rows.database.isMysql) rows.rollBackTo(0); // a deadlock has freed all rows
             throw e;
@@ -104,29 +111,36 @@ final class LockIn {
     }
 
     private <T, E extends Exception> T permitDuring(Database database, Jdbc.LockedWork<T, E> work) throws E {
-        String length = database.isMysql ? database.send("SELECT LENGTH(@holdfast_passed) AS v") : null;
-        Connection driver = Wrappers.innermost(database.connection);
+        Permission permission = new Permission(database, null);
+        join(database, pool, () -> permission.lock(digests, List.of(), left(), work != null));
         boolean wasInWork = isInWork();
         try {
-            join(database, pool);
             Framework.CURRENT.forgetReads(refresh);
+            if (work == null) return null;
             IS_IN_WORK.set(true);
-            return work.run();
-        } catch (HoldfastException.Retry e) {
-            length = null; // a deadlock has also freed the rows of outer calls
-            throw e;
+            T result = work.run();
+            prove(database, permission);
+            return result;
+        } catch (Throwable error) {
+            permission.revoke(error);
+            throw error;
         } finally {
             IS_IN_WORK.set(wasInWork);
-            String earlier = length == null ? "NULL" : "LEFT(@holdfast_passed, " + length + ")";
-            if (database.isMysql) HeldRows.reducePermission(database, driver, earlier);
         }
     }
 
+    /** If the work has closed the connection, the caller can commit nothing more. */
+    private static void prove(Database database, Permission permission) {
+        if (Database.call(database.connection::isClosed)) permission.revoke(null);
+        else if (database.isMysql) permission.prove(true);
+        else database.requireNoFailure();
+    }
+
     /** Locks and counts the wait. An {@link Attempt} counts its own, which begins before it has a connection. */
-    private void join(Database database, DataSource source) {
+    private void join(Database database, DataSource source, Runnable onMysql) {
         PrefixWait wait = beginWait();
         try {
-            send(database, source, true);
+            send(database, source, onMysql, true);
             wait.end(true);
         } catch (RuntimeException | Error e) {
             wait.end(e instanceof HoldfastException.Busy);
@@ -135,17 +149,17 @@ final class LockIn {
         }
     }
 
-    private void send(Database database, DataSource source, boolean joins) {
-        String list = "'#holdfast-digests:" + String.join(",", digests) + "'";
-        String call = "holdfast_lock(" + list + ", " + left() + ")";
-        String sql = (database.isMysql ? "CALL " : "SELECT ") + call;
+    private void send(Database database, DataSource source, Runnable onMysql, boolean joins) {
+        String sql = "SELECT holdfast_lock(" + listOf(digests) + ", " + left() + ")";
         TakeOver takeOver = new TakeOver(tally, names);
         try {
-            if (database.isMysql) HolderWatch.during(database, source, list, takeOver, () -> database.send(sql));
+            if (database.isMysql) HolderWatch.during(database, source, this, takeOver, onMysql);
             else if (joins) takeOver.watch(database, () -> sendUnderSavepoint(database, sql));
             else takeOver.watch(database, () -> database.send(sql));
         } catch (HoldfastException e) {
-            throw explain(e, source != null);
+            HoldfastException explained = explain(e, source != null);
+            if (explained != e) Stream.of(e.getSuppressed()).forEach(explained::addSuppressed);
+            throw explained;
         }
     }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
-import java.sql.SQLException;
 import java.util.HexFormat;
 import java.util.List;
 
@@ -197,7 +196,7 @@ final class OnceIn {
     /** The error itself suffices if it is Holdfast's own refusal, or if the connection is closed and cannot commit. */
     private void reportLostTransaction(Throwable error) {
         if (Database.call(database.connection::isClosed)) return;
-        forbidWrites(error);
+        if (!database.isAutoCommit()) database.forbidWrites(error);
         if (!hasBegun || saysRollBack(error)) return;
         String code = SqlErrors.conflictOf(error) != null ? "HF_RETRY" : "HF_ETRANSACTION";
         throw HoldfastException.of(
@@ -205,18 +204,6 @@ final class OnceIn {
                 "the work of " + mark.key() + " has failed and ended the whole transaction, "
                         + "so earlier calls in it may be lost" + SqlErrors.REPEAT + ": " + error,
                 error);
-    }
-
-    /** Keeps a caller that ignores the error from writing without its guards. PostgreSQL does that by itself. */
-    private void forbidWrites(Throwable error) {
-        try {
-            if (database.isMysql && !database.connection.getAutoCommit()) {
-                database.connection.rollback();
-                database.send("START TRANSACTION READ ONLY");
-            }
-        } catch (SQLException | HoldfastException e) {
-            error.addSuppressed(e);
-        }
     }
 
     private static boolean saysRollBack(Throwable error) {

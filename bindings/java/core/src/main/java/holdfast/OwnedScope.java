@@ -13,7 +13,7 @@ final class OwnedScope {
     final Database database;
 
     private final DataSource dataSource;
-    private final HeldRows rows;
+    private final Permission permission;
     private final Scope scope;
     /** Null behind an unknown wrapper. */
     private final Connection driver;
@@ -27,7 +27,7 @@ final class OwnedScope {
     /** The mark may be null. */
     OwnedScope(DataSource dataSource, HeldRows rows, Mark mark) {
         this.dataSource = dataSource;
-        this.rows = rows;
+        permission = rows.permission;
         database = rows.database;
         scope = new Scope(database, mark);
         driver = Wrappers.plainDriver(database.connection);
@@ -45,7 +45,7 @@ final class OwnedScope {
     private byte[] openWithoutTakeOver(List<String> stamps, long wait) {
         Routine begin = new Routine("holdfast_begin", dataSource, database.connection);
         return begin.callOr(() -> begin(begin, stamps, wait), () -> {
-            if (rows.count() == 0) rows.afterClear();
+            permission.afterClear();
             return scope.open(stamps, wait);
         });
     }
@@ -53,10 +53,9 @@ final class OwnedScope {
     /** MariaDB's driver logs each error, and Druid counts it, so there a repeated call must not raise one. */
     private byte[] begin(Routine routine, List<String> stamps, long wait) {
         boolean raises = driver != null && Wrappers.isConnectorJ(driver) && !database.isBehindDruid();
-        rows.expectPermission();
+        permission.beforeBegin();
         byte[] done = scope.begin(routine.name(), stamps, wait, raises);
-        if (done == null) rows.afterBegin(scope.nonce, stamps);
-        else rows.afterClear();
+        if (done != null) permission.afterClear();
         return done;
     }
 
@@ -67,9 +66,9 @@ final class OwnedScope {
      */
     void close(byte[] stored, boolean isLast) {
         boolean needsWitness = !isLast || driver == null;
-        if (rows.hasBegun()) {
+        if (permission.hasBegun()) {
             witness = scope.end(stored, needsWitness);
-            rows.afterClear();
+            permission.afterClear();
         } else if (needsWitness && !database.isMysql) {
             witness = scope.closeWithWitness(stored);
         } else {
@@ -95,6 +94,6 @@ final class OwnedScope {
 
     /** Takes the permission back after a failure, because no rollback does that. It may be repeated. */
     void abandon() {
-        rows.revoke();
+        permission.revoke(null);
     }
 }

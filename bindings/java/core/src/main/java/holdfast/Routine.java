@@ -47,6 +47,17 @@ record Routine(String name, DataSource source, Connection connection) {
         return result;
     }
 
+    void runOr(Runnable call, Runnable older) {
+        callOr(returningNull(call), returningNull(older));
+    }
+
+    private static Supplier<Void> returningNull(Runnable action) {
+        return () -> {
+            action.run();
+            return null;
+        };
+    }
+
     private Place place() {
         return Database.call(
                 () -> new Place(name, source, connection.getMetaData().getURL(), connection.getCatalog()));

@@ -27,7 +27,7 @@ final class Scope {
         this.mark = mark;
     }
 
-    private static String newNonce() {
+    static String newNonce() {
         byte[] bytes = new byte[16];
         RANDOM.nextBytes(bytes);
         return HEX.formatHex(bytes);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.IdentityHashMap;
 import java.util.List;
@@ -125,6 +126,15 @@ final class Sessions {
         if (!Libraries.HAS_RECENT_HIBERNATE) return null;
         return HibernateSession.bound().stream()
                 .filter(HibernateSession::commits)
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** Returns the session that commits this connection, or null. */
+    static HibernateSession committing(Connection connection) {
+        if (!Libraries.HAS_RECENT_HIBERNATE) return null;
+        return HibernateSession.bound().stream()
+                .filter(each -> each.commits(connection))
                 .findFirst()
                 .orElse(null);
     }

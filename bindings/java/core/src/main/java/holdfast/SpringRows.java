@@ -6,7 +6,6 @@ import java.util.IdentityHashMap;
 import java.util.Map;
 import javax.sql.DataSource;
 import org.springframework.core.PriorityOrdered;
-import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** Tells {@link HeldRows} of the savepoints and the end of Spring's transaction. This class needs spring-jdbc. */
@@ -27,13 +26,11 @@ final class SpringRows implements SpringSavepoints, PriorityOrdered {
         if (known != null) return known;
         HeldRows rows = new HeldRows(bound, source);
         TransactionSynchronizationManager.registerSynchronization(new SpringRows(rows));
-        if (rows.database.isMysql && !Sessions.keepConnections()) {
-            TransactionSynchronizationManager.registerSynchronization(new EarlyRevocation(rows));
-        }
+        SpringProof.schedule(rows);
         return rows;
     }
 
-    /** The application's callbacks after the commit must find no permission. */
+    /** The application's callbacks after the commit must find no permission, and must not run after a failed proof. */
     @Override
     public int getOrder() {
         return HIGHEST_PRECEDENCE;
@@ -52,23 +49,13 @@ final class SpringRows implements SpringSavepoints, PriorityOrdered {
     @Override
     public void afterCommit() {
         rows.end();
+        if (rows.failure == null) return;
+        SpringHooks.completeAs(STATUS_ROLLED_BACK);
+        throw rows.failure;
     }
 
     @Override
     public void afterCompletion(int status) {
         rows.end();
-    }
-
-    /** For a session of JPA that returns its connection to the pool inside the commit, before any later callback. */
-    private record EarlyRevocation(HeldRows rows) implements TransactionSynchronization {
-        @Override
-        public void beforeCommit(boolean readOnly) {
-            if (rows.mayHavePermission() && !rows.hasBegun()) Sessions.flushEntities();
-        }
-
-        @Override
-        public void beforeCompletion() {
-            if (!rows.hasBegun()) rows.revoke();
-        }
     }
 }

@@ -91,8 +91,8 @@ public final class SpringTransaction extends Transaction {
     }
 
     private void commitWithoutScope() {
+        HeldRows rows = HeldRows.find(connection);
         SpringThread.beforeCommit(this::finishWork);
-        SpringThread.beforeCommit(this::requireUnbroken);
         SpringConnections.checkBeforeCommit(connection);
         TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
             @Override
@@ -108,6 +108,7 @@ public final class SpringTransaction extends Transaction {
         try {
             manager.commit(status);
         } catch (RuntimeException e) {
+            if (rows != null && rows.failure != null) throw rows.failure;
             // JPA flushes inside the commit, and has errors of its own there, such as that of an outdated version.
             boolean isOfDriver = SqlErrors.withCauses(e).anyMatch(SQLException.class::isInstance);
             throw hasReachedCommit && !isCommitted && isOfDriver ? Doubt.noteUnlessRefused(e) : e;

@@ -37,7 +37,7 @@ final class SqlErrors {
             new Refusal("^LK00[125]", "HF_STALE", ""),
             new Refusal("^(55P03|1205) .*take-over", "HF_BUSY", NAME_IN_USE),
             new Refusal("^(55P03|1205) ", "HF_BUSY", NAME_IN_USE + TAKE_OVER),
-            new Refusal("^LK0(04|10|11|14|15)", "HF_ETRANSACTION", ""),
+            new Refusal("^LK0(04|10|11|14|15|16)", "HF_ETRANSACTION", ""),
             new Refusal("^(42P01|1146) ", "HF_EREFUSED", INSTALL),
             new Refusal("^1142 ", "HF_EREFUSED", GRANT),
             new Refusal("^1449 ", "HF_EREFUSED", "; create that account, and grant it rights on this database"),

@@ -2,6 +2,7 @@
 package holdfast;
 
 import java.lang.System.Logger.Level;
+import java.sql.SQLException;
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
@@ -32,11 +33,11 @@ record TakeOver(Tally tally, List<String> names) {
 
     /** Runs statements that may take over. PostgreSQL reports that in a warning, and MySQL in an error. */
     <T> T watchAndGet(Database database, Supplier<T> statements) {
-        if (!database.isMysql) database.onWarning = this::report;
+        if (!database.isMysql) database.onWarning = this::noteIfReported;
         try {
             return statements.get();
         } catch (HoldfastException e) {
-            if (database.isMysql) report(e.getMessage());
+            if (database.isMysql) noteIfReported(e.getMessage());
             throw e;
         } finally {
             database.onWarning = null;
@@ -50,25 +51,33 @@ record TakeOver(Tally tally, List<String> names) {
         });
     }
 
-    /** Counts and logs a take-over, if this text reports one. The text may be null. */
-    private void report(String text) {
+    /** A routine that takes over while it waits tells that only in the words of a warning or an error. */
+    private void noteIfReported(String text) {
         Matcher report = REPORT.matcher(String.valueOf(text));
-        if (!report.find()) return;
+        if (report.find()) note(report.group());
+    }
+
+    private void noteIfEnded(Database database) {
+        String report = database.send("SELECT @holdfast_ended AS v");
+        if (report != null) note(report);
+    }
+
+    private void note(String report) {
         tally.count(Figure.TAKE_OVERS);
-        String line = report.group() + ", while this program waited for " + Names.show(names);
+        String line = report + ", while this program waited for " + Names.show(names);
         System.getLogger("holdfast").log(Level.WARNING, line);
     }
 
-    /** Tells whether a guard that joins a transaction has waited in vain while take-over is on. */
+    /** Tells whether a call on MySQL has waited in vain while take-over is on. */
     static boolean isAskedFor(HoldfastException error) {
-        return error.getMessage().contains("CALL holdfast_end_silent");
+        return error.getCause() instanceof SQLException cause && "45205".equals(cause.getSQLState());
     }
 
     /** Ends the transaction of an earlier holder that is silent, so that the next call passes. */
     void endSilent(Database database, String stamp) {
         try {
             database.send("CALL holdfast_end_silent('" + stamp + "')");
-            report(database.send("SELECT @holdfast_ended AS v"));
+            noteIfEnded(database);
         } catch (HoldfastException e) {
             warnOfFailure(e);
         }
@@ -77,10 +86,10 @@ record TakeOver(Tally tally, List<String> names) {
     /** Ends the silent holders of transaction locks. The list is the first argument of holdfast_lock. */
     void endSilentHolders(Database database, String list) {
         database.send("CALL holdfast_end_silent_holders(" + list + ")");
-        report(database.send("SELECT @holdfast_ended AS v"));
+        noteIfEnded(database);
     }
 
-    static void warnOfFailure(Exception error) {
+    static void warnOfFailure(Throwable error) {
         EventLog.FAILED_TAKE_OVERS.write("take-over has failed: " + error.getMessage());
     }
 }

@@ -8,8 +8,6 @@ import javax.sql.DataSource;
 /** The open, guarded transaction that {@link Transactions} gives to your work. It is valid until the work returns. */
 public abstract class Transaction {
     final Locks locks;
-    /** Null except on MySQL without a scope. It lasts as long as the transaction that has the locks. */
-    Savepoint start;
 
     Transaction(Locks locks) {
         this.locks = locks;
@@ -49,18 +47,6 @@ public abstract class Transaction {
     /** Call it after the commit. The release then travels while the connection is reset, which takes a round trip. */
     final void beginRelease() {
         locks.beginRelease();
-    }
-
-    /** After a deadlock, MySQL goes on in a new transaction, which has neither the locks nor the earlier writes. */
-    final void requireUnbroken() {
-        try {
-            if (start != null) start.release();
-        } catch (HoldfastException e) {
-            if (!SqlErrors.isRefusal(e, "1305")) throw e;
-            String text = "the work has gone on without its lock, after a deadlock that it has caught, or after a "
-                    + "commit or rollback of its own; its later writes were rolled back; let such an error pass";
-            throw HoldfastException.of("HF_ETRANSACTION", text, e);
-        }
     }
 
     /** Returns the rows that the transaction has locked. */

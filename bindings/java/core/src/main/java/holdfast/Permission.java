@@ -1,0 +1,244 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import java.lang.System.Logger.Level;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
+import javax.sql.DataSource;
+
+/**
+ * What one call or one transaction has put into MySQL's variable {@code @holdfast_passed}, which is the permission to
+ * write to protected tables. Neither a commit nor a rollback resets that variable, so this class does, with the steps
+ * of docs/internals/transaction-locks.md. On PostgreSQL it stays empty.
+ */
+final class Permission {
+    private static final String NONE = "-";
+    /** The stack of a parser limits how many entries one statement can remove. */
+    private static final int NESTING_MAX = 16;
+
+    private static final AtomicBoolean MUST_WARN_OF_END = new AtomicBoolean(true);
+
+    private final Database database;
+    /** It stands for the account, and may be null. */
+    private final DataSource source;
+
+    private final List<Entry> entries = new ArrayList<>();
+    /** Whether holdfast_begin may have set the variable, and holdfast_end has not cleared it. */
+    private boolean hasBegun;
+    /** The driver's connection, which a pool's wrapper no longer tells after it is closed. */
+    private Connection driver;
+
+    /** One part of the variable. */
+    private final class Entry {
+        final String tag;
+        final List<String> digests;
+        final List<String> stamps;
+        /** The work may move the connection to a database that lacks the routines. */
+        final String catalog = database.catalog();
+        /** Null if holdfast_enter has added the entry, and else its text. */
+        String text;
+
+        boolean isGuard;
+        /** Null unless single statements must prove the lock. */
+        RowWrite write;
+
+        Entry(String tag, List<String> digests, List<String> stamps) {
+            this.tag = tag;
+            this.digests = digests;
+            this.stamps = stamps;
+            keepDriver();
+        }
+
+        boolean isAmong(Collection<String> rows) {
+            return rows.containsAll(isGuard ? stamps : digests);
+        }
+    }
+
+    Permission(Database database, DataSource source) {
+        this.database = database;
+        this.source = source;
+    }
+
+    /**
+     * Takes transaction locks.
+     *
+     * @param stamps those that the transaction has guarded for these names
+     * @param permits whether the lock gives a permission, which the caller must then end
+     */
+    void lock(List<String> digests, List<String> stamps, long wait, boolean permits) {
+        Entry entry = new Entry(permits ? Scope.newNonce() : NONE, digests, stamps);
+        enterOr(entry, wait, () -> {
+            append(entry);
+            database.send("CALL holdfast_lock(" + LockIn.listOf(digests) + ", " + wait + ")");
+            if (permits) noteWrite(entry);
+            else remove(List.of(entry));
+        });
+    }
+
+    /** Follows the guard of a join, whose routine gives neither a permission nor a proof. */
+    void addGuard(List<String> digests, List<String> stamps) {
+        Entry entry = new Entry(Scope.newNonce(), digests, stamps);
+        entry.isGuard = true;
+        if (hasBegun) {
+            append(entry);
+            return;
+        }
+        enterOr(entry, 0, () -> {
+            append(entry);
+            noteWrite(entry);
+        });
+    }
+
+    /** Permits what was locked before the transaction's scope, which has a proof of its own. */
+    void addLocked(List<String> digests) {
+        if (database.isMysql) append(new Entry(Scope.newNonce(), digests, List.of()));
+    }
+
+    private void enterOr(Entry entry, long wait, Runnable singleStatements) {
+        String stamps = entry.stamps.isEmpty() ? NONE : String.join(",", entry.stamps);
+        String arguments = String.join("', '", entry.tag, String.join(",", entry.digests), stamps);
+        try {
+            new Routine("holdfast_enter", source, database.connection)
+                    .runOr(
+                            () -> database.send("CALL holdfast_enter('" + arguments + "', " + wait + ")"),
+                            singleStatements);
+        } catch (RuntimeException e) {
+            takeBack(List.of(entry), e);
+            throw e;
+        }
+        if (entry.text == null && !entry.tag.equals(NONE)) entries.add(entry);
+    }
+
+    private void append(Entry entry) {
+        Stream<String> parts =
+                Stream.of(List.of(entry.tag), entry.stamps, entry.digests).flatMap(List::stream);
+        entry.text = "_binary'[" + String.join(",", parts.toList()) + "]'";
+        entries.add(entry);
+        database.send("SELECT CONCAT_WS(_binary'', @holdfast_passed, " + entry.text + ") INTO @holdfast_passed");
+    }
+
+    /** Only the first entry is ever proved. */
+    private void noteWrite(Entry entry) {
+        if (entries.get(0) == entry && !hasBegun) entry.write = RowWrite.read(database, source, entry.digests.get(0));
+    }
+
+    /**
+     * Takes the permission back, and fails unless the transaction has kept its first lock.
+     *
+     * @param mayHaveEnded whether the work may roll back as its last step
+     */
+    void prove(boolean mayHaveEnded) {
+        if (entries.isEmpty()) return;
+        Entry first = entries.get(0);
+        try {
+            if (first.text == null) leave(List.copyOf(entries), true);
+            else proveWithoutRoutine(first, mayHaveEnded);
+            remove(List.copyOf(entries));
+        } catch (RuntimeException e) {
+            boolean hasLeft = Stream.of("LK008", "LK010", "LK016").anyMatch(code -> SqlErrors.isRefusal(e, code));
+            if (hasLeft) entries.removeIf(entry -> entry.text == null);
+            revoke(e);
+            if (!mayHaveEnded || !SqlErrors.isRefusal(e, "LK016")) throw e;
+            if (MUST_WARN_OF_END.getAndSet(false)) warn(SqlErrors.firstLine(e.getCause()));
+        }
+    }
+
+    private void proveWithoutRoutine(Entry first, boolean mayHaveEnded) {
+        if (first.write == null || (mayHaveEnded && "0".equals(database.send("SELECT ROW_COUNT() AS v")))) return;
+        database.inCatalog(first.catalog, first.write::require);
+    }
+
+    /** Takes back the entries of all other rows than these, which are given as stamps or digests. */
+    void retain(Collection<String> rows) {
+        takeBack(entries.stream().filter(entry -> !entry.isAmong(rows)).toList(), null);
+    }
+
+    /** Takes the whole permission back. It never fails, and may be repeated. The reason may be null. */
+    void revoke(Throwable reason) {
+        if (hasBegun) orDiscard(() -> database.send("SELECT NULL INTO @holdfast_passed"), reason);
+        else takeBack(List.copyOf(entries), reason);
+        afterClear();
+    }
+
+    private void takeBack(List<Entry> some, Throwable reason) {
+        orDiscard(() -> remove(some), reason);
+        entries.removeAll(some);
+    }
+
+    private void remove(List<Entry> some) {
+        leave(some, false);
+        List<Entry> appended = some.stream().filter(entry -> entry.text != null).toList();
+        for (int start = 0; start < appended.size(); start += NESTING_MAX) {
+            cutOut(appended.subList(start, Math.min(start + NESTING_MAX, appended.size())));
+        }
+    }
+
+    private void cutOut(List<Entry> appended) {
+        String rest = "@holdfast_passed";
+        for (Entry entry : appended) rest = "REPLACE(" + rest + ", " + entry.text + ", _binary'')";
+        database.send("SELECT NULLIF(" + rest + ", _binary'') INTO @holdfast_passed");
+        entries.removeAll(appended);
+    }
+
+    private void leave(List<Entry> some, boolean proves) {
+        List<Entry> entered = some.stream().filter(entry -> entry.text == null).toList();
+        if (entered.isEmpty()) return;
+        String tags = String.join(",", entered.stream().map(entry -> entry.tag).toList());
+        String call = "CALL holdfast_leave('" + tags + "', " + proves + ")";
+        database.inCatalog(entered.get(0).catalog, () -> database.send(call));
+        entries.removeAll(entered);
+    }
+
+    /** After a failed clean-up, the connection may have a permission, or have lost its transaction unnoticed. */
+    private void orDiscard(Runnable cleanUp, Throwable reason) {
+        try {
+            cleanUp.run();
+        } catch (RuntimeException e) {
+            if (reason != null) reason.addSuppressed(e);
+            else warn("a connection is closed, because it may have kept a lock's permission: " + e.getMessage());
+            discard(driver);
+        }
+    }
+
+    private static void discard(Connection connection) {
+        try (connection) {
+            connection.abort(Runnable::run);
+        } catch (SQLException | RuntimeException e) {
+            // The connection is broken already, and its next use says so.
+        }
+    }
+
+    private static void warn(String text) {
+        System.getLogger("holdfast").log(Level.WARNING, text);
+    }
+
+    /** Call it before holdfast_begin, whose reply may be lost. */
+    void beforeBegin() {
+        keepDriver();
+        hasBegun = true;
+    }
+
+    /** Notes that the variable is empty. */
+    void afterClear() {
+        hasBegun = false;
+        entries.clear();
+    }
+
+    boolean hasBegun() {
+        return hasBegun;
+    }
+
+    /** Tells whether there is a permission that no holdfast_end will clear. */
+    boolean mustLeave() {
+        return !hasBegun && !entries.isEmpty();
+    }
+
+    private void keepDriver() {
+        if (driver == null) driver = Wrappers.innermost(database.connection);
+    }
+}

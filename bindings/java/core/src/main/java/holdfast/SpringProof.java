@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: MIT
+package holdfast;
+
+import static org.springframework.transaction.support.TransactionSynchronizationManager.registerSynchronization;
+
+import org.springframework.transaction.support.TransactionSynchronization;
+
+/**
+ * Proves the {@link HeldRows} of Spring's transaction. On MySQL that ends the permission, so it comes after the last
+ * flush and the application's callbacks. No exception stops Spring by then: it commits the emptied transaction, and
+ * {@link SpringRows} reports the failure.
+ */
+final class SpringProof implements TransactionSynchronization {
+    private final HeldRows rows;
+    /** Whether a session of JPA may return the connection to its pool inside the commit, before any later callback. */
+    private final boolean losesConnection;
+
+    private final boolean flushesLater;
+    private boolean isSuperseded;
+
+    private SpringProof(HeldRows rows, boolean losesConnection, boolean flushesLater) {
+        this.rows = rows;
+        this.losesConnection = losesConnection;
+        this.flushesLater = flushesLater;
+    }
+
+    static void schedule(HeldRows rows) {
+        boolean losesConnection = rows.database.isMysql && !Sessions.keepConnections();
+        HibernateSession session = Sessions.committing(rows.database.connection);
+        SpringProof proof = new SpringProof(rows, losesConnection, session != null && !losesConnection);
+        registerSynchronization(proof);
+        if (session != null && Libraries.HAS_HIBERNATE_OBSERVERS) session.afterCallbacks(isLast -> proof.require());
+    }
+
+    /** A copy follows all callbacks that the application has registered since the lock. */
+    @Override
+    public void beforeCommit(boolean readOnly) {
+        if (!rows.database.isMysql) requireEarly();
+        if (losesConnection && rows.permission.mustLeave()) Sessions.flushEntities();
+        isSuperseded = true;
+        registerSynchronization(new SpringProof(rows, losesConnection, flushesLater));
+    }
+
+    /** A rollback looks the same here as the commit after a lock that was taken in a beforeCommit(). */
+    @Override
+    public void beforeCompletion() {
+        if (isSuperseded || flushesLater) return;
+        prove();
+        if (losesConnection && rows.permission.mustLeave()) rows.permission.revoke(null);
+    }
+
+    /** PostgreSQL's proof can be repeated, and an exception from here reaches the caller as it is. */
+    private void requireEarly() {
+        prove();
+        if (rows.failure != null) throw rows.failure;
+    }
+
+    /** Hibernate must learn of a failure, or its second-level cache would get the lost writes. */
+    private void require() {
+        if (flushesLater) prove();
+        if (rows.failure != null) throw rows.failure;
+    }
+
+    /** An unreported rollback to a savepoint, as after NESTED, would look like a deadlock on MySQL. */
+    private void prove() {
+        boolean isSure = SpringSavepoints.ARE_REPORTED || rows.owner != HeldRows.Owner.CALLER;
+        if (isSure || !rows.database.isMysql) SpringThread.keepingRoutes(rows::prove);
+    }
+}
