@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: MIT
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import java.io.IOException;
+import java.net.Socket;
 import java.net.URI;
-import java.sql.Connection;
 import java.sql.SQLException;
 
 /**
@@ -16,8 +19,8 @@ record Server(String jdbcUrl, String driver, String initSql) {
         if (uri.getScheme().equals("postgresql")) {
             return new Server("jdbc:postgresql" + place + "&sslmode=disable", "org.postgresql.Driver", null);
         }
-        String ofMariadb = "jdbc:mariadb" + place + "&allowPublicKeyRetrieval=true";
-        if (isMariadb(ofMariadb)) {
+        if (isMariadb(uri)) {
+            String ofMariadb = "jdbc:mariadb" + place + "&allowPublicKeyRetrieval=true";
             return new Server(ofMariadb, "org.mariadb.jdbc.Driver", charset == null ? null : "SET NAMES " + charset);
         }
         String options = "&sslMode=DISABLED&allowPublicKeyRetrieval=true";
@@ -25,9 +28,13 @@ record Server(String jdbcUrl, String driver, String initSql) {
         return new Server("jdbc:mysql" + place + options, "com.mysql.cj.jdbc.Driver", null);
     }
 
-    private static boolean isMariadb(String jdbcUrl) throws SQLException {
-        try (Connection connection = new org.mariadb.jdbc.Driver().connect(jdbcUrl, new java.util.Properties())) {
-            return connection.getMetaData().getDatabaseProductName().equals("MariaDB");
+    /** It reads the server's greeting, because a driver's login to the other maker's server may fail or hang. */
+    private static boolean isMariadb(URI server) throws SQLException {
+        try (Socket socket = new Socket(server.getHost(), server.getPort())) {
+            socket.setSoTimeout(60_000);
+            return new String(socket.getInputStream().readNBytes(40), US_ASCII).contains("MariaDB");
+        } catch (IOException e) {
+            throw new SQLException(e);
         }
     }
 
