@@ -8,9 +8,9 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * One agent, as the application's threads see it. They leave each step of the {@link Conversation} in an inbox, and so
- * take no lock that the pings need. A busy program may not run a thread for minutes, above all a virtual one, and all
- * who queue behind that thread for a lock would wait as long.
+ * One agent, as the application's threads see it. A virtual thread leaves each step of the {@link Conversation} in an
+ * inbox, and so takes no lock that the pings need. A busy program may not run such a thread for minutes, and all who
+ * queue behind it for a lock would wait as long.
  */
 final class Agent {
     private static final long PROBE_PATIENCE = 1000;
@@ -87,7 +87,7 @@ final class Agent {
     /** Begins a wait. The lease's reply completes with its outcome. */
     Lease acquire(Map<String, Object> request) {
         Lease lease = new Lease();
-        inbox.execute(() -> conversation.acquire(lease, request));
+        submit(() -> conversation.acquire(lease, request));
         return lease;
     }
 
@@ -121,8 +121,13 @@ final class Agent {
 
     private CompletableFuture<Reply> ask(Consumer<Consumer<Reply>> step) {
         CompletableFuture<Reply> reply = new CompletableFuture<>();
-        inbox.execute(() -> step.accept(reply::complete));
+        submit(() -> step.accept(reply::complete));
         return reply;
+    }
+
+    private void submit(Runnable step) {
+        if (VirtualThreads.isCurrent()) inbox.execute(step);
+        else inbox.executeHereIfIdle(step);
     }
 
     /** Makes the timer look at the leases now. */

@@ -3,7 +3,10 @@ package holdfast;
 
 import java.io.BufferedReader;
 import java.io.ByteArrayOutputStream;
+import java.io.FilterInputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -29,7 +32,7 @@ final class AgentProcess {
 
     private void read(Consumer<Reply> onReply, Consumer<String> onEnd) {
         String cause = "see standard error";
-        try (BufferedReader reader = process.inputReader(StandardCharsets.UTF_8)) {
+        try (BufferedReader reader = new BufferedReader(new InputStreamReader(replies(), StandardCharsets.UTF_8))) {
             reader.lines().forEach(line -> onReply.accept(new Reply(Json.parse(line))));
         } catch (IOException | RuntimeException e) {
             cause = e.toString();
@@ -38,24 +41,32 @@ final class AgentProcess {
         }
     }
 
+    /** After each read, a decoder asks whether more has come. Two system calls for that would delay the reply. */
+    private InputStream replies() {
+        return new FilterInputStream(process.getInputStream()) {
+            @Override
+            public int available() {
+                return 0;
+            }
+        };
+    }
+
     /** Writes the line at once if it surely fits into the pipe, and leaves it to the writer's thread otherwise. */
     synchronized void write(byte[] line, boolean isPipeEmpty) {
-        boolean isFirst = unsent.size() == 0;
-        unsent.writeBytes(line);
         if (isPipeEmpty && line.length <= PIPE_BYTES) {
-            flush();
-        } else if (isFirst) {
-            writer.execute(this::gatherAndFlush);
+            flush(line);
+            return;
         }
+        if (unsent.size() == 0) writer.execute(this::gatherAndFlush);
+        unsent.writeBytes(line);
     }
 
     private void gatherAndFlush() {
         Thread.yield(); // other callers may add their requests to this write
-        flush();
+        flush(takeUnsent());
     }
 
-    private void flush() {
-        byte[] lines = takeUnsent();
+    private void flush(byte[] lines) {
         try {
             process.getOutputStream().write(lines);
             process.getOutputStream().flush();

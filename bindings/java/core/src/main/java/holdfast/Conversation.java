@@ -22,8 +22,8 @@ import java.util.function.Consumer;
 
 /**
  * The conversation with one agent, which docs/internals/protocol.md describes: its requests, its leases and their
- * pings. Only the client's own threads take this object's monitor, and after it that of the {@link AgentProcess}. An
- * application's thread goes through {@link Agent}.
+ * pings. Only platform threads take this object's monitor, and after it that of the {@link AgentProcess}. An
+ * application's thread goes through {@link Agent}, which sees to that.
  */
 final class Conversation {
     private static final long HELLO_PATIENCE = 60_000;
@@ -54,7 +54,7 @@ final class Conversation {
     private ScheduledFuture<?> nextTick;
     private FileChannel pin;
     private long lastId;
-    private boolean isLastRequestAnswered = true;
+    private long lastAnsweredId;
     private long watchdog = HELLO_PATIENCE;
 
     /** The planned time of the ticks since the unanswered ping. A pause of this JVM thus counts as one tick. */
@@ -199,9 +199,8 @@ final class Conversation {
         }
         lastId++;
         calls.put(lastId, done);
-        process.write(Json.line(lastId, request), isLastRequestAnswered);
-        isLastRequestAnswered = false;
         tickWithin(watchdog / 10);
+        process.write(Json.line(lastId, request), lastAnsweredId == lastId - 1);
         return lastId;
     }
 
@@ -212,7 +211,7 @@ final class Conversation {
 
     /** Notes a reply or a loss, and returns the callback that waits for it, if there is one. */
     private synchronized Consumer<Reply> record(Reply reply) {
-        if (reply.number("id") == lastId) isLastRequestAnswered = true;
+        if (reply.number("id") == lastId) lastAnsweredId = lastId;
         Lease lost = leases.remove(reply.number("lost"));
         if (lost != null) {
             lost.end(true);
@@ -286,8 +285,9 @@ final class Conversation {
 
     synchronized void tickWithin(long millis) {
         if (nextTick != null && nextTick.getDelay(MILLISECONDS) <= millis) return;
-        cancelTick();
-        nextTick = timer.schedule(this::tick, millis, MILLISECONDS);
+        ScheduledFuture<?> sooner = timer.schedule(this::tick, millis, MILLISECONDS);
+        cancelTick(); // only now, so that an error in the caller's thread cannot stop the pings
+        nextTick = sooner;
     }
 
     private void cancelTick() {

@@ -12,7 +12,10 @@ import java.util.function.Consumer;
 final class Inbox implements Executor {
     private final String name;
     private final Consumer<Throwable> onFailure;
+
+    /** A step stays here until it has ended. */
     private final Queue<Runnable> steps = new ConcurrentLinkedQueue<>();
+
     private final AtomicBoolean hasThread = new AtomicBoolean();
     private volatile Thread thread;
     private volatile boolean isRetired;
@@ -27,6 +30,21 @@ final class Inbox implements Executor {
         steps.add(step);
         if (hasThread.compareAndSet(false, true)) start();
         else LockSupport.unpark(thread);
+    }
+
+    /** Runs the step on the calling thread, unless it would overtake an earlier one. */
+    void executeHereIfIdle(Runnable step) {
+        if (!steps.isEmpty()) {
+            execute(step);
+            return;
+        }
+        try {
+            step.run();
+        } catch (StackOverflowError e) {
+            throw e; // the caller's own fault, for which no other thread shall lose its locks
+        } catch (RuntimeException | Error e) {
+            onFailure.accept(e);
+        }
     }
 
     /** Lets the thread end whenever it is idle. A later step starts another. */
@@ -56,12 +74,14 @@ final class Inbox implements Executor {
 
     private void runNext() {
         Thread.interrupted(); // the flag would make park() return at once
-        Runnable step = steps.poll();
+        Runnable step = steps.peek();
         try {
             if (step != null) step.run();
             else LockSupport.park(this);
         } catch (RuntimeException | Error e) {
             onFailure.accept(e);
+        } finally {
+            if (step != null) steps.remove();
         }
     }
 }
