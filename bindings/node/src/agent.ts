@@ -3,6 +3,7 @@
 import { closeSync, openSync } from 'node:fs';
 import { Channel } from './channel';
 import { HoldfastError, type ErrorCode } from './error';
+import { IdMap } from './id-map';
 import type { Launch } from './launch';
 import { Instant, Lease, monotonicNow } from './lease';
 import { agentTooOld, failure, type Feature, type Reply, type Stats } from './protocol';
@@ -35,8 +36,8 @@ export class Agent {
 
   readonly #channel: Channel;
   readonly #events: AgentEvents;
-  readonly #waits = new Map<number, (answer: Answer) => void>();
-  readonly #leases = new Map<number, Lease>();
+  readonly #waits = new IdMap<(answer: Answer) => void>();
+  readonly #leases = new IdMap<Lease>();
   #features: string[] = [];
   #pin?: number;
   #watchdog = HELLO_PATIENCE;
@@ -122,7 +123,7 @@ export class Agent {
   /** Begins a wait, and returns its id. `answer` is called once. */
   acquire(request: object, answer: (answer: Answer) => void): number {
     const id = this.#ask(request, (reply: Answer, asked) => {
-      const wasWithdrawn = !this.#waits.delete(id);
+      const wasWithdrawn = !this.#waits.take(id);
       if (wasWithdrawn) return;
       if (reply.status === 'HF_OK') reply.lease = this.#addLease(id, new Lease(asked, reply));
       answer(reply);
@@ -151,9 +152,8 @@ export class Agent {
 
   /** Ends a wait with this answer, unless it has ended. If its grant is on the way, the agent releases that. */
   withdraw(id: number, answer: Reply): void {
-    const wait = this.#waits.get(id);
+    const wait = this.#waits.take(id);
     if (!wait) return;
-    this.#waits.delete(id);
     void this.call({ op: 'release', of: id });
     wait(answer);
   }
@@ -172,7 +172,7 @@ export class Agent {
 
   /** With a result, it marks the work as done, and waits out a short outage for that. */
   release(id: number, result?: string): Promise<Reply> {
-    this.#leases.delete(id);
+    this.#leases.take(id);
     const wait = result !== undefined && this.has('releaseWait') ? MARK_PATIENCE : undefined;
     return this.call({ op: 'release', of: id, result, wait });
   }
@@ -187,7 +187,7 @@ export class Agent {
   /** Withdraws the waits, lets the holders release, closes, and waits for the exit. It rejects if something is left. */
   async shutDown(timeout: number): Promise<void> {
     const deadline = monotonicNow() + timeout;
-    for (const id of this.#waits.keys()) this.withdraw(id, CLOSED);
+    for (const [id] of this.#waits.entries()) this.withdraw(id, CLOSED);
     while (this.#isInUse() && monotonicNow() < deadline) await sleep(DRAIN_POLL);
     const held = this.#liveLeases().length;
     this.close();
@@ -248,9 +248,9 @@ export class Agent {
   /** Returns the time until the next tick. */
   #tickLeases(lateness: number): number {
     let next = this.#tickInterval;
-    for (const [id, lease] of this.#leases) {
+    for (const [id, lease] of this.#leases.entries()) {
       lease.tick(lateness);
-      if (lease.hasEnded) this.#leases.delete(id);
+      if (lease.hasEnded) this.#leases.take(id);
       else next = Math.min(next, lease.untilTick);
     }
     return next;

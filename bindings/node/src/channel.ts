@@ -3,6 +3,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { HoldfastError } from './error';
+import { IdMap } from './id-map';
 import { IS_WINDOWS, whyNotStarted, type Launch } from './launch';
 import { failure, type Reply } from './protocol';
 import { within } from './timers';
@@ -27,8 +28,8 @@ export class Channel {
 
   readonly #child: ChildProcess;
   readonly #events: ChannelEvents;
-  readonly #pending = new Map<number, (reply: Reply) => void>();
-  readonly #inBackground = new Map<number, (reply: Reply) => void>();
+  readonly #pending = new IdMap<(reply: Reply) => void>();
+  readonly #inBackground = new IdMap<(reply: Reply) => void>();
   #lastId = 0;
   #partialLine = '';
   #unsent = '';
@@ -77,7 +78,7 @@ export class Channel {
   /** Such a request leaves the channel idle. Its reply may come after `end()`, or never. */
   sendInBackground(request: object, done: (reply: Reply) => void): void {
     const id = this.send(request, done);
-    if (this.#pending.delete(id)) this.#inBackground.set(id, done);
+    if (this.#pending.take(id)) this.#inBackground.set(id, done);
   }
 
   /** Sends the requests so far, and holds later ones back until `resume()`. */
@@ -95,8 +96,7 @@ export class Channel {
     if (this.ended) return;
     this.ended = reason;
     this.#child.stdin?.end(this.#unsent);
-    for (const done of this.#pending.values()) done(reason);
-    this.#pending.clear();
+    for (const [id] of this.#pending.entries()) this.#pending.take(id)?.(reason);
     this.#updateKeepAlive();
     this.#events.onEnd();
   }
@@ -154,9 +154,7 @@ export class Channel {
     // The message does not quote the line, because a wrong command might echo the URL with its password.
     if (!reply) return this.#fail(`${this.#child.spawnfile} is no 'holdfast serve': its output is not JSON`);
     if (reply.lost !== undefined) return this.#events.onLost(reply.lost);
-    const requests = this.#pending.has(reply.id) ? this.#pending : this.#inBackground;
-    const done = requests.get(reply.id);
-    requests.delete(reply.id);
+    const done = this.#pending.take(reply.id) ?? this.#inBackground.take(reply.id);
     done?.(reply);
   }
 }

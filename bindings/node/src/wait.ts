@@ -20,7 +20,13 @@ const ABORTED = failure('HF_CANCELLED', 'the wait was aborted');
  *
  * @param holdings the running work of this store that holds one of the names, and might be awaiting this call
  */
-export async function waitForLock(
+export function waitForLock(agent: Agent, request: object, options: LockOptions, holdings: Holding[]): Promise<Answer> {
+  const mayEndEarly = options.signal || options.interrupt || holdings.length > 0;
+  if (mayEndEarly) return waitAndWatch(agent, request, options, holdings);
+  return new Promise((resolve) => agent.acquire(request, resolve));
+}
+
+async function waitAndWatch(
   agent: Agent,
   request: object,
   { signal, interrupt }: LockOptions,
