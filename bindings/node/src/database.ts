@@ -2,11 +2,13 @@
 /** The guard and once, in a transaction that the application has begun and will commit. */
 import { checkJsonOption, type JsonOption, type Result } from './as-json';
 import { HoldfastError } from './error';
-import { noteGuard, watchPermissions } from './lock-in/permission';
+import { watchPermissions } from './lock-in/permission';
+import { noteGuard } from './lock-in/steps';
 import { countRefusal } from './metrics/outcomes';
 import { watchTakeOvers, type Waiter } from './metrics/take-overs';
 import { decodeResult, encodeLoosely } from './result';
 import { checkSignal } from './signals';
+import { surviveEnd } from './sql/connection';
 import { checkKey, DEFAULT_WAIT, digestOf, finiteKeep, KEEP_MAX, wholeWait, type Mark } from './sql/mark';
 import { preferring } from './sql/missing';
 import { runMarkedPart, runPart, undo, type Part } from './sql/part';
@@ -55,6 +57,7 @@ export async function guard(transaction: object, stamps: string[], waiter: Waite
   const session = transactionOf(transaction);
   checkStamps(stamps);
   const stopWatching = watchTakeOvers(session, waiter);
+  surviveEnd(session);
   try {
     await (session.kind === 'driver' ? join(session, stamps) : guardInScope(session, stamps));
   } catch (error) {
@@ -138,6 +141,7 @@ export async function onceIn(
     throw new HoldfastError('HF_ETRANSACTION', 'a connection can run only one onceIn() at a time');
   }
   inOnce.add(session.identity);
+  surviveEnd(session);
   try {
     await session.flush?.(); // earlier writes must not be rolled back with the work
     return await runOnce(session, terms, work, options);

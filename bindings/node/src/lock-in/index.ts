@@ -3,16 +3,16 @@
 import { hasCode, HoldfastError } from '../error';
 import { countRefusal } from '../metrics/outcomes';
 import { watchTakeOvers } from '../metrics/take-overs';
+import { surviveEnd } from '../sql/connection';
 import { transactionOf } from '../sql/recognise';
 import type { Session } from '../sql/session';
+import { enclosingOf } from '../transaction/enclosing';
 import { listNames } from '../warning';
 import { withFreshCache } from './cache';
 import { lockOnMysql } from './mysql';
-import type { Permission } from './permission';
 import { lockOnPostgresql } from './postgresql';
-import { noTransaction, termsOf, type LockInOptions, type Terms } from './terms';
-
-const lastCalls = new WeakMap<object, Promise<unknown>>();
+import { noTransaction, termsOf, type Held, type LockInOptions, type Terms } from './terms';
+import { Turn } from './turn';
 
 /**
  * Locks the names until the transaction ends, and then runs `work`. It needs no store and no agent, but the schema of
@@ -32,7 +32,8 @@ const lastCalls = new WeakMap<object, Promise<unknown>>();
  * @returns the work's result
  * @throws HoldfastError `HF_BUSY` if the wait ends first, after which the transaction can go on. `HF_RETRY` for a
  *   deadlock, or a snapshot that has missed a holder: roll back and start over, as `transaction()` does with `retries`.
- *   `HF_ETRANSACTION` if no transaction is open, or the schema is too old
+ *   `HF_ETRANSACTION` if no transaction is open, if it has failed or lost the lock during the work, or if the schema
+ *   is too old
  */
 export function lockIn<T>(
   transaction: object,
@@ -51,23 +52,36 @@ export async function lockIn(transaction: object, names: unknown, third?: unknow
     throw new HoldfastError('HF_EINVALID', 'the work of lockIn() must be a function, and precede the options');
   }
   const session = transactionOf(transaction);
-  const terms = termsOf(names, options);
+  const terms = termsOf(names, work !== undefined, options);
   const call = { manager: transaction, digests: new Set(terms.digests) };
-  const permission = await lockAndCount(session, terms);
-  try {
-    return await withFreshCache(session, call, work as (() => unknown) | undefined);
-  } finally {
-    await (work ? permission?.end() : permission?.endWithTransaction());
-  }
+  const overlap = terms.hasWork && enclosingOf(session)?.overlap;
+  const perform = (): Promise<unknown> => withFreshCache(session, call, work as (() => unknown) | undefined);
+  surviveEnd(session);
+  if (!overlap) return lockAround(session, terms, perform);
+  return overlap.call(() => lockAround(session, terms, () => overlap.work(perform)));
 }
 
-async function lockAndCount(session: Session, terms: Terms): Promise<Permission | void> {
-  const { meter, names } = terms;
+async function lockAround(session: Session, terms: Terms, work: () => Promise<unknown>): Promise<unknown> {
+  const turn = new Turn(session);
+  const held = await counted(terms, () => turn.take(() => lock(session, terms)));
+  let result: unknown;
+  try {
+    if (held.awaitsSiblings) await turn.awaitSiblings();
+    result = await work();
+  } catch (error) {
+    await held.giveUp();
+    return turn.fail(error);
+  }
+  await held.end();
+  return result;
+}
+
+async function counted({ meter, names }: Terms, lock: () => Promise<Held>): Promise<Held> {
   const wait = meter.beginWait(names);
   try {
-    const permission = await lockInTurn(session, terms);
+    const held = await lock();
     meter.endWait(wait, true);
-    return permission;
+    return held;
   } catch (error) {
     meter.endWait(wait, hasCode(error, 'HF_BUSY'));
     countRefusal(meter, error);
@@ -75,14 +89,7 @@ async function lockAndCount(session: Session, terms: Terms): Promise<Permission 
   }
 }
 
-/** Locking takes several statements, which must not mix with those of an overlapping call. */
-function lockInTurn(session: Session, terms: Terms): Promise<Permission | void> {
-  const call = Promise.resolve(lastCalls.get(session.identity)).then(() => lock(session, terms));
-  lastCalls.set(session.identity, Promise.allSettled([call]));
-  return call;
-}
-
-async function lock(session: Session, terms: Terms): Promise<Permission | void> {
+async function lock(session: Session, terms: Terms): Promise<Held> {
   const stopWatching = watchTakeOvers(session, terms);
   try {
     if (session.kind === 'library' && session.isIdle?.()) throw noTransaction();

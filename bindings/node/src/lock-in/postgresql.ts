@@ -6,11 +6,24 @@
 import { translateRefusal } from '../sql/refusals';
 import type { Session } from '../sql/session';
 import { findAnswer, newNonce, run } from '../sql/statements';
-import { noTransaction, type Terms } from './terms';
+import { enclosingOf } from '../transaction/enclosing';
+import { hasWorkEnded, noTransaction, type Held, type Terms } from './terms';
 
 const SETTING = "'holdfast.lock_answer'";
 
-export async function lockOnPostgresql(session: Session, { literal, wait }: Terms): Promise<void> {
+export async function lockOnPostgresql(session: Session, terms: Terms): Promise<Held> {
+  await lock(session, terms);
+  // The server takes the lock away only by failing the transaction. transaction() has its own proof of that.
+  const needsProof = terms.hasWork && !enclosingOf(session);
+  return {
+    async end() {
+      if (needsProof && !hasWorkEnded(session)) await run(session, 'SELECT 1');
+    },
+    async giveUp() {},
+  };
+}
+
+async function lock(session: Session, { literal, wait }: Terms): Promise<void> {
   const nonce = newNonce();
   const answerWith = (value: string): string => `PERFORM set_config(${SETTING}, 'hf1:${nonce}:' || ${value}, true);`;
   const block =

@@ -4,6 +4,7 @@ import { HoldfastError } from '../error';
 import type { Meter } from '../metrics/meter';
 import { checkText, DEFAULT_WAIT, digestOf, wholeWait } from '../sql/mark';
 import { findSession } from '../sql/recognise';
+import type { Session } from '../sql/session';
 import { meterAtHand } from '../transaction/context';
 import { invalid } from '../transaction/options';
 
@@ -29,9 +30,20 @@ export interface Terms {
   literal: string;
   wait: number;
   pool?: object;
+  hasWork: boolean;
 }
 
-export function termsOf(given: unknown, options: unknown = {}): Terms {
+/** A lock that has been taken. */
+export interface Held {
+  /** The work must wait until the calls that were made in the meantime have their locks. */
+  readonly awaitsSiblings?: boolean;
+  /** Follows work that has succeeded, or a call without work. */
+  end(): Promise<void>;
+  /** Follows a failure. It never fails. */
+  giveUp(): Promise<unknown>;
+}
+
+export function termsOf(given: unknown, hasWork: boolean, options: unknown = {}): Terms {
   const names = (Array.isArray(given) ? Array.from(given) : [given]).map(checkName);
   if (names.length === 0) throw invalid('lockIn() needs at least one name');
   const digests = [...new Set(names.map((name) => digestOf(name).slice(0, 32)))].sort();
@@ -40,6 +52,7 @@ export function termsOf(given: unknown, options: unknown = {}): Terms {
     meter: meterAtHand(),
     digests,
     literal: `'#holdfast-digests:${digests.join()}'`,
+    hasWork,
     ...checkOptions(options),
   };
 }
@@ -65,6 +78,11 @@ function checkOptions(options: unknown): Pick<Terms, 'wait' | 'pool'> {
 function isMysqlPool(pool: unknown): boolean {
   const session = findSession(pool);
   return session?.kind === 'driver' && session.role === 'pool' && session.dialect === 'mysql';
+}
+
+/** Whether the work has committed or rolled back through its library, which it may do as its last step. */
+export function hasWorkEnded(session: Session): boolean {
+  return session.kind === 'library' && !session.timesOut && session.isIdle?.() === true;
 }
 
 export function noTransaction(): HoldfastError {

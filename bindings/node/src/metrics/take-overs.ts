@@ -16,11 +16,14 @@ export interface Waiter {
 const seen = new WeakSet<object>();
 
 /** Ignores a message that is about anything else. */
-export function noteTakeOver({ meter, names }: Waiter, message: string): void {
+export function noteTakeOver(waiter: Waiter, message: string): void {
   const report = /take-over has ended (process|connection) \d[^;\n]*/.exec(message);
-  if (!report) return;
+  if (report) countTakeOver(waiter, report[0]);
+}
+
+export function countTakeOver({ meter, names }: Waiter, report: string): void {
   meter.add('takeOvers');
-  process.emitWarning(`${report[0]}; this program was waiting for ${listNames(names)}`, 'HoldfastWarning');
+  process.emitWarning(`${report}; this program was waiting for ${listNames(names)}`, 'HoldfastWarning');
 }
 
 /** Listens for PostgreSQL's warning until the returned function is called. Only a connection of pg emits it. */

@@ -6,7 +6,7 @@
 import { HoldfastError } from '../error';
 import { warnOfResultCache } from '../warning';
 import { prisma8Session } from './prisma-8';
-import { hasMethod, type Dialect, type Role, type Session, type Transact } from './session';
+import { hasMethod, type Dialect, type Lend, type Role, type Session, type Transact } from './session';
 
 const DRIZZLE_KIND = Symbol.for('drizzle:entityKind');
 const PRISMA_SCOPE = Symbol.for('prisma.client.transaction.scope_context');
@@ -66,9 +66,13 @@ interface TypeOrm {
 interface TypeOrmSource {
   options: { type: string; cache?: { alwaysEnabled?: boolean } };
   createQueryRunner(): TypeOrm & { release(): unknown };
+  initialize(): Promise<unknown>;
+  destroy(): Promise<unknown>;
 }
 
 interface Sequelize {
+  config: { replication?: { write?: object } };
+  close(): Promise<unknown>;
   transaction(options: object, body: (transaction: unknown) => Promise<unknown>): unknown;
   getDialect(): string;
   query(sql: string, options: object): unknown;
@@ -122,6 +126,7 @@ function prismaSession(prisma: Prisma): Session {
     role: roleOf(!hasMethod(prisma, '$connect'), depth > 1),
     identity: prisma,
     origin: prisma._engineConfig,
+    timesOut: true,
     send: (sql) => (hasRows(sql) ? prisma.$queryRawUnsafe(sql) : prisma.$executeRawUnsafe(sql)),
   };
 }
@@ -206,16 +211,18 @@ function typeOrmSession(given: TypeOrm): Session {
   const manager = managerOf(given);
   const runner = manager.queryRunner;
   const source = manager.dataSource ?? manager.connection;
+  const depth = runner?.transactionDepth ?? 0;
   if (runner && source?.options.cache?.alwaysEnabled) warnOfResultCache('TypeORM', 'cache.alwaysEnabled');
   return {
     kind: 'library',
     dialect: dialectOf('TypeORM', source?.options.type),
-    role: roleOf(runner?.isTransactionActive === true, (runner?.transactionDepth ?? 0) > 1),
+    role: roleOf(runner?.isTransactionActive === true, depth > 1),
     identity: runner ?? manager,
     origin: source,
     transactAnew: source && withoutSubscribers(source),
+    lendOutside: source && throughNewSource(source),
     send: (sql) => manager.query(sql),
-    isIdle: () => runner && !runner.isTransactionActive,
+    isIdle: () => runner && (!runner.isTransactionActive || (runner.transactionDepth ?? 0) < depth),
     client: () => runner?.databaseConnection,
   };
 }
@@ -233,6 +240,35 @@ function withoutSubscribers(source: TypeOrmSource): Transact {
   };
 }
 
+/** The new data source has the old one's address and account, and nothing that acts at its start. */
+function throughNewSource(source: TypeOrmSource): Lend {
+  return async (use) => {
+    const lists = { entities: [], subscribers: [], migrations: [] };
+    const switches = { synchronize: false, dropSchema: false, migrationsRun: false, cache: false, logging: false };
+    const twin = newLike(source, { ...source.options, ...lists, ...switches });
+    await twin.initialize();
+    try {
+      const runner = twin.createQueryRunner();
+      await use(typeOrmSession(runner)).finally(() => runner.release());
+    } finally {
+      await twin.destroy();
+    }
+  };
+}
+
+function newLike<T extends object>(model: T, options: object): T {
+  return new (model.constructor as new (options: object) => T)(options);
+}
+
+function throughNewSequelize(sequelize: Sequelize): Lend {
+  return async (use) => {
+    const { config } = sequelize;
+    const own = { dialect: sequelize.getDialect(), replication: false, pool: { max: 1 }, logging: false };
+    const twin = newLike(sequelize, { ...config, ...config.replication?.write, ...own });
+    await use(sequelizeSession(twin)).finally(() => twin.close());
+  };
+}
+
 /** A `transaction` of null keeps Sequelize from taking the one of its CLS namespace. */
 function sequelizeSession(sequelize: Sequelize, transaction: SequelizeTransaction | null = null): Session {
   // They override the application's defaults. With `bind` or `replacements`, Sequelize would rewrite `$` or `:`.
@@ -244,6 +280,7 @@ function sequelizeSession(sequelize: Sequelize, transaction: SequelizeTransactio
     identity: transaction ?? sequelize,
     origin: sequelize,
     transactAnew: (body) => sequelize.transaction({ logging: false }, body),
+    lendOutside: throughNewSequelize(sequelize),
     // With version 3 of mariadb, Sequelize 6 fails on the rows of a RAW query.
     send: (sql) => sequelize.query(sql, { ...options, type: hasRows(sql) ? 'SELECT' : 'RAW' }),
     isIdle: () => transaction?.finished !== undefined,

@@ -5,7 +5,7 @@ import { lacksRoutine } from './refusals';
 
 const MEMORY = 60_000;
 
-type Routine = `holdfast_${'begin' | 'open' | 'begin_v2' | 'open_v2' | 'join_v2'}`;
+type Routine = `holdfast_${'begin' | 'open' | 'begin_v2' | 'open_v2' | 'join_v2' | 'enter'}`;
 
 let missedAt = new WeakMap<object, Partial<Record<Routine, number>>>();
 

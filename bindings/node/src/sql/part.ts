@@ -71,7 +71,7 @@ export async function runPart<T>(session: Session, part: Part, finish: Finish<T>
     const hadTransaction = hasBegun || hasCode(error, 'HF_RETRY', 'HF_BUSY');
     if (isUndone || !hadTransaction) throw error;
     await seal(session);
-    throw lost(error);
+    throw lost(error, hasBegun && session.dialect === 'mysql');
   }
 }
 
@@ -85,12 +85,14 @@ export function undo(session: Session, savepoint: string): Promise<boolean> {
   return tryToRun(session, `ROLLBACK TO ${savepoint}`, `RELEASE ${savepoint}`);
 }
 
-function lost(cause: unknown): HoldfastError {
+/** A conflict that reaches this call has stopped the work. After one that the work has caught, MySQL has gone on. */
+function lost(cause: unknown, hasWorkedOnMysql: boolean): HoldfastError {
   const isConflict = hasCode(translateConflict(cause), 'HF_RETRY');
+  const stray = hasWorkedOnMysql && !isConflict ? ', and later writes may have committed by themselves' : '';
   return new HoldfastError(
     isConflict ? 'HF_RETRY' : 'HF_ETRANSACTION',
-    'the whole transaction has ended during this call, so its earlier work may be lost too; roll back and start ' +
-      `over. The cause: ${messageOf(cause)}`,
+    `the whole transaction has ended during this call, so its earlier work may be lost too${stray}; roll back and ` +
+      `start over. The cause: ${messageOf(cause)}`,
     { cause },
   );
 }

@@ -68,6 +68,11 @@ export function codeOf(error: unknown): string | undefined {
   return (findServerError(error) ?? findOwnCode(error))?.code;
 }
 
+/** Whether an error of MySQL has this SQLSTATE. Prisma calls it `state`. */
+export function hasSqlState(error: unknown, sqlState: string): boolean {
+  return withCauses(error).some((each) => (each.sqlState ?? each.state) === sqlState);
+}
+
 /** Whether a routine does not exist, or is not granted. An unknown library may keep only the text of that error. */
 export function lacksRoutine(error: unknown): boolean {
   if (ENDED.test(findServerError(error)?.message ?? '')) return false;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** The routines holdfast_open and holdfast_close, between which the server enforces a guard and a mark. */
 import { hasCode, HoldfastError } from '../error';
+import { monotonicNow } from '../lease';
 import { DEFAULT_KEEP, hexOf, resultIn, type Mark } from './mark';
 import { preferring } from './missing';
 import { runWithResult } from './packet';
@@ -100,10 +101,11 @@ export class GuardScope extends Scope {
   /** Only a timeout of holdfast_join_v2 says what take-over needs, so that routine has the last try. */
   async #openSigned(literals: string): Promise<Answer> {
     const open = (): Promise<Answer> => this.call(`holdfast_open_v2(${literals})`, 'run');
+    const deadline = monotonicNow() + this.terms.wait;
     try {
       return await open();
     } catch (error) {
-      if (!hasCode(error, 'HF_BUSY')) throw explainRollback(error);
+      if (!hasCode(error, 'HF_BUSY')) throw monotonicNow() < deadline ? error : explainRollback(error);
     }
     for (const stamp of this.terms.stamps.toSorted())
       await run(this.session, `CALL holdfast_join_v2('${stamp}', 0, false)`);
@@ -113,7 +115,7 @@ export class GuardScope extends Scope {
 
 /** With innodb_rollback_on_timeout, a timeout ends the transaction, and has the code of any other conflict. */
 function explainRollback(error: unknown): unknown {
-  if (!hasCode(error, 'HF_RETRY') || !error.message.includes('back while it waited')) return error;
+  if (!hasCode(error, 'HF_RETRY')) return error;
   const advice = 'if take-over is on, first send CALL holdfast_end_silent(stamp) outside a transaction';
   return new HoldfastError('HF_RETRY', `${error.message}; ${advice}`, { cause: error.cause });
 }

@@ -21,6 +21,9 @@ export interface Hooks {
 /** Runs `body` in a new transaction. It rolls back if `body` rejects. */
 export type Transact = (body: (transaction: unknown) => Promise<unknown>) => unknown;
 
+/** Lends a connection that has no open transaction, until `use` has ended. */
+export type Lend = (use: (connection: Session) => Promise<void>) => Promise<unknown>;
+
 export interface Session extends Hooks {
   /** A `driver` is pg, mysql2 or mariadb. A `sender` comes from `adapt()`. Any other that we know is a `library`. */
   readonly kind: 'driver' | 'library' | 'sender';
@@ -32,6 +35,10 @@ export interface Session extends Hooks {
   readonly origin?: object;
   /** Runs another transaction on the same pool, for a body that rejects. It is missing if the pool is hidden. */
   readonly transactAnew?: Transact;
+  /** Opens a connection outside the pool, on MySQL. It is missing if the library has no way to do that. */
+  readonly lendOutside?: Lend;
+  /** Only the library ends its transaction, and it may do so at a timeout. The connection is out of reach then. */
+  readonly timesOut?: boolean;
   /** The library's savepoints look like its transactions. Only the server can tell them apart. */
   readonly hidesSavepoints?: boolean;
   readonly usesPostgresJs?: boolean;

@@ -64,12 +64,25 @@ function membersOf(value: unknown): unknown[] {
   return isObject(value) && !types.isUint8Array(value) ? Object.values(value) : [];
 }
 
+/** Returns the value of an expression of MySQL, which must not be NULL. */
+export async function selectText(session: Session, expression: string): Promise<string> {
+  const nonce = newNonce();
+  const answer = findAnswer(await run(session, `SELECT CONCAT('hf1:${nonce}:', ${expression}) AS v`), nonce);
+  if (answer === undefined) throw unknownAnswer('a query of Holdfast', answer);
+  return answer;
+}
+
 export function unknownAnswer(routine: string, answer: string | undefined): HoldfastError {
   const what = answer === undefined ? 'no answer' : `the unknown answer ${JSON.stringify(answer.slice(0, 80))}`;
   return new HoldfastError(
     'HF_ETRANSACTION',
     `${routine} gave ${what}; roll back, and check that the library sends SQL in the transaction, and returns its rows`,
   );
+}
+
+/** Whether MySQL commits each statement that follows a deadlock. A server that does not answer counts as a yes. */
+export async function mayAutocommit(session: Session): Promise<boolean> {
+  return session.dialect === 'mysql' && (await selectText(session, '@@autocommit + 0').catch(() => '1')) !== '0';
 }
 
 export function hasMysqlTransaction(session: Session): Promise<boolean> {

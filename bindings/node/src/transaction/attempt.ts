@@ -8,6 +8,7 @@ import { transactionOf } from '../sql/recognise';
 import { codeOf, findServerError, messageOf, translateConflict, translateRefusal } from '../sql/refusals';
 import { nested, type Terms } from '../sql/scope';
 import type { Hooks, Session } from '../sql/session';
+import { mayAutocommit } from '../sql/statements';
 import { within } from '../timers';
 import type { Transactor } from './begin';
 import {
@@ -20,9 +21,10 @@ import {
   type OuterScope,
 } from './commit';
 import { isCertain, noteDoubt } from './doubt';
-import { enclose, type Enclosing } from './enclosing';
+import { enclose, lendIfWanted, type Enclosing } from './enclosing';
 import { noteEnded, SHORTEST_SILENCE } from './ended';
 import { MysqlScope } from './mysql';
+import { Overlap } from './overlap';
 import type { Pipeline } from './pipeline';
 import { PostgresqlScope } from './postgresql';
 
@@ -30,6 +32,9 @@ const EXAMPLE = 'write it like (fn) => db.transaction(fn)';
 const LEFT_OPEN = 'begin has left its transaction open, and the work is still part of it';
 const FAILED_LATER = 'the work has committed, but begin has failed after that; do not repeat the work';
 const NO_RECEIPT = 'has not returned the result of its function, so it is unknown how much of the work has committed';
+const STRAY_WRITES =
+  'a conflict has rolled the transaction back while the work of another lockIn() was running, so writes of that work ' +
+  'may have committed by themselves; check the data before you call again, and give all names to one lockIn()';
 
 /** What a transaction has given. It has `stored` if it has a key, and `value` if its work has run. */
 export interface Outcome {
@@ -52,6 +57,7 @@ export class Attempt {
   /** `begin` must return this very object, which proves that it has not swallowed the failure of the commit. */
   readonly #receipt = Object.freeze({});
   readonly #afterEnd: Enclosing['afterEnd'] = [];
+  readonly #overlap = new Overlap();
   /** `calling` lasts until `begin` returns its promise, and `waiting` until that has settled. */
   #stage: 'calling' | 'waiting' | 'over' = 'calling';
   #body?: Promise<Outcome>;
@@ -79,7 +85,7 @@ export class Attempt {
     this.#hasLostConnection = ending.status === 'rejected' && isClosedConnection(ending.reason);
     const [body] = await Promise.allSettled([this.#body]);
     const seen = this.#scope?.leave(ending.status === 'fulfilled' ? 'committed' : 'rolled back');
-    for (const step of this.#afterEnd) await within(DEFAULT_WAIT, step(this.#transactor.transact));
+    for (const step of this.#afterEnd) await within(DEFAULT_WAIT, step());
 
     if (this.#failure) throw this.#withNote(this.#failure.error);
     if (ending.status === 'rejected') throw this.#withNote(await this.#explainEnding(ending.reason, seen));
@@ -141,15 +147,30 @@ export class Attempt {
   async #runBody(transaction: unknown): Promise<Outcome> {
     try {
       const session = this.#accept(transaction);
+      await lendIfWanted(session.origin ?? this.#transactor.transact, session);
       this.#scope = this.#newScope(session);
       this.#openedAt = Date.now();
       const stored = await this.#open(session, this.#scope);
       return stored ? { stored, isRepeat: true } : await this.#workAndClose(transaction, session, this.#scope);
     } catch (error) {
       if (error instanceof HoldfastError && this.#stage !== 'over') this.#failure ??= { error };
-      await this.#scope?.abandon(this.hasWorkBegun && this.#stage !== 'over');
+      await this.#abandon(error);
       throw error;
     }
+  }
+
+  /** Calls of `lockIn()` that the failed work has left running must not write after the rollback, or into a retry. */
+  async #abandon(cause: unknown): Promise<void> {
+    this.#overlap.noteFailure(cause);
+    const { hasStrayWrites } = this.#overlap;
+    await this.#scope?.abandon(this.hasWorkBegun && this.#stage !== 'over');
+    const hasSettled = await within(DEFAULT_WAIT, this.#overlap.settled());
+    // One call's failed proof can overtake the deadlock of another, which has caused it.
+    const { conflict } = this.#overlap;
+    if (conflict && hasStrayWrites && codeOf(cause) === 'LK010') this.#failure = { error: conflict };
+    if (!hasCode(this.#failure?.error, 'HF_RETRY')) return;
+    if (hasSettled && !(hasStrayWrites && (await mayAutocommit(this.#session as Session)))) return;
+    this.#failure = { error: new HoldfastError('HF_ETRANSACTION', STRAY_WRITES, { cause }) };
   }
 
   /** PostgreSQL reports a take-over in a warning, and MySQL in the error that asks for a new transaction. */
@@ -197,11 +218,14 @@ export class Attempt {
   }
 
   #runWork(transaction: unknown, session: Session, scope: OuterScope): Promise<Outcome> {
-    const work = (): Promise<Outcome> => this.#work(transaction, session);
-    if (!(scope instanceof MysqlScope)) return work();
-    const { pool } = this.#transactor;
-    const { endsPermissions } = scope;
-    return enclose(session, { pool, endsPermissions, permissions: [], afterEnd: this.#afterEnd }, work);
+    const outer = {
+      transactor: this.#transactor,
+      endsPermissions: scope instanceof MysqlScope && scope.endsPermissions,
+      permissions: [],
+      afterEnd: this.#afterEnd,
+      overlap: this.#overlap,
+    };
+    return enclose(session, outer, () => this.#work(transaction, session));
   }
 
   /** Once `begin` has ended, its connection may serve another caller. */

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MIT
 /** The transaction function that pg, mysql2 and mariadb lack. */
 import { hasCode, HoldfastError } from '../error';
+import { close } from '../sql/connection';
 import { isRollback } from '../sql/drivers';
 import { sessionOf } from '../sql/recognise';
 import { nested } from '../sql/scope';
 import { hasMethod, type Session } from '../sql/session';
-import { isInTransaction, run, tryToRun } from '../sql/statements';
+import { isInTransaction, run, selectText, tryToRun } from '../sql/statements';
 import { rolledBack } from './commit';
 import { Pipeline } from './pipeline';
 
@@ -15,7 +16,7 @@ const SAVEPOINT = 'SAVEPOINT holdfast_commit';
 /** If it gets a pipeline, it must begin the transaction through that, and may commit through it. */
 type Body = (connection: object, pipeline?: Pipeline) => Promise<unknown>;
 
-interface Pool {
+export interface Pool {
   connect(): Promise<PoolConnection>;
   getConnection(done?: (error: unknown, connection: PoolConnection) => void): Promise<PoolConnection>;
 }
@@ -32,6 +33,16 @@ interface PoolConnection extends Connection {
 
 /** The connections that callers have passed themselves, while they have a transaction of ours. */
 const busy = new WeakSet<object>();
+
+/** The connections whose autocommit is to be turned on again after their transaction. */
+const suspended = new WeakSet<object>();
+
+/** Keeps the statements after a deadlock on MySQL from committing by themselves. It needs a `DriverTransaction`. */
+export async function suspendAutocommit(session: Session): Promise<void> {
+  if (suspended.has(session.identity) || (await selectText(session, '@@autocommit + 0')) === '0') return;
+  suspended.add(session.identity);
+  await run(session, 'SET autocommit = 0');
+}
 
 /** A BEGIN would commit the caller's open transaction on MySQL, and our COMMIT would on PostgreSQL. */
 export async function checkNoTransaction(session: Session): Promise<void> {
@@ -70,7 +81,7 @@ export async function transactOnPool(pool: object, body: Body): Promise<unknown>
 }
 
 /** The work gets a connection of the pool's own flavour. */
-function checkOutOfMysql(pool: Pool): Promise<PoolConnection> {
+export function checkOutOfMysql(pool: Pool): Promise<PoolConnection> {
   const takesCallback = hasMethod(pool, 'promise') || pool.getConnection.length > 0;
   if (!takesCallback) return pool.getConnection();
   return new Promise((resolve, reject) => {
@@ -109,8 +120,15 @@ class DriverTransaction {
       if (!(await tryToRun(this.#session, 'ROLLBACK'))) this.isBroken = true;
       throw reason;
     } finally {
+      if (suspended.delete(this.#session.identity)) await this.#resumeAutocommit();
       if (!this.isBroken) this.#connection.off('error', this.#onError); // a broken one may emit another error
     }
+  }
+
+  /** That statement would commit a transaction whose rollback has failed. */
+  async #resumeAutocommit(): Promise<void> {
+    this.isBroken ||= !(await tryToRun(this.#session, 'SET autocommit = 1'));
+    if (this.isBroken) close(this.#session);
   }
 
   async #begin(): Promise<void> {

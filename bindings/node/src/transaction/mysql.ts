@@ -3,8 +3,8 @@
  * The scope of a whole transaction on MySQL. From holdfast_begin to holdfast_end, the connection may write to protected
  * tables. A database without those routines gets holdfast_open and holdfast_close.
  */
+import { connectionOf } from '../sql/connection';
 import { preferring } from '../sql/missing';
-import { findSession } from '../sql/recognise';
 import { codeOf, UPGRADE } from '../sql/refusals';
 import { Scope, type Answer, type Terms } from '../sql/scope';
 import type { Session } from '../sql/session';
@@ -88,7 +88,7 @@ export class MysqlScope extends Scope implements OuterScope {
   /** A driver learns of a done key by an error, which saves a round trip. A library would log that error. */
   async #begin(routine: string, literals: string): Promise<Answer> {
     const raises = this.session.kind === 'driver';
-    this.#connection = findSession(await this.session.client?.());
+    this.#connection = await connectionOf(this.session);
     try {
       return await this.call(`${routine}(${literals}, ${raises})`, raises || !this.terms.mark ? 'run' : undefined);
     } catch (error) {

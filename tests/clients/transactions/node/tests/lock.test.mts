@@ -3,13 +3,19 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { describe, test, type TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { EntityManager } from '@mikro-orm/core';
 import { hasCode, installGuards, lockIn, onceIn, transaction, type LockInOptions } from 'holdfast-locks';
 import type { Knex } from 'knex';
+import * as mariadb from 'mariadb';
+import * as mysql2 from 'mysql2';
 import { createConnection, createPool } from 'mysql2/promise';
 import { Client } from 'pg';
 import type { PrismaClient } from 'prisma-mysql';
+import type { Sequelize } from 'sequelize';
+import type { DataSource } from 'typeorm';
 import { connect, POOL_SIZE, targetOf, type Library, type Target } from '../library.mjs';
+import { mysqlAddress } from '../settings.mjs';
 import { beginOf, never, newName, query, refused, store, targets, until, withLibrariesAt } from './bank.mjs';
 
 const PATIENT = { wait: 60_000 };
@@ -39,6 +45,13 @@ async function protectedDatabase(server: Target): Promise<Target> {
     for (const sql of statements) await driver.sql(db, sql);
   });
   await driver.close();
+  return target;
+}
+
+/** A client treats it as a database with the schema of 0.8. */
+async function withoutEnter(server: Target): Promise<Target> {
+  const target = await protectedDatabase(server);
+  await query(target, 'DROP PROCEDURE holdfast_enter');
   return target;
 }
 
@@ -77,6 +90,7 @@ async function hold(t: TestContext, target: Target, name: string): Promise<() =>
 
 const banks = await Promise.all(targets.map(protectedDatabase));
 const mysqlBanks = banks.filter(({ isMysql }) => isMysql);
+const oldBanks = await Promise.all(targets.filter(({ isMysql }) => isMysql).map(withoutEnter));
 const chosen = process.env.HF_QUICK ? ['pg', 'mysql2', 'send'] : [];
 
 withLibrariesAt(banks, (library, target) => {
@@ -170,6 +184,97 @@ withLibrariesAt(banks, (library, target) => {
   });
 }, 'pg', 'mysql2', 'prisma', 'sequelize');
 
+withLibrariesAt([...mysqlBanks, ...oldBanks], (library, target, name) => {
+  test('overlapping calls that cross each other double nothing', async () => {
+    const accounts = times(2, () => accountIn(library, target));
+    async function all(tx: object, list: typeof accounts): Promise<void> {
+      await Promise.all(list.map(({ id, deposit }) => lockIn(tx, id, async () => {
+        for (let i = 0; i < 3; i++) await deposit(tx); // one of them queues behind the other call's lock
+      }, PATIENT)));
+    }
+    const order = (list: typeof accounts) =>
+      transaction(beginOf(library), (tx) => all(tx, list), { key: newName(), retries: 20 });
+    await order(accounts);
+    for (let i = 0; i < 3; i++) await Promise.all([order(accounts), order([accounts[1], accounts[0]])]);
+    for (const { expect } of accounts) await expect(3 * 7);
+  });
+
+  test("a deadlock of one work does not double another's write", async (t) => {
+    const [own, other] = times(2, () => accountIn(library, target));
+    const rival = await connection(t, target);
+    const table = `rows_${own.id}`;
+    const update = (id: number) => `UPDATE ${table} SET n = n + 1 WHERE id = ${id}`;
+    await rival.query(`CREATE TABLE ${table} (id INT PRIMARY KEY, n INT) SELECT 0 AS id, 0 AS n`);
+    // The server rolls back the transaction that has written less.
+    for (const sql of ['BEGIN', `INSERT INTO ${table} VALUES ${times(100, (i) => `(${i + 1}, 0)`)}`]) {
+      await rival.query(sql);
+    }
+    let [runs, works, isWaiting] = [0, 0, false];
+    async function deadlock(tx: object): Promise<void> {
+      await until(() => works > 0);
+      await library.sql(tx, update(0));
+      const blocked = library.sql(tx, update(1)).then(() => {});
+      isWaiting = true;
+      await blocked;
+    }
+    async function queueBehind(tx: object): Promise<void> {
+      works++;
+      await until(() => isWaiting);
+      await other.deposit(tx);
+    }
+    const call = transaction(beginOf(library), async (tx) => {
+      runs++;
+      await Promise.all([lockIn(tx, own.id, () => deadlock(tx)), lockIn(tx, other.id, () => queueBehind(tx))]);
+    }, { key: newName(), retries: 1 });
+    const outcome = name === 'knex' ? refused(call, 'HF_ETRANSACTION', /may have committed/) : call;
+    await until(() => isWaiting);
+    await sleep(100);
+    for (const sql of [update(0), 'COMMIT']) await rival.query(sql);
+    await outcome;
+    assert.equal(runs, name === 'knex' ? 1 : 2);
+    if (name === 'knex') return;
+    await other.expect(1);
+    const autocommits = async (tx: object) => library.sql(tx, `DO IF(@@autocommit, 1, (SELECT n FROM ${table}))`);
+    await Promise.all(times(POOL_SIZE, () => library.transact(autocommits)));
+  });
+}, 'knex', 'mysql2', 'mariadb');
+
+withLibrariesAt(banks, (library, target) => {
+  test('transaction() retries only after the calls that its work has left running', async () => {
+    const { id, deposit, expect } = accountIn(library, target);
+    const conflict = target.isMysql
+      ? "SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213"
+      : "DO 'BEGIN RAISE serialization_failure; END'";
+    let runs = 0;
+    await transaction(beginOf(library), async (tx) => {
+      let hasBegun = false;
+      const slow = lockIn(tx, id, () => ((hasBegun = true), sleep(300).then(() => deposit(tx))));
+      const failOnce = () => until(() => hasBegun).then(() => runs++ || library.sql(tx, conflict));
+      await Promise.all([slow, lockIn(tx, newName(), failOnce)]);
+    }, { key: id, retries: 1 });
+    await expect(1);
+  });
+}, 'pg', 'mysql2');
+
+withLibrariesAt(banks, (library, target, name) => {
+  async function begin(): Promise<[tx: object, commit: () => Promise<unknown>]> {
+    if (name !== 'typeorm') {
+      const tx = await (library.database as Sequelize).transaction();
+      return [tx, () => tx.commit()];
+    }
+    const runner = (library.database as DataSource).createQueryRunner();
+    await runner.startTransaction();
+    return [runner.manager, () => runner.commitTransaction().then(() => runner.release())];
+  }
+
+  test('the work of lockIn may commit through its library', async () => {
+    const { id, deposit, expect } = accountIn(library, target);
+    const [tx, commit] = await begin();
+    await lockIn(tx, id, () => deposit(tx).then(commit));
+    await expect(1);
+  });
+}, 'knex', 'sequelize', 'typeorm');
+
 withLibrariesAt(banks, (library, target) => {
   test('lockIn keeps the stamp of its own guard', () => store.withLock('guarded', async (grant) => {
     for (let i = 0; i < 2; i++) await library.transact((tx) => grant.guard(tx).then(() => lockIn(tx, 'guarded')));
@@ -209,10 +314,93 @@ withLibrariesAt(process.env.HF_QUICK ? [] : mysqlBanks, (library, target) => {
     const { id, refuses } = accountIn(library, target);
     const outlast = (tx: object) => until(() => library.read(tx, id).then(() => false, () => true));
     const prisma = library.database as PrismaClient;
-    await assert.rejects(prisma.$transaction((tx) => lockIn(tx, id, () => outlast(tx)), { timeout: 1000 }));
+    let call: Promise<unknown> | undefined;
+    await assert.rejects(prisma.$transaction((tx) => (call = lockIn(tx, id, () => outlast(tx))), { timeout: 1000 }));
+    await assert.rejects(call as Promise<unknown>, { code: 'P2028' });
     await Promise.all(times(POOL_SIZE, () => library.transact((tx) => lockIn(tx, newName(), () => refuses(tx)))));
   });
+
+  test("Prisma's timeout during the wait leaves no permission", async (t) => {
+    const { id, expect } = accountIn(library, target);
+    const commit = await hold(t, target, id);
+    const prisma = library.database as PrismaClient;
+    const call = assert.rejects(prisma.$transaction((tx) => lockIn(tx, id, never, PATIENT), { timeout: 500 }));
+    await sleep(1500);
+    await commit();
+    await call;
+    await expect(0);
+  });
 }, 'prisma');
+
+for (const target of mysqlBanks) {
+  test(`take-over does not queue in a full pool at ${target.url}`, async (t) => {
+    await query(target, routine(target, 'take_over(1)'));
+    t.after(() => query(target, routine(target, 'take_over(0)')));
+    const inOpen = process.env.HF_QUICK ? [] : ['typeorm', 'sequelize', 'mikroorm'];
+    const inOwn = process.env.HF_QUICK ? ['knex'] : 'mysql2 mariadb knex prisma kysely drizzle send'.split(' ');
+    const crowds = [
+      ...['mysql2', 'mariadb'].map((name) => [name, 'through its pool']),
+      ...inOpen.map((name) => [name, 'open']),
+      ...inOwn.map((name) => [name, 'transaction()']),
+    ];
+    const libraries = [];
+    for (const [name] of crowds) libraries.push(await connect(name, target));
+    await Promise.all(libraries.map((library, i) => passCrowd(t, target, library, crowds[i])));
+  });
+}
+
+/** A look that queued behind the crowd would come only after each caller had waited in vain. */
+async function passCrowd(t: TestContext, target: Target, library: Library, [label, form]: string[]): Promise<void> {
+  t.after(() => library.close());
+  const name = newName();
+  const commit = await hold(t, target, name);
+  const takeOverThrough = form === 'through its pool' ? (library.database as mysql2.Pool) : undefined;
+  const lock = (tx: object) => lockIn(tx, name, { wait: 1000, takeOverThrough });
+  const call = () =>
+    form === 'transaction()' ? transaction(beginOf(library), lock, { key: newName() }) : library.transact(lock);
+  const outcomes = await Promise.allSettled(times(10 * POOL_SIZE, call));
+  const passed = outcomes.filter(({ status }) => status === 'fulfilled').length;
+  assert.ok(passed >= 2 * POOL_SIZE, `only ${passed} calls have passed with ${label}, ${form}`);
+  await assert.rejects(commit());
+}
+
+/** Connections without a listener for errors, each with a function that sends a statement. */
+async function bareConnections(target: Target): Promise<[db: object, send: (sql: string) => Promise<unknown>][]> {
+  if (!target.isMysql) {
+    const client = new Client(target.url);
+    await client.connect();
+    return [[client, (sql) => client.query(sql)]];
+  }
+  const [first, second] = [mysql2.createConnection(target.url), await mariadb.createConnection(mysqlAddress(target))];
+  return [[first, (sql) => first.promise().query(sql)], [second, (sql) => second.query(sql)]];
+}
+
+for (const server of targets) {
+  test(`a holder that the server ends gets an error, and its process lives, at ${server.url}`, async () => {
+    const target = await emptyDatabase(server);
+    const driver = await driverOf(target);
+    await installGuards(driver.database).finally(() => driver.close());
+    const database = new URL(target.url).pathname.slice(1);
+    const list = server.isMysql
+      ? `SELECT CONCAT('KILL ', id) FROM information_schema.processlist WHERE db = '${database}'`
+      : `SELECT 'SELECT pg_terminate_backend(' || pid || ')' FROM pg_stat_activity WHERE datname = '${database}'`;
+    const joins = [
+      (db: object) => lockIn(db, newName()),
+      (db: object) => onceIn(db, newName(), () => {}),
+      (db: object) => store.withLock(newName(), (grant) => grant.guard(db)),
+    ];
+    const senders = [];
+    for (const join of joins) {
+      for (const [db, send] of await bareConnections(target)) {
+        await send('BEGIN').then(() => join(db));
+        senders.push(send);
+      }
+    }
+    for (const [end] of await query(server, list)) await query(server, String(end));
+    await until(async () => (await query(server, list)).length === 0);
+    for (const send of senders) await assert.rejects(send('COMMIT'));
+  });
+}
 
 for (const target of banks) {
   describe(`lockIn at ${target.url}`, () => {
@@ -295,7 +483,7 @@ async function waitersAt(t: TestContext, target: Target): Promise<Waiter[]> {
     inOpen(knex, { ...PATIENT, takeOverThrough: spare }),
     inOwn((await open('mariadb')).begin, PATIENT.wait),
     repeating(inOwn(knex.begin, 1000)),
-    repeating(inOwn(full, 1000)),
+    inOwn(full, PATIENT.wait),
   ];
   if (process.env.HF_QUICK) return waiters;
   for (const name of ['typeorm', 'sequelize', 'mikroorm']) waiters.push(inOpen(await open(name), PATIENT));
