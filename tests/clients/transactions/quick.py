@@ -18,6 +18,9 @@ SIDE_CELLS = (r"terms:|faults:|cases: (done|inside|an?-.*mark)|features: round|m
               r"protected: (correct|no-lock|late-error|late-roll|lock-in-permission$)|lock: lock-in-old-and-new-name")
 # A main row has only these cells of the transaction lock.
 LOCK_CELLS = r"lock-in-(waiter|busy|crossed-with-key|silent-sql|old-and-new-name|permission(-with-key)?)"
+# Each row has these cells of lock_faults.py, and a main row has a few more.
+LOCK_FAULTS = r"lock-in-(fault-(deadlock|cancel)|caught-(error|deadlock-and-write)(-joined)?|last-step-commit|requests)"
+LOCK_FAULTS_OF_MAIN_ROWS = r"lock-in-(fault-deadlock-nested-with-key|(fault-deadlock|caught-deadlock-and-write)-on-0.8)"
 # Each of these starts a process.
 SLOW_CELLS = r"kill-|cut-|ended-(in-the|without)|dead-(after|in)|period|transfer-|install-beside|upgrade-"
 # On PostgreSQL, these cells reach no further code of a client.
@@ -34,7 +37,8 @@ def is_quick_row(language, library, server):
 
 def is_quick_cell(bench, table, name):
     if table == "lock faults":
-        return False
+        is_main = quick_name(bench.language, bench.library, bench.database.dialect) in MAIN_ROWS
+        return re.fullmatch(LOCK_FAULTS, name) or is_main and re.fullmatch(LOCK_FAULTS_OF_MAIN_ROWS, name)
     if quick_name(bench.language, bench.library, bench.database.dialect) in SIDE_ROWS:
         if (bench.library, table) == ("mysql2", "schema of 0.4"):  # no ORM of Node can use that schema
             return True
