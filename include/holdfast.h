@@ -485,8 +485,9 @@ HF_API int hf_lost_fd(hf_lock *lock);
 
 /*
  * For event loops. hf_acquire_start() begins an acquire and returns at once; `done` is called from hf_dispatch() with
- * its outcome, exactly once. The grant belongs to the handle, whatever its options say. Watch hf_fd() for reading and
- * call hf_dispatch() when it is readable. `grant` and `err` are valid during the call only; `err` is NULL on HF_OK.
+ * its outcome, exactly once. The grant belongs to the handle, whatever its options say. Watch hf_fd() or the faster
+ * hf_io_fd() for reading, and call hf_dispatch() when it is readable. `grant` and `err` are valid during the call only;
+ * `err` is NULL on HF_OK.
  *
  * They return HF_OK, or a failure: then `done` is not called.
  *

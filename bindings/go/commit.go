@@ -11,6 +11,13 @@ import (
 
 // A COMMIT without an error proves nothing. After the close, a goroutine or a hook may have sent a statement that has
 // rolled the transaction back. MySQL then commits nothing, and some drivers ignore that PostgreSQL answers "ROLLBACK".
+//
+// Asking the server takes these further round trips. A call whose key was already done asks nothing.
+//   - pgx without a tracer: none, because pgx reports the outcome.
+//   - pgx with a tracer, and database/sql, sqlx and GORM on PostgreSQL: one.
+//   - database/sql, sqlx and GORM on MySQL: none, because one statement closes the mark and commits. With a wrapped
+//     driver such as otelsql: three, which include a second commit.
+//   - the user's own adapter, or a wrapped pool: three, through a second call of Database.Begin.
 
 // confirmationWait is long, because it may include the wait for a connection of a busy pool.
 const confirmationWait = time.Minute

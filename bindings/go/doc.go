@@ -21,7 +21,9 @@
 // store or in the database, that some work is done.
 //
 // [Metrics] returns figures about waits, losses and transactions. Warnings, as for a lost lock, go to
-// [log/slog.Default].
+// [log/slog.Default]. The attribute "name" or "names" says which lock was lost or taken over, and "how" says how an
+// agent has died. The line for the agent's return has the level Info. After a flood, "lines_left_out" counts the lines
+// that were not written.
 //
 // Stores and grants are safe for concurrent use. Like a [sync.Mutex], a store's lock is not re-entrant. Test errors
 // with [errors.Is]. No error, store or grant prints a password. Unit tests can open the store "memory:", which needs no

@@ -9,7 +9,8 @@ import (
 )
 
 // FromGorm adapts a *gorm.DB on PostgreSQL, MySQL or MariaDB. The work gets a *gorm.DB that is inside the transaction
-// and has the work's context. The options, if given, apply to each transaction.
+// and has the work's context. The options, if given, apply to each transaction. The work may call that handle's
+// Transaction, which sets a savepoint.
 //
 // If the work leaves an error in that handle's Error field, the call rolls back and returns it. A call returns
 // [ErrTransaction] if db is itself a transaction, comes from db.Connection, or is in DryRun mode.

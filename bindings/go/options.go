@@ -113,6 +113,9 @@ func Wait(d time.Duration) Option { return func(r *request) { r.Wait = pointer(m
 // TakeOverThrough gives [LockIn] a pool of the transaction's database. On MySQL, take-over needs a second connection to
 // end a silent holder. If the pool is full, it raises the pool's limit by one while it opens that connection. The
 // option is not needed with [Gorm] or inside [Transact], and has no effect on PostgreSQL.
+//
+// Inside a Transact with your own adapter or a wrapped pool, Holdfast finds no second connection. The call then returns
+// [ErrBusy] and ends the silent holder after its own transaction, so that the next call passes.
 func TakeOverThrough(pool *sql.DB) Option { return func(r *request) { r.TakeOverThrough = pool } }
 
 // Fair is an option of locks. It serves the waiters in the order of their arrival.

@@ -13,6 +13,9 @@ import (
 // FromSQL adapts a pool of database/sql, so that the work gets a *sql.Tx. The options, if given, apply to each
 // transaction.
 //
+// If a tracer such as otelsql wraps pgx's driver, add default_query_exec_mode=exec to the database's URL. Otherwise pgx
+// prepares and caches each of Holdfast's three statements, which costs three more round trips.
+//
 // There is no adapter for a *sql.Conn, because it does not tell whether it is inside a transaction.
 func FromSQL(db *sql.DB, dialect Dialect, options ...*sql.TxOptions) Database[*sql.Tx] {
 	return fromPool(db, dialect, options, func(ctx context.Context) (tx *sql.Tx, session Session, err error) {

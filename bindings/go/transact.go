@@ -26,6 +26,12 @@ import (
 // If ctx ends before the commit is sent, the transaction is rolled back, even if the work returns nil. A commit that is
 // under way gets 10 s more.
 //
+// A goroutine that the work starts must use the work's context. Otherwise a nested Transact is not refused, and may
+// wait for the outer call's lock. A goroutine or a hook that sends a statement after the work can roll the transaction
+// back, which many drivers hide. So Transact confirms the commit with the server, and returns [ErrTransaction] if it
+// has not happened. On MySQL, that needs the current schema and its rights; without them, Transact logs one warning
+// and believes the driver.
+//
 // The options are:
 //   - [Wait], which limits the wait for the locks (by default there is no limit), and also each wait for another
 //     transaction in the database (by default 10 s)
@@ -61,8 +67,18 @@ func Transact[T any](ctx context.Context, store *Store, db Database[T], names []
 // If a result would not come back equal, the transaction is rolled back with [ErrInvalid]. Examples are a value in
 // an unexported field, a string that is not UTF-8, and an int inside an any, which JSON turns into a float64. The
 // error names the field, and the option [AsJSON] accepts such a result. With [Every], a result above 64 KiB is refused.
+// A type with an Equal method, such as time.Time, is compared by that method, and an empty slice or map equals a nil
+// one. An integer that would be rounded is an error even with AsJSON.
 //
-// [ErrResultLost] means that the work was done before, but its stored result is lost or does not fit into R.
+// [ErrResultLost] means that the work was done before, but its stored result is lost or does not fit into R. Without
+// AsJSON, a result fits only if nothing of it is dropped or changed, and a type with its own UnmarshalJSON or
+// UnmarshalText decides that by itself. So do not remove a field from R while marks with that field exist. If you add
+// a field, it is zero in the old results, and a program that still has the old type cannot read the new results.
+//
+// A result from another language may be JSON. A []byte then gets the JSON text, and a string gets a JSON string without
+// its quotes, or "" for null. Python's decimals, UUIDs and times, and Node's dates, arrive as objects such as
+// {"holdfast:decimal": "19.90"}, which fit a struct with that tag or a json.RawMessage. docs/internals/formats.md lists
+// them. On MySQL, a result must be smaller than half of max_allowed_packet, because it is sent in hexadecimal.
 func TransactResult[T, R any](ctx context.Context, store *Store, db Database[T], names []string,
 	work func(ctx context.Context, tx T) (R, error), options ...Option) (R, error) {
 	var none, result R

@@ -166,7 +166,11 @@ static inline void hf__libpq_execute_both(void *connection, const char *first, c
 #define hf__libpq_execute_both NULL /* before libpq 14 */
 #endif
 
-/* The connection must not be in pipeline mode. After a call, it is idle, or its PQstatus() is CONNECTION_BAD. */
+/*
+ * The connection must not be in pipeline mode. If hf_transact() cannot roll back, as when the work has left pipeline
+ * mode on, it cuts the connection, except on Windows. PQstatus() then says CONNECTION_BAD, and PQreset() connects
+ * again. The call takes no more round trips than a plain transaction, or two more before libpq 14.
+ */
 static inline hf_db hf_libpq(PGconn *conn)
 {
     static const hf_db_adapter adapter = {sizeof adapter, "postgresql", hf__libpq_execute,    hf__libpq_in_transaction,

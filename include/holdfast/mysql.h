@@ -219,7 +219,8 @@ static inline void hf__mysql_disconnect(void *connection)
 
 /*
  * A connection that was opened with CLIENT_MULTI_STATEMENTS saves two round trips in each transaction. If the work
- * leaves a result unread, no rollback can be sent, and the call cuts the connection.
+ * leaves a result unread, no rollback can be sent, and the call cuts the connection. A statement with parameters is
+ * prepared each time, which takes one more round trip.
  */
 static inline hf_db hf_mysql(MYSQL *mysql)
 {

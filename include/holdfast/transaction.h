@@ -25,6 +25,8 @@
  *  - The work must neither commit nor roll back. The call fails if it does, but some of its writes may stay.
  *  - The work must return. Do not leave it by longjmp() or an exception; C++ has <holdfast/transaction.hpp>.
  *  - The call blocks its thread, which can have only one such call at a time. An event loop makes it on another thread.
+ *  - The call occupies your connection until it returns, also while it waits for a lock. Give each thread its own
+ *    connection, even on SQLite, where another thread's statement would become a part of the work.
  *  - Only your driver can limit the wait for a database that is silent. Set its timeouts or keepalives.
  *  - An effect outside the transaction, such as a mail, is not rolled back. See docs/guide/transactions.md.
  *
@@ -119,10 +121,12 @@ typedef struct hf_outcome {
 
 /*
  * Locks all the names, begins a transaction on `db`, guards it, runs work(tx, arg), commits, and releases the locks. It
- * needs names, a key, or both. With a key alone, `client` may be NULL. `options` and `outcome` may be NULL.
+ * needs names, a key, or both. With a key alone, `client` may be NULL. `options` and `outcome` may be NULL. The
+ * transaction has the connection's default level of isolation.
  *
  * wait_ms limits the wait for the locks, and then again the wait for another transaction in the database. With
- * HF_FOREVER, the second wait lasts at most 10 s.
+ * HF_FOREVER, the second wait lasts at most 10 s. If many processes wait for the same name on Redis,
+ * .lock = HF_OPTIONS(.fair = true) shortens the longest waits.
  *
  * HF_OK            the work is committed, by this call or an earlier one, even if a lock was lost meanwhile.
  * HF_RESULT_LOST   an earlier call has committed it, but its result cannot be read. Not without `outcome`.
@@ -191,10 +195,16 @@ typedef struct hf_lock_in_options {
  * Locks the names until the open transaction of `db` ends. The call neither begins, commits nor rolls back. A
  * transaction may lock a name again. With HF_FOREVER, the wait lasts 10 s. `options` may be NULL.
  *
- * Inside a work, pass hf_tx_db(tx) or the work's connection. If the call fails, so does that work.
+ * Inside a work, pass hf_tx_db(tx) or the work's connection. If the call fails, so does that work. That takes one
+ * round trip. In your own transaction, a call with options->work takes two on MySQL, and four on PostgreSQL.
  *
  * A protected table on MySQL accepts writes only while options->work runs. Without that option, it accepts them until
  * the work that has made this call returns, and outside a work not at all.
+ *
+ * On MySQL, take-over comes when the wait has timed out. A call with options->spare then ends the silent holder, waits
+ * once more, and so passes. Inside hf_transact(), the holder is ended after the rollback: that call returns HF_BUSY,
+ * and the next one passes. Any other call ends nobody. Nor does an hf_transact() that repeats the silent holder's own
+ * key, because it waits for that key before its work begins.
  *
  * HF_OK            the names are locked, and the work, if any, has succeeded without losing them.
  * HF_BUSY          the wait has timed out. If no work has begun, the transaction can go on.
@@ -215,7 +225,8 @@ HF_API hf_db hf_tx_db(hf_tx *tx);
 
 enum hf_param_type { HF_PARAM_NULL = 0, HF_PARAM_INT = 1, HF_PARAM_TEXT = 2, HF_PARAM_BLOB = 3 };
 
-/* A parameter of a statement. Pass a decimal or a date as text, and CAST it in the statement. */
+/* A parameter of a statement. Pass a decimal or a date as text, and CAST it in the statement, as in
+ * CAST(? AS DECIMAL(12, 2)). MySQL would otherwise calculate with the text as a float. */
 typedef struct hf_param {
     int         type;   /* enum hf_param_type */
     int64_t     number; /* the integer, or the length of the blob */

@@ -238,7 +238,8 @@ template <class Connection> using database_for = database<std::decay_t<Connectio
 
 // Calls work(transaction &), which returns a string, a json or nothing. `connection` comes from an adapter such as
 // hf_libpq(). If the work throws, the transaction is rolled back, and you get that exception, unless its cause is
-// HF_RETRY or HF_ETRANSACTION. Those and all other failures throw holdfast::error.
+// HF_RETRY or HF_ETRANSACTION. Those and all other failures throw holdfast::error, also if the work has wrapped a
+// deadlock with std::throw_with_nested().
 template <class Connection, class Work>
 transaction_outcome transact(const client &store, const std::vector<std::string> &names, Connection &&connection,
                              Work &&work, const transaction_options &settings = {})

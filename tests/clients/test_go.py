@@ -30,7 +30,8 @@ def test_go_compiles_for_laptops(run, platform):
     run("env", f"GOOS={system}", f"GOARCH={processor}", "go", "vet", "./...", cwd=CLIENT / "examples")
 
 
-@pytest.mark.parametrize("module", ["examples", pytest.param("examples/gocron", marks=slow),
+@pytest.mark.parametrize("module", ["examples", pytest.param("examples/databases", marks=slow),
+                                    pytest.param("examples/gocron", marks=slow),
                                     pytest.param("examples/prometheus", marks=slow)])
 def test_go_examples(run, module):
     run("go", "vet", "./...", cwd=CLIENT / module)
@@ -39,7 +40,7 @@ def test_go_examples(run, module):
 
 @pytest.mark.parametrize("page", ["docs/guide/go.md", "bindings/go/README.md"])
 def test_go_manual_quotes_tested_code(page):
-    sources = [*CLIENT.glob("examples/*/*.go"), ROOT / "tests/clients/transactions/go/manual_test.go"]
+    sources = list(CLIENT.glob("examples/*/*.go"))
     blocks = re.findall(r"```go\n(.*?)```", (ROOT / page).read_text(), re.S)
     assert blocks
     for block in blocks:

@@ -275,7 +275,8 @@ def check_texts(pages):
 def main():
     if LIBRARY:
         readme = list(itertools.dropwhile(lambda block: block.language != "c", blocks_of("../README.md")))
-        failures = run_c_page(readme) + run_c_page(blocks_of("guide/c.md"))
+        guide = [block for block in blocks_of("guide/c.md") if not block.skip_reason]
+        failures = run_c_page(readme) + run_c_page(guide)
         sys.exit("\n".join(f"FAILED: {failure}" for failure in failures) or 0)
     blocks = {page: blocks_of(page) for page in PAGES}
     blocks["guide/recipes.md"] += blocks_of("../examples/shell/README.md")

@@ -1,20 +1,28 @@
 # SPDX-License-Identifier: MIT
 """The promises of the C guide's programs. $HF_LIBRARY is the shared library."""
 import os
+import textwrap
 
 import pytest
-from pages import ROOT, block_with, line_with, replaced
+from pages import ROOT, block_with, blocks_of, line_with, replaced
+
+QUOTED = ["upload.c", "prefork.c", "check.c", "metrics.c"]  # the page has some lines of each, in this order
 
 
 def build(fleet, name, work=None):
     """Compiles a program with the page's command. "report" takes the place of the expression `work`."""
-    source = block_with("c.md", f"// {name}" if name.endswith(".cpp") else f"/* {name}")
+    if name in QUOTED:
+        source = (ROOT / "examples" / name).read_text()
+        command = replaced(line_with("c.md", "first.c -o"), "first", name.removesuffix(".c"))
+    else:
+        source = block_with("c.md", f"// {name}" if name.endswith(".cpp") else f"/* {name}")
+        command = line_with("c.md", f"{name} -o")
     if work:
         report = '#include <stdlib.h>\nstatic int report(void) { return system("report"); }\n'
         source = report + replaced(source, work, "report()")
     fleet.file(name).write_text(source)
     fleet.add_compilers(os.environ["HF_LIBRARY"])
-    fleet.sh(line_with("c.md", f"{name} -o"))
+    fleet.sh(command)
 
 
 def test_each_order_is_charged_once(fleet):
@@ -30,8 +38,22 @@ def test_each_order_is_charged_once(fleet):
     assert sorted(fleet.rows("shop.db", "SELECT * FROM charge")) == [("1", 2500), ("2", 2500)]
 
 
-def test_the_example_is_the_program_of_the_page():
-    assert (ROOT / "examples/order.c").read_text().endswith(block_with("c.md", "/* order.c").partition("\n")[2])
+@pytest.mark.parametrize("name", ["book.c", "order.c"])
+def test_the_example_is_the_program_of_the_page(name):
+    assert (ROOT / "examples" / name).read_text().endswith(block_with("c.md", f"/* {name}").partition("\n")[2])
+
+
+def test_the_excerpts_are_from_the_examples():
+    excerpts = [block.text for block in blocks_of("guide/c.md") if block.language == "c" and "main(" not in block.text]
+    assert len(excerpts) == len(QUOTED)
+    for name, excerpt in zip(QUOTED, excerpts):
+        source = (ROOT / "examples" / name).read_text()
+        assert excerpt in source or textwrap.indent(excerpt, "    ") in source, name
+
+
+def test_the_unit_test_passes(fleet):
+    build(fleet, "check.c")
+    assert fleet.sh("./check && echo passed") == "passed\n"
 
 
 def test_the_invoices_are_sent_again_only_after_a_crash(fleet):
@@ -44,6 +66,16 @@ def test_the_invoices_are_sent_again_only_after_a_crash(fleet):
     fleet.await_waiters("invoices", 1)
     assert [fleet.finish(host) for host in "bc"] == [(0, "output of b\n"), (0, "already sent: 12 invoices\n")]
     assert fleet.ran() == ["start a", "start b", "end b"]
+
+
+def test_an_upload_stops_at_its_loss(fleet):
+    build(fleet, "upload.c")
+    fleet.on_url = False  # the local file tells a holder of a break soon, and Redis only at the next renewal
+    os.unlink(fleet.path("bin/sleep"))
+    fleet.call("a", "./upload")
+    fleet.sh("until holdfast ls --names | grep -q upload; do sleep 0.1; done; holdfast break --yes upload")
+    output = "upload: stopped early\nupload: another machine may have uploaded at the same time\n"
+    assert fleet.finish("a") == (1, output)
 
 
 @pytest.mark.parametrize("is_lost", [False, True])

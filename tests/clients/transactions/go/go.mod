@@ -3,6 +3,7 @@ module transactions
 go 1.21.0
 
 require (
+	databases v0.0.0
 	github.com/go-pg/pg/v10 v10.12.0
 	github.com/go-sql-driver/mysql v1.9.3
 	github.com/jackc/pgx/v5 v5.7.4
@@ -36,5 +37,7 @@ require (
 	golang.org/x/text v0.21.0 // indirect
 	mellium.im/sasl v0.3.1 // indirect
 )
+
+replace databases => ../../../../bindings/go/examples/databases
 
 replace holdfast => ../../../../bindings/go
