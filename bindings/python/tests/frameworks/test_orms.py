@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The recipes of docs/guide/frameworks.md for Flask, peewee, Tortoise and other drivers, on a protected table."""
+"""The examples for Flask, peewee, Tortoise and other drivers, on a protected table."""
 
 import asyncio
 import sys
@@ -8,7 +8,7 @@ from importlib import import_module
 from types import SimpleNamespace
 
 import pytest
-from servers import concurrently, write_recipes
+from servers import concurrently
 from sqlalchemy.ext.automap import automap_base
 from tortoise import Tortoise
 from tortoise.backends.base.executor import EXECUTOR_CACHE
@@ -17,7 +17,7 @@ from tortoise.transactions import in_transaction
 
 import holdfast
 from databases import Bank, only, protect, scratch
-from support import in_loop, until_async, waiting
+from support import ROOT, in_loop, until_async, waiting
 
 pytestmark = only("psycopg-plain", "pymysql-plain")
 
@@ -35,25 +35,26 @@ def vault(bank):
 
 
 @pytest.fixture
-def load(monkeypatch, tmp_path, holdfast_store):
+def load(monkeypatch, holdfast_store):
     def load(module, url):
         monkeypatch.setenv("DATABASE_URL", url)
         sys.modules.pop(module, None)
         return import_module(module)
 
-    write_recipes()
-    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.syspath_prepend(ROOT / "bindings/python/examples")
     return load
 
 
-def test_flask(vault, load):
+def test_flask(vault, load, redis_url, monkeypatch):
     def order():
         key = next(keys)
         reply = shop.app.test_client().post("/accounts/1/orders", json={"cents": 5}, headers={"Idempotency-Key": key})
         return reply.json["balance"]
 
-    shop, keys = load("shop", vault.url.replace(":", f"+{vault.driver}:", 1)), iter("abcabc")
-    assert sorted(concurrently(order, 6)) == [-15, -15, -10, -10, -5, -5] and vault.balance == -15
+    monkeypatch.setenv("HOLDFAST_STORE", redis_url)  # the example refuses a local store
+    shop, keys = load("with_flask", vault.url.replace(":", f"+{vault.driver}:", 1)), iter("abcabc")
+    with closing(holdfast.default_store):
+        assert sorted(concurrently(order, 6)) == [-15, -15, -10, -10, -5, -5] and vault.balance == -15
     with shop.app.app_context():
         shop.db.engine.dispose()
 
