@@ -90,6 +90,11 @@ class OutdatedObject(TransactionError):
 
     Pass the object as `refresh`, or load it after the lock. The check runs with SQLAlchemy's `expire=False`, and after
     `check_saves()`. For an object with a version, `expire=False` raises a kind that is also a `StaleDataError`.
+
+    After this exception, roll back, and repeat the work from its first read. The check of `expire=False` costs one
+    SELECT for each object from before the lock that you write. It also finds a change by your own SQL or by a trigger,
+    so call `session.refresh()` after those. It ignores a timestamp with `server_default` or `onupdate`, unless you
+    assign that timestamp.
     """
 
 

@@ -96,7 +96,8 @@ class Factory:
                 default is the store's note.
             on_lost: A function or coroutine function, which is called with the lock when the lock is lost. If the lock
                 was acquired by `async with` or `acquire_async()`, it runs in that event loop. After a blocking acquire,
-                it runs in a new thread.
+                it runs in a new thread. Without it, the logger "holdfast" reports a loss only at the release. A fixed
+                `lease` or a `max_hold` may run out on purpose, so that loss is logged only if no LockLost reaches you.
             reentrant: If true, the owner may acquire the name again, as with `threading.RLock`, and only the owner may
                 release it. The owner may re-enter through any reentrant lock object of the same store and name. The
                 `lease`, `max_hold` and `min_hold` of the outermost acquire apply.

@@ -377,13 +377,17 @@ class Lock(Stamped):
         database needs the schema of `install_guards()`.
 
         If the block raises, the transaction is rolled back. If the with statement ends without an exception, the work
-        has committed, and a loss of the lock is only logged. Do not commit or roll back inside the block.
-        docs/reference/transactions/python.md has notes on each database library.
+        has committed, and a loss of the lock is only logged. Do not commit or roll back inside the block. Some commits
+        are easy to overlook: `with db:` commits in sqlite3 and psycopg2, and `executescript()` commits in sqlite3.
+        Savepoints are allowed. One transaction() cannot run inside another, so take several locks with `all()`.
+        `Transaction` has notes on Django and SQLAlchemy, and docs/reference/libraries.md has each library's caveats.
 
         Args:
             db: A connection or session with no open transaction. It is a connection of Django, sqlite3, psycopg 2 or 3,
                 PyMySQL or mysqlclient, or a Session or Connection of SQLAlchemy. With `async with`, it is a connection
                 of asyncpg, psycopg 3, aiomysql, asyncmy or aiosqlite, or an AsyncSession or AsyncConnection.
+                Choose the isolation level on the connection or the engine. Holdfast guards only this database, or a
+                session's default bind; see `allow_second_database()`.
             refresh: Objects of Django or SQLAlchemy that were loaded before the lock. They are loaded again after the
                 guard, which discards their unsaved changes. Saving such an object without that could lose the previous
                 holder's update.
@@ -392,13 +396,17 @@ class Lock(Stamped):
                 default is superseded: it expires them all, which loses a collection's filter and a version's check.
             within: The longest wait for the lock and the guard together. With `within=10`, a call that has waited 7 s
                 for the lock waits at most 3 s at the guard. It does not limit the block. Always pass it: a call
-                without `within` is superseded, although it keeps working.
+                without `within` is superseded, although it keeps working. A wait for a pool's connection, or for SQLite
+                to begin the transaction, ends only by the timeout of that pool or connection. `within` and `retries`
+                each turn on the strict checks, which `Transaction` describes.
             timeout: The longest wait at the guard alone, where the open transaction of an earlier holder can block it.
                 Without `timeout` and `within`, only the server limits that wait. The lock has its own timeout.
             retries: How often a decorated function is called again after Stale or SerializationFailure. Each try
                 acquires the lock again, and has the whole of `within`. A with statement cannot repeat its block, so it
                 takes only 0. With any number, a conflict in the work or in the commit raises SerializationFailure, and
-                not the driver's exception.
+                not the driver's exception, which becomes its `__cause__`. That also holds if your code has wrapped the
+                driver's exception, as with `raise ... from`. A database that is set to read-only then raises
+                TransactionError. Each new try follows a random pause of at most half a second.
 
         Raises:
             Busy: The lock or the guard was not free in time.
@@ -426,6 +434,13 @@ class Lock(Stamped):
         A name that the transaction already guards is not acquired again.
 
         Prefer `lock_in()`, unless other code takes this name from the store without a guarded transaction.
+
+        On one pool of connections, take a name either always by `join()` or always by `transaction()`. A join waits for
+        the lock with its connection, so waiting joins can leave no connection for a `transaction()` that has the lock.
+        If a session has several binds, the lock is held until all have committed, but only the default bind is guarded.
+
+        In Django's TestCase, the lock is released when your application's outermost `atomic()` ends. With SQLAlchemy,
+        it is held until the test's outer transaction ends.
 
         Args:
             db: A connection of Django inside `atomic()`, or a Session or Connection of SQLAlchemy.

@@ -47,21 +47,26 @@ def lock_in(
 
     Args:
         db: A connection of Django inside `atomic()`, a Session or Connection of SQLAlchemy, or a driver's connection.
+            With SQLAlchemy, and with a driver that has autocommit off, the call may begin the transaction. If a Session
+            has only `binds`, pass `session.connection(bind_arguments={"mapper": Account})`, which takes no `refresh`.
         names: One or more names. Pass them in one call, which takes them in the same order for all callers.
         refresh: Objects that were loaded earlier, and are to be loaded again under the lock. A Session first
             flushes its changes. With Django, the reload discards unsaved changes from before the lock, and raises
             TransactionError for those that were made under it.
         expire: Pass False with SQLAlchemy, as for `Lock.transaction()`. The default refuses unflushed changes from
-            before the transaction's first lock, and expires all objects of the session.
+            before the transaction's first lock, and expires all objects of the session. With False, unflushed changes
+            are kept, so you can change one object and then lock the next, or lock inside a `before_flush` hook.
         within: The longest wait for all names together. The default is 10 s. MySQL rounds it up to whole seconds.
         connect: A function that opens a new connection of a bare driver to the same server. On MySQL, take-over needs
             one during a long wait. Holdfast may call it in another thread, and closes the connection. Django and
-            SQLAlchemy need no such function.
+            SQLAlchemy need no such function. Without it, a call that has itself begun the transaction ends a silent
+            holder only at the end of `within`, and a call in a transaction that your code has begun ends nobody.
 
     Raises:
         Busy: A name was not free in time. The transaction can go on without the locked work.
         SerializationFailure: The server has found a deadlock, or the transaction's snapshot has missed a holder. Roll
-            the transaction back, and repeat all of it.
+            the transaction back, and repeat all of it. A call that has itself begun the transaction starts over
+            instead.
         TransactionError: The message names a mistake, such as a missing transaction or schema, or unflushed changes.
         InvalidArgument: There is no name, or a name is not valid.
     """

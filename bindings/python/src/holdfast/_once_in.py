@@ -204,6 +204,10 @@ def once_in(
     is open, and you must commit that. With a Session and with most drivers, even the read of a login opens one.
     Outside a transaction, that plain form is superseded, as is a call without `within`. Both keep working.
 
+    In an open transaction, the block runs under a savepoint, and Busy leaves the transaction's earlier writes intact.
+    If a statement has begun that transaction implicitly, and it ends without a commit, Holdfast logs that the work is
+    lost. The message is a warning, unless Holdfast can see that an exception has caused the rollback.
+
     The with statement gives a `DatabaseJob`. The block always runs, so it must check `job.done`. If that is true,
     whatever the block writes is rolled back. A decorated function is not called if the work is done; see `PerCall`.
 

@@ -67,7 +67,31 @@ class Transaction(Generic[T]):
     the first, the with statement gives the lock. With the second it gives a `Job`, and with the third a `DatabaseJob`.
 
     If a task is cancelled during the commit, Holdfast gives the commit up to 30 s to finish before it releases the
-    lock. So after CancelledError, the work may have committed.
+    lock. So after CancelledError, the work may have committed. With psycopg 3.2 on Python 3.11 or older, cancelling all
+    tasks can release the lock earlier. No update is lost, because the next holder's guard waits for that commit.
+
+    With Django:
+
+    - Under ATOMIC_REQUESTS, decorate the view with `transaction.non_atomic_requests`.
+    - `on_commit` callbacks run after the commit and before the release. A callback's exception is never retried.
+    - `refresh` calls `refresh_from_db()` on the guarded database, which also drops an object's prefetched sets. The
+      object must come from that database or from a copy of it. Holdfast recognises a copy by signs such as being
+      read-only or replicating. To declare one, add `"TEST": {"MIRROR": "default"}` to its entry in DATABASES, which
+      Holdfast reads in production too.
+
+    With SQLAlchemy:
+
+    - `refresh` works as `session.refresh()` does, and reads from the guarded database even if `get_bind()` prefers a
+      replica. It reloads the collections that the object's first query has loaded eagerly. It unloads any other
+      collection, also one that `contains_eager()` has filtered, so load those again after the lock.
+    - The session's `before_commit` hooks and its last flush are a part of the block, so they may write to protected
+      tables. A listener for the connection's event `commit` runs too late for a protected table of MySQL, and costs two
+      more round trips.
+
+    A call with `within` or `retries` has two strict checks, which `lock_in()` always has. They raise TransactionError
+    for an object in `refresh` whose database is not recognised as a copy, and for a `join()` that has no `atomic()` of
+    its own in Django's TestCase. A call with neither option raises only in a clear case, and otherwise warns. Either
+    option also turns a deadlock at Holdfast's guard or mark into SerializationFailure.
     """
 
     def __init__(

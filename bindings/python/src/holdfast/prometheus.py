@@ -22,7 +22,12 @@ class Collector:
     """A collector with the figures of `holdfast.metrics()`. Make it when your application is imported, and register it.
 
     If $PROMETHEUS_MULTIPROC_DIR is set, it gives the sum of all processes that have a collector and share that folder.
-    Each of them writes its figures there once a second, and when it exits.
+    Each of them writes its figures there once a second, and when it exits. Its counters then stay, and its gauges
+    vanish, so gunicorn needs no hooks, even with --preload. A worker that is killed, or that calls `os._exit()` itself,
+    loses the counts of its last second. The limit on the number of prefixes applies to each worker.
+
+    If all of gunicorn's sync workers wait for locks, none can answer a scrape. For that case, register a collector in a
+    process of its own too, and serve it with `prometheus_client.start_http_server()`.
 
     Raises:
         InvalidArgument: That variable does not name a folder.

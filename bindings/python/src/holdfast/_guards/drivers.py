@@ -862,5 +862,6 @@ def driver_class(kind: type) -> type[Driver]:
     raise TypeError(
         f"cannot guard through {names[0]}: pass a connection of sqlite3, psycopg, psycopg2, PyMySQL, mysqlclient or "
         "Django, or a Session or Connection of SQLAlchemy; for async with, one of asyncpg, psycopg, aiomysql, asyncmy, "
-        "aiosqlite or SQLAlchemy. With another driver, send lock.stamp yourself, as docs/guide/frameworks.md shows"
+        "aiosqlite or SQLAlchemy. With another driver, send lock.stamp yourself, as "
+        "bindings/python/examples/with_any_driver.py shows"
     )

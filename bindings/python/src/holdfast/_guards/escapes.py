@@ -43,6 +43,7 @@ def allow_second_database(database: Any) -> None:
     guarded session, a call with `commit=True` or `retries`, or `once_in()` with a lock, also raises TransactionError.
 
     `database` is an alias of Django, or an Engine or AsyncEngine of SQLAlchemy. The declaration holds for the process.
+    A session commits that bind before the bind that has the job's mark.
     """
     if isinstance(database, str):
         _allowed.add(database)

@@ -74,6 +74,6 @@ def metrics() -> Metrics:
     """Return the `Metrics` of this process: the sum of all its stores, closed ones too, and of the work without one.
 
     The call sends no request, and connects no lazy store. A forked child begins at zero. `holdfast.prometheus` sums
-    the workers of a server.
+    the workers of a server. The commit of a transaction that you have begun yourself is not counted.
     """
     return metrics_of(this_process().read())
