@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Each recipe of docs/guide/python.md keeps its promise to a second caller, a repeat or a late writer."""
 
+import math
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -10,8 +11,8 @@ import pytest
 import redis
 
 import holdfast
-from manual import example_with
-from support import PATIENCE, until, waiting
+from manual import example_with, examples_of
+from support import PATIENCE, ROOT, until, waiting
 
 pytestmark = pytest.mark.usefixtures("holdfast_store")
 
@@ -47,23 +48,48 @@ def test_the_first_lock_keeps_a_second_caller_out(holdfast_store):
     assert log[0].endswith("for a rival") and log[1:] == ["one at a time"]
 
 
-def test_a_transaction_lock_loses_no_update():
+def rows(file, query):
+    with closing(sqlite3.connect(file)) as db:
+        return db.execute(query).fetchall()
+
+
+@pytest.mark.parametrize("page", ["docs/guide/python.md", "bindings/python/README.md"])
+def test_a_transaction_lock_books_a_room_once(page):
+    (code,) = [code for _, code in examples_of(page) if "hotel.db" in code]
+    run(code.replace("= 12,", "= 11,"), [])
+    slow = code.replace('db.execute("INSERT', 'import time; time.sleep(0.1); db.execute("INSERT')
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(lambda _: run(slow, []), range(4)))
+    assert rows("hotel.db", "SELECT room FROM booking") == [(11,), (12,)]
+
+
+def test_a_transaction_sees_the_earlier_holder(holdfast_store):
+    def deposit(log):
+        with closing(sqlite3.connect("bank.db")) as db:
+            db.executescript("UPDATE account SET balance = balance + 1000")
+
+    run_behind_a_holder(holdfast_store, "account:1", recipe("bank.db"), deposit)
+    assert rows("bank.db", "SELECT balance FROM account") == [(1105,)]
+
+
+def test_a_repeated_order_is_inserted_once():
     code = recipe("shop.db")
     run(code, [])
-    slow = code.replace("fetchone()", "fetchone(); import time; time.sleep(0.02)")
-    with ThreadPoolExecutor(4) as pool, closing(sqlite3.connect("shop.db")) as db:
-        list(pool.map(lambda _: run(slow, []), range(8)))
-        assert db.execute("SELECT units FROM stock").fetchall() == [(91,)]
+    run(code, [])
+    with pytest.raises(holdfast.Mismatch), closing(sqlite3.connect("shop.db")) as db:
+        exec(code[code.index("for attempt") :].replace("30", "50"), {"db": db, "holdfast": holdfast, "math": math})
+    assert rows("shop.db", "SELECT cents FROM orders") == [(30,)]
 
 
-def test_a_transaction_sees_the_earlier_holder_and_pays_once(holdfast_store):
-    def deposit(log):
-        db.executescript("UPDATE account SET balance = balance + 1000")
+def test_refresh_sees_a_debit_from_before_the_lock():
+    def debit():
+        with closing(sqlite3.connect("wallets.db")) as db:
+            db.executescript("UPDATE wallet SET balance = balance - 50")
 
-    code = recipe("bank.db").replace("(75,)", "(1075,)")
-    with closing(sqlite3.connect("bank.db")) as db:
-        run_behind_a_holder(holdfast_store, "account:1", code, deposit)
-        assert db.execute("SELECT balance FROM account").fetchall() == [(1075,)]
+    pytest.importorskip("sqlalchemy")
+    code = recipe("wallets.db").replace("holdfast.lock_in(", "wallet.balance; debit(); holdfast.lock_in(")
+    exec(code, {"debit": debit})
+    assert rows("wallets.db", "SELECT balance FROM wallet") == [(20,)]
 
 
 def test_the_invoices_go_out_once_after_a_failure():
@@ -90,12 +116,13 @@ def test_a_waiting_task_lets_other_tasks_run(holdfast_store):
     assert log == ["settling 2", "settling 1", "settling 1"]
 
 
-def test_a_decorated_charge_runs_once_for_each_order():
-    log = []
-    charge = run(recipe("def charge"), log)["charge"]
-    with pytest.raises(holdfast.Mismatch):
-        charge(1, 900)
-    assert log == ["charging 500 for order 1", "charging 700 for order 2"]
+def test_a_decorated_payment_runs_once_for_each_order():
+    example = run(recipe("def pay").replace("db.close()", ""), [])
+    with closing(example["db"]):
+        example["pay"](1002, 5)
+        with pytest.raises(holdfast.Mismatch):
+            example["pay"](1001, 90)
+    assert rows("till.db", "SELECT balance FROM account") == [(65,)]
 
 
 @pytest.mark.parametrize(("late_write", "in_file"), [("lock.replace(", "2"), ('lock.redis(r, "SET"', "3")])
@@ -106,7 +133,7 @@ def test_the_counters_refuse_a_late_writer(holdfast_store, redis_url, late_write
             with ThreadPoolExecutor() as pool:
                 pool.submit(run, code, []).result(PATIENCE)
 
-    code = recipe("counter.txt").replace("redis://localhost", redis_url)
+    code = (ROOT / "bindings/python/examples/counters.py").read_text().replace("redis://localhost", redis_url)
     with redis.Redis.from_url(redis_url) as server:
         server.delete("count")
         with pytest.raises(holdfast.Stale):

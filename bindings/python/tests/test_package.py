@@ -16,7 +16,7 @@ import holdfast
 from manual import examples_of
 from support import PATIENCE, ROOT
 
-PAGES = ("docs/guide/python.md", "docs/reference/transactions/python.md")
+PAGES = ("docs/guide/python.md", "bindings/python/README.md")
 EXAMPLE_IDS, EXAMPLES = zip(*(example for page in PAGES for example in examples_of(page)))
 
 
@@ -59,8 +59,8 @@ def test_the_job_inherits_nothing_from_python(name):
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=EXAMPLE_IDS)
-def test_example_of_the_manual(example, redis_url):
-    for library in "sqlalchemy", "aiosqlite", "prometheus_client":
+def test_example_of_the_manual(example):
+    for library in "sqlalchemy", "prometheus_client":
         if library in example:
             pytest.importorskip(library)
     if "def test_" in example:
@@ -68,12 +68,13 @@ def test_example_of_the_manual(example, redis_url):
         env = {**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}  # the plugins of the frameworks are slow to load
         output(sys.executable, "-m", "pytest", "-W", "error", "-p", "holdfast.testing", "test_example.py", env=env)
     else:
-        output(sys.executable, "-W", "error", "-c", example.replace("redis://localhost", redis_url))
+        output(sys.executable, "-W", "error", "-c", example)
 
 
-@pytest.mark.parametrize("page", PAGES[:2])
+@pytest.mark.parametrize("page", PAGES)
 def test_each_block_of_the_guide_is_an_example(page):
-    assert (ROOT / page).read_text("utf-8").count("```") == 2 * len(list(examples_of(page)))
+    (installation,) = examples_of(page, "sh")
+    assert (ROOT / page).read_text("utf-8").count("```") == 2 * len([installation, *examples_of(page)])
 
 
 def test_a_leader_releases_on_sigterm(python, redis_url, name):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The code of docs/guide/frameworks.md, and the traps that it avoids."""
+"""The code of docs/guide/frameworks.md, the traps that it avoids, and the Python of two pages that lead to it."""
 
 import asyncio
 import os
@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from functools import partial
 from glob import glob
@@ -21,7 +22,7 @@ from servers import TIMEOUT, celery, concurrently, environment, gunicorn, result
 
 import holdfast
 from databases import django_connection
-from manual import example_with
+from manual import example_with, examples_of
 from support import in_loop, server, until, until_async, variants, waiting
 
 
@@ -136,6 +137,111 @@ async def test_fastapi_serves_another_account_while_a_crowd_waits(db, monkeypatc
         await crowd
     await api["engine"].dispose()
     assert column(db, "SELECT balance FROM account ORDER BY id") == [-20, -1]
+
+
+BOOKING = """
+from datetime import date
+from fastapi import BackgroundTasks
+from sqlalchemy import func, select
+
+class Booking(Base):
+    __tablename__ = "booking"
+    day: Mapped[date]
+    guest: Mapped[str] = mapped_column(primary_key=True)
+
+"""
+
+
+def book_19_guests(db):
+    db.execute(
+        "CREATE TABLE booking AS SELECT date '2030-05-01' AS day, n::text AS guest FROM generate_series(1, 19) n"
+    )
+
+
+@in_loop
+async def test_fastapi_commits_before_it_answers(db, monkeypatch, holdfast_store):
+    async def watched_app(scope, receive, send):
+        async def note_the_rows(message):
+            if "status" in message:
+                counts = db.execute("SELECT (SELECT count(*) FROM orders), (SELECT count(*) FROM booking)").fetchone()
+                answers.append((message["status"], *counts))
+            await send(message)
+
+        await api["app"](scope, receive, note_the_rows)
+
+    def book(guest):
+        return http.post("/days/2030-05-01/bookings", params={"guest": guest})
+
+    async def mail_confirmation(guest):
+        await book("a guest who asks during the mail")
+
+    holdfast.install_guards(db, take_over=1)
+    book_19_guests(db)
+    monkeypatch.setenv("DATABASE_URL", os.environ["DATABASE_URL"].replace("postgresql:", "postgresql+asyncpg:"))
+    Path("api.py").write_text(Path("api.py").read_text() + BOOKING + example_with("# in api.py", "frameworks.md"))
+    api, answers = runpy.run_path("api.py", {"mail_confirmation": mail_confirmation}), []
+    async with httpx.AsyncClient(transport=httpx.ASGITransport(watched_app), base_url="http://localhost") as http:
+        await http.post("/accounts/1/orders", json={"cents": 1}, headers={"Idempotency-Key": "a"})
+        await book("Ada")
+    await api["engine"].dispose()
+    assert answers == [(200, 1, 19), (200, 1, 20), (409, 1, 20)]
+
+
+def run_two_callers(db, table, call, other_waiters=lambda: 0):
+    """Hold back all writes to the table until both callers wait. Without a lock, both would have read it by then."""
+
+    def both_wait():
+        blocked = column(db, "SELECT DISTINCT pid FROM pg_locks WHERE NOT granted")
+        return len(blocked) + other_waiters() == 2 or any(caller.done() for caller in callers)
+
+    with ThreadPoolExecutor() as pool:
+        with db.transaction():
+            db.execute(f"LOCK TABLE {table} IN SHARE MODE")
+            callers = [pool.submit(call) for _ in range(2)]
+            until(both_wait)
+        for caller in callers:
+            caller.result(TIMEOUT)
+
+
+def test_the_deposits_of_the_readme_add_up(db, holdfast_store):
+    def deposit():
+        with closing(psycopg.connect(os.environ["DATABASE_URL"])) as connection:
+            exec(code, {"holdfast": holdfast, "db": connection})
+
+    ((_, code),) = examples_of("README.md")
+    holdfast.install_guards(db)
+    db.execute("INSERT INTO account VALUES(7, 100)")
+    run_two_callers(db, "account", deposit, lambda: waiting(holdfast_store))
+    assert column(db, "SELECT balance FROM account WHERE id = 7") == [150]
+
+
+DJANGO_BOOKING = """
+import django, holdfast
+from django.db import connection, models, transaction
+
+django.setup()
+day, guest = "2030-05-01", "Ada"
+
+class Booking(models.Model):
+    day = models.DateField()
+    guest = models.TextField(primary_key=True)
+
+    class Meta:
+        app_label, db_table = "bank", "booking"
+
+"""
+
+
+def test_only_one_of_two_guests_gets_the_last_booking(db):
+    def book():
+        env = environment(DJANGO_SETTINGS_MODULE="bank.settings")
+        subprocess.run([sys.executable, "-c", DJANGO_BOOKING + code], env=env, check=True, timeout=2 * TIMEOUT)
+
+    code = example_with("Booking", "transaction-lock.md")
+    holdfast.install_guards(db)
+    book_19_guests(db)
+    run_two_callers(db, "booking", book)
+    assert column(db, "SELECT count(*) FROM booking") == [20]
 
 
 def process_at(port):

@@ -11,12 +11,12 @@ from urllib.parse import parse_qsl
 
 import holdfast
 
-PAGE = Path(__file__).resolve().parents[4] / "docs/reference/transactions/python.md"
+PAGE = Path(__file__).resolve().parents[4] / "docs/guide/python.md"
 
 logging.basicConfig()
 holdfast.configure(os.environ["HOLDFAST_STORE"], watchdog=5)
 recipe = {}
-exec(re.search(r"## Metrics and logs.*?```python\n(.*?)```", PAGE.read_text("utf-8"), re.S)[1], recipe)
+exec(re.search(r"## Metrics.*?```python\n(.*?)```", PAGE.read_text("utf-8"), re.S)[1], recipe)
 
 
 def lock(name, hold=0):

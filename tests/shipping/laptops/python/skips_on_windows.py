@@ -66,7 +66,6 @@ SKIPS = {
         "test_a_file",
         "test_the_refusals_of_a_file_and_of_redis",
         "test_the_counters_refuse_a_late_writer",
-        "test_example_of_the_manual[docs/guide/python.md#files-and-redis]",
     ],
     "it starts a server of Linux: gunicorn, Celery's prefork, PgBouncer, a second database or Redlock's nodes": [
         "test_a_writable_server_that_replicates_counts_as_a_replica",
