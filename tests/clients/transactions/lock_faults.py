@@ -98,11 +98,13 @@ def recover(bench: Bench) -> None:
 
 
 def record(trial: Trial, words: Words) -> list[str]:
-    """Returns the statements of a correct call. The first call on a connection may have more."""
-    for _ in range(2):
-        call(trial, words, statements := Statements()).require_ok()
-    assert statements.texts, "the call has sent no statement of Holdfast"
-    return statements.texts
+    """Returns the statements of a correct call. The first call on each connection of a pool may have more."""
+    recordings = [Statements() for _ in range(POOL_SIZE + 1)]
+    for statements in recordings:
+        call(trial, words, statements).require_ok()
+    shortest = min((statements.texts for statements in recordings), key=len)
+    assert shortest, "the call has sent no statement of Holdfast"
+    return shortest
 
 
 def fail_one(bench: Bench, words: Words, fault: Fault, position: int) -> None:
