@@ -2,7 +2,7 @@
 """holdfast_enter and holdfast_leave, which clients send around the work of a transaction lock on MySQL."""
 
 import uuid
-from contextlib import closing
+from contextlib import closing, nullcontext
 
 import pytest
 from database import Session, blocked
@@ -84,7 +84,7 @@ def test_a_caught_deadlock_is_noticed(caller, new, was_last_holder, then):
     elif then == "lock again":
         caller.begin()
         caller("leave", enter(caller, NAME), True)
-    with refused("LK010.*" + ("committed by themselves" if caller.has_autocommit else "rolled back")):
+    with refused("LK010.*" + ("committed by themselves" if caller.has_autocommit else "undone")):
         caller("leave", f"{tag},{nested}", True)
     caller("COMMIT")
     assert (new.balance(), permission(caller)) == (then == "write" and caller.has_autocommit, None)
@@ -137,6 +137,30 @@ def test_the_works_own_end_is_told_from_a_deadlock_beside_a_rival(caller, new, e
             caller("leave", tag, True)
     caller("SET TRANSACTION READ WRITE")
     assert permission(caller) is None
+
+
+@pytest.mark.parametrize("end", ["COMMIT", "ROLLBACK", "DROP TABLE IF EXISTS nothing", None])
+def test_the_strict_proof_refuses_each_end_inside_the_work(caller, end):
+    outer = enter(caller, NAME)
+    caller(end or "DO 0")
+    if end:
+        caller.begin()
+    tags = f"{outer},{enter(caller, 'other')}"
+    with refused("LK010") if end else nullcontext():
+        caller("leave", tags, 2)
+    assert permission(caller) is None
+
+
+def test_a_late_call_spares_the_transaction_of_the_connections_next_user(new):
+    new.begin()
+    tag = enter(new, NAME)
+    new("ROLLBACK")
+    new.begin()
+    new(ROW)
+    with refused("LK010"):
+        new("leave", tag, True)
+    new("COMMIT")
+    assert new.balance() == 1
 
 
 def test_it_removes_what_a_rolled_back_call_has_left(caller):

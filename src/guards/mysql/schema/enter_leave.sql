@@ -25,8 +25,9 @@ BEGIN
     WHERE name = digest AND (uses ^ written) >> 26 & 4294967295 = 0 AND (uses - written) & 25165824 = 0;
 END
 ----
--- Takes the permissions of these tags back. If it `proves`, it fails unless the first tag has kept its lock.
-CREATE PROCEDURE IF NOT EXISTS holdfast_leave(tags LONGBLOB, proves BOOLEAN)
+-- Takes the permissions of these tags back. If it `proves`, it fails unless the first tag has kept its lock. The value 2
+-- also refuses a commit inside the work, by the savepoint that holdfast_enter sets for the session's first entry.
+CREATE PROCEDURE IF NOT EXISTS holdfast_leave(tags LONGBLOB, proves INT)
 BEGIN
     DECLARE is_quiet BOOLEAN DEFAULT ROW_COUNT() = 0; -- as after COMMIT or ROLLBACK, and never after an error
     DECLARE passed LONGBLOB DEFAULT @holdfast_passed;
@@ -46,7 +47,13 @@ BEGIN
         CALL holdfast_end_wait();
     END IF;
 
-    IF proves OR is_quiet AND LOCATE(_binary'[', passed) > 0 THEN
+    IF proves = 2 AND state = '=' AND LOCATE(_binary'[', LEFT(passed, place - 1)) = 0 THEN
+        BEGIN
+            DECLARE EXIT HANDLER FOR 1305 SET is_quiet = FALSE;
+            RELEASE SAVEPOINT holdfast_entered;
+            SET has_write = TRUE;
+        END;
+    ELSEIF proves OR is_quiet AND LOCATE(_binary'[', passed) > 0 THEN
         CALL holdfast_is_in_transaction(is_open);
         IF state = '=' AND (proves OR NOT is_open) THEN
             CALL holdfast_has_write(entry, has_write);
@@ -64,13 +71,16 @@ BEGIN
         IF state = '!' OR state = '=' AND is_quiet AND @@autocommit THEN
             CALL holdfast_refuse('LK016', 'the work seems to have ended the transaction; if it has caught a deadlock instead, its writes are lost');
         END IF;
-        CALL holdfast_abort();
+        -- With autocommit on, a transaction that is open now was begun later, perhaps by the connection's next user.
+        IF NOT @@autocommit THEN
+            CALL holdfast_abort();
+        END IF;
         IF state = '~' THEN
             CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while another of its locks waited; retry it');
         END IF;
         CALL holdfast_refuse('LK010', IF(@@autocommit,
             'the work has lost the lock, as by a deadlock that it caught; its later writes may have committed by themselves',
-            'the work has lost the lock, as by a deadlock that it caught; all that it has not committed is rolled back'));
+            'the work has lost the lock by a caught deadlock, a commit or a rollback; what it has not committed is undone'));
     END IF;
     SELECT TRUE INTO is_open; -- so that an enclosing call does not find ROW_COUNT() at 0
 END
@@ -105,6 +115,9 @@ BEGIN
         CALL holdfast_has_write(LEFT(passed, 86), has_write);
         SET passed = IF(has_write, passed, SUBSTR(passed, LOCATE(_binary']', passed) + 1));
     END WHILE;
+    IF tag <> '-' AND (LOCATE(_binary'[', passed) > 0) IS NOT TRUE THEN
+        SAVEPOINT holdfast_entered;
+    END IF;
     SET @holdfast_passed = IF(tag = '-', IF(LENGTH(passed) > 0, passed, NULL),
                               CONCAT(COALESCE(passed, LEFT(X'00', 0)), _binary'[', tag, _binary'=',
                                      CONVERT(LPAD(written, 19, 0) USING ascii), _binary',', digests, _binary']'));

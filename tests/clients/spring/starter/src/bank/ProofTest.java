@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static org.springframework.transaction.support.TransactionSynchronizationManager.registerSynchronization;
 
@@ -129,6 +130,20 @@ class ProofTest {
             });
             return null;
         })));
+    }
+
+    @ParameterizedTest
+    @MethodSource("databases")
+    void aCallThatHasBegunTheTransactionRefusesACommitInsideItsWork(DataSource database) {
+        assumeFalse(Support.isPostgresql());
+        Support.applicationOn(database).withBean(Cashier.class).run(context -> {
+            int before = balanceIn(database);
+            assertCode("HF_ETRANSACTION", () -> context.getBean(Cashier.class).locked(newName(), () -> {
+                new JdbcTemplate(database).execute("DROP TABLE IF EXISTS nothing");
+                return depositIn(database);
+            }));
+            assertEquals(before, balanceIn(database));
+        });
     }
 
     @ParameterizedTest

@@ -157,6 +157,7 @@ final class Attempt<X extends Transaction, T> {
             boolean needsScope = lockIn == null || locks.mark() != null || !stamps.isEmpty();
             boolean locksFirst = lockIn != null && !locks.needsConfirmation();
             rows.owner = needsScope ? HeldRows.Owner.SCOPE : HeldRows.Owner.HOLDFAST;
+            if (!needsScope) rows.permission.beStrict();
             if (locksFirst) lockIn.takeFirst(rows);
             if (lockInWait != null) lockInWait.end(true);
             scope = needsScope ? new OwnedScope(dataSource, rows, markBeside(stamps)) : null;

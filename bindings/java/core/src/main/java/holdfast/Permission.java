@@ -30,6 +30,8 @@ final class Permission {
     private final List<Entry> entries = new ArrayList<>();
     /** Whether holdfast_begin may have set the variable, and holdfast_end has not cleared it. */
     private boolean hasBegun;
+    /** Whether Holdfast has begun the transaction with its first lock, so that the work may not end it. */
+    private boolean isStrict;
     /** The driver's connection, which a pool's wrapper no longer tells after it is closed. */
     private Connection driver;
 
@@ -45,7 +47,7 @@ final class Permission {
 
         boolean isGuard;
         /** Null unless single statements must prove the lock. */
-        RowWrite write;
+        Runnable proof;
 
         Entry(String tag, List<String> digests, List<String> stamps) {
             this.tag = tag;
@@ -124,7 +126,30 @@ final class Permission {
 
     /** Only the first entry is ever proved. */
     private void noteWrite(Entry entry) {
-        if (entries.get(0) == entry && !hasBegun) entry.write = RowWrite.read(database, source, entry.digests.get(0));
+        if (entries.get(0) != entry || hasBegun) return;
+        if (isStrict) {
+            Savepoint start = new Savepoint(database);
+            entry.proof = () -> requireSavepoint(start);
+            return;
+        }
+        RowWrite write = RowWrite.read(database, source, entry.digests.get(0));
+        if (write != null) entry.proof = write::require;
+    }
+
+    private static void requireSavepoint(Savepoint start) {
+        try {
+            start.release();
+        } catch (HoldfastException e) {
+            if (!SqlErrors.isRefusal(e, "1305")) throw e;
+            String text = "the work has lost the lock by a caught deadlock, a commit or a rollback; "
+                    + "what it has not committed is undone";
+            throw HoldfastException.of("HF_ETRANSACTION", text, e);
+        }
+    }
+
+    /** Call it before the first lock. The proof then also refuses a commit inside the work. */
+    void beStrict() {
+        isStrict = true;
     }
 
     /**
@@ -149,8 +174,8 @@ final class Permission {
     }
 
     private void proveWithoutRoutine(Entry first, boolean mayHaveEnded) {
-        if (first.write == null || (mayHaveEnded && "0".equals(database.send("SELECT ROW_COUNT() AS v")))) return;
-        database.inCatalog(first.catalog, first.write::require);
+        if (first.proof == null || (mayHaveEnded && "0".equals(database.send("SELECT ROW_COUNT() AS v")))) return;
+        database.inCatalog(first.catalog, first.proof);
     }
 
     /** Takes back the entries of all other rows than these, which are given as stamps or digests. */
@@ -189,7 +214,7 @@ final class Permission {
         List<Entry> entered = some.stream().filter(entry -> entry.text == null).toList();
         if (entered.isEmpty()) return;
         String tags = String.join(",", entered.stream().map(entry -> entry.tag).toList());
-        String call = "CALL holdfast_leave('" + tags + "', " + proves + ")";
+        String call = "CALL holdfast_leave('" + tags + "', " + (proves && isStrict ? "2" : proves) + ")";
         database.inCatalog(entered.get(0).catalog, () -> database.send(call));
         entries.removeAll(entered);
     }
