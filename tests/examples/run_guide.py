@@ -237,7 +237,8 @@ def run_opening_example(page):
 def check_text(page, text, manual, header):
     """Checks that the options, functions and links in the prose exist."""
     prose = re.sub(r"(?ms)^```.*?^```$", "", text)
-    for option in re.findall(r"`(?!systemctl |docker )[^`]*?(--[a-z][a-z-]+)", prose):
+    without_anchors = re.sub(r"#[\w-]+\)", ")", prose)
+    for option in re.findall(r"`(?!systemctl |docker )[^`]*?(--[a-z][a-z-]+)", without_anchors):
         if option != "--version" and not re.search(rf"\bFl -{option[2:]}\b", manual):
             yield f"{page}: holdfast(1) does not document {option}"
     for word in re.findall(r"\b(?:hf|HF)_\w+", prose):
