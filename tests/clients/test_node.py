@@ -39,12 +39,6 @@ def test_node_manual_shows_programs_that_are_run(page):
         assert any(block in program for program in programs), block
 
 
-def test_node_manual_shows_the_tested_recipe_for_metrics():
-    section = (ROOT / "docs/reference/transactions/node.md").read_text().split("## Metrics and logs")[1]
-    recipe = re.search(r"```js\n(.*?)```", section, re.S)[1]
-    assert recipe in (ROOT / "bindings/node/examples/prom-client.mjs").read_text()
-
-
 @slow
 def test_node_metrics_with_a_released_agent(run):
     release = subprocess.check_output([ROOT / "tests/compat/released/build-release", "43d2f4c7"], text=True).strip()
@@ -96,14 +90,28 @@ def test_node_synchronous_work_keeps_a_rival_out(run):
     run("node", "--input-type=module", "-e", program, cwd=PACKAGE)
 
 
-def test_node_transaction_example(run, database):
+def test_node_example_books_a_room_once(run, database):
+    """Each insert takes a while, so that without the lock several guests would find the room free."""
     db = database("postgresql")
-    db.value("INSERT INTO account VALUES ('7', 100)")
-    for _ in range(2):
-        run("env", f"DATABASE_URL={db.url}", "node", "examples/transaction.mjs", cwd=PACKAGE)
-    assert db.value("SELECT balance FROM account WHERE id = '7'") == 90
+    db.value("CREATE TABLE booking (room INT, day DATE, guest TEXT, pause TEXT DEFAULT pg_sleep(0.3)::text)")
     run("env", f"DATABASE_URL={db.url}", "node", "examples/transaction-lock.mjs", cwd=PACKAGE)
-    assert db.value("SELECT balance FROM account WHERE id = '7'") == 290
+    assert db.value("SELECT count(*) FROM booking") == 1
+    db.value("DROP TABLE booking")
+
+
+def test_node_example_deposits_a_payment_once(database, name):
+    db = database("postgresql")
+    db.value(f"INSERT INTO account VALUES ('{name}', 100)")
+
+    def deposit(payment, cents):
+        env = {**os.environ, "DATABASE_URL": db.url, "HOLDFAST_STORE": db.url}
+        argv = ["node", PACKAGE / "examples/transaction.mjs", name + payment, name, str(cents)]
+        return subprocess.run(argv, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              timeout=PATIENCE).stdout
+
+    assert [deposit(payment, 10) for payment in "aba"] == [f"{{ balance: {total} }}\n" for total in (110, 120, 110)]
+    assert "HF_MISMATCH" in deposit("a", 50)
+    assert db.value(f"SELECT balance FROM account WHERE id = '{name}'") == 120
 
 
 @slow

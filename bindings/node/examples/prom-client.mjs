@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
-// Adds Holdfast's metrics to those that prom-client serves. Import this module once.
+// Adds Holdfast's metrics to those that prom-client serves. Import this module once. It also works in the workers of a
+// cluster that has an AggregatorRegistry.
 import { metrics } from 'holdfast-locks';
 import { register } from 'prom-client';
 

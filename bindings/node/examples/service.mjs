@@ -3,12 +3,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { open } from 'holdfast-locks';
 
-const stopping = new AbortController();
-process.on('SIGTERM', () => stopping.abort());
-process.on('SIGINT', () => stopping.abort());
-
-const store = await open(process.env.HOLDFAST_STORE, { shared: true });
-
 async function sendMail({ signal }) {
   while (true) {
     signal.throwIfAborted();
@@ -16,6 +10,12 @@ async function sendMail({ signal }) {
     await sleep(1000, undefined, { signal });
   }
 }
+
+const stopping = new AbortController();
+process.on('SIGTERM', () => stopping.abort());
+process.on('SIGINT', () => stopping.abort());
+
+const store = await open(process.env.HOLDFAST_STORE, { shared: true });
 
 try {
   await store.lead('mailer', sendMail, { signal: stopping.signal });

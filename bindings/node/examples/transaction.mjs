@@ -1,20 +1,26 @@
 // SPDX-License-Identifier: MIT
-// Charges an account exactly once, under a guard and with retries. $DATABASE_URL names a PostgreSQL database that has
-// the table account (id, balance).
-import { installGuards, open } from 'holdfast-locks';
+// Deposits a payment once, under a guard and with retries. $DATABASE_URL names a PostgreSQL database that has
+// Holdfast's schema and the table account (id text, balance integer).
+//
+//   node transaction.mjs PAYMENT ACCOUNT CENTS
+import { open } from 'holdfast-locks';
 import pg from 'pg';
 
 const store = await open();
 const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL });
-await installGuards(pool, { takeOver: 30_000 }); // when you deploy
+pool.on('error', console.error); // or pg ends the process when the database closes an idle connection
 
-async function charge(db) {
-  const { rows } = await db.query("UPDATE account SET balance = balance - 10 WHERE id = '7' RETURNING balance");
-  return { balance: rows[0].balance };
+function deposit(payment, id, cents) {
+  async function work(db) {
+    const { rows } = await db.query('SELECT balance FROM account WHERE id = $1', [id]);
+    const balance = rows[0].balance + cents;
+    await db.query('UPDATE account SET balance = $1 WHERE id = $2', [balance, id]);
+    return { balance };
+  }
+  const options = { key: `payment:${payment}`, request: `${id} ${cents}`, keep: Infinity, wait: 3000, retries: 2 };
+  return store.transaction(`account:${id}`, pool, work, options);
 }
 
-const options = { key: 'order:1001', request: '10 from account 7', keep: Infinity, wait: 3000, retries: 3 };
-const receipt = await store.transaction('account:7', pool, charge, options);
-
-console.log(receipt);
+const [payment, id, cents] = process.argv.slice(2);
+console.log(await deposit(payment, id, Number(cents)));
 await pool.end();

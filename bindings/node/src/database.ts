@@ -113,7 +113,12 @@ async function joinOnMysql(session: Session, stamps: string[]): Promise<void> {
  * store, since its mark is a row in that transaction. The work counts as done when the caller commits. Prefer
  * `transaction()` where you can begin the transaction yourself.
  *
- * If the work fails, its statements are rolled back, its error is thrown, and the transaction can go on.
+ * If the work fails, its statements are rolled back, its error is thrown, and the transaction can go on. Only
+ * postgres.js fails the whole transaction after any failed statement.
+ *
+ * If the server has rolled the whole transaction back, this call and `Grant.guard()` begin a read-only transaction in
+ * its place, so that no later write commits by itself. A COMMIT of that transaction fails on PostgreSQL. On MySQL it
+ * succeeds, although it commits nothing.
  *
  * @param transaction a connection of pg, mysql2 or mariadb after BEGIN, the transaction of a library that Holdfast
  *   knows, or one from `adapt()`. It runs one `onceIn()` at a time, and nothing beside it

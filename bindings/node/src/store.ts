@@ -197,7 +197,9 @@ export class Store {
    * @param begin runs the library's own transaction, which must not be inside another one
    * @returns the work's result. With a key, the result must be nothing, bytes, or a JSON value, which may also hold
    *   dates, and BigInts beyond the safe integers. Each caller then gets an equal copy of it. For other results, such
-   *   as the rows of an ORM, pass the option `json`
+   *   as the rows of an ORM, pass the option `json`. In the copy, bytes are a `Buffer`, empty bytes are `undefined`,
+   *   and an object lacks its `undefined` members. A decimal, UUID or time that Python has stored arrives as an object
+   *   such as `{ 'holdfast:decimal': '19.90' }`
    * @throws HoldfastError `HF_BUSY` if a wait ends, `HF_STALE` if a later holder has guarded, `HF_RETRY` after a
    *   deadlock or a serialization failure, `HF_MISMATCH` for another request or for a period that is done in the store
    *   but not in this database, `HF_RESULT_LOST` if an earlier result cannot be read, `HF_EINVALID` for a bad argument

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: MIT
 // tests/clients/test_node.py runs the examples that need a server.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { open } from 'holdfast-locks';
+import { serveMetrics } from '../examples/serve-metrics.mjs';
 import { newStoreUrl, notOnWindows, PATIENCE, run } from './support.mjs';
 
 const pathOf = (name) => fileURLToPath(new URL(`../examples/${name}.mjs`, import.meta.url));
@@ -35,6 +39,18 @@ describe('the examples', { concurrency: true, timeout: 2 * PATIENCE }, () => {
     const stopped = run(process.execPath, ['--import', stopAtFirstInvoice, pathOf('daily-job')], { env });
     await assert.rejects(stopped, /AbortError/);
     assert.equal((await runExample('daily-job', env)).match(/sent to/g).length, 3);
+  });
+
+  test('serve-metrics', async (t) => {
+    const store = await open('memory:');
+    t.after(() => store.close());
+    await store.lock('order:1001');
+    const server = createServer(serveMetrics).listen(0, '127.0.0.1');
+    t.after(() => server.close());
+    await once(server, 'listening');
+    const response = await fetch(`http://127.0.0.1:${server.address().port}/metrics`);
+    assert.match(response.headers.get('content-type'), /^application\/openmetrics-text/);
+    assert.match(await response.text(), /_held 1\n.*# EOF\n$/s);
   });
 
   test('service refuses a local store', async () => {

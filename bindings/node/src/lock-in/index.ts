@@ -23,7 +23,17 @@ import { Turn } from './turn';
  * ```
  *
  * Read what the locks protect inside the work. An ORM's cache is flushed and cleared before the work, and flushed after
- * it. If the work fails, its error is thrown, and the rollback is left to the caller.
+ * it. A call inside the work of another with the same transaction and names does not clear the cache again. If the work
+ * fails, its error is thrown, and the rollback is left to the caller.
+ *
+ * Calls in one transaction may overlap, as in `Promise.all()`. Let all of them end before you roll back. On MySQL, a
+ * deadlock in the work of one lets the statements of the others commit by themselves, except in a `transaction()` with
+ * a driver's pool or connection. Those calls then fail with `HF_ETRANSACTION`, so check the data before you start over.
+ *
+ * If MySQL has rolled the transaction back, the call begins a read-only one in its place, as `onceIn()` does.
+ *
+ * On MySQL, do not use both this call and `Grant.guard()` for one name on a driver's connection or an adapted one,
+ * because the grant would be stale afterwards.
  *
  * @param transaction a connection of pg, mysql2 or mariadb after BEGIN, the transaction of a library that Holdfast
  *   knows, or one from `adapt()`
@@ -43,7 +53,7 @@ export function lockIn<T>(
 ): Promise<T>;
 /**
  * Locks the names until the transaction ends. Without work, the call satisfies a protected table on MySQL only in the
- * transaction that `transaction()` has given to its work.
+ * transaction that `transaction()` has given to its work, and not in a nested one.
  */
 export function lockIn(transaction: object, names: string | readonly string[], options?: LockInOptions): Promise<void>;
 export async function lockIn(transaction: object, names: unknown, third?: unknown, fourth?: unknown): Promise<unknown> {

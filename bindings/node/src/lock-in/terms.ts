@@ -16,7 +16,13 @@ export interface LockInOptions {
   wait?: number;
   /**
    * A pool of mysql2 or mariadb for the transaction's database. On MySQL, take-over needs a second connection to end a
-   * silent holder. The option is not needed with TypeORM, Sequelize or MikroORM, or inside `transaction()`.
+   * silent holder. The option is not needed with TypeORM, Sequelize or MikroORM, or in a `transaction()` with a
+   * driver's pool. In any other `transaction()` without the option, the call fails with `HF_BUSY` and then ends the
+   * holder, so that the next call passes. For that, an adapted library needs the same function as `begin` in each call.
+   *
+   * Pass a separate pool of one connection with Prisma, which can take many seconds to serve a transaction from a full
+   * pool, and with MikroORM 7, which cannot open a connection beyond its pool. Do so too if a hook of the pool supplies
+   * your password, because Holdfast opens such a connection without the hooks.
    */
   takeOverThrough?: { getConnection: unknown };
 }

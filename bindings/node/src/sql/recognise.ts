@@ -11,7 +11,8 @@ const adapted = new WeakMap<object, Session>();
 
 /**
  * Makes the transaction of any other library usable wherever Holdfast takes one. For `installGuards()` and
- * `pruneGuards()`, adapt the library's pool in the same way.
+ * `pruneGuards()`, adapt the library's pool in the same way. On MySQL, an adapted transaction takes up to three more
+ * round trips, because an unknown library might drop an error, and Holdfast therefore reads each routine's answer.
  *
  * ```js
  * const begin = (fn) => db.tx((t) => fn(adapt(t, 'postgresql', (sql) => t.any(sql))));

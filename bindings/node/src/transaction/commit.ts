@@ -2,6 +2,9 @@
 /**
  * Finds out whether a transaction has committed. A library's word is not enough: if a statement after the close fails
  * and its error is ignored, the server may roll back, and still answer COMMIT without an error.
+ *
+ * On a driver's connection, Holdfast reads PostgreSQL's answer to COMMIT, and on MySQL releases a savepoint with the
+ * commit. Under a library it reads pg's answer if the library shows its connection. Otherwise it asks the server.
  */
 import { withCauses } from '../causes';
 import { HoldfastError } from '../error';

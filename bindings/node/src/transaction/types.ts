@@ -15,11 +15,23 @@ export interface Receipt<Tx> {
  * must roll back. An example is `(fn) => db.transaction(fn)`. This is also the place for the isolation level.
  *
  * Holdfast may call it again after the commit, to ask the server for the outcome. That time, `fn` rejects with an error
- * named `HoldfastRollback`.
+ * named `HoldfastRollback`, which a `begin` that logs errors should skip. That second transaction waits for a
+ * connection for at most ten minutes, while the locks stay held.
+ *
+ * A `begin` that sets a savepoint, or passes a transaction that was already open, gets `HF_ETRANSACTION`. With
+ * postgres.js, even a `savepoint()` that has returned before `fn` counts. In an adapted library, or if `begin` awaits
+ * something first, the refusal may come only after the work, so roll the outer transaction back. If `begin` does not
+ * await `fn`, the call fails too, but on MySQL a part of the work may have committed.
  */
 export type Begin<Tx> = (fn: <T>(transaction: T) => Promise<Receipt<T>>) => PromiseLike<Receipt<Tx>>;
 
-/** A pool or a connection of pg, mysql2 or mariadb. */
+/**
+ * A pool or a connection of pg, mysql2 or mariadb. A connection serves one transaction at a time.
+ *
+ * The transaction has its connection's default isolation level. To change that level in pg, give the pool
+ * `options: '-c default_transaction_isolation=serializable'`. On MySQL, send `SET SESSION TRANSACTION ISOLATION LEVEL`
+ * on each new connection.
+ */
 export type Driver =
   { totalCount: number } | { getConnection: unknown } | { escapeLiteral: unknown } | { beginTransaction: unknown };
 
@@ -39,7 +51,8 @@ export interface TransactionContext {
    * The guard keeps the data right after a loss, so the work need not watch this signal.
    *
    * Work that has read this property may have stopped early at a loss. Such work is therefore rolled back after a
-   * loss, and the call rejects with `HF_RETRY`.
+   * loss, and the call rejects with `HF_RETRY`. Writing `(tx, { signal }) => ...` already counts as reading. If the
+   * work throws, as with `signal.throwIfAborted()`, the call rejects with that error, and does not start over.
    */
   readonly signal: AbortSignal;
   /** The label of the period, such as `2026-03-29`, for work with `every`. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-/** Runs each example of docs/reference/transactions/node.md and examples/guards/node.md as a program, twice. */
+/** Runs each example of examples/guards/node.md as a program, twice. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -21,7 +21,6 @@ async function run(example: string, url: string): Promise<void> {
 }
 
 for (const [number, example] of examples.entries()) {
-  if (example.includes('prom-client')) continue; // the package's own tests run it
   for (const target of targets.filter(({ isMysql }) => isMysql === example.includes('createPool'))) {
     test(`example ${number + 1} at ${target.url}`, { timeout: 300_000 }, async () => {
       await query(target, "DELETE FROM holdfast_done WHERE name = 'order:1001'");
