@@ -57,8 +57,8 @@ def test_java_has_metrics_and_logs(run, tmp_path, release):
 def test_java_recipes_for_metrics_are_those_that_run():
     for page, source in [("java", "bindings/java/core/src/test/java/holdfast/MetricsInOwnJvm.java"),
                          ("spring", "tests/clients/monitoring/java/src/main/resources/application.properties")]:
-        text = (ROOT / f"docs/reference/transactions/{page}.md").read_text()
-        recipe = re.search(r"## Metrics and logs.*?```\w+\n(.*?)```", text, re.S)[1]
+        text = (ROOT / f"docs/guide/{page}.md").read_text()
+        recipe = re.search(r"## Metrics\n.*?```\w+\n(.*?)```", text, re.S)[1]
         assert "".join(recipe.split()) in "".join((ROOT / source).read_text().split())
 
 
@@ -74,11 +74,16 @@ def test_java_examples_are_compiled():
     """Each example in the manual is a part of a program that the tests compile and run."""
     sources = [ROOT / "tests/clients/java/Order.java", ROOT / "tests/clients/java/Service.java",
                ROOT / "tests/clients/transactions/java/tests/ManualTest.java",
-               ROOT / "bindings/java/core/src/test/java/holdfast/ManualTest.java"]
+               ROOT / "bindings/java/core/src/test/java/holdfast/ManualTest.java",
+               ROOT / "bindings/java/core/src/test/java/holdfast/MetricsInOwnJvm.java"]
     compiled = "".join("".join(source.read_text().split()) for source in sources)
     for page in ["docs/guide/java.md", "bindings/java/README.md"]:
         for example in re.findall(r"```java\n(.*?)```", (ROOT / page).read_text(), re.S):
             assert "".join(example.split()) in compiled, example
+    for name in ["Grant", "SpringGuards", "SpringTransactions"]:
+        source = (ROOT / f"bindings/java/core/src/main/java/holdfast/{name}.java").read_text()
+        example = re.findall(r"<pre>\{@code\n(.*?)\}</pre>", source, re.S)[-1]
+        assert "".join(re.sub(r"(?m)^ *\*", "", example).split()) in compiled, example
 
 
 @slow

@@ -2,6 +2,7 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import holdfast.Codec;
@@ -13,14 +14,14 @@ import holdfast.SpringGuards;
 import holdfast.SpringTransactions;
 import holdfast.Store;
 import jakarta.persistence.EntityManager;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.time.LocalDate;
 import java.util.List;
-import java.util.regex.MatchResult;
-import java.util.regex.Pattern;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
@@ -28,12 +29,13 @@ import org.mybatis.spring.SqlSessionTemplate;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Transactional;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The examples of docs/reference/transactions/java.md and the transaction of docs/guide/java.md, word for word. */
+/** The examples with a database of docs/guide/java.md, the package's README and the Javadoc, word for word. */
 class ManualTest extends Bank {
     private static final SpringJpa JPA = new SpringJpa(POOL, false);
     private static final AnnotationConfigApplicationContext APPLICATION = startApplication();
@@ -92,16 +94,15 @@ class ManualTest extends Bank {
         }, Option.waitAtMost(Duration.ofSeconds(3)), Option.retries(2));
     }
 
-    static int deposit(Connection db, String id, int cents) throws SQLException {
-        return Jdbc.lockIn(db, List.of("account:" + id), () -> {
-            int balance = readBalance(db, id) + cents;
-            writeBalance(db, id, balance);
-            return balance;
+    static boolean book(Connection db, int room, LocalDate day, String guest) throws SQLException {
+        return Jdbc.lockIn(db, List.of("room:" + room + ":" + day), () -> {
+            if (isBooked(db, room, day)) return false;
+            addBooking(db, room, day, guest);
+            return true;
         });
     }
 
-    static String refund(Store store, DataSource pool, String order, String id, int cents) throws SQLException {
-        JdbcTransactions transactions = new JdbcTransactions(store, pool);
+    static String refund(JdbcTransactions transactions, String order, String id, int cents) throws SQLException {
         return transactions.once(List.of("account:" + id), "refund:" + order, Codec.TEXT, tx -> {
             int balance = readBalance(tx.connection(), id) + cents;
             writeBalance(tx.connection(), id, balance);
@@ -167,14 +168,46 @@ class ManualTest extends Bank {
         return "balance " + readBalance(db, id);
     }
 
+    private static JdbcTemplate on(Connection db) {
+        return new JdbcTemplate(new SingleConnectionDataSource(db, true));
+    }
+
+    private static boolean isBooked(Connection db, int room, LocalDate day) {
+        return !on(db).queryForList("SELECT 1 FROM booking WHERE room = ? AND night = ?", room, day).isEmpty();
+    }
+
+    private static void addBooking(Connection db, int room, LocalDate day, String guest) {
+        on(db).update("INSERT INTO booking VALUES (?, ?, ?)", room, day, guest);
+    }
+
+    /** The table has no unique key, and Bob cannot see Ann's row before her commit. */
     @Test
-    void aTransactionLock() throws SQLException {
-        try (Connection db = POOL.getConnection()) {
-            db.setAutoCommit(false);
-            assertEquals(5, deposit(db, id, 5));
-            db.commit();
+    void twoGuestsDoNotGetOneRoom() throws Exception {
+        outside("DROP TABLE IF EXISTS booking");
+        outside("CREATE TABLE booking (room INT, night DATE, guest VARCHAR(64))");
+        LocalDate day = LocalDate.of(2026, 3, 10);
+        try (Connection ann = POOL.getConnection(); Connection bob = POOL.getConnection()) {
+            ann.setAutoCommit(false);
+            bob.setAutoCommit(false);
+            assertTrue(book(ann, 12, day, "Ann"));
+            FutureTask<Boolean> second = new FutureTask<>(() -> book(bob, 12, day, "Bob"));
+            new Thread(second).start();
+            assertThrows(TimeoutException.class, () -> second.get(500, TimeUnit.MILLISECONDS));
+            ann.commit();
+            assertFalse(second.get());
+            bob.commit();
         }
-        assertEquals(5, balance(id));
+        assertEquals(List.of("Ann"), OUTSIDE.queryForList("SELECT guest FROM booking", String.class));
+    }
+
+    @Test
+    void noDepositIsLost() throws Exception {
+        JdbcTransactions shared = new JdbcTransactions(STORE, POOL);
+        FutureTask<Integer> second = new FutureTask<>(() -> deposit(shared, id, 20));
+        new Thread(second).start();
+        deposit(shared, id, 10);
+        second.get();
+        assertEquals(30, balance(id));
     }
 
     @Test
@@ -196,20 +229,8 @@ class ManualTest extends Bank {
 
     @Test
     void aRefundCommitsOnce() throws Exception {
-        for (int i = 0; i < 2; i++) assertEquals("the new balance is 30", refund(STORE, POOL, id, id, 30));
+        JdbcTransactions shared = new JdbcTransactions(STORE, POOL);
+        for (int i = 0; i < 2; i++) assertEquals("the new balance is 30", refund(shared, id, id, 30));
         assertEquals(30, balance(id));
-    }
-
-    @Test
-    void theManualHasNoOtherExamples() throws Exception {
-        String manual = Files.readString(Path.of("../../../../docs/reference/transactions/java.md"));
-        Path metrics = Path.of("../../../../bindings/java/core/src/test/java/holdfast/MetricsInOwnJvm.java");
-        String tests = Files.readString(Path.of("tests/ManualTest.java")) + Files.readString(metrics);
-        String source = tests.replaceAll("\\s+", " ");
-        List<MatchResult> examples = Pattern.compile("(?s)```java\n(.*?)```").matcher(manual).results().toList();
-        assertFalse(examples.isEmpty());
-        for (MatchResult example : examples) {
-            assertTrue(source.contains(example.group(1).replaceAll("\\s+", " ")), example.group(1));
-        }
     }
 }

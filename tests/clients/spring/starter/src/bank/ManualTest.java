@@ -16,6 +16,7 @@ import jakarta.persistence.EntityManager;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.LocalDate;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
@@ -24,6 +25,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.context.annotation.Import;
@@ -33,7 +36,7 @@ import org.springframework.test.annotation.DirtiesContext;
 import org.springframework.test.context.TestPropertySource;
 import org.springframework.transaction.annotation.Transactional;
 
-/** The examples of docs/guide/spring.md, word for word, in the set-up of its tests. RecipeTest runs them on servers. */
+/** The examples of docs/guide/spring.md and README.md, word for word, on H2. RecipeTest runs them on servers. */
 @TestPropertySource(properties = {"spring.datasource.url=jdbc:h2:mem:manual", "holdfast.strict=true"})
 @Import(ManualTest.Shop.class)
 @SpringBootTest(properties = {"holdfast.url=memory:", "holdfast.require-shared=false"})
@@ -49,7 +52,7 @@ class ManualTest {
             System.out.println("one call at a time for order " + order);
         }
 
-        @TransactionLock(key = "'account:' + #account")
+        @Locked(key = "'account:' + #account", retries = 2)
         @Transactional
         public void deposit(String account, int cents) {
             int balance = readBalance(account);
@@ -106,6 +109,37 @@ class ManualTest {
         }
     }
 
+    @SuppressWarnings("serial")
+    static class RoomTaken extends RuntimeException {}
+
+    /** Its table has no unique key, so only the lock prevents a second booking. */
+    static class Bookings {
+        @Autowired private JdbcTemplate jdbc;
+        volatile Runnable afterCheck = () -> {};
+
+        boolean exists(int room, LocalDate day) {
+            boolean isTaken = !jdbc.queryForList("SELECT 1 FROM booking WHERE room = ? AND night = ?", room, day)
+                    .isEmpty();
+            afterCheck.run();
+            return isTaken;
+        }
+
+        void add(int room, LocalDate day, String guest) {
+            jdbc.update("INSERT INTO booking VALUES (?, ?, ?)", room, day, guest);
+        }
+    }
+
+    static class Hotel {
+        @Autowired private Bookings bookings;
+
+        @TransactionLock(key = "'room:' + #room + ':' + #day")
+        @Transactional
+        public void book(int room, LocalDate day, String guest) {
+            if (bookings.exists(room, day)) throw new RoomTaken();
+            bookings.add(room, day, guest);
+        }
+    }
+
     record Order(String account, int cents) {}
 
     static class Refunds {
@@ -115,7 +149,7 @@ class ManualTest {
         @Transactional
         public void refund(long id) {
             Order order = readOrder(id);
-            shop.deposit(order.account(), order.cents());
+            shop.credit(order.account(), order.cents());
         }
 
         private Order readOrder(long id) {
@@ -137,6 +171,13 @@ class ManualTest {
     void aTransactionalTestMayCallALockedMethod(@Autowired Shop shop) {
         shop.deposit("7", 20);
         assertEquals(120, jdbc.queryForObject("SELECT balance FROM account", Integer.class));
+    }
+
+    @Test
+    @Transactional
+    void aTransactionalTestMayTakeATransactionLock(@Autowired Shop shop, @Autowired EntityManager entities) {
+        shop.credit("7", 20);
+        assertEquals(120, entities.find(Account.class, "7").balance);
     }
 
     @Test
@@ -172,10 +213,11 @@ class ManualTest {
         assertEquals(HoldfastException.HF_MISMATCH, refusal.code());
     }
 
-    @Test
-    void theManualHasNoOtherExamples() throws IOException {
+    @ParameterizedTest
+    @ValueSource(strings = {"docs/guide/spring.md", "README.md"})
+    void theManualHasNoOtherExamples(String page) throws IOException {
         String source = read("tests/clients/spring/starter/src/bank/ManualTest.java");
-        assertThat(Pattern.compile("```java (.*?)```").matcher(read("docs/guide/spring.md")).results())
+        assertThat(Pattern.compile("```java (.*?)```").matcher(read(page)).results())
                 .isNotEmpty()
                 .allMatch(example -> source.contains(example.group(1)));
     }

@@ -9,8 +9,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import bank.ManualTest.Bookings;
+import bank.ManualTest.Hotel;
 import bank.ManualTest.Receipt;
 import bank.ManualTest.Refunds;
+import bank.ManualTest.RoomTaken;
 import bank.ManualTest.Shop;
 import holdfast.Grant;
 import holdfast.Store;
@@ -18,10 +21,14 @@ import jakarta.persistence.EntityManagerFactory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterAll;
@@ -47,6 +54,7 @@ class RecipeTest {
     @BeforeAll
     static void start(@TempDir Path folder) throws IOException {
         JDBC.execute("CREATE TABLE account (id VARCHAR(64) PRIMARY KEY, balance INT NOT NULL)");
+        JDBC.execute("CREATE TABLE booking (room INT, night DATE, guest VARCHAR(64))");
         String[] properties = Files.readAllLines(Path.of(System.getProperty("source"), "docs/guide/spring.md")).stream()
                 .filter(line -> line.matches("(holdfast|spring)\\.\\S+=\\S+") && !line.startsWith("holdfast.url"))
                 .toArray(String[]::new);
@@ -56,7 +64,8 @@ class RecipeTest {
             "--spring.datasource.url=" + DATABASE.getUrl()
         };
         for (int i = 0; i < 2; i++) {
-            INSTANCES.add(new SpringApplicationBuilder(Bank.class, Shop.class, Refunds.class)
+            INSTANCES.add(new SpringApplicationBuilder(Bank.class, Shop.class, Refunds.class, Hotel.class)
+                    .sources(Bookings.class)
                     .properties(properties)
                     .run(servers));
         }
@@ -95,6 +104,34 @@ class RecipeTest {
         shop.ship(1001);
     }
 
+    private static Future<?> book(int instance, int room, String guest) {
+        return inBackground(() -> {
+            INSTANCES.get(instance).getBean(Hotel.class).book(room, LocalDate.of(2026, 3, 10), guest);
+            return null;
+        });
+    }
+
+    /** Bob comes to the other instance when Ann has found the room free, and has not booked it yet. */
+    @Test
+    void twoGuestsDoNotGetOneRoom() throws Exception {
+        CompletableFuture<Void> hasChecked = new CompletableFuture<>();
+        CompletableFuture<Void> mayBook = new CompletableFuture<>();
+        INSTANCES.get(0).getBean(Bookings.class).afterCheck = () -> {
+            hasChecked.complete(null);
+            mayBook.orTimeout(1, TimeUnit.MINUTES).join();
+        };
+        Future<?> ann = book(0, 12, "Ann");
+        hasChecked.get(1, TimeUnit.MINUTES);
+        book(1, 13, "Cleo").get();
+        Future<?> bob = book(1, 12, "Bob");
+        assertThatThrownBy(() -> bob.get(500, TimeUnit.MILLISECONDS)).isInstanceOf(TimeoutException.class);
+        mayBook.complete(null);
+        ann.get();
+        assertThatThrownBy(bob::get).hasCauseInstanceOf(RoomTaken.class);
+        assertThat(JDBC.queryForList("SELECT guest FROM booking", String.class))
+                .containsExactlyInAnyOrder("Ann", "Cleo");
+    }
+
     @Test
     void noCreditIsLostAndJpaHasTheSetting() throws Exception {
         eightAtOnce(Shop.class, each -> each.credit("7", 1));
@@ -116,10 +153,10 @@ class RecipeTest {
     }
 
     @Test
-    void depositsAndRefundsOf24ThreadsShareAPoolOf10() throws Exception {
+    void creditsAndRefundsOf24ThreadsShareAPoolOf10() throws Exception {
         Refunds refunds = INSTANCES.get(1).getBean(Refunds.class);
         inCrowd(24, () -> {
-            shop.deposit("7", 1);
+            shop.credit("7", 1);
             refunds.refund(1);
             return null;
         });

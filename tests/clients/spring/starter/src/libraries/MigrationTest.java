@@ -80,7 +80,7 @@ class MigrationTest {
     @ValueSource(classes = {FlywayAutoConfiguration.class, LiquibaseAutoConfiguration.class})
     void theToolAppliesThePrintedSchema(Class<?> tool) throws Exception {
         String manual =
-                Files.readString(Path.of(System.getProperty("source"), "docs/reference/transactions/spring.md"));
+                Files.readString(Path.of(System.getProperty("source"), "docs/reference/spring.md"));
         Matcher block = Pattern.compile("```sh\n(holdfast schema --guards " + dialect + "[^`]*)").matcher(manual);
         assertTrue(block.find());
         String script = "holdfast() { \"$HOLDFAST_AGENT\" \"$@\"; }\n" + block.group(1);

@@ -165,6 +165,23 @@ public final class Grant implements AutoCloseable {
      * to date, as the lock's {@link Option#refresh} says. Only there, and in the work of {@link Transactions}, does it
      * satisfy a protected table of MySQL.
      *
+     * <p>This code guards its own transaction, and charges an order once:
+     *
+     * <pre>{@code
+     * try (Grant grant = store.lock("account:" + id); Connection db = pool.getConnection()) {
+     *     db.setAutoCommit(false);
+     *     try {
+     *         grant.guard(db);
+     *         String receipt = Jdbc.onceIn(db, "order:" + order, () -> charge(db, id));
+     *         db.commit();
+     *         return receipt;
+     *     } catch (Throwable e) {
+     *         db.rollback();
+     *         throw e;
+     *     }
+     * }
+     * }</pre>
+     *
      * @param connection to PostgreSQL, MySQL or MariaDB with Holdfast's schema, in an open transaction
      * @throws HoldfastException.Stale if a later holder has used the database
      * @throws HoldfastException.Retry if the transaction has read, or an entity has, values that are out of date

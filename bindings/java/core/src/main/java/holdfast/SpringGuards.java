@@ -22,6 +22,16 @@ import org.springframework.transaction.support.TransactionSynchronization;
  * Locks, guards and does work once inside a transaction that {@code @Transactional} has already begun. Where you can
  * make the call before the transaction begins, use {@link SpringTransactions}. That class also checks the commit, and
  * its callers occupy no connection while they wait for a lock.
+ *
+ * <p>This method has {@code @Transactional(rollbackFor = Exception.class)}. It locks an account, and charges an order
+ * once:
+ *
+ * <pre>{@code
+ * public String settle(String id, String order) {
+ *     guards.join(store, "account:" + id);
+ *     return guards.onceIn("order:" + order, () -> charge(id));
+ * }
+ * }</pre>
  */
 public final class SpringGuards {
     private final DataSource dataSource;
@@ -47,6 +57,13 @@ public final class SpringGuards {
     /**
      * Takes transaction locks in the open transaction, as {@link Jdbc#lockIn(Connection, Collection, Option...)} does.
      * After {@link HoldfastException.Retry}, that transaction cannot commit.
+     *
+     * <p>If your code catches an error that has cost the transaction its locks, the commit fails with
+     * {@code HF_ETRANSACTION}. With JPA on MySQL, that exception is among the causes of a {@code JpaSystemException}.
+     *
+     * <p>On MySQL, set savepoints through Spring, as with {@code NESTED}, and not on the connection. A rollback to a
+     * savepoint from before the first lock looks like a deadlock unless Holdfast sees that savepoint. It sees those of
+     * {@link #onceIn} and of Spring 6.2 and later, and with the starter also those of {@code NESTED} in Spring 6.1.
      *
      * @param names the names of the locks
      * @param options {@link Option#waitAtMost}, by default 10 s, and {@link Option#refresh}

@@ -26,6 +26,31 @@ import org.springframework.transaction.support.DefaultTransactionDefinition;
  *
  * <p>If a callback such as {@code beforeCompletion()} ends the transaction, or hides an error that has rolled it back,
  * the call fails with {@code HF_ETRANSACTION}, and no {@code afterCommit()} runs.
+ *
+ * <p>Holdfast learns of that rollback without asking the server if it knows all parts: Spring's own managers for JDBC
+ * and JPA, the drivers of PostgreSQL, MariaDB and MySQL, HikariCP, Druid with its own filters, and Spring's lazy proxy.
+ * On PostgreSQL, a {@code beforeCompletion()} costs one further round trip. With any other manager, driver, wrapper or
+ * interceptor, or with a {@code TransactionExecutionListener}, Holdfast asks the server after each commit, which takes
+ * two to four round trips. If the server does not answer, the outcome is unknown, and the call fails with
+ * {@code HF_EREFUSED}.
+ *
+ * <p>On MySQL, those other parts cannot write to a protected table. Nor can Hibernate's callbacks, if Hibernate
+ * releases its connection after each transaction. A callback that changes the current database must call
+ * {@code setCatalog}, because the call may fail after a {@code USE}.
+ *
+ * <p>This withdrawal with MyBatis reads the balance twice. The first read only avoids the lock if the account is short
+ * of money. The second read decides, and goes to the database and not to the session's cache.
+ *
+ * <pre>{@code
+ * boolean withdraw(String id, int cents) {
+ *     if (mapper.balance(id) < cents) return false;
+ *     return transactions.run("account:" + id, tx -> {
+ *         int balance = mapper.balance(id);
+ *         if (balance >= cents) mapper.setBalance(id, balance - cents);
+ *         return balance >= cents;
+ *     });
+ * }
+ * }</pre>
  */
 public final class SpringTransactions extends Transactions<SpringTransaction> {
     private final PlatformTransactionManager manager;

@@ -301,6 +301,10 @@ public final class Store implements AutoCloseable {
      * <p>For work that writes to a database, this call is superseded by {@link Transactions#once}, whose mark commits
      * together with the writes. It keeps working, and is still the call for all other work.
      *
+     * <p>Work that has written nothing in the open transaction, such as a payment through a gateway, is marked at once,
+     * so a rollback does not cause a second payment. While a mark waits for the commit, the thread gets
+     * {@code HF_ETRANSACTION} if it asks for a lock of the same name, or for another period of the same job.
+     *
      * @param <E> the checked exception of the work
      * @param name the name of the work
      * @param work what to do

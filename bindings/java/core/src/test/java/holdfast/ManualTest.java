@@ -8,7 +8,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -23,19 +22,17 @@ class ManualTest {
     final List<String> done = new ArrayList<>();
 
     @Test
-    void aThreadLock() throws Exception {
-        ThreadLock lock = store.asLock("order:1001");
-        if (lock.tryLock(3, 30, TimeUnit.SECONDS)) {
-            try {
-                ship();
-            } finally {
-                lock.unlock();
-            }
+    @SuppressWarnings("try")
+    void theLockOfTheReadmeKeepsASecondCallerOut() throws Exception {
+        try (Grant grant = store.lock("order:1001", Option.waitAtMost(Duration.ofSeconds(3)))) {
+            ship();
         }
+        assertEquals(List.of(), store.holders("order:1001"));
         assertEquals(List.of("shipped"), done);
     }
 
     void ship() {
+        assertThrows(HoldfastException.Busy.class, () -> store.lock("order:1001", Option.waitAtMost(Duration.ZERO)));
         done.add("shipped");
     }
 

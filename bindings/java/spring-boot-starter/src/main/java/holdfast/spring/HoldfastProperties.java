@@ -44,7 +44,13 @@ public class HoldfastProperties {
      */
     private boolean translateExceptions;
 
-    /** Whether to look at start-up for calls of an annotated method from its own bean, which take no lock. */
+    /**
+     * Whether to look at start-up for calls of an annotated method from its own bean, which take no lock. Turn it off
+     * if it refuses a correct call. A direct call is accepted only if the caller has the same key from the same
+     * parameters, the transaction, the classes of refresh and the same Once. A lambda has its caller's lock only where
+     * it is known to stay on the thread, as in forEach, a sequential stream or a TransactionTemplate. A bean may always
+     * call itself through an injected reference.
+     */
     private boolean checkSelfCalls = true;
 
     /**
@@ -224,9 +230,9 @@ public class HoldfastProperties {
         private boolean install;
 
         /**
-         * How long the transaction of a holder that has lost its lock must be silent before the next holder ends it,
-         * such as 30s. Zero turns that off. It is stored in the database at start-up, for all clients. By default, the
-         * database keeps its setting.
+         * How long a holder's transaction must be silent before a caller that wants its lock ends it, such as 30s. That
+         * also ends a healthy holder of a transaction lock. Zero turns it off. It is stored in the database at
+         * start-up, for all clients. By default, the database keeps its setting.
          */
         @DurationUnit(ChronoUnit.SECONDS)
         private Duration takeOver;

@@ -53,6 +53,15 @@ import java.lang.annotation.Target;
  *
  * <p>Durations are written as in Spring Boot's properties, such as {@code 500ms}, {@code 3s} or {@code PT1M}. Each
  * text may contain placeholders, such as <code>${shop.wait}</code>.
+ *
+ * <p><b>Caches.</b> In a guarded transaction, MyBatis and Hibernate read the database and not their caches.
+ * {@code @CacheEvict} and {@code @CachePut} on the annotated method act under the lock, after the commit. In a call
+ * that joins a transaction, and beside {@code @Cacheable}, they act before the commit, and a rollback then evicts their
+ * entries before the release. {@code @Cacheable} alone acts outside the lock, and so do the annotations of a caller
+ * without a lock.
+ *
+ * <p>{@code @Retryable}, of Spring Retry or of Spring 7, acts outside the lock. Each of its tries takes the lock anew,
+ * and has its own transaction.
  */
 @Documented
 @Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})
@@ -62,6 +71,9 @@ public @interface Locked {
      * The name of the lock, as a SpEL expression over the method's parameters. Several expressions, or one that gives
      * a collection, take several locks. A call fails with {@link IllegalArgumentException} if a key or a part of it is
      * null, or is an object without a {@code toString()} of its own.
+     *
+     * <p>A method that begins a transaction takes all its locks in one call. Any other method takes them one by one in
+     * sorted order, and keeps those that it has while it waits.
      *
      * @return expressions such as {@code "'account:' + #id"} or {@code "'import'"}
      */
@@ -117,6 +129,16 @@ public @interface Locked {
      * How often a call starts over with a new lock after {@link holdfast.HoldfastException.Stale} or
      * {@link holdfast.HoldfastException.Retry}. It needs {@code @Transactional}. The method runs again with the same
      * arguments, so it must not change them, as JPA does when it gives a new entity its id.
+     *
+     * <p>At READ COMMITTED, the method waits for the busy lock of an inner {@code @Locked} call for at most 8 seconds.
+     * It starts over sooner only if that lock's holder is itself waiting for a lock or a connection. At a higher level,
+     * a busy inner lock starts it over at once. The retry happens even if the method catches the exception, so allow
+     * one retry for each inner call that may be busy.
+     *
+     * <p>The retry takes the method's own locks and the inner locks that it has met together, before its transaction
+     * begins. If one of them then stays busy, the call throws {@link holdfast.HoldfastException.Busy}. The locks are
+     * taken together only if both annotations agree in {@link #lease}, {@link #minHold} and {@link #fair}, the inner
+     * one allows a wait, and the outer method has no {@link Once#maxHold}.
      *
      * @return the number of repeats
      */

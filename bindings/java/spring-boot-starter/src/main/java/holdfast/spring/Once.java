@@ -34,6 +34,10 @@ import java.lang.annotation.Target;
  * the same bean apply here too. With {@code @TransactionLock}, work that is not periodic needs no store, and can join
  * an open transaction. Any other call inside one fails with {@code HF_ETRANSACTION}, unless it has
  * {@code REQUIRES_NEW}.
+ *
+ * <p>A mark in the store does not commit with the transactions inside the method, so a pause that loses the key's lock
+ * can repeat them. With {@code holdfast.strict}, nothing is marked if one of those transactions has called
+ * {@code setRollbackOnly()} and none has committed.
  */
 @Documented
 @Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})
@@ -66,6 +70,9 @@ public @interface Once {
      * Whether every caller, the first too, gets what the result's JSON decodes to, even if that is another value.
      * Where the return type says only {@code Object} or {@code ?}, the copy has maps, lists, texts and numbers.
      *
+     * <p>Use it for a type such as {@code Map<String, Object>}, in which a small {@code Long} comes back as an
+     * {@code Integer}. Without it, the first caller gets the original, and a repeat gets what the JSON has.
+     *
      * @return false to refuse a result that would not come back the same
      */
     boolean json() default false;
@@ -82,6 +89,13 @@ public @interface Once {
     /**
      * Lets the method succeed once in each period. {@code holdfast jobs} then shows it.
      *
+     * <p>A method with {@code fixedRate}, several schedules or {@link #keep} has periods only with this attribute. A
+     * scheduler may be a little early, so the last 5 seconds of a period already count for the next period. If a period
+     * is shorter than 50 seconds, only its last tenth does.
+     *
+     * <p>An instance also stands by if the store is unreachable at a scheduled time. If further scheduled times come
+     * while an instance stands by, it afterwards calls the job for the latest of them, and skips the others.
+     *
      * @return a cron expression, or a length such as {@code day} or {@code 15m}. The default is the cron expression of
      *     {@code @Scheduled}, unless {@link #keep} is given
      */
@@ -97,6 +111,9 @@ public @interface Once {
 
     /**
      * The time zone of {@link #every}.
+     *
+     * <p>A named zone needs the system's package tzdata. Without it, the job fails at each scheduled time, and the
+     * application logs an error at its start.
      *
      * @return a zone such as {@code Asia/Shanghai}; by default that of {@code @Scheduled}, or else the JVM's
      */
@@ -130,6 +147,9 @@ public @interface Once {
     /**
      * Whether a call that finds the work running elsewhere returns at once, and never takes it over. The method must
      * be {@code void}.
+     *
+     * <p>No instance of a scheduled job stands by then, as in ShedLock. So a period whose run has failed stays undone,
+     * unless the scheduler calls the job again in that period.
      *
      * @return false to wait or to stand by
      */

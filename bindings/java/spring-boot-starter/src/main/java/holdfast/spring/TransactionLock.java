@@ -29,6 +29,13 @@ import java.lang.annotation.Target;
  *
  * <p>The method may also have {@link Once}, but not {@link Locked}, whose rules for keys, durations and calls from the
  * same bean apply here too. {@link TransactionLocker} takes the same locks without an annotation.
+ *
+ * <p>A thread that has a connection already, as under open-in-view, does not wait inside the process. A call that
+ * begins its transaction starts over by itself after a deadlock or an old snapshot if the method has not run yet.
+ *
+ * <p>{@code @CacheEvict} evicts when the method returns, just before the commit, and after it, also in a
+ * transaction-aware cache. <b>{@code @CachePut} evicts too,</b> because a put after the commit could overwrite the next
+ * holder's value.
  */
 @Documented
 @Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})
