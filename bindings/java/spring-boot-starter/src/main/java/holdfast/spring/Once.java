@@ -71,7 +71,8 @@ public @interface Once {
      * Where the return type says only {@code Object} or {@code ?}, the copy has maps, lists, texts and numbers.
      *
      * <p>Use it for a type such as {@code Map<String, Object>}, in which a small {@code Long} comes back as an
-     * {@code Integer}. Without it, the first caller gets the original, and a repeat gets what the JSON has.
+     * {@code Integer}. Without this attribute, only a field that Jackson ignores or converts may differ. The first
+     * caller then gets the original, and a repeat gets what the JSON has.
      *
      * @return false to refuse a result that would not come back the same
      */
@@ -93,8 +94,8 @@ public @interface Once {
      * scheduler may be a little early, so the last 5 seconds of a period already count for the next period. If a period
      * is shorter than 50 seconds, only its last tenth does.
      *
-     * <p>An instance also stands by if the store is unreachable at a scheduled time. If further scheduled times come
-     * while an instance stands by, it afterwards calls the job for the latest of them, and skips the others.
+     * <p>If the store is unreachable at a scheduled time, the instance stands by until it answers. If further scheduled
+     * times come while an instance stands by, it afterwards calls the job for the latest of them, and skips the others.
      *
      * @return a cron expression, or a length such as {@code day} or {@code 15m}. The default is the cron expression of
      *     {@code @Scheduled}, unless {@link #keep} is given
