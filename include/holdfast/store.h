@@ -16,7 +16,8 @@
  *  drive() or unwatch() take. The request and the memory it points to are valid only until done() is called.
  *
  *  The store completes each request by request->deadline_us, if necessary with HF_EUNREACHABLE. That status means that
- *  the outcome is unknown. Contracts 25 and 26 allow some requests more time.
+ *  the outcome is unknown. Contracts 25 and 26 allow some requests more time. Deadlines are on the core's clock, which
+ *  is CLOCK_BOOTTIME on Linux, CLOCK_MONOTONIC on FreeBSD, and CLOCK_MONOTONIC_RAW on macOS.
  *
  *
  * THE CONTRACT (tests/stores/conformance tests each rule; comments cite them as "contract N")
