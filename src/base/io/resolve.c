@@ -81,6 +81,10 @@ static void look_up(hf__resolve *resolve)
     hf__fork_gate_leave(&fork_gate);
 }
 
+/*
+ * The thread hf-resolve starts hf-lookup, which resolves one host name. It joins that thread, so that fork() can wait
+ * for its end. The caller abandons both at its deadline.
+ */
 static void *run(void *arg)
 {
     hf__resolve *resolve = arg;

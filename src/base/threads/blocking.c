@@ -40,6 +40,7 @@ static bool leave_running(task *t, int state)
     return atomic_compare_exchange_strong(&t->state, &expected, state);
 }
 
+/* The thread hf-blocking runs one call, such as a step of connecting with libpq or a login to MySQL. */
 static void *run(void *arg)
 {
     task *t = arg;

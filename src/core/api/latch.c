@@ -197,6 +197,7 @@ int hf_latch_wait(hf_latch *latch, int64_t wait_ms, const hf_stop *stop, hf_erro
     return status;
 }
 
+/* Each hf_latch_wait_start() starts a thread hf-latch, which polls the marks and passes the outcome to the worker. */
 static void *wait_on_thread(void *arg)
 {
     hf_latch *latch = arg;

@@ -56,6 +56,7 @@ bool hf__callbacks_step(hf_client *client)
     return any;
 }
 
+/* The thread hf-callbacks starts at the first callback, and runs the callbacks one at a time. */
 static void *callbacks_run(void *arg)
 {
     hf_client *client = arg;

@@ -333,6 +333,10 @@ static int64_t next_step_us(const hf_client *client)
 }
 
 /*
+ * One step of the thread hf-renewer, which also writes the overdue records of periodic jobs (job_record.h). When the
+ * window is full, it lets one more request through now and then, because the requests in the window may all be stuck on
+ * one name or one node.
+ *
  * next_us is 0 during the step, so threads that add work do not wake the renewer. The renewer reads the state again
  * before it sleeps.
  *

@@ -334,6 +334,10 @@ static void notice_stops(hf_client *client)
         hf__acquires_notice_stops(client);
 }
 
+/*
+ * One step of the thread hf-worker, which also frees the handles of hf_free_start(). When one step of a non-blocking
+ * hf_all() ends, this thread begins the next, which may be at another client.
+ */
 int64_t hf__worker_step(void *arg)
 {
     hf_client  *client = arg;

@@ -168,6 +168,7 @@ static int redis_open(hf_store *base, const hf_url *url, hf_error *err)
 
     if (status != HF_OK)
         return status;
+    /* This thread also follows Sentinels and the cluster's topology, and refreshes our entries in fair queues. */
     status = hf__event_loop_open(&store->redis.loop, "hf-redis", err);
     if (status == HF_OK)
         status = hf__redis_start(store, hf__after_ms(hf__now_us(), base->env->server_timeout_ms), err);

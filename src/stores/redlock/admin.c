@@ -220,6 +220,7 @@ typedef struct breaker {
     bool       has_thread;
 } breaker;
 
+/* A thread hf-break removes a claim from one server, while one for each other server does the same there. */
 static void *break_one(void *arg)
 {
     breaker *b = arg;

@@ -124,6 +124,7 @@ static void *worker_run(void *arg)
     return NULL;
 }
 
+/* The thread hf-timeouts fails the requests that are still queued at their deadline. */
 static void *timeouts_run(void *arg)
 {
     hf__executor *executor = arg;

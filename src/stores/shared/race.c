@@ -34,6 +34,10 @@ typedef struct standings {
     bool refused, decided;
 } standings;
 
+/*
+ * A thread hf-race connects to one of several hosts, while others try the rest. On a database it also runs a renewal,
+ * or repeats a slow renewal on a new connection.
+ */
 static void *runner_run(void *arg)
 {
     runner     *self = arg;

@@ -126,6 +126,7 @@ def in_new_thread(callback: Callable[[], object]) -> Callable[[], None]:
 
             asyncio.run(result)
 
+    # Each callback has its own thread, so that one that blocks delays no other report.
     return lambda: threading.Thread(target=context.run, args=[call], name="holdfast-on-lost", daemon=True).start()
 
 

@@ -46,6 +46,10 @@ static int connect_now(hf__db *db, hf__db_conn *conn, const hf__patience *patien
 
 /* ---- On a thread ------------------------------------------------------------------------------------------------- */
 
+/*
+ * The thread hf-db-connect starts when a renewal needs a closed connection, or when any request needs one and the last
+ * login was slow.
+ */
 static void *opening_run(void *arg)
 {
     hf__db_opening *opening = arg;

@@ -216,7 +216,10 @@ static bool keep_running(hf__db_thread *thread, void *(*run)(void *), void *arg,
     return thread->running;
 }
 
-/* It looks at the queues at least once in each idle time, and ends when no request is queued or in flight. */
+/*
+ * The thread hf-timeouts fails the requests that are still queued at their deadline. It looks at the queues at least
+ * once in each idle time, and ends when no request is queued or in flight.
+ */
 static void *timeouts_run(void *arg)
 {
     hf__db         *db = arg;
