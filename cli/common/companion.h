@@ -8,6 +8,10 @@
  *
  * During an outage, the store can lose count of a waiter of --queue. That waiter goes on waiting and another caller is
  * let in, so three may be waiting with --queue 2.
+ *
+ * --lease and --max-hold count from the first lock, so each further lock uses about 5 round trips of that time before
+ * the job starts. --queue and --every take one further lock each, --supersede takes two, and a semaphore takes one for
+ * each permit of its --weight.
  */
 #ifndef CLI_COMPANION_H
 #define CLI_COMPANION_H

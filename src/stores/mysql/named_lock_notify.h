@@ -15,6 +15,10 @@
  * permits. The connection that holds a named lock then releases it with its next group.
  *
  * A waiter also polls if the holder has acquired over its eighth or a later connection, as it may with connections=8.
+ *
+ * It polls too on Galera, behind a proxy that moves a client between the server's connections, if the lock is held
+ * through a token, and if its client already waits for two other locks. After a break, the waiters may need a third of
+ * their lease to notice that the lock is free.
  */
 #ifndef HF_STORES_MYSQL_NAMED_LOCK_NOTIFY_H
 #define HF_STORES_MYSQL_NAMED_LOCK_NOTIFY_H

@@ -4,6 +4,9 @@
  *
  * The fence is the revision of the reply that admits the claim, as in Go's concurrency.Mutex. The key's own revision
  * could be lower than the fence of a Go client that held the lock meanwhile.
+ *
+ * A holder that had to wait writes its fence into its key only 100 ms after the grant. Until then, a listing may show a
+ * lower fence than the holder has.
  */
 #include <sys/param.h>
 

@@ -19,6 +19,11 @@
  * periodically.
  *
  * Locks: listener->mutex is never held while posting or during a blocking system call.
+ *
+ * A release wakes only one waiter. If that waiter's process is stopped, the lock stays free until a newcomer takes it
+ * or another waiter retries, which each does within a third of its lease. A waiter for a fair lock goes to the end of
+ * the queue if its pub/sub connection is down when its turn comes. A waiter for a fair read-write lock or a fair
+ * semaphore also loses its place if it is paused for the time of fair-wait=.
  */
 #ifndef HF_REDIS_LISTENER_H
 #define HF_REDIS_LISTENER_H
