@@ -2,6 +2,10 @@
 /*
  * Finds processes that wait for each other in a cycle. A listing shows processes and not threads, so such a cycle is
  * only a hint: two leaders whose other threads stand by for each other look the same.
+ *
+ * The search misses a cycle that passes through a semaphore, a token, or a waiter that the store does not list. If a
+ * `run` waits inside another `run`, the search sees their connection only after the inner one has waited for 2 seconds.
+ * `show` gives up the search after 2 seconds.
  */
 #ifndef CLI_DEADLOCK_H
 #define CLI_DEADLOCK_H
