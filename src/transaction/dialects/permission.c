@@ -89,18 +89,15 @@ static bool enter_in_steps(hf__permission *permission, hf__session *session, con
     return prepare_proof(permission, session, digests);
 }
 
-/* The second statement lets no caller write that ignores the error. */
 static bool prove_in_steps(const hf__permission *permission, hf__session *session)
 {
     if (!hf__session_try(session, permission->proof, NULL, 0))
         return false;
     if (strtol(hf__tx_reply_first(&session->reply), NULL, 10) == 1)
         return true;
-    if (hf__session_clean_up(session, "ROLLBACK AND NO CHAIN NO RELEASE") &&
-        hf__session_clean_up(session, "START TRANSACTION READ ONLY"))
-        hf_reply_error(&session->reply, "45000", LOCK_IS_LOST,
-                       "the work has lost the lock, as by a deadlock that it caught; its later writes may have "
-                       "committed by themselves");
+    hf_reply_error(&session->reply, "45000", LOCK_IS_LOST,
+                   "the work has lost the lock, as by a deadlock that it caught; its later writes may have "
+                   "committed by themselves");
     return false;
 }
 
@@ -134,6 +131,13 @@ static bool try_leaving(const hf__permission *permission, hf__session *session, 
     return permission->tag[0] == '\0' || hf__session_try(session, sql, NULL, 0);
 }
 
+/* Lets no caller commit or write that ignores the error. With autocommit on, holdfast_leave does not do that. */
+static void forbid_writes(hf__session *session)
+{
+    if (hf__session_clean_up(session, "ROLLBACK AND NO CHAIN NO RELEASE"))
+        hf__session_clean_up(session, "START TRANSACTION READ ONLY");
+}
+
 bool hf__permission_leave(hf__permission *permission, hf__session *session, bool proves, hf__sql_error *error)
 {
     if (try_leaving(permission, session, proves))
@@ -142,5 +146,7 @@ bool hf__permission_leave(hf__permission *permission, hf__session *session, bool
     bool has_left = error->number == MUST_RETRY || error->number == LOCK_IS_LOST || error->number == WORK_HAS_ENDED;
     if (!has_left && !try_leaving(permission, session, false))
         hf__session_cut(session);
+    if (error->number == LOCK_IS_LOST)
+        forbid_writes(session);
     return false;
 }
