@@ -24,7 +24,7 @@ const REFUSALS: [codes: RegExp, code: string, remedy?: string][] = [
   [/^(55P03|1205)$/, 'HF_BUSY', `${NAME_IN_USE}; ${TAKE_OVER}`],
   [/^LK003$/, 'HF_EINVALID'],
   [/^22P05$/, 'HF_EINVALID', 'use a key that the encoding of this database can hold'],
-  [/^(LK004|LK010|LK011|LK013|LK014|LK015)$/, 'HF_ETRANSACTION'],
+  [/^(LK004|LK010|LK011|LK013|LK014|LK015|LK016)$/, 'HF_ETRANSACTION'],
   [/^(25P01|3B001)$/, 'HF_ETRANSACTION', NO_TRANSACTION],
   [/^25P02$/, 'HF_ETRANSACTION', 'a statement has failed and its error was ignored, so roll back'],
   [/^(25006|1792)$/, 'HF_ETRANSACTION', 'Holdfast needs a transaction that can write, on the primary'],
