@@ -78,6 +78,14 @@ def test_a_deadlock_among_unbuffered_rows_fails_the_block(vault):
     assert vault.balance == has_autocommit and permission(vault) is None
 
 
+@only("pymysql-plain")
+def test_a_statement_that_commits_implicitly_gets_a_warning(vault, caplog, monkeypatch):
+    monkeypatch.setattr("holdfast._guards.ledger._warned", {})
+    with vault.begun(), holdfast.lock_in(vault.db, NAME):
+        vault.run("DROP TABLE IF EXISTS nothing")
+    assert "run without their lock" in caplog.text
+
+
 @only("pymysql-plain", "mysqldb-autocommit")
 @pytest.mark.parametrize("end", ["commit", "rollback", "COMMIT", "ROLLBACK", "ROLLBACK TO earlier"])
 def test_a_block_may_end_its_own_transaction(vault, end, caplog):

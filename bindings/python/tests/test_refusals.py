@@ -9,6 +9,7 @@ import pytest
 
 import holdfast
 from holdfast._guards import refusals, take_over
+from holdfast._guards.blocking import complete
 from support import ROOT
 
 VECTORS = json.loads((ROOT / "tests/clients/vectors/errors.json").read_text(encoding="utf-8"))["errors"]
@@ -51,8 +52,11 @@ def test_the_code_and_the_advice(vector):
 
 
 def test_the_next_step(vector):
+    async def ask_for_the_state(sql):
+        return [f"'{vector['sqlstate']}'" in sql]
+
     error, step = driver_error(vector), vector.get("next")
     assert refusals.is_missing_routine(error) == (step == "fall back")
-    assert take_over.is_asked_for(error) == (step == "end silent")
+    assert complete(take_over.is_asked_for(error, ask_for_the_state)) == (step == "end silent")
     take_over.note_ended(error)
     assert ("may have ended" in str(error)) == (step == "note take-over")

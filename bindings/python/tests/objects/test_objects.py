@@ -360,7 +360,8 @@ def test_the_default_refuses_such_work_if_its_row_has_changed(bank, db, name, ca
 @in_loop
 async def test_no_flush_precedes_the_lock(bank, way, name, expire):
     def note(connection, cursor, sql, *_):
-        order.extend(word for word in ("holdfast_lock", "holdfast_join", "INSERT INTO shop_line") if word in sql)
+        words = "holdfast_lock", "holdfast_enter", "holdfast_join", "INSERT INTO shop_line"
+        order.extend(word for word in words if word in sql)
 
     with shop_in(bank):
         for pk, lock in enumerate(

@@ -26,7 +26,7 @@ from .refusals import (
     is_missing_routine,
     raise_if_lock_lost,
 )
-from .statements import BLANKS, MYSQL_ENDS, start_of
+from .statements import BLANKS, ENDS, MYSQL_ENDS, start_of
 
 _SAVEPOINT = re.compile(
     rf"{BLANKS}(?:SAVEPOINT|(ROLLBACK)\s+(?:(?:WORK|TRANSACTION)\s+)?TO(?:\s+SAVEPOINT\b)?)\s*[`\"]?([^`\"\s;]+)", re.I
@@ -106,8 +106,13 @@ class Ledger:
             self._savepoints[name] = next(_positions)
         elif self._is_mysql and MYSQL_ENDS.match(text):
             self._savepoints.clear()
+            self._warn_of_implicit_commit(text)
             return partial(self.end, commits=not ROLLBACK.match(text))
         return None
+
+    def _warn_of_implicit_commit(self, sql: str) -> None:
+        if self.entries and not ENDS.match(sql) and is_first_time(_warned, "implicit commit"):
+            log.warning("MySQL commits at %r, so the statements after it run without their lock", sql[:60])
 
     def note_error(self, line: Line, sql: object, error: BaseException) -> bool:
         """Return whether MySQL may have rolled back. All entries must then leave."""
