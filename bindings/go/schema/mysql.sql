@@ -1241,7 +1241,7 @@ BEGIN
         END IF;
         CALL holdfast_refuse('LK010', IF(@@autocommit,
             'the work has lost the lock, as by a deadlock that it caught; its later writes may have committed by themselves',
-            'the work has lost the lock by a caught deadlock, a commit or a rollback; what it has not committed is undone'));
+            'the work has lost the lock by a caught deadlock, a commit or a rollback; its later writes are rolled back'));
     END IF;
     SELECT TRUE INTO is_open; -- so that an enclosing call does not find ROW_COUNT() at 0
 END

@@ -84,7 +84,7 @@ def test_a_caught_deadlock_is_noticed(caller, new, was_last_holder, then):
     elif then == "lock again":
         caller.begin()
         caller("leave", enter(caller, NAME), True)
-    with refused("LK010.*" + ("committed by themselves" if caller.has_autocommit else "undone")):
+    with refused("LK010.*" + ("committed by themselves" if caller.has_autocommit else "rolled back")):
         caller("leave", f"{tag},{nested}", True)
     caller("COMMIT")
     assert (new.balance(), permission(caller)) == (then == "write" and caller.has_autocommit, None)

@@ -142,7 +142,7 @@ final class Permission {
         } catch (HoldfastException e) {
             if (!SqlErrors.isRefusal(e, "1305")) throw e;
             String text = "the work has lost the lock by a caught deadlock, a commit or a rollback; "
-                    + "what it has not committed is undone";
+                    + "its later writes are rolled back";
             throw HoldfastException.of("HF_ETRANSACTION", text, e);
         }
     }
