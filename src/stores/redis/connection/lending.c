@@ -14,10 +14,12 @@ static bool is_uncontended(const hf__multiplexer *mux)
 
 bool hf__lending_begin(hf__multiplexer *mux)
 {
-    int64_t until_us = hf__now_us() + LENDING_US;
+    int64_t now_us = hf__now_us(), until_us = now_us + LENDING_US;
     bool    has_time = mux->queue.due_us > until_us + LENDING_US; /* or else a reply could lie unread at its deadline */
 
-    if (mux->borrower == NULL || mux->leading || !has_time || !is_uncontended(mux)) {
+    if (!is_uncontended(mux))
+        mux->crowded_until_us = until_us;
+    if (mux->borrower == NULL || mux->leading || !has_time || now_us < mux->crowded_until_us) {
         hf__lending_end(mux);
         return false;
     }

@@ -2,7 +2,8 @@
 /*
  * A multiplexer lends its input to the program's own event loop while one command awaits its reply. That reply then
  * wakes only the program's thread, which reads it in hf_dispatch(). The store's event loop takes the input back when a
- * second command comes, when the connection fails, and when the program has not read for 10 ms.
+ * second command comes, when the connection fails, and when the program has not read for 10 ms. After a second command,
+ * it keeps the input until there has been no crowd for 10 ms.
  *
  * These functions are called with the multiplexer's mutex held.
  */

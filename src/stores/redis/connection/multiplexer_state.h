@@ -60,6 +60,7 @@ struct hf__multiplexer {
 
     bool    is_lent; /* `conn` is in `borrower` */
     int64_t lent_until_us;
+    int64_t crowded_until_us; /* no lending until then, because in a crowd it would begin and end all the time */
 
     hf__connection *conn;           /* NULL: none */
     bool            opening;        /* `conn` is not open yet */
