@@ -28,7 +28,8 @@ var errEndedAfterWait = fail("HF_ETRANSACTION", "the wait has timed out, and the
 //
 // LockIn returns the work's error as it is, and leaves the commit or the rollback to the caller. If the work returns
 // nil although the transaction has failed or lost its locks, LockIn returns [ErrTransaction], or [ErrRetry] if it can
-// see a conflict. On MySQL it has then rolled tx back.
+// see a conflict. On MySQL it has then rolled tx back. With database/sql on PostgreSQL, that error comes from the
+// transaction's Commit instead.
 //
 // The work may be nil, but a protected table on MySQL accepts writes only while the work runs. There is one exception:
 // with the context and the transaction that [Transact] gives to its work, a call without work permits writes until that
@@ -140,9 +141,13 @@ func (l transactionLock) takeOnPostgres(ctx context.Context) error {
 	return l.failWith(ctx, err)
 }
 
-// proveOnPostgres accepts work that has ended the transaction through its library, or has left rows to read.
+// proveOnPostgres accepts work that has ended the transaction through its library, or has left rows to read. With
+// database/sql, a statement could discard those rows, so the proof is left to Commit, which lib/pq and pgx then fail.
 func (l transactionLock) proveOnPostgres(ctx context.Context) error {
 	const pgxHasOpenRows = "conn busy"
+	if !l.tx.isPgx {
+		return nil
+	}
 	patient, cancel := patiently(ctx)
 	defer cancel()
 	err := l.tx.exec(patient, "SELECT 1")

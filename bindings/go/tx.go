@@ -18,6 +18,7 @@ type Tx struct {
 	rollback func() error
 	pool     func() (*sql.DB, error) // nil if the library hides it
 	err      error                   // why the adapter has refused its argument
+	isPgx    bool                    // unlike database/sql, it refuses a statement that would discard unread rows
 }
 
 type row interface{ Scan(dest ...any) error }
@@ -36,11 +37,13 @@ func Pgx[Tag any, Row row](tx interface {
 	QueryRow(context.Context, string, ...any) Row
 	Rollback(context.Context) error
 }) Tx {
-	return adapt(tx, false, tx.Exec, tx.QueryRow, func() error {
+	adapted := adapt(tx, false, tx.Exec, tx.QueryRow, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), databaseWait)
 		defer cancel()
 		return tx.Rollback(ctx)
 	})
+	adapted.isPgx = true
+	return adapted
 }
 
 func adapt[Tag any, Row row](identity any, mysql bool, exec func(context.Context, string, ...any) (Tag, error),

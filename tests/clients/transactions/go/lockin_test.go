@@ -232,6 +232,19 @@ func TestLockInLetsItsWorkEndTheTransactionOnPostgres(t *testing.T) {
 	})
 }
 
+func TestLockInKeepsTheRowsThatItsWorkHasLeftToRead(t *testing.T) {
+	onPostgres(t, func(t trial) {
+		for _, driver := range []string{"pgx", "postgres"} {
+			tx := t.begin(t.openPoolOf(driver), nil)
+			var row *sql.Row
+			leaveRow := func() error { row = tx.QueryRow("SELECT 7"); return nil }
+			t.expect(holdfast.LockIn(ctx, holdfast.Postgres(tx), t.names, leaveRow), nil)
+			t.expect(row.Scan(new(int)), nil)
+			t.expect(tx.Commit(), nil)
+		}
+	})
+}
+
 func TestLockInTakesOver(t *testing.T) {
 	forEachServer(t, func(t trial) {
 		t = t.inNewDatabase("")
