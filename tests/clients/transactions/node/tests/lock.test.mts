@@ -492,3 +492,18 @@ async function waitersAt(t: TestContext, target: Target): Promise<Waiter[]> {
   }
   return waiters;
 }
+
+for (const target of targets.filter(({ isMysql }) => !isMysql)) {
+  test('lockIn() returns although its work has left a statement running', { timeout: 60_000 }, async (t) => {
+    const [own, other] = [new Client(target.url), new Client(target.url)];
+    t.after(() => Promise.all([own.end(), other.end()]));
+    await Promise.all([own.connect(), other.connect()]);
+    const block = `SELECT pg_advisory_lock(hashtext('${newName()}'))`;
+    await other.query(block);
+    await own.query('BEGIN');
+    const { running } = await lockIn(own, newName(), () => ({ running: own.query(block) }));
+    await other.query('SELECT pg_advisory_unlock_all()');
+    await running;
+    assert.equal((await own.query('COMMIT')).command, 'COMMIT');
+  });
+}
