@@ -27,7 +27,7 @@ final class Attempt<X extends Transaction, T> {
     private Lease.Moment locked;
     private X transaction;
     /** Null for a call without guards. */
-    private HeldRows rows;
+    private LockedRows rows;
     /** Null if transaction locks are all that the call has, or if it has no guards. */
     private OwnedScope scope;
     /** Null until the wait for transaction locks begins. */
@@ -156,7 +156,7 @@ final class Attempt<X extends Transaction, T> {
             rows = transaction.rows(dataSource);
             boolean needsScope = lockIn == null || locks.mark() != null || !stamps.isEmpty();
             boolean locksFirst = lockIn != null && !locks.needsConfirmation();
-            rows.owner = needsScope ? HeldRows.Owner.SCOPE : HeldRows.Owner.HOLDFAST;
+            rows.owner = needsScope ? LockedRows.Owner.SCOPE : LockedRows.Owner.HOLDFAST;
             if (!needsScope) rows.permission.beStrict();
             if (locksFirst) lockIn.takeFirst(rows);
             if (lockInWait != null) lockInWait.end(true);

@@ -56,7 +56,7 @@ interface Framework {
     }
 
     /** Returns the rows that the connection's transaction has locked, or null if the framework will not commit it. */
-    default HeldRows rowsOf(Connection connection) {
+    default LockedRows rowsOf(Connection connection) {
         return null;
     }
 

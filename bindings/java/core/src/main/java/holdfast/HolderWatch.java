@@ -82,7 +82,7 @@ final class HolderWatch {
 
     /** The waiter's own connection is the last resort, if Holdfast sees the end of its transaction. */
     private static void lookAfterTransaction(Database database, Rows rows) {
-        HeldRows held = HeldRows.find(database.connection);
+        LockedRows held = LockedRows.find(database.connection);
         if (held == null) return;
         held.atEnd(() -> {
             try {

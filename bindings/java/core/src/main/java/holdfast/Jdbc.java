@@ -121,7 +121,7 @@ public final class Jdbc {
         } catch (HoldfastException.Retry e) {
             throw explainSnapshot(e, READ_COMMITTED);
         }
-        HeldRows rows = HeldRows.of(connection);
+        LockedRows rows = LockedRows.of(connection);
         if (rows != null) rows.addGuard(stamps);
     }
 

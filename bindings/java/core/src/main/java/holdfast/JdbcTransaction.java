@@ -22,7 +22,7 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
 
     private final Connection connection;
     private final List<Consumer<Boolean>> endActions = new ArrayList<>();
-    private HeldRows rows;
+    private LockedRows rows;
     private boolean wasAutoCommit;
     private Integer formerIsolation;
     private boolean isCommitted;
@@ -61,8 +61,8 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
     }
 
     @Override
-    HeldRows rows(DataSource dataSource) {
-        if (rows == null) rows = new HeldRows(connection, dataSource);
+    LockedRows rows(DataSource dataSource) {
+        if (rows == null) rows = new LockedRows(connection, dataSource);
         return rows;
     }
 

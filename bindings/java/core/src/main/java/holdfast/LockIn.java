@@ -76,13 +76,13 @@ final class LockIn {
     }
 
     /** Locks in a transaction that Holdfast has just begun, and rolls back after any failure. */
-    void takeFirst(HeldRows rows) {
+    void takeFirst(LockedRows rows) {
         take(rows, false);
     }
 
     /** Locks in the caller's transaction, and runs the work unless it is null. */
     <T, E extends Exception> T around(Connection connection, Jdbc.LockedWork<T, E> work) throws E {
-        HeldRows rows = HeldRows.of(connection);
+        LockedRows rows = LockedRows.of(connection);
         if (rows == null) return permitDuring(Database.single(connection), work);
         Framework.Managed managed = Framework.CURRENT.transactionOf(connection);
         if (managed != null) managed.lockIn(() -> take(rows, true), refresh);
@@ -91,13 +91,13 @@ final class LockIn {
     }
 
     /** Returns whether any name is new to the transaction. */
-    private boolean take(HeldRows rows, boolean joins) {
+    private boolean take(LockedRows rows, boolean joins) {
         if (rows.wouldWaitForOwnThread(digests)) {
             String text = "an outer transaction of this thread holds " + this + ", so this one would wait for it in "
                     + "vain; remove REQUIRES_NEW, or make the call after the outer transaction";
             throw HoldfastException.of("HF_WOULD_DEADLOCK", text);
         }
-        boolean precedesScope = !joins && rows.owner == HeldRows.Owner.SCOPE; // which overwrites the permission
+        boolean precedesScope = !joins && rows.owner == LockedRows.Owner.SCOPE; // which overwrites the permission
         Runnable onMysql = () -> rows.lock(digests, left(), !precedesScope);
         try {
             DataSource source = pool != null ? pool : rows.dataSource;

@@ -38,7 +38,7 @@ final class OnceIn {
     }
 
     <T, E extends Exception> T run(Codec<T> codec, Jdbc.LockedWork<T, E> work) throws E {
-        HeldRows rows = HeldRows.of(database.connection);
+        LockedRows rows = LockedRows.of(database.connection);
         int rowsBefore = rows == null ? 0 : rows.count();
         Savepoint savepoint = new Savepoint(database);
         try {

@@ -25,7 +25,7 @@ final class OwnedScope {
     private Lease.Moment exposed;
 
     /** The mark may be null. */
-    OwnedScope(DataSource dataSource, HeldRows rows, Mark mark) {
+    OwnedScope(DataSource dataSource, LockedRows rows, Mark mark) {
         this.dataSource = dataSource;
         permission = rows.permission;
         database = rows.database;

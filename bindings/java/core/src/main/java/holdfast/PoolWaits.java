@@ -97,7 +97,7 @@ final class PoolWaits {
     }
 
     private static boolean occupiesConnection() {
-        return HeldRows.existOnThread() || Framework.CURRENT.occupiesConnection();
+        return LockedRows.existOnThread() || Framework.CURRENT.occupiesConnection();
     }
 
     /** Counts the threads that keep a connection while they wait for a lock, or for a second connection. */

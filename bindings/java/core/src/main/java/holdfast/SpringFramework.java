@@ -17,7 +17,7 @@ final class SpringFramework implements Framework {
     }
 
     @Override
-    public HeldRows rowsOf(Connection connection) {
+    public LockedRows rowsOf(Connection connection) {
         return Libraries.HAS_SPRING_JDBC ? SpringRows.of(connection) : null;
     }
 

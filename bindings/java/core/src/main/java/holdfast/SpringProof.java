@@ -6,25 +6,25 @@ import static org.springframework.transaction.support.TransactionSynchronization
 import org.springframework.transaction.support.TransactionSynchronization;
 
 /**
- * Proves the {@link HeldRows} of Spring's transaction. On MySQL that ends the permission, so it comes after the last
+ * Proves the {@link LockedRows} of Spring's transaction. On MySQL that ends the permission, so it comes after the last
  * flush and the application's callbacks. No exception stops Spring by then: it commits the emptied transaction, and
  * {@link SpringRows} reports the failure.
  */
 final class SpringProof implements TransactionSynchronization {
-    private final HeldRows rows;
+    private final LockedRows rows;
     /** Whether a session of JPA may return the connection to its pool inside the commit, before any later callback. */
     private final boolean losesConnection;
 
     private final boolean flushesLater;
     private boolean isSuperseded;
 
-    private SpringProof(HeldRows rows, boolean losesConnection, boolean flushesLater) {
+    private SpringProof(LockedRows rows, boolean losesConnection, boolean flushesLater) {
         this.rows = rows;
         this.losesConnection = losesConnection;
         this.flushesLater = flushesLater;
     }
 
-    static void schedule(HeldRows rows) {
+    static void schedule(LockedRows rows) {
         boolean losesConnection = rows.database.isMysql && !Sessions.keepConnections();
         HibernateSession session = Sessions.committing(rows.database.connection);
         SpringProof proof = new SpringProof(rows, losesConnection, session != null && !losesConnection);
@@ -63,7 +63,7 @@ final class SpringProof implements TransactionSynchronization {
 
     /** An unreported rollback to a savepoint, as after NESTED, would look like a deadlock on MySQL. */
     private void prove() {
-        boolean isSure = SpringSavepoints.ARE_REPORTED || rows.owner != HeldRows.Owner.CALLER;
+        boolean isSure = SpringSavepoints.ARE_REPORTED || rows.owner != LockedRows.Owner.CALLER;
         if (isSure || !rows.database.isMysql) SpringThread.keepingRoutes(rows::prove);
     }
 }

@@ -8,23 +8,23 @@ import javax.sql.DataSource;
 import org.springframework.core.PriorityOrdered;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** Tells {@link HeldRows} of the savepoints and the end of Spring's transaction. This class needs spring-jdbc. */
+/** Tells {@link LockedRows} of the savepoints and the end of Spring's transaction. This class needs spring-jdbc. */
 final class SpringRows implements SpringSavepoints, PriorityOrdered {
-    private final HeldRows rows;
+    private final LockedRows rows;
     private final Map<Object, Integer> savepoints = new IdentityHashMap<>();
 
-    private SpringRows(HeldRows rows) {
+    private SpringRows(LockedRows rows) {
         this.rows = rows;
     }
 
     /** Returns null unless Spring will commit this connection. */
-    static HeldRows of(Connection connection) {
+    static LockedRows of(Connection connection) {
         DataSource source = SpringThread.canObserveEnd() ? SpringConnections.sourceOf(connection) : null;
         if (source == null) return null;
         Connection bound = SpringConnections.of(source);
-        HeldRows known = HeldRows.find(bound);
+        LockedRows known = LockedRows.find(bound);
         if (known != null) return known;
-        HeldRows rows = new HeldRows(bound, source);
+        LockedRows rows = new LockedRows(bound, source);
         TransactionSynchronizationManager.registerSynchronization(new SpringRows(rows));
         SpringProof.schedule(rows);
         return rows;

@@ -69,7 +69,7 @@ public final class SpringTransaction extends Transaction {
     }
 
     @Override
-    HeldRows rows(DataSource dataSource) {
+    LockedRows rows(DataSource dataSource) {
         return SpringRows.of(connection);
     }
 
@@ -91,7 +91,7 @@ public final class SpringTransaction extends Transaction {
     }
 
     private void commitWithoutScope() {
-        HeldRows rows = HeldRows.find(connection);
+        LockedRows rows = LockedRows.find(connection);
         SpringThread.beforeCommit(this::finishWork);
         SpringConnections.checkBeforeCommit(connection);
         TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {

@@ -50,7 +50,7 @@ public abstract class Transaction {
     }
 
     /** Returns the rows that the transaction has locked. */
-    abstract HeldRows rows(DataSource dataSource);
+    abstract LockedRows rows(DataSource dataSource);
 
     /** Runs between the guard and the work. */
     abstract void prepare();

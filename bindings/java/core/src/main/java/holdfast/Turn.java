@@ -32,7 +32,7 @@ final class Turn implements AutoCloseable {
 
     /** A thread that has a connection already does not wait, since the calls before it may need that connection. */
     void await(DataSource source, LockIn lock) {
-        if (HeldRows.existOnThread() || Framework.CURRENT.occupiesConnection()) return;
+        if (LockedRows.existOnThread() || Framework.CURRENT.occupiesConnection()) return;
         DataSource pool = Framework.CURRENT.targetOf(source);
         try {
             for (String digest : lock.digests) {

@@ -8,10 +8,13 @@ import java.util.List;
 import java.util.Set;
 import javax.sql.DataSource;
 
-/** The rows of holdfast_guards that one transaction has locked, if Holdfast can see its end. */
-final class HeldRows {
+/**
+ * The rows of holdfast_guards that one transaction has locked, if Holdfast can see its end. On MySQL, they come with
+ * a {@link Permission} to write to protected tables.
+ */
+final class LockedRows {
     /** Those of the thread's transactions, including the suspended ones. */
-    private static final ThreadLocal<List<HeldRows>> OPEN = ThreadLocal.withInitial(ArrayList::new);
+    private static final ThreadLocal<List<LockedRows>> OPEN = ThreadLocal.withInitial(ArrayList::new);
 
     /** Who has begun the transaction, which decides how its locks are proved before the commit. */
     enum Owner {
@@ -36,7 +39,7 @@ final class HeldRows {
     private Set<String> entries = new LinkedHashSet<>();
 
     /** The caller must see to it that {@link #end} is called, on this thread. */
-    HeldRows(Connection connection, DataSource dataSource) {
+    LockedRows(Connection connection, DataSource dataSource) {
         database = Database.single(connection);
         this.dataSource = dataSource;
         permission = new Permission(database, dataSource);
@@ -44,14 +47,14 @@ final class HeldRows {
     }
 
     /** Returns those of this connection's transaction, or null if Holdfast cannot see its end. */
-    static HeldRows of(Connection connection) {
-        HeldRows known = find(connection);
+    static LockedRows of(Connection connection) {
+        LockedRows known = find(connection);
         return known == null ? Framework.CURRENT.rowsOf(connection) : known;
     }
 
     /** Like {@link #of}, but it returns only those that exist already. */
-    static HeldRows find(Connection connection) {
-        for (HeldRows rows : OPEN.get()) {
+    static LockedRows find(Connection connection) {
+        for (LockedRows rows : OPEN.get()) {
             if (Wrappers.isSame(rows.database.connection, connection)) return rows;
         }
         return null;
@@ -69,7 +72,7 @@ final class HeldRows {
     }
 
     private boolean hasAny(Set<String> digests) {
-        return entries.stream().map(HeldRows::digestOf).anyMatch(digests::contains);
+        return entries.stream().map(LockedRows::digestOf).anyMatch(digests::contains);
     }
 
     private static boolean isStamp(String entry) {
@@ -97,7 +100,7 @@ final class HeldRows {
     void addGuard(List<String> stamps) {
         if (database.isMysql && !entries.containsAll(stamps)) {
             permission.addGuard(
-                    stamps.stream().map(HeldRows::digestOf).distinct().sorted().toList(), stamps);
+                    stamps.stream().map(LockedRows::digestOf).distinct().sorted().toList(), stamps);
         }
         add(stamps);
     }
