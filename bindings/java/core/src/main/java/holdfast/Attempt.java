@@ -156,8 +156,7 @@ final class Attempt<X extends Transaction, T> {
             rows = transaction.rows(dataSource);
             boolean needsScope = lockIn == null || locks.mark() != null || !stamps.isEmpty();
             boolean locksFirst = lockIn != null && !locks.needsConfirmation();
-            rows.owner = needsScope ? LockedRows.Owner.SCOPE : LockedRows.Owner.HOLDFAST;
-            if (!needsScope) rows.permission.beStrict();
+            rows.owner = needsScope ? TransactionOwner.SCOPE : TransactionOwner.HOLDFAST;
             if (locksFirst) lockIn.takeFirst(rows);
             if (lockInWait != null) lockInWait.end(true);
             scope = needsScope ? new OwnedScope(dataSource, rows, markBeside(stamps)) : null;

@@ -97,7 +97,7 @@ final class LockIn {
                     + "vain; remove REQUIRES_NEW, or make the call after the outer transaction";
             throw HoldfastException.of("HF_WOULD_DEADLOCK", text);
         }
-        boolean precedesScope = !joins && rows.owner == LockedRows.Owner.SCOPE; // which overwrites the permission
+        boolean precedesScope = !joins && rows.owner == TransactionOwner.SCOPE; // which overwrites the permission
         Runnable onMysql = () -> rows.lock(digests, left(), !precedesScope);
         try {
             DataSource source = pool != null ? pool : rows.dataSource;
@@ -112,7 +112,7 @@ final class LockIn {
 
     private <T, E extends Exception> T permitDuring(Database database, Jdbc.LockedWork<T, E> work) throws E {
         Permission permission = new Permission(database, null);
-        join(database, pool, () -> permission.lock(digests, List.of(), left(), work != null));
+        join(database, pool, () -> permission.lock(digests, List.of(), left(), work != null, TransactionOwner.CALLER));
         boolean wasInWork = isInWork();
         try {
             Framework.CURRENT.forgetReads(refresh);
@@ -132,7 +132,7 @@ final class LockIn {
     /** If the work has closed the connection, the caller can commit nothing more. */
     private static void prove(Database database, Permission permission) {
         if (Database.call(database.connection::isClosed)) permission.revoke(null);
-        else if (database.isMysql) permission.prove(true);
+        else if (database.isMysql) permission.prove(TransactionOwner.CALLER);
         else database.requireNoFailure();
     }
 

@@ -16,21 +16,12 @@ final class LockedRows {
     /** Those of the thread's transactions, including the suspended ones. */
     private static final ThreadLocal<List<LockedRows>> OPEN = ThreadLocal.withInitial(ArrayList::new);
 
-    /** Who has begun the transaction, which decides how its locks are proved before the commit. */
-    enum Owner {
-        CALLER,
-        /** A call with only transaction locks, whose work must not end the transaction. */
-        HOLDFAST,
-        /** A call whose {@link OwnedScope} has a proof of its own. */
-        SCOPE
-    }
-
     final Database database;
     /** The source of the connection. */
     final DataSource dataSource;
 
     final Permission permission;
-    Owner owner = Owner.CALLER;
+    TransactionOwner owner = TransactionOwner.CALLER;
     /** Null unless {@link #prove} has failed, so that nothing has committed. */
     RuntimeException failure;
 
@@ -88,7 +79,7 @@ final class LockedRows {
         List<String> stamps = entries.stream()
                 .filter(entry -> isStamp(entry) && digests.contains(digestOf(entry)))
                 .toList();
-        permission.lock(digests, stamps, wait, permits && !entries.containsAll(digests));
+        permission.lock(digests, stamps, wait, permits && !entries.containsAll(digests), owner);
     }
 
     /** Notes rows that a routine has locked. Returns whether any of them is new. */
@@ -99,8 +90,12 @@ final class LockedRows {
     /** Notes the guard of a join. */
     void addGuard(List<String> stamps) {
         if (database.isMysql && !entries.containsAll(stamps)) {
-            permission.addGuard(
-                    stamps.stream().map(LockedRows::digestOf).distinct().sorted().toList(), stamps);
+            List<String> digests = stamps.stream()
+                    .map(LockedRows::digestOf)
+                    .distinct()
+                    .sorted()
+                    .toList();
+            permission.addGuard(digests, stamps, owner);
         }
         add(stamps);
     }
@@ -119,9 +114,9 @@ final class LockedRows {
 
     /** The last step before the commit. After a loss, it sets {@link #failure}, and leaves nothing to commit. */
     void prove() {
-        if (owner == Owner.SCOPE || entries.isEmpty() || failure != null) return;
+        if (owner == TransactionOwner.SCOPE || entries.isEmpty() || failure != null) return;
         try {
-            if (database.isMysql) permission.prove(owner == Owner.CALLER);
+            if (database.isMysql) permission.prove(owner);
             else database.requireNoFailure();
         } catch (RuntimeException e) {
             failure = e;

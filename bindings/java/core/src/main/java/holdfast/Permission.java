@@ -21,6 +21,12 @@ final class Permission {
     /** The stack of a parser limits how many entries one statement can remove. */
     private static final int NESTING_MAX = 16;
 
+    // The second argument of holdfast_leave.
+    private static final String NO_PROOF = "false";
+    private static final String PROOF = "true";
+    /** It also refuses a commit inside the work. */
+    private static final String PROOF_WITHOUT_END = "2";
+
     private static final AtomicBoolean MUST_WARN_OF_END = new AtomicBoolean(true);
 
     private final Database database;
@@ -30,8 +36,6 @@ final class Permission {
     private final List<Entry> entries = new ArrayList<>();
     /** Whether holdfast_begin may have set the variable, and holdfast_end has not cleared it. */
     private boolean hasBegun;
-    /** Whether Holdfast has begun the transaction with its first lock, so that the work may not end it. */
-    private boolean isStrict;
     /** The driver's connection, which a pool's wrapper no longer tells after it is closed. */
     private Connection driver;
 
@@ -72,18 +76,18 @@ final class Permission {
      * @param stamps those that the transaction has guarded for these names
      * @param permits whether the lock gives a permission, which the caller must then end
      */
-    void lock(List<String> digests, List<String> stamps, long wait, boolean permits) {
+    void lock(List<String> digests, List<String> stamps, long wait, boolean permits, TransactionOwner owner) {
         Entry entry = new Entry(permits ? Scope.newNonce() : NONE, digests, stamps);
         enterOr(entry, wait, () -> {
             append(entry);
             database.send("CALL holdfast_lock(" + LockIn.listOf(digests) + ", " + wait + ")");
-            if (permits) noteWrite(entry);
+            if (permits) noteWrite(entry, owner);
             else remove(List.of(entry));
         });
     }
 
     /** Follows the guard of a join, whose routine gives neither a permission nor a proof. */
-    void addGuard(List<String> digests, List<String> stamps) {
+    void addGuard(List<String> digests, List<String> stamps, TransactionOwner owner) {
         Entry entry = new Entry(Scope.newNonce(), digests, stamps);
         entry.isGuard = true;
         if (hasBegun) {
@@ -92,7 +96,7 @@ final class Permission {
         }
         enterOr(entry, 0, () -> {
             append(entry);
-            noteWrite(entry);
+            noteWrite(entry, owner);
         });
     }
 
@@ -125,9 +129,9 @@ final class Permission {
     }
 
     /** Only the first entry is ever proved. */
-    private void noteWrite(Entry entry) {
+    private void noteWrite(Entry entry, TransactionOwner owner) {
         if (entries.get(0) != entry || hasBegun) return;
-        if (isStrict) {
+        if (owner == TransactionOwner.HOLDFAST) {
             Savepoint start = new Savepoint(database);
             entry.proof = () -> requireSavepoint(start);
             return;
@@ -147,21 +151,13 @@ final class Permission {
         }
     }
 
-    /** Call it before the first lock. The proof then also refuses a commit inside the work. */
-    void beStrict() {
-        isStrict = true;
-    }
-
-    /**
-     * Takes the permission back, and fails unless the transaction has kept its first lock.
-     *
-     * @param mayHaveEnded whether the work may roll back as its last step
-     */
-    void prove(boolean mayHaveEnded) {
+    /** Takes the permission back, and fails unless the transaction has kept its first lock. */
+    void prove(TransactionOwner owner) {
         if (entries.isEmpty()) return;
         Entry first = entries.get(0);
+        boolean mayHaveEnded = owner == TransactionOwner.CALLER;
         try {
-            if (first.text == null) leave(List.copyOf(entries), true);
+            if (first.text == null) leave(List.copyOf(entries), mayHaveEnded ? PROOF : PROOF_WITHOUT_END);
             else proveWithoutRoutine(first, mayHaveEnded);
             remove(List.copyOf(entries));
         } catch (RuntimeException e) {
@@ -196,7 +192,7 @@ final class Permission {
     }
 
     private void remove(List<Entry> some) {
-        leave(some, false);
+        leave(some, NO_PROOF);
         List<Entry> appended = some.stream().filter(entry -> entry.text != null).toList();
         for (int start = 0; start < appended.size(); start += NESTING_MAX) {
             cutOut(appended.subList(start, Math.min(start + NESTING_MAX, appended.size())));
@@ -210,11 +206,11 @@ final class Permission {
         entries.removeAll(appended);
     }
 
-    private void leave(List<Entry> some, boolean proves) {
+    private void leave(List<Entry> some, String proof) {
         List<Entry> entered = some.stream().filter(entry -> entry.text == null).toList();
         if (entered.isEmpty()) return;
         String tags = String.join(",", entered.stream().map(entry -> entry.tag).toList());
-        String call = "CALL holdfast_leave('" + tags + "', " + (proves && isStrict ? "2" : proves) + ")";
+        String call = "CALL holdfast_leave('" + tags + "', " + proof + ")";
         database.inCatalog(entered.get(0).catalog, () -> database.send(call));
         entries.removeAll(entered);
     }

@@ -63,7 +63,7 @@ final class SpringProof implements TransactionSynchronization {
 
     /** An unreported rollback to a savepoint, as after NESTED, would look like a deadlock on MySQL. */
     private void prove() {
-        boolean isSure = SpringSavepoints.ARE_REPORTED || rows.owner != LockedRows.Owner.CALLER;
+        boolean isSure = SpringSavepoints.ARE_REPORTED || rows.owner != TransactionOwner.CALLER;
         if (isSure || !rows.database.isMysql) SpringThread.keepingRoutes(rows::prove);
     }
 }
