@@ -17,3 +17,75 @@
  * <p>The client logs its few warnings to the {@link System.Logger} named {@code holdfast}.
  */
 package holdfast;
+
+/*
+ * A map for maintainers. Most classes are package-private, which is why they share one package.
+ *
+ * To follow a lock, read Store, Acquisition, Agent and Conversation. To follow a guarded transaction, read
+ * Transactions, Attempt and Scope. For a transaction lock, read LockIn, LockedRows and Permission.
+ *
+ * Each group uses the groups below it. The exceptions are at the end. A name with a star stands for all classes that
+ * begin so.
+ *
+ * Spring's transactions
+ *     the API                       SpringTransactions, SpringTransaction, SpringGuards
+ *     for the starter               SpringLocks, SpringLockIn, SpringSavepoints
+ *     locks inside a transaction    JoinedLocks, OuterLocks, InnerWaits, EarlyClose, OldSnapshot, SpringUnguarded
+ *     the commit                    SpringCommit, SpringProof, SpringRows, SpringHooks
+ *     the thread's transaction      SpringThread, SpringConnections, Routers, RouteWatch
+ *     the answers to Framework      SpringFramework, SpringLockHooks
+ *     warnings                      SpringWarnings, SpringSeata
+ *
+ * The sessions of ORMs, whose caches a lock makes stale
+ *     all sessions of a thread      Sessions, SpringRefreshes, EarlierEntities
+ *     Hibernate                     Hibernate*, beginning with HibernateSession, and ColumnRounding
+ *     MyBatis                       MyBatis*
+ *
+ * Transactions that Holdfast begins and commits
+ *     the API                       Transactions, Transaction, JdbcTransactions
+ *     one call                      Terms, Attempt, Locks, OwnedScope, LossRule, JdbcTransaction
+ *     waits for a connection        Turn, PoolWaits
+ *
+ * A store's locks
+ *     the API                       Store, Grant, Holder, ThreadLock, ThreadReadWriteLock, Permits
+ *     one acquire                   CountedAcquire, Acquisition
+ *     who holds what                Holds, Hold, Mode, HeldPermits
+ *     once and periodic jobs        Once, PendingMark, WriteWatch, HostZone
+ *
+ * Guards, marks and transaction locks in an open transaction
+ *     the API                       Jdbc
+ *     guards and marks              OnceIn, Scope, Witness
+ *     transaction locks             LockIn, LockedRows, TransactionOwner
+ *     protected tables on MySQL     Permission, RowWrite
+ *     take-over                     TakeOver, HolderWatch
+ *
+ * The application's database
+ *     statements and errors         Database, Routine, Savepoint, Packets, Schema, SqlErrors
+ *     drivers, pools and proxies    Connectors, PoolLimits, Wrappers, Shards
+ *
+ * The agent
+ *     the protocol                  Agents, Agent, Conversation, Lease, Reply
+ *     the process                   AgentProcess, Launcher, BundledAgent
+ *
+ * Metrics and the log
+ *     reading                       HoldfastMetrics, MetricsBridge, Families
+ *     counting                      Tally, Figure, Histogram, Tenure, GrantWatch, Refusals, PrefixWait
+ *     the agent's figures           AgentWatch, AgentStats
+ *     names and lines               PrefixTable, Names, EventLog
+ *
+ * Arguments and results
+ *     options                       Option, Refresh, Mark
+ *     stored results                Codec, Results, JsonText, Difference
+ *
+ * The base
+ *     errors                        HoldfastException, Doubt
+ *     threads and time              Daemons, Inbox, Interrupts, VirtualThreads, Deadline
+ *     texts and the system          Json, Utf8, Platform
+ *
+ * The first two groups use each other. No other group may name them, which scripts/lint/check-java-seam checks. The
+ * others learn of the transaction around a call from Framework and OpenTransaction, and of optional libraries from
+ * Libraries. These three belong to no group.
+ *
+ * A few classes reach upwards. Store uses PoolWaits, Refresh uses Grant, and the two classes for errors use SqlErrors.
+ * The metrics name what they observe, such as Store, Grant and Agent.
+ */
