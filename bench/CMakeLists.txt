@@ -8,9 +8,6 @@ function(peers_program name)
 endfunction()
 
 peers_program(delay_proxy delay_proxy.c)
-peers_program(crowd crowd.c LINK Holdfast::holdfast)
-peers_program(queue queue.c LINK Holdfast::holdfast)
-peers_program(sets sets.c LINK Holdfast::holdfast m)
 
 # The agents of peers.py link agent.c, and those of service.py and sale.py link orders.c.
 peers_program(agent_holdfast agent.c holdfast.c LINK Holdfast::holdfast)
@@ -21,9 +18,6 @@ peers_program(orders_holdfast orders.c orders_holdfast.c LINK Holdfast::holdfast
 pkg_check_modules(BENCH_HIREDIS IMPORTED_TARGET hiredis)
 if(BENCH_HIREDIS_FOUND)
   peers_program(agent_redis agent.c bare.c LINK PkgConfig::BENCH_HIREDIS)
-endif()
-if(BENCH_HIREDIS_FOUND AND POSTGRES_FOUND)
-  peers_program(settle settle.c bare.c LINK Holdfast::holdfast PkgConfig::BENCH_HIREDIS PkgConfig::POSTGRES)
 endif()
 if(NGHTTP2_FOUND)
   peers_program(agent_etcd agent.c bare_etcd.c LINK holdfast_objects)

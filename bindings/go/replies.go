@@ -10,6 +10,8 @@ import (
 
 // A replyPipe is the agent's output. A goroutine that waits for it gets the processor only after all that are computing,
 // whereas a timer gets it at once. So the timer of heartbeat.go reads the pipe too, where the system allows that.
+// If the system interrupts that timer, it too waits behind all those goroutines, for about 20 ms each. That limits
+// their number on an overloaded machine.
 type replyPipe struct {
 	file    *os.File
 	receive func(reply)

@@ -29,35 +29,6 @@ bench_marks() {
     python3 -B bench/costs/marks.py "$build" "$@"
 }
 
-# `holdfast wait` and `holdfast jobs` on each store.
-bench_jobs() {
-    local store measure=(python3 -B "$PWD/bench/costs/jobs.py" "$build")
-    need tests
-    cd "$build" || exit
-    rm -f jobs.db*
-    "${measure[@]}" sqlite:jobs.db
-    for store in redis postgresql mysql etcd zookeeper; do tests/lib/with_store "$store" "${measure[@]}" @URL@; done
-}
-
-# What 100 and 1,000 waiters cost each server, for each kind of lock.
-bench_queues() {
-    need tests
-    python3 -B bench/peers/queues.py "$build" "$@"
-}
-
-# What released names leave in each store, and what 10 and 100 waiting processes cost it.
-bench_footprint() {
-    need tests
-    [[ $* != *kubernetes* ]] || need_kube_apiserver
-    "$(scripts/tools/python-tools)/python" -B bench/peers/footprint.py "$build" "$@"
-}
-
-# Calls for several locks among busy neighbours, beside 0.6.0 and sorted order.
-bench_sets() {
-    need tests
-    python3 -B bench/peers/sets.py "$build" "$@"
-}
-
 # The cost of a guard.
 bench_guards() {
     with_wheel tests/faults/bank/cost.py "$@"
@@ -66,11 +37,6 @@ bench_guards() {
 # What a protected table costs the server.
 bench_protection() {
     with_wheel bench/costs/protection.py "$@"
-}
-
-# What take-over costs the server.
-bench_take_over() {
-    with_wheel bench/costs/take_over.py "$@"
 }
 
 # ---- Beside what a user would take instead ----
@@ -105,13 +71,6 @@ bench_clients() {
     bench/peers/clients/run "$build" "$@"
 }
 
-# How many goroutines may compute before the Go client or redsync loses its lock.
-bench_goroutines() {
-    need tests
-    PATH=$(scripts/tools/client-tools)
-    bench/peers/goroutines/run "$build" "$@"
-}
-
 # The Python package beside redis-py.
 bench_python() {
     need tests wheel
@@ -123,15 +82,4 @@ bench_python() {
 bench_spring() {
     need spring tests
     bench/spring/run "$build" "$@"
-}
-
-# hf_transact() beside an unguarded settlement by hand, on distant servers.
-bench_settle() {
-    need tests
-    python3 -B bench/peers/settle.py "$build" "$@"
-}
-
-# once_in() beside a hand-written table.
-bench_once() {
-    with_wheel tests/faults/bank/once_cost.py "$@"
 }

@@ -65,7 +65,6 @@ check_bench() {
     need tests
     bench/run "$build" sqlite
     bench/run "$build" redis server
-    /usr/bin/python3 -B bench/peers/settle.py "$build" --rounds 1 --seconds 1
 }
 
 # ---- The other languages (ARGS=--quick runs the part that the gate runs) ----
@@ -138,9 +137,7 @@ check_bank() {
     with_wheel tests/faults/bank/cost.py --rounds 20 --rows 100
     with_wheel tests/faults/bank/web.py --databases postgresql --rounds 3
     with_wheel tests/faults/bank/cancel.py --databases postgresql mysql sqlite --transactions 50
-    with_wheel tests/faults/bank/once_cost.py --databases postgresql mysql --rounds 20
     with_wheel bench/costs/protection.py --rounds 1
-    with_wheel bench/costs/take_over.py --rounds 1
 }
 
 # ---- Other versions, which micromamba fetches (ARGS names the version) ----

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See patience.h. `make bench T=sets` shows what a change to these rules does. */
+/* See patience.h. */
 #include "core/machines/patience.h"
 
 #include <sys/param.h>

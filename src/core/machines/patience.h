@@ -7,6 +7,9 @@
  * see that, so it judges by the queues in which the call has stood while it held nothing. A wait in vain makes other
  * callers' queues longer. If that made them more patient in turn, they would soon all stand still. So the patience
  * follows the shortest of those queues, and a round does not wait at all if that is unlikely to be enough.
+ *
+ * Taking the members one by one in sorted order would be faster, but only while no name is stuck and every caller keeps
+ * to that order. Otherwise the names that such a call holds stand still too, and so does everybody who wants them.
  */
 #ifndef HF_CORE_PATIENCE_H
 #define HF_CORE_PATIENCE_H

@@ -1,55 +1,10 @@
 # SPDX-License-Identifier: MIT
-"""For the floors of the benchmarks: the least code that watches a transaction as Holdfast promises to."""
+"""For the floor of form_cost.py: the least code that watches a transaction as Holdfast promises to."""
 
-import re
 import weakref
-from contextlib import contextmanager
 from functools import partial
 
-ENDS = re.compile(r"\s*(COMMIT|ROLLBACK|BEGIN|START|TRUNCATE|ALTER|RENAME|LOCK|CREATE|DROP)\b", re.I)
-IDLE, IN_TRANSACTION = 0, 2
 ENDING_METHODS = ("_commit_impl", "_rollback_impl", "_commit_twophase_impl", "_rollback_twophase_impl")
-
-
-# These three refuse an open transaction, and notice a block that ends its own.
-
-
-@contextmanager
-def postgresql(db):
-    assert db.pgconn.transaction_status == IDLE
-    db._autocommit = True  # or psycopg would hide a COMMIT statement by beginning the next transaction
-    try:
-        with db.transaction():
-            yield
-            assert db.pgconn.transaction_status == IN_TRANSACTION
-    finally:
-        db._autocommit = False
-
-
-@contextmanager
-def mysql(db):
-    def query(sql, send=db.query):
-        assert not ENDS.match(sql)
-        return send(sql)
-
-    assert not db.server_status & 1
-    db.query, db.commit, db.rollback, db.begin = query, None, None, None
-    try:
-        yield
-    finally:
-        del db.query, db.commit, db.rollback, db.begin
-    db.commit()
-
-
-@contextmanager
-def sqlite(db):
-    assert not db.in_transaction
-    db.execute("SAVEPOINT holdfast")
-    yield
-    db.execute("RELEASE holdfast")
-
-
-WATCHED = {"postgresql": postgresql, "pgbouncer": postgresql, "mysql": mysql, "sqlite": sqlite}
 joined = {}  # by name: the connection, so that a second join need not wait for the first
 
 
