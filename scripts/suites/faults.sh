@@ -68,7 +68,7 @@ faults_fuzz() {
 # Checks the models of the guards with spin.
 faults_model() {
     need test
-    model/check-model
+    tests/faults/model/check-model
 }
 
 # Stops holders in the middle of a deposit, or lets their machines die, on all stores and resources.
