@@ -6,10 +6,10 @@
  */
 #include "ledger.h"
 
-#include "clock.h"
-#include "db.h"
-#include "die.h"
+#include "db/db.h"
 #include "orders.h"
+#include "support/clock.h"
+#include "support/die.h"
 
 #include <stdlib.h>
 

@@ -24,7 +24,7 @@ enum ledger_reply {
 
 #define LEDGER_MAX_CENTS 4000 /* larger charges are declined */
 
-/* `location` is a file or a database server (db.h). ledger_create() drops existing tables. */
+/* `location` is a file or a database server (db/db.h). ledger_create() drops existing tables. */
 struct ledger *ledger_create(const char *location);
 struct ledger *ledger_open(const char *location, int64_t delay_us); /* a round trip takes 1 to 2 delays */
 void           ledger_close(struct ledger *ledger);

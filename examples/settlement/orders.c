@@ -3,9 +3,9 @@
 /* The orders database, shared by all workers. */
 #include "orders.h"
 
-#include "clock.h"
-#include "db.h"
-#include "die.h"
+#include "db/db.h"
+#include "support/clock.h"
+#include "support/die.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -8,13 +8,13 @@
  * Either a guard or the version of the order's row refuses a late write.
  */
 #include "ledger.h"
-#include "requests.h"
+#include "support/requests.h"
 
 struct orders;
 
 enum order_status { ORDER_OPEN, ORDER_SETTLING, ORDER_SETTLED, ORDER_FAILED };
 
-/* `location` is a file or a database server (db.h). orders_create() drops existing tables. */
+/* `location` is a file or a database server (db/db.h). orders_create() drops existing tables. */
 struct orders *orders_create(const char *location, const struct requests *requests);
 struct orders *orders_open(const char *location);
 void           orders_close(struct orders *orders);

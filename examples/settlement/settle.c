@@ -17,8 +17,8 @@
  */
 #include "settle.h"
 
-#include "clock.h"
-#include "die.h"
+#include "support/clock.h"
+#include "support/die.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "requests.h"
+#include "support/requests.h"
 
 int main(int argc, char *argv[])
 {

@@ -12,8 +12,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "die.h"
-#include "run.h"
+#include "demo/run.h"
+#include "support/die.h"
 
 #define SHORT_WATCHDOG_MS 2000
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 
 /* The engine-independent database layer: selects the driver, collects parameters and keeps the last result. */
-#include "db.h"
+#include "db/db.h"
 
-#include "db_driver.h"
-#include "die.h"
+#include "db/db_driver.h"
+#include "support/die.h"
 
 #include <holdfast/guard.h>
 #include <stdarg.h>

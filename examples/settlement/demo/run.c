@@ -4,10 +4,10 @@
  * Each process of a run opens the input, the shared state, the two databases and its own lock client. The client is
  * created after the exec, because a client cannot be used across a fork.
  */
-#include "run.h"
+#include "demo/run.h"
 
-#include "db.h"
-#include "die.h"
+#include "db/db.h"
+#include "support/die.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #ifndef SETTLEMENT_REQUESTS_H
 #define SETTLEMENT_REQUESTS_H
 
-/* The settlement requests of a run, one per line of the input. generate.c describes the data. */
+/* The settlement requests of a run, one per line of the input. demo/generate.c describes the data. */
 #include <stddef.h>
 #include <stdint.h>
 

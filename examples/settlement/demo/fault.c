@@ -8,9 +8,9 @@
  * Workers are killed on orders with a single request, so that only the sweep can finish them. The other faults use
  * orders with five requests, so that duplicates wait for them. If the input has no such order, any other is used.
  */
-#include "fault.h"
+#include "demo/fault.h"
 
-#include "clock.h"
+#include "support/clock.h"
 
 #include <signal.h>
 #include <string.h>

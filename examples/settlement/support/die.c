@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 
 /* Fatal errors. */
-#include "die.h"
+#include "support/die.h"
 
 #include <holdfast.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 
 /* A worker simulates one server: it takes requests one at a time, settles them and replies. */
-#include "run.h"
+#include "demo/run.h"
 
 static void worker_at(enum point point, const char *order, void *arg)
 {

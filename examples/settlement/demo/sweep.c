@@ -7,10 +7,10 @@
  * not guess whether a worker is dead. It tries the order's lock without waiting, which fails while a live worker
  * holds it. The rest is an ordinary settlement.
  */
-#include "run.h"
+#include "demo/run.h"
 
-#include "clock.h"
-#include "die.h"
+#include "support/clock.h"
+#include "support/die.h"
 
 static void sweep_one(const struct unfinished *unfinished, void *arg)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 
 /* Creates the temporary folder and removes it at exit. Children do not inherit the exit handler: they call exec. */
-#include "folder.h"
+#include "demo/folder.h"
 
-#include "die.h"
+#include "support/die.h"
 
 #include <errno.h>
 #include <ftw.h>

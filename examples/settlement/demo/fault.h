@@ -3,7 +3,7 @@
 #define SETTLEMENT_FAULT_H
 
 /* Fault injection. The supervisor plans the faults, and the affected worker triggers them. */
-#include "shared.h"
+#include "demo/shared.h"
 
 /* Writes the plan to the shared state. The same input always selects the same orders. */
 void faults_plan(struct shared_state *shared, struct orders *orders);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 
 /* Child processes. Each child executes this program anew, so it never uses its parent's connections. */
-#include "process.h"
+#include "demo/process.h"
 
-#include "clock.h"
-#include "die.h"
+#include "support/clock.h"
+#include "support/die.h"
 
 #include <errno.h>
 #include <signal.h>

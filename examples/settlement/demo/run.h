@@ -3,7 +3,7 @@
 #define SETTLEMENT_RUN_H
 
 /* The settings, files and processes of one run. */
-#include "fault.h"
+#include "demo/fault.h"
 
 #include <limits.h>
 

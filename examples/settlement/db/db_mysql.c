@@ -4,8 +4,8 @@
  * The MySQL and MariaDB driver (libmariadb). With CLIENT_FOUND_ROWS, UPDATE counts matched rows instead of changed
  * rows. Prepared statements are cached by their text.
  */
-#include "db_driver.h"
-#include "die.h"
+#include "db/db_driver.h"
+#include "support/die.h"
 
 #include <mysql.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #define SETTLEMENT_REPORT_H
 
 /* The table of results and the verdict. The last run is the control. */
-#include "supervisor.h"
+#include "demo/supervisor.h"
 
 #define RUNS_MAX 3
 

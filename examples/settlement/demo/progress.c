@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 
 /* Progress goes to standard error, so that standard output contains only the report. */
-#include "progress.h"
+#include "demo/progress.h"
 
-#include "clock.h"
+#include "support/clock.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

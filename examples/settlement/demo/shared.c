@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 
 /* The shared state is a mapped file. It is updated only with atomics, so it stays consistent when a process dies. */
-#include "shared.h"
+#include "demo/shared.h"
 
-#include "die.h"
+#include "support/die.h"
 
 #include <errno.h>
 #include <fcntl.h>

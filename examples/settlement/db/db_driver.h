@@ -3,7 +3,7 @@
 #define SETTLEMENT_DB_DRIVER_H
 
 /* The interface between db.c and a database driver. */
-#include "db.h"
+#include "db/db.h"
 
 #include <stddef.h>
 

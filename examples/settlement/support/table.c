@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 
 /* Reads a CSV file: converts the text to UTF-8, then parses it with libcsv. */
-#include "table.h"
+#include "support/table.h"
 
-#include "die.h"
+#include "support/die.h"
 
 #include <csv.h>
 #include <errno.h>

@@ -4,7 +4,7 @@
  * Prints and verifies the results. The control run is verified too: without double charges in it, the input would
  * prove nothing.
  */
-#include "report.h"
+#include "demo/report.h"
 
 #include <inttypes.h>
 #include <stddef.h>

@@ -3,7 +3,7 @@
 #define SETTLEMENT_SUPERVISOR_H
 
 /* Starts and supervises the processes of one run, and collects the results. */
-#include "run.h"
+#include "demo/run.h"
 
 struct tally {
     int64_t            requests, orders;

@@ -7,11 +7,11 @@
  * It resumes a stopped worker at the worst moment: after its lease has expired and another worker has finished its
  * order.
  */
-#include "supervisor.h"
+#include "demo/supervisor.h"
 
-#include "clock.h"
-#include "process.h"
-#include "progress.h"
+#include "demo/process.h"
+#include "demo/progress.h"
+#include "support/clock.h"
 
 #include <signal.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 
 /* The SQLite driver. It waits while the file is busy, and caches prepared statements by their text. */
-#include "clock.h"
-#include "db_driver.h"
-#include "die.h"
+#include "db/db_driver.h"
+#include "support/clock.h"
+#include "support/die.h"
 
 #include <sqlite3.h>
 #include <stdio.h>

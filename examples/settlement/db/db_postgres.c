@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 
 /* The PostgreSQL driver. libpq parses the URL after Holdfast's own parameters have been removed. */
-#include "db_driver.h"
-#include "die.h"
+#include "db/db_driver.h"
+#include "support/die.h"
 
 #include <libpq-fe.h>
 #include <stdio.h>

@@ -5,10 +5,10 @@
  * ambiguous value ends the program: skipping or misreading a request would leave an order uncharged or charge a
  * wrong amount.
  */
-#include "requests.h"
+#include "support/requests.h"
 
-#include "die.h"
-#include "table.h"
+#include "support/die.h"
+#include "support/table.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -6,10 +6,10 @@
  *
  * The program executes itself to start workers and sweepers: `settlement worker FOLDER INPUT MODE`.
  */
-#include "die.h"
-#include "folder.h"
-#include "report.h"
-#include "run.h"
+#include "demo/folder.h"
+#include "demo/report.h"
+#include "demo/run.h"
+#include "support/die.h"
 
 #include <getopt.h>
 #include <stdio.h>
