@@ -14,10 +14,7 @@ import (
 )
 
 // A module cannot embed files from outside its folder, so it has copies of the schemas.
-//go:generate sh -c "../../scripts/tools/join-sql ../../src/guards/postgresql/schema.sql >schema/postgresql.sql"
-//go:generate sh -c "../../scripts/tools/join-sql ../../src/guards/mysql/schema.sql >schema/mysql.sql"
-//go:generate cp ../../src/guards/mysql/existing.sql schema/mysql_existing.sql
-//go:generate cp ../../src/guards/mysql/too_old.sql schema/mysql_too_old.sql
+//go:generate ../../scripts/tools/copy-sql-to-go
 
 //go:embed schema/postgresql.sql schema/mysql.sql
 var schemas embed.FS
@@ -27,6 +24,12 @@ var existingQuery string
 
 //go:embed schema/mysql_too_old.sql
 var tooOldQuery string
+
+// withoutNotice drops the first line of a copy, which says that the file is generated.
+func withoutNotice(file string) string {
+	_, text, _ := strings.Cut(file, "\n")
+	return text
+}
 
 var createdName = regexp.MustCompile(`IF NOT EXISTS (holdfast_\w+)`)
 
@@ -83,7 +86,7 @@ func (db Database[T]) install(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	text := strings.ReplaceAll(string(schema), "\r\n", "\n") // git may have changed the line ends
+	text := strings.ReplaceAll(withoutNotice(string(schema)), "\r\n", "\n") // git may have changed the line ends
 	for _, statement := range strings.Split(text, "\n----\n") {
 		name := createdName.FindStringSubmatch(statement)
 		if name != nil && strings.Contains(existing, "<"+name[1]+">") {
@@ -121,14 +124,14 @@ func (db Database[T]) existingNames(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer session.Rollback(ctx)
-	answer, err := session.Query(ctx, tooOldQuery)
+	answer, err := session.Query(ctx, withoutNotice(tooOldQuery))
 	if err != nil {
 		return "", err
 	}
 	if strings.Contains(answer, "MySQL") {
 		return "", fail("HF_EUNSUPPORTED", "%s", answer)
 	}
-	return session.Query(ctx, existingQuery)
+	return session.Query(ctx, withoutNotice(existingQuery))
 }
 
 // PruneGuards deletes expired marks, and guards that were unused for 8 days. Call it daily. It commits in batches, so

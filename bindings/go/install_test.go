@@ -35,7 +35,7 @@ func TestSchemasAreCopiesOfTheirSource(t *testing.T) {
 	}
 	for name, path := range sources {
 		source := readWithParts(t, "src/guards/"+path+".sql")
-		if !bytes.Equal(source, must(os.ReadFile("schema/"+name+".sql"))) {
+		if withoutNotice(string(must(os.ReadFile("schema/"+name+".sql")))) != string(source) {
 			t.Errorf("schema/%s.sql differs from its source; run 'go generate' in bindings/go", name)
 		}
 	}

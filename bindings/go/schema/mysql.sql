@@ -1,3 +1,4 @@
+-- Code generated from src/guards/mysql/schema.sql by "go generate". DO NOT EDIT.
 -- Holdfast's guards for MySQL and MariaDB: see holdfast-guards(7).
 -- LEFT(X'00', 0) is an empty text. MariaDB has a mode in which the plain literal is NULL, and Debezium rejects the hexadecimal one.
 --

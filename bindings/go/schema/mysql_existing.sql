@@ -1,3 +1,4 @@
+-- Code generated from src/guards/mysql/existing.sql by "go generate". DO NOT EDIT.
 SELECT COALESCE(REGEXP_REPLACE(CAST(JSON_ARRAYAGG(CONCAT('<', name, '>')) AS CHAR), '[^<>,a-z0-9_]', LEFT('-', 0)), '-')
 FROM (SELECT CONVERT(routine_name USING ascii) AS name FROM information_schema.routines
       WHERE routine_schema = DATABASE() AND routine_type = 'PROCEDURE' AND LEFT(routine_name, 9) = 'holdfast_'

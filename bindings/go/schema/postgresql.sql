@@ -1,3 +1,4 @@
+-- Code generated from src/guards/postgresql/schema.sql by "go generate". DO NOT EDIT.
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
