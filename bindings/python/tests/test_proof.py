@@ -80,7 +80,7 @@ def test_a_deadlock_among_unbuffered_rows_fails_the_block(vault):
 
 @only("pymysql-plain")
 def test_a_statement_that_commits_implicitly_gets_a_warning(vault, caplog, monkeypatch):
-    monkeypatch.setattr("holdfast._guards.ledger._warned", {})
+    monkeypatch.setattr("holdfast._guards.state.permission._warned", {})
     with vault.begun(), holdfast.lock_in(vault.db, NAME):
         vault.run("DROP TABLE IF EXISTS nothing")
     assert "run without their lock" in caplog.text

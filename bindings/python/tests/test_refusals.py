@@ -9,7 +9,7 @@ import pytest
 
 import holdfast
 from holdfast._guards import refusals, take_over
-from holdfast._guards.blocking import complete
+from holdfast._guards.support.blocking import complete
 from support import ROOT
 
 VECTORS = json.loads((ROOT / "tests/clients/vectors/errors.json").read_text(encoding="utf-8"))["errors"]

@@ -122,9 +122,9 @@ from ._errors import (
 )
 from ._factory import Factory, Options
 from ._follow import LockState
+from ._guards.checks.escapes import allow_second_database
+from ._guards.checks.saves import check_saves
 from ._guards.doubt import is_in_doubt
-from ._guards.escapes import allow_second_database
-from ._guards.saves import check_saves
 from ._guards.schema import install_guards, install_guards_async, prune_guards, prune_guards_async
 from ._job import Job
 from ._lock import Lock

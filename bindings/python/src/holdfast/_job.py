@@ -12,8 +12,8 @@ from ._claims import log, undo_async
 from ._connection import Connection
 from ._errors import Done, Error, ResultLost
 from ._grants import Grant, Target
-from ._guards.mark import Mark
 from ._guards.resources import Stamped
+from ._guards.sql.mark import Mark
 from ._lock import Lock
 from ._loss import LostEvent
 from ._metrics.meter import Meter

@@ -10,9 +10,9 @@ from . import _aio
 from ._caller import Caller, current_job, runner
 from ._errors import Busy, BusyDeadlock, Error
 from ._grants import Address, Grant
-from ._guards.flow import Flow
-from ._guards.outcomes import count_refusal
-from ._guards.waits import DEFAULT_WAIT_MS, waits_of
+from ._guards.transactions.outcomes import count_refusal
+from ._guards.transactions.steps import Flow
+from ._guards.transactions.waits import DEFAULT_WAIT_MS, waits_of
 from ._metrics.meter import Meter
 from ._options import FOREVER, Seconds, timeout_ms
 
@@ -212,7 +212,7 @@ async def _guard(flow: Flow, lock: Joinable, stamps: list[str], new: Hold | None
     if new:
         new.note_stamps()
     if awaited:
-        from ._guards.shield import ENTRY_PATIENCE, finish
+        from ._guards.support.shield import ENTRY_PATIENCE, finish
 
         await finish(flow.join(lock, stamps, new), ENTRY_PATIENCE)
     else:

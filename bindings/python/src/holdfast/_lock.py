@@ -22,11 +22,11 @@ from ._decorator import Function, decorate, warn_of_template
 from ._errors import Busy, Deadlock, Error, InvalidArgument, LockLost, NotHeld, Unsupported
 from ._grants import Address, Grant, Grants, Target
 from ._guarded import guarded
-from ._guards.blocking import complete
-from ._guards.flow import Flow, refuse_open
 from ._guards.resources import Stamped
-from ._guards.scopes import Guarded
-from ._guards.waits import waits_of
+from ._guards.support.blocking import complete
+from ._guards.transactions.scopes import Guarded
+from ._guards.transactions.steps import Flow, refuse_open
+from ._guards.transactions.waits import waits_of
 from ._loss import LostEvent, Watch
 from ._metrics.meter import Meter
 from ._native import Claim
@@ -522,7 +522,7 @@ class Lock(Stamped):
 
     @asynccontextmanager
     async def _begin_async(self, flow: Flow) -> AsyncIterator[Any]:
-        from ._guards.shield import Shielded
+        from ._guards.support.shield import Shielded
 
         await flow.require_idle(may_ask=False)
         async with self._around_transaction_async(flow) as (lock, stamps), Shielded(Guarded(flow, lock, stamps)):

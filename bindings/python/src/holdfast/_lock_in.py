@@ -12,11 +12,11 @@ from . import _aio
 from ._caller import Caller
 from ._errors import InvalidArgument, TransactionError
 from ._guarded import guarded
-from ._guards.blocking import complete
-from ._guards.databases import is_async
-from ._guards.flow import Flow
-from ._guards.locking import Locking
-from ._guards.waits import DEFAULT_WAIT_MS, waits_of
+from ._guards.adapters import is_async
+from ._guards.support.blocking import complete
+from ._guards.transactions.lock_in import Locking
+from ._guards.transactions.steps import Flow
+from ._guards.transactions.waits import DEFAULT_WAIT_MS, waits_of
 from ._metrics.process import this_process
 from ._options import Name, Seconds, encode_name
 
@@ -167,7 +167,7 @@ class _Pending(Coroutine[Any, Any, None]):
         return self._take(for_block)
 
     async def _take(self, for_block: bool) -> None:
-        from ._guards.shield import ENTRY_PATIENCE, finish
+        from ._guards.support.shield import ENTRY_PATIENCE, finish
 
         try:
             await finish(self._locking.take(for_block), ENTRY_PATIENCE)
@@ -197,7 +197,7 @@ class _Pending(Coroutine[Any, Any, None]):
         await self._start(for_block=True)
 
     async def __aexit__(self, kind: object, *_: object) -> None:
-        from ._guards.shield import EXIT_PATIENCE, finish
+        from ._guards.support.shield import EXIT_PATIENCE, finish
 
         leaving = self._locking.leave(has_succeeded=kind is None)
         await (finish(leaving, EXIT_PATIENCE) if self._locking.may_send_at_end else leaving)

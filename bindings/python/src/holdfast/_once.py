@@ -15,11 +15,11 @@ from ._claims import raise_unless_committed
 from ._decorator import Check, Function, decorate, refuse_template
 from ._errors import Error, GaveUp, Mismatch, NotHeld, Unsupported
 from ._guarded import guarded
-from ._guards.blocking import complete
-from ._guards.brackets import find_row
-from ._guards.flow import Flow
-from ._guards.scopes import OnceInStore
-from ._guards.waits import waits_of
+from ._guards.support.blocking import complete
+from ._guards.transactions.open_close import find_row
+from ._guards.transactions.scopes import OnceInStore
+from ._guards.transactions.steps import Flow
+from ._guards.transactions.waits import waits_of
 from ._job import Job
 from ._lock import Lock, check_lock
 from ._metrics.meter import Meter
@@ -225,7 +225,7 @@ def _attempt(job: Job, flow: Flow, _lock: object, stamps: Sequence[str]) -> Iter
 
 @asynccontextmanager
 async def _attempt_async(job: Job, flow: Flow, stamps: Sequence[str]) -> AsyncIterator[None]:
-    from ._guards.shield import Shielded
+    from ._guards.support.shield import Shielded
 
     job._lock._wait_ms = flow.limit(job._lock._wait_ms)
     committed = False

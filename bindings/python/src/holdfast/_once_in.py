@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Any, TypedDict, overload
 from . import _result
 from ._decorator import Check, PerCall, deferred, is_function, refuse_template
 from ._errors import InvalidArgument
-from ._guards.blocking import complete
-from ._guards.edits import covering_labels
-from ._guards.flow import Flow
-from ._guards.mark import Mark, Period
-from ._guards.scopes import COMMIT_ADVICE, OnceInDatabase
-from ._guards.waits import DEFAULT_WAIT_MS, waits_of
+from ._guards.sql.mark import Mark, Period
+from ._guards.support.blocking import complete
+from ._guards.transactions.cron_edits import covering_labels
+from ._guards.transactions.scopes import COMMIT_ADVICE, OnceInDatabase
+from ._guards.transactions.steps import Flow
+from ._guards.transactions.waits import DEFAULT_WAIT_MS, waits_of
 from ._lock import Lock, check_lock
 from ._metrics.meter import Meter
 from ._metrics.process import this_process
@@ -126,14 +126,14 @@ class _Form:
         return self._lock._around_transaction(flow, scope, [])
 
     def _begin_async(self, flow: Flow) -> AbstractAsyncContextManager[DatabaseJob]:
-        from ._guards.shield import Shielded
+        from ._guards.support.shield import Shielded
 
         scope = partial(self._scope, self._period())
         return self._locked_async(flow, self._lock, scope) if self._lock else Shielded(scope(flow, None, []))
 
     @asynccontextmanager
     async def _locked_async(self, flow: Flow, lock: Lock, scope: Callable[..., Any]) -> AsyncIterator[DatabaseJob]:
-        from ._guards.shield import Shielded
+        from ._guards.support.shield import Shielded
 
         await flow.require_idle(may_ask=False, advice=COMMIT_ADVICE)
         async with lock._around_transaction_async(flow) as (held, stamps), Shielded(scope(flow, held, stamps)) as job:

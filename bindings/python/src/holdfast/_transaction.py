@@ -14,10 +14,10 @@ from ._caller import Block, Blocks, Caller
 from ._decorator import Arguments, Check, Function, decorate, if_function
 from ._errors import InvalidArgument, NotHeld, SerializationFailure, Stale
 from ._guarded import guarded
-from ._guards.blocking import complete
-from ._guards.flow import Discard, Flow
-from ._guards.outcomes import count_end, count_retry
-from ._guards.waits import Waits
+from ._guards.support.blocking import complete
+from ._guards.transactions.outcomes import count_end, count_retry
+from ._guards.transactions.steps import Discard, Flow
+from ._guards.transactions.waits import Waits
 from ._metrics.meter import Meter
 from ._result import Outcome
 from ._retries import check_retries, pause_after

@@ -11,7 +11,7 @@ import os
 from . import _wait
 from ._connection import Connection
 from ._errors import Busy
-from ._guards.mark import Period
+from ._guards.sql.mark import Period
 from ._options import STORE_KEEP_MAX_MS, Spec
 
 _STEM_MAX = 960  # a longer name is cut here, and its hash is appended

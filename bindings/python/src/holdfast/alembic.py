@@ -5,9 +5,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ._guards import rules, upgrades
-from ._guards.databases import require_dialect
+from ._guards import rules
+from ._guards.adapters import require_dialect
 from ._guards.schema import MYSQL_EXISTING, MYSQL_TOO_OLD, check_version, mysql_script, statements, take_over_statements
+from ._guards.transactions import known_routines
 from ._options import Seconds
 
 TABLES = frozenset(
@@ -40,7 +41,7 @@ def install_guards(*, take_over: Seconds | None = None) -> None:
     else:
         check_version(op.get_bind().exec_driver_sql(MYSQL_TOO_OLD).scalar())
         _run([*statements("mysql", op.get_bind().exec_driver_sql(MYSQL_EXISTING).scalar()), *setting])
-    upgrades.forget_all()
+    known_routines.forget_all()
 
 
 def protect(

@@ -259,7 +259,7 @@ def test_a_replica_answers_no_refresh(bank, db, name, call, expire, warnings, mo
         for _ in range(2):
             routing.scalar(select(User.points))
 
-    monkeypatch.setattr("holdfast._guards.routing._warned", {})
+    monkeypatch.setattr("holdfast._guards.checks.session_routing._warned", {})
     with shop_in(SimpleNamespace(dialect="sqlite", driver="sqlite3", url="replica.db")) as replica:
         with Routing(expire_on_commit=False) as routing:
             wallet = routing.get(Wallet, 1)

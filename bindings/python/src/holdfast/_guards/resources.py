@@ -11,8 +11,8 @@ from typing import Any, Union
 from .. import _native
 from .._errors import Stale
 from .._metrics.meter import Meter
-from .outcomes import count_refusal
 from .refusals import raise_if_refusal
+from .transactions.outcomes import count_refusal
 
 Path = Union[str, bytes, "os.PathLike[str]"]
 

@@ -9,7 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from .. import _native
-from .databases import require_dialect
+from .adapters import require_dialect
 
 
 @dataclass(frozen=True)

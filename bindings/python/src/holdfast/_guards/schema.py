@@ -13,11 +13,11 @@ from .. import _native
 from .._claims import log
 from .._errors import InvalidArgument, TransactionError, Unsupported
 from .._options import Seconds, to_ms
-from . import upgrades
-from .blocking import complete
-from .databases import database_of
-from .flow import refuse_open
+from .adapters import database_of
 from .refusals import may_not_create, needed_repair, text_of
+from .support.blocking import complete
+from .transactions import known_routines
+from .transactions.steps import refuse_open
 
 _INSTALL_ADVICE = "Use engine.connect(), not begin(); in an Alembic revision, holdfast.alembic.install_guards()"
 MYSQL_EXISTING = _native.guard_statement("mysql", "existing")
@@ -100,7 +100,7 @@ async def _install(db: Any, take_over: Seconds | None, awaited: bool) -> None:
         if is_mysql:  # without autocommit, the check has begun a transaction
             await call(database.execute_alone, "ROLLBACK")
         raise TransactionError(repair) from error
-    upgrades.forget_all()
+    known_routines.forget_all()
 
 
 async def _prune(db: Any, awaited: bool) -> None:

@@ -7,7 +7,7 @@ from django.db.models.signals import post_migrate
 
 import holdfast
 
-from .._guards.query_caches import configure_cachalot
+from .._guards.checks.query_caches import configure_cachalot
 from . import _settings
 from ._skipped_rules import warn_of_skipped_rules
 

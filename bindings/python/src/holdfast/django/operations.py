@@ -10,7 +10,8 @@ from typing import Any
 from django.db import router
 from django.db.migrations.operations.base import Operation
 
-from .._guards import rules, schema, upgrades
+from .._guards import rules, schema
+from .._guards.transactions import known_routines
 
 # A key among a model's options in the migrations' state. Django passes over those that begin with an underscore.
 _RULE = "_holdfast_rule"
@@ -93,4 +94,4 @@ def _install_guards(connection: Any) -> None:
             (existing,) = cursor.fetchone()
         for statement in schema.statements(connection.vendor, existing):
             cursor.execute(statement)
-    upgrades.forget_all()
+    known_routines.forget_all()

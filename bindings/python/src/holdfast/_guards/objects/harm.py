@@ -12,7 +12,7 @@ from weakref import WeakKeyDictionary
 from sqlalchemy import event, inspect
 from sqlalchemy.orm import Mapper
 
-from ..first_time import is_first_time
+from ..support.first_time import is_first_time
 from .values import collections_of, loaded_states
 
 _NEW_VERSION = "a lock has reloaded an object of %s with a newer version, so SQLAlchemy cannot notice the conflict"

@@ -1,0 +1,112 @@
+# SPDX-License-Identifier: MIT
+"""Keeps django-cachalot and django-cacheops from answering a read under a lock.
+
+Both invalidate only after the commit, when the next holder may already be reading. select_for_update() would pass them
+by, but it also locks rows, and fails on views and without the right to update.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from . import replica_reads
+
+_CACHALOT_KEY = f"{__name__}.cachalot_key"
+_DIRTY = "SELECT 'for update'"
+
+_projects_key = "cachalot.utils.get_query_cache_key"
+
+
+def pass_by(connection: Any) -> None:
+    """Call this in the transaction of a locked alias."""
+    if _is_installed("cacheops"):
+        _make_dirty(connection)
+    if _is_installed("cachalot"):
+        _check_cachalot()
+
+
+def _is_installed(app: str) -> bool:
+    from django.apps import apps
+
+    return app in sys.modules and apps.is_installed(app)
+
+
+# django-cacheops
+
+
+def _make_dirty(connection: Any) -> None:
+    """It caches nothing in a transaction that has written, which it tells by a word. The server needs no statement."""
+    from cacheops.signals import cache_read  # type: ignore[import-untyped]
+
+    cache_read.connect(_check_hit)
+    with connection.execute_wrapper(lambda *_: None), connection.cursor() as cursor:
+        cursor.execute(_DIRTY)
+
+
+def _check_hit(sender: Any, hit: bool, **_: object) -> None:
+    """It still answers for other aliases, and outside atomic(). A count or a function has no sender."""
+    if hit and replica_reads.locked_aliases() and (sender is None or replica_reads.is_locked(sender)):
+        replica_reads.warn_once(
+            ("cacheops", sender),
+            f"django-cacheops has answered a read{f' of {sender._meta.label}' if sender else ''} under a lock. It may "
+            "lack what the last holder has committed, so an update can be lost. Take the lock inside atomic(), and "
+            f"read through the alias {replica_reads.locked_aliases()[-1]!r}",
+        )
+
+
+# django-cachalot
+
+
+def configure_cachalot() -> None:
+    """Wrap its function for keys. It reads that setting in its ready().
+
+    cachalot_disabled() cannot last until a transaction ends, because it restores the state that it has found. After a
+    lock inside the program's own cachalot_disabled(), the cache would stay off for ever.
+    """
+    from django.conf import settings
+
+    global _projects_key
+    key = getattr(settings, "CACHALOT_QUERY_KEYGEN", _projects_key)
+    if key != _CACHALOT_KEY and any(app.partition(".")[0] == "cachalot" for app in settings.INSTALLED_APPS):
+        _projects_key, settings.CACHALOT_QUERY_KEYGEN = key, _CACHALOT_KEY
+
+
+def cachalot_key(compiler: object) -> object:
+    """A query that has no SQL has no key either, so at this exception cachalot leaves the query to Django."""
+    from django.core.exceptions import EmptyResultSet
+    from django.utils.module_loading import import_string
+
+    if replica_reads.locked_aliases():
+        raise EmptyResultSet
+    return import_string(_projects_key)(compiler)
+
+
+def _check_cachalot() -> None:
+    from django.conf import settings
+
+    is_wrapped = getattr(settings, "CACHALOT_QUERY_KEYGEN", None) == _CACHALOT_KEY
+    if not is_wrapped and getattr(settings, "CACHALOT_ENABLED", True):
+        replica_reads.warn_once(
+            "cachalot",
+            "django-cachalot can answer a read under a lock with an old row, so an update can be lost. Add "
+            "'holdfast.django' to INSTALLED_APPS, which prevents that",
+        )
+
+
+@contextmanager
+def refreshing() -> Iterator[None]:
+    """Surround a refresh, which must be right without holdfast.django too."""
+    if not _is_installed("cachalot"):
+        yield
+        return
+    from cachalot.api import cachalot_disabled  # type: ignore[import-untyped]
+
+    disabled = cachalot_disabled()
+    disabled.__enter__()
+    try:
+        yield
+    finally:
+        disabled.__exit__(None, None, None)  # with an exception, it would leave the cache off

@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: MIT
+"""The unflushed changes of sessions, which a savepoint of their Connection does not cover.
+
+A savepoint of the session would cover them, but would also flush objects that the program has yet to complete.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any, NoReturn
+
+from ..._errors import TransactionError
+
+Changes = dict[Any, list[object]]  # the old and new values, by the state of their object
+
+
+@contextmanager
+def covering_sessions(connection: Any) -> Iterator[None]:
+    """Extend the rollback of a savepoint to the sessions that use this connection."""
+    noted = [(session._transaction, _changes(session)) for session in sessions_of(connection)]
+    try:
+        yield
+    except BaseException:
+        for transaction, before in noted:
+            if transaction.is_active:
+                _roll_back(transaction, before, connection.engine)
+        raise
+
+
+def sessions_of(connection: Any) -> Iterator[Any]:
+    """A connection does not know its sessions. A sharded session cannot name the bind of a class."""
+    module = sys.modules.get("sqlalchemy.orm.session")
+    for reference in module._sessions.valuerefs() if module else ():
+        session = reference()
+        transaction = session and session.get_transaction()
+        if transaction and connection in (transaction._connections or ()) and not session.connection_callable:
+            yield session
+
+
+def _changes(session: Any) -> Changes:
+    changed = *session.new, *session.deleted, *filter(session.is_modified, session.dirty)
+    states = (instance._sa_instance_state for instance in changed)
+    return {state: [*state.committed_state.values(), *map(state.dict.get, state.committed_state)] for state in states}
+
+
+def _roll_back(transaction: Any, before: Changes, engine: object) -> None:
+    session = transaction.session
+    after = _changes(session)
+    for state in {**after, **before}:
+        if session.get_bind(state.mapper).engine is not engine:
+            continue
+        if state not in before:
+            _discard(session, state)
+        elif state not in after or list(map(id, before[state])) != list(map(id, after[state])):
+            transaction._prepare_impl = _refuse_commit  # an exception now would hide that of the block
+
+
+def _discard(session: Any, state: Any) -> None:
+    """The session's public methods would cascade to objects with earlier changes."""
+    if state.pending:
+        session._expunge_states([state])
+    else:
+        session._deleted.pop(state, None)
+        state._expire(state.dict, session.identity_map._modified)
+
+
+def _refuse_commit() -> NoReturn:
+    raise TransactionError(
+        "once_in() has rolled back a block that flushed or altered earlier changes of this session, so it cannot "
+        "commit; give once_in() the session instead of its connection, or call flush() before the block"
+    )

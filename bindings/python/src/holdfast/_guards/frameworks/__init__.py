@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: MIT
+"""The adapters for Django and SQLAlchemy."""

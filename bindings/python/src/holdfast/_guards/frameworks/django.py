@@ -1,0 +1,254 @@
+# SPDX-License-Identifier: MIT
+"""Transactions of Django."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
+from typing import Any, NoReturn
+
+from ..._errors import TransactionError, Unsupported
+from ..._guarded import guarded
+from ..._native import steady_ns
+from ..checks import escapes, query_caches, replica_reads, saves, testcase, unsaved
+from ..checks.replica_objects import check_origin
+from ..drivers.attempt import attempt
+from ..drivers.database import Database, Driver, Row, driver_class, first_row, undoing
+from ..refusals import is_conflict, refuse_early_end
+from ..state.ended_early import refuse_lost, refuse_silent_rollback
+from ..state.joins import Joins
+from ..state.permission import Ledger, Line
+from ..state.uncommitted import Ends, Work, expect_commit
+from ..support.blocking import complete
+from . import permission_hooks
+
+_END_METHODS = Ends(lambda connection: not connection.autocommit, ("_commit",), ("_rollback",), ("_close",))
+_ENDS = ("commit", "rollback", "close")
+_SAVEPOINT_ENDS = ("savepoint_commit", "savepoint_rollback")
+_COMMITS = ("commit", "savepoint_commit")
+
+
+def _end_if_over(joins: Joins, _journal: object) -> None:
+    """Inside atomic(), commit() and rollback() raise and end nothing."""
+    connection: Any = joins.connection()
+    if len(connection.atomic_blocks) < joins.depth or connection.closed_in_transaction:
+        permission_hooks.leave_in_django(connection, commits=False)  # after an interruption or a close
+        complete(joins.end(awaited=False))
+
+
+def _prove(joins: Joins, name: str) -> None:
+    """atomic() rolls back only after Django's own errors. After any other, it would commit by turning autocommit on."""
+    connection: Any = joins.connection()
+    try:
+        if name == "commit" and joins.needs_proof and connection.connection:
+            Django(connection).driver().refuse_if_failed()
+        permission_hooks.leave_in_django(connection, commits=True)
+    except BaseException:
+        with suppress(Exception):  # the connection may be broken, or the transaction is a test's
+            connection.rollback()
+        raise
+
+
+@guarded(_end_if_over)
+def _end_after(joins: Joins, journal: list[object], name: str, method: Callable[[], object], /) -> object:
+    connection: Any = joins.connection()
+    is_end = len(connection.atomic_blocks) < joins.depth and name != "close"
+    if is_end and name in _COMMITS:
+        _prove(joins, name)
+    elif is_end:
+        permission_hooks.leave_in_django(connection, commits=False)
+    outcome = method()
+    _end_if_over(joins, journal)
+    if is_end and joins.hides_rollback and sys.exc_info()[1] in (None, joins.handled):
+        refuse_lost()
+    return outcome
+
+
+def _refuse_old_django() -> NoReturn:
+    from django import get_version
+
+    raise Unsupported(f"Holdfast's transactions need Django 4.1 or later, but this is {get_version()}; upgrade Django")
+
+
+class Django(Database):
+    def __init__(self, connection: Any) -> None:
+        if not hasattr(connection, "atomic_blocks"):
+            _refuse_old_django()
+        self._connection = self.origin = connection
+        self.identity = id(connection)
+        self.dialect = connection.vendor
+        self.server = id(connection.settings_dict)  # the connections of all threads share it
+
+    def driver(self) -> Driver:
+        self._connection.ensure_connection()
+        native = self._connection.connection
+        return driver_class(native.__class__)(native)
+
+    def is_idle(self, may_ask: bool) -> bool:
+        """Like atomic(durable=True), this overlooks the transaction of a TestCase."""
+        blocks = self._connection.atomic_blocks
+        return bool(blocks[-1]._from_testcase if blocks else self._connection.get_autocommit())
+
+    def in_transaction(self) -> bool:
+        return not self._connection.get_autocommit() or self._connection.in_atomic_block
+
+    def is_enclosed(self) -> bool:
+        blocks = self._connection.atomic_blocks
+        return bool(blocks and blocks[-1]._from_testcase)
+
+    def expect_commit(self, job: Work) -> None:
+        """With autocommit off, not even the outermost atomic() commits."""
+        if not (self._connection.in_atomic_block and self._connection.commit_on_exit):
+            expect_commit(self._connection, _END_METHODS, job)
+
+    def note_success(self) -> None:
+        for outermost in self._connection.atomic_blocks[:1]:
+            outermost._holdfast_has_jobs = True
+
+    def refuse_commit(self) -> None:
+        """Django will roll back by itself. That may end normally unless a job has reported success before."""
+        blocks = self._connection.atomic_blocks
+        if blocks and hasattr(blocks[0], "_holdfast_has_jobs"):
+            refuse_silent_rollback(self._connection)
+
+    def end_block(self) -> None:
+        if self._connection.needs_rollback:  # atomic() would roll back without an exception
+            refuse_early_end()
+        self.driver().end_block()
+
+    def transaction(self) -> AbstractContextManager[None]:
+        return self._atomic(durable=True)
+
+    def savepoint(self) -> AbstractContextManager[None]:
+        return self._atomic(durable=False)
+
+    @contextmanager
+    def _atomic(self, durable: bool) -> Iterator[None]:
+        from django.db.transaction import atomic
+
+        driver = self._block_driver = self.driver()
+
+        def admit(execute: Callable[..., object], sql: object, *arguments: object) -> object:
+            driver.admit(sql)
+            return execute(sql, *arguments)
+
+        with ExitStack() as block:
+            block.enter_context(atomic(self._connection.alias, durable=durable))
+            block.callback(self.watch_escapes())
+            block.callback(replica_reads.watch(self._connection.alias))
+            query_caches.pass_by(self._connection)
+            try:
+                with driver.watch(), self._connection.execute_wrapper(admit):
+                    yield
+                    self.end_block()
+            except BaseException as error:
+                with undoing(self, error):
+                    block.__exit__(type(error), error, error.__traceback__)
+                if self._connection.needs_rollback:  # atomic() has hidden that its savepoint is gone
+                    self.refuse_commit()
+                raise
+
+    def execute(self, sql: str, parameters: Row = ()) -> Row | None:
+        return first_row(self._connection.cursor(), sql, parameters)
+
+    def _cursor(self) -> Any:
+        return self.driver()._cursor()
+
+    def attempt(self, sql: str, parameters: Row) -> None:
+        """If the server has rolled back, atomic() must not commit what follows."""
+        driver = self.driver()
+        try:
+            attempt(self, driver, sql, parameters)
+        except Exception as error:
+            if self._connection.in_atomic_block and not self._has_survived(driver, error):
+                self._connection.needs_rollback = True
+                self.refuse_commit()
+            raise
+
+    def _has_survived(self, driver: Driver, error: Exception) -> bool:
+        return not is_conflict(error) if self.dialect == "mysql" else driver.can_commit()
+
+    def second_connection(self) -> AbstractContextManager[Any]:
+        return closing(self._connection.copy())
+
+    def execute_alone(self, sql: str) -> None:
+        self.execute(sql)
+
+    def refresh(self, objects: Sequence[Any], expire: bool, strict: bool) -> None:
+        for instance in objects:
+            if not hasattr(instance, "refresh_from_db"):
+                raise TypeError(f"refresh= takes instances of models, not {type(instance).__name__}")
+            with replica_reads.unwatched():
+                check_origin(instance, self._connection, strict)
+            with query_caches.refreshing():
+                instance.refresh_from_db(using=self._connection.alias)  # a router might choose a replica
+
+    def _watch_objects(self, joins: Joins) -> None:
+        joins.at_end += unsaved.watch(id(joins)), replica_reads.watch(self._connection.alias)
+        query_caches.pass_by(self._connection)
+
+    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
+        joins, ledger = self.watch_end(awaited=False), self.open_ledger(awaited=False)
+        self._watch_objects(joins)
+        locked_at = min(ledger.locked_at[digest] for digest in digests)
+        for instance in objects:
+            with unsaved.refreshing(instance, locked_at, refuses=True):
+                self.refresh([instance], expire=True, strict=True)
+
+    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
+        joins = self.watch_end(awaited=False)
+        self._watch_objects(joins)
+        joined_at = min(joins.joined_at.setdefault(stamp, steady_ns()) for stamp in stamps)
+        for instance in objects:
+            with unsaved.refreshing(instance, joined_at, refuses=False):
+                self.refresh([instance], expire=True, strict=strict)
+
+    def watch_escapes(self) -> Callable[[], None]:
+        return escapes.watch_aliases(self._connection.alias)
+
+    def check_saves(self) -> Callable[[], None]:
+        return saves.watch(self._connection)
+
+    def begin_join(self, strict: bool) -> None:
+        if not self.in_transaction():
+            raise TransactionError("join() needs an open transaction; call it inside atomic()")
+        if self.is_enclosed():
+            testcase.refuse_or_warn(strict)
+
+    def begin_lock(self) -> bool:
+        if not self.in_transaction() or self.is_enclosed():
+            in_test = ". That of the TestCase does not exist in production" if self.is_enclosed() else ""
+            raise TransactionError(f"lock_in() needs an open transaction; call it inside atomic(){in_test}")
+        return False
+
+    def note_rollback(self) -> None:
+        permission_hooks.lose_in_django(self._connection)
+        self.refuse_commit()
+
+    def open_ledger(self, awaited: bool) -> Ledger:
+        joins = self.watch_end(awaited)
+        joins.ledger = joins.ledger or Ledger(self.dialect)
+        permission_hooks.watch_django(self._connection)
+        return joins.ledger
+
+    def line(self) -> Line:
+        return permission_hooks.django_line(self._connection)
+
+    def execute_quietly(self, sql: str) -> Row | None:
+        with self._connection.wrap_database_errors:
+            return self.driver().execute(sql)
+
+    def joins(self) -> Joins | None:
+        return Joins.of(self._connection)
+
+    def watch_end(self, awaited: bool) -> Joins:
+        """A TestCase never commits, so there the application's outermost block stands for the transaction."""
+        if joins := Joins.of(self._connection):
+            return joins
+        blocks = self._connection.atomic_blocks
+        of_test = sum(block._from_testcase for block in blocks)
+        joins = Joins(self._connection, _end_after, _ENDS, _SAVEPOINT_ENDS if of_test else ())
+        joins.handled = sys.exc_info()[1]
+        joins.depth = max(min(of_test + 1, len(blocks)), 1)
+        return joins

@@ -1,0 +1,601 @@
+# SPDX-License-Identifier: MIT
+"""Transactions of SQLAlchemy. Its async classes wrap these blocking ones, which then run in a greenlet."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Coroutine, Iterator, Sequence
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext, suppress
+from functools import cached_property, partial
+from itertools import chain
+from typing import Any
+
+from ..._errors import TransactionError
+from ..._guarded import guarded
+from ..._metrics.process import this_process
+from ..checks import escapes, saves, session_routing
+from ..checks.unflushed import covering_sessions, sessions_of
+from ..drivers.async_driver import AsyncDriver, async_driver_class
+from ..drivers.attempt import attempt
+from ..drivers.database import LATE_STATEMENTS_MAX, Database, Driver, DriverState, Row, driver_class, undoing
+from ..refusals import is_aborted, is_conflict, refuse_early_end, refuse_other_task, refusing_failed
+from ..state.ended_early import refuse_sqlalchemy_commit
+from ..state.joins import Joins, replacing_ends
+from ..state.permission import Ledger, Line
+from ..state.uncommitted import Ends, Work, expect_commit
+from ..support.blocking import complete
+from ..support.replacing import Around, replacing
+from . import permission_hooks
+from .sqlalchemy_binds import commit_last
+from .sqlalchemy_hooks import checking_connection_hooks, run_session_hooks, skipping_session_hooks
+
+# The events commit and rollback come before the statement, so these methods of a Connection are replaced.
+_ENDS = ("_commit_impl", "_rollback_impl")
+_TWO_PHASE_ENDS = ("_commit_twophase_impl", "_rollback_twophase_impl")
+_STATEMENTS = ("execute", "scalar", "exec_driver_sql")
+_END_METHODS = Ends(lambda transaction: transaction.is_active)
+
+
+def _wait_for(result: object) -> object:
+    if not hasattr(result, "__await__"):
+        return result
+    from sqlalchemy.util import await_only
+
+    return await_only(result)
+
+
+def _watch_end(connection: Any, awaited: bool) -> Joins:
+    wrapper = _end_after_async if awaited else _end_after
+    return Joins.of(connection) or Joins(connection, wrapper, _ENDS, _TWO_PHASE_ENDS)
+
+
+def _end(joins: Joins, awaited: bool) -> Coroutine[Any, Any, None]:
+    """A session commits its connections in any order, and the last one releases."""
+    own = joins.connection()
+    for peer, *_ in chain.from_iterable(joins.peers):
+        if peer is not own and peer.in_transaction():
+            joins.pass_to(_watch_end(peer, awaited))
+            break
+    return joins.end(awaited)
+
+
+def _prove(joins: Joins, name: str) -> None:
+    """SQLAlchemy sends no rollback after a commit that has failed."""
+    connection: Any = joins.connection()
+    try:
+        if joins.needs_proof and not connection.invalidated:
+            SQLAlchemyConnection(connection).refuse_if_failed()
+        permission_hooks.leave_in_sqlalchemy(connection, commits=True)
+    except BaseException:
+        with suppress(Exception):  # the connection may be broken
+            if name in _ENDS:
+                permission_hooks.leave_in_sqlalchemy(connection, commits=False)  # after an interruption
+                connection.dialect.do_rollback(connection.connection)
+            else:
+                connection.invalidate()
+        raise
+
+
+def _leave_before(joins: Joins, name: str, method: Callable[[], object]) -> object:
+    if name.startswith("_rollback"):
+        permission_hooks.leave_in_sqlalchemy(joins.connection(), commits=False)
+    else:
+        _prove(joins, name)
+    return method()
+
+
+def _end_now(joins: Joins, _journal: object) -> None:
+    permission_hooks.leave_in_sqlalchemy(joins.connection(), commits=False)  # after an interruption
+    complete(_end(joins, awaited=False))
+
+
+@guarded(_end_now)
+def _end_after(joins: Joins, journal: list[object], name: str, method: Callable[[], object], /) -> object:
+    outcome = _leave_before(joins, name, method)
+    _end_now(joins, journal)
+    return outcome
+
+
+def _end_after_async(joins: Joins, name: str, method: Callable[[], object]) -> object:
+    from sqlalchemy.util import greenlet_spawn
+
+    from ..support.shield import EXIT_PATIENCE, finish
+
+    async def end() -> object:
+        try:
+            return await greenlet_spawn(_leave_before, joins, name, method)
+        finally:
+            await _end(joins, awaited=True)
+
+    return _wait_for(finish(end(), EXIT_PATIENCE))
+
+
+def _awaits_begin(connection: Any) -> bool:
+    """sqlite3 begins only at a write. The release of an earlier savepoint is a commit."""
+    if connection.dialect.name != "sqlite" or connection.closed or connection.invalidated:
+        return False
+    driver = connection.connection.driver_connection
+    if getattr(driver, "in_transaction", True) or getattr(driver, "autocommit", None) is True:
+        return False
+    return driver.isolation_level is not None
+
+
+def _outlasts_savepoint(transaction: Any) -> bool:
+    return transaction.is_active and not all(_awaits_begin(entry[0]) for entry in transaction._connections.values())
+
+
+@contextmanager
+def _beginning_binds(transaction: Any) -> Iterator[None]:
+    """Begin on each bind that a session's next savepoint reaches. One that was only read gives up its file lock."""
+    connect, begun = transaction._connection_for_bind, []
+
+    def begin(*args: object, **kwargs: object) -> object:
+        connection = connect(*args, **kwargs)
+        if _awaits_begin(connection):
+            driver = connection.connection.driver_connection
+            _wait_for(driver.execute("BEGIN"))
+            begun.append((driver, driver.total_changes))
+        return connection
+
+    yield from replacing(transaction, {"_connection_for_bind": begin})
+    for driver, changes in begun:
+        if driver.total_changes == changes:
+            _wait_for(driver.commit())
+
+
+def _watching_statements(connection: Any, driver: DriverState) -> Around:
+    """A listener for each transaction would cost more than the guard."""
+
+    def admit(execute: Callable[..., object], statement: object, *args: object, **kwargs: object) -> object:
+        driver.admit(getattr(statement, "text", statement))
+        return execute(statement, *args, **kwargs)
+
+    return replacing(connection, {name: partial(admit, getattr(connection, name)) for name in _STATEMENTS})
+
+
+def _watching_mysql(connection: Any, driver: DriverState) -> Around:
+    """The block may return the driver's connection to the pool, so the watch ends when the transaction does."""
+
+    def watch() -> Around:
+        try:
+            yield from driver.watching()
+        finally:
+            if driver.has_permission and not connection.invalidated:  # an async driver's watch cannot send anything
+                _wait_for(driver.revoke_permission())
+
+    def stop(end: Callable[[], None]) -> None:
+        watching.close()
+        end()
+
+    methods = {name: partial(stop, getattr(connection, name)) for name in _ENDS}
+    watching = replacing_ends(connection, methods, watch())
+    return watching
+
+
+def _objects() -> Any:
+    from .. import objects
+
+    return objects
+
+
+class SQLAlchemyConnection(Database):
+    pool: Any
+    _block: Any  # the transaction or savepoint of the block
+    _block_connection: Any
+    _unchecked_call: str | None = None  # if the sessions' changes must be checked after it has its lock
+
+    def __init__(self, source: Any) -> None:
+        self._source = source
+        self.identity = id(source)
+        bind = self._bind()
+        dialect, self.pool = bind.dialect, bind.engine.pool
+        self.origin = self.server = self.pool
+        self.dialect = dialect.name.replace("mariadb", "mysql")
+        self.is_async = dialect.is_async
+        self.hides_failure = self._is_asyncpg = dialect.driver == "asyncpg"
+        self.placeholder = "?" if self.dialect == "sqlite" else None if "numeric" in dialect.paramstyle else "%s"
+
+    def _bind(self) -> Any:
+        return self._source
+
+    def _connection(self) -> Any:
+        return self._source
+
+    def driver(self) -> Driver | AsyncDriver:
+        pooled = self._connection().connection
+        if self.is_async and (kind := async_driver_class(pooled.driver_connection.__class__)):
+            return kind(pooled.driver_connection)
+        return driver_class(pooled.dbapi_connection.__class__)(pooled.dbapi_connection)
+
+    def is_idle(self, may_ask: bool) -> bool:
+        return not self._source.in_transaction()
+
+    def expect_commit(self, job: Work) -> None:
+        self._expect_commit_of(self._connection(), _END_METHODS, job)
+
+    def _expect_commit_of(self, owner: Any, ends: Ends, job: Work) -> None:
+        wrapper = None
+        if self.is_async:
+            from sqlalchemy.ext.asyncio.base import ReversibleProxy
+
+            wrapper = ReversibleProxy._retrieve_proxy_for_target(owner, regenerate=False)
+        expect_commit(owner.get_transaction(), ends, job, wrapper)
+
+    def commit_last(self, name: str) -> None:
+        for session in sessions_of(self._source):
+            commit_last(session.get_transaction(), self._source, name)
+
+    def _autocommits(self, driver: DriverState) -> bool:
+        if self._is_asyncpg:  # SQLAlchemy sends its BEGIN itself, with the first statement
+            return bool(self._connection().connection.dbapi_connection.autocommit)
+        if self.dialect == "mysql" and driver.autocommits():  # MySQL's flag is wrong if its global default is off
+            return bool(self._connection().exec_driver_sql("SELECT @@autocommit").scalar())
+        return driver.autocommits()
+
+    def _begin_on_server(self) -> DriverState:
+        driver = self.driver()
+        if self._autocommits(driver):
+            raise TransactionError("a guard protects nothing with the isolation level AUTOCOMMIT; choose another")
+        if self.dialect == "sqlite" and not driver.connection.in_transaction:
+            _wait_for(driver.send("BEGIN", ()))  # sqlite3 would wait for a write
+        return driver
+
+    @contextmanager
+    def transaction(self) -> Iterator[None]:
+        with ExitStack() as around_commit, self._source.begin() as transaction:
+            yield from self._watching(transaction, self._begin_on_server())
+            around_commit.enter_context(self._skipping_hooks())
+            around_commit.enter_context(checking_connection_hooks(self._block_connection))
+
+    def _skipping_hooks(self) -> AbstractContextManager[None]:
+        """Surround the commit, which must not repeat the hooks that prepare_close() has run."""
+        return nullcontext()
+
+    @contextmanager
+    def savepoint(self) -> Iterator[None]:
+        driver = self._begin_on_server()
+        with self._around_savepoint():
+            yield from self._savepoint(driver)
+
+    def _around_savepoint(self) -> AbstractContextManager[None]:
+        return covering_sessions(self._source)
+
+    def _savepoint(self, driver: DriverState) -> Around:
+        savepoint = self._source.begin_nested()
+        try:
+            yield from self._watching(savepoint, driver)
+            with self._skipping_hooks():
+                savepoint.commit()
+        except BaseException as error:
+            with undoing(self, error):
+                savepoint.rollback()
+            raise
+
+    def _watching(self, transaction: Any, driver: DriverState) -> Around:
+        watching = _watching_mysql if self.dialect == "mysql" else _watching_statements
+        self._block, self._block_connection, self._block_driver = transaction, self._connection(), driver
+        stop = self.watch_escapes()
+        try:
+            yield from replacing(self._source, {"commit": refuse_early_end}, watching(self._block_connection, driver))
+        finally:
+            stop()
+        self.end_block()
+
+    def is_block_open(self) -> bool:
+        return bool(self._block.is_active)
+
+    def end_block(self) -> None:
+        if not self._block.is_active:
+            refuse_early_end()
+        self._block_driver.end_block()
+
+    def note_success(self) -> None:
+        self._block_connection._holdfast_jobs_in = id(self._block_connection.get_transaction())
+
+    def refuse_commit(self) -> None:
+        refuse_sqlalchemy_commit(self._block_connection)
+
+    def execute(self, sql: str, parameters: Row = ()) -> Row | None:
+        result = self._connection().exec_driver_sql(sql, tuple(parameters))
+        return result.first() if result.returns_rows else None
+
+    def execute_last(self, sql: str, parameters: Row) -> Row | None:
+        """A listener or another task may send a statement meanwhile, whose error would make the commit a rollback."""
+        driver = self._block_driver
+        checked = driver.admitted + 1
+        row = self.execute(sql, parameters)
+        for _ in range(LATE_STATEMENTS_MAX):
+            if driver.admitted <= checked:
+                return row
+            checked = driver.admitted
+            with closing(self._cursor()) as cursor:
+                cursor.execute("SELECT 1")
+        refuse_other_task()
+
+    def send(self, sql: str, parameters: Row) -> None:
+        self._connection().exec_driver_sql(sql, tuple(parameters)).close()
+
+    def _cursor(self) -> Any:
+        return self._connection().connection.dbapi_connection.cursor()
+
+    def attempt(self, sql: str, parameters: Row) -> None:
+        """A conflict ends MySQL's transaction. A commit must then fail, if a job has reported success in it."""
+        connection = self._connection()
+        try:
+            attempt(self, self._begin_on_server(), sql, parameters)
+        except Exception as error:
+            has_jobs = vars(connection).get("_holdfast_jobs_in") == id(connection.get_transaction())
+            if self.dialect == "mysql" and is_conflict(error) and has_jobs:
+                refuse_sqlalchemy_commit(connection)
+            raise
+
+    @contextmanager
+    def second_connection(self) -> Iterator[Any]:
+        from sqlalchemy.pool import StaticPool
+
+        if isinstance(self.pool, StaticPool):  # its creator may return the caller's own connection
+            raise TransactionError("a StaticPool has only one connection")
+        pool = self.pool.recreate()
+        try:
+            with closing(pool.connect()) as connection:
+                yield connection
+        finally:
+            pool.dispose()
+
+    def execute_alone(self, sql: str) -> None:
+        with self._source.begin():
+            _wait_for(self.driver().execute_alone(sql))
+
+    def query_catalog(self, sql: str) -> Row | None:
+        with self._source.begin():
+            return self.execute(sql)
+
+    def begin_join(self, strict: bool) -> None:
+        """SQLAlchemy begins a transaction by itself."""
+
+    def begin_lock(self) -> bool:
+        return not self._source.in_transaction()
+
+    def _sessions(self) -> Iterator[Any]:
+        return sessions_of(self._source)
+
+    def check_before_lock(self, is_first: bool) -> None:
+        self._check_changes("lock_in()", is_first)
+
+    def check_before_join(self, is_first: bool) -> None:
+        """Programs rely on a Connection's join to leave such changes alone, so this only warns."""
+        try:
+            self._check_changes("join()", is_first=True)
+        except TransactionError as error:
+            this_process().without_store.log.warning("an update may be lost: %s", error)
+
+    def _check_changes(self, call: str, is_first: bool) -> None:
+        for session in self._sessions():
+            if self.keeps_objects:
+                _objects().keeping.prepare_wait(session)
+            elif is_first:
+                _objects().expiring.refuse_changes(session, call)
+            else:
+                self._unchecked_call = call
+
+    def check_after_lock(self) -> None:
+        call, self._unchecked_call = self._unchecked_call, None
+        for session in self._sessions() if call else ():
+            _objects().expiring.refuse_outdated_changes(session, call)
+
+    def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
+        if objects:
+            raise TypeError(
+                "refresh= loads objects of an ORM, and needs their Session instead of a Connection; if that session "
+                "has only binds, call session.refresh() after the lock"
+            )
+        for session in self._sessions() if self.keeps_objects else ():
+            _objects().keeping.load(session, ())
+
+    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
+        """The connection may be that of a session, whose new objects may be incomplete."""
+        super().load_under_lock(objects, digests)
+        for session in () if self.keeps_objects else self._sessions():
+            if _objects().values.changed_objects(session):
+                _objects().expiring.load_under_lock(session, ())
+            else:
+                _objects().expiring.load(session, ())
+
+    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
+        super().load_under_join(objects, stamps, strict)
+        for session in () if self.keeps_objects else self._sessions():
+            _objects().joined.reload_unchanged(session, self.is_async)
+
+    def cancel_lock(self) -> None:
+        self._source.get_transaction().close()
+
+    def note_rollback(self) -> None:
+        permission_hooks.lose_in_sqlalchemy(self._connection())
+
+    def open_ledger(self, awaited: bool) -> Ledger:
+        connection = self._connection()
+        joins = self.watch_end(awaited)
+        if not joins.ledger:
+            permission_hooks.watch_sqlalchemy(connection)
+            if self.dialect == "mysql" and not self.is_async:  # SQLAlchemy closes a dropped async connection itself
+                joins.at_end.append(permission_hooks.close_if_dropped(connection))
+            joins.ledger = Ledger(self.dialect)
+        return joins.ledger
+
+    def line(self) -> Line:
+        return permission_hooks.sqlalchemy_line(self._connection())
+
+    def refuse_if_failed(self) -> None:
+        if self.hides_failure:
+            with refusing_failed():
+                self.line().execute("SELECT 1")
+        else:
+            self.driver().refuse_if_failed()
+
+    def joins(self) -> Joins | None:
+        return Joins.of(self._connection())
+
+    def watch_end(self, awaited: bool) -> Joins:
+        """A session's commit() is not the end if its Connection has begun the transaction."""
+        return _watch_end(self._connection(), awaited)
+
+
+class SQLAlchemySession(SQLAlchemyConnection):
+    _has_begun = _has_run_hooks = False
+    _connected: Any = None  # the Connection
+    _connected_in: Any = None  # the transaction or savepoint that has provided it
+
+    @cached_property
+    def _loaded(self) -> dict[Any, set[str]]:
+        """The attributes, by the state of their object."""
+        return {}
+
+    def _bind(self) -> Any:
+        return self._source.get_bind()
+
+    def _connection(self) -> Any:
+        """A session sends a new savepoint only when it is asked for the connection."""
+        current = self._source._transaction
+        if current is None or current is not self._connected_in or not current.is_active:
+            self._connected, self._connected_in = self._source.connection(), self._source._transaction
+        return self._connected
+
+    def is_idle(self, may_ask: bool) -> bool:
+        """A session does not commit a transaction that its Connection has begun."""
+        return not self._source.in_transaction() and (not self._has_outer_transaction() or self.is_enclosed())
+
+    def _around_savepoint(self) -> AbstractContextManager[None]:
+        return _beginning_binds(self._source.get_nested_transaction() or self._source.get_transaction())
+
+    def end_block(self) -> None:
+        """The commit would release the savepoints that the block has left open, but MySQL's close removes them."""
+        super().end_block()
+        while (inner := self._source.get_nested_transaction()) and inner not in self._block._iterate_self_and_parents():
+            inner.commit()
+
+    def prepare_close(self, must_commit_alone: bool) -> None:
+        self.end_block()
+        try:
+            if must_commit_alone:
+                self._refuse_other_binds()
+            run_session_hooks(self._source)
+        except Exception as error:
+            if is_aborted(error):
+                refuse_early_end()
+            raise
+        self._has_run_hooks = True
+        self.end_block()
+
+    def _skipping_hooks(self) -> AbstractContextManager[None]:
+        return skipping_session_hooks(self._source) if self._has_run_hooks else nullcontext()
+
+    def _refuse_other_binds(self) -> None:
+        self._source.flush()
+        for connection, *_ in self._source.get_transaction()._connections.values():
+            if connection is not self._block_connection and not escapes.is_allowed(connection.engine):
+                raise TransactionError(
+                    "this block has used a second bind of the session, which cannot commit together with the first; "
+                    "with commit=True, lock= or retries=, pass a session of the work's database alone. If a retry may "
+                    "repeat the writes to that bind, as for a log, call holdfast.allow_second_database(engine)"
+                )
+
+    def watch_escapes(self) -> Callable[[], None]:
+        return escapes.watch_binds(self._source, self._connected.engine)
+
+    def commit_last(self, name: str) -> None:
+        if (transaction := self._source.get_transaction()) and self._source.is_active:  # or the block's end raises
+            commit_last(transaction, self._connection(), name)
+
+    def _has_outer_transaction(self) -> bool:
+        return bool(getattr(self._bind(), "in_transaction", bool)())
+
+    def is_enclosed(self) -> bool:
+        mode = getattr(self._source, "join_transaction_mode", None)
+        return mode == "create_savepoint" and not self._source.in_transaction() and self._has_outer_transaction()
+
+    def expect_commit(self, job: Work) -> None:
+        transaction = self._source.get_transaction()
+        if self._has_outer_transaction() and not transaction._connections[self._bind()][2]:  # it is not ours to commit
+            super().expect_commit(job)
+        elif self._may_be_implicit(transaction):
+            ends = Ends(_outlasts_savepoint) if self._source.in_nested_transaction() else _END_METHODS
+            self._expect_commit_of(self._source, ends, job)
+
+    def _may_be_implicit(self, transaction: Any) -> bool:
+        """One that begin_nested() has begun claims to be explicit, but no with statement has it."""
+        if not hasattr(transaction, "origin") or transaction.origin.name == "AUTOBEGIN":
+            return True
+        return self._source.in_nested_transaction() and not getattr(transaction, "_trans_subject", None)
+
+    def begin_join(self, strict: bool) -> None:
+        """A holder that had no connection yet could find the pool emptied by its waiters."""
+        self._has_begun = not (self._source.in_transaction() or self._has_outer_transaction())
+        self._connection()
+
+    def begin_lock(self) -> bool:
+        self.begin_join(strict=True)
+        return self._has_begun
+
+    def _sessions(self) -> Iterator[Any]:
+        yield self._source
+
+    def check_before_join(self, is_first: bool) -> None:
+        self._check_changes("join()", is_first)
+
+    def savepoint_without_flush(self) -> AbstractContextManager[None]:
+        return SQLAlchemyConnection(self._connection()).savepoint()
+
+    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
+        treatment = _objects().keeping if self.keeps_objects else _objects().expiring
+        with session_routing.reading_where_locked(self._source, objects):
+            treatment.load_under_lock(self._source, objects)
+
+    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
+        self.load_under_lock(objects, stamps)
+
+    def has_changes(self) -> bool:
+        return not self._source._is_clean()
+
+    def cancel_join(self) -> None:
+        """Unlike a rollback, this expires no object."""
+        if self._has_begun and self._source.in_transaction():
+            self._source.get_transaction().close()
+
+    def joins(self) -> Joins | None:
+        return Joins.of(self._connected or self._bind())
+
+    def watch_end(self, awaited: bool) -> Joins:
+        joins = _watch_end(self._connected, awaited)
+        joins.peers.append(self._source.get_transaction()._connections.values())
+        return joins
+
+    def note_objects(self) -> None:
+        for state in self._source.identity_map.all_states():
+            self._loaded.setdefault(state, set()).update(name for name in state.dict if name in state.manager)
+
+    def restore_objects(self) -> None:
+        from sqlalchemy.exc import InvalidRequestError
+
+        session = self._source
+        expired = [(state.obj(), names) for state, names in self._loaded.items() if names and state.expired]
+        if not expired or (session.expire_on_commit and not session.in_transaction()):  # as after the first call
+            return
+        with nullcontext() if session.in_transaction() else closing(session.begin()):
+            for instance, names in expired:
+                with suppress(InvalidRequestError):  # the object or its row is gone
+                    session.refresh(instance, names)
+
+    def take_snapshot(self) -> Any:
+        return None if self._source.in_transaction() else _objects().values.Snapshot(self._source)
+
+    def restore_snapshot(self, snapshot: Any, objects: Sequence[object]) -> None:
+        snapshot.restore(self._source, objects)
+
+    def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
+        with session_routing.reading_where_locked(self._source, objects):
+            if self.keeps_objects:
+                _objects().keeping.load(self._source, objects)
+            else:
+                _objects().expiring.load(self._source, objects, expire)
+
+    def check_saves(self) -> Callable[[], None]:
+        return saves.watch(self._source)

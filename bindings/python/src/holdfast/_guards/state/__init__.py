@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: MIT
+"""What Holdfast remembers about an open transaction."""

@@ -1,0 +1,193 @@
+# SPDX-License-Identifier: MIT
+"""The locks of an open transaction, and the savepoints between them.
+
+On MySQL, a lock comes with the permission to write to protected tables. No commit or rollback ends that permission, so
+each lock must leave before its end.
+"""
+
+from __future__ import annotations
+
+import logging
+import re
+from collections.abc import Awaitable, Callable, Collection, Coroutine, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import count
+from typing import Any, NamedTuple
+
+from ..._native import steady_ns
+from ..refusals import (
+    ends_mysql_transaction,
+    has_left,
+    has_work_ended_transaction,
+    is_missing_routine,
+    raise_if_lock_lost,
+)
+from ..sql import mysql_tags
+from ..sql.statements import BLANKS, ENDS, MYSQL_ENDS, start_of
+from ..support.blocking import awaiting
+from ..support.first_time import is_first_time
+
+_SAVEPOINT = re.compile(
+    rf"{BLANKS}(?:SAVEPOINT|(ROLLBACK)\s+(?:(?:WORK|TRANSACTION)\s+)?TO(?:\s+SAVEPOINT\b)?)\s*[`\"]?([^`\"\s;]+)", re.I
+)
+ROLLBACK = re.compile(rf"{BLANKS}ROLLBACK\b", re.I)
+
+_positions = count()
+_warned: dict[object, object] = {}
+
+log = logging.getLogger("holdfast")
+
+
+class Line(NamedTuple):
+    """How a ledger reaches its connection."""
+
+    execute: Callable[[str], Any]
+    close: Callable[[BaseException], object]  # after this error, the permission can end in no other way
+    lose: Callable[[], object]  # the transaction has lost its locks, so what follows must not commit
+    is_bare: bool = False
+    call: Callable[..., Awaitable[Any]] = awaiting
+
+
+class Entry:
+    """One call. It exists before its lock is sent, because the reply may be lost."""
+
+    is_confirmed = False
+    digests: Collection[str] = ()  # of its transaction locks
+
+    def __init__(self, tag: mysql_tags.Tag | None, permits: Collection[str]) -> None:
+        self.tag, self.permits, self.position = tag, permits, next(_positions)
+
+
+Step = Callable[[Line], Coroutine[Any, Any, None]]
+
+
+class Ledger:
+    is_lost = False  # whether MySQL has rolled back under a lock
+    is_leaving = False  # the statements are then Holdfast's own
+    removals = 0  # while this count stays, no lock has ended
+
+    def __init__(self, dialect: str) -> None:
+        self.entries: list[Entry] = []
+        self.digests: set[str] = set()
+        self.permitted: set[str] = set()  # the digests and stamps that a tag covers
+        self.locked_at: dict[str, int] = {}  # by digest
+        self._is_mysql = dialect == "mysql"
+        self._savepoints: dict[str, int] = {}  # their positions. Any other is older than all entries
+
+    def confirm(self, entry: Entry, digests: Collection[str]) -> None:
+        self.locked_at.update(dict.fromkeys(set(digests) - self.digests, steady_ns()))
+        entry.is_confirmed, entry.digests = True, digests
+        self._count(entry)
+
+    def _count(self, entry: Entry) -> None:
+        self.digests.update(entry.digests)
+        if entry.is_confirmed and entry.tag:
+            self.permitted.update(entry.permits)
+
+    def drop_tags(self) -> None:
+        """The server has overwritten the variable."""
+        self.permitted.clear()
+        self.removals += 1
+        for entry in self.entries:
+            entry.tag = None
+
+    def note(self, sql: object) -> Step | None:
+        """Note a statement that is about to be sent. Return a step that must come before it, or None."""
+        if self.is_leaving:
+            return None
+        text = start_of(sql)
+        if found := _SAVEPOINT.match(text):
+            is_rollback, name = found[1], found[2].lower()
+            if is_rollback:
+                position = self._savepoints.get(name, -1)
+                undone = [entry for entry in self.entries if entry.position > position]
+                return partial(self.leave, entries=undone, proves=False)
+            self._savepoints[name] = next(_positions)
+        elif self._is_mysql and MYSQL_ENDS.match(text):
+            self._savepoints.clear()
+            self._warn_of_implicit_commit(text)
+            return partial(self.end, commits=not ROLLBACK.match(text))
+        return None
+
+    def _warn_of_implicit_commit(self, sql: str) -> None:
+        if self.entries and not ENDS.match(sql) and is_first_time(_warned, "implicit commit"):
+            log.warning("MySQL commits at %r, so the statements after it run without their lock", sql[:60])
+
+    def note_error(self, line: Line, sql: object, error: BaseException) -> bool:
+        """Return whether MySQL may have rolled back. All entries must then leave."""
+        if self.is_leaving or not (self._is_mysql and ends_mysql_transaction(error, start_of(sql))):
+            return False
+        self._savepoints.clear()
+        if any(entry.is_confirmed for entry in self.entries):
+            self._lose(line)
+        return True
+
+    def _lose(self, line: Line) -> None:
+        self._savepoints.clear()
+        line.lose()
+        self.is_lost = True
+
+    def undoes_lost_savepoint(self, sql: object) -> bool:
+        """Return whether this statement rolls back to a savepoint that was lost with the transaction."""
+        found = _SAVEPOINT.match(start_of(sql)) if self.is_lost else None
+        return bool(found and found[1] and found[2].lower() not in self._savepoints)
+
+    async def leave(self, line: Line, entries: Sequence[Entry], proves: bool) -> None:
+        """End these entries. If this `proves`, it raises unless the transaction has kept their locks."""
+        tagged = sorted((entry for entry in entries if entry.tag), key=lambda entry: not entry.is_confirmed)
+        leaving = [entry.tag for entry in tagged if entry.tag]
+        send = partial(mysql_tags.leave, partial(line.call, line.execute), leaving, is_bare=line.is_bare)
+        try:
+            self.is_leaving = True
+            if leaving:
+                await send(proves and tagged[0].is_confirmed)
+        except BaseException as error:
+            if is_missing_routine(error) and not any(entry.is_confirmed for entry in tagged):
+                return  # so holdfast_enter has not run either
+            if not has_left(error):
+                await _leave_or_close(line, send, error)
+            self._judge(line, error)
+        finally:
+            self.is_leaving = False
+            self._remove(entries)
+
+    async def abandon(self, line: Line, entries: Sequence[Entry]) -> None:
+        """Like leave(), after the work has failed. If this fails too, the transaction cannot commit."""
+        with suppress(Exception):
+            await self.leave(line, entries, proves=False)
+
+    async def end(self, line: Line, commits: bool) -> None:
+        """Call this before the transaction ends."""
+        await (self.leave(line, self.entries, proves=True) if commits else self.abandon(line, self.entries))
+
+    def _judge(self, line: Line, error: BaseException) -> None:
+        if line.is_bare and has_work_ended_transaction(error):
+            if is_first_time(_warned, "ended"):
+                log.warning("the work of lock_in() seems to have ended its transaction, so its lock has no proof")
+            return
+        if has_left(error) or ends_mysql_transaction(error):
+            self._lose(line)
+            raise_if_lock_lost(error)
+        raise error
+
+    def _remove(self, entries: Sequence[Entry]) -> None:
+        if gone := set(entries):
+            self.removals += 1
+            self.digests, self.permitted = set(), set()
+            self.entries = [entry for entry in self.entries if entry not in gone]
+            for entry in self.entries:
+                self._count(entry)
+
+
+async def _leave_or_close(line: Line, send: Callable[[bool], Awaitable[None]], error: BaseException) -> None:
+    """Galera reports a rollback in place of running a statement. A cancellation leaves the driver in no known state."""
+    try:
+        if not isinstance(error, (Exception, KeyboardInterrupt)):
+            raise error
+        await send(False)
+    except BaseException as failure:
+        with suppress(Exception):
+            await line.call(line.close, failure)
+        if not isinstance(failure, Exception):
+            raise

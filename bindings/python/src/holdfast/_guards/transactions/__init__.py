@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: MIT
+"""The steps of transaction(), join(), lock_in() and once_in(), for any adapter."""

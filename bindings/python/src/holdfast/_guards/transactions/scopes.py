@@ -1,0 +1,325 @@
+# SPDX-License-Identifier: MIT
+"""What each form does before and after its block. A scope is entered once, by `with` or by `async with`."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Sequence
+from contextlib import AbstractContextManager, nullcontext, suppress
+from typing import Any, Generic, TypeVar
+from weakref import ref
+
+from ..._errors import Done, TransactionError
+from ..._options import now_ms
+from ..._result import Outcome, for_database, why_lost
+from .. import doubt
+from ..checks import saves
+from ..drivers.database import Row
+from ..refusals import is_timeout
+from ..sql.mark import Mark
+from ..sql.statements import to_bytes
+from ..state.uncommitted import Work, handled_exception
+from ..support.blocking import complete
+from . import loss_rule
+from .cron_edits import Labels, covering_mark
+from .open_close import Bracket, find_row, open_bracket, try_once
+from .steps import Discard, Flow
+
+COMMIT_ADVICE = (
+    "With commit=True, lock= or retries=, once_in() needs a transaction of its own. Any read may have begun this one, "
+    "even that of an object's attribute in the key"
+)
+_FIRST_WAIT_MS = 1000  # for another run of a periodic job
+
+T = TypeVar("T")
+Job = TypeVar("Job", bound=Outcome)
+
+_users: dict[int, list[ref[Flow]]] = {}  # by connection or session: its open blocks, from the outermost
+
+log = logging.getLogger("holdfast")
+
+
+class _Scope(Generic[T]):
+    _flow: Flow
+    _bracket: Bracket
+    _is_entered = False
+    _must_commit_alone: bool  # whether a second bind of a session is refused
+
+    async def _open(self) -> T:
+        raise NotImplementedError
+
+    async def _close(self) -> None:
+        """End the transaction of a block that has not raised."""
+        raise NotImplementedError
+
+    def __enter__(self) -> T:
+        return complete(self.__aenter__())
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        complete(self.__aexit__(kind, error, traceback))
+
+    async def __aenter__(self) -> T:
+        flow = self._flow
+        self._stop_checks = None
+        self._users = _users.setdefault(flow.database.identity, [])
+        self._users.append(ref(flow))
+        self._is_entered = True
+        try:
+            value = await self._open()
+            if saves.is_enabled:
+                self._stop_checks = flow.database.check_saves()
+            flow.begin_block()
+            return value
+        except BaseException as error:
+            await self.__aexit__(None, error, None)
+            raise
+
+    async def _open_bracket(self, stamps: Sequence[str], mark: Mark | None = None) -> None:
+        is_own = not self._flow.is_nested or self._flow.is_enclosed  # a test's transaction does not exist in production
+        with self._flow.database.block_driver.hearing(self._flow.report_take_over):
+            self._bracket = await open_bracket(self._flow, stamps, mark, is_own)
+        self._flow.stamps = stamps
+
+    async def _close_bracket(self, stored: bytes = b"") -> None:
+        await self._flow.call(self._flow.database.prepare_close, self._must_commit_alone)
+        for step in self._flow.before_close:
+            await step()
+        await self._bracket.close(stored)
+
+    async def _commit(self) -> None:
+        try:
+            await self._flow.commit()
+        except BaseException as error:
+            if not self._flow.is_nested:
+                doubt.judge_commit(error)
+            raise
+        if not self._flow.is_nested:
+            self._flow.outcome = "committed"
+
+    async def _roll_back(self, error: BaseException) -> None:
+        try:
+            await self._flow.end(error)
+        except Exception as failure:
+            self._flow.note_take_over(failure)
+            if doubt.is_in_doubt(error):
+                doubt.note_doubt(failure)
+            raise
+        finally:
+            self._flow.has_lost_lock = any(grant.is_lost() for grant in self._flow.grants)
+        self._flow.note_take_over(error)
+        self._flow.explain(error)
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        """A second call does nothing, unless the first was interrupted at its start."""
+        if not self._is_entered:
+            return
+        flow, self._is_entered = self._flow, False
+        try:
+            await (self._close() if error is None else self._roll_back(error))
+        except BaseException as failure:
+            await self._roll_back(failure)
+            raise
+        finally:
+            self._users.remove(ref(flow))
+            if not self._users:
+                _users.pop(flow.database.identity, None)
+            if self._stop_checks:
+                self._stop_checks()
+            while flow.at_end:
+                await flow.at_end.pop(0)()
+
+
+class Guarded(_Scope[Any]):
+    def __init__(self, flow: Flow, lock: Any, stamps: Sequence[str]) -> None:
+        self._flow, self._lock, self._stamps = flow, lock, stamps
+        self._must_commit_alone = flow.is_retrying
+
+    async def _open(self) -> Any:
+        flow = self._flow
+        flow.start(self._lock)
+        flow.use_pipelines()
+        await flow.begin(self._open_bracket, self._stamps)
+        await flow.load(expire=True)
+        return self._lock
+
+    async def _close(self) -> None:
+        await self._close_bracket()
+        await self._commit()
+
+
+class _OfJob(_Scope[Job]):
+    _job: Job
+    _mark: Mark
+    _around_rollback: AbstractContextManager[None] = nullcontext()
+
+    async def _open_mark(self, stamps: Sequence[str]) -> None:
+        await self._open_bracket(stamps, self._mark)
+        if self._bracket.found is not None:
+            self._job._found_done(self._bracket.found)
+
+    def _sightings(self) -> int:
+        return sum(grant.sightings() for grant in self._flow.grants)
+
+    def _note_start(self) -> None:
+        self._sightings_before, self._began_ms = self._sightings(), now_ms()
+        if self._job.done:
+            self._around_rollback = self._flow.database.begin_replay()
+
+    async def _close(self) -> None:
+        flow, job = self._flow, self._job
+        if job.done:
+            await self._discard()
+            flow.outcome = "repeated"
+            return
+        if self._sightings() > self._sightings_before:
+            loss_rule.apply(flow, job.name, self._began_ms)
+        await self._close_bracket(for_database(job._seal()))
+        if flow.database.pool:
+            await flow.call(flow.database.commit_last, job.name)
+        await self._commit()
+
+    async def _discard(self) -> None:
+        """Only a blocking session can load an expired object when it is used."""
+        flow = self._flow
+        if flow.awaited:
+            flow.database.note_objects()
+        with self._around_rollback:
+            await flow.end(Discard())
+        flow.restore_snapshot()
+        if flow.awaited:
+            await flow.call(flow.database.restore_objects)
+
+
+class OnceInStore(_OfJob[Job]):
+    """The store has granted the job, or has found it done."""
+
+    def __init__(self, flow: Flow, job: Job, mark: Mark, stamps: Sequence[str]) -> None:
+        self._flow, self._job, self._mark, self._stamps = flow, job, mark, stamps
+        self._must_commit_alone = flow.is_retrying
+
+    async def _open(self) -> Job:
+        self._flow.start(self._job)
+        while not await self._begin():
+            await find_row(self._flow, self._job, self._mark)  # or it has just expired
+        self._note_start()
+        await self._flow.load(expire=True)
+        return self._job
+
+    async def _begin(self) -> bool:
+        try:
+            await self._flow.begin(self._opening)
+        except Done:
+            return False
+        return True
+
+    async def _opening(self) -> None:
+        flow, job = self._flow, self._job
+        if not job.done:
+            await self._open_mark(self._stamps)
+        elif job.done_by:
+            self._compare_with(await flow.run("mark", self._mark.key))
+
+    def _compare_with(self, row: Row | None) -> None:
+        """The store has found the job done. The row may hold a result that was too large for the store."""
+        job = self._job
+        if row and why_lost(job._stored or b"") is not None and to_bytes(row[0]) == self._mark.request.encode():
+            job._found_done(to_bytes(row[1]) or job._stored or b"", job.done_by)
+        elif row is None:
+            log.warning(
+                "the store says that %r is done, but this database has no mark of it. If the database was "
+                "restored, the work is missing; holdfast.once_in() asks only the database",
+                job.name,
+            )
+
+
+class OnceInDatabase(_OfJob[Job]):
+    covering: Labels | None = None  # a success for one of these scheduled times counts as this period's
+
+    def __init__(
+        self, flow: Flow, job: Job, mark: Mark, any_run: Mark | None, commit: bool, stamps: Sequence[str]
+    ) -> None:
+        self._flow, self._job, self._mark, self._any_run, self._stamps = flow, job, mark, any_run, stamps
+        self._must_commit_alone = commit
+        self._handled = handled_exception()  # the statements may run in another task
+        self._has_opened = False
+
+    async def _open(self) -> Job:
+        flow = self._flow
+        if len(self._users) > 1:
+            _refuse_other_user([user for user in self._users if user() is not flow])
+        flow.start(self._job)
+        if self._must_commit_alone:
+            await flow.require_idle(may_ask=not self._stamps, advice=COMMIT_ADVICE)
+        else:
+            flow.is_nested = await self._finds_transaction()
+        if not flow.is_nested:
+            flow.use_pipelines()
+            if flow.awaited:
+                flow.database.note_objects()  # the opening may have to start over
+        await self._begin()
+        self._has_opened = True
+        self._note_start()
+        if flow.objects or self._stamps or flow.database.keeps_objects:
+            await flow.load(expire=bool(self._stamps))
+        return self._job
+
+    async def _begin(self) -> None:
+        flow = self._flow
+        if flow.is_nested:
+            if flow.database.keeps_objects:  # a session's savepoint flushes, and those writes need their check too
+                await flow.call(flow.database.refresh, (), False, flow.is_strict)
+            return await flow.begin_nested(self._opening)
+        if self._any_run and self._stamps and flow.database.dialect != "sqlite" and not flow.is_enclosed:
+            with suppress(Discard):
+                return await flow.begin(self._opening_unless_blocked, self._any_run)
+            # The other run may be a silent holder's, which only a guard can end. But the work's own guard must follow
+            # the wait for that run, because it fixes MySQL's snapshot.
+            await flow.begin(self._open_bracket, self._stamps)
+            await flow.end(Discard())
+        await flow.begin(self._opening)
+
+    async def _opening_unless_blocked(self, any_run: Mark) -> None:
+        try:
+            with self._flow.waiting_at_most(_FIRST_WAIT_MS):
+                await try_once(self._flow, any_run)
+        except Exception as error:
+            if is_timeout(error):
+                raise Discard from None  # with its cause, begin() would take it for the timeout
+            raise
+        await self._open_mark(self._stamps)
+
+    async def _open_mark(self, stamps: Sequence[str]) -> None:
+        if self.covering:
+            self._mark = await covering_mark(self._flow, self._mark, self.covering)
+        await super()._open_mark(stamps)
+
+    async def _finds_transaction(self) -> bool:
+        """Programs that do not pass `within` end the savepoint of an enclosed session themselves."""
+        flow = self._flow
+        return (flow.is_enclosed and not flow.is_strict) or await flow.call(flow.database.in_transaction)
+
+    async def _opening(self) -> None:
+        if self._any_run:
+            await try_once(self._flow, self._any_run)
+        await self._open_mark(self._stamps)
+
+    async def _close(self) -> None:
+        await super()._close()
+        flow = self._flow
+        if not flow.is_nested or self._job.done:
+            return
+        flow.database.note_success()
+        if all(user() in (flow, None) for user in self._users):
+            flow.database.expect_commit(Work(self._job.name, self._mark.key, self._handled))
+
+    async def _roll_back(self, error: BaseException) -> None:
+        await super()._roll_back(error)
+        if self._flow.is_nested and self._has_opened:
+            await self._bracket.forget()
+
+
+def _refuse_other_user(users: list[ref[Flow]]) -> None:
+    """A savepoint in another task's block would end with that block. A pooled dependency works for its request."""
+    for caller in [flow.caller for user in users if (flow := user())][-1:]:
+        if not caller.is_registered() and not (caller.pooled and caller.generator):
+            raise TransactionError("other code has a transaction on this connection; give each task or thread its own")

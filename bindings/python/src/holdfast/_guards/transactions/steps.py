@@ -1,0 +1,513 @@
+# SPDX-License-Identifier: MIT
+"""The transactions and statements of all forms. Blocking and async callers run these same coroutines."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from itertools import count
+from typing import Any, NoReturn, Protocol
+from weakref import WeakValueDictionary, ref
+
+from ..._caller import Caller
+from ..._claims import log
+from ..._errors import Busy, BusyDeadlock, Error, SerializationFailure, TransactionError
+from ..._grants import Grant
+from ..._metrics.meter import Meter
+from ..._options import FOREVER, Deadline, now_ms
+from .. import take_over
+from ..adapters import database_of, for_async_with
+from ..checks import saves
+from ..drivers.database import Row
+from ..drivers.mysql_keep_alive import KeepAlive
+from ..drivers.psycopg_pipelines import with_pipelines
+from ..refusals import (
+    TIMEOUTS_ROLL_BACK,
+    is_aborted,
+    is_conflict,
+    is_from_hook,
+    is_from_protected_table,
+    is_missing_routine,
+    is_outdated,
+    is_read_only,
+    is_timeout,
+    raise_if_early_commit,
+    raise_if_refusal,
+    refuse_early_end,
+    wraps_conflict,
+)
+from ..sql.mysql_tags import Tag
+from ..sql.statements import parameters_of, statement
+from ..state.joins import Held, Joins
+from ..state.permission import Entry, Line
+from . import known_routines, mysql_enter
+from .waits import DEFAULT_WAIT_MS, Waits
+
+_TRIES = 10
+_WAIT_MAX_MS = 2**31 - 1
+_ADVICE = (
+    "What it has read may be out of date. Inside a transaction, use holdfast.lock_in(db, name) or lock.join(db); "
+    "holdfast.once_in(db, key) works there too, and leaves the commit to you. Threads must not share a connection. "
+    'In the outer transaction of a test, give the Session join_transaction_mode="create_savepoint"'
+)
+_QUERIES = ("mark", "try_once", "open", "answer")  # the statements that answer
+_CLOSINGS = ("complete", "close", "end")  # those that only the commit follows
+# The statements that take a time limit, and its position.
+_BOUNDED = {"join": 1, "join_v2": 1, "try_once": 3, "open": 5, "begin": 5, "begin_v2": 5}
+_NO_WAIT = Deadline(0)
+
+Opening = Callable[..., Awaitable[object]]
+
+_joined: WeakValueDictionary[object, Joins] = WeakValueDictionary()  # by stamp, pool and runner
+_blocks: dict[int, list[ref[Flow]]] = {}  # by the id of the driver's connection, from the outermost
+
+
+class Named(Protocol):
+    @property
+    def name(self) -> str: ...
+
+
+class Discard(Exception):
+    """Rolls a transaction back."""
+
+
+class StartOver(Exception):
+    """Rolls an opening back, to repeat it with the older routines."""
+
+
+def digest_in(stamp: str) -> str:
+    return stamp[4:36]
+
+
+def refuse_open(advice: str = _ADVICE) -> NoReturn:
+    raise TransactionError(f"a transaction is already open; commit or roll it back first. {advice}")
+
+
+class Flow:
+    """One use of a database."""
+
+    _subject: Named
+    _manager: Any = None  # of the transaction or savepoint that has begun
+    _deadline = _NO_WAIT
+    _waits_for_itself = False
+    _obstacle: str | None = None  # why a join on MySQL could not take over
+    snapshot: Any = None  # with expire=False: the values that the objects had before a call with its own transaction
+    has_started_over = False
+    stamps: Sequence[str] = ()  # those that the block has guarded
+    has_begun_block = False
+    may_have_committed = False  # although the commit has raised
+    is_nested = False  # whether the block is a savepoint in a transaction that was already open
+    has_lost_lock = False  # at its rollback
+    outcome: str | None = None  # "committed" or "repeated", for the metrics
+
+    def __init__(
+        self,
+        caller: Caller,
+        meter: Meter,
+        db: Any,
+        refresh: Iterable[object],
+        expire: bool,
+        waits: Waits,
+        awaited: bool,
+        retrying: bool = False,
+    ) -> None:
+        if type(refresh) is not tuple and not isinstance(refresh, Iterable):
+            raise TypeError(f"refresh= takes a list of objects, not {type(refresh).__name__}")
+        if not isinstance(expire, bool):
+            raise TypeError(f"expire= takes True or False, not {type(expire).__name__}")
+        guard_ms, total_ms = waits
+        self.caller, self.meter, self.awaited = caller, meter, awaited
+        self.database, self.call = database_of(db, awaited)
+        self.objects, self.database.keeps_objects = tuple(refresh), not expire
+        self.grants: list[Grant] = []  # of the call's locks
+        self.holder: tuple[Any, Grant] | None = None  # the block's lock, and its grant
+        self.before_close: list[Callable[[], Awaitable[None]]] = []  # these follow a block that has not raised
+        self.at_end: list[Callable[[], Awaitable[None]]] = []  # these follow the block's commit or rollback
+        self.is_enclosed = self.database.is_enclosed()
+        self.is_retrying = retrying  # whether `retries` is given, even as 0
+        self.is_strict = retrying or total_ms is not None  # these select the refusals that older programs do not expect
+        self._send = self.database.send
+        # The first schema's routines would refuse a test's earlier reads, or roll back its whole transaction.
+        self._wait_ms = DEFAULT_WAIT_MS if guard_ms is None and self.is_enclosed else guard_ms
+        self._total = None if total_ms is None else Deadline(total_ms)
+
+    @property
+    def _name(self) -> str:
+        return self._subject.name
+
+    @property
+    def is_bounded(self) -> bool:
+        """Whether the wait for another transaction has a limit besides the server's."""
+        return self._wait_ms is not None
+
+    def use_pipelines(self) -> None:
+        """Call this before a transaction of Holdfast's own begins."""
+        self.database = with_pipelines(self.database)
+        self._send = self.database.send
+
+    async def require_idle(self, may_ask: bool, advice: str = _ADVICE) -> None:
+        if not await self.call(self.database.is_idle, may_ask):
+            refuse_open(advice)
+
+    def keeping_alive(self) -> KeepAlive:
+        """Surround the wait for a store's lock with this."""
+        return KeepAlive(self.database)
+
+    def limit(self, wait_ms: int) -> int:
+        """Shorten a wait to what is left of `within`."""
+        return min(wait_ms, self._total.left_ms()) if self._total else wait_ms
+
+    def start(self, subject: Named) -> None:
+        """Begin the wait for the database."""
+        self._subject, self.started_ms = subject, now_ms()
+        if self._total and self._wait_ms == FOREVER:
+            self._deadline = self._total
+        elif self._wait_ms:
+            self._deadline = Deadline(self.limit(self._wait_ms))
+
+    def left_ms(self) -> int:
+        return min(self._deadline.left_ms(), _WAIT_MAX_MS)
+
+    def extend_wait(self, wait_ms: int) -> None:
+        self._deadline = Deadline(max(wait_ms, self.left_ms()))
+
+    @contextmanager
+    def waiting_at_most(self, wait_ms: int) -> Iterator[None]:
+        """Shorten the waits of the statements in this block."""
+        whole = self._deadline
+        self._deadline = Deadline(min(wait_ms, whole.left_ms()))
+        try:
+            yield
+        finally:
+            self._deadline = whole
+
+    # Blocks
+
+    def note_lock(self, lock: object, grant: Grant) -> None:
+        self.grants.append(grant)
+        self.holder = lock, grant
+
+    def begin_block(self) -> None:
+        self.has_begun_block = True
+        _blocks.setdefault(self.database.block_driver.identity, []).append(ref(self))
+
+    def _end_block(self) -> None:
+        """This precedes the commit or rollback, after which a pool may lend the connection to other code."""
+        key = self.database.block_driver.identity if self.has_begun_block else 0
+        if ref(self) in (blocks := _blocks.get(key, [])):
+            blocks.remove(ref(self))
+            if not blocks:
+                _blocks.pop(key, None)
+
+    def enclosing(self) -> list[Flow]:
+        """Return the flows whose blocks are open in this transaction, from the outermost."""
+        flows = [block() for block in _blocks.get(self.database.driver().identity, ())]
+        return [flow for flow in flows if flow and flow.database.is_block_open()]
+
+    def guarded_stamps(self) -> list[str]:
+        joins = self.database.joins()
+        joined = [stamp for hold in joins.holds for stamp in hold.stamps.values()] if joins else []
+        return joined + [stamp for flow in self.enclosing() for stamp in flow.stamps]
+
+    def has_any_lock(self) -> bool:
+        joins = self.database.joins()
+        return bool(self.guarded_stamps() or (joins and joins.ledger and joins.ledger.digests))
+
+    # Joins
+
+    def holds(self, keys: Iterable[object]) -> dict[object, Any]:
+        """Return the hold of each of these keys that the transaction has joined."""
+        joins = self.database.joins()
+        return {key: hold for key in keys for hold in joins.holds if key in hold.stamps} if joins else {}
+
+    async def cancel_join(self) -> None:
+        with suppress(Exception):  # the connection may be broken
+            await self.call(self.database.cancel_join)
+
+    async def join(self, lock: Named, stamps: Sequence[str], new: Held | None) -> None:
+        """The transaction's end releases `new`. If this raises, the caller must."""
+        database = self.database
+        self.start(lock)
+        stamps = [*stamps, *new.stamps.values()] if new else stamps
+        await self._guard_inside(stamps)
+        await self.call(database.check_after_lock)
+        if database.dialect == "mysql":
+            await self._permit(sorted(stamps))
+        await self.call(database.load_under_join, self.objects, stamps, self.is_strict)
+        joins = database.watch_end(self.awaited)
+        if new:
+            await self.call(self.watch_work)
+            joins.holds.append(new)
+            for stamp in new.stamps.values() if database.pool else ():
+                _joined[self._place_of(stamp)] = joins
+
+    def watch_work(self) -> None:
+        """Check the saves and the writes to other databases, until the transaction ends."""
+        joins = self.database.watch_end(self.awaited)
+        if self.database.dialect == "postgresql" and not self._is_in_own_transaction():  # whose close is the proof
+            joins.needs_proof = True
+        if saves.is_enabled:
+            joins.at_end.append(self.database.check_saves())
+        joins.at_end.append(self.database.watch_escapes())
+
+    def _is_in_own_transaction(self) -> bool:
+        return any(not (flow.is_nested or flow.is_enclosed) for flow in self.enclosing())
+
+    async def line(self) -> Line:
+        line: Line = await self.call(self.database.line)
+        return line._replace(call=self.call)
+
+    async def _permit(self, stamps: Sequence[str]) -> None:
+        """Let a join write to MySQL's protected tables."""
+        ledger = await self.call(self.database.open_ledger, self.awaited)
+        if ledger.permitted.issuperset(stamps):
+            return
+        tag = Tag(sorted(map(digest_in, stamps)), stamps)
+        ledger.entries.append(entry := Entry(tag, stamps))
+        try:
+            await mysql_enter.permit(self.database, self.call, tag)
+        except Exception as error:
+            await ledger.abandon(await self.line(), [entry])
+            if is_conflict(error):
+                await self.call(self.database.note_rollback)
+            self._raise_if_conflict(error)
+            raise
+        ledger.confirm(entry, ())
+
+    async def _guard_inside(self, stamps: Sequence[str]) -> None:
+        """A framework's savepoint costs two round trips. It makes several guards one step, and sees a rollback."""
+        if len(stamps) > 1 or self.database.has_changes():
+            await self._enter(self.database.savepoint_without_flush, self._open_inside, (self._join_each, stamps))
+            await self.end(None)
+        else:
+            self._send = self.database.attempt
+            await self._open_inside(self._join_each, stamps)
+
+    async def _join_each(self, stamps: Sequence[str]) -> None:
+        database = self.database
+        if database.dialect != "mysql" or not await known_routines.may_have_routines(database, self.call, "join_v2"):
+            with (await self.call(database.driver)).hearing(self.report_take_over):
+                return await self.guard(stamps)
+        self.note_own_joins(stamps)
+        try:
+            for stamp in sorted(stamps):
+                while not await self._try_join_on_mysql(stamp):
+                    pass
+        except Exception as error:
+            if not is_missing_routine(error):
+                raise
+            known_routines.note(database, "join_v2", has_routines=False)
+            await self.guard(stamps)
+
+    async def _try_join_on_mysql(self, stamp: str) -> bool:
+        """While take-over is on, the routine yields after each second. Return False if the wait should go on."""
+        try:
+            await self.run("join_v2", stamp, True)
+        except Exception as error:
+            if not await take_over.is_asked_for(error, self.execute_quietly):
+                raise
+            self._obstacle = await self.call(take_over.end_silent, self.database, stamp, self.count_take_over)
+            if (self._obstacle and not self._deadline.left_ms()) or await self._timeouts_roll_back():
+                raise
+            return False
+        return True
+
+    # Transactions
+
+    async def begin(self, opening: Opening, *arguments: object) -> None:
+        """If the opening waits for another transaction, a high isolation level demands a new start."""
+        for tries in count(1):
+            try:
+                return await self._enter(self.database.transaction, opening, arguments)
+            except Exception as error:
+                if not await self._may_start_over(error, tries):
+                    raise
+                if not is_timeout(error):
+                    self.meter.count("transactions", "retried")
+
+    async def begin_nested(self, opening: Opening, *arguments: object) -> None:
+        """After Busy or a refusal, the outer transaction has lost nothing."""
+        await self._enter(self.database.savepoint, self._open_inside, (opening, *arguments))
+
+    async def begin_reading(self, subject: Named, reading: Opening) -> None:
+        """Begin a transaction that waits for no other."""
+        self._subject = subject
+        await self._enter(self.database.transaction, reading, ())
+
+    async def _enter(self, begin: Callable[[], Any], opening: Opening, arguments: Row) -> None:
+        try:
+            return await self._enter_once(begin(), opening, arguments)
+        except StartOver:
+            self.has_started_over = True
+        await self._enter_once(begin(), opening, arguments)
+
+    async def _enter_once(self, manager: Any, opening: Opening, arguments: Row) -> None:
+        if self.awaited:
+            manager = for_async_with(manager)
+            await manager.__aenter__()
+        else:
+            manager.__enter__()
+        self._manager = manager
+        try:
+            await opening(*arguments)
+        except BaseException as error:
+            await self.end(error)
+            raise
+
+    async def end(self, error: BaseException | None) -> None:
+        """Commit what has begun, or with an error roll it back."""
+        self._end_block()
+        manager, self._manager = self._manager, None
+        exception = (None, None, None) if error is None else (type(error), error, error.__traceback__)
+        if manager and self.awaited:
+            await manager.__aexit__(*exception)
+        elif manager:
+            manager.__exit__(*exception)
+
+    async def commit(self) -> None:
+        try:
+            await self.end(None)
+        except Exception as error:
+            self.may_have_committed = is_from_hook(error)
+            raise
+
+    def explain(self, error: BaseException) -> None:
+        """Raise this package's exception for an error of the block or of its commit, if it has one."""
+        if isinstance(error, Error):
+            return
+        if is_from_protected_table(error):  # so the schema has been upgraded
+            known_routines.forget_all()
+        raise_if_early_commit(error)
+        if self.is_retrying and not self.may_have_committed and wraps_conflict(error):
+            raise self._conflict() from error
+
+    def report_take_over(self, text: str) -> None:
+        """Count and log a take-over, if this message of the server tells of one."""
+        if report := take_over.report_in(text):
+            self.count_take_over(report)
+
+    def count_take_over(self, report: str) -> None:
+        self.meter.count("take_overs")
+        name = self.holder[0].name if self.holder else self._name
+        log.warning("%s, in the wait for %r", report, name)
+
+    def note_take_over(self, error: BaseException) -> None:
+        """Let an error of the block or of its commit say if take-over can be its cause."""
+        can_be_ended = self.database.dialect == "postgresql" or (self.database.dialect == "mysql" and self.stamps)
+        if can_be_ended and self.has_begun_block and now_ms() - self.started_ms >= take_over.SHORTEST_SILENCE_MS:
+            take_over.note_ended(error)
+
+    async def _may_start_over(self, error: Exception, tries: int) -> bool:
+        if self.is_enclosed:  # a new start would have the same snapshot
+            await self._raise_if_survived(error)
+            return False
+        has_time = self._deadline.left_ms() > 0
+        if self._wait_ms is not None and is_timeout(error):
+            if not has_time or tries >= _TRIES:  # SQLite's BEGIN IMMEDIATE has the connection's own timeout
+                raise self._busy(error) from error
+        elif not (is_conflict(error) or isinstance(error, SerializationFailure)) or (tries >= _TRIES and not has_time):
+            self._raise_if_conflict(error)
+            return False
+        return True
+
+    async def _open_inside(self, opening: Opening, *arguments: object) -> None:
+        try:
+            await opening(*arguments)
+        except Exception as error:
+            await self._raise_if_survived(error)
+            raise
+
+    async def _raise_if_survived(self, error: Exception) -> None:
+        if is_outdated(error):
+            raise SerializationFailure(
+                f"another transaction has used {self._name!r} since this one took its snapshot; retry the whole "
+                "transaction, make this call before its first read, or use READ COMMITTED"
+            ) from error
+        self._raise_if_conflict(error)
+        if is_timeout(error):
+            if not (self.database.dialect == "mysql" and await self._timeouts_roll_back()):
+                raise self._busy(error) from error
+            await self.call(self.database.note_rollback)
+
+    def _raise_if_conflict(self, error: BaseException) -> None:
+        """Programs that pass neither `within` nor `retries` catch the driver's exception."""
+        if self.is_strict and is_conflict(error):
+            raise self._conflict() from error
+
+    def _conflict(self) -> SerializationFailure:
+        return SerializationFailure(
+            f"the server has aborted this transaction in a conflict over {self._name!r}; roll back and retry it"
+        )
+
+    async def _timeouts_roll_back(self) -> bool:
+        row = await self.execute(TIMEOUTS_ROLL_BACK)
+        return bool(row and row[0])
+
+    def _busy(self, timeout: Exception) -> Busy:
+        if self._waits_for_itself:
+            return BusyDeadlock(f"the caller has joined {self._name!r} on another connection; commit there first")
+        advice = "" if self.database.dialect == "sqlite" else f"; {self._obstacle or take_over.advice(timeout)}"
+        return Busy(
+            f"another transaction still uses {self._name!r} in the database; it may be slow or frozen, or be waiting "
+            f"for a row that this one has{advice}"
+        )
+
+    def load(self, expire: bool) -> Awaitable[None]:
+        """An object that was loaded before the guard has old values."""
+        self.restore_snapshot()
+        return self.call(self.database.refresh, self.objects, expire, self.is_strict)
+
+    def restore_snapshot(self) -> None:
+        """The program has not asked for the rollback of an opening, of a failed try or of a repeated job."""
+        if self.snapshot:
+            self.database.restore_snapshot(self.snapshot, self.objects)
+
+    # Statements
+
+    def execute(self, sql: str, *parameters: object) -> Awaitable[Row | None]:
+        return self.call(self.database.execute, sql, parameters)
+
+    def execute_quietly(self, sql: str) -> Awaitable[Row | None]:
+        return self.call(self.database.execute_quietly, sql)
+
+    async def run(self, name: str, *values: object) -> Any:
+        """Run one of the library's statements. This adds the time limit, if it takes one."""
+        try:
+            return await self._run(name, values)
+        except Exception as error:
+            raise_if_refusal(error, self._name)
+            if name in _CLOSINGS and is_aborted(error):
+                refuse_early_end()
+            if self.is_retrying and is_read_only(error):
+                raise TransactionError(f"the transaction of {self._name!r} is read-only; use a writable one") from error
+            raise
+
+    def _run(self, name: str, values: Row) -> Awaitable[Any]:
+        database, dialect = self.database, self.database.dialect
+        sql = statement(dialect, name, database.placeholder)
+        if name in _BOUNDED:
+            left_ms = self.left_ms() if self.is_bounded else None
+            if dialect == "sqlite":
+                return self.call(database.send_within, left_ms, self._send, sql, values)
+            position = _BOUNDED[name]
+            values = (*values[:position], left_ms, *values[position:])
+        send = database.execute if name in _QUERIES else database.execute_last if name in _CLOSINGS else self._send
+        return self.call(send, sql, parameters_of(dialect, name, values))
+
+    def _place_of(self, stamp: str) -> object:
+        return stamp, id(self.database.pool), id(self.caller.runner)
+
+    def _is_joined_elsewhere(self, stamp: str) -> bool:
+        joins = _joined.get(self._place_of(stamp))
+        return bool(joins and joins.holds and joins is not self.database.joins())
+
+    def note_own_joins(self, stamps: Sequence[str]) -> None:
+        """A wait for the caller's own join on another connection could only end in Busy."""
+        if self.database.pool and _joined and any(map(self._is_joined_elsewhere, stamps)):
+            self._waits_for_itself, self._wait_ms, self._deadline = True, 0, _NO_WAIT
+
+    async def guard(self, stamps: Sequence[str]) -> None:
+        """All holders lock the rows in the same order."""
+        self.note_own_joins(stamps)
+        for stamp in sorted(stamps):
+            await self.run("join" if self.is_bounded else "guard", stamp)
