@@ -10,8 +10,8 @@ from typing import Any
 
 from .._errors import Unsupported
 from .checks.versions import check_libraries
-from .drivers.async_driver import async_driver_class
-from .drivers.database import Database, class_names, driver_class
+from .drivers.database import Database
+from .drivers.lookup import async_driver_class, class_names, driver_class
 from .frameworks.django import Django
 from .frameworks.sqlalchemy import SQLAlchemyConnection, SQLAlchemySession
 from .support.blocking import awaiting

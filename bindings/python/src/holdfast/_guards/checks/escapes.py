@@ -13,7 +13,7 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from ..drivers.database import class_names
+from ..drivers.lookup import class_names
 from ..state.joins import Joins
 from ..support.first_time import is_first_time
 from . import session_routing

@@ -7,10 +7,9 @@ The routines of MySQL and SQLite do that by themselves. PostgreSQL needs a savep
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    from .database import Database, DriverState, Row
+from .database import Database, Row
+from .driver_state import DriverState
 
 _SAVEPOINT = "SAVEPOINT holdfast_join"
 

@@ -12,7 +12,8 @@ from contextlib import suppress
 from typing import Any
 
 from ..._options import now_ms
-from .database import Database, DriverState
+from .database import Database
+from .driver_state import DriverState
 
 _PAUSE_MS = 1000
 _PING = "SELECT 1"

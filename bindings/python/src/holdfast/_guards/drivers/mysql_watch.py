@@ -15,7 +15,7 @@ from ..sql.statements import start_of
 from ..state.ended_early import refuse_lost
 from ..state.permission import ROLLBACK, Entry, Ledger
 from ..support.blocking import complete
-from .database import MySQLState
+from .mysql import MySQLState
 
 _ATTRIBUTE = "_holdfast_watch"
 _ENDS = {"commit": "COMMIT", "rollback": "ROLLBACK", "begin": "BEGIN"}

@@ -14,7 +14,9 @@ from typing import Any
 from ..doubt import judge_commit
 from ..refusals import refuse_early_end
 from ..support.replacing import Around
-from .database import Database, Driver, Psycopg, Row
+from .database import Database, Row
+from .driver import Driver
+from .postgresql import Psycopg
 
 Statement = tuple[str, Row]  # the parameters are numbers, ASCII text or None
 

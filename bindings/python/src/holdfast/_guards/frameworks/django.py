@@ -14,7 +14,9 @@ from ..._native import steady_ns
 from ..checks import escapes, query_caches, replica_reads, saves, testcase, unsaved
 from ..checks.replica_objects import check_origin
 from ..drivers.attempt import attempt
-from ..drivers.database import Database, Driver, Row, driver_class, first_row, undoing
+from ..drivers.database import Database, Row, first_row, undoing
+from ..drivers.driver import Driver
+from ..drivers.lookup import driver_class
 from ..refusals import is_conflict, refuse_early_end
 from ..state.ended_early import refuse_lost, refuse_silent_rollback
 from ..state.joins import Joins

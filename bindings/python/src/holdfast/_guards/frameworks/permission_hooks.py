@@ -13,7 +13,8 @@ from functools import partial
 from typing import Any
 
 from ..._errors import TransactionError
-from ..drivers.database import Row, driver_class, first_row
+from ..drivers.database import Row, first_row
+from ..drivers.lookup import driver_class
 from ..sql.mysql_tags import NOTHING
 from ..state.ended_early import refuse_lost, refuse_sqlalchemy_commit
 from ..state.joins import Joins

@@ -14,9 +14,12 @@ from ..._guarded import guarded
 from ..._metrics.process import this_process
 from ..checks import escapes, saves, session_routing
 from ..checks.unflushed import covering_sessions, sessions_of
-from ..drivers.async_driver import AsyncDriver, async_driver_class
+from ..drivers.async_driver import AsyncDriver
 from ..drivers.attempt import attempt
-from ..drivers.database import LATE_STATEMENTS_MAX, Database, Driver, DriverState, Row, driver_class, undoing
+from ..drivers.database import Database, Row, undoing
+from ..drivers.driver import Driver
+from ..drivers.driver_state import LATE_STATEMENTS_MAX, DriverState
+from ..drivers.lookup import async_driver_class, driver_class
 from ..refusals import is_aborted, is_conflict, refuse_early_end, refuse_other_task, refusing_failed
 from ..state.ended_early import refuse_sqlalchemy_commit
 from ..state.joins import Joins, replacing_ends

@@ -11,7 +11,8 @@ from typing import Any, NoReturn
 from ..._errors import Busy, Error, SerializationFailure, TransactionError
 from ..._options import decode_name
 from .. import take_over
-from ..drivers.database import DriverState, MySQLState
+from ..drivers.driver_state import DriverState
+from ..drivers.mysql import MySQLState
 from ..drivers.mysql_watch import Watch
 from ..refusals import is_conflict, is_outdated, is_timeout, lacks_lock, raise_if_refusal, refuse_autocommit, text_of
 from ..sql.mysql_tags import Tag

@@ -1,0 +1,319 @@
+# SPDX-License-Identifier: MIT
+"""The drivers of PostgreSQL: psycopg 3, psycopg2 and asyncpg."""
+
+from __future__ import annotations
+
+import sys
+from abc import abstractmethod
+from collections.abc import AsyncIterator, Iterator
+from contextlib import AbstractContextManager, asynccontextmanager, contextmanager, suppress
+from typing import Any
+
+from ..._errors import TransactionError
+from ..refusals import (
+    refuse_closed,
+    refuse_early_end,
+    refuse_failed,
+    refuse_other_task,
+    refusing_failed,
+)
+from ..state.uncommitted import Ends
+from ..support.replacing import Around
+from .async_driver import AsyncDriver, first_row_async
+from .database import Row
+from .driver import Driver
+from .driver_state import LATE_STATEMENTS_MAX, DriverState
+from .postgresql_notices import AsyncpgNotices, Listener, Psycopg2Notices, PsycopgNotices
+from .psycopg_prepared import keeping_prepared
+
+
+class PostgreSQLState(DriverState):
+    dialect = "postgresql"
+    _IDLE, _IN_TRANSACTION, _FAILED, _BROKEN = 0, 2, 3, 4
+
+    def _has_no_transaction(self) -> bool:
+        return self._status() in (self._IDLE, self._BROKEN)
+
+    def _status(self) -> int:
+        return int(self.connection.info.transaction_status)
+
+    def autocommits(self) -> bool:
+        return bool(self.connection.autocommit)
+
+    def can_commit(self) -> bool:
+        """After an error, the server would answer COMMIT with a silent rollback."""
+        return self._status() == self._IN_TRANSACTION
+
+    def refuse_if_failed(self) -> None:
+        if self._is_broken() or (not self.connection.closed and self._status() == self._FAILED):
+            refuse_failed()
+
+    @abstractmethod
+    def _is_broken(self) -> bool:
+        """Return whether the connection has ended, but not by the program's close()."""
+
+    def _has_standard_strings(self) -> bool:
+        """Return whether standard_conforming_strings is on. Without it, an older schema's routines fail in a script."""
+        return bool(self.connection.info.parameter_status("standard_conforming_strings") == "on")
+
+
+class _PostgreSQL(PostgreSQLState, Driver):
+    def is_idle(self, may_ask: bool) -> bool:
+        return self._has_no_transaction()
+
+    def send(self, sql: str, parameters: Row) -> None:
+        self._cursor().execute(sql, parameters)
+
+    def execute_alone(self, sql: str) -> None:
+        with self._autocommit(True):
+            self.execute(sql)
+
+    @contextmanager
+    def _autocommit(self, value: bool) -> Iterator[None]:
+        before, self.connection.autocommit = self.connection.autocommit, value
+        try:
+            yield
+        finally:
+            if not self.connection.closed:
+                self.connection.autocommit = before
+
+
+class PsycopgState(PostgreSQLState):
+    _END_METHODS = Ends(
+        lambda connection: connection.pgconn.transaction_status == PostgreSQLState._IN_TRANSACTION,
+        commits=("commit", "tpc_prepare", "tpc_commit"),
+    )
+
+    def _implicit_ends(self) -> Ends | None:
+        return None if self.autocommits() or self.connection._num_transactions else self._END_METHODS
+
+    def _status(self) -> int:
+        return int(self.connection.pgconn.transaction_status)
+
+    def _is_broken(self) -> bool:
+        return bool(self.connection.broken)
+
+    def takes_scripts(self) -> bool:
+        is_plain = self.connection.prepare_threshold != 0 and not self.connection.pgconn.pipeline_status
+        return is_plain and self._has_standard_strings()
+
+    def begin_replay(self) -> AbstractContextManager[None]:
+        return keeping_prepared(self.connection, self.can_commit)
+
+    def hearing(self, listener: Listener) -> AbstractContextManager[None]:
+        return PsycopgNotices(self.connection, listener)
+
+    def _refuse_pipeline(self) -> None:
+        if self.connection.pgconn.pipeline_status:
+            raise TransactionError("a pipeline would delay the database's answer to Holdfast; open it inside the block")
+
+
+class Psycopg(PsycopgState, _PostgreSQL):
+    def in_transaction(self) -> bool:
+        self._refuse_pipeline()
+        return bool(super().in_transaction())
+
+    def _transaction(self) -> Around:
+        """Without autocommit, psycopg would hide a COMMIT statement by beginning the next transaction."""
+        self._refuse_pipeline()
+        connection, finished = self.connection, False
+        before = connection._autocommit  # the public setter would repeat is_idle(), slowly
+        try:
+            connection._autocommit = True
+            with connection.transaction():
+                yield from self.watching()
+                finished = True
+        finally:
+            connection._autocommit = before
+        if not finished:  # psycopg swallows its exception Rollback
+            refuse_early_end()
+
+    def _cursor(self) -> Any:
+        psycopg = sys.modules["psycopg"]
+        client_side = issubclass(self.connection.cursor_factory, psycopg.ClientCursor)
+        return (psycopg.ClientCursor if client_side else psycopg.Cursor)(
+            self.connection, row_factory=psycopg.rows.tuple_row
+        )
+
+
+class Psycopg2(_PostgreSQL):
+    _END_METHODS = Ends(
+        lambda connection: connection.info.transaction_status == PostgreSQLState._IN_TRANSACTION,
+        commits=("commit", "tpc_prepare", "tpc_commit"),
+        rollbacks=("rollback", "tpc_rollback", "reset"),
+    )
+
+    def _implicit_ends(self) -> Ends | None:
+        return None if self.autocommits() else self._END_METHODS
+
+    def in_transaction(self) -> bool:
+        return not self._has_no_transaction() or self._awaits_begin()
+
+    def _is_broken(self) -> bool:
+        return bool(self.connection.closed == 2)
+
+    def _awaits_begin(self) -> bool:
+        """Return whether an idle connection is inside `with connection`, whose transaction begins at a statement.
+
+        Only a second entry reveals that. Its exit commits nothing, and sends nothing.
+        """
+        base = sys.modules["psycopg2.extensions"].connection
+        try:
+            base.__enter__(self.connection)
+        except self.connection.ProgrammingError:
+            return True
+        base.__exit__(self.connection, None, None, None)
+        return False
+
+    def execute_alone(self, sql: str) -> None:
+        """Inside `with connection`, psycopg2 sends BEGIN even in autocommit. That transaction is still empty."""
+        if not self._awaits_begin():
+            super().execute_alone(sql)
+            return
+        try:
+            self.execute("COMMIT")
+            self.execute(sql)
+        finally:
+            if not self.connection.closed:
+                self.connection.rollback()  # or psycopg2 would not begin the block's next transaction
+
+    def takes_scripts(self) -> bool:
+        return self._has_standard_strings()
+
+    def _transaction(self) -> Around:
+        with self._autocommit(False):
+            yield from super()._transaction()
+
+    def watching(self) -> Around:
+        """A named cursor knows of a commit or rollback since its creation. An empty query is never sent."""
+        witness = self.connection.cursor("holdfast", cursor_factory=self._plain_cursor())
+        yield from super().watching()
+        try:
+            witness.execute("")
+        except self.connection.ProgrammingError as error:
+            if "isn't valid anymore" in str(error):
+                refuse_early_end()
+
+    def hearing(self, listener: Listener) -> AbstractContextManager[None]:
+        return Psycopg2Notices(self.connection, listener)
+
+    def _plain_cursor(self) -> Any:
+        return sys.modules["psycopg2.extensions"].cursor
+
+    def _cursor(self) -> Any:
+        return self.connection.cursor(cursor_factory=self._plain_cursor())
+
+
+class Asyncpg(AsyncDriver):
+    dialect, placeholder = "postgresql", None
+    hides_failure = True
+
+    def __init__(self, connection: Any) -> None:
+        super().__init__(connection)
+        self.origin = getattr(connection, "_con", connection)  # a pool has a new proxy for each use
+
+    async def is_idle(self, may_ask: bool) -> bool:
+        return not self.can_commit()
+
+    def autocommits(self) -> bool:
+        return True
+
+    def can_commit(self) -> bool:
+        return not self.connection.is_closed() and bool(self.connection.is_in_transaction())
+
+    def hearing(self, listener: Listener) -> AbstractContextManager[None]:
+        return AsyncpgNotices(self.connection, listener)
+
+    def end_block(self) -> None:
+        if self.connection.is_closed():  # this driver notices that between two statements
+            refuse_closed()
+        super().end_block()
+
+    async def refuse_if_failed(self) -> None:
+        if self.connection.is_closed():
+            refuse_failed()
+        if self.can_commit():
+            with refusing_failed():
+                await self.connection.execute("SELECT 1")
+
+    @asynccontextmanager
+    async def _transaction(self) -> AsyncIterator[None]:
+        """The block's own transaction() is a savepoint only inside that of the driver."""
+        transaction = self.connection.transaction()
+        await transaction.start()
+        try:
+            yield
+        except BaseException:
+            with suppress(Exception):
+                await transaction.rollback()
+            raise
+        await transaction.commit()
+
+    async def execute(self, sql: str, parameters: Row = ()) -> Row | None:
+        if not parameters and not sql.startswith("SELECT"):  # nothing is prepared then
+            await self.connection.execute(sql)
+            return None
+        row = await self.connection.fetchrow(sql, *parameters)
+        return None if row is None else tuple(row)
+
+    async def execute_alone(self, sql: str) -> None:
+        await self.execute(sql)
+
+
+class AsyncPsycopg(PsycopgState, AsyncDriver):
+    async def is_idle(self, may_ask: bool) -> bool:
+        return self._has_no_transaction()
+
+    async def in_transaction(self) -> bool:
+        self._refuse_pipeline()
+        return await super().in_transaction()
+
+    @asynccontextmanager
+    async def _transaction(self) -> AsyncIterator[None]:
+        """Turn autocommit on, or psycopg would hide a COMMIT statement by beginning the next transaction."""
+        self._refuse_pipeline()
+        finished = False
+        async with self._autocommit(), self.connection.transaction():
+            yield
+            await self._outwait_other_tasks()
+            finished = True
+        if not finished:
+            refuse_early_end()
+
+    async def _outwait_other_tasks(self) -> None:
+        """A statement that waits for the connection would run before the commit, and could turn it into a rollback.
+
+        None is waiting if this task gets the connection before the loop's next turn.
+        """
+        import asyncio
+
+        for _ in range(LATE_STATEMENTS_MAX):
+            next_turn = asyncio.Event()
+            asyncio.get_running_loop().call_soon(next_turn.set)
+            async with self.connection.lock:
+                self.end_block()
+            if not next_turn.is_set():
+                return
+        refuse_other_task()
+
+    @asynccontextmanager
+    async def _autocommit(self) -> AsyncIterator[None]:
+        before = self.connection.autocommit
+        await self.connection.set_autocommit(True)
+        try:
+            yield
+        finally:
+            if self._status() == self._IDLE:
+                await self.connection.set_autocommit(before)
+
+    async def execute(self, sql: str, parameters: Row = ()) -> Row | None:
+        import psycopg
+
+        client_side = issubclass(self.connection.cursor_factory, psycopg.AsyncClientCursor)
+        kind = psycopg.AsyncClientCursor if client_side else psycopg.AsyncCursor
+        async with kind(self.connection, row_factory=psycopg.rows.tuple_row) as cursor:
+            return await first_row_async(cursor, sql, parameters)
+
+    async def execute_alone(self, sql: str) -> None:
+        async with self._autocommit():
+            await self.execute(sql)
