@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 from ._caller import Block, Caller
 from ._errors import InvalidArgument, Unsupported
 from ._grants import Grant
-from ._lock import Lock, OnLost, Scheduler
+from ._lock import Lock, OnLost
+from ._lock_base import Scheduler
 
 if TYPE_CHECKING:
     from typing_extensions import Self

@@ -4,10 +4,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Union
+from typing import Optional, Union
 from weakref import WeakSet
 
-from ._caller import Caller, is_registered, register
+from ._caller import Block, Caller, is_registered, register
 from ._connection import Connection, DefaultConnection
 from ._loss import Watch
 from ._native import Claim
@@ -81,6 +81,10 @@ class Grant:
     def sightings(self) -> int:
         """Return a number that rises each time the application learns of a loss from `lost`."""
         return sum(watch.event._sightings for grant in (self, *self.parts) for watch in grant.watches)
+
+
+Level = tuple[Optional[Grant], int, Optional[Block[Grant]]]  # what a call enters or leaves: grant, depth and block
+Journal = list[Level]
 
 
 class Grants(SharedList[Grant]):

@@ -4,20 +4,17 @@
 from __future__ import annotations
 
 from collections.abc import Coroutine, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol
 
 from . import _aio
 from ._caller import Caller, current_job, runner
 from ._errors import Busy, BusyDeadlock, Error
-from ._grants import Address, Grant
+from ._grants import Address, Grant, Journal
 from ._guards.transactions.outcomes import count_refusal
 from ._guards.transactions.steps import Flow
 from ._guards.transactions.waits import DEFAULT_WAIT_MS, waits_of
 from ._metrics.meter import Meter
 from ._options import FOREVER, Seconds, timeout_ms
-
-if TYPE_CHECKING:
-    from ._lock import Journal
 
 
 class Joinable(Protocol):

@@ -10,24 +10,33 @@ from __future__ import annotations
 import threading
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import Protocol
 from weakref import ref
 
 from . import _claims
-from ._grants import Grant
+from ._grants import Grant, Grants
 from ._native import Claim
 
-if TYPE_CHECKING:
-    from ._lock import Lock
+
+class Pinner(Protocol):
+    """The lock object of a pinned grant."""
+
+    _grants: Grants
+    _reentrant: bool
+
+    @property
+    def name(self) -> str: ...
+    def _remove(self, grant: Grant) -> bool: ...
+
 
 _RECENT = 64  # so many lost grants stay as they are, in the process and in each lock object
 
-pinned: dict[Grant, Lock] = {}
+pinned: dict[Grant, Pinner] = {}
 _unpinned_parts: dict[ref[Grant], Sequence[Claim]] = {}
 _sweep_size = 2 * _RECENT
 
 
-def pin(grant: Grant, lock: Lock) -> None:
+def pin(grant: Grant, lock: Pinner) -> None:
     pinned[grant] = lock
     if len(pinned) >= _sweep_size:
         _sweep()
@@ -57,7 +66,7 @@ def _release_collected_parts() -> None:
             threading.Thread(target=_claims.undo, args=[claims], daemon=True).start()
 
 
-def _merge_lost(lock: Lock) -> None:
+def _merge_lost(lock: Pinner) -> None:
     """Turn an owner's old lost grants into levels of one. If they were dropped, a late release would end a live one."""
     over = [grant for grant in lock._grants.snapshot() if grant.pinned and not grant.is_part and _is_over(grant)]
     heirs: dict[object, Grant] = {}
