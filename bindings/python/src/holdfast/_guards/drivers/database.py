@@ -15,7 +15,7 @@ from ..refusals import (
     is_missing_savepoint,
 )
 from ..state.joins import Joins
-from ..state.permission import Ledger, Line
+from ..state.permission import Line, Permission
 from ..state.uncommitted import Work
 from .driver_state import DriverState
 
@@ -177,12 +177,12 @@ class Database(ABC):
     def note_rollback(self) -> None:
         """MySQL may have rolled the transaction back under a lock, so what follows must not commit."""
 
-    def open_ledger(self, awaited: bool) -> Ledger:
-        """Return the ledger of watch_end(), which now exists."""
+    def open_permission(self, awaited: bool) -> Permission:
+        """Return the permission of watch_end(), which now exists."""
         refuse_join()
 
     def line(self) -> Line:
-        """Return the way by which that ledger reaches the connection."""
+        """Return the way by which that permission reaches the connection."""
         raise NotImplementedError
 
     def check_before_lock(self, is_first: bool) -> None:

@@ -12,7 +12,7 @@ from ..refusals import (
 )
 from ..sql.statements import ENDS
 from ..state.ended_early import refuse_mysql_commit
-from ..state.permission import Ledger
+from ..state.permission import Permission
 from ..state.uncommitted import Ends, Work, expect_commit
 from ..support.replacing import Around
 from .postgresql_notices import Listener
@@ -29,7 +29,7 @@ class DriverState(ABC):
     admitted = 0  # counts the calls of admit()
     depth = 0  # on MySQL: the open blocks of the connection, down to the one that this object watches
     has_permission = False  # whether MySQL's session may still be allowed to write to protected tables
-    ledger: Ledger | None = None  # on MySQL: of the locks that a bare driver has taken in the watched block
+    permission: Permission | None = None  # on MySQL: of the locks that a bare driver has taken in the watched block
 
     def __init__(self, connection: Any) -> None:
         self.connection = self.origin = connection

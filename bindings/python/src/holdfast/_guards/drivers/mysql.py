@@ -85,7 +85,7 @@ class MySQLState(DriverState):
     async def _admit_query(self, sql: str | bytes) -> None:
         if (self._has_ended and not is_clean_up(sql)) or self._is_end(sql):
             self._end()
-        if self.ledger and (step := self.ledger.note(sql)):
+        if self.permission and (step := self.permission.note(sql)):
             await step(self.line())
 
     def _note_error(self, error: Exception) -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Keeps the ledger of a bare driver of MySQL, while a with block of lock_in() is open.
+"""Keeps the permission of a bare driver of MySQL, while a with block of lock_in() is open.
 
 The server can report a write that has committed by itself after a caught deadlock, but only the client can prevent it.
 The server also cannot tell the program's own rollback from a deadlock.
@@ -13,7 +13,7 @@ from typing import Any
 
 from ..sql.statements import start_of
 from ..state.ended_early import refuse_lost
-from ..state.permission import ROLLBACK, Entry, Ledger
+from ..state.permission import ROLLBACK, Entry, Permission
 from ..support.blocking import complete
 from .mysql import MySQLState
 
@@ -25,7 +25,7 @@ _METHODS = ("query", "next_result", "store_result", "autocommit", *_ENDS)
 
 class Watch:
     def __init__(self, driver: MySQLState, awaited: bool) -> None:
-        self.ledger = Ledger(driver.dialect)
+        self.permission = Permission(driver.dialect)
         self._driver, self._line, self._awaited = driver, driver.line(), awaited
         self._blocks: set[object] = set()
         self._replaced: dict[str, tuple[object, object]] = {}  # the new method, and any earlier replacement
@@ -50,7 +50,7 @@ class Watch:
         self._blocks.discard(block)
         if not self._blocks:
             self._restore()
-        return [entry for entry in self.ledger.entries if entry is own or not self._blocks]
+        return [entry for entry in self.permission.entries if entry is own or not self._blocks]
 
     def _replace(self, name: str, new: object) -> None:
         own = vars(self._driver.connection)
@@ -72,7 +72,7 @@ class Watch:
     def _call(self, name: str, method: Callable[..., Any], *args: Any, **kwargs: Any) -> object:
         if not self._blocks:
             self._restore()
-        if not self._blocks or self.ledger.is_leaving:
+        if not self._blocks or self.permission.is_leaving:
             return method(*args, **kwargs)
         running = self._run(self._sql_of(name, args), partial(method, *args, **kwargs))
         return running if self._awaited else complete(running)
@@ -83,12 +83,12 @@ class Watch:
         return start_of(args[0]) if name == "query" and args else _ENDS.get(name, "")
 
     async def _run(self, sql: str, send: Callable[[], Any]) -> object:
-        if sql and self.ledger.is_lost and not ROLLBACK.match(sql):
+        if sql and self.permission.is_lost and not ROLLBACK.match(sql):
             refuse_lost()
-        if step := self.ledger.note(sql):
+        if step := self.permission.note(sql):
             await step(self._line)
         try:
             return await send() if self._awaited else send()
         except Exception as error:
-            self.ledger.note_error(self._line, sql, error)
+            self.permission.note_error(self._line, sql, error)
             raise

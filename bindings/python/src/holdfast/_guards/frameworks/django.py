@@ -20,7 +20,7 @@ from ..drivers.lookup import driver_class
 from ..refusals import is_conflict, refuse_early_end
 from ..state.ended_early import refuse_lost, refuse_silent_rollback
 from ..state.joins import Joins
-from ..state.permission import Ledger, Line
+from ..state.permission import Line, Permission
 from ..state.uncommitted import Ends, Work, expect_commit
 from ..support.blocking import complete
 from . import permission_hooks
@@ -191,9 +191,9 @@ class Django(Database):
         query_caches.pass_by(self._connection)
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
-        joins, ledger = self.watch_end(awaited=False), self.open_ledger(awaited=False)
+        joins, permission = self.watch_end(awaited=False), self.open_permission(awaited=False)
         self._watch_objects(joins)
-        locked_at = min(ledger.locked_at[digest] for digest in digests)
+        locked_at = min(permission.locked_at[digest] for digest in digests)
         for instance in objects:
             with unsaved.refreshing(instance, locked_at, refuses=True):
                 self.refresh([instance], expire=True, strict=True)
@@ -228,11 +228,11 @@ class Django(Database):
         permission_hooks.lose_in_django(self._connection)
         self.refuse_commit()
 
-    def open_ledger(self, awaited: bool) -> Ledger:
+    def open_permission(self, awaited: bool) -> Permission:
         joins = self.watch_end(awaited)
-        joins.ledger = joins.ledger or Ledger(self.dialect)
+        joins.permission = joins.permission or Permission(self.dialect)
         permission_hooks.watch_django(self._connection)
-        return joins.ledger
+        return joins.permission
 
     def line(self) -> Line:
         return permission_hooks.django_line(self._connection)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Keeps the ledger of a framework's transaction, and lets MySQL's locks leave before they end.
+"""Keeps the permission of a framework's transaction, and lets MySQL's locks leave before they end.
 
 The frameworks' hooks show each statement, so they also show a savepoint in plain SQL. A lock leaves before the commit
 or rollback, because a proxy may choose another server afterwards.
@@ -18,35 +18,35 @@ from ..drivers.lookup import driver_class
 from ..sql.mysql_tags import NOTHING
 from ..state.ended_early import refuse_lost, refuse_sqlalchemy_commit
 from ..state.joins import Joins
-from ..state.permission import Ledger, Line
+from ..state.permission import Line, Permission
 from ..support.blocking import complete
 
-_WATCHED = "_holdfast_has_ledger"
+_WATCHED = "_holdfast_has_permission"
 
 
-def _ledger_of(connection: object) -> Ledger | None:
+def _permission_of(connection: object) -> Permission | None:
     joins = Joins.of(connection)
-    return joins.ledger if joins else None
+    return joins.permission if joins else None
 
 
 def _before(connection: object, line_of: Callable[[Any], Line], sql: object) -> None:
-    if (ledger := _ledger_of(connection)) and (step := ledger.note(sql)):
+    if (permission := _permission_of(connection)) and (step := permission.note(sql)):
         complete(step(line_of(connection)))
 
 
 def _after(connection: object, line: Line, sql: object, error: BaseException) -> None:
-    if (ledger := _ledger_of(connection)) and ledger.note_error(line, sql, error):
-        complete(ledger.end(line, commits=False))
+    if (permission := _permission_of(connection)) and permission.note_error(line, sql, error):
+        complete(permission.end(line, commits=False))
 
 
 def _undoes_lost_savepoint(connection: object, sql: object) -> bool:
-    ledger = _ledger_of(connection)
-    return bool(ledger and ledger.undoes_lost_savepoint(sql))
+    permission = _permission_of(connection)
+    return bool(permission and permission.undoes_lost_savepoint(sql))
 
 
 def _leave_all(connection: object, line_of: Callable[[Any], Line], commits: bool) -> None:
-    if (ledger := _ledger_of(connection)) and ledger.entries and not ledger.is_leaving:
-        complete(ledger.end(line_of(connection), commits))
+    if (permission := _permission_of(connection)) and permission.entries and not permission.is_leaving:
+        complete(permission.end(line_of(connection), commits))
 
 
 # Django
@@ -72,8 +72,10 @@ def _around_statement(
             raise DatabaseError(str(error)) from error  # in atomic(), any other class would hide the deadlock
         raise
     joins = Joins.of(connection)
-    if joins and joins.ledger and joins.ledger.undoes_lost_savepoint(sql):  # so the server had kept the transaction
-        joins.ledger.is_lost = joins.hides_rollback = False
+    if (
+        joins and joins.permission and joins.permission.undoes_lost_savepoint(sql)
+    ):  # so the server had kept the transaction
+        joins.permission.is_lost = joins.hides_rollback = False
         vars(connection).pop("set_rollback", None)
     return result
 
@@ -82,9 +84,9 @@ def lose_in_django(connection: Any) -> None:
     """Nothing more may commit, and atomic() may end normally only after set_rollback(True)."""
     connection.needs_rollback = True
     joins = Joins.of(connection)
-    if not joins or not joins.ledger or joins.ledger.is_lost:
+    if not joins or not joins.permission or joins.permission.is_lost:
         return
-    joins.ledger.is_lost = True
+    joins.permission.is_lost = True
     if connection.in_atomic_block and connection.commit_on_exit:
         joins.hides_rollback = True
         joins.at_end.append(partial(vars(connection).pop, "set_rollback", None))
@@ -155,13 +157,13 @@ def _before_prepare(connection: Any, _xid: object) -> None:
 
 
 def lose_in_sqlalchemy(connection: Any) -> None:
-    if ledger := _ledger_of(connection):
-        ledger.is_lost = True
+    if permission := _permission_of(connection):
+        permission.is_lost = True
     refuse_sqlalchemy_commit(connection)
 
 
 def _after_error(context: Any) -> None:
-    if (connection := context.connection) and _ledger_of(connection):
+    if (connection := context.connection) and _permission_of(connection):
         line = sqlalchemy_line(connection)._replace(execute=partial(_execute_past_sqlalchemy, connection))
         _after(connection, line, context.statement, context.original_exception)
 

@@ -23,7 +23,7 @@ from ..drivers.lookup import async_driver_class, driver_class
 from ..refusals import is_aborted, is_conflict, refuse_early_end, refuse_other_task, refusing_failed
 from ..state.ended_early import refuse_sqlalchemy_commit
 from ..state.joins import Joins, replacing_ends
-from ..state.permission import Ledger, Line
+from ..state.permission import Line, Permission
 from ..state.uncommitted import Ends, Work, expect_commit
 from ..support.blocking import complete
 from ..support.replacing import Around, replacing
@@ -414,15 +414,15 @@ class SQLAlchemyConnection(Database):
     def note_rollback(self) -> None:
         permission_hooks.lose_in_sqlalchemy(self._connection())
 
-    def open_ledger(self, awaited: bool) -> Ledger:
+    def open_permission(self, awaited: bool) -> Permission:
         connection = self._connection()
         joins = self.watch_end(awaited)
-        if not joins.ledger:
+        if not joins.permission:
             permission_hooks.watch_sqlalchemy(connection)
             if self.dialect == "mysql" and not self.is_async:  # SQLAlchemy closes a dropped async connection itself
                 joins.at_end.append(permission_hooks.close_if_dropped(connection))
-            joins.ledger = Ledger(self.dialect)
-        return joins.ledger
+            joins.permission = Permission(self.dialect)
+        return joins.permission
 
     def line(self) -> Line:
         return permission_hooks.sqlalchemy_line(self._connection())

@@ -14,7 +14,7 @@ from typing import Any, Protocol
 
 from ..support.blocking import complete
 from ..support.replacing import Around
-from .permission import Ledger
+from .permission import Permission
 
 _ATTRIBUTE = "_holdfast_joins"
 
@@ -33,7 +33,7 @@ class Held(Protocol):
 class Joins:
     """The frameworks have no hook that follows every end of a transaction, so these replace a connection's methods."""
 
-    ledger: Ledger | None = None
+    permission: Permission | None = None
     needs_proof = False  # whether the commit must check that PostgreSQL has not failed the transaction
     handled: object = None  # in Django: the exception that was being handled at the first lock
     hides_rollback = False  # in Django: whether atomic() will roll back although the program has not asked for it

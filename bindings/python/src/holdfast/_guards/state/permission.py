@@ -40,7 +40,7 @@ log = logging.getLogger("holdfast")
 
 
 class Line(NamedTuple):
-    """How a ledger reaches its connection."""
+    """How a permission reaches its connection."""
 
     execute: Callable[[str], Any]
     close: Callable[[BaseException], object]  # after this error, the permission can end in no other way
@@ -62,7 +62,9 @@ class Entry:
 Step = Callable[[Line], Coroutine[Any, Any, None]]
 
 
-class Ledger:
+class Permission:
+    """The locks that a transaction has taken. On MySQL, they permit its writes to protected tables."""
+
     is_lost = False  # whether MySQL has rolled back under a lock
     is_leaving = False  # the statements are then Holdfast's own
     removals = 0  # while this count stays, no lock has ended

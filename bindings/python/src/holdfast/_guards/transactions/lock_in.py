@@ -18,7 +18,7 @@ from ..refusals import is_conflict, is_outdated, is_timeout, lacks_lock, raise_i
 from ..sql.mysql_tags import Tag
 from ..sql.statements import statement
 from ..state.ended_early import refuse_lost
-from ..state.permission import Entry, Ledger, Line
+from ..state.permission import Entry, Line, Permission
 from ..take_over import second_connection, watcher
 from . import mysql_enter
 from .outcomes import count_refusal
@@ -37,10 +37,10 @@ class Locking:
     _is_asked_for = False  # whether the wait has ended while take-over is on
     _wait: watcher.Wait | None = None  # on MySQL
     _watch: Watch | None = None  # on MySQL, for the block of a bare driver
-    _ledger: Ledger | None = None
-    _entry: Entry | None = None  # in that ledger
+    _permission: Permission | None = None
+    _entry: Entry | None = None  # in that permission
     _line: Line
-    _removals = -1  # the ledger's count when this call got its lock
+    _removals = -1  # the permission's count when this call got its lock
 
     def __init__(self, flow: Flow, names: Sequence[bytes], connect: Callable[[], Any] | None) -> None:
         from hashlib import sha256
@@ -71,13 +71,13 @@ class Locking:
 
     async def leave(self, has_succeeded: bool = False) -> None:
         """A framework or an enclosing block of Holdfast proves the lock at its own end."""
-        ledger, watch = self._ledger, self._watch
+        permission, watch = self._permission, self._watch
         entries = watch.close_block(self, self._entry) if watch else self._pending()
-        if ledger and not has_succeeded:
-            await ledger.abandon(self._line, entries)
-        elif ledger and watch:
-            await ledger.leave(self._line, entries, proves=not ledger.is_lost)
-            if ledger.is_lost:
+        if permission and not has_succeeded:
+            await permission.abandon(self._line, entries)
+        elif permission and watch:
+            await permission.leave(self._line, entries, proves=not permission.is_lost)
+            if permission.is_lost:
                 refuse_lost()
         elif has_succeeded and isinstance(self._database, DriverState):
             await self._flow.call(self._database.refuse_if_failed)
@@ -85,16 +85,25 @@ class Locking:
     def _pending(self) -> list[Entry]:
         """Return the entry of a lock that has failed, or that is to leave no permission."""
         entry = self._entry
-        return [entry] if entry and not entry.is_confirmed and self._ledger and entry in self._ledger.entries else []
+        return (
+            [entry]
+            if entry and not entry.is_confirmed and self._permission and entry in self._permission.entries
+            else []
+        )
 
     async def _still_has_lock(self) -> bool:
         """The call comes before its with statement, and its transaction may have ended since."""
-        ledger, entry = self._ledger, self._entry
-        if not (ledger and entry and ledger.removals == self._removals and ledger.permitted.issuperset(self._digests)):
+        permission, entry = self._permission, self._entry
+        if not (
+            permission
+            and entry
+            and permission.removals == self._removals
+            and permission.permitted.issuperset(self._digests)
+        ):
             return False
         if self._watch and not entry.tag:  # the block that covers it may end first
             return False
-        return await self._flow.call(self._find_ledger, False) is ledger
+        return await self._flow.call(self._find_permission, False) is permission
 
     async def _lock(self, for_block: bool) -> None:
         flow = self._flow
@@ -115,8 +124,8 @@ class Locking:
         if not (self._is_bare and self._has_locked and self._wait):  # mysqlclient would ask the server once more
             self._has_begun = await flow.call(self._database.begin_lock)
         stamps = await flow.call(flow.guarded_stamps)
-        ledger = await flow.call(self._find_ledger, for_block)
-        locked = ledger.digests if ledger else set()
+        permission = await flow.call(self._find_permission, for_block)
+        locked = permission.digests if permission else set()
         is_new = bool(set(self._digests).difference(map(digest_in, stamps)) - locked)
         if is_new:
             await flow.call(self._database.check_before_lock, not (stamps or locked))
@@ -124,72 +133,72 @@ class Locking:
             self._is_counted = True
             flow.meter.begin_wait(self, self._names)
         try:
-            await self._send(ledger, stamps, for_block)
+            await self._send(permission, stamps, for_block)
         except Exception as error:
             if await self._may_start_over(error):
                 return False
             await flow.call(self._explain, error)
         flow.meter.end_wait(self, was_contest=True)
         await flow.call(self._database.check_after_lock)  # before the confirmation, so that a second call checks too
-        if ledger and self._entry:
-            ledger.confirm(self._entry, self._digests)
-            self._removals = ledger.removals
+        if permission and self._entry:
+            permission.confirm(self._entry, self._digests)
+            self._removals = permission.removals
         if is_new and not self._is_bare:
             await flow.call(flow.watch_work)
         return True
 
-    # The ledger
+    # The permission
 
-    def _find_ledger(self, for_block: bool) -> Ledger | None:
+    def _find_permission(self, for_block: bool) -> Permission | None:
         """A bare driver has one only on MySQL, inside a with block."""
         if not self._is_bare:
-            return self._database.open_ledger(self._flow.awaited)
+            return self._database.open_permission(self._flow.awaited)
         driver, self._watch = self._database, None
         if not isinstance(driver, MySQLState):
             return None
         if outermost := self._outermost_block():
-            return _ledger_of_block(outermost, driver.line())
+            return _permission_of_block(outermost, driver.line())
         self._watch = Watch.of(driver) or (Watch(driver, self._flow.awaited) if for_block else None)
-        return self._watch.ledger if self._watch else None
+        return self._watch.permission if self._watch else None
 
     def _outermost_block(self) -> Flow | None:
         """A framework's block does not count, because its end may return the driver's connection to a pool."""
         return next((flow for flow in self._flow.enclosing() if isinstance(flow.database, DriverState)), None)
 
-    async def _announce(self, ledger: Ledger, tag: Tag | None) -> Entry:
+    async def _announce(self, permission: Permission, tag: Tag | None) -> Entry:
         self._line = await self._flow.line()
-        self._ledger, self._entry = ledger, Entry(tag, self._digests)
-        ledger.entries.append(self._entry)
+        self._permission, self._entry = permission, Entry(tag, self._digests)
+        permission.entries.append(self._entry)
         return self._entry
 
     # The statement
 
-    async def _send(self, ledger: Ledger | None, stamps: Sequence[str], for_block: bool) -> None:
+    async def _send(self, permission: Permission | None, stamps: Sequence[str], for_block: bool) -> None:
         flow, database = self._flow, self._database
         if database.dialect == "mysql":
-            return await self._send_to_mysql(ledger, stamps, for_block)
-        if ledger:
-            await self._announce(ledger, None)
+            return await self._send_to_mysql(permission, stamps, for_block)
+        if permission:
+            await self._announce(permission, None)
         sql = statement(database.dialect, "lock", database.placeholder)
         if database.dialect == "sqlite":
             return await self._send_to_sqlite(sql, ",".join(stamps))
         with (await flow.call(database.driver)).hearing(flow.report_take_over):
             await flow.call(database.attempt, sql, (self._argument, flow.left_ms()))
 
-    async def _send_to_mysql(self, ledger: Ledger | None, stamps: Sequence[str], for_block: bool) -> None:
+    async def _send_to_mysql(self, permission: Permission | None, stamps: Sequence[str], for_block: bool) -> None:
         """Blocks may end in any order, so each block of a driver has its own permission."""
         flow, own = self._flow, set(self._digests)
-        permits = bool(ledger and ((for_block and self._watch) or not own <= ledger.permitted))
+        permits = bool(permission and ((for_block and self._watch) or not own <= permission.permitted))
         tag = Tag(self._digests, [stamp for stamp in stamps if digest_in(stamp) in own])
-        ledger = ledger or Ledger("mysql")
-        entry = await self._announce(ledger, tag)
+        permission = permission or Permission("mysql")
+        entry = await self._announce(permission, tag)
         self._wait = await flow.call(self._new_wait)
         with self._watching():
             await mysql_enter.lock(self._database, flow.call, tag, permits, flow.left_ms())
         if not permits:
             if tag.is_written_by_client:
-                await ledger.leave(self._line, [entry], proves=False)
-                entry = await self._announce(ledger, None)
+                await permission.leave(self._line, [entry], proves=False)
+                entry = await self._announce(permission, None)
             entry.tag = None
 
     async def _send_to_sqlite(self, sql: str, stamps: str) -> None:
@@ -283,12 +292,12 @@ class Locking:
             wait.finding = await watcher.look(self._flow.execute, wait)
 
 
-def _ledger_of_block(block: Flow, line: Line) -> Ledger:
+def _permission_of_block(block: Flow, line: Line) -> Permission:
     """The block's close proves its locks. That of holdfast_begin also takes their permissions back."""
     driver = block.database.block_driver
-    if not driver.ledger:
-        ledger = driver.ledger = Ledger("mysql")
+    if not driver.permission:
+        permission = driver.permission = Permission("mysql")
         if not driver.has_permission:
-            block.before_close.append(lambda: ledger.leave(line, ledger.entries, proves=False))
-            block.at_end.append(lambda: ledger.end(line, commits=False))
-    return driver.ledger
+            block.before_close.append(lambda: permission.leave(line, permission.entries, proves=False))
+            block.at_end.append(lambda: permission.end(line, commits=False))
+    return driver.permission

@@ -190,8 +190,8 @@ class _OwnMySQLBracket(_ServerBracket):
 
     def _drop_tags(self) -> None:
         """Both routines overwrite the permissions of transaction locks and joins."""
-        if (joins := self._flow.database.joins()) and joins.ledger:
-            joins.ledger.drop_tags()
+        if (joins := self._flow.database.joins()) and joins.permission:
+            joins.permission.drop_tags()
 
 
 class _TakeOverBracket(_OwnMySQLBracket):

@@ -211,7 +211,7 @@ class Flow:
 
     def has_any_lock(self) -> bool:
         joins = self.database.joins()
-        return bool(self.guarded_stamps() or (joins and joins.ledger and joins.ledger.digests))
+        return bool(self.guarded_stamps() or (joins and joins.permission and joins.permission.digests))
 
     # Joins
 
@@ -259,20 +259,20 @@ class Flow:
 
     async def _permit(self, stamps: Sequence[str]) -> None:
         """Let a join write to MySQL's protected tables."""
-        ledger = await self.call(self.database.open_ledger, self.awaited)
-        if ledger.permitted.issuperset(stamps):
+        permission = await self.call(self.database.open_permission, self.awaited)
+        if permission.permitted.issuperset(stamps):
             return
         tag = Tag(sorted(map(digest_in, stamps)), stamps)
-        ledger.entries.append(entry := Entry(tag, stamps))
+        permission.entries.append(entry := Entry(tag, stamps))
         try:
             await mysql_enter.permit(self.database, self.call, tag)
         except Exception as error:
-            await ledger.abandon(await self.line(), [entry])
+            await permission.abandon(await self.line(), [entry])
             if is_conflict(error):
                 await self.call(self.database.note_rollback)
             self._raise_if_conflict(error)
             raise
-        ledger.confirm(entry, ())
+        permission.confirm(entry, ())
 
     async def _guard_inside(self, stamps: Sequence[str]) -> None:
         """A framework's savepoint costs two round trips. It makes several guards one step, and sees a rollback."""
