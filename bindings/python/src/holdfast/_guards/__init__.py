@@ -1,2 +1,21 @@
 # SPDX-License-Identifier: MIT
-"""Guards on the application's own resources. This folder knows stamps and no locks. The library has the SQL and Lua."""
+"""Guards on the application's own resources. The library has the SQL and Lua.
+
+Each part imports only from the parts below it, and tests/test_imports.py checks that against this list.
+
+    schema.py      installs and prunes the guards of a database
+    rules.py       the rules of protected tables
+    resources.py   guarded files and Redis
+    transactions/  the steps of transaction(), join(), lock_in() and once_in(); start at steps.py
+    take_over/     ends the transaction of a silent holder
+    adapters.py    finds the adapter for an application's connection
+    frameworks/    the adapters for Django and SQLAlchemy
+    objects/       what a lock does to the objects that a session of SQLAlchemy has loaded
+    checks/        finds the reads and writes that would escape a lock
+    drivers/       the adapters' interface, and the adapters for bare drivers, with one file for each dialect
+    state/         what Holdfast remembers about an open transaction, such as the permission for protected tables
+    sql/           the library's statements, and the values that go into them
+    support/       helpers that know no database
+    doubt.py       notes on an exception that its commit is in doubt
+    refusals.py    turns a server's errors into this package's exceptions
+"""
