@@ -9,9 +9,7 @@ from contextlib import asynccontextmanager, suppress
 from typing import Any
 
 from ..._errors import TransactionError
-from ..refusals import (
-    refuse_autocommit,
-)
+from ..refusals import refuse_autocommit
 from .database import Database, Row, has_rows, savepoint_statements, undoing
 from .driver_state import DriverState
 

@@ -10,10 +10,7 @@ from itertools import count
 from typing import Any, NoReturn
 
 from ..._errors import SerializationFailure, TransactionError
-from ..refusals import (
-    is_conflict,
-    is_missing_savepoint,
-)
+from ..refusals import is_conflict, is_missing_savepoint
 from ..state.joins import Joins
 from ..state.permission import Line, Permission
 from ..state.uncommitted import Work

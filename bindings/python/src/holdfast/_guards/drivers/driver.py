@@ -7,9 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 from ..._errors import TransactionError
-from ..refusals import (
-    refuse_autocommit,
-)
+from ..refusals import refuse_autocommit
 from ..support.replacing import Around
 from .attempt import attempt
 from .database import Database, Row, first_row, savepoint_statements, undoing

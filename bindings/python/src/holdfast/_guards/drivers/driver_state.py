@@ -7,9 +7,7 @@ from abc import ABC, abstractmethod
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any
 
-from ..refusals import (
-    refuse_early_end,
-)
+from ..refusals import refuse_early_end
 from ..sql.statements import ENDS
 from ..state.ended_early import refuse_mysql_commit
 from ..state.permission import Permission

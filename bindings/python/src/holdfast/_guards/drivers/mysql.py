@@ -10,10 +10,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, NoReturn
 
-from ..refusals import (
-    ROLLED_BACK,
-    refuse_early_end,
-)
+from ..refusals import ROLLED_BACK, refuse_early_end
 from ..sql.mysql_tags import is_clean_up
 from ..sql.statements import MYSQL_ENDS, statement
 from ..state.ended_early import refuse_mysql_commit

@@ -10,13 +10,7 @@ from contextlib import AbstractContextManager, asynccontextmanager, contextmanag
 from typing import Any
 
 from ..._errors import TransactionError
-from ..refusals import (
-    refuse_closed,
-    refuse_early_end,
-    refuse_failed,
-    refuse_other_task,
-    refusing_failed,
-)
+from ..refusals import refuse_closed, refuse_early_end, refuse_failed, refuse_other_task, refusing_failed
 from ..state.uncommitted import Ends
 from ..support.replacing import Around
 from .async_driver import AsyncDriver, first_row_async

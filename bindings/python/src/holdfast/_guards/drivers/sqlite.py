@@ -8,10 +8,7 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
-from ..refusals import (
-    is_missing_savepoint,
-    refuse_early_end,
-)
+from ..refusals import is_missing_savepoint, refuse_early_end
 from ..state.uncommitted import Ends
 from .async_driver import AsyncDriver, first_row_async
 from .database import Row

@@ -72,9 +72,8 @@ def _around_statement(
             raise DatabaseError(str(error)) from error  # in atomic(), any other class would hide the deadlock
         raise
     joins = Joins.of(connection)
-    if (
-        joins and joins.permission and joins.permission.undoes_lost_savepoint(sql)
-    ):  # so the server had kept the transaction
+    if joins and joins.permission and joins.permission.undoes_lost_savepoint(sql):
+        # The server had kept the transaction.
         joins.permission.is_lost = joins.hides_rollback = False
         vars(connection).pop("set_rollback", None)
     return result
