@@ -71,7 +71,8 @@ def seconds_blocked(stack, fault, db, url, name):
 def released_environment(folder):
     """The release's Python code, over today's native module."""
     source = subprocess.check_output([HERE.parents[1] / "compat/released/build-release", RELEASE], text=True).strip()
-    shutil.copytree(Path(holdfast.__file__).parents[1], folder, dirs_exist_ok=True)
+    todays_guards = shutil.ignore_patterns("_guards")  # their folders would hide the release's modules of the same name
+    shutil.copytree(Path(holdfast.__file__).parents[1], folder, ignore=todays_guards, dirs_exist_ok=True)
     shutil.copytree(Path(source, "bindings/python/src"), folder, dirs_exist_ok=True)
     return os.environ | {"PYTHONPATH": folder}
 
