@@ -91,8 +91,9 @@ jobs:
         env:
           SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
           SIGNING_PASSPHRASE: ${{ secrets.SIGNING_PASSPHRASE }}
-      # The files come first, because they have the sources that the LGPL asks for, and the agent for Go's users.
-      - run: scripts/release/upload build files npm maven pypi go
+      # Go's tag comes first, because only the push itself shows whether GitHub accepts it. The files come before the
+      # registries, because they have the sources that the LGPL asks for.
+      - run: scripts/release/upload build go files npm maven pypi
         env:
           GH_TOKEN: ${{ github.token }}
           NPM_CONFIG_PROVENANCE: "true"
