@@ -9,6 +9,7 @@ import subprocess
 from contextlib import ExitStack
 from pathlib import Path
 from types import SimpleNamespace
+from zipfile import ZipFile
 
 import portal
 import pytest
@@ -183,6 +184,12 @@ def test_the_registries_have_the_files_that_github_has(published, folder):
     files = [*folder.glob(f"npm/storage/*/*-{VERSION}.tgz"), *folder.glob("pypi/packages/*")]
     assert len(files) == 6 + 7 + 1  # npm's packages, the portable wheels, and the source archive
     assert [file.name for file in files if file.read_bytes() != published.github.files[file.name]] == []
+
+
+def test_the_printed_size_is_that_of_the_bundle(published):
+    printed = float(re.search(r"gets (\S+) MB", run("scripts/release/bundle-size build", TREE, published.env))[1])
+    with ZipFile(TREE / "build/signed/maven.zip") as bundle:
+        assert sum(file.file_size for file in bundle.infolist()) / 1e6 == pytest.approx(printed, abs=0.1)
 
 
 def test_a_release_of_another_commit_is_not_resumed(published, monkeypatch):
