@@ -1,16 +1,14 @@
 # Listed from the bottom up: a folder uses only those that are listed before it.
 target_sources(holdfast_objects PRIVATE
-  values/history.c values/holder.c values/job.c values/job_clock.c values/job_input.c values/job_pairing.c
-  values/job_turns.c values/refusal.c values/stamp.c values/stats.c values/stop.c values/time_union.c values/timetable.c
-  values/token.c values/url_review.c
+  values/history.c values/holder.c values/job.c values/job_clock.c values/job_turns.c values/refusal.c values/stamp.c
+  values/stats.c values/stop.c values/token.c values/url_review.c
   client/call.c client/callbacks.c client/client.c client/local_queue.c client/lock.c client/once.c client/scan.c
   client/schedule.c client/waiters.c client/window.c
   grants/accessors.c grants/forced_claim.c grants/held_grant.c grants/job_entry.c grants/job_record.c
   grants/pending_release.c grants/reentry.c grants/unconfirmed.c
   machines/acquire.c machines/claim_steps.c machines/job_acquire.c machines/job_edit.c machines/job_steps.c
   machines/patience.c machines/release.c machines/rounds.c machines/wait_status.c
-  drivers/acquire_blocking.c drivers/all.c drivers/detach.c drivers/job_admin.c drivers/job_due.c drivers/job_gaps.c
-  drivers/job_history.c drivers/job_hosts.c drivers/job_list.c drivers/job_state.c drivers/job_timeline.c
-  drivers/job_trailing.c drivers/latch.c drivers/renewer.c drivers/series.c drivers/survey.c drivers/worker.c
-  api/admin.c api/async.c api/forget.c api/handle.c api/jobs.c api/latch.c api/locking.c api/metrics.c api/once.c
-  api/open.c api/stats.c api/store_file.c api/tokens.c)
+  drivers/acquire_blocking.c drivers/all.c drivers/detach.c drivers/job_admin.c drivers/renewer.c drivers/series.c
+  drivers/worker.c
+  api/admin.c api/async.c api/forget.c api/handle.c api/locking.c api/metrics.c api/once.c api/open.c api/stats.c
+  api/store_file.c api/tokens.c)

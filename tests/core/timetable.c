@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Cron expressions, and their times at a change of the clock. The suite cron-times compares many more. */
-#include "core/values/timetable.h"
+#include "jobs/timetables/timetable.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Administration: the listings, hf_break() and hf_check(). */
+#include "core/api/admin.h"
+
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,13 +15,8 @@
 #include "core/client/client.h"
 #include "core/client/scan.h"
 #include "core/drivers/job_admin.h"
-#include "core/drivers/job_due.h"
-#include "core/drivers/job_gaps.h"
-#include "core/drivers/job_history.h"
-#include "core/drivers/job_list.h"
 
-/* `name` may be NULL. */
-static int check_target(const hf_client *client, const char *name, hf_error *err)
+int hf__target_check(const hf_client *client, const char *name, hf_error *err)
 {
     int status = hf__client_check_fork(client, err);
 
@@ -28,7 +25,7 @@ static int check_target(const hf_client *client, const char *name, hf_error *err
 
 static int run_listing(hf__scan *scan, const char *name, hf_error *err)
 {
-    int status = check_target(scan->client, name, err);
+    int status = hf__target_check(scan->client, name, err);
 
     return status == HF_OK ? hf__scan_run(scan, name, err) : status;
 }
@@ -80,64 +77,6 @@ int hf_scan_marks(hf_client *client, const hf_scan_options *options, hf_mark_fn 
     return run_scan(&(hf__scan){.client = client, .each_mark = each, .arg = arg}, options, err);
 }
 
-int hf_list_jobs(hf_client *client, const char *name, hf_job_fn *each, void *arg, hf_error *err)
-{
-    int status;
-
-    if (client == NULL || each == NULL)
-        return hf__fail(err, HF_EINVALID, "hf_list_jobs needs a client and a function to call");
-    status = check_target(client, name, err);
-    return status == HF_OK ? hf__job_list(client, name, each, arg, err) : status;
-}
-
-int hf_list_runs(hf_client *client, const char *name, hf_run_fn *each, void *arg, hf_error *err)
-{
-    int status;
-
-    if (client == NULL || name == NULL || each == NULL)
-        return hf__fail(err, HF_EINVALID, "hf_list_runs needs a client, a name and a function to call");
-    status = check_target(client, name, err);
-    return status == HF_OK ? hf__job_history(client, name, each, arg, err) : status;
-}
-
-int hf_list_gaps(hf_client *client, const char *name, const hf_timetable *timetable, hf_gap_fn *each, void *arg,
-                 hf_error *err)
-{
-    int status;
-
-    if (client == NULL || name == NULL || each == NULL)
-        return hf__fail(err, HF_EINVALID, "hf_list_gaps needs a client, a name and a function to call");
-    status = check_target(client, name, err);
-    return status == HF_OK ? hf__job_gaps(client, name, timetable, each, arg, err) : status;
-}
-
-int hf_check_job(hf_client *client, const char *name, const hf_timetable *timetable, int64_t within_ms, hf_due *due,
-                 hf_error *err)
-{
-    return hf_check_job_tolerating(client, name, timetable, within_ms, 0, due, err);
-}
-
-int hf_check_job_tolerating(hf_client *client, const char *name, const hf_timetable *timetable, int64_t within_ms,
-                            int misses, hf_due *due, hf_error *err)
-{
-    hf_due found;
-    int    status;
-
-    if (client == NULL || name == NULL || timetable == NULL || within_ms < 0)
-        return hf__fail(err, HF_EINVALID, "hf_check_job needs a client, a name, a timetable and 0 ms or more");
-    if (misses < 0 || misses > HF_MISSES_MAX)
-        return hf__fail(err, HF_EINVALID, "a check tolerates 0 to %d misses, not %d", HF_MISSES_MAX, misses);
-    if (due == NULL || due->size < sizeof due->size)
-        return hf__fail(err, HF_EINVALID, "hf_check_job needs an hf_due whose size is set");
-    found.size = due->size;
-    if ((status = check_target(client, name, err)) != HF_OK ||
-        (status = hf__job_check(client, name, timetable, within_ms, misses, &found, err)) != HF_OK)
-        return status;
-    found.size = due->size;
-    memcpy(due, &found, found.size < sizeof found ? found.size : sizeof found);
-    return HF_OK;
-}
-
 int hf_break(hf_client *client, const char *name, const char *claim, int64_t *removed, hf_error *err)
 {
     hf_id id;
@@ -147,7 +86,7 @@ int hf_break(hf_client *client, const char *name, const char *claim, int64_t *re
         *removed = 0;
     if (client == NULL || name == NULL)
         return hf__fail(err, HF_EINVALID, "hf_break needs a client and a name");
-    if ((status = check_target(client, name, err)) != HF_OK)
+    if ((status = hf__target_check(client, name, err)) != HF_OK)
         return status;
     if (claim != NULL && !hf__id_parse(&id, claim))
         return hf__fail(err, HF_EINVALID, "a claim's id is 32 hexadecimal digits, as hf_list shows it");
