@@ -1,5 +1,5 @@
-# The tests. base/, core/, stores/ and cli/ mirror the source folders that they guard. The other folders are suites that
-# run on every store, and lib/ is the code that tests share.
+# The tests. base/, core/, jobs/, stores/ and cli/ mirror the source folders that they guard. The other folders are
+# suites that run on every store, and lib/ is the code that tests share.
 #
 #   hf_test(NAME <name> SOURCES <files> [INTERNAL] [LIBS <libs>] [ARGS <args>] [DB <store>] [<options>])
 #       A cmocka program, test_<name>, and the test that runs it. DB runs it by with_store, and passes its URL as the
@@ -178,7 +178,7 @@ if(MARIADB_FOUND AND NOT HF_MARIADBD)
   set(MARIADB_FOUND OFF)
 endif()
 
-foreach(folder lib stores/conformance base core core/timeline stores api faults/torture faults/once guards
+foreach(folder lib stores/conformance base core core/timeline jobs stores api faults/torture faults/once guards
                compat/interop cli cli/monitor clients/python examples shipping/install faults/matrix faults/sweep
                faults/fuzz clients/spring clients/transactions/c site)
   add_subdirectory(${folder})
