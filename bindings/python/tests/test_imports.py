@@ -30,7 +30,7 @@ def imports_of(file: Path) -> Iterator[str]:
 
 def test_no_imports_form_a_circle() -> None:
     graph = {module: FILES.keys() & imports_of(file) for module, file in FILES.items()}
-    graph["holdfast._native"].clear()  # the stub only names the types that the C code reads
+    graph["holdfast._native"].clear()  # _native.pyi only names the types that the C code reads
     order = list(TopologicalSorter(graph).static_order())  # a CycleError names the circle
     assert order.index("holdfast._lock") < order.index("holdfast")
 
