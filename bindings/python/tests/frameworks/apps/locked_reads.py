@@ -136,8 +136,9 @@ def cache():
     if connection.vendor != "sqlite":
         assert_right_in_a_crowd()
     for call in CALLS:
-        with suppress(Account.DoesNotExist), CaptureQueriesContext(connection):
+        with suppress(Account.DoesNotExist), CaptureQueriesContext(connection) as queries:
             call(sys.exit, [Account(pk=2)])
+        assert not any("'for update'" in query["sql"] for query in queries), "a statement was logged but not sent"
         assert_cached()
     assert not said, said
 
