@@ -45,9 +45,22 @@ def take(request, local):
 
 
 def native(bank):
+    if bank.layer == "plain":
+        return bank.db
     if bank.layer == "django":
         return bank.db.connection
     return (bank.db.connection() if bank.layer == "session" else bank.db).connection.dbapi_connection
+
+
+def run_raw(bank, sql):
+    with native(bank).cursor() as cursor:
+        cursor.execute(sql)
+
+
+def let_a_rival_commit(bank):
+    with bank.rival() as rival:
+        holdfast.lock_in(rival.db, NAME, within=0)
+        rival.db.commit()
 
 
 def permission(bank):
@@ -63,6 +76,89 @@ def test_a_deadlock_past_the_framework_fails_the_commit(vault, take):
             cursor.execute(needing_the_rival(NAME))
         vault.deposit()
     assert vault.balance == 0 and permission(vault) is None
+
+
+@only("pymysql-session", "mysqldb-django")
+def test_a_rollback_to_a_raw_savepoint_ends_only_the_later_locks(vault, take):
+    with vault.begun():
+        run_raw(vault, "SAVEPOINT earlier")
+        take(vault.db, NAME)
+        vault.deposit()
+        run_raw(vault, "ROLLBACK TO earlier")
+        with pytest.raises(Exception, match="holdfast LK012"):
+            run_raw(vault, DEPOSIT)
+        take(vault.db, NAME)
+        run_raw(vault, "SAVEPOINT later")
+        run_raw(vault, "ROLLBACK TO later")
+        vault.deposit()
+        connection = native(vault)
+    assert vault.balance == 1 and permission(vault) is None and "query" not in vars(connection)
+
+
+@only("pymysql-session", "mysqldb-django")
+def test_a_rollback_to_a_raw_savepoint_hides_no_deadlock(vault, take):
+    with pytest.raises(holdfast.TransactionError, match="cannot commit"), vault.begun():
+        run_raw(vault, "SAVEPOINT earlier")
+        take(vault.db, NAME)
+        with heavy_rival(vault, NAME), pytest.raises(Exception, match="Deadlock"):
+            run_raw(vault, needing_the_rival(NAME))
+        with suppress(Exception):
+            run_raw(vault, "ROLLBACK TO earlier")
+    assert permission(vault) is None
+
+
+@only("pymysql-session", "mysqldb-django")
+@pytest.mark.parametrize("end", ["commit", "rollback"])
+def test_the_raw_connection_may_end_the_transaction(vault, take, end):
+    with vault.begun():
+        take(vault.db, NAME)
+        vault.deposit()
+        getattr(native(vault), end)()
+        let_a_rival_commit(vault)
+    assert vault.balance == (end == "commit") and permission(vault) is None
+
+
+@through("aiomysql-core", "asyncmy-session")
+@in_loop
+async def test_a_raw_savepoint_of_an_async_engine(vault, way):
+    async with opened(vault, way) as db, begun(db):
+        connection = await db.connection() if way.endswith("session") else db
+        raw = (await connection.get_raw_connection()).driver_connection
+        await run(raw, "SAVEPOINT earlier")
+        for sql in "ROLLBACK TO earlier", "DO 0":
+            await holdfast.lock_in_async(db, NAME)
+            await run(db, DEPOSIT)
+            await run(raw, sql)
+    assert vault.balance == 1
+
+
+@only("pymysql-plain", "mysqldb-django")
+def test_the_work_may_analyze_its_table(vault):
+    with vault.begun(), holdfast.lock_in(vault.db, NAME):
+        vault.deposit()
+        vault.run("ANALYZE TABLE account")
+        let_a_rival_commit(vault)
+    assert vault.balance == 1 and permission(vault) is None
+
+
+@only("pymysql-session", "mysqldb-django", "pymysql-plain")
+def test_the_work_may_choose_other_databases(vault):
+    own = vault.url.rpartition("/")[2]
+    with scratch(vault) as other, vault.begun(), holdfast.lock_in(vault.db, NAME):
+        native(vault).select_db(other.url.rpartition("/")[2])
+        with holdfast.lock_in(vault.db, "other"):
+            vault.run("USE information_schema")
+            vault.run(f"UPDATE {own}.account SET balance = 1")
+    assert vault.balance == 1 and permission(vault) is None
+
+
+@only("pymysql-session", "mysqldb-django")
+def test_the_proof_outlasts_the_choice_of_another_database(vault, take):
+    with pytest.raises(holdfast.TransactionError, match="lost the lock"), vault.begun():
+        take(vault.db, NAME)
+        vault.run("USE information_schema")
+        with heavy_rival(vault, NAME), pytest.raises(Exception, match="Deadlock"):
+            run_raw(vault, needing_the_rival(NAME).replace("FROM ", f"FROM {vault.url.rpartition('/')[2]}."))
 
 
 @only("pymysql-plain", "pymysql-autocommit")
@@ -98,9 +194,7 @@ def test_a_block_may_end_its_own_transaction(vault, end, caplog):
                 holdfast.lock_in(vault.db, NAME)
                 vault.deposit()
             else:
-                with vault.rival() as rival:
-                    holdfast.lock_in(rival.db, NAME, within=0)
-                    rival.db.commit()
+                let_a_rival_commit(vault)
             vault.run("SELECT * FROM account")
     assert vault.balance == (end.upper() != "ROLLBACK") and permission(vault) is None and not caplog.text
 

@@ -230,7 +230,11 @@ class Django(Database):
 
     def open_permission(self, awaited: bool) -> Permission:
         joins = self.watch_end(awaited)
-        joins.permission = joins.permission or Permission(self.dialect)
+        if not joins.permission:
+            joins.permission = Permission(self.dialect)
+            if self.dialect == "mysql":
+                lose = permission_hooks.lose_in_django
+                joins.at_end.append(permission_hooks.watch_raw(self._connection, joins.permission, self.driver(), lose))
         permission_hooks.watch_django(self._connection)
         return joins.permission
 

@@ -15,6 +15,7 @@ from typing import Any
 from ..._errors import TransactionError
 from ..drivers.database import Row, first_row
 from ..drivers.lookup import driver_class
+from ..drivers.mysql_watch import RawWatch
 from ..sql.mysql_tags import NOTHING
 from ..state.ended_early import refuse_lost, refuse_sqlalchemy_commit
 from ..state.joins import Joins
@@ -47,6 +48,16 @@ def _undoes_lost_savepoint(connection: object, sql: object) -> bool:
 def _leave_all(connection: object, line_of: Callable[[Any], Line], commits: bool) -> None:
     if (permission := _permission_of(connection)) and permission.entries and not permission.is_leaving:
         complete(permission.end(line_of(connection), commits))
+
+
+def watch_raw(
+    connection: object, permission: Permission, driver: Any, lose: Callable[[Any], None], is_async: bool = False
+) -> Callable[[], None]:
+    """Watch what the program sends to MySQL past its framework, until the returned function is called."""
+    weak = weakref.ref(connection)  # the pool keeps the raw connection, which must not keep a dropped session
+    watch = RawWatch(driver, permission, driver.line()._replace(lose=lambda: lose(weak()), is_bare=False), is_async)
+    watch.start()
+    return watch.stop
 
 
 # Django

@@ -422,6 +422,10 @@ class SQLAlchemyConnection(Database):
             if self.dialect == "mysql" and not self.is_async:  # SQLAlchemy closes a dropped async connection itself
                 joins.at_end.append(permission_hooks.close_if_dropped(connection))
             joins.permission = Permission(self.dialect)
+            if self.dialect == "mysql":
+                driver, lose = self.driver(), permission_hooks.lose_in_sqlalchemy
+                stop = permission_hooks.watch_raw(connection, joins.permission, driver, lose, self.is_async)
+                joins.at_end.append(stop)
         return joins.permission
 
     def line(self) -> Line:

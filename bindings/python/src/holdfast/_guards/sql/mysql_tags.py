@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
 from ..refusals import may_not_read, refuse_lost_lock
-from .statements import start_of, statement
+from .statements import start_of, statement, to_bytes
 
 Execute = Callable[[str], Awaitable[Any]]
 
@@ -23,6 +23,7 @@ class Tag:
 
     is_written_by_client = False
     uses: int | None = None  # of the first name's row, if the client has read it
+    prefix = ""  # names the lock's database, once the work has chosen another
 
     def __init__(self, digests: Sequence[str], stamps: Sequence[str]) -> None:
         self.text, self.first = os.urandom(16).hex(), digests[0]
@@ -46,6 +47,13 @@ class Tag:
             raise
         self.uses = int(uses)
         return True
+
+    async def outlast_use(self, execute: Execute) -> None:
+        """Write the entry again, in a form that needs no routine, and that another database's routines leave alone."""
+        await self.write(execute)
+        (name,) = await execute("SELECT HEX(REPLACE(DATABASE(), '`', '``'))")
+        self.prefix = f"`{bytes.fromhex(to_bytes(name).decode()).decode()}`."
+        await self.read_uses(execute)
 
 
 def is_clean_up(sql: object) -> bool:
@@ -76,7 +84,7 @@ def _cutting(tags: Sequence[Tag]) -> str:
 
 async def _check_uses(execute: Execute, tag: Tag) -> None:
     count, autocommits = await execute(
-        f"SELECT COUNT(*), @@autocommit FROM holdfast_guards WHERE name = _binary'{tag.first}' "
+        f"SELECT COUNT(*), @@autocommit FROM {tag.prefix}holdfast_guards WHERE name = _binary'{tag.first}' "
         f"AND (uses ^ {tag.uses}) >> 26 & 4294967295 = 0 AND (uses - {tag.uses}) & 25165824 = 0"
     )
     if not int(count):

@@ -32,6 +32,8 @@ _SAVEPOINT = re.compile(
     rf"{BLANKS}(?:SAVEPOINT|(ROLLBACK)\s+(?:(?:WORK|TRANSACTION)\s+)?TO(?:\s+SAVEPOINT\b)?)\s*[`\"]?([^`\"\s;]+)", re.I
 )
 ROLLBACK = re.compile(rf"{BLANKS}ROLLBACK\b", re.I)
+_MAINTENANCE = re.compile(rf"{BLANKS}(ANALYZE|OPTIMIZE)\s+((LOCAL|NO_WRITE_TO_BINLOG)\s+)?TABLE", re.I)  # these commit
+_USE = re.compile(rf"{BLANKS}USE\b", re.I)
 
 _positions = count()
 _warned: dict[object, object] = {}
@@ -94,8 +96,11 @@ class Permission:
         for entry in self.entries:
             entry.tag = None
 
-    def note(self, sql: object) -> Step | None:
-        """Note a statement that is about to be sent. Return a step that must come before it, or None."""
+    def note(self, sql: object, sees_errors: bool = True) -> Step | None:
+        """Note a statement that is about to be sent. Return a step that must come before it, or None.
+
+        Unless the caller `sees_errors`, a deadlock may have removed a savepoint, so a rollback to it needs the proof.
+        """
         if self.is_leaving:
             return None
         text = start_of(sql)
@@ -104,13 +109,26 @@ class Permission:
             if is_rollback:
                 position = self._savepoints.get(name, -1)
                 undone = [entry for entry in self.entries if entry.position > position]
-                return partial(self.leave, entries=undone, proves=False)
+                return partial(self.leave, entries=undone, proves=not sees_errors)
             self._savepoints[name] = next(_positions)
-        elif self._is_mysql and MYSQL_ENDS.match(text):
+        elif self._is_mysql and (MYSQL_ENDS.match(text) or _MAINTENANCE.match(text)):
             self._savepoints.clear()
             self._warn_of_implicit_commit(text)
             return partial(self.end, commits=not ROLLBACK.match(text))
+        elif self._is_mysql and _USE.match(text):
+            return self._outlast_use
         return None
+
+    async def _outlast_use(self, line: Line) -> None:
+        """The work chooses another database, where holdfast_leave would be missing or would read other rows."""
+        tags = {entry: entry.tag for entry in self.entries if entry.is_confirmed and entry.tag and not entry.tag.prefix}
+        entries = self.entries
+        await self.leave(line, list(tags), proves=True)
+        self.entries = entries
+        for tag in tags.values():
+            await tag.outlast_use(partial(line.call, line.execute))
+        for entry in tags:
+            self._count(entry)
 
     def _warn_of_implicit_commit(self, sql: str) -> None:
         if self.entries and not ENDS.match(sql) and is_first_time(_warned, "implicit commit"):
