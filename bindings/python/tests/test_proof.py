@@ -320,3 +320,14 @@ async def test_a_failed_async_transaction(bank, way, name):
         async with begun(db), holdfast.lock_in_async(db, name):
             await run(db, DEPOSIT)
     assert bank.balance == 1
+
+
+@through("asyncpg")
+@in_loop
+async def test_a_statement_may_outlast_its_block(bank, way, name):
+    async with opened(bank, way) as db, begun(db):
+        async with holdfast.lock_in_async(db, name):
+            task = asyncio.create_task(run(db, DEPOSIT))
+            await asyncio.sleep(0)
+        await task
+    assert bank.balance == 1

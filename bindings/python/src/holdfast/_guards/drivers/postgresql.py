@@ -227,7 +227,8 @@ class Asyncpg(AsyncDriver):
         if self.connection.is_closed():
             refuse_failed()
         if self.can_commit():
-            with refusing_failed():
+            # asyncpg refuses a second statement at a time. The one that is still running reports a failure itself.
+            with suppress(sys.modules["asyncpg"].InterfaceError), refusing_failed():
                 await self.connection.execute("SELECT 1")
 
     @asynccontextmanager
