@@ -26,10 +26,9 @@ var errEndedAfterWait = fail("HF_ETRANSACTION", "the wait has timed out, and the
 // transaction locks. The database needs the schema of [InstallGuards]. A name has 1 to 1,024 bytes of UTF-8, and a
 // transaction may lock it again. Read what the locks protect only after you have them.
 //
-// LockIn returns the work's error as it is, and leaves the commit or the rollback to the caller. If the work returns
-// nil although the transaction has failed or lost its locks, LockIn returns [ErrTransaction], or [ErrRetry] if it can
-// see a conflict. On MySQL it has then rolled tx back. With database/sql on PostgreSQL, that error comes from the
-// transaction's Commit instead.
+// LockIn returns the work's error as it is, and leaves the commit or the rollback to the caller. On MySQL, if the work
+// returns nil although the transaction has lost its locks, LockIn rolls tx back and returns [ErrTransaction], or
+// [ErrRetry] if it can see a conflict. On PostgreSQL, the driver's Commit reports a transaction that has failed.
 //
 // The work may be nil, but a protected table on MySQL accepts writes only while the work runs. There is one exception:
 // with the context and the transaction that [Transact] gives to its work, a call without work permits writes until that
@@ -48,7 +47,10 @@ func LockIn(ctx context.Context, tx Tx, names []string, work func() error, optio
 	if tx.mysql {
 		return l.runOnMySQL(ctx, work)
 	}
-	return l.runOnPostgres(ctx, work)
+	if err := l.takeOnPostgres(ctx); err != nil || work == nil {
+		return err
+	}
+	return work() // it needs no proof, because the drivers fail the commit of a failed transaction
 }
 
 // A transactionLock has the checked arguments of LockIn.
@@ -119,16 +121,6 @@ func (l transactionLock) countWait(ctx context.Context, take func() error) error
 	return err
 }
 
-func (l transactionLock) runOnPostgres(ctx context.Context, work func() error) error {
-	if err := l.takeOnPostgres(ctx); err != nil || work == nil {
-		return err
-	}
-	if err := work(); err != nil || enclosingOf(ctx).hasBegun(l.tx) { // Transact has its own proof
-		return err
-	}
-	return l.proveOnPostgres(ctx)
-}
-
 // takeOnPostgres uses a savepoint, because a timeout would otherwise fail the whole transaction.
 func (l transactionLock) takeOnPostgres(ctx context.Context) error {
 	const statements = "SAVEPOINT %[1]s; SELECT holdfast_lock(%[2]s, %[3]d); RELEASE SAVEPOINT %[1]s"
@@ -139,22 +131,6 @@ func (l transactionLock) takeOnPostgres(ctx context.Context) error {
 		err = errEndedAfterWait
 	}
 	return l.failWith(ctx, err)
-}
-
-// proveOnPostgres accepts work that has ended the transaction through its library, or has left rows to read. With
-// database/sql, a statement could discard those rows, so the proof is left to Commit, which lib/pq and pgx then fail.
-func (l transactionLock) proveOnPostgres(ctx context.Context) error {
-	const pgxHasOpenRows = "conn busy"
-	if !l.tx.isPgx {
-		return nil
-	}
-	patient, cancel := patiently(ctx)
-	defer cancel()
-	err := l.tx.exec(patient, "SELECT 1")
-	if err == nil || isTxDone(err) || strings.HasSuffix(err.Error(), pgxHasOpenRows) {
-		return nil
-	}
-	return l.errLost(err)
 }
 
 func (l transactionLock) runOnMySQL(ctx context.Context, work func() error) (err error) {

@@ -18,7 +18,6 @@ type Tx struct {
 	rollback func() error
 	pool     func() (*sql.DB, error) // nil if the library hides it
 	err      error                   // why the adapter has refused its argument
-	isPgx    bool                    // unlike database/sql, it refuses a statement that would discard unread rows
 }
 
 type row interface{ Scan(dest ...any) error }
@@ -37,13 +36,11 @@ func Pgx[Tag any, Row row](tx interface {
 	QueryRow(context.Context, string, ...any) Row
 	Rollback(context.Context) error
 }) Tx {
-	adapted := adapt(tx, false, tx.Exec, tx.QueryRow, func() error {
+	return adapt(tx, false, tx.Exec, tx.QueryRow, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), databaseWait)
 		defer cancel()
 		return tx.Rollback(ctx)
 	})
-	adapted.isPgx = true
-	return adapted
 }
 
 func adapt[Tag any, Row row](identity any, mysql bool, exec func(context.Context, string, ...any) (Tag, error),

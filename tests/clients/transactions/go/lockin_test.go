@@ -245,6 +245,27 @@ func TestLockInKeepsTheRowsThatItsWorkHasLeftToRead(t *testing.T) {
 	})
 }
 
+func TestLockInLeavesAFailedTransactionToItsCallerOnPostgres(t *testing.T) {
+	onPostgres(t, func(t trial) {
+		failUnderLock := func(tx pgx.Tx) {
+			ignoreError := func() error { _, _ = tx.Exec(ctx, "SELECT 1 / 0"); return nil }
+			t.expect(holdfast.LockIn(ctx, holdfast.Pgx(tx), t.names, ignoreError), nil)
+		}
+		conn := t.openPgx()
+		tx := must(conn.Begin(ctx))
+		must(tx.Exec(ctx, t.deposit()))
+		savepoint := must(tx.Begin(ctx))
+		failUnderLock(savepoint)
+		t.expect(savepoint.Rollback(ctx), nil)
+		t.expect(tx.Commit(ctx), nil)
+		t.expectBalance(1)
+
+		tx = must(conn.Begin(ctx))
+		failUnderLock(tx)
+		t.expect(tx.Commit(ctx), pgx.ErrTxCommitRollback)
+	})
+}
+
 func TestLockInTakesOver(t *testing.T) {
 	forEachServer(t, func(t trial) {
 		t = t.inNewDatabase("")
