@@ -14,6 +14,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -113,6 +114,30 @@ class LockInTest extends Bank {
             assertFalse(silent.isValid(10));
         } finally {
             new JdbcTransactions(POOL).setTakeOver(Duration.ZERO);
+        }
+    }
+
+    @Test
+    void takeOverKeepsNoConnectionBeyondThePool() throws Exception {
+        assumeFalse(SERVER.isPostgresql());
+        try (HikariDataSource full = Pools.hikari(SERVER); Connection holder = begin(POOL)) {
+            full.setMaximumPoolSize(1);
+            Jdbc.lockIn(holder, id);
+            try (Connection db = begin(full)) {
+                String newer = "SELECT COUNT(*) FROM information_schema.processlist WHERE db = DATABASE() AND id > "
+                        + on(db).queryForObject("SELECT CONNECTION_ID()", Long.class);
+                CompletableFuture<Void> waiter = CompletableFuture.runAsync(() ->
+                        Jdbc.lockIn(db, names, Option.waitAtMost(Duration.ofMinutes(1)), Option.takeOverThrough(full)));
+                Thread.sleep(2000); // the first look outside the pool comes after one second
+                boolean hasExtra = true;
+                for (int i = 0; i < 100 && hasExtra; i++) {
+                    Thread.sleep(100);
+                    hasExtra = on(holder).queryForObject(newer, Integer.class) > 0;
+                }
+                holder.commit();
+                waiter.get();
+                assertFalse(hasExtra);
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import java.lang.reflect.InvocationTargetException;
 import java.sql.Connection;
 import java.sql.Driver;
 import java.sql.SQLException;
@@ -47,9 +48,13 @@ final class Connectors {
         Object settings = Wrappers.get(Wrappers.get(model, "getContext"), "getConf");
         var connect = Libraries.find("org.mariadb.jdbc.Driver").getMethod("connect", settings.getClass());
         return () -> {
-            Connection connection = (Connection) connect.invoke(null, settings);
-            connection.setNetworkTimeout(Runnable::run, TIMEOUT);
-            return connection;
+            try {
+                Connection connection = (Connection) connect.invoke(null, settings);
+                connection.setNetworkTimeout(Runnable::run, TIMEOUT);
+                return connection;
+            } catch (InvocationTargetException e) {
+                throw e.getCause() instanceof SQLException cause ? cause : e;
+            }
         };
     }
 }

@@ -26,8 +26,8 @@ final class HolderWatch {
     private final Callable<Connection> connector;
     private final Set<Wait> waits = ConcurrentHashMap.newKeySet();
     private CompletableFuture<Void> lookInPool = CompletableFuture.completedFuture(null);
-    /** Null while there is no connection outside the pool. */
-    private Connection outside;
+    /** The holder that a look outside the pool last saw at work, and when. The routine keeps that in the session. */
+    private String worker = "0,0";
     /** Whether the latest look has failed or got no connection, or the first one may get none. */
     private volatile boolean isBlind;
 
@@ -107,7 +107,6 @@ final class HolderWatch {
             Interrupts.awaitUntil(new CompletableFuture<>(), Deadline.in(INTERVAL));
             if (waits.stream().anyMatch(Wait::isDue)) isBlind = !tryPool() && !tryOutside();
         } while (BY_POOL.compute(pool, (key, self) -> waits.isEmpty() ? null : self) != null);
-        closeOutside();
     }
 
     /** The pool comes first, because its account may be another one, or have a newer password. */
@@ -127,28 +126,21 @@ final class HolderWatch {
         });
     }
 
+    /** The connection lasts for one look, because another pool may need its place in the account's limit. */
     private boolean tryOutside() {
-        try {
-            if (outside == null) outside = connector.call();
+        try (Connection outside = connector.call()) {
+            Database database = new Database(outside);
+            database.send("SELECT " + worker + " INTO @holdfast_worker, @holdfast_worked_s");
             look(outside);
+            worker = database.send("SELECT CONCAT(@holdfast_worker, ',', @holdfast_worked_s) AS v");
             return true;
         } catch (Exception e) {
-            closeOutside();
             if (lookInPool.isDone()) waits.removeIf(wait -> wait.hasTimedOut);
             Throwable error = lookInPool.handle((none, ofPool) -> ofPool).getNow(null);
             if (!hasWarned) TakeOver.warnOfFailure(error == null ? e : error.getCause());
             hasWarned = true;
             return false;
         }
-    }
-
-    private void closeOutside() {
-        try {
-            if (outside != null) outside.close();
-        } catch (SQLException e) {
-            // It has no transaction, so nothing is lost.
-        }
-        outside = null;
     }
 
     private void look(Connection connection) {
