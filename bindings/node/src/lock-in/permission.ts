@@ -9,7 +9,7 @@ import { run, tryToRun } from '../sql/statements';
 import { enclosingOf } from '../transaction/enclosing';
 import { warnOnce } from '../warning';
 import type { Steps } from './steps';
-import { hasWorkEnded, type Held } from './terms';
+import { hasWorkEnded, isIdleDriver, type Held } from './terms';
 
 /** After these refusals, the permission is gone. */
 const FAILED_PROOF = /^LK0(08|10|16)$/;
@@ -43,13 +43,15 @@ export class Permission implements Held {
   async end(): Promise<void> {
     if (hasWorkEnded(this.session)) return this.#leaveOrClose();
     if (!this.hasWork && lastsUntilEnd(this.session)) return void enclosingOf(this.session)?.permissions.push(this);
+    const wasIdle = isIdleDriver(this.session);
     try {
       await (this.hasWork ? this.steps.leaveAndProve() : run(this.session, this.steps.leaving));
     } catch (error) {
       const code = codeOf(error) ?? '';
       const isBare = this.session.role === 'connection' && !enclosingOf(this.session);
       if (code === 'LK016' && isBare) return warnOnce('ended by work', ENDED_BY_WORK);
-      if (!FAILED_PROOF.test(code)) await this.#leaveAgain(error);
+      const isClosed = !FAILED_PROOF.test(code) && !(await this.#leaveAgain(error));
+      if (isClosed && isBare && wasIdle) return warnOnce('ended by work', ENDED_BY_WORK);
       throw error;
     }
   }
@@ -66,12 +68,16 @@ export class Permission implements Held {
     }
   }
 
-  /** A cancelled statement may not have run, and Galera reports a rollback in place of running the next one. */
-  async #leaveAgain(error: unknown): Promise<void> {
+  /**
+   * A cancelled statement may not have run, and Galera reports a rollback in place of running the next one. Returns
+   * whether the connection has taken the statement.
+   */
+  async #leaveAgain(error: unknown): Promise<boolean> {
     if (hasCode(error, 'HF_RETRY')) await seal(this.session);
-    if (await tryToRun(this.session, this.steps.leaving)) return;
+    if (await tryToRun(this.session, this.steps.leaving)) return true;
     if (this.session.kind === 'driver') close(this.session);
     else this.#leaveOrClose();
+    return false;
   }
 
   /** The statement may queue behind a slow one of the connection's next user, so it is not awaited. */

@@ -8,7 +8,7 @@ import type { Session } from '../sql/session';
 import { findAnswer, newNonce, run } from '../sql/statements';
 import { within } from '../timers';
 import { enclosingOf } from '../transaction/enclosing';
-import { hasWorkEnded, noTransaction, type Held, type Terms } from './terms';
+import { hasWorkEnded, isIdleDriver, noTransaction, type Held, type Terms } from './terms';
 
 const SETTING = "'holdfast.lock_answer'";
 /** The proof queues behind a cursor that the work has left open, which the caller reads only after this call. */
@@ -20,7 +20,8 @@ export async function lockOnPostgresql(session: Session, terms: Terms): Promise<
   const needsProof = terms.hasWork && !enclosingOf(session);
   return {
     async end() {
-      if (needsProof && !hasWorkEnded(session)) await within(PROOF_PATIENCE, run(session, 'SELECT 1'));
+      if (!needsProof || hasWorkEnded(session) || isIdleDriver(session)) return;
+      await within(PROOF_PATIENCE, run(session, 'SELECT 1'));
     },
     async giveUp() {},
   };

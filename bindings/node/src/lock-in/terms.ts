@@ -91,6 +91,11 @@ export function hasWorkEnded(session: Session): boolean {
   return session.kind === 'library' && !session.timesOut && session.isIdle?.() === true;
 }
 
+/** Whether a driver's connection had no transaction at its last answer. It may have been closed since. */
+export function isIdleDriver(session: Session): boolean {
+  return session.kind === 'driver' && session.isIdle?.() === true;
+}
+
 export function noTransaction(): HoldfastError {
   return new HoldfastError('HF_ETRANSACTION', 'no transaction is open; pass one that has begun and not yet ended');
 }

@@ -365,6 +365,11 @@ async function passCrowd(t: TestContext, target: Target, library: Library, [labe
 }
 
 /** Connections without a listener for errors, each with a function that sends a statement. */
+/** A driver's `end()` either takes a callback or returns a promise. */
+interface Closable {
+  end(done: (value: unknown) => void): Promise<void> | undefined;
+}
+
 async function bareConnections(target: Target): Promise<[db: object, send: (sql: string) => Promise<unknown>][]> {
   if (!target.isMysql) {
     const client = new Client(target.url);
@@ -413,6 +418,17 @@ for (const target of banks) {
         await refused(lockIn(db, 'a', options as LockInOptions), 'HF_EINVALID');
       }
       await refused(lockIn(db, 'a', never), 'HF_ETRANSACTION');
+    });
+
+    test('its work may close the connection, but only after ending the transaction', async () => {
+      for (const [lastStatement, expected] of [['COMMIT', 'fulfilled'], ['SELECT 1', 'rejected']]) {
+        const calls = (await bareConnections(target)).map(async ([db, send]) => {
+          const close = () => new Promise((done) => void (db as Closable).end(done)?.then(done));
+          await send('BEGIN');
+          await lockIn(db, newName(), () => send(lastStatement).then(close));
+        });
+        for (const { status } of await Promise.allSettled(calls)) assert.equal(status, expected);
+      }
     });
 
     test('it says how to get a missing routine', async (t) => {
