@@ -47,6 +47,10 @@ typedef struct hf_db_adapter {
      * NULL. Each statement must be a message of its own: Pgpool-II would judge "BEGIN; SELECT ..." by its first word,
      * and send the work's reads to a standby. */
     void (*execute_both)(void *connection, const char *first, const char *second, hf_reply *reply);
+
+    /* Whether execute() can run now without discarding a result that the program has yet to read. On PostgreSQL,
+     * hf_lock_in() checks only then that its work has not failed the transaction. NULL: it never checks. */
+    bool (*is_ready)(void *connection);
 } hf_db_adapter;
 
 /* Adds a copy of the next value, as text. Column 0 begins a row, and NULL stands for SQL's NULL. */

@@ -90,6 +90,15 @@ static inline bool hf__libpq_in_transaction(void *connection)
     return status != PQTRANS_IDLE && status != PQTRANS_UNKNOWN;
 }
 
+static inline bool hf__libpq_is_ready(void *connection)
+{
+#ifdef LIBPQ_HAS_PIPELINING
+    if (PQpipelineStatus((PGconn *)connection) != PQ_PIPELINE_OFF)
+        return false;
+#endif
+    return PQtransactionStatus((PGconn *)connection) != PQTRANS_ACTIVE;
+}
+
 /* PQstatus() is CONNECTION_BAD afterwards. On Windows, shutdown() would make the program need a further library. */
 static inline void hf__libpq_disconnect(void *connection)
 {
@@ -173,9 +182,10 @@ static inline void hf__libpq_execute_both(void *connection, const char *first, c
  */
 static inline hf_db hf_libpq(PGconn *conn)
 {
-    static const hf_db_adapter adapter = {sizeof adapter, "postgresql", hf__libpq_execute,    hf__libpq_in_transaction,
-                                          NULL,           NULL,         hf__libpq_disconnect, hf__libpq_execute_both};
-    hf_db                      db = {&adapter, conn};
+    static const hf_db_adapter adapter = {
+        sizeof adapter, "postgresql",         hf__libpq_execute,      hf__libpq_in_transaction, NULL,
+        NULL,           hf__libpq_disconnect, hf__libpq_execute_both, hf__libpq_is_ready};
+    hf_db db = {&adapter, conn};
 
     return db;
 }

@@ -224,10 +224,15 @@ static inline void hf__mysql_disconnect(void *connection)
  */
 static inline hf_db hf_mysql(MYSQL *mysql)
 {
-    static const hf_db_adapter adapter = {sizeof adapter,          "mysql",
-                                          hf__mysql_execute,       hf__mysql_in_transaction,
-                                          hf__mysql_takes_scripts, hf__mysql_identify,
-                                          hf__mysql_disconnect,    NULL};
+    static const hf_db_adapter adapter = {sizeof adapter,
+                                          "mysql",
+                                          hf__mysql_execute,
+                                          hf__mysql_in_transaction,
+                                          hf__mysql_takes_scripts,
+                                          hf__mysql_identify,
+                                          hf__mysql_disconnect,
+                                          NULL,
+                                          NULL};
     hf_db                      db = {&adapter, mysql};
 
     return db;

@@ -29,7 +29,8 @@ template <> class database<pqxx::connection>
 
     [[nodiscard]] hf_db native() noexcept
     {
-        static const hf_db_adapter adapter = {sizeof adapter, "postgresql", execute, in_transaction, {}, {}, {}, {}};
+        static const hf_db_adapter adapter = {
+            sizeof adapter, "postgresql", execute, in_transaction, {}, {}, {}, {}, {}};
 
         return {&adapter, this};
     }
@@ -37,7 +38,8 @@ template <> class database<pqxx::connection>
     // For a transaction that is already open.
     static hf_db native(pqxx::dbtransaction &open) noexcept
     {
-        static const hf_db_adapter adapter = {sizeof adapter, "postgresql", execute_in, is_open, {}, {}, {}, {}};
+        static const hf_db_adapter adapter = {sizeof adapter, "postgresql", execute_in, is_open, {}, {}, {}, {},
+                                              is_ready};
 
         return {&adapter, &open};
     }
@@ -132,6 +134,9 @@ template <> class database<pqxx::connection>
 
     // If the transaction has ended, libpqxx refuses the next statement.
     static bool is_open(void * /*open*/) noexcept { return true; }
+
+    // It also refuses a statement while a stream is open, and so discards no result.
+    static bool is_ready(void * /*open*/) noexcept { return true; }
 
     // libpqxx has no way to ask, but it refuses a second transaction on one connection.
     static bool in_transaction(void *self) noexcept

@@ -22,7 +22,7 @@ int hf__lock_in_postgresql(const hf__lock_call *call);
 int hf__lock_in_mysql(const hf__lock_call *call);
 int hf__lock_in_sqlite(const hf__lock_call *call);
 
-/* After the work has succeeded, this proves that the transaction has not failed. */
+/* After the work has succeeded, this proves that the transaction has not failed, if the adapter allows a statement. */
 int hf__lock_prove_on_postgresql(hf__session *session);
 
 /* After a work that has ended with `status`, this leaves and frees the permissions that the list has got since it
