@@ -42,6 +42,8 @@ static size_t ignored_length(const char *sql, bool is_mariadb)
 {
     static const char *const removed[] = {"_ascii", "_binary", "_utf8mb4", "/*M!", "*/"};
 
+    if (strcmp(sql, ";") == 0) /* in a request with several statements, MySQL stores it after a block with a label */
+        return 1;
     if (begins_with(sql, "-- "))
         return strcspn(sql, "\n");
     if (begins_with(sql, "/*") && !(is_mariadb && begins_with(sql, "/*M!")) && strstr(sql + 2, "*/") != NULL)
