@@ -20,6 +20,8 @@ from async_databases import BLOCKING
 from support import variants
 
 SEEDS = range(*map(int, os.environ.get("HF_SEEDS", "0:40" if os.environ.get("HF_QUICK") else "0:150").split(":")))
+# The suite takes a test that lasts minutes for a hang, so each test has only a part of the seeds.
+PARTS = [SEEDS] if "HF_SEEDS" in os.environ else [SEEDS[first : first + 50] for first in range(0, len(SEEDS), 50)]
 HARMED = (2, 18, 38)  # by the default, one in each way
 DRIVERS = ["psycopg", *variants("asyncpg", "pymysql", "aiomysql")]
 
@@ -53,11 +55,12 @@ def on(*drivers):
 
 
 @on(*DRIVERS)
-def test_the_guides_form_is_never_worse(bank, driver):
-    verdicts = asyncio.run(judge_all(bank, driver, SEEDS, {"expire": False}))
+@pytest.mark.parametrize("part", PARTS, ids=lambda part: f"{part.start}:{part.stop}")
+def test_the_guides_form_is_never_worse(bank, driver, part):
+    verdicts = asyncio.run(judge_all(bank, driver, part, {"expire": False}))
     faults = [f"{verdict}\n{generate(seeds[0])}" for verdict, seeds in verdicts.items() if verdict.startswith("FAULT")]
     assert not faults, "\n".join(faults)
-    assert len(verdicts["invalid"]) < 0.75 * len(SEEDS)
+    assert len(verdicts["invalid"]) < 0.75 * len(part)
 
 
 @on("psycopg")
