@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math/rand"
 	"reflect"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -74,10 +75,31 @@ func (p *permission) sendLeave(ctx context.Context, proves bool) error {
 	case p.old != nil:
 		return p.old.leave(ctx, proves)
 	case p.permits:
-		return p.tx.exec(ctx, fmt.Sprintf("CALL holdfast_leave('%s', %t)", p.tag, proves))
+		err := p.tx.exec(ctx, fmt.Sprintf("CALL holdfast_leave('%s', %t)", p.tag, proves))
+		if isOutOfReach(err) {
+			return p.leaveWithoutRoutine(ctx)
+		}
+		return err
 	}
 	return nil
 }
+
+func (p *permission) leaveWithoutRoutine(ctx context.Context) error {
+	const entry = "CONCAT(_binary'[%s', SUBSTRING_INDEX(SUBSTRING_INDEX(@holdfast_passed, _binary'[%[1]s', -1), " +
+		"_binary']', 1), _binary']')"
+	return p.remove(ctx, fmt.Sprintf(entry, p.tag))
+}
+
+// remove takes an entry, which is given as an expression, out of @holdfast_passed.
+func (p *permission) remove(ctx context.Context, entry string) error {
+	const statement = "SELECT NULLIF(REPLACE(@holdfast_passed, %s, _binary''), _binary'') INTO @holdfast_passed"
+	return p.tx.exec(ctx, fmt.Sprintf(statement, entry))
+}
+
+var missingOrDenied = regexp.MustCompile(`^Error (1044|1046|1109|1142|1146|1305|1370)\b`)
+
+// isOutOfReach reports whether a statement has missed its routine or table, as after the USE of another database.
+func isOutOfReach(err error) bool { return err != nil && missingOrDenied.MatchString(codeOrText(err)) }
 
 // pursue is for a connection that may have gone back to its pool with the permission. database/sql sends it there when
 // the transaction's context ends, and lets nobody send a statement first.

@@ -14,6 +14,8 @@ type oldEntry struct {
 	*permission
 	text string // in @holdfast_passed
 	uses *int64 // what the lock has written into the first name's row; nil if the account may not read that
+
+	databaseCRC int64 // read together with uses
 }
 
 var errLockIsGone = errors.New("the lock is gone, as after a deadlock; later writes may have committed by themselves")
@@ -36,7 +38,7 @@ func (e *oldEntry) enter(ctx context.Context) error {
 		return e.sendLeave(ctx, false)
 	}
 	const mayNotRead = "Error 1142"
-	err := e.tx.queryRow(ctx, "SELECT uses "+e.firstRow()).Scan(&e.uses)
+	err := e.tx.queryRow(ctx, "SELECT uses, CRC32(DATABASE()) "+e.firstRow()).Scan(&e.uses, &e.databaseCRC)
 	if serverCode(err) == mayNotRead {
 		return nil
 	}
@@ -44,13 +46,16 @@ func (e *oldEntry) enter(ctx context.Context) error {
 }
 
 func (e *oldEntry) leave(ctx context.Context, proves bool) error {
-	const remove = "SELECT NULLIF(REPLACE(@holdfast_passed, _binary'%s', _binary''), _binary'') INTO @holdfast_passed"
-	if err := e.tx.exec(ctx, fmt.Sprintf(remove, e.text)); err != nil || !proves || e.uses == nil {
+	if err := e.remove(ctx, "_binary'"+e.text+"'"); err != nil || !proves || e.uses == nil {
 		return err
 	}
-	const proof = "SELECT COUNT(*) %s AND (uses ^ %[2]d) >> 26 & 4294967295 = 0 AND (uses - %[2]d) & 25165824 = 0"
-	count, err := txSender{e.tx}.Query(ctx, fmt.Sprintf(proof, e.firstRow(), *e.uses))
-	if err == nil && count != "1" {
+	const proof = "SELECT COUNT(*) OR CRC32(DATABASE()) <> %d %s " +
+		"AND (uses ^ %[3]d) >> 26 & 4294967295 = 0 AND (uses - %[3]d) & 25165824 = 0"
+	passes, err := txSender{e.tx}.Query(ctx, fmt.Sprintf(proof, e.databaseCRC, e.firstRow(), *e.uses))
+	if isOutOfReach(err) {
+		return nil
+	}
+	if err == nil && passes != "1" {
 		return errLockIsGone
 	}
 	return err

@@ -153,12 +153,13 @@ def test_the_work_may_choose_other_databases(vault):
 
 
 @only("pymysql-session", "mysqldb-django")
-def test_the_proof_outlasts_the_choice_of_another_database(vault, take):
+def test_the_proof_outlasts_a_visit_to_another_database(vault, take):
     with pytest.raises(holdfast.TransactionError, match="lost the lock"), vault.begun():
         take(vault.db, NAME)
         vault.run("USE information_schema")
+        vault.run(f"USE {vault.url.rpartition('/')[2]}")
         with heavy_rival(vault, NAME), pytest.raises(Exception, match="Deadlock"):
-            run_raw(vault, needing_the_rival(NAME).replace("FROM ", f"FROM {vault.url.rpartition('/')[2]}."))
+            run_raw(vault, needing_the_rival(NAME))
 
 
 @only("pymysql-plain", "pymysql-autocommit")

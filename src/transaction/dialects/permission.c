@@ -51,19 +51,33 @@ static bool send_built(hf__session *session, hf__buffer *sql)
     return has_run;
 }
 
+/* Whether the last statement has missed its routine or table, as it does after the work's USE of another database. */
+static bool is_out_of_reach(const hf__session *session)
+{
+    static const int missing_or_denied[] = {1044, 1046, 1109, 1142, 1146, 1305, 1370};
+
+    for (size_t i = 0; i < sizeof missing_or_denied / sizeof *missing_or_denied; i++)
+        if (session->reply.error.number == missing_or_denied[i])
+            return true;
+    return false;
+}
+
 /* ------------------------------------------------------------------ the schema of 0.8 ------------------------- */
 
 static bool prepare_proof(hf__permission *permission, hf__session *session, const char *digests)
 {
     hf__buffer sql = {0};
+    char      *rest;
 
-    hf__buffer_print(&sql, "SELECT uses " FIRST_ROW, digests);
+    hf__buffer_print(&sql, "SELECT CONCAT(uses, ' ', CRC32(DATABASE())) " FIRST_ROW, digests);
     if (!send_built(session, &sql))
         return session->reply.error.number == TABLE_IS_DENIED;
-    long long uses = strtoll(hf__tx_reply_first(&session->reply), NULL, 10);
+    long long uses = strtoll(hf__tx_reply_first(&session->reply), &rest, 10);
+    long long database_crc = strtoll(rest, NULL, 10);
     snprintf(permission->proof, sizeof permission->proof,
-             "SELECT COUNT(*) " FIRST_ROW " AND (uses ^ %lld) >> 26 & 4294967295 = 0 AND (uses - %lld) & 25165824 = 0",
-             digests, uses, uses);
+             "SELECT COUNT(*) OR CRC32(DATABASE()) <> %lld " FIRST_ROW
+             " AND (uses ^ %lld) >> 26 & 4294967295 = 0 AND (uses - %lld) & 25165824 = 0",
+             database_crc, digests, uses, uses);
     return true;
 }
 
@@ -92,7 +106,7 @@ static bool enter_in_steps(hf__permission *permission, hf__session *session, con
 static bool prove_in_steps(const hf__permission *permission, hf__session *session)
 {
     if (!hf__session_try(session, permission->proof, NULL, 0))
-        return false;
+        return is_out_of_reach(session);
     if (strtol(hf__tx_reply_first(&session->reply), NULL, 10) == 1)
         return true;
     hf_reply_error(&session->reply, "45000", LOCK_IS_LOST,
@@ -118,6 +132,18 @@ bool hf__permission_enter(hf__permission *permission, hf__session *session, cons
     return enter_in_steps(permission, session, digests, wait_ms);
 }
 
+static bool leave_without_routine(const hf__permission *permission, hf__session *session)
+{
+    char sql[320];
+
+    snprintf(sql, sizeof sql,
+             "SELECT NULLIF(REPLACE(@holdfast_passed, CONCAT(_binary'[%s', SUBSTRING_INDEX(SUBSTRING_INDEX("
+             "@holdfast_passed, _binary'[%s', -1), _binary']', 1), _binary']'), _binary''), _binary'') "
+             "INTO @holdfast_passed",
+             permission->tag, permission->tag);
+    return hf__session_try(session, sql, NULL, 0);
+}
+
 static bool try_leaving(const hf__permission *permission, hf__session *session, bool proves)
 {
     char sql[100];
@@ -128,7 +154,8 @@ static bool try_leaving(const hf__permission *permission, hf__session *session, 
         return hf__session_try(session, permission->removal.bytes, NULL, 0) &&
                (!proves || permission->proof[0] == '\0' || prove_in_steps(permission, session));
     snprintf(sql, sizeof sql, "CALL holdfast_leave('%s', %s)", permission->tag, proves ? "TRUE" : "FALSE");
-    return permission->tag[0] == '\0' || hf__session_try(session, sql, NULL, 0);
+    return permission->tag[0] == '\0' || hf__session_try(session, sql, NULL, 0) ||
+           (is_out_of_reach(session) && leave_without_routine(permission, session));
 }
 
 /* Lets no caller commit or write that ignores the error. With autocommit on, holdfast_leave does not do that. */

@@ -12,7 +12,7 @@ typedef struct hf__permission {
     struct hf__permission *earlier;        /* for the list of the work that must leave it */
     char                   tag[HF_ID_HEX]; /* empty: the call only locks */
     hf__buffer             removal;        /* of its entry; only on the schema of 0.8 */
-    char                   proof[224];     /* only on that schema, and only if the account may read the lock's row */
+    char                   proof[272];     /* only on that schema, and only if the account may read the lock's row */
 } hf__permission;
 
 /* Returns NULL after a failure, which is in the session. Unless the call `permits` writes, it only locks. */

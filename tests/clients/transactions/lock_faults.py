@@ -6,11 +6,13 @@ They know no routine by its name, so they judge each release by the same rules.
 from __future__ import annotations
 
 import functools
+import hashlib
 import re
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
+from database import SCHEMAS, Database
 from mistakes import call_into_deadlock
 from proxy import PATIENCE
 from transaction_lock import lock, lock_in_sql, locking
@@ -172,6 +174,31 @@ def work_ends_its_transaction(statement: str, trial: Trial) -> None:
     require_clean_connections(trial, outcome)
 
 
+def work_chooses_another_database(release: str | None, trial: Trial) -> None:
+    """The work does not switch back. `tenant` has the same schema as the lock's database, and `plain` has none."""
+    home, plain, tenant = trial.database, Database(trial.database.url), Database(trial.database.url)
+    tenant.install(release)
+    for database in plain, tenant:
+        database.install_once(WIRES["mysql"].ROUTINES)
+    worker = trial.bench.worker(0)
+
+    def pay(*steps: str) -> Outcome:
+        """The second deposit needs the permission of the first lock."""
+        new = Trial(trial.bench)
+        is_permitted = f"LOCATE('{hashlib.sha256(new.name.encode()).hexdigest()[:32]}', @holdfast_passed) > 0"
+        deposit = f"sql={new.increment(1).replace('account', f'{home.name}.account')} AND {is_permitted}"
+        outcome = worker(f"sql=USE {home.name}", *locking(new), new.increments[0], *steps, deposit)
+        outcome.require_ok()
+        judge_rows(new, outcome)
+        return outcome
+
+    to_plain, to_tenant = f"sql=USE {plain.name}", f"sql=USE {tenant.name}"
+    for steps in [to_plain], [to_tenant], [to_tenant, lock("inner")], [to_tenant, lock("inner"), to_plain]:
+        require_clean_connections(trial, pay(*steps))
+    pay("sql=USE information_schema")  # it has other errors, and no room for the judge's routines
+    trial.bench.retire(worker)
+
+
 def count_requests(trial: Trial) -> None:
     """Compares the library's transaction with and without the lock. A pool may add a request to any single call."""
     def fewest(*words: str) -> int:
@@ -232,5 +259,8 @@ def cells_of(bench: Bench, suffix: str = "") -> Iterator[Cell]:
         return
     for name, form, function in *faults_of_holdfast(bench), *faults_of_the_work(bench):
         yield f"lock-in-{name}{suffix}", form, functools.partial(with_routines, function)
+    if bench.database.dialect == "mysql":
+        function = functools.partial(work_chooses_another_database, SCHEMAS.get(suffix.removeprefix("-on-")))
+        yield f"lock-in-other-database{suffix}", "unguarded", functools.partial(with_routines, function)
     if bench.database.dialect == "mysql" and not suffix:
         yield "lock-in-requests", "unguarded", count_requests

@@ -5,7 +5,7 @@ import uuid
 from contextlib import closing, nullcontext
 
 import pytest
-from database import Session, blocked
+from database import Session, apply_schema, blocked
 from support import refused, stamp
 from test_lock import NAME, deposit, digest, hold, lock
 from test_take_over import LONG_MS, TIMEOUT
@@ -21,6 +21,16 @@ def caller(request, url, new):
         session.has_autocommit = bool(request.param)
         session.begin("READ COMMITTED")
         yield session
+
+
+@pytest.fixture(scope="module")
+def tenant(url):
+    """The name of a second database with the schema."""
+    session = Session(url)
+    with closing(session.connection):
+        session("CREATE DATABASE tenant")
+    apply_schema(url.rpartition("/")[0] + "/tenant")
+    return "tenant"
 
 
 def enter(session, *names, stamps="-", wait_ms=LONG_MS, tag=None):
@@ -169,6 +179,24 @@ def test_it_removes_what_a_rolled_back_call_has_left(caller):
     caller("ROLLBACK")
     caller.begin()
     caller("leave", enter(caller, NAME), True)
+    assert permission(caller) is None
+
+
+def test_a_call_in_another_database_keeps_the_permission_and_the_proof(caller, new, tenant):
+    outer = enter(caller, NAME)
+    caller(f"USE {tenant}")
+    caller("leave", enter(caller, "other"), True)
+    assert digest(NAME).encode() in permission(caller)
+    caller("USE bank")
+    lose_deadlock(caller, new, lambda: caller(ROW))
+    with refused("LK010"):
+        caller("leave", outer, True)
+
+
+def test_a_call_may_leave_in_another_database(caller, tenant):
+    tag = enter(caller, NAME)
+    caller(f"USE {tenant}")
+    caller("leave", tag, True)
     assert permission(caller) is None
 
 

@@ -5,7 +5,6 @@ import { close } from '../sql/connection';
 import { seal } from '../sql/part';
 import { codeOf } from '../sql/refusals';
 import type { Session } from '../sql/session';
-import { run, tryToRun } from '../sql/statements';
 import { enclosingOf } from '../transaction/enclosing';
 import { warnOnce } from '../warning';
 import type { Steps } from './steps';
@@ -45,7 +44,7 @@ export class Permission implements Held {
     if (!this.hasWork && lastsUntilEnd(this.session)) return void enclosingOf(this.session)?.permissions.push(this);
     const wasIdle = isIdleDriver(this.session);
     try {
-      await (this.hasWork ? this.steps.leaveAndProve() : run(this.session, this.steps.leaving));
+      await (this.hasWork ? this.steps.leaveAndProve() : this.steps.leave(this.session));
     } catch (error) {
       const code = codeOf(error) ?? '';
       const isBare = this.session.role === 'connection' && !enclosingOf(this.session);
@@ -60,7 +59,7 @@ export class Permission implements Held {
   async giveUp(): Promise<unknown> {
     if (hasWorkEnded(this.session)) return this.#leaveOrClose();
     try {
-      await run(this.session, this.steps.leaving);
+      await this.steps.leave(this.session);
       return undefined;
     } catch (error) {
       await this.#leaveAgain(error);
@@ -74,15 +73,19 @@ export class Permission implements Held {
    */
   async #leaveAgain(error: unknown): Promise<boolean> {
     if (hasCode(error, 'HF_RETRY')) await seal(this.session);
-    if (await tryToRun(this.session, this.steps.leaving)) return true;
-    if (this.session.kind === 'driver') close(this.session);
-    else this.#leaveOrClose();
-    return false;
+    try {
+      await this.steps.leave(this.session);
+      return true;
+    } catch {
+      if (this.session.kind === 'driver') close(this.session);
+      else this.#leaveOrClose();
+      return false;
+    }
   }
 
   /** The statement may queue behind a slow one of the connection's next user, so it is not awaited. */
   #leaveOrClose(): void {
     const { connection, steps } = this;
-    if (connection) void tryToRun(connection, steps.leaving).then((hasLeft) => hasLeft || close(connection));
+    if (connection) steps.leave(connection).catch(() => close(connection));
   }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** The two steps around the work on MySQL, as docs/internals/transaction-locks.md describes them. */
+import { isOutOfReach } from '../sql/refusals';
 import type { Session } from '../sql/session';
 import { newNonce, run } from '../sql/statements';
 import type { Terms } from './terms';
@@ -10,7 +11,7 @@ export interface Steps {
   /** Takes the permission back, and fails if the transaction has lost the lock. */
   leaveAndProve(): Promise<void>;
   /** Only takes the permission back. It does no harm if it is repeated, or if the connection serves another caller. */
-  readonly leaving: string;
+  leave(session: Session): Promise<void>;
 }
 
 const guardedStamps = new WeakMap<object, Map<string, string>>();
@@ -39,7 +40,22 @@ export function routineSteps(session: Session, terms: Terms): Steps {
   const tag = newNonce();
   return {
     enter: () => enter(session, terms, tag),
-    leaveAndProve: async () => void (await run(session, `CALL holdfast_leave('${tag}', TRUE)`)),
-    leaving: `CALL holdfast_leave('${tag}', FALSE)`,
+    leaveAndProve: () => leave(session, tag, 'TRUE'),
+    leave: (through) => leave(through, tag, 'FALSE'),
   };
+}
+
+async function leave(session: Session, tag: string, proves: 'TRUE' | 'FALSE'): Promise<void> {
+  try {
+    await run(session, `CALL holdfast_leave('${tag}', ${proves})`);
+  } catch (error) {
+    if (!isOutOfReach(error)) throw error;
+    const middle = `SUBSTRING_INDEX(SUBSTRING_INDEX(@holdfast_passed, _binary'[${tag}', -1), _binary']', 1)`;
+    await removeEntry(session, `CONCAT(_binary'[${tag}', ${middle}, _binary']')`);
+  }
+}
+
+/** `entry` is an expression of SQL. */
+export async function removeEntry(session: Session, entry: string): Promise<void> {
+  await run(session, `SELECT NULLIF(REPLACE(@holdfast_passed, ${entry}, _binary''), _binary'') INTO @holdfast_passed`);
 }

@@ -81,6 +81,11 @@ export function lacksRoutine(error: unknown): boolean {
   return /PROCEDURE .* does not exist|execute command denied/.test(messageOf(error));
 }
 
+/** Whether MySQL lacks or denies a routine or a table, as it does after the `USE` of another database. */
+export function isOutOfReach(error: unknown): boolean {
+  return lacksRoutine(error) || /^(1044|1046|1109|1142|1146)$/.test(codeOf(error) ?? '');
+}
+
 /** A code alone is not enough, since an error of the application may have the same one. */
 function asServerError(error: Record<string, unknown>): ServerError | undefined {
   if (typeof error.originalCode === 'string') return serverError(error.originalCode, error.originalMessage);

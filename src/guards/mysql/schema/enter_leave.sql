@@ -1,6 +1,7 @@
 -- A transaction lock around a client's work: see docs/internals/transaction-locks.md.
 --
--- Each call has an entry in @holdfast_passed: [TAG, a state, 19 digits of what it wrote into `uses`, a comma, DIGESTS].
+-- Each call has an entry in @holdfast_passed: [TAG, a state, 19 digits of what it wrote into `uses`, 10 digits of its
+-- database's checksum, a comma, DIGESTS].
 -- The state is = at first. It becomes ~ if another call's lock has lost the transaction. If the work has ended the
 -- transaction by itself, it becomes + after a commit that the row shows, and ! otherwise.
 
@@ -15,13 +16,15 @@ BEGIN
     END IF;
 END
 ----
--- Whether the first row of this entry still has its write, and perhaps those of later calls on this connection.
-CREATE PROCEDURE IF NOT EXISTS holdfast_has_write(entry VARBINARY(86), OUT has_write BOOLEAN)
+-- Whether the first row of this entry still has its write, and perhaps those of later calls on this connection. An entry
+-- of another database passes, because its row is out of reach.
+CREATE PROCEDURE IF NOT EXISTS holdfast_has_write(entry VARBINARY(96), OUT has_write BOOLEAN)
 BEGIN
     DECLARE written BIGINT DEFAULT SUBSTR(entry, 35, 19);
-    DECLARE digest VARBINARY(32) DEFAULT SUBSTR(entry, 55);
+    DECLARE database_crc BIGINT DEFAULT SUBSTR(entry, 54, 10);
+    DECLARE digest VARBINARY(32) DEFAULT SUBSTR(entry, 65);
 
-    SELECT COUNT(*) INTO has_write FROM holdfast_guards
+    SELECT COUNT(*) OR CRC32(DATABASE()) <> database_crc INTO has_write FROM holdfast_guards
     WHERE name = digest AND (uses ^ written) >> 26 & 4294967295 = 0 AND (uses - written) & 25165824 = 0;
 END
 ----
@@ -33,13 +36,13 @@ BEGIN
     DECLARE passed LONGBLOB DEFAULT @holdfast_passed;
     DECLARE next_tag INT DEFAULT LENGTH(tags) - 31;
     DECLARE place INT;
-    DECLARE entry VARBINARY(86);
+    DECLARE entry VARBINARY(96);
     DECLARE state VARBINARY(1);
     DECLARE is_open, has_write BOOLEAN DEFAULT FALSE;
 
     WHILE next_tag > 0 DO
         SET place = LOCATE(CONCAT(_binary'[', SUBSTR(tags, next_tag, 32)), passed), next_tag = next_tag - 33;
-        SET entry = IF(place > 0, SUBSTR(passed, place, 86), NULL),
+        SET entry = IF(place > 0, SUBSTR(passed, place, 96), NULL),
             passed = IF(place > 0, CONCAT(LEFT(passed, place - 1), SUBSTR(passed, LOCATE(_binary']', passed, place) + 1)), passed);
     END WHILE;
     SET state = SUBSTR(entry, 34, 1), @holdfast_passed = IF(LENGTH(passed) > 0, passed, NULL);
@@ -112,7 +115,7 @@ BEGIN
 
     -- A library may have taken the connection from an earlier call, which then could not leave.
     WHILE NOT has_write AND LEFT(passed, 1) = '[' AND SUBSTR(passed, 34, 1) IN ('=', '~') DO
-        CALL holdfast_has_write(LEFT(passed, 86), has_write);
+        CALL holdfast_has_write(LEFT(passed, 96), has_write);
         SET passed = IF(has_write, passed, SUBSTR(passed, LOCATE(_binary']', passed) + 1));
     END WHILE;
     IF tag <> '-' AND (LOCATE(_binary'[', passed) > 0) IS NOT TRUE THEN
@@ -120,5 +123,6 @@ BEGIN
     END IF;
     SET @holdfast_passed = IF(tag = '-', IF(LENGTH(passed) > 0, passed, NULL),
                               CONCAT(COALESCE(passed, LEFT(X'00', 0)), _binary'[', tag, _binary'=',
-                                     CONVERT(LPAD(written, 19, 0) USING ascii), _binary',', digests, _binary']'));
+                                     CONVERT(LPAD(written, 19, 0) USING ascii),
+                                     CONVERT(LPAD(CRC32(DATABASE()), 10, 0) USING ascii), _binary',', digests, _binary']'));
 END

@@ -241,6 +241,11 @@ def may_not_read(error: Exception) -> bool:
     return _has_code(error, (), (1142, 1143, 1054))
 
 
+def is_out_of_reach(error: BaseException) -> bool:
+    """Return whether MySQL lacks or denies a routine or a table, as it does after the USE of another database."""
+    return _has_code(error, (), (1044, 1046, 1109, 1142, 1146, 1305, 1370))
+
+
 def is_from_protected_table(error: BaseException) -> bool:
     """Only MySQL has this number, which stands for LK012."""
     return any(type(code) is int and code == 31012 for code in _of_driver(error).args[:1])

@@ -19,7 +19,7 @@ from ..support.blocking import complete
 from .mysql import MySQLState
 
 _ATTRIBUTE = "_holdfast_watch"
-_STATEMENTS = {"commit": "COMMIT", "rollback": "ROLLBACK", "begin": "BEGIN", "select_db": "USE"}
+_STATEMENTS = {"commit": "COMMIT", "rollback": "ROLLBACK", "begin": "BEGIN"}
 _SENDERS = ("query", "autocommit", *_STATEMENTS)
 _READERS = ("next_result", "store_result")  # mysqlclient meets an error among the rows only in store_result
 

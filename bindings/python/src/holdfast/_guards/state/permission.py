@@ -16,13 +16,7 @@ from itertools import count
 from typing import Any, NamedTuple
 
 from ..._native import steady_ns
-from ..refusals import (
-    ends_mysql_transaction,
-    has_left,
-    has_work_ended_transaction,
-    is_missing_routine,
-    raise_if_lock_lost,
-)
+from ..refusals import ends_mysql_transaction, has_left, has_work_ended_transaction, raise_if_lock_lost
 from ..sql import mysql_tags
 from ..sql.statements import BLANKS, ENDS, MYSQL_ENDS, start_of
 from ..support.blocking import awaiting
@@ -33,7 +27,6 @@ _SAVEPOINT = re.compile(
 )
 ROLLBACK = re.compile(rf"{BLANKS}ROLLBACK\b", re.I)
 _MAINTENANCE = re.compile(rf"{BLANKS}(ANALYZE|OPTIMIZE)\s+((LOCAL|NO_WRITE_TO_BINLOG)\s+)?TABLE", re.I)  # these commit
-_USE = re.compile(rf"{BLANKS}USE\b", re.I)
 
 _positions = count()
 _warned: dict[object, object] = {}
@@ -115,20 +108,7 @@ class Permission:
             self._savepoints.clear()
             self._warn_of_implicit_commit(text)
             return partial(self.end, commits=not ROLLBACK.match(text))
-        elif self._is_mysql and _USE.match(text):
-            return self._outlast_use
         return None
-
-    async def _outlast_use(self, line: Line) -> None:
-        """The work chooses another database, where holdfast_leave would be missing or would read other rows."""
-        tags = {entry: entry.tag for entry in self.entries if entry.is_confirmed and entry.tag and not entry.tag.prefix}
-        entries = self.entries
-        await self.leave(line, list(tags), proves=True)
-        self.entries = entries
-        for tag in tags.values():
-            await tag.outlast_use(partial(line.call, line.execute))
-        for entry in tags:
-            self._count(entry)
 
     def _warn_of_implicit_commit(self, sql: str) -> None:
         if self.entries and not ENDS.match(sql) and is_first_time(_warned, "implicit commit"):
@@ -163,8 +143,6 @@ class Permission:
             if leaving:
                 await send(proves and tagged[0].is_confirmed)
         except BaseException as error:
-            if is_missing_routine(error) and not any(entry.is_confirmed for entry in tagged):
-                return  # so holdfast_enter has not run either
             if not has_left(error):
                 await _leave_or_close(line, send, error)
             self._judge(line, error)

@@ -60,6 +60,14 @@ final class Permission {
             keepDriver();
         }
 
+        /** Returns SQL for the whole entry. Only the server knows the text of one that holdfast_enter has added. */
+        String expression() {
+            if (text != null) return text;
+            String start = "_binary'[" + tag + "'";
+            String middle = "SUBSTRING_INDEX(SUBSTRING_INDEX(@holdfast_passed, " + start + ", -1), _binary']', 1)";
+            return "CONCAT(" + start + ", " + middle + ", _binary']')";
+        }
+
         boolean isAmong(Collection<String> rows) {
             return rows.containsAll(isGuard ? stamps : digests);
         }
@@ -193,17 +201,17 @@ final class Permission {
 
     private void remove(List<Entry> some) {
         leave(some, NO_PROOF);
-        List<Entry> appended = some.stream().filter(entry -> entry.text != null).toList();
-        for (int start = 0; start < appended.size(); start += NESTING_MAX) {
-            cutOut(appended.subList(start, Math.min(start + NESTING_MAX, appended.size())));
-        }
+        cutOut(some.stream().filter(entry -> entry.text != null).toList());
     }
 
-    private void cutOut(List<Entry> appended) {
-        String rest = "@holdfast_passed";
-        for (Entry entry : appended) rest = "REPLACE(" + rest + ", " + entry.text + ", _binary'')";
-        database.send("SELECT NULLIF(" + rest + ", _binary'') INTO @holdfast_passed");
-        entries.removeAll(appended);
+    private void cutOut(List<Entry> some) {
+        for (int start = 0; start < some.size(); start += NESTING_MAX) {
+            List<Entry> part = some.subList(start, Math.min(start + NESTING_MAX, some.size()));
+            String rest = "@holdfast_passed";
+            for (Entry entry : part) rest = "REPLACE(" + rest + ", " + entry.expression() + ", _binary'')";
+            database.send("SELECT NULLIF(" + rest + ", _binary'') INTO @holdfast_passed");
+            entries.removeAll(part);
+        }
     }
 
     private void leave(List<Entry> some, String proof) {
@@ -211,7 +219,12 @@ final class Permission {
         if (entered.isEmpty()) return;
         String tags = String.join(",", entered.stream().map(entry -> entry.tag).toList());
         String call = "CALL holdfast_leave('" + tags + "', " + proof + ")";
-        database.inCatalog(entered.get(0).catalog, () -> database.send(call));
+        try {
+            database.inCatalog(entered.get(0).catalog, () -> database.send(call));
+        } catch (HoldfastException e) {
+            if (!SqlErrors.isOutOfReach(e)) throw e;
+            cutOut(entered);
+        }
         entries.removeAll(entered);
     }
 

@@ -105,6 +105,12 @@ final class SqlErrors {
                 && !firstLine(cause).contains("SAVEPOINT holdfast_");
     }
 
+    /** Tells whether MySQL lacks or denies a routine or a table, as it does after the USE of another database. */
+    static boolean isOutOfReach(HoldfastException error) {
+        return error.getCause() instanceof SQLException cause
+                && numberOf(cause).matches("1044|1046|1109|1142|1146|1305|1370");
+    }
+
     /** Returns the schema's code, such as LK001, or else the server's. A wrapper may have kept only the message. */
     private static String codeOf(SQLException error) {
         Matcher own = OWN_CODE.matcher(String.valueOf(error.getMessage()));
