@@ -202,7 +202,7 @@ static void run_trials(hf__exam *exam, const procedures *found)
         hf__try_lock(exam, found->denied_enter_leave.count == 0 ? "try_enter_leave" : "try_lock");
 }
 
-/* With neither right, clients lock as on the schema of 0.8. With only one, they may be unable to leave. */
+/* With neither right, clients lock as on the schema of 0.8. With only holdfast_enter, they get no proof. */
 static void report_enter_leave(hf__exam *exam, const hf__names *denied)
 {
     if (denied->count == 1)
