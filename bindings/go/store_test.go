@@ -60,8 +60,10 @@ func TestSuspendCounts(t *testing.T) {
 func TestCloseEndsWaitsAndGrants(t *testing.T) {
 	s, expect := open(t)
 	g := must(s.Lock(ctx, "a"))
-	time.AfterFunc(50*time.Millisecond, func() { s.Close() })
+	closed := make(chan error)
+	time.AfterFunc(50*time.Millisecond, func() { closed <- s.Close() })
 	expect(errOf(s.Lock(ctx, "a")), ErrClosed)
+	expect(<-closed, nil) // Close ends the waits before the grants
 	expect(g.Unlock(), ErrLost)
 }
 
