@@ -19,6 +19,7 @@ from ..support.blocking import complete
 from .mysql import MySQLState
 
 _ATTRIBUTE = "_holdfast_watch"
+_RAW_ATTRIBUTE = "_holdfast_raw_watch"
 _STATEMENTS = {"commit": "COMMIT", "rollback": "ROLLBACK", "begin": "BEGIN"}
 _SENDERS = ("query", "autocommit", *_STATEMENTS)
 _READERS = ("next_result", "store_result")  # mysqlclient meets an error among the rows only in store_result
@@ -114,6 +115,12 @@ class Watch(_Methods):
 
 class RawWatch(_Methods):
     """For the raw connection under a framework. A statement that the framework has already shown changes nothing."""
+
+    def start(self, names: tuple[str, ...] = _SENDERS) -> None:
+        if earlier := vars(self._driver.connection).get(_RAW_ATTRIBUTE):  # an interruption has kept it from its end
+            earlier.stop()
+        self._replace(_RAW_ATTRIBUTE, self)
+        super().start(names)
 
     async def _run(self, sql: str, send: Callable[[], Any]) -> object:
         if step := self.permission.note(sql, sees_errors=False):
