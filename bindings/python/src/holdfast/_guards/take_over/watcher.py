@@ -87,7 +87,9 @@ async def schema_of(execute: Execute) -> str:
 async def _schema_of_waiter(execute: Execute, wait: Wait) -> str:
     """Return "" if the waiter is not found, as behind a proxy that numbers its connections by itself."""
     where = f"id = {wait.session} AND command = 'Query'"
-    return _decoded(await execute(f"SELECT HEX(MAX(db)) FROM information_schema.processlist WHERE {where}"))
+    with suppress(Warning):  # MySQL has deprecated the table, and aiomysql raises that if warnings are errors
+        await execute(f"SELECT HEX(MAX(db)) INTO @holdfast_schema FROM information_schema.processlist WHERE {where}")
+    return _decoded(await execute("SELECT @holdfast_schema"))
 
 
 def _decoded(row: Any) -> str:
