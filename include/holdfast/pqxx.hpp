@@ -38,8 +38,7 @@ template <> class database<pqxx::connection>
     // For a transaction that is already open.
     static hf_db native(pqxx::dbtransaction &open) noexcept
     {
-        static const hf_db_adapter adapter = {sizeof adapter, "postgresql", execute_in, is_open, {}, {}, {}, {},
-                                              is_ready};
+        static const hf_db_adapter adapter = {sizeof adapter, "postgresql", execute_in, is_open, {}, {}, {}, {}, {}};
 
         return {&adapter, &open};
     }
@@ -134,9 +133,6 @@ template <> class database<pqxx::connection>
 
     // If the transaction has ended, libpqxx refuses the next statement.
     static bool is_open(void * /*open*/) noexcept { return true; }
-
-    // It also refuses a statement while a stream is open, and so discards no result.
-    static bool is_ready(void * /*open*/) noexcept { return true; }
 
     // libpqxx has no way to ask, but it refuses a second transaction on one connection.
     static bool in_transaction(void *self) noexcept

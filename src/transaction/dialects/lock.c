@@ -50,18 +50,12 @@ static int call_routine(const hf__lock_call *call)
     return status;
 }
 
-/* libpqxx sends nothing after a commit, or beside an open stream. Version 6 also ends its transaction after any error,
- * and then refuses the commit by itself. */
-static bool is_refused_by_driver(const hf__session *session)
-{
-    return strcmp(session->reply.error.sqlstate, "25000") == 0;
-}
-
+/* libpqxx 6 ends its transaction after any error, and then refuses the commit by itself. */
 static bool undo_on_postgresql(hf__session *session)
 {
     return (hf__session_clean_up(session, "ROLLBACK TO SAVEPOINT holdfast_lock") &&
             hf__session_clean_up(session, "RELEASE SAVEPOINT holdfast_lock")) ||
-           is_refused_by_driver(session);
+           strcmp(session->reply.error.sqlstate, "25000") == 0;
 }
 
 /* Without the savepoint, a timeout would fail the transaction, and the caller's COMMIT would roll back in silence. */
@@ -85,9 +79,7 @@ int hf__lock_prove_on_postgresql(hf__session *session)
 {
     if (session->adapter.is_ready == NULL || !session->adapter.is_ready(session->connection))
         return HF_OK;
-    if (hf__session_try(session, "SELECT 1", NULL, 0) || is_refused_by_driver(session))
-        return HF_OK;
-    return fail_afterwards(session, &session->reply.error);
+    return hf__session_try(session, "SELECT 1", NULL, 0) ? HF_OK : fail_afterwards(session, &session->reply.error);
 }
 
 /* ------------------------------------------------------------------ MySQL ------------------------------------- */
