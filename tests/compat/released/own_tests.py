@@ -106,9 +106,16 @@ def unlisted(run, result):
     return sorted({test for test in result.failed if (run.release, test) not in LISTED})
 
 
+def reports_of(tests: list[str], output: str) -> str:
+    """Return pytest's reports on these tests. A failure that does not come again leaves no other trace."""
+    reports = re.split(r"(?m)^(?=_+ [^_ ].* _+$|=+ .* =+$)", output)
+    return "".join(report for report in reports if any(test in report.partition("\n")[0] for test in tests))
+
+
 def judge(run):
     result = execute(run)
     if unlisted(run, result):
+        print(reports_of(unlisted(run, result), result.output))
         print(f"{run.release} {run.title}: repeated after {', '.join(unlisted(run, result))}", flush=True)
         result = execute(run)
     if unlisted(run, result):
