@@ -31,3 +31,11 @@ test("the work's other sockets are no sign of take-over", () => {
     assert.equal(error.stack.includes('take-over'), !isOfWork);
   }
 });
+
+test("each of TypeORM's errors for an ended connection gets the note", () => {
+  for (const name of ['QueryRunnerAlreadyReleasedError', 'QueryRunnerProviderAlreadyReleasedError']) {
+    const error = Object.assign(new Error('already released'), { name });
+    noteEnded(error, true);
+    assert.match(error.message, /may have ended/);
+  }
+});

@@ -11,7 +11,7 @@ const NOTE =
 /** The last two are the numbers of the driver mariadb. */
 const SERVER_CODES = /^(57P01|0800[0367]|1927|2006|2013|45009|45013)$/;
 /** Those of mysql2, postgres.js, Prisma and TypeORM. */
-const LIBRARY_CODES = /^(PROTOCOL_CONNECTION_LOST|CONNECTION_CLOSED|P1017|QueryRunnerAlreadyReleasedError)$/;
+const LIBRARY_CODES = /^(PROTOCOL_CONNECTION_LOST|CONNECTION_CLOSED|P1017|QueryRunner(Provider)?AlreadyReleasedError)$/;
 /** PgBouncer, pg and mysql2 have no codes for these. */
 const WORDS = /server conn crashed|Connection terminated unexpectedly|error and is not queryable|is in closed state/;
 
