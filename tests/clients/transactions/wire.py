@@ -26,6 +26,7 @@ class Fault(enum.Enum):
 class Wire:
     ROUTINES: tuple[str, ...]  # what the database needs for the faults
     FAULTS: tuple[Fault, ...]
+    HEADER_SIZE: int
 
     def __init__(self, connection: Connection) -> None:
         self._connection, self._unread, self._loses_reply = connection, bytearray(), False
@@ -50,7 +51,10 @@ class Wire:
         pass
 
     def _messages(self) -> Iterator[bytes]:
-        while len(self._unread) >= 5 and len(self._unread) >= (size := self._size_of(bytes(self._unread[:5]))):
+        while len(self._unread) >= self.HEADER_SIZE:
+            size = self._size_of(bytes(self._unread[:self.HEADER_SIZE]))
+            if len(self._unread) < size:
+                return
             message, self._unread = bytes(self._unread[:size]), self._unread[size:]
             yield message
 
@@ -83,6 +87,7 @@ class Postgresql(Wire):
         "CREATE DOMAIN judge_error AS text CHECK (judge_raise(VALUE))",
     )
     FAULTS = tuple(fault for fault in Fault if fault is not Fault.LATE_CANCEL)
+    HEADER_SIZE = 5
 
     def __init__(self, connection: Connection) -> None:
         super().__init__(connection)
@@ -130,6 +135,7 @@ class Mysql(Wire):
            END""",
     )
     FAULTS = tuple(Fault)
+    HEADER_SIZE = 4  # a login without a password may send a message that has nothing else
     QUERY, PREPARE, EXECUTE, HAS_ATTRIBUTES = 3, 22, 23, 1 << 27
     CANCELLED = re.compile(rb"(?s).\0\0\x01\xff..#70100")
     FINDING = re.compile(rb"(?s).\0\0\x01\xff..#45000judge:([^;]*);")
