@@ -12,6 +12,7 @@ from django.db import connections
 
 import holdfast
 from databases import Bank, only
+from test_interruption import interruptions
 
 FORMS = pytest.mark.parametrize("form", ["transaction", "once_in", "join"])
 
@@ -69,6 +70,19 @@ def test_another_alias_warns_once(bank, second, local, name, form, caplog):
         second.deposit()
     (message,) = caplog.messages
     assert f"allow_second_database({second.db.alias!r})" in message
+
+
+@only("sqlite3-django")
+@pytest.mark.filterwarnings("ignore")
+def test_no_interruption_leaves_an_alias_guarded(bank, second, name, caplog):
+    def lock():
+        with bank.begun():
+            holdfast.lock_in(bank.db, name)
+
+    for step in interruptions(lock):
+        bank.db.rollback()
+        second.deposit()
+        assert not [message for message in caplog.messages if "allow_second_database" in message], step
 
 
 @only("sqlite3-django")

@@ -9,7 +9,6 @@ from __future__ import annotations
 import functools
 import logging
 import re
-import threading
 from collections.abc import Callable
 from typing import Any
 
@@ -17,6 +16,7 @@ from ..drivers.lookup import class_names
 from ..state.joins import Joins
 from ..support.first_time import is_first_time
 from . import session_routing
+from .aliases import Aliases
 
 Stop = Callable[[], None]
 
@@ -31,6 +31,8 @@ _WRITES = re.compile(
 # Both are by alias, or by the URL of an engine.
 _allowed: set[object] = set()
 _warned: dict[object, object] = {}
+
+_guarded_aliases = Aliases()
 
 log = logging.getLogger("holdfast")
 
@@ -74,15 +76,10 @@ def _warn(guarded: str, other: str, argument: str) -> None:
     )
 
 
-def _add(guarded: list[Any], database: object) -> Stop:
-    guarded.append(database)
-    return functools.partial(guarded.remove, database)
-
-
 # Django
 
 
-def watch_aliases(alias: str) -> Stop:
+def watch_aliases(guarded: object) -> Stop:
     """Watch the other connections of this thread, until the returned function is called."""
     from django.db import connections
 
@@ -91,13 +88,7 @@ def watch_aliases(alias: str) -> Stop:
     for connection in connections.all(initialized_only=True):
         _watch_alias(connection)
     _watch_new_aliases()
-    return _add(vars(_thread()).setdefault(_GUARDED, []), alias)
-
-
-@functools.cache
-def _thread() -> threading.local:
-    """This is made on first use, because gevent may patch the class after the import."""
-    return threading.local()
+    return _guarded_aliases.add(guarded)
 
 
 @functools.cache
@@ -113,7 +104,7 @@ def _watch_alias(connection: Any, **_: object) -> None:
 
 
 def _check_alias(execute: Callable[..., object], sql: object, parameters: object, many: bool, context: Any) -> object:
-    guarded, alias = getattr(_thread(), _GUARDED, None), context["connection"].alias
+    guarded, alias = _guarded_aliases.current(), context["connection"].alias
     if guarded and alias not in guarded and _is_first_write(alias, sql):
         _warn(f"the alias {guarded[-1]!r}", f"the alias {alias!r}", repr(alias))
     return execute(sql, parameters, many, context)
@@ -128,11 +119,11 @@ def watch_binds(session: Any, engine: object) -> Stop:
     if _GUARDED not in vars(session) and session_routing.may_route(session):
         _watch_reads(session, guarded)
     _listen(session, "after_begin", _watch_bind, guarded)
-    stop = _add(guarded, engine)
+    guarded.append(engine)
     transaction = session.get_transaction()
     for connection, *_ in transaction._connections.values():
         _watch_bind(session, transaction, connection)
-    return stop
+    return functools.partial(guarded.remove, engine)
 
 
 def _watch_reads(session: object, guarded: list[Any]) -> None:

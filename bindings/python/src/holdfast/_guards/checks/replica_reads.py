@@ -8,32 +8,26 @@ from __future__ import annotations
 
 import functools
 import logging
-import threading
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable
+from contextlib import AbstractContextManager, suppress
 from typing import Any
 
 from ..support.first_time import is_first_time
+from .aliases import Aliases
 
+_locked = Aliases()
 _warned: dict[object, object] = {}
 
 log = logging.getLogger("holdfast")
 
 
-@functools.cache
-def _thread() -> threading.local:
-    """This is made on first use, because gevent may patch the class after the import."""
-    return threading.local()
-
-
 def locked_aliases() -> list[str]:
     """Return the aliases whose transactions have a lock in this thread."""
-    aliases: list[str] = vars(_thread()).setdefault("aliases", [])
-    return aliases
+    return _locked.current()
 
 
-def watch(alias: str) -> Callable[[], None]:
-    """Count this alias as locked, until the returned function is called."""
+def watch(locked: object) -> Callable[[], None]:
+    """Count this connection's alias as locked, until the returned function is called."""
     from django.db import connections
     from django.db.backends.signals import connection_created
 
@@ -41,19 +35,12 @@ def watch(alias: str) -> Callable[[], None]:
         for connection in connections.all(initialized_only=True):
             _watch_connection(connection)
         connection_created.connect(_watch_connection)
-    aliases = locked_aliases()
-    aliases.append(alias)
-    return functools.partial(aliases.remove, alias)
+    return _locked.add(locked)
 
 
-@contextmanager
-def unwatched() -> Iterator[None]:
+def unwatched() -> AbstractContextManager[None]:
     """Surround Holdfast's own reads of a replica."""
-    aliases, _thread().aliases = locked_aliases(), []
-    try:
-        yield
-    finally:
-        _thread().aliases = aliases
+    return _locked.hidden()
 
 
 def is_locked(model: Any) -> bool:

@@ -138,7 +138,7 @@ class Django(Database):
         with ExitStack() as block:
             block.enter_context(atomic(self._connection.alias, durable=durable))
             block.callback(self.watch_escapes())
-            block.callback(replica_reads.watch(self._connection.alias))
+            block.callback(replica_reads.watch(self._connection))
             query_caches.pass_by(self._connection)
             try:
                 with driver.watch(), self._connection.execute_wrapper(admit):
@@ -187,7 +187,7 @@ class Django(Database):
                 instance.refresh_from_db(using=self._connection.alias)  # a router might choose a replica
 
     def _watch_objects(self, joins: Joins) -> None:
-        joins.at_end += unsaved.watch(id(joins)), replica_reads.watch(self._connection.alias)
+        joins.at_end += unsaved.watch(id(joins)), replica_reads.watch(self._connection)
         query_caches.pass_by(self._connection)
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
@@ -207,7 +207,7 @@ class Django(Database):
                 self.refresh([instance], expire=True, strict=strict)
 
     def watch_escapes(self) -> Callable[[], None]:
-        return escapes.watch_aliases(self._connection.alias)
+        return escapes.watch_aliases(self._connection)
 
     def check_saves(self) -> Callable[[], None]:
         return saves.watch(self._connection)
