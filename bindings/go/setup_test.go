@@ -120,8 +120,8 @@ func newFile(t *testing.T) string {
 
 // newSharedStore returns the URL of a store that several agents can share.
 func newSharedStore(t *testing.T) string {
-	if runtime.GOOS == "windows" {
-		return startRedis(t).url
+	if outside := os.Getenv("HOLDFAST_TEST_REDIS"); outside != "" {
+		return outside + "?prefix=" + t.Name() + ":" // startRedis needs nearly all of the server's 16 databases
 	}
 	return newFile(t)
 }

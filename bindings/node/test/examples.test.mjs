@@ -2,7 +2,8 @@
 // tests/clients/test_node.py runs the examples that need a server.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, get } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { open } from 'holdfast-locks';
@@ -48,12 +49,14 @@ describe('the examples', { concurrency: true, timeout: 2 * PATIENCE }, () => {
     const server = createServer(serveMetrics).listen(0, '127.0.0.1');
     t.after(() => server.close());
     await once(server, 'listening');
-    const response = await fetch(`http://127.0.0.1:${server.address().port}/metrics`);
-    assert.match(response.headers.get('content-type'), /^application\/openmetrics-text/);
-    assert.match(await response.text(), /_held 1\n.*# EOF\n$/s);
+    // Under Wine, a socket with keep-alive cannot connect, and so neither can fetch().
+    const request = get(`http://127.0.0.1:${server.address().port}/metrics`, { agent: false });
+    const [response] = await once(request, 'response');
+    assert.match(response.headers['content-type'], /^application\/openmetrics-text/);
+    assert.match(await text(response), /_held 1\n.*# EOF\n$/s);
   });
 
   test('service refuses a local store', async () => {
-    await assert.rejects(runExample('service'), /HF_EUNSUPPORTED/);
+    await assert.rejects(runExample('service', { ...process.env, HOLDFAST_STORE: 'memory:' }), /HF_EUNSUPPORTED/);
   });
 });

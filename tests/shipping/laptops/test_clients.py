@@ -10,7 +10,8 @@ import harness
 from wine_clients import AGENT, FOLDER, built, go, java_command, node, run, windows_path
 from workers import ROOT
 
-REASONS = "Windows has no (SQLite store|sh|SIGTERM|command sleep)"
+REASONS = ("Windows has no (SQLite store|sh|SIGTERM|signals|command sleep)|the command has no break|"
+           "this Java has no virtual threads")
 
 
 @pytest.fixture
@@ -49,5 +50,6 @@ def test_java(env):
     launcher = [*java_command(folder / "classes", folder / "tests", folder / "jars/*"),
                 "org.junit.platform.console.ConsoleLauncher"]
     output = run(*launcher, "execute", "--fail-if-no-tests", "--disable-ansi-colors", "-p", "holdfast", cwd=ROOT, **env)
-    assert re.search(r"\b0 tests skipped", output) and re.search(r"\b0 tests aborted", output), output
-    report("java", int(re.search(r"(\d+) tests successful", output)[1]), [])
+    aborted = re.findall(r"(\w+)\(.*Assumption failed: (.*?)\r?\n", output)
+    assert re.search(r"\b0 tests skipped", output) and re.search(rf"\b{len(aborted)} tests aborted", output), output
+    report("java", int(re.search(r"(\d+) tests successful", output)[1]), aborted)

@@ -62,7 +62,7 @@ class SendingTest {
     /** The lines are short enough for the caller's own write, and together they are more than a pipe takes. */
     @Test
     void aStoppedAgentBlocksNoCaller() throws Exception {
-        assumeFalse(Platform.IS_WINDOWS);
+        assumeFalse(Platform.IS_WINDOWS, "Windows has no signals");
         List<ProcessHandle> others = ProcessHandle.current().children().toList();
         try (Store store = Store.open("memory:", Option.watchdog(Support.PATIENCE.multipliedBy(10)))) {
             ProcessHandle agent = ProcessHandle.current()
