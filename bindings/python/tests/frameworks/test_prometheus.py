@@ -21,8 +21,10 @@ SERVICE = f"--pythonpath {ROOT}/tests/clients/monitoring/python service:app"
 
 @pytest.fixture
 def folder(tmp_path, monkeypatch):
-    monkeypatch.setenv("PROMETHEUS_MULTIPROC_DIR", str(tmp_path))
-    return tmp_path
+    """The store's file must be elsewhere, because prometheus_client 0.26 takes each *.db here for its own."""
+    (folder := tmp_path / "metrics").mkdir()
+    monkeypatch.setenv("PROMETHEUS_MULTIPROC_DIR", str(folder))
+    return folder
 
 
 def values_of(families):
