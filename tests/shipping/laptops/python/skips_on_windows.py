@@ -49,6 +49,8 @@ SKIPS = {
         "test_an_empty_variable_warns",
         "test_alembic_installs_the_guards_and_keeps_all_tables[sqlite3-core]",
         "test_a_long_transaction_in_the_file_of_the_locks_loses_its_lock_aloud",
+        "test_a_local_store_is_refused[None]",
+        "test_the_default_store_and_its_pickle_require_a_server",
     ],
     "it puts a path of Windows into the URL of a Unix socket": [
         "test_bad_input[<lambda>-ConnectionError-absent]",
@@ -59,6 +61,7 @@ SKIPS = {
     "Wine 8 lacks a socket option that redis-py or Trio needs": [
         "test_redis",
         "test_migration.py",
+        "test_cacheops_answers_no_read_under_a_lock",
         "test_a_cancelled_scope_does_not_spin",
         "test_trio_raises_where_it_would_hang",
     ],
