@@ -20,8 +20,8 @@ def interruptions(action, stride=1):
 
     def profile(frame, event, function):
         nonlocal steps_left
-        if event == "return" and frame.f_globals["__name__"] == "holdfast._guarded":
-            return  # no handler runs there; see _guard_in_python()
+        if event == "return" and frame.f_globals["__name__"] in ("holdfast._guarded", "holdfast._mutex"):
+            return  # no handler runs at the end of their __enter__; see _guard_in_python()
         if event == "c_call" and function.__qualname__ == "RLock.__exit__":
             return  # nor between a block and the release of its mutex, which would stay locked for all later tests
         # Python ignores an exception in a generator that is being collected.

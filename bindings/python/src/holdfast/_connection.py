@@ -17,6 +17,7 @@ from ._claims import log
 from ._errors import Closed, Error, Unreachable
 from ._metrics.meter import Meter
 from ._metrics.process import this_process
+from ._mutex import Mutex, new_mutex
 from ._native import Client, read_store_file, signal_loss
 from ._options import FOREVER, Deadline
 
@@ -35,7 +36,7 @@ class Connection:
         self._options = (note, watchdog_ms, server_timeout_ms)
         self._require_shared = require_shared
         self._client: Client | None = None
-        self._mutexes: dict[int, threading.RLock] = {}  # by process, because fork() may copy a locked one
+        self._mutexes: dict[int, Mutex] = {}  # by process, because fork() may copy a locked one
         self._failure: Error | None = None  # of the latest open that failed
         self._meter: Meter | None = None
 
@@ -102,8 +103,8 @@ class Connection:
                 finally:
                     _close(client)
 
-    def mutex(self) -> threading.RLock:
-        return self._mutexes.setdefault(os.getpid(), threading.RLock())
+    def mutex(self) -> Mutex:
+        return self._mutexes.setdefault(os.getpid(), new_mutex())
 
     def _counting(self, name: bytes | None) -> AbstractContextManager[None]:
         return nullcontext() if name is None else self.meter().opening(name)

@@ -3,11 +3,11 @@
 
 from __future__ import annotations
 
-import threading
 from typing import Any, NoReturn, cast
 from weakref import WeakValueDictionary
 
 from ._errors import Unsupported
+from ._mutex import new_mutex
 from ._native import Claim
 
 
@@ -17,7 +17,7 @@ class _Users:
     def __init__(self, claim: Claim) -> None:
         self.claim = claim
         self.ids = {id(claim)}
-        self.mutex = threading.RLock()
+        self.mutex = new_mutex()
 
 
 _users_by_id: WeakValueDictionary[int, _Users] = WeakValueDictionary()

@@ -20,6 +20,7 @@ from itertools import count
 from pathlib import Path
 
 from .. import _green
+from .._mutex import new_mutex
 from .process import at_first_use, this_process
 from .tally import Figures, Tally, counters_of, total_of
 
@@ -31,7 +32,7 @@ _workers: dict[tuple[Path, int], _Worker] = {}  # by folder and process
 class _Worker:
     def __init__(self, folder: Path) -> None:
         self._folder, self._pid = folder, os.getpid()
-        self._mutex = threading.RLock()
+        self._mutex = new_mutex()
         self._locks: int | None = None  # never closed, which would free the slot
         self._slot: int | None = None
         self._tally, self._seen, self._written = Tally(), Figures(), Figures()

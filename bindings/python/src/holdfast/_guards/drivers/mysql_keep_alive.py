@@ -11,6 +11,7 @@ import threading
 from contextlib import suppress
 from typing import Any
 
+from ..._mutex import new_mutex
 from ..._options import now_ms
 from .database import Database
 from .driver_state import DriverState
@@ -64,7 +65,7 @@ class KeepAlive:
     def __enter__(self) -> None:
         if not self._is_waiting:
             return
-        self._began_ms, self._mutex = now_ms(), threading.Lock()
+        self._began_ms, self._mutex = now_ms(), new_mutex()
         self._enlist(is_of_thread=True)
         if not _turn.locked():
             with suppress(RuntimeError):  # the interpreter is ending, or has no room for a thread
