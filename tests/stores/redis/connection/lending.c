@@ -58,6 +58,10 @@ static void an_uncontended_request_wakes_no_other_thread(void **state)
 
     (void)state;
     if (hf_io_fd(client) != hf_fd(client)) { /* they are the same in the POSIX variant */
+        /* Several commands at once, as at the start, pause the lending for 10 ms. Many pairs fit into that time. */
+        acquire_and_release(client, lock);
+        sleep_ms(50);
+
         int64_t began_ms = now_ms();
         long    before = sleeps_of_other_threads();
 
