@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """The one table of cases and their outcomes, for the clients of all languages.
 
-`new` is the outcome of the form in which Holdfast runs the transaction, and `released` that of guard, join and onceIn.
+`transact` is the outcome if Holdfast runs the transaction, and `joined` that of guard, join and onceIn.
 None means that the form has no such case. Where a client must keep its own behaviour, `unless` has its outcome, under
 "FORM LANGUAGE", which a library or a dialect may follow.
 A call that succeeds must commit `effects` payments, and any other none.
@@ -15,8 +15,6 @@ from worker import Refused
 
 TAG = b"\x1eholdfast:"
 OPEN_REQUEST = "#holdfast-open-" + "0" * 32
-# No release took the transactions of these libraries, so guard and onceIn use the new routines with them.
-NEWER_NODE_LIBRARIES = "postgres.js knex kysely drizzle prisma typeorm sequelize mikroorm send".split()
 
 
 def plainly(trial, words):
@@ -84,17 +82,13 @@ def after_half_a_work(trial, words):
 
 def on_mysql(outcome):
     languages = ("c", "go", "java", "node")  # Python refuses the COMMIT before it is sent
-    return {f"{form} {language} mysql": outcome for form in ("new", "released") for language in languages}
-
-
-def on_node_libraries(outcome):
-    return {f"released node {library}": outcome for library in NEWER_NODE_LIBRARIES}
+    return {f"{form} {language} mysql": outcome for form in ("transact", "joined") for language in languages}
 
 
 class Case(NamedTuple):
     words: str  # LOCK, KEY, PAY and CROSS stand for the trial's name, key, payment, and a payment with a pause
-    new: Optional[str]
-    released: Optional[str]
+    transact: Optional[str]
+    joined: Optional[str]
     call: Callable = plainly
     effects: int = 1
     unless: dict = {}
@@ -104,7 +98,7 @@ class Case(NamedTuple):
 CASES = {
     "a-name": Case("LOCK result=Größe PAY", "ok Größe", "ok Größe"),
     "two-names": Case("LOCK LOCK-other PAY", "ok", "ok"),
-    "a-name-twice": Case("LOCK LOCK PAY", "ok", None, unless={"new python": "HF_EINVALID"}),  # as its all() always has
+    "a-name-twice": Case("LOCK LOCK PAY", "ok", None, unless={"transact python": "HF_EINVALID"}),  # as in its all()
     "a-key": Case("KEY result=Größe PAY", "ok Größe", "ok Größe"),
     "a-name-and-a-key": Case("LOCK KEY request=a keep=60000 PAY", "ok", "ok"),
     "a-period": Case("LOCK KEY every=day result=paid PAY", "ok paid", None),
@@ -129,7 +123,7 @@ CASES = {
     # holdfast_once leaves such a row after work without a result.
     "a-bare-mark": Case("KEY PAY", "ok", "ok", with_mark(None), effects=0),
     "after-a-commit-in-the-work": Case("KEY result=again", "ok again", "ok again", after_half_a_work, effects=0,
-                                       unless={**on_mysql("HF_ETRANSACTION"), "new c sqlite": "HF_ETRANSACTION"}),
+                                       unless=on_mysql("HF_ETRANSACTION") | {"transact c sqlite": "HF_ETRANSACTION"}),
     # Other callers
     "a-busy-name": Case("LOCK wait=100 PAY", "HF_BUSY", None, while_locked),
     "a-busy-key": Case("KEY wait=100 PAY", "HF_BUSY", "HF_BUSY", while_running),
@@ -140,14 +134,9 @@ CASES = {
     # Transactions
     # These three take only a pool, so the call commits on a connection of its own.
     "inside-a-transaction": Case("LOCK inside PAY", "HF_ETRANSACTION", None,
-                                 unless={"new go sql": "ok", "new go sqlx": "ok", "new java datasource": "ok"}),
+                                 unless={f"transact {row}": "ok" for row in ("go sql", "go sqlx", "java datasource")}),
     "inside-its-own-work": Case("LOCK PAY nested", "HF_ETRANSACTION", None),
     "a-rollback-in-the-work": Case("LOCK KEY sql=ROLLBACK", "HF_ETRANSACTION", "HF_ETRANSACTION"),
-}
-# Python's form is a released one, so it falls back to the older routines.
-ON_SCHEMA_OF_0_4 = {
-    "the-schema-of-0.4": Case("LOCK KEY result=paid PAY", "HF_ETRANSACTION", "ok paid",
-                              unless={"new python": "ok paid", **on_node_libraries("HF_ETRANSACTION")}),
 }
 
 
@@ -163,10 +152,9 @@ def expectation(case, form, bench):
     """Returns the outcome that is due, or None."""
     if (bench.language, form) == ("c", "joined"):
         return None
-    column = "new" if form == "transact" else "released"
-    prefix = f"{column} {bench.language}"
+    prefix = f"{form} {bench.language}"
     keys = [f"{prefix} {bench.library}", f"{prefix} {bench.database.dialect}", prefix]
-    return next((case.unless[key] for key in keys if key in case.unless), getattr(case, column))
+    return next((case.unless[key] for key in keys if key in case.unless), getattr(case, form))
 
 
 def check(case, expected, trial):

@@ -15,8 +15,7 @@ from proxy import PATIENCE
 
 SERVERS = ("postgresql", "mariadb", "mysql")
 ROOT = Path(__file__).resolve().parents[3]
-SCHEMAS = {"0.4": "58983fb7", "0.5": "0af40c44", "0.6": "a4a24877", "0.7": "43d2f4c7", "0.8": "c59d9212"}
-LAST_RELEASE = SCHEMAS["0.8"]
+LAST_RELEASE = "4b9d03d4"
 
 
 @contextlib.contextmanager
@@ -89,9 +88,8 @@ class Database:
     def install(self, release=None):
         """Installs the schema of a release, or today's."""
         path = f"src/guards/{self.dialect}/schema.sql"
-        # A schema's source may include other files. Go's copy is whole, but SQLite and 0.4 have none.
-        has_copy = self.dialect != "sqlite" and release != SCHEMAS["0.4"]
-        whole = f"bindings/go/schema/{self.dialect}.sql" if has_copy else path
+        # A schema's source may include other files. Go's copy is whole, but SQLite has none.
+        whole = path if self.dialect == "sqlite" else f"bindings/go/schema/{self.dialect}.sql"
         argv = ["git", "show", f"{release}:{whole}"] if release else ["scripts/tools/join-sql", path]
         self(*subprocess.check_output(argv, cwd=ROOT, text=True).split("\n----\n"))
 

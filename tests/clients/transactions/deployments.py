@@ -3,7 +3,8 @@
 import re
 from types import SimpleNamespace
 
-from database import SCHEMAS, Database
+from database import Database
+from transaction_lock import lock
 from trial import Wrong
 from worker import Refused
 
@@ -18,6 +19,11 @@ END"""
 # A standby cancels a query with this state when it conflicts with the recovery.
 CONFLICTING_QUESTION = """CREATE OR REPLACE FUNCTION public.pg_is_in_recovery() RETURNS bool LANGUAGE plpgsql
 AS $$BEGIN RAISE serialization_failure; END$$"""
+# Each call needs one of these. The routines that are left could do most of their work, but with weaker checks.
+DROP_NEWER_ROUTINES = {
+    "mysql": [f"DROP PROCEDURE holdfast_{name}" for name in ("begin_v2", "join_v2", "open_v2", "enter")],
+    "postgresql": ["DROP FUNCTION holdfast_open, holdfast_lock"],
+}
 
 
 def imitate_lag(database):
@@ -58,21 +64,30 @@ def behind_proxysql(trial):
         raise Refused(f"{found[0]} ties the connection to the writer")
 
 
-def upgrade_and_protect(trial):
-    """The client has learnt that the schema is old. Only its next call may suffer for that."""
+def missing_routines(trial):
+    """Each call fails before its work, and names the remedy. After the installation, the same client goes on."""
     database = Database(trial.database.url)
-    database.install("0af40c44")
+    database.install()
+    database(*DROP_NEWER_ROUTINES[database.dialect])
     account, worker = database.new_account(trial.accounts[0]), trial.bench.new_worker(database)
-    words = [trial.own_locks[0], *trial.first_half]
-    worker(*words).require_ok()
-    database.protect(trial.bench.options.holdfast)
-    outcomes = [worker(*words), worker(*words).require_ok()]
-    if database.balance(account) != 1 + sum(outcome.ok for outcome in outcomes):
-        raise Wrong(f"the balance is {database.balance(account)}, and the outcomes are {outcomes}")
+    calls = {"transact": [trial.lock, trial.key], "unguarded": [lock(trial.name)]}
+    if trial.bench.language != "c":
+        calls["joined"] = [trial.lock, f"{trial.key}-joined"]
+    for form, terms in calls.items():
+        outcome = worker(*terms, *trial.first_half, command=form)
+        if database.balance(account) != 0:
+            raise Wrong(f"{form} has committed without its routine: {outcome}")
+        if outcome.code != "HF_ETRANSACTION" or "holdfast schema --guards" not in outcome.text:
+            raise Refused(f"{form} does not name the remedy: {outcome}")
+    worker(command="install").require_ok()
+    for form, terms in calls.items():
+        worker(*terms, *trial.first_half, command=form).require_ok()
+    if database.balance(account) != len(calls):
+        raise Wrong(f"the balance is {database.balance(account)} after {len(calls)} payments")
 
 
 def second_service(trial):
-    """Its account may use the schema of an earlier release, but not upgrade it."""
+    """Its account may use the schema, but not change it. So only a current schema lets its installation succeed."""
     database, user = Database(trial.database.url), f"billing_{trial.name[:16]}"
     account = database.new_account(trial.accounts[0])
     if database.dialect == "mysql":
@@ -82,7 +97,13 @@ def second_service(trial):
     worker = trial.bench.new_worker(SimpleNamespace(url=database.url.replace("app@", f"{user}@")))
     if worker(command="install").ok:
         raise Wrong("an installation that has created nothing reports a success")
-    database.install(SCHEMAS["0.7"])
+    database.install()
+    database(*DROP_NEWER_ROUTINES[database.dialect])
+    if (outcome := worker(command="install")).ok:
+        raise Wrong("an installation that has left routines missing reports a success")
+    if outcome.code != "HF_ETRANSACTION" or "owner" not in outcome.text:
+        raise Refused(f"the refused installation does not name the remedy: {outcome}")
+    database.install()
     worker(command="install").require_ok()
     worker(trial.lock, trial.key, *trial.first_half).require_ok()
     if database.balance(account) != 1:
@@ -91,7 +112,8 @@ def second_service(trial):
 
 DEPLOYMENTS = {
     "mysql": {"lagging-server": lagging_server, "behind-proxysql": behind_proxysql,
-              "upgrade-and-protect": upgrade_and_protect, "upgrade-denied": second_service},
-    "postgresql": {"lagging-server": lagging_server, "upgrade-denied": second_service},
+              "missing-routines": missing_routines, "upgrade-denied": second_service},
+    "postgresql": {"lagging-server": lagging_server, "missing-routines": missing_routines,
+                   "upgrade-denied": second_service},
     "sqlite": {},
 }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Cells for what only the new form has."""
+"""Cells for what only a transaction of Holdfast's own has."""
 import functools
 import itertools
 import json

@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Cells in which a call with a transaction lock meets an error, in a statement of Holdfast or in its own work.
-
-They know no routine by its name, so they judge each release by the same rules.
-"""
+"""Cells in which a call with a transaction lock meets an error, in a statement of Holdfast or in its own work."""
 from __future__ import annotations
 
 import functools
@@ -12,7 +9,7 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from database import SCHEMAS, Database
+from database import Database
 from mistakes import call_into_deadlock
 from proxy import PATIENCE
 from transaction_lock import lock, lock_in_sql, locking
@@ -174,10 +171,10 @@ def work_ends_its_transaction(statement: str, trial: Trial) -> None:
     require_clean_connections(trial, outcome)
 
 
-def work_chooses_another_database(release: str | None, trial: Trial) -> None:
+def work_chooses_another_database(trial: Trial) -> None:
     """The work does not switch back. `tenant` has the same schema as the lock's database, and `plain` has none."""
     home, plain, tenant = trial.database, Database(trial.database.url), Database(trial.database.url)
-    tenant.install(release)
+    tenant.install()
     for database in plain, tenant:
         database.install_once(WIRES["mysql"].ROUTINES)
     worker = trial.bench.worker(0)
@@ -226,7 +223,7 @@ def faults_of_holdfast(bench: Bench) -> Iterator[Cell]:
 
 
 def faults_of_the_work(bench: Bench) -> Iterator[Cell]:
-    """A released join is judged only if it sees the end of the work or of the transaction."""
+    """A join is judged only if it sees the end of the work or of the transaction."""
     calls: list[tuple[str, str, Words]] = [("", "unguarded", locking)]
     if bench.language != "c":
         calls.append(("-joined-key", "joined", lambda trial: [trial.lock, trial.key]))
@@ -253,14 +250,12 @@ def with_routines(function: Callable[[Trial], None], trial: Trial) -> None:
         raise
 
 
-def cells_of(bench: Bench, suffix: str = "") -> Iterator[Cell]:
-    """Yields the name, the form and the function of each cell. `suffix` names an older schema."""
+def cells_of(bench: Bench) -> Iterator[Cell]:
+    """Yields the name, the form and the function of each cell."""
     if bench.database.dialect == "sqlite":
         return
     for name, form, function in *faults_of_holdfast(bench), *faults_of_the_work(bench):
-        yield f"lock-in-{name}{suffix}", form, functools.partial(with_routines, function)
+        yield f"lock-in-{name}", form, functools.partial(with_routines, function)
     if bench.database.dialect == "mysql":
-        function = functools.partial(work_chooses_another_database, SCHEMAS.get(suffix.removeprefix("-on-")))
-        yield f"lock-in-other-database{suffix}", "unguarded", functools.partial(with_routines, function)
-    if bench.database.dialect == "mysql" and not suffix:
+        yield "lock-in-other-database", "unguarded", functools.partial(with_routines, work_chooses_another_database)
         yield "lock-in-requests", "unguarded", count_requests

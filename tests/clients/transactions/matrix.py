@@ -22,7 +22,7 @@ import lock_faults
 import progress
 import terms
 import transaction_lock
-from database import LAST_RELEASE, SCHEMAS, SERVERS, Database, serve
+from database import LAST_RELEASE, SERVERS, Database, serve
 from deployments import DEPLOYMENTS
 from escapes import ESCAPES
 from features import FEATURES
@@ -67,7 +67,6 @@ def parse_options():
     parser.add_argument("--quick", action="store_true", help="the slice of the gate: each language on both dialects")
     parser.add_argument("--own-tests", action="store_true", help="only the own tests of Go, Java and Node")
     parser.add_argument("--mysql", action="store_true", help="only on MySQL, which takes the place of MariaDB")
-    parser.add_argument("--release", action="store_true", help="the mistakes and lock faults, with the last release")
     parser.add_argument("--joined", action="store_true", help="the mistakes, with the forms that join a transaction")
     parser.add_argument("--take-over", type=int, default=0, metavar="SECONDS", help="turn take-over on in all cells")
     parser.add_argument("--rows", default="", metavar="PATTERN", help="only these rows, such as node/prisma/mariadb")
@@ -75,7 +74,6 @@ def parse_options():
     parser.add_argument("--jobs", type=int, default=2 * len(os.sched_getaffinity(0)), help="rows at once")
     options = parser.parse_args()
     options.form = "joined" if options.joined else "transact"
-    options.only_counts = options.release or options.joined
     options.released_workers = options.build / "transactions-released"
     options.holdfast = options.build / "cli/holdfast"
     return options
@@ -86,8 +84,6 @@ def is_chosen_row(options, language, library, server):
         if server != "mysql":
             return False
     elif (options.quick or options.own_tests) and server == "mysql":
-        return False
-    if options.release and server == "sqlite":  # most escapes need a server
         return False
     if options.quick and not is_quick_row(language, library, server):
         return False
@@ -113,20 +109,15 @@ def cells_of(bench):
     if form == "joined":
         return
     yield from (("lock faults", *cell) for cell in lock_faults.cells_of(bench))
-    if bench.options.release:
-        yield from (("unprotected", name, form, function) for name, function in ESCAPES.items())
-    else:
-        for name, function in (FEATURES | DEPLOYMENTS[bench.database.dialect]).items():
-            yield "features", name, form, function
-        yield from cases_of(bench, cases.CASES)
-        for module in terms, faults, progress:
-            yield from ((module.__name__, *cell) for cell in module.cells_of(bench))
-        yield from (("lock", *cell) for cell in transaction_lock.cells_of(bench))
-    # These come last, because the table stays protected. On MySQL, that needs today's clients.
-    if not bench.options.release or bench.database.dialect == "postgresql":
-        yield from (("protected", name, form, function) for name, function in ESCAPES.items())
-    if not bench.options.release:
-        yield from (("protected", *cell) for cell in transaction_lock.ON_A_PROTECTED_TABLE)
+    for name, function in (FEATURES | DEPLOYMENTS[bench.database.dialect]).items():
+        yield "features", name, form, function
+    yield from cases_of(bench)
+    for module in terms, faults, progress:
+        yield from ((module.__name__, *cell) for cell in module.cells_of(bench))
+    yield from (("lock", *cell) for cell in transaction_lock.cells_of(bench))
+    # These come last, because the table stays protected.
+    yield from (("protected", name, form, function) for name, function in ESCAPES.items())
+    yield from (("protected", *cell) for cell in transaction_lock.ON_A_PROTECTED_TABLE)
 
 
 def is_chosen_cell(bench, table, name):
@@ -135,20 +126,9 @@ def is_chosen_cell(bench, table, name):
     return re.search(bench.options.cells, name) and (not bench.options.quick or is_quick_cell(bench, table, name))
 
 
-def cells_on_schema_of(release, bench):
-    if not bench.options.only_counts:
-        yield from ((f"schema of {release}", *cell) for cell in terms.cells_of(bench, release))
-        if release == "0.4":
-            yield from cases_of(bench, cases.ON_SCHEMA_OF_0_4)
-        if release == "0.8":
-            yield from (("lock faults", *cell) for cell in lock_faults.cells_of(bench, "-on-0.8"))
-        if release == "0.7":
-            yield from (("lock", *cell) for cell in transaction_lock.ON_AN_OLD_SCHEMA)
-
-
-def cases_of(bench, all_cases):
-    for table, form in ("cases", "transact"), ("released cases", "joined"):
-        for name, case in all_cases.items():
+def cases_of(bench):
+    for table, form in ("cases", "transact"), ("joined cases", "joined"):
+        for name, case in cases.CASES.items():
             if expected := cases.expectation(case, form, bench):
                 yield table, name, form, functools.partial(cases.check, case, expected)
 
@@ -177,24 +157,15 @@ def prepare(bench):
         bench.database.take_over(bench.options.take_over)
 
 
-def run_cells(bench, cells):
+def run_cells(bench):
     try:
         with bench.database.connected():
-            for table, name, form, function in cells:
-                bench.form = form
-                yield judge(bench, table, name, function)
+            for table, name, form, function in cells_of(bench):
+                if is_chosen_cell(bench, table, name):
+                    bench.form = form
+                    yield judge(bench, table, name, function)
     finally:
         bench.end_cell(keeps_workers=False)
-
-
-def run_on_each_schema(bench):
-    def chosen(cells):
-        return [(table, name, *rest) for table, name, *rest in cells if is_chosen_cell(bench, table, name)]
-
-    yield from run_cells(bench, chosen(cells_of(bench)))
-    for release in SCHEMAS:
-        if cells := chosen(cells_on_schema_of(release, bench)):
-            yield from run_cells(bench.on_schema_of(release), cells)
 
 
 def run_row(options, urls, row):
@@ -203,7 +174,7 @@ def run_row(options, urls, row):
     bench, cells = Bench(language, library, database, options), []
     try:
         prepare(bench)
-        with contextlib.closing(run_on_each_schema(bench)) as judged:
+        with contextlib.closing(run_cells(bench)) as judged:
             for cell in judged:
                 cells.append(cell)
                 if options.quick and not options.cells and cell.verdict not in PASSING:
@@ -244,14 +215,14 @@ def run_own_tests(options, urls, language):
 
 def jobs_of(options, urls, rows):
     """Yields each function with its arguments. The own tests come first, because they take longest."""
-    if not (options.only_counts or options.cells or (options.quick and options.mysql)):
+    if not (options.joined or options.cells or (options.quick and options.mysql)):
         for language in dict.fromkeys(language for language, _, _ in rows if (HERE / language / "test").exists()):
             yield run_own_tests, options, urls, language
     if options.own_tests:
         return
     yield from ((run_row, options, urls, row) for row in rows)
     for name in CROWDS:
-        if re.search(options.cells, name) and not (options.only_counts or options.quick):
+        if re.search(options.cells, name) and not (options.joined or options.quick):
             yield from ((run_together, options, urls, rows, server, name) for server in urls)
 
 
@@ -294,7 +265,7 @@ def main():
         results = [pool.submit(*job) for job in jobs_of(options, urls, rows)]
         cells = [cell for result in results for cell in result.result()]
     report_totals(cells)
-    failing = ("broken",) if options.only_counts else (*VERDICTS.values(), "broken")
+    failing = ("broken",) if options.joined else (*VERDICTS.values(), "broken")
     sys.exit(not cells or any(cell.verdict in failing for cell in cells))
 
 

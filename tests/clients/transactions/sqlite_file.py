@@ -8,7 +8,7 @@ from database import Database
 
 # These need a proxy, two writers at once, or the routines of a server.
 IMPOSSIBLE_CELLS = (r"stale-holder|paused-holder|duplicates|deadlock|kill-|cut-|round-trips|^period|prune|"
-                    r"install-unchanged|the-schema-of-0.4|sorted-stamps|stale-retries|lock-outlasts")
+                    r"install-unchanged|sorted-stamps|stale-retries|lock-outlasts")
 
 
 class SqliteFile(Database):

@@ -1,13 +1,9 @@
 # SPDX-License-Identifier: MIT
-"""Cells that check that each term of a call reaches the database, and that a call leaves nothing behind.
-
-They run in both forms, and also on the schemas of the releases, where a client falls back to older routines.
-"""
+"""Cells that check that each term of a call reaches the database, and that a call leaves nothing behind."""
 import functools
 import hashlib
 import re
 
-from cases import NEWER_NODE_LIBRARIES
 from mistakes import COMMITTING, STAMP
 from trial import Wrong
 
@@ -164,21 +160,19 @@ def lock_outlasts_the_commit(trial):
     trial.require_nothing_held()
 
 
-# A client finds its fall-back in the first of these cells, and remembers it in the others.
-ON_EACH_SCHEMA = {
+IN_BOTH_FORMS = {
     "terms-arrive": functools.partial(terms_arrive, keep_ms=3 * DAY_MS),
     "default-keep": functools.partial(terms_arrive, keep_ms=DAY_MS),
     "key-alone": key_alone,
     **{f"stale-{position}-of-3": functools.partial(stale_stamp, position=position) for position in (1, 2, 3)},
     "failed-work": functools.partial(failure_is_undone, step="fail", code="failed"),
     "failed-statement": functools.partial(failure_is_undone, step="sql=SELECT nothing", code="other"),
-}
-IN_BOTH_FORMS = {
     "fences-fell": functools.partial(stale_stamp, position=1, time_ms=1),
     "sorted-stamps": stamps_are_sorted,
     "lock-outlasts-commit": lock_outlasts_the_commit,
 }
-IN_THE_NEW_FORM = {
+IN_AN_OWN_TRANSACTION = {
+    "rollback": rollback_is_noticed,
     "stale-retries": stale_retries,
     "stale-job": functools.partial(stale_in_a_period, is_job=True),
     "stale-name-of-a-job": functools.partial(stale_in_a_period, is_job=False),
@@ -187,16 +181,11 @@ IN_THE_NEW_FORM = {
 }
 
 
-def cells_of(bench, release=None):
-    """Yields the name, the form and the function of each cell, for the schema of a release or for today's."""
-    cells = ON_EACH_SCHEMA if release else ON_EACH_SCHEMA | IN_BOTH_FORMS
-    if bench.database.dialect == "mysql" and not release:  # PostgreSQL's drivers may send numbers in binary
+def cells_of(bench):
+    """Yields the name, the form and the function of each cell."""
+    cells = IN_BOTH_FORMS
+    if bench.database.dialect == "mysql":  # PostgreSQL's drivers may send numbers in binary
         cells = cells | {"wait-arrives": wait_arrives}
-    if release != "0.4" or bench.language == "python":  # cases.py has the refusals of that schema
-        yield from ((name, "transact", function) for name, function in cells.items())
-    if release != "0.4":
-        yield "rollback", "transact", rollback_is_noticed
-    if not release:
-        yield from ((name, "transact", function) for name, function in IN_THE_NEW_FORM.items())
-    if bench.language != "c" and not (release == "0.4" and bench.library in NEWER_NODE_LIBRARIES):
+    yield from ((name, "transact", function) for name, function in (cells | IN_AN_OWN_TRANSACTION).items())
+    if bench.language != "c":
         yield from ((f"joined-{name}", "joined", function) for name, function in cells.items())

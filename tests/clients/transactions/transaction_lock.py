@@ -261,12 +261,6 @@ def protected_table(trial):
     trial.require_nothing_held()
 
 
-def old_schema(trial):
-    outcome = trial.bench.worker(0)(*locking(trial), *trial.payment)
-    require_error(outcome, "HF_ETRANSACTION", "install")
-    trial.judge_each([outcome])
-
-
 def lock_together(benches):
     """All languages pay under one name: with a transaction lock in both forms, and with the last release's guards."""
     def pay(worker, form, terms):
@@ -309,4 +303,3 @@ def cells_of(bench):
 
 
 ON_A_PROTECTED_TABLE = in_both_forms("permission", protected_table)
-ON_AN_OLD_SCHEMA = in_both_forms("old-schema", old_schema)

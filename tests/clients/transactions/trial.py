@@ -7,7 +7,7 @@ import uuid
 
 import holdfast
 
-from database import SCHEMAS, Database
+from database import Database
 from proxy import PATIENCE
 from worker import Refused, Worker
 
@@ -31,12 +31,6 @@ class Bench:
     @functools.cached_property
     def second_database(self):
         return Database(self.database.url, f"{self.database.name}_second")
-
-    def on_schema_of(self, release):
-        """Returns another bench, with a new database."""
-        database = type(self.database)(self.database.url)
-        database.install(SCHEMAS[release])
-        return Bench(self.language, self.library, database, self.options)
 
     def protect(self):
         for database in self.database, self.second_database:
