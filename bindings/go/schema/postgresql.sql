@@ -2,14 +2,13 @@
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
-    revision CONSTANT int := 7; -- rises with each change of this schema
+    revision CONSTANT int := 8; -- rises with each change of this schema
     here     CONSTANT oid := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
     go_on    CONSTANT text := format('start afresh: CREATE TABLE %s.holdfast_afresh (id int)', here::regnamespace);
     receipt        text[];
     missing        name[];
     was_installed  boolean;
     is_afresh      boolean;
-    is_whole       boolean;
     other          record;
     has_rows       boolean;
     older_function regprocedure;
@@ -27,8 +26,7 @@ INTO missing, was_installed, is_afresh, receipt;
 
 -- Nothing is to do if this revision or a later one was installed, and is unchanged.
 IF missing = '{}' AND NOT is_afresh AND receipt IS NOT NULL THEN
-    is_whole := receipt[2] = holdfast_schema_digest(here);
-    IF is_whole AND receipt[1]::int >= revision THEN
+    IF receipt[2] = holdfast_schema_digest(here) AND receipt[1]::int >= revision THEN
         RETURN;
     END IF;
 END IF;
@@ -381,7 +379,7 @@ BEGIN
         NULL;
     ELSIF highest > mine AND substr(highest, 58, 13) < substr(mine, 58, 13) THEN
         PERFORM holdfast_refuse('LK002', 'fences fell: if the lock store was restored or replaced, set epoch='
-            || substr(highest, 38, 3)::int + 1 || ' or more in its URL; see docs/restore.md');
+            || substr(highest, 38, 3)::int + 1 || ' or more in its URL; see docs/operation/restore.md');
     ELSIF highest > mine THEN
         PERFORM holdfast_refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over');
     ELSIF highest IS NULL OR NOT holdfast_is_recent(mine) THEN
@@ -412,7 +410,7 @@ BEGIN
     END IF;
 END $$;
 
--- Superseded by open_close.sql. Released clients and plain SQL call these, and current clients only as a fall-back.
+-- The simpler routines for a mark, which plain SQL calls. Unlike those of open_close.sql, they miss a commit inside the work.
 
 CREATE OR REPLACE FUNCTION holdfast_once(job text, digest text, keep_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -1135,7 +1133,7 @@ IF EXISTS (SELECT FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_unguarded'
     PERFORM holdfast_note_passes(true);
 END IF;
 
--- Changes if a routine or a trigger is dropped, or if an older client puts its own routines back.
+-- Changes if a routine or a trigger is dropped or altered.
 CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUAGE sql STABLE AS $$
     WITH routines AS (SELECT oid, proname, prosrc FROM pg_proc WHERE pronamespace = place AND proname IN (
         -- The routines of this schema and of earlier ones. A user may have others with the same prefix.
@@ -1161,11 +1159,4 @@ CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUA
 $$;
 EXECUTE format('COMMENT ON FUNCTION holdfast_schema_digest(oid) IS %L',
                format('revision %s, digest %s', revision, holdfast_schema_digest(here)));
-
--- The clients work with an older schema, so a program that may not upgrade it can still start.
-EXCEPTION WHEN insufficient_privilege OR read_only_sql_transaction THEN
-    IF is_whole IS NOT TRUE THEN
-        RAISE;
-    END IF;
-    RAISE WARNING 'holdfast: the schema of the guards stays at an older version: %; install it as its owner, on the primary', SQLERRM;
 END $schema$

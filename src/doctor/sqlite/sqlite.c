@@ -11,8 +11,9 @@
 
 #define COLUMNS_MAX 3
 
-/* The triggers of 0.6.0 and before, which an installation keeps. They differ only in the words of LK002. */
-static const char reworded[] = "\nholdfast_guard 9ece7fc91fdd30cd\nholdfast_join dead098ad64c1205";
+/* The triggers of 0.6.0 and of 0.9.0, which an installation keeps. They differ only in the words of LK002. */
+static const char reworded[] = "\nholdfast_guard 9ece7fc91fdd30cd\nholdfast_join dead098ad64c1205"
+                               "\nholdfast_guard 067fda4cc9bc5980\nholdfast_join 34ba3dec8d67a8b6";
 
 typedef struct receiver {
     hf__sql_row_fn *row;

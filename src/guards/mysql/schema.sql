@@ -13,7 +13,7 @@
 ----
 \ir schema/guard.sql
 ----
-\ir schema/superseded.sql
+\ir schema/simple_marks.sql
 ----
 \ir schema/marks.sql
 ----

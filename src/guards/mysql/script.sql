@@ -29,9 +29,8 @@ SET lock_wait_timeout = CAST(GREATEST(@@lock_wait_timeout, 60) AS UNSIGNED)
 -- A body with code for MariaDB has two fingerprints. `doctor` calls these bodies outdated, and `schema --replace` replaces
 -- these procedures. tests/guards/sql/upgrade.py prints a line that is missing here.
 --
--- A repair also raises the number in the procedure's unused variable `X''1`, or adds that variable. An earlier doctor then takes
--- the body for that of another release, and not for a damaged one. The doctors of 0.7.0 and 0.8.0 look for the X'' in
--- the name, but that of 0.8.0 refuses it without a number. Later ones look for a higher number than their own.
+-- A repair also raises the number in the procedure's unused variable `X''1`, or adds that variable. The doctor of the last
+-- release then takes the body for that of a later release, and not for a damaged one.
 holdfast_open 4d88a2051bafe731 0.5.0
 holdfast_open ca66d09acf8b5877 0.5.0
 holdfast_open_mark 5b3dc7574290537f 0.5.0
@@ -42,3 +41,4 @@ holdfast_take_over 1f07ccda6ad90386 0.7.0
 holdfast_lock 98277024160328cf 0.8.0
 holdfast_lock b79d1a40a7ae6b6f 0.8.0
 holdfast_prune 19e073efb3a7ecd0 0.8.0
+holdfast_refuse_stamp 1e9206279b8187ce 0.9.0

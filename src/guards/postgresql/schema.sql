@@ -1,14 +1,13 @@
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
-    revision CONSTANT int := 7; -- rises with each change of this schema
+    revision CONSTANT int := 8; -- rises with each change of this schema
     here     CONSTANT oid := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
     go_on    CONSTANT text := format('start afresh: CREATE TABLE %s.holdfast_afresh (id int)', here::regnamespace);
     receipt        text[];
     missing        name[];
     was_installed  boolean;
     is_afresh      boolean;
-    is_whole       boolean;
     other          record;
     has_rows       boolean;
     older_function regprocedure;
@@ -25,7 +24,7 @@ BEGIN
 
 \ir schema/guard.sql
 
-\ir schema/superseded.sql
+\ir schema/simple_marks.sql
 
 \ir schema/open_close.sql
 
@@ -41,7 +40,7 @@ BEGIN
 
 \ir schema/protection_rules.sql
 
--- Changes if a routine or a trigger is dropped, or if an older client puts its own routines back.
+-- Changes if a routine or a trigger is dropped or altered.
 CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUAGE sql STABLE AS $$
     WITH routines AS (SELECT oid, proname, prosrc FROM pg_proc WHERE pronamespace = place AND proname IN (
 \ir schema/routine_names.sql
@@ -57,11 +56,4 @@ CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUA
 $$;
 EXECUTE format('COMMENT ON FUNCTION holdfast_schema_digest(oid) IS %L',
                format('revision %s, digest %s', revision, holdfast_schema_digest(here)));
-
--- The clients work with an older schema, so a program that may not upgrade it can still start.
-EXCEPTION WHEN insufficient_privilege OR read_only_sql_transaction THEN
-    IF is_whole IS NOT TRUE THEN
-        RAISE;
-    END IF;
-    RAISE WARNING 'holdfast: the schema of the guards stays at an older version: %; install it as its owner, on the primary', SQLERRM;
 END $schema$

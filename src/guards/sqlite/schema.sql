@@ -42,7 +42,7 @@ BEGIN
     SELECT CASE
         WHEN g.stamp = NEW.stamp THEN NULL
         WHEN g.stamp > NEW.stamp AND substr(g.stamp, 58, 13) < substr(NEW.stamp, 58, 13) THEN
-            RAISE(ROLLBACK, 'holdfast LK002: fences fell: if the lock store was restored or replaced, set epoch= in its URL to SELECT max(substr(stamp, 38, 3)) + 1 FROM holdfast_guards; see docs/restore.md')
+            RAISE(ROLLBACK, 'holdfast LK002: fences fell: if the lock store was restored or replaced, set epoch= in its URL to SELECT max(substr(stamp, 38, 3)) + 1 FROM holdfast_guards; see docs/operation/restore.md')
         WHEN g.stamp > NEW.stamp THEN
             RAISE(ROLLBACK, 'holdfast LK001: stale: a later holder of the lock has been here; acquire it again and start over')
         WHEN julianday() - julianday(substr(NEW.stamp, 58, 10), 'unixepoch') NOT BETWEEN -1 AND 7 THEN
@@ -110,7 +110,7 @@ BEGIN
     SELECT CASE
         WHEN g.stamp = NEW.stamp THEN NULL
         WHEN g.stamp > NEW.stamp AND substr(g.stamp, 58, 13) < substr(NEW.stamp, 58, 13) THEN
-            RAISE(ABORT, 'holdfast LK002: fences fell: if the lock store was restored or replaced, set epoch= in its URL to SELECT max(substr(stamp, 38, 3)) + 1 FROM holdfast_guards; see docs/restore.md')
+            RAISE(ABORT, 'holdfast LK002: fences fell: if the lock store was restored or replaced, set epoch= in its URL to SELECT max(substr(stamp, 38, 3)) + 1 FROM holdfast_guards; see docs/operation/restore.md')
         WHEN g.stamp > NEW.stamp THEN
             RAISE(ABORT, 'holdfast LK001: stale: a later holder of the lock has been here; acquire it again and start over')
         WHEN julianday() - julianday(substr(NEW.stamp, 58, 10), 'unixepoch') NOT BETWEEN -1 AND 7 THEN

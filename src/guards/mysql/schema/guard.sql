@@ -3,11 +3,12 @@
 -- Raises the reason why holdfast_guard could not store a stamp.
 CREATE PROCEDURE IF NOT EXISTS holdfast_refuse_stamp(mine VARBINARY(87))
 BEGIN
+    DECLARE `X''1` INT;
     DECLARE highest VARBINARY(87);
     SELECT stamp INTO highest FROM holdfast_guards WHERE name = SUBSTR(mine, 5, 32) FOR UPDATE;
     IF highest > mine AND SUBSTR(highest, 58, 13) < SUBSTR(mine, 58, 13) THEN
-        CALL holdfast_refuse('LK002', CONCAT('fences fell: if the lock store was restored or replaced, set epoch=',
-            SUBSTR(highest, 38, 3) + 1, ' or more in its URL; see docs/restore.md'));
+        CALL holdfast_refuse('LK002', CONCAT('fences fell: if the store is restored or new, set epoch=',
+            SUBSTR(highest, 38, 3) + 1, ' or more in its URL; see docs/operation/restore.md'));
     ELSEIF highest > mine THEN
         CALL holdfast_refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over');
     ELSEIF highest < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) NOT BETWEEN -86400 AND 604799 THEN

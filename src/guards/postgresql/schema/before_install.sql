@@ -11,8 +11,7 @@ INTO missing, was_installed, is_afresh, receipt;
 
 -- Nothing is to do if this revision or a later one was installed, and is unchanged.
 IF missing = '{}' AND NOT is_afresh AND receipt IS NOT NULL THEN
-    is_whole := receipt[2] = holdfast_schema_digest(here);
-    IF is_whole AND receipt[1]::int >= revision THEN
+    IF receipt[2] = holdfast_schema_digest(here) AND receipt[1]::int >= revision THEN
         RETURN;
     END IF;
 END IF;

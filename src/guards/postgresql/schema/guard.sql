@@ -38,7 +38,7 @@ BEGIN
         NULL;
     ELSIF highest > mine AND substr(highest, 58, 13) < substr(mine, 58, 13) THEN
         PERFORM holdfast_refuse('LK002', 'fences fell: if the lock store was restored or replaced, set epoch='
-            || substr(highest, 38, 3)::int + 1 || ' or more in its URL; see docs/restore.md');
+            || substr(highest, 38, 3)::int + 1 || ' or more in its URL; see docs/operation/restore.md');
     ELSIF highest > mine THEN
         PERFORM holdfast_refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over');
     ELSIF highest IS NULL OR NOT holdfast_is_recent(mine) THEN

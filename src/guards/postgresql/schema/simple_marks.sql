@@ -1,4 +1,4 @@
--- Superseded by open_close.sql. Released clients and plain SQL call these, and current clients only as a fall-back.
+-- The simpler routines for a mark, which plain SQL calls. Unlike those of open_close.sql, they miss a commit inside the work.
 
 CREATE OR REPLACE FUNCTION holdfast_once(job text, digest text, keep_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE

@@ -1,4 +1,4 @@
--- Superseded by open_close.sql. Released clients and plain SQL call these, and current clients only as a fall-back.
+-- The simpler routines for a mark, which plain SQL calls. Unlike those of open_close.sql, they miss a commit inside the work.
 -- They are installed early, because holdfast_check_marks takes holdfast_once as proof of an earlier installation.
 
 CREATE PROCEDURE IF NOT EXISTS holdfast_once(job TEXT CHARACTER SET utf8mb4, digest TEXT CHARACTER SET utf8mb4, span_ms BIGINT)
