@@ -92,6 +92,7 @@ add_executable(holdfast_cli
   run/supervision/supervise.c
   run/supervision/terminal.c
   run/waiting/wait.c
+  run/guardian/requests.c
   run/guardian/witness.c
   $<IF:$<BOOL:${HF_HAVE_MALLINFO2}>,bench/heap_glibc.c,bench/heap_unknown.c>)
 target_include_directories(holdfast_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})

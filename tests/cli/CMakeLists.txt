@@ -5,7 +5,8 @@ hf_test(NAME cli-units SOURCES units.c ${cli}/admin/loopback.c ${cli}/common/dur
 target_include_directories(test_cli-units PRIVATE ${cli})
 hf_test(NAME cli-guardian SOURCES guardian.c
   ${cli}/run/guardian/command.c ${cli}/run/guardian/guardian.c ${cli}/run/guardian/guardian_loop.c
-  ${cli}/run/guardian/hook.c ${cli}/run/guardian/lifeline.c ${cli}/run/guardian/witness.c
+  ${cli}/run/guardian/hook.c ${cli}/run/guardian/lifeline.c ${cli}/run/guardian/requests.c
+  ${cli}/run/guardian/witness.c
   ${cli}/run/process/helper.c ${cli}/run/process/job.c ${cli}/run/process/members.c
   ${cli}/run/process/process.c ${cli}/run/process/signals.c)
 target_include_directories(test_cli-guardian PRIVATE ${cli})

@@ -119,6 +119,62 @@ static void nothing_outlives_a_command_that_run_had_to_kill(void **state)
     guardian_finish(&guardian);
 }
 
+/* The job should have been stopped at the loss, so it gets no grace period. It would use one to create a file. */
+static void a_loss_counts_although_the_guardian_died_before_it_could_act(void **state)
+{
+    char  sh[] = "sh", c[] = "-c", script[] = "(trap ': >ran; exit' TERM; : >up; while :; do sleep 0.02; done) & wait";
+    char *argv[] = {sh, c, script, NULL};
+    struct signals       signals;
+    struct guardian      guardian;
+    struct guardian_plan plan = {.argv = argv, .envp = environ, .signals = &signals, .terminal = -1};
+
+    (void)state;
+    unlink("up");
+    unlink("ran");
+    fault = NONE;
+    plan.policy = LOSS_STOP;
+    plan.grace_us = 60000000;
+    assert_true(signals_capture(&signals) && guardian_map(&guardian) && guardian_start(&guardian, &plan));
+    atomic_store(&guardian.page->deadline_us, clock_now_us() + 60000000);
+    guardian_begin(&guardian);
+    await("up");
+    kill(guardian.pid, SIGKILL);
+    waitid(P_PID, (id_t)guardian.pid, &(siginfo_t){0}, WEXITED | WNOWAIT);
+    guardian_ask(&guardian, GUARDIAN_LOST);
+    guardian_take_over(&guardian, &plan, &(int){0});
+    assert_int_equal(access("ran", F_OK), -1);
+    guardian_finish(&guardian);
+}
+
+struct served {
+    struct requests requests;
+    int             order[8], count;
+};
+
+/* Repeats the first request while it is being served. */
+static void note_request(void *context, int request)
+{
+    struct served *served = context;
+
+    assert_true(served->count < 8 && requests_have(&served->requests, request));
+    served->order[served->count++] = request;
+    if (served->count == 1)
+        requests_add(&served->requests, request);
+}
+
+static void requests_are_served_in_the_order_of_their_last_repetition(void **state)
+{
+    const int     asked[] = {SIGTERM, SIGTSTP, GUARDIAN_LOST, SIGCONT, SIGTSTP};
+    const int     expected[8] = {SIGTERM, GUARDIAN_LOST, SIGCONT, SIGTSTP, SIGTERM};
+    struct served served = {0};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof asked / sizeof asked[0]; i++)
+        requests_add(&served.requests, asked[i]);
+    requests_serve(&served.requests, note_request, &served);
+    assert_memory_equal(served.order, expected, sizeof expected);
+}
+
 /* With --grace 0, the time for SIGTERM is the deadline itself. SIGKILL is still due one margin earlier. */
 static void a_short_grace_does_not_delay_the_kill(void **state)
 {
@@ -147,6 +203,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_outlives_a_guardian_that_died_after_its_fork),
         cmocka_unit_test(nothing_outlives_a_command_that_run_had_to_kill),
+        cmocka_unit_test(a_loss_counts_although_the_guardian_died_before_it_could_act),
+        cmocka_unit_test(requests_are_served_in_the_order_of_their_last_repetition),
         cmocka_unit_test(a_short_grace_does_not_delay_the_kill),
     };
 

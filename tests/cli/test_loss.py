@@ -2,6 +2,7 @@
 """Losing the lock while all processes are frozen, standard error is blocked, or the guardian is dead."""
 import ctypes
 import os
+import re
 import signal
 import time
 
@@ -140,6 +141,54 @@ def test_signals_are_forwarded_after_the_guardian_dies(sandbox):
     old.send_signal(signal.SIGTERM)
     assert sandbox.wait(old) == 79
     assert sandbox.processes() == {} and sandbox.is_free("n")
+
+
+def signal_and_await_read(process, number):
+    """Returns when the process has taken the signal from the kernel."""
+    def is_pending():
+        with open(f"/proc/{process.pid}/status") as file:
+            return int(re.search(r"ShdPnd:\s*(\w+)", file.read())[1], 16) >> (number - 1) & 1
+    process.send_signal(number)
+    until(lambda: not is_pending(), "the signal is read", pause=0.001)
+
+
+def stop(pid):
+    os.kill(pid, signal.SIGSTOP)
+    until(lambda: state(pid) == "T", "the process is stopped")
+
+
+@pytest.mark.parametrize("stopped, name", [("run", "USR1"), ("guardian", "USR1"), ("guardian", "HUP")])
+def test_a_signal_is_forwarded_once_if_the_guardian_dies_at_that_moment(sandbox, stopped, name):
+    """A stopped `run` finds the signal together with the death. A stopped guardian dies with the signal in hand."""
+    member = (f"trap '' TERM; trap 'echo x >>got' {name}; trap 'echo end >>got; exit' USR2; : >member; "
+              "while :; do sleep 0.02; done")
+    old = sandbox.hold("n", "--watchdog", "180", "--grace", "60", script=f'sh -c "{member}" & wait')
+    until(lambda: os.path.exists(sandbox.path("member")), "the member is at work")
+    guardian, number = sandbox.guardian(old), signal.Signals[f"SIG{name}"]
+    command = children(guardian)[0]
+    if stopped == "run":
+        stop(old.pid)
+        old.send_signal(number)
+    else:
+        stop(guardian)
+        signal_and_await_read(old, number)
+    os.kill(guardian, signal.SIGKILL)
+    until(lambda: command not in sandbox.processes(), "the kernel ends the command")
+    old.send_signal(signal.SIGCONT)
+    until(lambda: sandbox.lines("got"), "passed on")
+    old.send_signal(signal.SIGUSR2)
+    assert sandbox.wait(old) == 79 and sandbox.lines("got") == ["x", "end"]
+
+
+def test_a_stalled_guardian_misses_no_signal_among_many(sandbox):
+    old = sandbox.hold("n", "--watchdog", "180", script="exec sleep 60")
+    guardian = sandbox.guardian(old)
+    stop(guardian)
+    for _ in range(600):  # more than a socket holds
+        signal_and_await_read(old, signal.SIGWINCH)
+    signal_and_await_read(old, signal.SIGTERM)
+    os.kill(guardian, signal.SIGCONT)
+    assert sandbox.wait(old) == 143
 
 
 def test_a_stopped_command_is_not_resumed_when_the_guardian_dies(sandbox):

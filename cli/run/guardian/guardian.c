@@ -39,7 +39,7 @@ void guardian_begin(struct guardian *guardian)
 {
     /* If the guardian is killed, this process adopts the command's processes. */
     prctl(PR_SET_CHILD_SUBREAPER, 1);
-    guardian_send(guardian, GUARDIAN_START, 0);
+    guardian_ask(guardian, GUARDIAN_START);
 }
 
 void guardian_reap_others(const struct guardian *guardian)
@@ -50,11 +50,16 @@ void guardian_reap_others(const struct guardian *guardian)
         waitpid(info.si_pid, NULL, WNOHANG);
 }
 
-bool guardian_send(struct guardian *guardian, enum guardian_message_type type, int value)
+void guardian_ask(struct guardian *guardian, int request)
 {
-    struct guardian_message message = {type, value};
+    requests_add(&guardian->page->requests, request);
+    guardian_wake(guardian);
+}
 
-    return send(guardian->socket, &message, sizeof(message), MSG_NOSIGNAL) == sizeof(message);
+/* The send may fail. A full socket wakes the guardian too, and guardian_receive() reports a dead one. */
+void guardian_wake(const struct guardian *guardian)
+{
+    helper_send(guardian->socket, 0);
 }
 
 int guardian_receive(struct guardian *guardian, struct guardian_message *message)
@@ -88,13 +93,21 @@ void guardian_finish(struct guardian *guardian)
     *guardian = (struct guardian){.socket = -1};
 }
 
+/* SIGCONT is left out, because the job may run again only if it gets a grace period. */
+static void forward_instead(void *job, int request)
+{
+    if (request < GUARDIAN_START && request != SIGCONT)
+        job_signal(job, request);
+}
+
 /* Returns when to kill the processes that the guardian left. There is no new grace period after a loss. */
 static int64_t takeover_kill_us(const struct guardian *guardian, const struct guardian_plan *plan)
 {
     int64_t now = clock_now_us(), grace_end_us = now + plan->grace_us;
     int64_t last = atomic_load(&guardian->page->deadline_us) - plan->margin_us;
+    bool    must_stop = plan->policy == LOSS_STOP && requests_have(&guardian->page->requests, GUARDIAN_LOST);
 
-    if (plan->policy == LOSS_KILL || atomic_load(&guardian->page->lost))
+    if (plan->policy == LOSS_KILL || must_stop || atomic_load(&guardian->page->lost))
         return now;
     return grace_end_us < last ? grace_end_us : last;
 }
@@ -133,6 +146,7 @@ int guardian_take_over(struct guardian *guardian, const struct guardian_plan *pl
     struct members members = {.guardian = getpid(), .forking = plan->forking};
 
     members_note_sessions(&members);
+    requests_serve(&guardian->page->requests, forward_instead, &job);
     if (clock_now_us() < kill_at) {
         job_signal(&job, SIGTERM);
         job_signal(&job, SIGCONT);

@@ -26,6 +26,7 @@
 
 #include "run/guardian/hook.h"
 #include "run/guardian/lifeline.h"
+#include "run/guardian/requests.h"
 #include "run/guardian/witness.h"
 #include "run/process/signals.h"
 
@@ -46,6 +47,7 @@ struct guardian_page {
     struct lifeline lifeline;       /* its descriptors */
     _Atomic bool    drains;         /* the lock covers what the command leaves behind, even after a normal exit */
     _Atomic bool    foreground;     /* the command makes itself the terminal's foreground group */
+    struct requests requests;       /* the guardian removes those that it has served */
 
     _Atomic int  group;          /* the command's process group, 0 before its start and after its end */
     _Atomic bool group_is_empty; /* its id may be another group's by now */
@@ -69,18 +71,13 @@ struct guardian_plan {
     int64_t               margin_us; /* SIGKILL precedes the deadline by this much */
 };
 
+/* What the guardian reports through the socket. In the other direction, the socket only wakes the guardian. */
 enum guardian_message_type {
-    /* To the guardian. */
-    GUARDIAN_START = 1,
-    GUARDIAN_SIGNAL, /* value: signal to forward. A termination signal kills a command that LOSS_STOP stopped. */
-    GUARDIAN_LOST,   /* apply the loss policy now */
-    GUARDIAN_LET_GO, /* after GUARDIAN_EXITED: the remaining descendants may run without the lock */
-    /* From the guardian. */
-    GUARDIAN_STARTED, /* value: group */
-    GUARDIAN_STOPPED, /* value: signal that stopped the command */
-    GUARDIAN_FROZEN,  /* LOSS_STOP has stopped the command */
-    GUARDIAN_EXITED,  /* value: wait status of the command, which has left descendants */
-    GUARDIAN_ENDED    /* value: wait status. If the guardian ended the command, no descendant is left. */
+    GUARDIAN_STARTED = 1, /* value: group */
+    GUARDIAN_STOPPED,     /* value: signal that stopped the command */
+    GUARDIAN_FROZEN,      /* LOSS_STOP has stopped the command */
+    GUARDIAN_EXITED,      /* value: wait status of the command, which has left descendants */
+    GUARDIAN_ENDED        /* value: wait status. If the guardian ended the command, no descendant is left. */
 };
 
 struct guardian_message {
@@ -107,8 +104,11 @@ void guardian_begin(struct guardian *guardian);
  * before its exec. */
 void guardian_reap_others(const struct guardian *guardian);
 
-/* Returns false if the guardian is dead or its socket is full. */
-bool guardian_send(struct guardian *guardian, enum guardian_message_type type, int value);
+/* Makes a request (requests.h). A termination signal kills a command that LOSS_STOP has stopped. */
+void guardian_ask(struct guardian *guardian, int request);
+
+/* Makes the guardian look at its requests and its children. */
+void guardian_wake(const struct guardian *guardian);
 
 /* Returns 1 for a message, 0 if none is pending, and -1 if the guardian is dead. */
 int guardian_receive(struct guardian *guardian, struct guardian_message *message);
@@ -120,8 +120,9 @@ void guardian_force(struct guardian *guardian, int number);
 /* Kills and reaps the guardian, and unmaps the page. The command must have exited or never started. */
 void guardian_finish(struct guardian *guardian);
 
-/* Takes over from a dead guardian: terminates the job's process groups and forwards signals until they are empty. A
- * termination signal cuts the grace period short and sets *stopped_by. Returns the command's wait status. */
+/* Takes over from a dead guardian: serves the requests that it has left, terminates the job's process groups, and
+ * forwards signals until they are empty. A further termination signal cuts the grace period short and sets *stopped_by.
+ * Returns the command's wait status. */
 int guardian_take_over(struct guardian *guardian, const struct guardian_plan *plan, int *stopped_by);
 
 /* Returns when the guardian applies the loss policy, unless the deadline moves first. */

@@ -186,22 +186,30 @@ static void handle_run_death(struct guard *guard)
         terminate_by(guard, clock_now_us());
 }
 
-static void handle_messages(struct guard *guard)
+static void serve(void *context, int request)
 {
-    struct guardian_message message;
-    ssize_t                 length;
+    struct guard *guard = context;
 
-    while ((length = recv(guard->socket, &message, sizeof(message), MSG_DONTWAIT)) == sizeof(message)) {
-        if (message.type == GUARDIAN_START && guard->state == IDLE)
-            start(guard);
-        else if (message.type == GUARDIAN_SIGNAL)
-            forward_signal(guard, message.value);
-        else if (message.type == GUARDIAN_LOST)
-            handle_loss(guard);
-        else if (message.type == GUARDIAN_LET_GO && is_draining(guard))
-            done(guard);
-    }
-    if (length == 0 || (length < 0 && errno != EAGAIN && errno != EINTR))
+    if (request < GUARDIAN_START)
+        forward_signal(guard, request);
+    else if (request == GUARDIAN_START && guard->state == IDLE)
+        start(guard);
+    else if (request == GUARDIAN_LOST)
+        handle_loss(guard);
+    else if (request == GUARDIAN_LET_GO && is_draining(guard))
+        done(guard);
+}
+
+/* The socket is emptied first, so that a request which comes too late for this call causes another. */
+static void handle_requests(struct guard *guard)
+{
+    ssize_t length;
+
+    while ((length = recv(guard->socket, &(int){0}, sizeof(int), MSG_DONTWAIT)) > 0)
+        ;
+    bool run_died = length == 0 || (errno != EAGAIN && errno != EINTR);
+    requests_serve(&guard->page->requests, serve, guard);
+    if (run_died)
         handle_run_death(guard);
 }
 
@@ -312,11 +320,11 @@ void guardian_loop(const struct guardian_plan *plan, struct guardian_page *page,
             {guard.orphan ? -1 : socket, events, 0}, {guard.signals, POLLIN, 0}, {guard.timer, POLLIN, 0}};
         set_timer(&guard);
         poll(fds, 3, -1);
-        /* Check the clock first, because a queued message may predate the deadline. Dead children keep their pids
+        /* Check the clock first, because a pending request may predate the deadline. Dead children keep their pids
          * until they are reaped, so no signal reaches an unrelated process. */
         check_deadline(&guard);
         if (fds[0].revents != 0)
-            handle_messages(&guard);
+            handle_requests(&guard);
         reap_children(&guard);
         check_deadline(&guard);
     }

@@ -112,7 +112,7 @@ static void terminate_leftovers(struct drain *drain)
     pids_free(&left);
     members_note_sessions(&drain->members);
     drain->stop = SIGTERM;
-    guardian_send(&drain->run->guardian, GUARDIAN_SIGNAL, SIGTERM);
+    guardian_ask(&drain->run->guardian, SIGTERM);
 }
 
 static void await_after_crash(struct drain *drain)
@@ -217,7 +217,7 @@ static void kill_after_grace(struct drain *drain, const struct pids *left)
     drain->killed = true;
     members_signal_groups(left, SIGKILL, &told);
     if (!drain->members.only_timed)
-        guardian_send(&drain->run->guardian, GUARDIAN_SIGNAL, SIGKILL);
+        guardian_ask(&drain->run->guardian, SIGKILL);
     pids_free(&told);
 }
 
@@ -274,7 +274,8 @@ void drain_step(struct drain *drain)
     if (!drain->active || (drain->awaits && has_members(drain)) || drain->run->lender.count > 0)
         return;
     lender_close(&drain->run->lender);
-    drain->active = !guardian_send(&drain->run->guardian, GUARDIAN_LET_GO, 0);
+    drain->active = false;
+    guardian_ask(&drain->run->guardian, GUARDIAN_LET_GO);
 }
 
 int drain_step_ms(const struct drain *drain)

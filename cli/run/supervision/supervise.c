@@ -25,7 +25,7 @@
 #define POLL_MAX_MS 5000
 #define END_SLACK_MS 10   /* between two readings of the same time */
 #define DRIFT_DIVISOR 100 /* a deadline is early by this fraction of the lease */
-#define RETRY_MS 10       /* retry interval while the guardian's socket is full */
+#define RETRY_MS 10       /* shortest sleep between two looks at the deadline */
 
 /* The descriptors of the loop. All from FD_LOST on report a loss. */
 enum { FD_GUARDIAN, FD_SIGNALS, FD_LOANS, FD_LOST, FD_NUMBERS };
@@ -35,11 +35,10 @@ struct supervisor {
     struct outcome *outcome;
     struct drain    drain;
     pid_t           group;
-    int             witnessed;         /* the termination signal that the witness has seen, or 0 */
-    bool            had_terminal;      /* the command had the terminal when it exited */
-    bool            lost;              /* the lock is lost or expired */
-    bool            guardian_notified; /* GUARDIAN_LOST has been sent */
-    bool            frozen;            /* LOSS_STOP has stopped the command */
+    int             witnessed;    /* the termination signal that the witness has seen, or 0 */
+    bool            had_terminal; /* the command had the terminal when it exited */
+    bool            lost;         /* the lock is lost or expired */
+    bool            frozen;       /* LOSS_STOP has stopped the command */
     bool            ended;
     int64_t         force_us; /* deadline for the guardian to act */
 };
@@ -178,6 +177,8 @@ static void handle_loss(struct supervisor *supervisor)
 
     supervisor->lost = true;
     supervisor->force_us = grace_end_us < last ? grace_end_us : last;
+    guardian_ask(&supervisor->run->guardian, GUARDIAN_LOST);
+    kill(supervisor->run->guardian.pid, SIGCONT);
 }
 
 /* Applies the loss policy directly, because the guardian is overdue. */
@@ -203,10 +204,6 @@ static void check_lock(struct supervisor *supervisor)
         handle_loss(supervisor);
     if (!supervisor->lost)
         supervisor->force_us = last_us(run);
-    if (supervisor->lost && !supervisor->guardian_notified) {
-        kill(run->guardian.pid, SIGCONT);
-        supervisor->guardian_notified = guardian_send(&run->guardian, GUARDIAN_LOST, 0);
-    }
     bool late = clock_now_us() >= supervisor->force_us;
     if (late)
         force(supervisor);
@@ -225,9 +222,9 @@ static void forward_signal(struct supervisor *supervisor, int number)
         drain_forward(&supervisor->drain, number);
     }
     /* The shell took the terminal while this process was stopped, and has now resumed it with `fg`. */
-    if (number == SIGCONT && terminal->given && terminal_is_foreground(terminal))
+    if (number == SIGCONT && supervisor->group > 0 && terminal->given && terminal_is_foreground(terminal))
         terminal_give(terminal, supervisor->group);
-    guardian_send(&supervisor->run->guardian, GUARDIAN_SIGNAL, number);
+    guardian_ask(&supervisor->run->guardian, number);
 }
 
 static void forward_signals(struct supervisor *supervisor)
@@ -260,7 +257,7 @@ static void command_stopped(struct supervisor *supervisor, int number)
     if ((had || wants) && terminal_is_foreground(terminal))
         terminal_give(terminal, supervisor->group);
     publish_deadline(supervisor->run);
-    guardian_send(&supervisor->run->guardian, GUARDIAN_SIGNAL, SIGCONT);
+    guardian_ask(&supervisor->run->guardian, SIGCONT);
 }
 
 /* Ends the witness, and returns the termination signal that the command's group has got, or 0. */
@@ -277,7 +274,7 @@ static void command_left_descendants(struct supervisor *supervisor, int status)
     forward_signals(supervisor);
     supervisor->had_terminal = supervisor->run->terminal.given;
     drain_begin(&supervisor->drain, status, ask_witness(supervisor) != 0 || supervisor->outcome->stopped_by != 0);
-    guardian_send(&supervisor->run->guardian, GUARDIAN_SIGNAL, 0); /* the group may be empty without the witness */
+    guardian_wake(&supervisor->run->guardian); /* the group may be empty without the witness */
 }
 
 static void command_ended(struct supervisor *supervisor, int status)
@@ -304,6 +301,8 @@ static void handle_guardian_death(struct supervisor *supervisor)
 
     log_message("the guardian process was killed; terminating the command");
     hook_send(&run->plan.hook, HOOK_LOST);
+    if (supervisor->group == 0) /* GUARDIAN_STARTED has not arrived, but the command may have taken the terminal */
+        supervisor->group = atomic_load(&run->guardian.page->group);
     int status = guardian_take_over(&run->guardian, &run->plan, &supervisor->outcome->stopped_by);
     atomic_store(&run->guardian.page->lost, true);
     command_ended(supervisor, status);
@@ -343,8 +342,6 @@ static int sleep_ms(const struct supervisor *supervisor)
         span = RETRY_MS;
     if (span > POLL_MAX_MS || supervisor->lost)
         span = POLL_MAX_MS;
-    if (supervisor->lost && !supervisor->guardian_notified)
-        span = RETRY_MS;
     if (forced < 1)
         forced = 1;
     return (int)(forced < span ? forced : span);
