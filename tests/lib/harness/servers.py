@@ -15,7 +15,7 @@ from .polling import until
 
 LOOPBACK = "127.0.0.1"
 ROOT = Path(__file__).resolve().parents[3]
-TIMEOUT = 120  # seconds for a server to start or to end
+TIMEOUT = 120  # seconds for a server to start
 
 
 def _with_store(build: Path | str | None) -> Path:
@@ -51,7 +51,9 @@ def server_and_kubeconfig(
                 raise RuntimeError(f"the servers of {kind} did not start")
             yield url, process.stdout.readline().strip()
     finally:
-        process.wait(TIMEOUT)
+        # The servers are killed, but no limit suits the removal of their files. PostgreSQL has 300 for each database,
+        # and a file system that is mounted with `discard` may wait for the disk at each.
+        process.wait()
 
 
 @contextmanager
