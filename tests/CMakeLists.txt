@@ -61,6 +61,7 @@ set(HF_SHORT_TESTS
     "conformance-(common-.*|memory|example|sqlite|redis|redlock|zookeeper|etcd|mysql|postgresql)"
     "torture-redis-(sentinel|cluster)"
     "guards-(file|sqlite|redis|mysql|postgresql)"
+    "stored-.*sqlite" "stored-.*redis"
     "api-(memory|sqlite)-.*"
     "cli-(admin|exit_codes|once|loss|serve|tokens|run_options|every)")
 list(JOIN HF_SHORT_TESTS "|" HF_SHORT_TESTS)
@@ -179,7 +180,7 @@ if(MARIADB_FOUND AND NOT HF_MARIADBD)
 endif()
 
 foreach(folder lib stores/conformance base core core/timeline jobs stores api faults/torture faults/once guards
-               compat/interop cli cli/monitor clients/python examples shipping/install faults/matrix faults/sweep
-               faults/fuzz clients/spring clients/transactions/c site)
+               compat/interop compat/stored cli cli/monitor clients/python examples shipping/install faults/matrix
+               faults/sweep faults/fuzz clients/spring clients/transactions/c site)
   add_subdirectory(${folder})
 endforeach()

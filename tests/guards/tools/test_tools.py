@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """The schema beside other programs that read or change the database. ./run starts these tests."""
 
+import gzip
 import os
 import re
 import shutil
@@ -156,7 +157,7 @@ def test_debezium_parses_the_schemas(url):
 
 
 def test_the_manuals_setting_lets_debezium_pass_an_older_schema(url):
-    released = output("git", "show", "0af40c44:src/guards/mysql/schema.sql", cwd=ROOT)
+    released = gzip.decompress((ROOT / "tests/compat/stored/schemas/guards-mysql-0.5.0.gz").read_bytes()).decode()
     with debezium(url, re.search(r"`(schema\.history\S+)`", MANUAL)[1]) as order:
-        send(url, "DELIMITER //\n" + released.replace("\n----\n", " //\n"))
+        send(url, released)
         order()

@@ -1,0 +1,201 @@
+# SPDX-License-Identifier: MIT
+"""Today's installer migrates each release's schema of the guards, with the rows that the release's routines wrote."""
+
+import hashlib
+import re
+import secrets
+
+import pytest
+from database import DIALECT, Session, apply_schema
+from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
+from releases import has, releases, script
+from support import HOLDFAST, ROOT, output, refused, run, schema, stamp
+from test_install import new_database, only, start_afresh
+from test_scopes import Scope, done
+from test_take_over import enter, take_over
+
+NAME = f"guards-{DIALECT}"
+# Of the releases that have the same script, only the first runs.
+RELEASES = list({script(NAME, each): each for each in reversed(releases(since="0.2.0"))}.values())[::-1]
+WITH_RULES = [each for each in RELEASES if has(each, DIALECT, "rules")]
+REQUEST, KEEP_MS, WAIT_MS = hashlib.sha256(b"19.90").hexdigest(), 10**9, 60_000
+
+
+def call(session, routine, *arguments):
+    """Calls a routine that today's schema may lack."""
+    form = {"sqlite": "INSERT INTO {} VALUES ({})", "mysql": "CALL {}({})", "postgresql": "SELECT {}({})"}[DIALECT]
+    session(form.format(f"holdfast_{routine}", ", ".join("?" * len(arguments))), *arguments)
+
+
+def released_database(release, folder):
+    session = new_database(folder)
+    apply_schema(session.url, script(NAME, release))
+    return session
+
+
+def fill(session, release):
+    session.begin()
+    call(session, "guard", stamp(2))
+    call(session, "once", "paid é", REQUEST, KEEP_MS)
+    call(session, "complete", "paid é", b"paid\0\xff")
+    call(session, "once", "bare", "", KEEP_MS)
+    session("COMMIT")
+    if has(release, DIALECT, "scopes"):
+        nonce, key = secrets.token_hex(16), b"closed".hex()
+        session.begin()
+        call(session, "open", nonce, "-", key, REQUEST, KEEP_MS, WAIT_MS)
+        call(session, "close", nonce, key, b"paid".hex())
+        session("COMMIT")
+    if has(release, DIALECT, "transaction locks"):
+        session.begin()
+        call(session, "guard", stamp(2, name="locked"))
+        session("COMMIT")
+        session.begin()
+        call(session, "lock", '["locked", "new"]' if IS_MYSQL else ["locked", "new"], WAIT_MS)
+        session("COMMIT")
+
+
+def add_rule(session, release):
+    session("CREATE TABLE account AS SELECT 1 AS id, 0 AS balance")
+    if IS_MYSQL:
+        apply_schema(session.url, script("rule-mysql", release))
+    else:
+        session("SELECT holdfast_protect('account', lock => ?)", OWN_LOCK)
+
+
+def rows_of(session):
+    tables = [session(f"SELECT * FROM holdfast_{table} ORDER BY name") for table in ("guards", "done")]
+    return [[bytes(value) if isinstance(value, memoryview) else value for value in row] for row in sum(tables, [])]
+
+
+def check_stamps(session, release):
+    with refused("LK001"):
+        session.guard(stamp(1))
+    session.guard(stamp(2))
+    if has(release, DIALECT, "transaction locks"):
+        with refused("LK001"):
+            session.guard(stamp(2, name="locked"))
+        session.guard(stamp(3, name="locked"))
+        session.guard(stamp(1, name="new"))
+
+
+def check_marks(session, release):
+    for key, request, result in ("paid é", REQUEST, b"paid\0\xff"), ("bare", "", b""):
+        assert [(found, bytes(stored)) for found, stored in session("result", key)] == [(request, result)]
+        with refused("LK006"):
+            session.transact("once", key, request, KEEP_MS)
+    with refused("LK007"):
+        session.transact("once", "paid é", "0" * 64, KEEP_MS)
+    if DIALECT == "sqlite":
+        return
+    session.begin()
+    assert Scope(session, key="paid é".encode(), request=REQUEST).state == done(b"paid\0\xff")
+    if has(release, DIALECT, "scopes"):
+        assert Scope(session, key=b"closed", request=REQUEST).state == done()
+    if DIALECT == "postgresql":  # the table has got today's check at the commit
+        Scope(session, key=b"other")
+        with refused("LK011"):
+            session("COMMIT")
+    session.rollback()
+
+
+def check_rule(session):
+    with refused("needs the lock 'account:1'"):
+        session(DEPOSIT)
+    session("DELETE FROM holdfast_guards")  # guarded() has the first fence
+    with guarded(session, "account:1"):
+        session(DEPOSIT)
+    assert session.balance() == 10
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_the_installer_keeps_all_rows_and_settings(release, tmp_path):
+    old = released_database(release, tmp_path)
+    fill(old, release)
+    if has(release, DIALECT, "rules"):
+        add_rule(old, release)
+    if has(release, DIALECT, "take-over"):
+        call(old, "take_over", 17)
+    rows = rows_of(old)
+    apply_schema(old.url)
+    new = Session(old.url)
+    assert rows_of(new) == rows
+    findings = doctor(new.url)
+    assert "danger" not in findings
+    check_stamps(new, release)
+    check_marks(new, release)
+    if has(release, DIALECT, "take-over"):
+        assert re.search(r"take-over.* 17 ?s", findings), findings
+    if has(release, DIALECT, "rules"):
+        assert "account: the rule is in force" in findings
+        check_rule(new)
+        new("ALTER TABLE account DROP id CASCADE")
+        assert "danger rules: account: the rule is broken" in doctor(new.url)
+        protect(new)
+        assert "danger" not in doctor(new.url)
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_an_old_schema_and_the_loss_of_its_table_are_noticed(release, tmp_path):
+    session = released_database(release, tmp_path)
+    if DIALECT != "sqlite" and release != RELEASES[-1]:
+        assert "danger schema: the schema is old" in doctor(session.url)
+    session("DROP TABLE holdfast_done")
+    start_afresh(session, "was dropped")
+
+
+if DIALECT != "sqlite":
+
+    def test_take_over_works_in_the_oldest_tables(tmp_path):
+        session = released_database(RELEASES[0], tmp_path)
+        fill(session, RELEASES[0])
+        apply_schema(session.url)
+        take_over(session, 1)
+        silent, later = Session(session.url), Session(session.url)
+        enter(silent, stamp(3))
+        assert "take-over has ended" in enter(later, stamp(4))
+
+
+@only("postgresql")
+@pytest.mark.parametrize("release", WITH_RULES)
+def test_the_doctor_finds_a_replaced_column_of_an_old_rule(release, tmp_path):
+    session = released_database(release, tmp_path)
+    session("CREATE TABLE account (id INT, balance INT)")
+    protect(session, lock=OWN_LOCK, operations=["update"], columns=["balance"])
+    apply_schema(session.url)
+    for column in "id", "balance":
+        session(f"ALTER TABLE account RENAME {column} TO former")
+        assert "note rules: account: the rule checks a column that is now named former" in doctor(session.url)
+        session(f"ALTER TABLE account ADD {column} INT")
+        assert "danger rules: account: the rule is broken" in doctor(session.url)
+        session(f"ALTER TABLE account DROP {column}; ALTER TABLE account RENAME former TO {column}")
+
+
+def fingerprint(body):
+    value = 0xCBF29CE484222325
+    for byte in re.sub(r"(?s)-- [^\n]*|/\*.*?\*/|\*/|_ascii|_binary|_utf8mb4|\s", "", body).encode():
+        value = (value ^ byte) * 0x100000001B3 % 2**64
+    return f"{value:016x}"
+
+
+def fingerprints(text):
+    """Those of each procedure, on MySQL and on MariaDB."""
+    bodies = re.findall(r"(?s)CREATE PROCEDURE IF NOT EXISTS (\w+).*?(BEGIN.*?) ?//\n", text)
+    return {f"{name} {fingerprint(each)}" for name, body in bodies for each in (body, body.replace("/*M!", ""))}
+
+
+@only("mysql")
+@pytest.mark.parametrize("release", RELEASES)
+def test_outdated_procedures_are_named_and_replaced(release, tmp_path):
+    outdated = fingerprints(script(NAME, release)) - fingerprints(schema(DIALECT))
+    listed = (ROOT / "src/guards/mysql/script.sql").read_text()
+    assert [line for line in outdated if line not in listed] == [], "add these lines to `repaired` in script.sql"
+    session = released_database(release, tmp_path)
+    fill(session, release)
+    apply_schema(session.url)
+    findings = run(HOLDFAST, "doctor", "--production", "--no-store", "--guards", session.url).stdout
+    assert set(re.findall(r"note +schema +(\w+) is outdated", findings)) == {line.split()[0] for line in outdated}
+    apply_schema(session.url, output(HOLDFAST, "schema", "--guards", "--replace", DIALECT))
+    assert "fine schema: the schema is current" in doctor(session.url)
+    check_stamps(session, release)
+    check_marks(session, release)
