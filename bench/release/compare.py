@@ -21,7 +21,7 @@ from measure import Server, count, started, time_round
 from subjects import AgentPairs, LanguagePairs, Pairs, Subject, Transactions, Version
 
 ROOT = Path(__file__).resolve().parents[2]
-LAST_RELEASE = "c59d9212"
+LAST_RELEASE = "4b9d03d4"
 STORES = ["sqlite", "redis", "redlock", "postgresql", "pgbouncer", "mysql", "etcd", "zookeeper"]
 
 Start = Callable[[Version, str], Subject]
@@ -30,15 +30,14 @@ Start = Callable[[Version, str], Subject]
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("build", type=lambda path: Path(path).resolve(), help="with the tests and the benchmarks")
-    parser.add_argument("--release", default=LAST_RELEASE, metavar="COMMIT", help="such as 58983fb7 for 0.4.0")
+    parser.add_argument("--release", default=LAST_RELEASE, metavar="COMMIT", help="to compare with")
     parser.add_argument("--stores", nargs="+", default=STORES, choices=STORES, metavar="STORE", help="to measure")
     parser.add_argument(
         "--workers",
         nargs="*",
         default=["go/sql"],
         metavar="LANGUAGE/LIBRARY",
-        help="of tests/clients/transactions; name none for a release before 0.5.0. "
-        "Python's need scripts/tools/with-wheel",
+        help="of tests/clients/transactions. Python's need scripts/tools/with-wheel",
     )
     parser.add_argument("--languages", action="store_true", help="also a pair on Redis in Go, Node, Java and Python")
     parser.add_argument("--built", action="store_true", help="use the workers that an earlier run has built")

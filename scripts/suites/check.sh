@@ -26,6 +26,7 @@ check_kubernetes() {
     JOBS=${TEST_JOBS:-} tests/stores/kubernetes/check-kubernetes "$build" "$@"
     [ $# -eq 0 ] || return 0
     ctest --test-dir "$build/tests/examples" -C kubernetes --output-on-failure --no-tests=error -R '^guide-recipes-kubernetes$'
+    ctest --test-dir "$build/tests/compat/stored" -C kubernetes --output-on-failure --no-tests=error -R kubernetes
 }
 
 # The newest Redis, Valkey, PostgreSQL and MySQL.
@@ -186,7 +187,7 @@ check_on_node() {
 
 # ---- Compatibility ----
 
-# Each earlier release on the same store as this build. With --quick, only on SQLite.
+# The last release on the same stores as this build, and an upgrade under load. --quick has fewer kinds of store.
 check_released() {
     need tools tests
     if [ "${1:-}" = --quick ]; then
@@ -197,11 +198,10 @@ check_released() {
     fi
 }
 
-# The earlier releases' own tests and clients, against this build.
-check_old_tests() {
-    need tools tests wheel
-    /usr/bin/python3 -B tests/compat/released/own_tests.py "$build" "$@"
-    [ $# -gt 0 ] || tests/compat/released/clients "$build"
+# The programs of the last release's guides, against this build and its packages. --quick has the first ones.
+check_released_guides() {
+    need tools spring tests wheel
+    tests/compat/released/guides "$build" "$@"
 }
 
 # Redisson, redis-py and other lock libraries on the same names.

@@ -6,7 +6,6 @@ import os
 import subprocess
 import tempfile
 import uuid
-from pathlib import Path
 from urllib.parse import urlsplit
 
 import psycopg
@@ -15,8 +14,6 @@ import pytest
 
 import harness
 from workers import BUILD, COMMANDS, ROOT, Worker
-
-GUARDS = Path(os.environ.get("HF_GUARDS", ROOT / "src/guards"))  # tests/compat/released/clients names a release's
 
 collect_ignore = ["spring", "transactions"]  # suites with runners of their own
 
@@ -49,7 +46,7 @@ class Database:
         else:
             self.connection = pymysql.connect(host=part.hostname, port=part.port, user=part.username,
                                               database=part.path[1:], autocommit=True)
-        join = [ROOT / "scripts/tools/join-sql", GUARDS / part.scheme / "schema.sql"]
+        join = [ROOT / "scripts/tools/join-sql", ROOT / "src/guards" / part.scheme / "schema.sql"]
         for statement in subprocess.check_output(join, text=True).split("\n----\n"):
             self.value(statement)
         self.value("CREATE TABLE account (id VARCHAR(32) PRIMARY KEY, balance INT)")

@@ -25,7 +25,7 @@ from servers import BOUND, PATIENCE, execute, processes, server, unguarded
 from tellers import names, start
 
 HERE = Path(__file__).parent
-RELEASE = "43d2f4c7"
+RELEASE = "4b9d03d4"
 FAULTS = ["kill", "freeze", "power"]
 COLUMNS = ["faults", "confirmed", "lost", "unfinished", *(f"{fault}, s" for fault in FAULTS)]
 
@@ -71,8 +71,8 @@ def seconds_blocked(stack, fault, db, url, name):
 def released_environment(folder):
     """The release's Python code, over today's native module."""
     source = subprocess.check_output([HERE.parents[1] / "compat/released/build-release", RELEASE], text=True).strip()
-    todays_guards = shutil.ignore_patterns("_guards")  # their folders would hide the release's modules of the same name
-    shutil.copytree(Path(holdfast.__file__).parents[1], folder, ignore=todays_guards, dirs_exist_ok=True)
+    todays_code = shutil.ignore_patterns("*.py", "__pycache__")
+    shutil.copytree(Path(holdfast.__file__).parents[1], folder, ignore=todays_code, dirs_exist_ok=True)
     shutil.copytree(Path(source, "bindings/python/src"), folder, dirs_exist_ok=True)
     return os.environ | {"PYTHONPATH": folder}
 
@@ -112,10 +112,11 @@ def run_all(rounds, silence):
     print()
     show("transaction locks", COLUMNS)
     with server("redis") as store, tempfile.TemporaryDirectory() as folder:
-        locks, guards = [("lock", None)] * 2, [(store, released_environment(folder))] * 2
+        released = released_environment(folder)
+        locks, old = [("lock", None)] * 2, [(store, released), ("lock", released)]
         for kind in TAKE_OVER:
             with prepared_server(kind, silence) as url:
-                for title, kinds in (kind, locks * 2), (f"{kind}, beside {RELEASE}", locks + guards):
+                for title, kinds in (kind, locks * 2), (f"{kind}, beside {RELEASE}", locks + old):
                     if any(run(title, url, kinds, rounds)):
                         yield f"bank: a deposit under a transaction lock is lost or unfinished on {title}"
                 if run(f"{kind}, without a lock", url, [("none", None)] * 4, 0)[0] <= 0:

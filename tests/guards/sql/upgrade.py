@@ -1,20 +1,24 @@
 # SPDX-License-Identifier: MIT
-"""The schema of a release is upgraded while its clients run. tests/compat/released/check-released runs this file."""
+"""The last release's schema is upgraded while its clients run. tests/compat/released/check-released runs this file."""
 
+import json
 import os
-import re
+import threading
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from database import DIALECT, Session, apply_schema
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
-from support import HOLDFAST, ROOT, output, refused, run, schema, stamp
+from support import HOLDFAST, eventually, output, refused, run, stamp
 from test_bound_rules import DEPOSIT_OF_OWN, tenant
-from test_install import new_database, only, start_afresh
+from test_install import new_database, only
 from test_lock import deposit
 from test_scopes import Scope, done
 from test_take_over import enter, take_over
 
+RELEASED = os.environ["HF_RELEASED"]
+OLD_SCHEMA = output(RELEASED, "schema", "--guards", DIALECT)
 WAIT = [] if DIALECT == "sqlite" else [1000]
 
 
@@ -30,8 +34,7 @@ def check_scopes(new: Session, fence: int) -> None:
 
 
 def test_upgrade(empty_database: str) -> None:
-    released = output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT)
-    apply_schema(empty_database, released)
+    apply_schema(empty_database, OLD_SCHEMA)
     old, new = Session(empty_database), Session(empty_database)
     old.begin()
     old("guard", stamp(2))
@@ -55,7 +58,7 @@ def test_upgrade(empty_database: str) -> None:
         assert bytes(new("result", "job")[0][1]) == b"paid"
         if DIALECT != "sqlite":
             check_scopes(new, fence + 1)
-        apply_schema(empty_database, released)  # an old program starts
+        apply_schema(empty_database, OLD_SCHEMA)  # an old program starts
     if DIALECT == "postgresql":
         triggers = new("SELECT DISTINCT tgfoid::regproc::text FROM pg_trigger WHERE tgname = 'holdfast_at_commit'")
         assert triggers == [("holdfast_check_commit",)]
@@ -63,73 +66,75 @@ def test_upgrade(empty_database: str) -> None:
     new.guard(stamp(9))
 
 
-def test_the_loss_of_the_releases_tables_is_noticed(tmp_path: Path) -> None:
-    session = new_database(tmp_path)
-    apply_schema(session.url, output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT))
-    session("DROP TABLE holdfast_done")
-    start_afresh(session, "was dropped")
+def test_no_deposit_is_lost_during_the_upgrade(tmp_path: Path) -> None:
+    """A stamp is used after its lock was released, so only the database keeps the deposits apart."""
+    session, confirmed, stop = new_database(tmp_path), Counter[str](), threading.Event()
+    apply_schema(session.url, OLD_SCHEMA)
+    session("CREATE TABLE account AS SELECT 1 AS id, 0 AS balance")
+
+    def with_stamp(own: Session, command: str) -> None:
+        store = f"sqlite://{tmp_path}/locks.db?server-timeout=60s"
+        held = output(command, "run", "--store", store, "account:1", "printenv", "HOLDFAST_STAMP")
+        own.transact("guard", held.strip(), deposit=True)
+
+    def with_transaction_lock(own: Session) -> None:
+        names = json.dumps(["account:1"]) if IS_MYSQL else ["account:1"]
+        own.transact("lock", names, 60_000, level="READ COMMITTED", deposit=True)
+
+    ways = {"old": lambda own: with_stamp(own, RELEASED), "new": lambda own: with_stamp(own, HOLDFAST)}
+    if DIALECT != "sqlite":
+        ways["transaction lock"] = with_transaction_lock
+
+    def work(way: str) -> None:
+        own = Session(session.url)
+        while not stop.wait(0.01):
+            try:
+                ways[way](own)
+                confirmed[way] += 1
+            except Exception as error:
+                if "LK001" not in str(error):
+                    raise
+
+    def await_deposits() -> None:
+        before = confirmed.copy()
+        for way, worker in workers.items():
+            eventually(lambda: worker.done() or confirmed[way] >= before[way] + 5)
+
+    with ThreadPoolExecutor(len(ways)) as pool:
+        try:
+            workers = {way: pool.submit(work, way) for way in ways if way != "new"}
+            await_deposits()
+            apply_schema(session.url, output(HOLDFAST, "schema", "--guards", *["--replace"] * IS_MYSQL, DIALECT))
+            workers["new"] = pool.submit(work, "new")
+            await_deposits()
+            apply_schema(session.url, OLD_SCHEMA)  # an old program starts
+            await_deposits()
+        finally:
+            stop.set()
+    for worker in workers.values():
+        worker.result()
+    assert session.balance() == 10 * confirmed.total()
+    assert DIALECT == "sqlite" or "fine schema: the schema is current" in doctor(session.url)
 
 
 def test_the_releases_doctor_accepts_a_new_schema(tmp_path: Path) -> None:
     session = new_database(tmp_path)
     apply_schema(session.url)
-    result = run(os.environ["HF_RELEASED"], "doctor", "--guards", session.url)
-    has_option = "--guards" in output(os.environ["HF_RELEASED"], "doctor", "--help")
-    assert result.returncode == (0 if has_option else 64), result.stdout
-
-
-def test_the_doctor_accepts_the_upgraded_schema(tmp_path: Path) -> None:
-    session = new_database(tmp_path)
-    released = output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT)
-    apply_schema(session.url, released)
-    if DIALECT != "sqlite" and released != schema(DIALECT):
-        assert "danger schema: the schema is old" in doctor(session.url)
-    apply_schema(session.url)
-    assert "danger" not in doctor(session.url)
-
-
-def fingerprint(body: str) -> str:
-    value = 0xCBF29CE484222325
-    for byte in re.sub(r"(?s)-- [^\n]*|/\*.*?\*/|\*/|_ascii|_binary|_utf8mb4|\s", "", body).encode():
-        value = (value ^ byte) * 0x100000001B3 % 2**64
-    return f"{value:016x}"
-
-
-def fingerprints(script: str) -> set[str]:
-    """Those of each procedure, on MySQL and on MariaDB."""
-    bodies = re.findall(r"(?s)CREATE PROCEDURE IF NOT EXISTS (\w+).*?(BEGIN.*?) ?//\n", script)
-    return {f"{name} {fingerprint(text)}" for name, body in bodies for text in (body, body.replace("/*M!", ""))}
-
-
-@only("mysql")
-def test_the_releases_outdated_procedures_are_named_and_replaced(tmp_path: Path) -> None:
-    released = output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT)
-    outdated = fingerprints(released) - fingerprints(schema(DIALECT))
-    listed = (ROOT / "src/guards/mysql/script.sql").read_text()
-    assert [line for line in outdated if line not in listed] == [], "add these lines to `repaired` in script.sql"
-    session = new_database(tmp_path)
-    apply_schema(session.url, released)
-    apply_schema(session.url)
-    findings = run(HOLDFAST, "doctor", "--production", "--no-store", "--guards", session.url).stdout
-    assert set(re.findall(r"note +schema +(\w+) is outdated", findings)) == {line.split()[0] for line in outdated}
-    apply_schema(session.url, output(HOLDFAST, "schema", "--guards", "--replace", DIALECT))
-    apply_schema(session.url, released)  # an old program starts
-    assert "fine schema: the schema is current" in doctor(session.url)
+    result = run(RELEASED, "doctor", "--guards", session.url)
+    assert result.returncode == 0, result.stdout
 
 
 def test_the_releases_rule_goes_on_working(tmp_path: Path) -> None:
-    command = [os.environ["HF_RELEASED"], "schema", DIALECT]
-    released = output(*command, "--guards")
-    if "holdfast_bypass" not in released:
+    if DIALECT == "sqlite":
         return
     session = new_database(tmp_path)
-    apply_schema(session.url, released)
+    apply_schema(session.url, OLD_SCHEMA)
     session("CREATE TABLE account AS SELECT 1 AS id, 0 AS balance")
     if IS_MYSQL:
-        apply_schema(session.url, output(*command, "--protect", "account", "--lock", OWN_LOCK))
+        apply_schema(session.url, output(RELEASED, "schema", "--protect", "account", "--lock", OWN_LOCK, DIALECT))
     else:
         protect(session, lock=OWN_LOCK)
-    for text in "", released:  # the upgrade, and then the start of an old program
+    for text in "", OLD_SCHEMA:  # the upgrade, and then the start of an old program
         apply_schema(session.url, text)
         with refused("needs the lock 'account:1'"):
             session(DEPOSIT)
@@ -142,68 +147,36 @@ def test_the_releases_rule_goes_on_working(tmp_path: Path) -> None:
         session.guard(stamp(1))
     session.guard(stamp(2))
     assert session.balance() == 30
-    session("ALTER TABLE account DROP id CASCADE")
-    assert "danger rules: account: the rule is broken" in doctor(session.url)
-    protect(session)
-    assert "danger" not in doctor(session.url)
 
 
+@only("postgresql")
 def test_a_bound_rule_works_beside_the_releases_clients(tmp_path: Path) -> None:
-    if DIALECT != "postgresql":
-        return
-    released = output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT)
     url = new_database(tmp_path).url
-    own, other = tenant(url, "own", released), tenant(url, "other", released)
-    has_rules = "holdfast_bypass" in released
-    if has_rules:
-        protect(own, lock=OWN_LOCK)
-        protect(other, lock=OWN_LOCK)
+    own, other = tenant(url, "own", OLD_SCHEMA), tenant(url, "other", OLD_SCHEMA)
+    protect(own, lock=OWN_LOCK)
+    protect(other, lock=OWN_LOCK)
     apply_schema(own.url)
-    if has_rules:  # the release's rule stays as it is
-        other.transact(f"SELECT holdfast_guard(?); {DEPOSIT_OF_OWN}", stamp(1))
+    other.transact(f"SELECT holdfast_guard(?); {DEPOSIT_OF_OWN}", stamp(1))  # the release's rule stays as it is
     for _ in "upgraded", "after the release's routines were put back":
         protect(own, lock=OWN_LOCK, bound=True)
         own("COMMENT ON FUNCTION holdfast_schema_digest IS NULL")
-        apply_schema(own.url, released)
+        apply_schema(own.url, OLD_SCHEMA)
         own.transact("guard", stamp(1), deposit=True)
         with refused("LK012"):
             other.transact(f"SELECT holdfast_guard(?); {DEPOSIT_OF_OWN}", stamp(1))
     apply_schema(own.url)
-    findings = run(os.environ["HF_RELEASED"], "doctor", "--guards", own.url)
-    assert findings.returncode == 64 or (findings.returncode == 0 and "the rule is in force" in findings.stdout)
-
-
-def test_the_doctor_finds_a_replaced_column_of_the_releases_rule(tmp_path: Path) -> None:
-    released = output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT)
-    if DIALECT != "postgresql" or "holdfast_bypass" not in released:
-        return
-    session = new_database(tmp_path)
-    apply_schema(session.url, released)
-    session("CREATE TABLE account (id INT, balance INT)")
-    protect(session, lock=OWN_LOCK, operations=["update"], columns=["balance"])
-    apply_schema(session.url)
-    for column in "id", "balance":
-        session(f"ALTER TABLE account RENAME {column} TO former")
-        assert "note rules: account: the rule checks a column that is now named former" in doctor(session.url)
-        session(f"ALTER TABLE account ADD {column} INT")
-        assert "danger rules: account: the rule is broken" in doctor(session.url)
-        session(f"ALTER TABLE account DROP {column}; ALTER TABLE account RENAME former TO {column}")
+    assert "the rule is in force" in output(RELEASED, "doctor", "--guards", own.url)
 
 
 def test_take_over_in_the_releases_database(tmp_path: Path) -> None:
     if DIALECT == "sqlite":
         return
     old = new_database(tmp_path)
-    released = output(os.environ["HF_RELEASED"], "schema", "--guards", DIALECT)
-    apply_schema(old.url, released)
+    apply_schema(old.url, OLD_SCHEMA)
     old.guard(stamp(2))
     apply_schema(old.url)
     take_over(old, 1)
-    apply_schema(old.url, released)  # an old program starts
-    if DIALECT == "postgresql" and "revision" not in released:
-        with refused("install the schema of the guards again"):
-            take_over(old, 1)
-        apply_schema(old.url)
+    apply_schema(old.url, OLD_SCHEMA)  # an old program starts
     silent, later = Session(old.url), Session(old.url)
     enter(silent, stamp(3))
     assert "take-over has ended" in enter(later, stamp(4))

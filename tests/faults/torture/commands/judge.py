@@ -4,7 +4,6 @@ import math
 from dataclasses import dataclass, field
 
 EXPECTED_CODES = {0, 69, 71, 75, 77, 79}
-LATE_S = 10  # no fault holds a request back for longer
 RESOLUTION_S = 0.01  # of the log's times
 
 
@@ -79,17 +78,6 @@ def wrong_exits(calls):
             yield "success without a run", call, call
 
 
-def is_due_to_release(what, a, b, forces, store):
-    """The harm that UPGRADING.md lists under "While older clients remain"."""
-    if what == "older after newer":
-        return a.released or b.released
-    if what not in ("overlap", "mark lost"):
-        return False
-    late_harms = store.startswith("redis") or (what == "mark lost" and store in ("postgresql", "mysql", "zookeeper"))
-    return late_harms and any(f.released and f.line["call"] < b.line["start"]
-                              and f.time.get("exit", math.inf) + LATE_S > a.time["call"] for f in forces)
-
-
 def is_outside(what, a, b, suspensions):
     if what not in ("overlap", "mark lost", "older after newer", "force ignored"):
         return False
@@ -98,7 +86,7 @@ def is_outside(what, a, b, suspensions):
 
 
 def violations(calls, store, suspensions):
-    """Yields (cause, what, earlier call, later call). The cause is "released", "warned", "outside" or "inside"."""
+    """Yields (cause, what, earlier call, later call). The cause is "warned", "outside" or "inside"."""
     for name in sorted({call.name for call in calls}):
         own = [call for call in calls if call.name == name]
         runs = sorted((call for call in own if "start" in call.line), key=lambda call: call.line["start"])
@@ -106,9 +94,7 @@ def violations(calls, store, suspensions):
         found = [*overlaps(runs), *wrong_exits(own), *ignored_forces(runs, forces)]
         found += reversals(runs) if own[0].kind == "supersede" else lost_marks(runs, forces)
         for what, a, b in found:
-            if is_due_to_release(what, a, b, forces, store):
-                yield "released", what, a, b
-            elif store == "redlock" and what == "older after newer" and "warned" in b.line:
+            if store == "redlock" and what == "older after newer" and "warned" in b.line:
                 yield "warned", what, a, b
             else:
                 yield "outside" if is_outside(what, a, b, suspensions) else "inside", what, a, b

@@ -20,8 +20,7 @@ def overtaken(version):
 @pytest.mark.parametrize("story, expected", [
     (job("a", "once") + job("b", "force"), []),
     (job("a", "force") + job("b", "once"), ["inside: mark lost"]),
-    (job("a", "force", "released") + job("b", "once"), ["released: mark lost"]),
-    (job("a", "once", "released") + job("b", "once"), ["inside: mark lost"]),
+    (job("a", "force", "released") + job("b", "once"), ["inside: mark lost"]),
     ("f call n force current 0," + job("a", "once") + job("b", "once") + job("c", "once") + "f exit 0",
      ["inside: mark lost"]),
     (job("a", "once") + "b call n force current 0,c call n force current 0,b start,c start,c exit 0,b exit 0", []),
@@ -30,7 +29,7 @@ def overtaken(version):
     (job("a", "supersede", sequence=2) + job("b", "supersede", sequence=1), ["inside: older after newer"]),
     (overtaken("current"), ["inside: older after newer"]),
     (overtaken("current") + "a warned", ["inside: older after newer"]),
-    (overtaken("released"), ["released: older after newer"]),
+    (overtaken("released"), ["inside: older after newer"]),
     ("a call n once current 0", ["inside: hung"]),
 ])
 def test_stories(story, expected):
